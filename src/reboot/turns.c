@@ -4,39 +4,49 @@
 #include <fcntl.h>
 #include <inttypes.h>
 #include <limits.h>
+#include <poll.h>
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <systemd/sd-daemon.h>
 #include <systemd/sd-id128.h>
 #include <time.h>
 #include <unistd.h>
 
 #include "base/cleanup.h"
+#include "base/clock.h"
 #include "base/diag.h"
 #include "base/plain.h"
 #include "config/host.h"
 #include "dlock.h"
 #include "health.h"
 #include "nodes.h"
+#include "record.h"
 
 #define CHECKS_DIRECTORY "/etc/dlock/reboot.d"
 /* Present from the grant to the end of this boot: without it, the held lock is from before the reboot. */
 #define GRANTED TURNS_DIRECTORY "/granted"
-/* The client ids of hosts begin with it. Then follow so many digits, of the key of a node or of the machine id. */
+/* The client id of a host is CLIENT_NODE and so many digits of the key of its node. A host without a node, or of
+ * version 1.0.0, has CLIENT and digits that come from its machine id. */
 #define CLIENT "reboot-"
+#define CLIENT_NODE CLIENT "node-"
 #define CLIENT_DIGITS 32
 #define CONFIG_DIRECTORY "/etc/dlock"
 /* Nodes of this host whose keys count. */
 #define KEYS_MAX 16
+/* Turns of other hosts that are looked at: the oldest ones. */
+#define OTHERS_MAX 32
 /* Between two looks at what has to change first. */
 #define PAUSE_S 10
 /* Nodes notice within 5 seconds that a host is lost (TCP_USER_TIMEOUT in net/stream.c). */
 #define LOSS_S 6
 /* After its last check, a host is in the queue for up to this time. */
 #define COMPLAINT_S 10
+/* A reason to wait may have the name of a host and of the lock. */
+#define REASON_BYTES 512
 
 struct turns {
         const struct settings *settings;
@@ -46,7 +56,8 @@ struct turns {
         size_t key_count;
         char machine[DLOCK_CLIENT_MAX + 1];  /* client id by the machine id, for hosts without nodes and of version 1.0.0 */
         char host[HOST_NAME_MAX + 1];
-        char said[HEALTH_TEXT_BYTES];        /* the last reason to wait, which is logged once */
+        struct record record;
+        char said[REASON_BYTES];             /* the last reason to wait, which is logged once */
         char problem[HEALTH_TEXT_BYTES];     /* why this host was not healthy after its reboot; "": it was, or has not looked yet */
 };
 
@@ -58,6 +69,14 @@ static bool exists(const char *path)
 static bool is_needed(void)
 {
         return exists(TURNS_REQUIRED) || exists(TURNS_NOW);
+}
+
+/* When the reboot was asked for. A person who asks has a new reason each time. */
+static uint64_t find_time_of_need(void)
+{
+        struct stat status;
+
+        return exists(TURNS_NOW) || stat(TURNS_REQUIRED, &status) < 0 ? UINT64_MAX : (uint64_t)status.st_mtime;
 }
 
 static void say(struct turns *turns, const char *reason)
@@ -86,8 +105,8 @@ struct holds {
         uint64_t own;                        /* token; 0: none */
         char client[DLOCK_CLIENT_MAX + 1];   /* which has it */
         unsigned before;                     /* hosts that got their turn before this one. Some may still be up */
-        char twin[HEALTH_TEXT_BYTES];        /* a host with the same machine id, which was copied with the disk */
-        char late[HEALTH_TEXT_BYTES];        /* who is away for too long */
+        char twin[REASON_BYTES];             /* about the turn of another host with this machine id or this name */
+        char late[REASON_BYTES];             /* about a host that is away for too long */
 };
 
 static bool has_this_machine_id(const struct turns *turns, const struct dlock_row *row)
@@ -95,13 +114,15 @@ static bool has_this_machine_id(const struct turns *turns, const struct dlock_ro
         return strcmp(row->owner, turns->machine) == 0;
 }
 
-/* Copies of a host have the same machine id, but not the same keys. A host whose name is not known counts. */
+/* Copies of a host have the same machine id, but not the same keys. A host without keys knows its turn by the token,
+ * or by its name. */
 static bool is_of_this_host(const struct turns *turns, const struct dlock_row *row)
 {
         for (size_t i = 0; i < turns->key_count; i++)
                 if (strcmp(row->owner, turns->keys[i]) == 0)
                         return true;
-        return has_this_machine_id(turns, row) && (!*row->host || strcmp(row->host, turns->host) == 0);
+        return has_this_machine_id(turns, row) &&
+               (row->token == turns->record.token || !*row->host || strcmp(row->host, turns->host) == 0);
 }
 
 /* Otherwise it is of a command that keeps all hosts up, and may take as long as it wants. */
@@ -110,11 +131,91 @@ static bool is_of_a_host(const struct dlock_row *row)
         return strncmp(row->owner, CLIENT, strlen(CLIENT)) == 0;
 }
 
-/* Reads the holders as of now. False: no answer. */
+enum node_state {
+        NODE_UNKNOWN,                        /* the client id has no key, or no node answers */
+        NODE_REMOVED,
+        NODE_AWAY,
+        NODE_LINKED
+};
+
+/* Finds the node whose key is in this client id. The lines of the answer are described at DLOCK_OP_LINKS. */
+static enum node_state find_node(struct dlock *dlock, const char *client)
+{
+        const char *digits = client + strlen(CLIENT_NODE), *lines, *key;
+        struct dlock_answer answer;
+
+        if (strncmp(client, CLIENT_NODE, strlen(CLIENT_NODE)) != 0 || strlen(digits) != CLIENT_DIGITS ||
+            dlock_ask(dlock, &(struct dlock_request){ .operation = DLOCK_OP_LINKS }, &answer) < 0 ||
+            answer.outcome != DLOCK_YES || answer.size == 0)
+                return NODE_UNKNOWN;
+        lines = answer.data;
+        key = strstr(lines, digits);
+        if (!key)
+                return NODE_REMOVED;
+        return key - lines > 5 && strncmp(key - 5, "none ", 5) == 0 ? NODE_AWAY : NODE_LINKED;
+}
+
+/* The turn of another host. */
+struct other {
+        char client[DLOCK_CLIENT_MAX + 1];
+        char host[DLOCK_CLIENT_MAX + 1];
+        uint64_t token;
+        bool is_late;
+};
+
+static struct other describe_other(const struct turns *turns, const struct dlock_row *row)
+{
+        struct other other = { .token = row->token, .is_late = row->held_ms > turns->settings->patience_ms };
+
+        (void)snprintf(other.client, sizeof(other.client), "%s", row->owner);
+        (void)snprintf(other.host, sizeof(other.host), "%s", *row->host ? row->host : row->owner);
+        return other;
+}
+
+/* Nobody waits for a host that is no member any more. False: this host may not break locks, or the turn is over. */
+static bool end_turn_of(struct turns *turns, const struct other *other)
+{
+        struct dlock_request request = { .operation = DLOCK_OP_BREAK, .lock = turns->settings->lock,
+                                         .token = other->token, .note = "its node was removed from the cluster" };
+        struct dlock_answer answer;
+
+        if (dlock_ask(turns->dlock, &request, &answer) < 0 || answer.outcome != DLOCK_YES)
+                return false;
+        diag_notice("ended the turn of %s, because %s", other->host, request.note);
+        return true;
+}
+
+static void name_lost_host(const struct turns *turns, const struct other *other, const char *adjective,
+                           char text[REASON_BYTES])
+{
+        (void)snprintf(text, REASON_BYTES,
+                       "%s%s has not come back from its reboot; to go on without it, run: "
+                       "dlockctl break --token %" PRIu64 " --reason lost '%s'",
+                       adjective, other->host, other->token, turns->settings->lock);
+}
+
+static void look_at_other(struct turns *turns, const struct other *other, struct holds *holds)
+{
+        enum node_state state = find_node(turns->dlock, other->client);
+
+        if (state == NODE_REMOVED && end_turn_of(turns, other))
+                holds->before -= holds->own == 0 || other->token < holds->own;
+        else if (other->is_late)
+                name_lost_host(turns, other, "", holds->late);
+        else if (turns->key_count == 0 && strcmp(other->client, turns->machine) == 0)
+                (void)snprintf(holds->twin, REASON_BYTES, "waits for %s, which has the same machine id as this host",
+                               other->host);
+        else if (state != NODE_LINKED && strcmp(other->host, turns->host) == 0)
+                name_lost_host(turns, other, "an earlier ", holds->twin);
+}
+
+/* Reads the holders as of now, and ends the turns of removed hosts. False: no answer. */
 static bool find_holds(struct turns *turns, struct holds *ret_holds)
 {
         struct dlock_request request = { .operation = DLOCK_OP_SHOW, .lock = turns->settings->lock, .consistent = 1 };
+        struct other others[OTHERS_MAX];
         struct dlock_answer answer;
+        size_t count = 0;
 
         *ret_holds = (struct holds){ .own = 0 };
         do {
@@ -123,19 +224,19 @@ static bool find_holds(struct turns *turns, struct holds *ret_holds)
                 for (size_t i = 0; i < answer.count; i++) {
                         const struct dlock_row *row = &answer.rows[i];
 
+                        request.after_token = row->token;
                         if (is_of_this_host(turns, row)) {
                                 ret_holds->own = row->token;
                                 (void)snprintf(ret_holds->client, sizeof(ret_holds->client), "%s", row->owner);
-                        } else {
-                                ret_holds->before += ret_holds->own == 0;
+                                continue;
                         }
-                        if (turns->key_count == 0 && has_this_machine_id(turns, row) && !is_of_this_host(turns, row))
-                                (void)snprintf(ret_holds->twin, HEALTH_TEXT_BYTES, "waits for %.64s, which has the same machine id as this host", row->host);
-                        if (row->token != ret_holds->own && is_of_a_host(row) && row->held_ms > turns->settings->patience_ms)
-                                (void)snprintf(ret_holds->late, HEALTH_TEXT_BYTES, "%.64s has not come back from its reboot", *row->host ? row->host : row->owner);
-                        request.after_token = row->token;
+                        ret_holds->before += ret_holds->own == 0;
+                        if (is_of_a_host(row) && count < OTHERS_MAX)
+                                others[count++] = describe_other(turns, row);
                 }
         } while (answer.more);
+        for (size_t i = 0; i < count; i++)
+                look_at_other(turns, &others[i], ret_holds);
         return true;
 }
 
@@ -221,37 +322,71 @@ static bool has_to_queue(const struct settings *settings, const struct holds *ho
         return settings->hosts == 1 && holds->before > 0;
 }
 
+/* Something creates the file at each boot. */
+static bool is_futile(const struct turns *turns, char reason[REASON_BYTES])
+{
+        unsigned count = record_futile_reboots(&turns->record, find_time_of_need());
+
+        if (count > 0)
+                (void)snprintf(reason, REASON_BYTES,
+                               "stops rebooting: " TURNS_REQUIRED " is back after %u reboots in a row. Find what "
+                               "creates it, and remove it; \"dlock-reboot now\" reboots all the same", count);
+        return count > 0;
+}
+
 /* Why this host must not reboot now. Empty: it may. token: 0: it does not have its turn yet. */
-static void find_obstacle(struct turns *turns, uint64_t token, char reason[HEALTH_TEXT_BYTES])
+static void find_obstacle(struct turns *turns, uint64_t token, char reason[REASON_BYTES])
 {
         struct holds holds;
 
         *reason = 0;
-        if (!may_begin(turns->settings, reason) || !is_well(turns, reason))
+        if (is_futile(turns, reason) || !may_begin(turns->settings, reason) || !is_well(turns, reason))
                 return;
         if (!find_holds(turns, &holds) || !find_complaint(turns, reason))
-                (void)snprintf(reason, HEALTH_TEXT_BYTES, "%s", turns->said);
+                (void)snprintf(reason, REASON_BYTES, "%s", turns->said);
         else if (*holds.late)
-                (void)snprintf(reason, HEALTH_TEXT_BYTES, "%s", holds.late);
+                (void)snprintf(reason, REASON_BYTES, "%s", holds.late);
         else if (holds.own != token)
                 (void)snprintf(reason, HEALTH_TEXT_BYTES, "the turn of this host was taken away");
         else if (!*reason && (has_to_queue(turns->settings, &holds) || reboot_is_spared(holds.before, reason)))
                 (void)may_begin(turns->settings, reason);    /* all this may have taken minutes */
 }
 
-/* Waits in the queue. 0: there was no grant. */
+/* False: the wait goes on after PAUSE_S. */
+static bool await_answer(struct dlock *dlock, struct dlock_answer *ret_answer)
+{
+        struct pollfd ready = { .fd = dlock_get_fd(dlock), .events = POLLIN };
+        uint64_t end = clock_monotonic_ms() + UINT64_C(1000) * PAUSE_S;
+
+        for (uint64_t now; (now = clock_monotonic_ms()) < end;) {
+                (void)dlock_process(dlock);
+                if (dlock_next(dlock, ret_answer) == 1)
+                        return true;
+                (void)poll(&ready, 1, (int)MIN(end - now, (uint64_t)dlock_get_timeout(dlock)));
+        }
+        return false;
+}
+
+/* Waits in the queue, and looks after the hosts in front meanwhile. 0: there was no grant. */
 static uint64_t wait_for_turn(struct turns *turns)
 {
-        const struct settings *settings = turns->settings;
         char note[HEALTH_TEXT_BYTES];
-        struct dlock_answer answer;
+        struct dlock_request request = { .operation = DLOCK_OP_PREEMPT, .lock = turns->settings->lock, .note = note,
+                                         .slots = turns->settings->hosts, .wait_ms = DLOCK_WAIT_FOREVER };
+        struct dlock_answer answer = { .outcome = DLOCK_UNKNOWN };
+        struct holds holds;
+        int64_t id;
 
         describe_need(note);
         say(turns, "waits for its turn");
-        if (!has_answer(turns, dlock_ask(turns->dlock, &(struct dlock_request){ .operation = DLOCK_OP_PREEMPT, .lock = settings->lock, .slots = settings->hosts,
-                                                                                .wait_ms = DLOCK_WAIT_FOREVER, .note = note }, &answer), &answer))
+        id = dlock_submit(turns->dlock, &request);
+        while (id > 0 && !await_answer(turns->dlock, &answer))
+                if (find_holds(turns, &holds))
+                        say(turns, *holds.late ? holds.late : "waits for its turn");
+        if (!has_answer(turns, id < 0 ? (int)id : 0, &answer) || answer.outcome != DLOCK_YES)
                 return 0;
-        return answer.outcome == DLOCK_YES ? answer.token : 0;
+        turns->record.token = answer.token;
+        return answer.token;
 }
 
 static int mark_granted(void)
@@ -264,17 +399,28 @@ static int mark_granted(void)
 /* The lock stays held. systemd ends this process. */
 static void reboot_now(struct turns *turns)
 {
+        struct record record = record_add_reboot(turns->record, find_time_of_need(), (uint64_t)time(NULL));
+        char reason[REASON_BYTES];
+        int r = record_save(&record);
+
+        /* Without its record a host could reboot for ever. But a person may want a reboot to repair the disk. */
+        if (r < 0 && !exists(TURNS_NOW)) {
+                (void)snprintf(reason, sizeof(reason), "cannot write to its state directory: %s", strerror(-r));
+                say(turns, reason);
+                return;
+        }
         say(turns, "reboots now");
         if (system("systemctl reboot") == 0)         /* NOLINT(cert-env33-c): a fixed command */
                 for (;;)
                         (void)pause();
+        (void)record_save(&turns->record);
         say(turns, "systemctl cannot reboot this host");
 }
 
 /* token: of the lock, if this host holds it already. */
 static void try_reboot(struct turns *turns, uint64_t token)
 {
-        char reason[HEALTH_TEXT_BYTES];
+        char reason[REASON_BYTES];
 
         find_obstacle(turns, token, reason);
         if (!*reason && token == 0) {
@@ -365,10 +511,8 @@ static void end_turn(struct turns *turns, uint64_t token)
 /* Random once: the id of the machine itself is not for others. */
 #define APPLICATION SD_ID128_MAKE(fd, 24, 96, 06, ed, bd, 47, 8c, 87, 66, 37, 37, aa, 1f, 10, 1f)
 
-/* The ids say which host holds the lock, also after the reboot. */
-static int find_ids(struct turns *turns, char error[SETTINGS_ERROR_BYTES])
+static int find_machine(struct turns *turns, char error[SETTINGS_ERROR_BYTES])
 {
-        char key[DIGEST_TEXT_BYTES];
         sd_id128_t id;
         int r = sd_id128_get_machine_app_specific(APPLICATION, &id);
 
@@ -377,11 +521,19 @@ static int find_ids(struct turns *turns, char error[SETTINGS_ERROR_BYTES])
                 return r;
         }
         (void)snprintf(turns->machine, sizeof(turns->machine), CLIENT SD_ID128_FORMAT_STR, SD_ID128_FORMAT_VAL(id));
+        return 0;
+}
+
+/* A host may get its name late in the boot, and a node while this process runs. */
+static void find_name_and_keys(struct turns *turns)
+{
+        char key[DIGEST_TEXT_BYTES];
+
         (void)gethostname(turns->host, sizeof(turns->host));
         (void)unsetenv("STATE_DIRECTORY");   /* it is of this service, and would count as that of each node */
+        turns->key_count = 0;
         for (unsigned number = 0; turns->key_count < KEYS_MAX && host_next_key(CONFIG_DIRECTORY, &number, key); number++)
-                (void)snprintf(turns->keys[turns->key_count++], sizeof(turns->keys[0]), CLIENT "%.*s", CLIENT_DIGITS, key);
-        return 0;
+                (void)snprintf(turns->keys[turns->key_count++], sizeof(turns->keys[0]), CLIENT_NODE "%.*s", CLIENT_DIGITS, key);
 }
 
 static int open_client(struct turns *turns, const char *client, char error[SETTINGS_ERROR_BYTES])
@@ -394,36 +546,58 @@ static int open_client(struct turns *turns, const char *client, char error[SETTI
         return r < 0 ? r : dlock_set_client(turns->dlock, client);
 }
 
-/* It goes on under the id that has its turn: that may be of an earlier version, or of another one of its nodes. */
+/* It goes on under the id that has its turn: that may be of an earlier version, or of another one of its nodes. A new
+ * turn needs the key of a member, because other hosts would end it otherwise. */
 static const char *find_client(const struct turns *turns, const struct holds *holds)
 {
         if (holds->own != 0)
                 return holds->client;
-        return turns->key_count > 0 ? turns->keys[0] : turns->machine;
+        for (size_t i = 0; i < turns->key_count; i++) {
+                enum node_state state = find_node(turns->dlock, turns->keys[i]);
+
+                if (state == NODE_LINKED || state == NODE_AWAY)
+                        return turns->keys[i];
+        }
+        return turns->machine;
 }
 
-/* A host may get its name late in the boot. Until then it takes itself for a twin. */
 static void wait_for_change(struct turns *turns, const char *reason)
 {
         say(turns, reason);
         (void)sleep(PAUSE_S);
-        (void)gethostname(turns->host, sizeof(turns->host));
+}
+
+static void end_row(struct record *record)
+{
+        if (record->in_a_row == 0)
+                return;
+        record->in_a_row = 0;
+        (void)record_save(record);
 }
 
 int reboot_take_turns(const struct settings *settings, char error[SETTINGS_ERROR_BYTES])
 {
         struct turns turns = { .settings = settings };
-        struct holds holds = { .own = 0 };
-        bool waits;
-        int r = find_ids(&turns, error);
+        int r = find_machine(&turns, error);
 
+        record_load(&turns.record);
         if (r == 0)
-                r = open_client(&turns, find_client(&turns, &holds), error);
+                r = open_client(&turns, turns.machine, error);
         while (r == 0) {
-                if (!find_last_wait(&turns, &waits) || !find_holds(&turns, &holds))
+                struct holds holds;
+                const char *client;
+                bool waits;
+
+                find_name_and_keys(&turns);
+                if (!find_last_wait(&turns, &waits) || !find_holds(&turns, &holds)) {
                         (void)sleep(PAUSE_S);
-                else if (strcmp(turns.client, find_client(&turns, &holds)) != 0)
-                        r = open_client(&turns, find_client(&turns, &holds), error);
+                        continue;
+                }
+                if (holds.own == 0 && !is_needed())
+                        end_row(&turns.record);
+                client = find_client(&turns, &holds);
+                if (strcmp(turns.client, client) != 0)
+                        r = open_client(&turns, client, error);
                 else if (holds.own != 0 && !exists(GRANTED))
                         end_turn(&turns, holds.own);
                 else if (waits)
@@ -432,8 +606,8 @@ int reboot_take_turns(const struct settings *settings, char error[SETTINGS_ERROR
                         try_reboot(&turns, holds.own);
                 else if (holds.own != 0)
                         release(&turns, holds.own);  /* nobody wants the reboot any more */
-                else if (*holds.twin)
-                        wait_for_change(&turns, holds.twin);
+                else if (*holds.late || *holds.twin)
+                        wait_for_change(&turns, *holds.late ? holds.late : holds.twin);
                 else
                         break;
         }

@@ -2,6 +2,8 @@
 import fcntl
 import hmac
 import os
+import re
+import shlex
 import shutil
 import socket
 import subprocess
@@ -76,7 +78,8 @@ class Host:
 
     def __enter__(self):
         environment = environment_of(self.cluster)
-        environment |= {"PATH": f"{self.directory}/bin:{environment['PATH']}", "LD_LIBRARY_PATH": str(BUILD), "D": str(self.directory), "NAME": self.name}
+        environment |= {"PATH": f"{self.directory}/bin:{environment['PATH']}", "LD_LIBRARY_PATH": str(BUILD), "D": str(self.directory), "NAME": self.name,
+                        "XDG_STATE_HOME": str(self.directory / "state")}
         with open(self.directory / "log", "wb") as log:
             command = [*self.prefix, "unshare", "--mount", "--uts", "sh", "-ec", BEGIN, "sh", BUILD / "dlock-reboot", self.word]
             self.process = subprocess.Popen(command, env=environment, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
@@ -97,6 +100,12 @@ class Host:
 
     def has(self, name):
         return (self.directory / name).exists()
+
+
+def reboot(host):
+    host.require()
+    with host:
+        wait_until(lambda: host.has("reboots"), host.log)
 
 
 @needs_root
@@ -182,6 +191,72 @@ def test_copies_of_a_host_with_one_name_do_not_end_each_others_turn():
         with first:
             assert first.process.wait(PATIENCE) == 0, first.log()
         assert tool(cluster, "check", "reboot")[0] == 1, first.log()
+
+
+@needs_root
+def test_a_host_without_a_node_ends_its_turn_under_a_new_name():
+    with Cluster(followers=0) as cluster:
+        host = Host(cluster)
+        reboot(host)
+        host.boot("renamed")
+        with host:
+            assert host.process.wait(PATIENCE) == 0, host.log()
+        assert tool(cluster, "check", "reboot")[0] == 1, host.log()
+
+
+@needs_root
+def test_a_newly_installed_host_names_its_old_turn_and_ends_it_when_the_old_node_is_removed():
+    with Cluster() as cluster:
+        lost, cluster.nodes[:] = cluster.nodes[1], [cluster.nodes[0], cluster.nodes[2]]
+        try:
+            reboot(Host(cluster, identity=lost))
+        finally:
+            lost.kill()
+        with Host(cluster, identity=cluster.nodes[1], machine="2" * 32) as host:
+            wait_until(lambda: f"an earlier {HERE} has not come back" in host.log(), host.log)
+            assert tool(cluster, "check", "reboot")[0] == 0
+            assert tool(cluster, "remove", lost.name)[0] == 0
+            assert host.process.wait(PATIENCE) == 0 and "its node was removed" in host.log(), host.log()
+        assert tool(cluster, "check", "reboot")[0] == 1
+
+
+@needs_root
+def test_a_key_of_no_member_is_not_used_for_a_turn():
+    """It may be of a trial that has ended. Other hosts would take this host for a removed one."""
+    with Cluster(followers=0) as cluster:
+        (cluster.directory / "trial").mkdir()
+        (cluster.directory / "trial/node.id").write_text("7" * 64 + "\n", encoding="utf-8")
+        reboot(Host(cluster, identity=SimpleNamespace(name="trial", data=cluster.directory / "trial")))
+        with Host(cluster, machine="2" * 32, name="other") as other:
+            assert other.process.wait(PATIENCE) == 0, other.log()
+        assert tool(cluster, "check", "reboot")[0] == 0
+
+
+@needs_root
+def test_a_host_in_the_queue_names_the_one_that_stays_away_and_the_command():
+    with Cluster(followers=0) as cluster:
+        host = Host(cluster, settings="patience = 5s", machine="2" * 32, name="other")
+        assert tool(cluster, "--client", client_of(MACHINE), "lock", "reboot")[0] == 0
+        host.require()
+        with host:
+            command = wait_until(lambda: re.search(f"{HERE} has not come back .* run: dlockctl (.*)\n", host.log()), host.log)[1]
+            assert tool(cluster, *shlex.split(command))[0] == 0
+            wait_until(lambda: host.has("reboots"), host.log)
+
+
+@needs_root
+def test_a_host_that_needs_a_reboot_after_each_boot_reboots_twice():
+    with Cluster(followers=0) as cluster:
+        host = Host(cluster)
+        for _ in range(2):
+            reboot(host)
+            host.boot(HERE)
+        host.require()
+        with host:
+            wait_until(lambda: "is back after 2 reboots in a row" in host.log(), host.log)
+            assert tool(cluster, "check", "reboot")[0] == 1 and not host.has("reboots")
+        (host.directory / "run/dlock-reboot/now").touch()
+        reboot(host)
 
 
 @needs_root

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "reboot/command.h"
+#include "reboot/record.h"
 #include "reboot/settings.h"
 
 static struct settings settings;
@@ -118,6 +119,31 @@ START_TEST(command_does_not_wait_for_what_it_leaves_behind)
 }
 END_TEST
 
+START_TEST(a_need_that_comes_back_late_in_each_boot_gets_five_reboots)
+{
+        struct record record = { .token = 0 };
+        uint64_t now = 1000000;
+
+        for (int i = 0; i < 5; i++, now += 600) {
+                ck_assert_uint_eq(record_futile_reboots(&record, now), 0);
+                record = record_add_reboot(record, now, now);
+                record.in_a_row = 0;
+        }
+        ck_assert_uint_eq(record_futile_reboots(&record, now), 5);
+}
+END_TEST
+
+START_TEST(a_need_after_an_hour_begins_a_new_row)
+{
+        struct record record = { .time = 1000000, .in_a_row = 2, .lately = 2 };
+
+        ck_assert_uint_eq(record_futile_reboots(&record, 1003599), 2);
+        ck_assert_uint_eq(record_futile_reboots(&record, 1003600), 0);
+        record = record_add_reboot(record, 1003600, 1003610);
+        ck_assert_uint_eq(record_futile_reboots(&record, 1003620), 0);
+}
+END_TEST
+
 static Suite *suite(void)
 {
         Suite *s = suite_create("reboot");
@@ -127,6 +153,10 @@ static Suite *suite(void)
         tcase_add_test(c, window_has_its_begin_and_not_its_end);
         tcase_add_test(c, window_goes_over_midnight);
         tcase_add_test(c, wrong_settings_are_refused);
+        suite_add_tcase(s, c);
+        c = tcase_create("record");
+        tcase_add_test(c, a_need_that_comes_back_late_in_each_boot_gets_five_reboots);
+        tcase_add_test(c, a_need_after_an_hour_begins_a_new_row);
         suite_add_tcase(s, c);
         c = tcase_create("command");
         tcase_add_test(c, command_is_known_by_its_status_and_last_line);

@@ -1,0 +1,79 @@
+#include "record.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/cleanup.h"
+
+/* A need that comes later than this after a reboot is a new one. */
+#define SOON_S 3600
+#define IN_A_ROW_MAX 2
+/* A program that asks some minutes after each boot looks like several upgrades, which get more reboots. */
+#define LATELY_MAX 5
+
+static FILE *open_record(const char *mode)
+{
+        const char *directory = getenv("XDG_STATE_HOME"), *home = getenv("HOME");
+        char path[PATH_MAX];
+
+        if (directory)
+                (void)snprintf(path, sizeof(path), "%s/last-reboot", directory);
+        else
+                (void)snprintf(path, sizeof(path), "%s/.local/state/last-reboot", home ? home : "/root");
+        return fopen(path, mode);
+}
+
+void record_load(struct record *ret_record)
+{
+        _cleanup_fclose_ FILE *file = open_record("re");
+        char line[96], *rest = line;
+
+        *ret_record = (struct record){ .token = 0 };
+        if (!file || !fgets(line, sizeof(line), file))
+                return;
+        ret_record->token = strtoull(rest, &rest, 10);
+        ret_record->time = strtoull(rest, &rest, 10);
+        ret_record->in_a_row = (unsigned)strtoul(rest, &rest, 10);
+        ret_record->lately = (unsigned)strtoul(rest, &rest, 10);
+        if (*rest != '\n')
+                *ret_record = (struct record){ .token = 0 };
+}
+
+int record_save(const struct record *record)
+{
+        FILE *file = open_record("we");
+
+        if (!file)
+                return -errno;
+        (void)fprintf(file, "%" PRIu64 " %" PRIu64 " %u %u\n", record->token, record->time, record->in_a_row,
+                      record->lately);
+        return fclose(file) == 0 ? 0 : -errno;
+}
+
+/* A host without a battery boots with a time in the past, so an earlier need is soon, too. */
+static bool is_soon(const struct record *record, uint64_t needed_at)
+{
+        return needed_at < record->time + SOON_S;
+}
+
+struct record record_add_reboot(struct record record, uint64_t needed_at, uint64_t now)
+{
+        if (!is_soon(&record, needed_at))
+                record.in_a_row = record.lately = 0;
+        record.time = now;
+        record.in_a_row++;
+        record.lately++;
+        return record;
+}
+
+unsigned record_futile_reboots(const struct record *record, uint64_t needed_at)
+{
+        if (!is_soon(record, needed_at))
+                return 0;
+        if (record->in_a_row >= IN_A_ROW_MAX)
+                return record->in_a_row;
+        return record->lately >= LATELY_MAX ? record->lately : 0;
+}

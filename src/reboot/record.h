@@ -1,0 +1,22 @@
+/* record.h - what a host remembers of its last reboots. It is a file in $XDG_STATE_HOME, which the unit sets. */
+#pragma once
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct record {
+        uint64_t token;                      /* of its last turn */
+        uint64_t time;                       /* of the last reboot, in seconds of the wall clock */
+        unsigned in_a_row;                   /* reboots since the last boot that ended without a need for another one */
+        unsigned lately;                     /* reboots, each of which was needed within an hour of the one before */
+};
+
+/* A missing or damaged file gives zeros. */
+void record_load(struct record *ret_record);
+/* 0 or -errno. */
+int record_save(const struct record *record);
+
+/* The record after one more reboot, which was asked for at the time needed_at. */
+struct record record_add_reboot(struct record record, uint64_t needed_at, uint64_t now);
+/* After how many reboots the need of the time needed_at has come back, if they were too many. Otherwise 0. */
+unsigned record_futile_reboots(const struct record *record, uint64_t needed_at);
