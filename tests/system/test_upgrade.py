@@ -109,6 +109,34 @@ def contended(hosts):
     check_history(cluster, recorder)
 
 
+def upgrade_without_a_question(host, node):
+    """Its settings are edited. apt has no terminal here, and fails when it has to ask."""
+    before = host.out("sha256sum /etc/dlock/*.ini")
+    host.install_debs(debs())
+    assert host.out("sha256sum /etc/dlock/*.ini") == before and not host.ok("ls /etc/dlock/*.dpkg-*")
+    wait_until(lambda: is_led(host, node), f"{node} to be back", PATIENCE)
+    assert ask(host, "status", server=AT[node])[1]["version"] == version(host) != "1.0.0"
+
+
+def test_a_cluster_of_the_second_release_is_upgraded_under_load(labs):
+    _, hosts = three_hosts(labs, packages=debs(BUILD / "released-3/build"))
+    a, b, c = hosts
+    held = preempt(b, "of-before", client="holder")
+    with contended(hosts) as recorder, paced(a, AT[LEADER], what="upgrade from level 3, a client of the leader") as first, \
+            paced(c, AT[FOLLOWER_2], what="the same, a client of a follower") as second:
+        for host, node in zip(hosts, NODES):
+            upgrade_without_a_question(host, node)
+            before = recorder.counts["yes"]
+            wait_until(lambda: recorder.counts["yes"] > before + 400, "the cluster to go on", PATIENCE)
+    assert first.longest < VANISHED_S and second.longest < VANISHED_S
+    assert a.out("dlockctl members").count(version(a)) == 3
+    assert ask(c, "check", "of-before", server=AT[FOLLOWER_2])[1]["token"] == held
+    release(b, "of-before", client="holder", server=AT[FOLLOWER_1])
+
+
+test_a_cluster_of_the_second_release_is_upgraded_under_load.takes_long = True
+
+
 def test_a_released_cluster_is_upgraded_under_load_and_encrypted_with_its_last_host(labs):
     lab, hosts = three_hosts(labs, packages=debs(BUILD / "released/build"))
     a, b, c = hosts
@@ -122,8 +150,7 @@ def test_a_released_cluster_is_upgraded_under_load_and_encrypted_with_its_last_h
                 paced(c, AT[FOLLOWER_2], what="the same, a client of a follower") as second:
             for host, node in ((a, LEADER), (b, FOLLOWER_1), (c, FOLLOWER_2)):
                 before = recorder.counts["yes"]
-                host.install_debs(debs())
-                wait_until(lambda: is_led(host, node), f"{node} to be back", PATIENCE)
+                upgrade_without_a_question(host, node)
                 wait_until(lambda: recorder.counts["yes"] > before + 50, "the cluster to go on", PATIENCE)
             wait_until(lambda: links(a) == links(b) == ["encrypted", "encrypted"], "all links to be encrypted", PATIENCE)
         assert first.longest < VANISHED_S and second.longest < VANISHED_S
