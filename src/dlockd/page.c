@@ -89,14 +89,14 @@ static struct holder_view holder_for(const struct daemon *daemon, const struct w
 static void write_row(const struct daemon *daemon, struct bytes *out, const struct wire_request *request, const struct lock_view *view, struct wire_row *row)
 {
         uint8_t buffer[LIMIT_HOLDER_BYTES];
-        uint64_t now = replica_cluster_ms(daemon->replica);
+        uint64_t now = replica_age_ms(daemon->replica);
         bool valid = lock_name_set(&row->lock, view->name, view->name_size) && client_id_set(&row->owner, view->owner, strlen(view->owner)) &&
                      principal_set(&row->principal, view->principal, principal_user_size(view->principal));
 
         assert(valid);
         row->holder = holder_for(daemon, request, view, buffer);
         row->token = view->token;
-        row->held_ms = now > view->since_cluster_ms ? now - view->since_cluster_ms : 0;
+        row->held_ms = now > view->since_age_ms ? now - view->since_age_ms : 0;
         row->since_wall_ms = view->since_wall_ms;
         row->session = view->session;
         row->ttl_ms = view->ttl_ms;
@@ -158,7 +158,7 @@ static void write_rows(const struct daemon *daemon, struct bytes *out, const str
 /* The last grant that --once-per counts, if there is one: all that is remembered of it. */
 static void write_last_grant(const struct daemon *daemon, struct bytes *out, const struct wire_request *request)
 {
-        uint64_t now = lock_table_age_ms(replica_table(daemon->replica), replica_cluster_ms(daemon->replica));
+        uint64_t now = replica_age_ms(daemon->replica);
         struct wire_page page = { .tag = request->tag, .outcome = WIRE_YES, .index = replica_applied(daemon->replica), .leader_age_ms = replica_leader_age_ms(daemon->replica) };
         struct wire_row row = { .lock = request->name, .holders = 1 };
         struct lock_period_view period;

@@ -14,6 +14,7 @@
 
 #include "base/alloc.h"
 #include "base/cleanup.h"
+#include "base/clock.h"
 #include "base/random.h"
 #include "dlockd/daemon.h"
 #include "store/backup.h"
@@ -178,6 +179,7 @@ static int prepare(struct work *work)
                             raft_configuration(replica_raft(work->replica))->level, RAFT_FEATURE_LEVEL);
         if (last > LIMIT_TOKEN - 2 * RAISE)
                 return fail("the old cluster gave tokens up to %" PRIu64 ": new ones, higher by 2^40, would come too close to the limit of 2^53", last);
+        replica_count_age(work->replica, clock_wall_ms());
         work->quiet_ms = replica_apply_log(work->replica, work->rescue->quiet_ms);
         work->base = *replica_effects(work->replica)->base;
         work->identity = (struct store_identity){ .cluster = id128_random(), .incarnation = id128_random(), .node = 1 };

@@ -232,7 +232,7 @@ static void remove_lock(struct lock_table *table, struct lock_record *lock)
 {
         struct client_record *owner = lock->owner;
 
-        tell(table, lock, table->cause, table->last_cluster_ms - lock->cluster_ms);
+        tell(table, lock, table->cause, lock_table_age_ms(table, table->last_cluster_ms) - lock->age_ms);
         lock_table_drop_lock(table, lock);
         leave_session(table, lock);
         lock_table_bury(table, &lock->record);
@@ -365,10 +365,10 @@ static void grant_one(struct lock_table *table, const struct lock_moment *moment
         });
 
         assert(lock);                        /* F1 */
-        lock->cluster_ms = moment->cluster_ms;
+        lock->age_ms = lock_table_age_ms(table, moment->cluster_ms);
         lock->wall_ms = moment->wall_ms;
         lock_table_join_session(lock, waiter->session);
-        tell(table, lock, LOCK_EVENT_GRANTED, moment->cluster_ms - waiter->cluster_ms);
+        tell(table, lock, LOCK_EVENT_GRANTED, lock->age_ms - waiter->age_ms);
         if (is_used_up(waiter->period_ms))
                 remember_period(table, moment, lock, name, waiter->period_ms);
         lock_table_mark_dirty(table, &lock->record);
@@ -530,7 +530,7 @@ static uint64_t apply_wait(struct lock_table *table, const struct lock_moment *m
         assert(waiter);                      /* an index is one entry's */
         waiter->handle = change->handle;
         waiter->seq = change->seq;
-        waiter->cluster_ms = moment->cluster_ms;
+        waiter->age_ms = lock_table_age_ms(table, moment->cluster_ms);
         waiter->wall_ms = moment->wall_ms;
         waiter->period_ms = change->period_ms;
         waiter->slots = change->slots;
@@ -652,7 +652,7 @@ static void take(struct lock_table *table, const struct lock_moment *moment, con
         });
 
         assert(lock);                        /* F1: decided only when there was room */
-        lock->cluster_ms = moment->cluster_ms;
+        lock->age_ms = lock_table_age_ms(table, moment->cluster_ms);
         lock->wall_ms = moment->wall_ms;
         if (session)
                 lock_table_join_session(lock, session);

@@ -35,7 +35,7 @@ struct lock_event {
         struct holder_view holder;           /* GRANTED */
 };
 
-/* How many holds or waits lasted how long, in cluster time. */
+/* How many holds or waits lasted how long, including time without a leader. */
 #define LOCK_SPANS 16
 struct lock_spans {
         uint64_t counts[LOCK_SPANS + 1];     /* by the first bound that they did not exceed; the last one is of all others */

@@ -17,7 +17,7 @@ static void put_lock(const struct lock_record *lock, struct lock_image *image)
         bytes_put_text8(&image->body, lock->name, lock->name_size);
         client_id_put(&image->body, &lock->owner->id);
         bytes_put_u64(&image->body, lock->token);
-        bytes_put_u64(&image->body, lock->cluster_ms);
+        bytes_put_u64(&image->body, lock->age_ms);
         bytes_put_u64(&image->body, lock->wall_ms);
         bytes_put_u64(&image->body, lock->session ? lock->session->id : 0);
         bytes_put_u64(&image->body, lock->waiter);
@@ -117,7 +117,7 @@ static void image_waiter(const struct waiter_record *waiter, struct lock_image *
         bytes_put_u64(&image->body, waiter->session->id);
         id128_put(&image->body, waiter->handle);
         bytes_put_u64(&image->body, waiter->seq);
-        bytes_put_u64(&image->body, waiter->cluster_ms);
+        bytes_put_u64(&image->body, waiter->age_ms);
         bytes_put_u64(&image->body, waiter->wall_ms);
         bytes_put_u64(&image->body, waiter->period_ms);
         bytes_put_u16(&image->body, waiter->slots);
@@ -248,12 +248,12 @@ static struct record *load_lock(struct lock_table *table, bool shared, struct by
         struct principal principal;
         struct hold hold = { .name = &name, .principal = &principal };
         struct lock_record *lock;
-        uint64_t cluster_ms, wall_ms, session;
+        uint64_t age_ms, wall_ms, session;
 
         lock_name_get(reader, false, &name);
         client_id_get(reader, false, &owner);
         hold.token = bytes_get_u64(reader);
-        cluster_ms = bytes_get_u64(reader);
+        age_ms = bytes_get_u64(reader);
         wall_ms = bytes_get_u64(reader);
         session = bytes_get_u64(reader);
         hold.waiter = bytes_get_u64(reader);
@@ -266,7 +266,7 @@ static struct record *load_lock(struct lock_table *table, bool shared, struct by
         lock = lock_table_add_lock(table, &hold);
         if (!lock)
                 return NULL;
-        lock->cluster_ms = cluster_ms;
+        lock->age_ms = age_ms;
         lock->wall_ms = wall_ms;
         if (session != 0)
                 lock_table_join_session(lock, expect_session(table, session));
@@ -398,7 +398,7 @@ static struct record *load_waiter(struct lock_table *table, struct bytes_reader 
         session = bytes_get_u64(reader);
         row.handle = id128_get(reader);
         row.seq = bytes_get_u64(reader);
-        row.cluster_ms = bytes_get_u64(reader);
+        row.age_ms = bytes_get_u64(reader);
         row.wall_ms = bytes_get_u64(reader);
         row.period_ms = bytes_get_u64(reader);
         row.slots = bytes_get_u16(reader);
@@ -411,7 +411,7 @@ static struct record *load_waiter(struct lock_table *table, struct bytes_reader 
                 return NULL;
         waiter->handle = row.handle;
         waiter->seq = row.seq;
-        waiter->cluster_ms = row.cluster_ms;
+        waiter->age_ms = row.age_ms;
         waiter->wall_ms = row.wall_ms;
         waiter->period_ms = row.period_ms;
         waiter->slots = row.slots;

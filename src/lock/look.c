@@ -25,7 +25,7 @@ static void view_lock(const struct lock_record *lock, struct lock_view *ret_view
                 .broken = lock->session && lock->session->broken,
                 .slots = lock->crowd ? lock->crowd->slots : 0,
                 .holders = lock->crowd ? lock->crowd->count : 1,
-                .since_cluster_ms = lock->cluster_ms,
+                .since_age_ms = lock->age_ms,
                 .since_wall_ms = lock->wall_ms,
         };
 }
@@ -205,7 +205,7 @@ bool lock_table_next_waiting(const struct lock_table *table, const struct lock_n
                 .lease = waiter->session->lease,
                 .slots = waiter->slots,
                 .holders = 1,
-                .since_cluster_ms = waiter->cluster_ms,
+                .since_age_ms = waiter->age_ms,
                 .since_wall_ms = waiter->wall_ms,
         };
         return true;

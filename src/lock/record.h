@@ -80,7 +80,7 @@ struct lock_record {
         struct lock_account *account;        /* whose it is */
         uint64_t token;
         uint64_t waiter;                     /* as which its owner waited for it; 0: it did not */
-        uint64_t cluster_ms;
+        uint64_t age_ms;                     /* of the cluster at the grant */
         uint64_t wall_ms;
         uint16_t holder_size;
         uint8_t name_size;
@@ -114,7 +114,7 @@ struct waiter_record {
         uint64_t id;
         struct id128 handle;                 /* of the request that waits */
         uint64_t seq;
-        uint64_t cluster_ms, wall_ms;        /* when it came */
+        uint64_t age_ms, wall_ms;            /* when it came: the age of the cluster, and the leader's clock */
         uint64_t period_ms;
         uint16_t slots;
         uint16_t holder_size;

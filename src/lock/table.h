@@ -55,7 +55,7 @@ struct lock_view {
         bool broken;                         /* which is not renewed any more */
         uint16_t slots;                      /* 0: it is held alone; SLOTS_SHARED, or so many may hold it together */
         size_t holders;                      /* do so */
-        uint64_t since_cluster_ms;
+        uint64_t since_age_ms;               /* the age of the cluster then (lock_table_age_ms) */
         uint64_t since_wall_ms;
 };
 

@@ -50,6 +50,11 @@ void replica_count_age(struct replica *replica, uint64_t wall)
         raft_set_age(replica->raft, age->ms);
 }
 
+uint64_t replica_age_ms(const struct replica *replica)
+{
+        return MAX(replica->age.ms, lock_table_age_ms(replica->table, replica_cluster_ms(replica)));
+}
+
 bool replica_is_born(const struct raft_record *record)
 {
         return record->table == RAFT_TABLE_PROMISE && strcmp(record->key, BORN_KEY) == 0;

@@ -239,8 +239,6 @@ void replica_take_stages(struct replica *replica);
 /* clock.c */
 /* A leader appends an empty entry when the last one is old. */
 void replica_keep_time(struct replica *replica);
-/* After each tick of raft. */
-void replica_count_age(struct replica *replica, uint64_t wall);
 /* The record is this node's own, and no part of the replicated state. */
 bool replica_is_born(const struct raft_record *record);
 void replica_load_born(struct replica *replica, const struct raft_record *record);

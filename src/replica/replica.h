@@ -194,6 +194,10 @@ struct id128 replica_cluster(const struct replica *replica);
 uint64_t replica_applied(const struct replica *replica);
 /* Cluster time: now on the leader, as of its last word elsewhere. */
 uint64_t replica_cluster_ms(const struct replica *replica);
+/* The age of the cluster (T8), for durations that people read. While no leader is heard, this node's clock counts. */
+uint64_t replica_age_ms(const struct replica *replica);
+/* Lets the age follow the clocks. A tick does this. Before replica_apply_log, it adds the time since the node ran. */
+void replica_count_age(struct replica *replica, uint64_t wall);
 /* -1: never heard; 0 on a leader with a quorum. */
 int64_t replica_leader_age_ms(const struct replica *replica);
 uint64_t replica_log_first(const struct replica *replica);

@@ -276,6 +276,7 @@ uint64_t replica_apply_log(struct replica *replica, int64_t quiet_ms)
 
         while (replica->applied < raft_last(replica->raft))
                 (void)apply_next(replica);
+        lock_table_grow_old(replica->table, replica->applied_cluster_ms, replica->age.ms);
         wanted = quiet_ms < 0 ? lock_table_longest_ttl_ms(replica->table) : (uint64_t)quiet_ms;
         if (wanted > 0 || lock_table_quiet_until(replica->table) > replica->applied_cluster_ms)
                 lock_table_be_quiet(replica->table, replica->applied_cluster_ms + wanted);

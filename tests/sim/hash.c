@@ -46,7 +46,7 @@ uint64_t table_hash(const struct lock_table *table)
                 hash = mix_text(hash, lock.owner, strlen(lock.owner));
                 hash = mix_text(hash, lock.principal, strlen(lock.principal));
                 hash = mix_text(hash, (const char *)lock.holder.data, lock.holder.size);
-                hash = mix(mix(mix(hash, lock.token), lock.since_cluster_ms), lock.since_wall_ms);
+                hash = mix(mix(mix(hash, lock.token), lock.since_age_ms), lock.since_wall_ms);
                 hash = mix(mix(mix(hash, lock.session), lock.waiter), lock.slots);
         }
         for (const struct waiter_record *waiter = lock_table_waiter_after(table, 0); waiter; waiter = lock_table_waiter_after(table, waiter->id)) {
@@ -60,7 +60,7 @@ uint64_t table_hash(const struct lock_table *table)
                 hash = mix_text(hash, (const char *)waiter->holder, waiter->holder_size);
                 hash = mix_text(hash, (const char *)waiter->handle.bytes, sizeof(waiter->handle.bytes));
                 hash = mix(mix(mix(hash, waiter->id), waiter->session->id), waiter->seq);
-                hash = mix(mix(mix(hash, waiter->cluster_ms), waiter->wall_ms), waiter->period_ms);
+                hash = mix(mix(mix(hash, waiter->age_ms), waiter->wall_ms), waiter->period_ms);
                 hash = mix(hash, waiter->slots);
         }
         while (lock_table_next_session(table, session.id, &session)) {

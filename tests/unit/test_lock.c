@@ -134,7 +134,7 @@ START_TEST(free_lock_is_granted_and_its_token_is_the_index)
         ck_assert(lock_table_find(table, &name, &view));
         ck_assert_str_eq(view.owner, "alice");
         ck_assert_uint_eq(view.token, 42);
-        ck_assert_uint_eq(view.since_cluster_ms, 420);
+        ck_assert_uint_eq(view.since_age_ms, 420);
 }
 END_TEST
 
