@@ -129,6 +129,7 @@ static bool choose_address(struct attempt *attempt, const char *local_host, cons
         struct entered *entered = attempt->entered;
 
         entered->address[0] = 0;
+        (void)snprintf(entered->local_host, sizeof(entered->local_host), "%s", local_host);
         (void)snprintf(address.host, sizeof(address.host), "%s", local_host);
         if (attempt->enter->only_asks || proof->is_local || address_is_local(&address))
                 return true;
@@ -332,7 +333,7 @@ enum enter_outcome enter_cluster(const struct enter *enter, struct entered *ret_
         struct attempt attempt = { .enter = enter, .entered = ret_entered, .begin = clock_monotonic_ms(), .outcome = ENTER_FAILED };
         int r;
 
-        ret_entered->incarnation = incarnation_of(enter->key);
+        ret_entered->incarnation = enter->incarnation ? *enter->incarnation : incarnation_of(enter->key);
         set_code_node(&attempt);
         r = start(&attempt);
         if (r >= 0) {

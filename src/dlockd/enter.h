@@ -16,6 +16,7 @@ struct enter {
         struct invite_code code;
         const struct tls_key *key;           /* of the new node */
         bool only_asks;                      /* what the cluster says to this key. The code has no secret then, so nobody is let in */
+        const struct id128 *incarnation;     /* only_asks: of the node that has the key; NULL: not known */
         const char *state_directory, *config_directory;      /* of the nodes of this host */
 };
 
@@ -24,6 +25,7 @@ struct entered {
         struct bytes members;
         struct id128 incarnation;
         char address[LIMIT_ADDRESS_BYTES + 16];      /* of the new node; "": on the loopback address of its number */
+        char local_host[LIMIT_HOST_BYTES + 1];       /* the address of this host that reaches the cluster */
         char member[LIMIT_NODE_NAME_BYTES + 1];      /* the node that let it in, */
         char join[LIMIT_ADDRESS_BYTES + 16];         /* and its address */
         struct config neighbour;             /* NO_ADDRESS: the node that listens there; its name "": it is another process */

@@ -18,6 +18,7 @@
 #include "dlockd/daemon.h"
 #include "dlockd/failure.h"
 #include "dlockd/join.h"
+#include "dlockd/known.h"
 #include "dlockd/notify.h"
 #include "dlockd/rescue.h"
 
@@ -40,6 +41,8 @@ static const char usage[] =
         "                           \"dlockctl join\" runs this and starts the node\n"
         "      --state-dir=DIR      with --join: make the node's directory in DIR (default\n"
         "                           /var/lib/dlock)\n"
+        "      --known              with --join and a node of this host: print what that\n"
+        "                           cluster knows of the node, and change nothing\n"
         "      --restore=FILE       make a new cluster from a backup, in an empty state\n"
         "                           directory, and exit\n"
         "      --recover            make a new cluster from the database of this node,\n"
@@ -65,6 +68,7 @@ struct arguments {
         bool check_only, quiet;
         const char *join;                    /* the address of a member */
         const char *state_directory;
+        bool known;
         const char *restore;                 /* the backup */
         bool recover, accept_loss;
         uint64_t tokens_above;
@@ -116,13 +120,14 @@ static int check_join(const struct arguments *arguments)
 
 static int read_arguments(int argc, char **argv, struct arguments *arguments)
 {
-        enum { CHECK_CONFIG = 256, JOIN, STATE_DIR, RESTORE, RECOVER, TOKENS_ABOVE, GRANTS_AFTER, ACCEPT_LOSS, VERSION };
+        enum { CHECK_CONFIG = 256, JOIN, STATE_DIR, KNOWN, RESTORE, RECOVER, TOKENS_ABOVE, GRANTS_AFTER, ACCEPT_LOSS, VERSION };
         static const struct option options[] = {
                 { "config-dir", required_argument, NULL, 'c' },
                 { "check-config", no_argument, NULL, CHECK_CONFIG },
                 { "quiet", no_argument, NULL, 'q' },
                 { "join", required_argument, NULL, JOIN },
                 { "state-dir", required_argument, NULL, STATE_DIR },
+                { "known", no_argument, NULL, KNOWN },
                 { "restore", required_argument, NULL, RESTORE },
                 { "recover", no_argument, NULL, RECOVER },
                 { "tokens-above", required_argument, NULL, TOKENS_ABOVE },
@@ -151,6 +156,9 @@ static int read_arguments(int argc, char **argv, struct arguments *arguments)
                         break;
                 case STATE_DIR:
                         arguments->state_directory = optarg;
+                        break;
+                case KNOWN:
+                        arguments->known = true;
                         break;
                 case RESTORE:
                         arguments->restore = optarg;
@@ -191,7 +199,11 @@ static int read_arguments(int argc, char **argv, struct arguments *arguments)
                 return misused("--accept-loss alone: expected --restore or --recover with it");
         if (arguments->state_directory && !arguments->join)
                 return misused("--state-dir without --join: expected both");
-        if (!arguments->join)
+        if (arguments->known && !arguments->join)
+                return misused("--known without --join: expected both");
+        if (arguments->known && check_join(arguments) >= 0)
+                return EXIT_USAGE;
+        if (!arguments->join || arguments->known)
                 return read_operands(argc - optind, argv + optind, arguments);
         return argc > optind ? misused("--join with a node: the cluster chooses its name") : check_join(arguments);
 }
@@ -341,6 +353,18 @@ static int check(const struct arguments *arguments)
 }
 
 /* The exit status. */
+static int join(const struct arguments *arguments)
+{
+        const struct join wish = {
+                .address = arguments->join,
+                .config_directory = arguments->directory,
+                .state_directory = arguments->state_directory ? arguments->state_directory : "/var/lib/dlock",
+        };
+
+        return arguments->known ? known_run(&wish, arguments->instance) : join_run(&wish);
+}
+
+/* The exit status. */
 static int rescue(const struct arguments *arguments)
 {
         struct config config;
@@ -381,8 +405,7 @@ int main(int argc, char **argv)
         if (arguments.check_only)
                 return check(&arguments);
         if (arguments.join)
-                return join_run(&(struct join){ .address = arguments.join, .config_directory = arguments.directory,
-                                                .state_directory = arguments.state_directory ? arguments.state_directory : "/var/lib/dlock" });
+                return join(&arguments);
         notify_use_journal();
         (void)signal(SIGPIPE, SIG_IGN);
         (void)signal(SIGUSR2, SIG_IGN);              /* until the node handles it (on_host_stops) */
