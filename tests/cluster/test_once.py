@@ -5,7 +5,7 @@ import signal
 import subprocess
 
 from kinds import takes_long
-from nodes import DLOCKCTL, DLOCKD, PATIENCE, Cluster, wait_until
+from nodes import BUILD, DLOCKCTL, DLOCKD, PATIENCE, Cluster, wait_until
 from test_run import HELD, UNKNOWN, Run, environment_of, one_line, owner, run
 from test_tool import tool
 from test_upgrade import released
@@ -63,6 +63,29 @@ def test_a_run_uses_up_its_period_when_it_begins_whatever_becomes_of_it_and_of_t
         job.process.stdin.close()
         assert job.process.wait(PATIENCE) == 6
         wait_until(lambda: owner(cluster) is None, "it is released")
+        assert run(cluster, *JOB) == SKIPPED
+
+
+def power_cut(cluster, *hours):
+    """The wall clock of each node is so far ahead afterwards."""
+    for node in cluster.nodes:
+        node.kill()
+    for node, ahead in zip(cluster.nodes, hours):
+        node.environment |= {"LD_PRELOAD": str(BUILD / "tests/wall_clock.so"), "WALL_CLOCK": str(3600 * ahead),
+                             "ASAN_OPTIONS": "verify_asan_link_order=0"}
+        node.start()
+    cluster.wait_until_equal()
+
+
+def test_a_period_counts_an_outage_but_not_one_wrong_clock():
+    with Cluster() as cluster:
+        assert run(cluster, *JOB) == DONE
+        for node in cluster.nodes:
+            wait_until(lambda node=node: node.sql("SELECT * FROM period"), "the run is in the base")
+        power_cut(cluster, 24, 0, 0)
+        assert run(cluster, *JOB) == SKIPPED
+        power_cut(cluster, 24, 24, 24)
+        assert run(cluster, *JOB) == DONE
         assert run(cluster, *JOB) == SKIPPED
 
 

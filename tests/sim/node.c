@@ -9,6 +9,12 @@ uint64_t node_clock(const struct sim *sim, const struct sim_node *node)
         return node->clock_base + (sim->now - node->clock_origin) / MS * node->clock_rate / 1000;
 }
 
+/* In a random run it is another one after each start. */
+static uint64_t wall_clock(const struct sim *sim, const struct sim_node *node)
+{
+        return sim->script ? UINT64_C(1700000000000) + sim->now / MS + node->wall_ahead_ms : node_clock(sim, node) + 5;
+}
+
 void node_start(struct sim *sim, struct sim_node *node)
 {
         node->life++;
@@ -110,7 +116,7 @@ void node_turn(struct sim *sim, struct sim_node *node)
         watch_commit(sim, node);
         if (sim->script)
                 script_mind_timer(node);
-        replica_tick(node->replica, now, now + 5);
+        replica_tick(node->replica, now, wall_clock(sim, node));
         replica_turn(node->replica);
         carry_out(sim, node);
         replica_apply(node->replica);

@@ -61,6 +61,13 @@ static bool be_paused(struct sim *sim, const struct words *words)
         return true;
 }
 
+static bool set_clock(struct sim *sim, const struct words *words)
+{
+        (void)sim;
+        words->n->wall_ahead_ms = words->number;
+        return true;
+}
+
 static bool time_out(struct sim *sim, const struct words *words)
 {
         if (!words->n->replica)
@@ -310,6 +317,7 @@ const struct sentence sentences_node[] = {
         { "node N is killed but its writes stay", DO, be_killed_late },
         { "node N is asked to stop", DO, be_asked_to_stop },
         { "node N is paused for # ms", DO, be_paused },
+        { "the clock of node N is # ms ahead", DO, set_clock },
         { "node N times out", DO, time_out },
         { "node N loses its disk", DO, be_emptied },
         { "node N runs on a copy of the disk of node M", DO, runs_on_a_copy },

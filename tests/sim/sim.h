@@ -85,6 +85,7 @@ struct sim_node {
         struct disk disk;
         uint64_t clock_origin, clock_base;   /* local = base + (now - origin) * rate / 1000 */
         uint64_t clock_rate;
+        uint64_t wall_ahead_ms;              /* in a scenario: its wall clock is wrong by so much */
         uint64_t paused_until;
         bool turn_wanted, leaving, stopped;
         bool awake;                          /* in a scenario: its election timer runs */
