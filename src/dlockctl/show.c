@@ -1,6 +1,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "break.h"
 #include "last_hold.h"
 #include "tool.h"
 #include "waiting.h"
@@ -56,7 +57,7 @@ static void print_life(const struct dlock_row *row)
         (void)printf("\n");
 }
 
-static void print_hold(const struct dlock_row *row)
+static void print_hold(const struct tool *tool, const struct dlock_row *row)
 {
         char held[48], since[48], host[WHO_SIZE];
 
@@ -64,6 +65,12 @@ static void print_hold(const struct dlock_row *row)
         (void)printf("  %-8s%" PRIu64 "\n", "token", row->token);
         (void)printf("  %-8s%s, for %s\n", "since", tool_time(row->since_wall_ms, since), tool_duration(row->held_ms, held));
         print_life(row);
+        if (row->broken) {
+                (void)printf("  %-8s", "free");
+                break_print_when(row);
+                (void)printf("\n");
+                break_print_command(tool, row, "          ");
+        }
         print_line("user", row->user);
         print_line("host", who_host(row->host, row->host_verified, host));
         if (row->host_verified == DLOCK_HOST_REMOVED && row->session == 0)
@@ -102,7 +109,7 @@ static void print_page(const struct tool *tool, const struct dlock_answer *answe
         for (size_t i = 0; i < answer->count; i++) {
                 if (row[i].slots != 0)
                         (void)printf("\n");
-                print_hold(&row[i]);
+                print_hold(tool, &row[i]);
                 if (row[i].slots == 0 && row[i].waiting > 0)
                         (void)printf("  %-8s%" PRIu32 "\n", "waiting", row[i].waiting);
         }

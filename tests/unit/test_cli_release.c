@@ -100,14 +100,26 @@ END_TEST
 
 START_TEST(break_finds_the_hold_and_tells_which_it_was)
 {
-        cli_run("break --reason 'it hangs' db", HELD_BY({ .lock = "db", .owner = "ann", .token = 7 }), TO(BREAK, YES, .token = 7));
-        cli_said(0, "db: broken, token 7; it is free now, or when its lease expires\n");
-        cli_asked("show db consistent\nbreak db token=7 note=it hangs\n");
-        cli_run("break --now --token 7 --reason 'it hangs' db", TO(BREAK, YES, .token = 7));
+        const struct cli_reply broken = TO(BREAK, YES, .token = 7), delayed = TO(SHOW, YES, .free_in_ms = 4000);
+        const struct cli_reply lease = HELD_BY({ .lock = "db", .owner = "ann", .token = 7, .session = 7, .ttl_ms = 3600000,
+                                                 .delay_ms = 60000, .expires_ms = 600000, .lease = true, .broken = true });
+
+        cli_run("break --reason 'it hangs' db", HELD_BY({ .lock = "db", .owner = "ann", .token = 7 }), broken, TO(SHOW, YES));
         cli_said(0, "db: free, token 7 was broken\n");
-        cli_asked("break db token=7 now note=it hangs\n");
-        cli_run("--json break --token 7 --reason 'it hangs' db", TO(BREAK, YES, .token = 7));
-        cli_said(0, "{\"broken\":true,\"token\":7,\"owner\":null}\n");
+        cli_asked("show db consistent\nbreak db token=7 note=it hangs\nshow db\n");
+        cli_run("break --now --token 7 --reason 'it hangs' db", broken, delayed);
+        cli_said(0, "db: free in 4.0 s (lock-delay), token 7 was broken\n");
+        cli_asked("break db token=7 now note=it hangs\nshow db\n");
+        cli_run("break --token 7 --reason 'it hangs' db", broken, lease);
+        cli_said(0, "db: broken, token 7; it is free in 11 min, or earlier if its holder releases it\n"
+                    "If the holder is dead, free it now (a lock-delay of 60 s follows):\n"
+                    "  dlockctl break --now --token 7 --reason 'it hangs' db\n");
+        cli_run("break --token 7 --reason 'it hangs' db", broken, HELD_BY({ .lock = "db", .owner = "bob", .token = 9 }));
+        cli_said(0, "db: broken, token 7; now bob holds it\n");
+        cli_run("break --token 7 --reason 'it hangs' db", broken, TO(SHOW, UNKNOWN));
+        cli_said(0, "db: broken, token 7; dlockctl show tells when it is free\n");
+        cli_run("--json break --token 7 --reason 'it hangs' db", broken, lease);
+        cli_said(0, "{\"broken\":true,\"token\":7,\"owner\":null,\"free_in_ms\":660000}\n");
 }
 END_TEST
 
