@@ -10,7 +10,7 @@ const char list_details[] =
         "\n"
         "PREFIX limits the list to locks whose names begin with it.\n"
         "On a terminal, each line shows the lock, the user and host that hold it, since\n"
-        "when, and the note. Long texts are cut to the width of the terminal.\n"
+        "when, how many clients wait, and the note. Long texts are cut to fit.\n"
         "A host with a question mark is what the client reported: no node verified it.\n"
         "In a pipe, each line has LOCK, OWNER (the client id), TOKEN, HELD, SINCE,\n"
         "SESSION, TTL, LEFT, WAITING and HOLDERS.\n"
@@ -71,16 +71,18 @@ static void print_page(const struct dlock_answer *answer, bool first)
 
 static void print_page_for_people(const struct tool *tool, const struct dlock_answer *answer)
 {
-        static const char *const titles[] = { "LOCK", "HOLDER", "SINCE", "NOTE", NULL };
+        static const char *const titles[] = { "LOCK", "HOLDER", "SINCE", "WAITING", "NOTE", NULL };
         struct table table = { .titles = titles, .whole = 3 };
-        char who[WHO_SIZE], host[WHO_SIZE], since[48];
+        char who[WHO_SIZE], host[WHO_SIZE], since[48], waiting[16];
 
         for (size_t i = 0; i < answer->count; i++) {
                 const struct dlock_row *row = &answer->rows[i];
 
                 (void)tool_time(row->since_wall_ms, since);
                 since[sizeof("2026-12-19 18:00") - 1] = 0;       /* seconds do not matter here */
-                table_add(&table, (const char *const[]){ row->lock, who_format(row->user, who_host(row->host, row->host_verified, host), who), since, row->note });
+                (void)who_format(row->user, who_host(row->host, row->host_verified, host), who);
+                (void)snprintf(waiting, sizeof(waiting), "%" PRIu32, row->waiting);
+                table_add(&table, (const char *const[]){ row->lock, who, since, waiting, row->note });
         }
         table_print(&table, tool->wide ? 0 : table_terminal_columns());
 }

@@ -2,6 +2,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <poll.h>
 #include <signal.h>
 #include <string.h>
 #include <unistd.h>
@@ -122,6 +123,19 @@ static bool open_missing(void)
         return complete;
 }
 
+static bool changes(const struct tool *tool)
+{
+        return tool->command && tool->command->changes && !tool->lists && !tool->print;
+}
+
+/* As in "dlockctl list | head". */
+static bool reader_has_left(void)
+{
+        struct pollfd out = { .fd = STDOUT_FILENO };
+
+        return errno == EPIPE || (poll(&out, 1, 0) > 0 && (out.revents & (POLLERR | POLLHUP)));
+}
+
 /* Whoever does not get to read "granted" must not take it for "nothing has happened". */
 static int flush(const struct tool *tool, int code)
 {
@@ -134,7 +148,9 @@ static int flush(const struct tool *tool, int code)
         if (fflush(stdout) == 0 && !failed)
                 return code;
         problem = errno ? strerror(errno) : "standard output fails";
-        if (tool->command && tool->command->changes && code == EXIT_YES)
+        if (!changes(tool) && reader_has_left())
+                return code;
+        if (changes(tool) && code == EXIT_YES)
                 return tool_fail(EXIT_UNKNOWN, "%s succeeded, but the answer cannot be written: %s", tool->command->name, problem);
         return tool_fail(EXIT_USAGE, "cannot write the answer: %s", problem);
 }
@@ -155,8 +171,8 @@ int main(int argc, char **argv)
         if (!complete && code <= EXIT_YES && !(code < 0 && tool.command->kind == COMMAND_RUN))
                 return tool_fail(tool.command && tool.command->kind == COMMAND_HOLD ? EXIT_USAGE_BESIDE : EXIT_USAGE, "standard output is closed: expected an open one, such as /dev/null");
         if (code < 0) {
-                /* A pipe that nobody reads any more ends a list; the outcome of a change is still told by the exit status. */
-                if (tool.command->changes)
+                /* The exit status tells the outcome, also if nobody reads. Commands that start others keep the signal. */
+                if (!(tool.command->kind & (COMMAND_RUN | COMMAND_WATCH)))
                         (void)signal(SIGPIPE, SIG_IGN);
                 code = tool.command->run(&tool, operands);
         }

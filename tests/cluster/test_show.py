@@ -34,7 +34,7 @@ def test_a_list_fits_its_terminal_and_names_who_and_where():
     with Cluster(followers=0) as cluster:
         take(cluster, "--note", "moves all tables of the shop to the new disks, which takes a while", "a/lock/with/quite/a/long/name")
         lines = on_terminal(cluster, "list").splitlines()
-        assert lines[0].split() == ["LOCK", "HOLDER", "SINCE", "NOTE"] and len(lines) == 2 and all(len(line) <= 80 for line in lines), lines
+        assert lines[0].split() == ["LOCK", "HOLDER", "SINCE", "WAITING", "NOTE"] and len(lines) == 2 and all(len(line) <= 80 for line in lines), lines
         wide = on_terminal(cluster, "list", columns=200)
         assert f"@{socket.gethostname()} " in wide and "which takes a while\n" in wide, wide
         assert on_terminal(cluster, "list", "--wide") == wide

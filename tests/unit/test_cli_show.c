@@ -105,6 +105,9 @@ START_TEST(show_tells_that_a_lease_is_broken)
                     "  token   7\n"
                     "  since   2023-11-14 22:13:20, for 0.0 s\n"
                     "  lease   of 60 min; broken: it cannot be renewed\n"
+                    "  free    in up to 60 min, or earlier if its holder releases it\n"
+                    "          If the holder is dead, free it now:\n"
+                    "            dlockctl break --now --token 7 --reason 'its holder is dead' db\n"
                     "  user    uid:1000\n"
                     "as of entry 30, leader heard 12 ms ago\n");
         cli_run("--json show db", held, TO(QUEUE, YES));
@@ -247,21 +250,21 @@ END_TEST
 
 START_TEST(list_fits_a_terminal)
 {
-        const struct cli_reply rows = TO(LIST, YES, .ROWS({ .lock = "backup", .owner = "ann", .token = 7, .host = "web1", .note = "nightly" }, { .lock = "x", .owner = "eve", .token = 11 }));
+        const struct cli_reply rows = TO(LIST, YES, .ROWS({ .lock = "backup", .owner = "ann", .token = 7, .host = "web1", .note = "nightly" }, { .lock = "x", .owner = "eve", .token = 11, .waiting = 3 }));
         const struct cli_reply long_rows = TO(LIST, YES, .ROWS({ .lock = "a/very/long/name/of/a/lock/that/nobody/types", .owner = "ann", .token = 7, .host = "db-1.internal.example",
                                                                  .note = "moves all tables of the shop to the new disks" }));
 
         on_terminal = true;
         cli_run("list", rows, TO(STATUS, YES, .state = &follows));
-        cli_said(0, "LOCK    HOLDER         SINCE             NOTE\n"
-                    "backup  uid:1000@web1  2023-11-14 22:13  nightly\n"
-                    "x       uid:1000       2023-11-14 22:13\n");
+        cli_said(0, "LOCK    HOLDER         SINCE             WAITING  NOTE\n"
+                    "backup  uid:1000@web1  2023-11-14 22:13  0        nightly\n"
+                    "x       uid:1000       2023-11-14 22:13  3\n");
         cli_run("list", long_rows, TO(STATUS, YES, .state = &follows));
-        cli_said(0, "LOCK                 HOLDER               SINCE             NOTE\n"
-                    "a/very/long/name...  uid:1000@db-1.in...  2023-11-14 22:13  moves all tables ...\n");
+        cli_said(0, "LOCK              HOLDER            SINCE             WAITING  NOTE\n"
+                    "a/very/long/n...  uid:1000@db-1...  2023-11-14 22:13  0        moves all tabl...\n");
         cli_run("list --wide", long_rows, TO(STATUS, YES, .state = &follows));
-        cli_said(0, "LOCK                                          HOLDER                          SINCE             NOTE\n"
-                    "a/very/long/name/of/a/lock/that/nobody/types  uid:1000@db-1.internal.example  2023-11-14 22:13  moves all tables of the shop to the new disks\n");
+        cli_said(0, "LOCK                                          HOLDER                          SINCE             WAITING  NOTE\n"
+                    "a/very/long/name/of/a/lock/that/nobody/types  uid:1000@db-1.internal.example  2023-11-14 22:13  0        moves all tables of the shop to the new disks\n");
 }
 END_TEST
 
