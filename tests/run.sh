@@ -2,7 +2,7 @@
 # make run: a leader and two followers on loopback in a scratch directory, shown at work; no systemd, no root.
 # With a terminal they stay until Enter is pressed; without one they stop at the end of the show.
 set -eu
-build=${BUILD:-build}
+build=$(cd "${BUILD:-build}" && pwd)
 here=$(mktemp -d "${TMPDIR:-/tmp}/dlock-run-XXXXXX")
 pids=
 
@@ -30,8 +30,8 @@ start() { # NAME INI ADDRESS ROLE...
         pids="$pids $!"
 }
 
-show() { # prints a command as a person would type it, then runs it; its status is part of the show
-        printf '\n$ %s\n' "$*" | sed "s|$here/||g"
+show() { # prints a command so that it can be typed in any directory, then runs it; its status is part of the show
+        printf '\n$ %s\n' "$build/$*"
         status=0
         "$build/$@" || status=$?
         [ "$status" = 0 ] || echo "(exit status $status)"
@@ -55,18 +55,19 @@ for node in "$leader" "$one" "$two"; do
 done
 
 echo "A leader and two followers run in $here."
+# The user's own state should not remember a cluster that is gone in a minute.
+printf '\n$ export XDG_STATE_HOME=%s\n' "$XDG_STATE_HOME"
 show dlockctl --server "$one" status
-show dlockctl --server "$one" --client alice preempt backup
+show dlockctl --server "$one" --client alice lock backup
 show dlockctl --server "$two" check backup
-show dlockctl --server "$two" --client bob preempt backup
-show dlockctl --server "$leader" --client bob release backup
+show dlockctl --server "$two" --client bob lock backup
+show dlockctl --server "$leader" --client bob unlock backup
 show dlockctl --server "$leader" list
-show dlockctl --server "$two" --client alice release backup
+show dlockctl --server "$two" --client alice unlock backup
 show dlockctl --server "$one" check backup
 show dlockctl --server "$leader" history backup
 show dlockctl --server "$two" run backup echo working
 if [ -t 0 ]; then
-        # With a state of its own: the user's own one should not remember a cluster that is gone in a minute.
         printf '\nTry it yourself in another terminal:\n  export XDG_STATE_HOME=%s DLOCK_SERVER=%s\n  %s/dlockctl status\nEnter stops the nodes and removes %s. ' \
                 "$XDG_STATE_HOME" "$one" "$build" "$here"
         read -r _ || :

@@ -162,10 +162,17 @@ static void addresses_describe(const struct config_key *key, char text[256])
 
 const struct config_kind config_kind_addresses = { addresses_parse, addresses_format, addresses_describe };
 
+static bool is_list(const char *text)
+{
+        return *text != '/' && strpbrk(text, ",; \t");
+}
+
 static bool one_address_parse(const struct config_key *key, const char *text, struct config *config, char wrong[CONFIG_WRONG_BYTES])
 {
         struct address address;
 
+        if (is_list(text))
+                return refuse(wrong, text, "this key takes one address; 0.0.0.0 or [::] stands for all of this host");
         if (!address_take(key, text, &address, wrong))
                 return false;
         if (address.kind == ADDRESS_UNIX)
@@ -191,6 +198,8 @@ static bool advertise_parse(const struct config_key *key, const char *text, stru
         struct address address = { .kind = ADDRESS_TCP };
         bool none = strcasecmp(text, "none") == 0;
 
+        if (is_list(text))
+                return refuse(wrong, text, "this key takes one address");
         if (!none && !address_take(key, text, &address, wrong))
                 return false;
         config->has_advertise = !none;

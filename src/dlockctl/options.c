@@ -186,35 +186,52 @@ static const struct command *command_among(const struct reader *reader)
         return command;
 }
 
-/* Words of flock, etcdctl, consul, redis-cli and systemctl. NULL: dlockctl has no such command, and nobody means one that is spelled like it. */
+/* Words of other tools, such as etcdctl, consul, redis-cli, terraform and systemctl. Each has a space on both sides. */
 static const struct {
-        const char *typed, *word;
+        const char *meant;                   /* NULL: dlockctl has no such command, and none that is spelled like it is meant */
+        const char *typed;
 } words_elsewhere[] = {
-        { "acquire", "lock" }, { "add", "invite" }, { "elect", "observe" },
-        { "endpoint", "status" }, { "exec", "run" }, { "extend", "renew" },
-        { "health", "status" }, { "info", "status" }, { "keepalive", "renew" },
-        { "keys", "list" }, { "lease", "renew" }, { "log", "history" },
-        { "ls", "list" }, { "monitor", "watch" }, { "ping", "status" },
-        { "ps", "list" }, { "save", "backup" }, { "snapshot", "backup" },
-        { "stop", NULL },
-        { "version", "--version" },
+        { "backup", " dump export save snapshot " },
+        { "break", " force force-release force-unlock forceunlock kill revoke steal " },
+        { "history", " audit events log logs " },
+        { "invite", " add add-member add-node member-add " },
+        { "list", " keys list-locks locks ls ps " },
+        { "lock", " acquire take try-lock trylock " },
+        { "members", " hosts list-members list-nodes list-peers member-list node nodes peers servers " },
+        { "metrics", " stats " },
+        { "observe", " elect " },
+        { "remove", " force-leave leave member-remove remove-node remove-peer " },
+        { "remove (for a node) or unlock (for a lock)", " del delete rm " },
+        { "renew", " extend keep-alive keepalive lease refresh " },
+        { "run", " exec " },
+        { "show", " describe get holder inspect owner queue waiters who " },
+        { "status", " cluster endpoint health info leader ping state " },
+        { "transfer", " failover move-leader step-down stepdown transfer-leader " },
+        { "unlock", " free " },
+        { "watch", " monitor tail " },
+        { "--version", " version " },
+        { "dlockd --restore", " restore " },
+        { "dlockd --recover", " recover " },
+        { "systemctl start dlock-leader", " bootstrap init start " },
+        { NULL, " stop " },
 };
 
 static int unknown_command(const struct command *commands, const char *name)
 {
-        char typed[32];
+        char typed[32], spaced[34];
         struct spelling_guess guess = { .typed = typed };
 
         (void)snprintf(typed, sizeof(typed), "%s", name);
         for (char *letter = typed; *letter; letter++)
-                *letter = (char)tolower((unsigned char)*letter);
+                *letter = (char)(*letter == '_' ? '-' : tolower((unsigned char)*letter));
+        (void)snprintf(spaced, sizeof(spaced), " %s ", typed);
         for (const struct command *command = commands; command->name; command++) {
                 spelling_compare(&guess, command->name);
                 spelling_compare(&guess, command->other_name);
         }
         for (size_t i = 0; i < sizeof(words_elsewhere) / sizeof(words_elsewhere[0]); i++)
-                if (strcmp(words_elsewhere[i].typed, typed) == 0)
-                        guess.word = words_elsewhere[i].word;
+                if (strstr(words_elsewhere[i].typed, spaced))
+                        guess.word = words_elsewhere[i].meant;
         if (guess.word)
                 return tool_fail(EXIT_USAGE, "unknown command %s: did you mean %s?", name, guess.word);
         return tool_fail(EXIT_USAGE, "unknown command %s: dlockctl --help lists the commands", name);
@@ -295,6 +312,10 @@ static int unknown_name(const struct reader *reader)
         }
         if (matches > 1)
                 return tool_fail(EXIT_USAGE, "ambiguous option --%s: dlockctl %s lists the options", typed, where_help_is(tool));
+        if (elsewhere && elsewhere->value == OPTION_FORCE && tool->command && tool->command->kind == COMMAND_UNLOCK)
+                return tool_fail(EXIT_USAGE, "unlock has no --force: expected dlockctl break --reason TEXT NAME");
+        if (elsewhere && elsewhere->value == OPTION_FORCE && tool->command && tool->command->kind == COMMAND_BREAK)
+                return tool_fail(EXIT_USAGE, "break has no --force: did you mean --now?");
         if (elsewhere) {
                 (void)snprintf(typed, sizeof(typed), "--%s", elsewhere->name);
                 return misplaced_option(reader, elsewhere, typed);

@@ -291,6 +291,14 @@ START_TEST(words_of_other_tools_are_understood)
                 { "snapshot save x", "did you mean backup?" },
                 { "lease keep-alive 7", "did you mean renew?" },
                 { "version", "did you mean --version?" },
+                { "nodes", "unknown command nodes: did you mean members?" },
+                { "leave", "did you mean remove?" },
+                { "force-unlock db", "did you mean break?" },
+                { "force_unlock db", "did you mean break?" },
+                { "help locks", "did you mean list?" },
+                { "restore file", "did you mean dlockd --restore?" },
+                { "unlock --force db", "expected dlockctl break --reason TEXT NAME" },
+                { "break --force db", "did you mean --now?" },
                 /* Not evict, nor show. */
                 { "elect x", "did you mean observe?" },
                 { "stop x", "unknown command stop: dlockctl --help lists the commands" });

@@ -1,0 +1,72 @@
+"""What the programs print is true, and its commands can be typed. Readers may stop reading."""
+import os
+import pty
+import re
+import subprocess
+
+from asking import shown, take
+from nodes import BUILD, DLOCKCTL, PATIENCE, ROOT, Cluster
+from test_rescue import dlockd
+from test_tool import tool, variables_of
+
+
+def test_a_broken_lease_tells_when_its_lock_is_free_and_which_command_frees_it_now():
+    name = "-it's a $(lock)"
+    with Cluster(followers=1) as cluster:
+        variables = variables_of(cluster, cluster.directory) | {"PATH": f"{BUILD}:{os.environ['PATH']}"}
+        for node, when in zip(cluster.nodes, (r"free +in (59|60) min", r"free +in up to 60 min"), strict=True):
+            for teller in ("break", "show"):
+                take(cluster, "--ttl", "1h", "--lock-delay", "0", "--", name)
+                out = tool(cluster, "break", "--reason", "it's stuck", "--", name, server=node.address)[1]
+                if teller == "show":
+                    out = tool(cluster, "show", "--", name, server=node.address)[1]
+                command = re.search(r"dlockctl break --now .*", out)
+                assert command and re.search(when, out), out
+                done = subprocess.run(command[0], shell=True, env=variables, capture_output=True, text=True, check=True)
+                assert done.stdout.startswith(f"{name}: free, token "), done
+        take(cluster, "--ttl", "1h", "--lock-delay", "5min", "db")
+        assert re.match(r"db: free in [45] min", tool(cluster, "break", "--now", "--reason", "dead", "db")[1])
+        assert shown(cluster, "db")["free_in_ms"] > 0
+
+
+def test_commands_that_only_read_are_quiet_at_a_closed_pipe():
+    with Cluster(followers=0) as cluster:
+        for number in range(10):
+            take(cluster, *(f"{number}/{part}/{'x' * 200}" for part in range(8)))
+        commands = ["list", "list --wide", "--json list", "history", "status", "members", "metrics", "whoami", "top --once",
+                    "watch", "invite --list", "show free", "check free"]
+        for is_ignored in (False, True):
+            for command in commands + ["--help"] * is_ignored:
+                read, write = os.pipe()
+                os.close(read)
+                # Python ignores SIGPIPE, and so do services of systemd.
+                done = subprocess.run([DLOCKCTL, *command.split()], stdout=write, stderr=subprocess.PIPE, timeout=PATIENCE,
+                                      env=variables_of(cluster, cluster.directory), restore_signals=not is_ignored, check=False)
+                os.close(write)
+                assert (done.returncode, done.stderr) == (command.endswith("free"), b""), done
+
+
+def test_a_key_for_one_address_says_so_about_two():
+    with Cluster(followers=0) as cluster:
+        node = cluster.node("follower-1", [cluster.leader.peer])
+        for key in ("[listen]\npeers", "[peer]\nadvertise"):
+            for between in (", ", ",", " ", "; "):
+                (node.config / "follower.ini").write_text(f"{key} = 127.0.0.1:7402{between}127.0.0.2:7402\n")
+                status, _, error = dlockd(node, "--check-config")
+                assert status != 0 and "takes one address" in error and "comma" not in error, error
+
+
+def test_the_commands_that_make_run_shows_can_be_typed():
+    keyboard, terminal = pty.openpty()
+    with subprocess.Popen(["tests/run.sh"], cwd=ROOT, stdin=terminal, stdout=subprocess.PIPE, text=True,
+                          env=os.environ | {"BUILD": str(BUILD)}) as show:
+        try:
+            lines = iter(show.stdout.readline, "")
+            commands = [line[2:] for line in iter(lambda: next(lines), "Try it yourself in another terminal:\n") if line[:2] == "$ "]
+            script = "".join(f"{command.strip()} >/dev/null; echo $?\n" for command in commands)
+            done = subprocess.run(["sh", "-c", script], cwd="/", capture_output=True, text=True, timeout=PATIENCE, check=False)
+        finally:
+            os.write(keyboard, b"\n")
+    os.close(keyboard)
+    os.close(terminal)
+    assert len(commands) > 5 and set(done.stdout.split()) == {"0", "1"}, (script, done)
