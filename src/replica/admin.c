@@ -81,6 +81,21 @@ static const char *cause_of(const struct admin_request *request, const char *wha
         return cause;
 }
 
+/* M6: a witness serves no clients, so with witnesses alone nobody could invite a node. */
+static bool is_last_server(const struct raft_configuration *configuration, const struct raft_member *member)
+{
+        bool votes = member->standing == RAFT_VOTER;
+
+        for (size_t i = 0; i < configuration->count; i++) {
+                const struct raft_member *other = &configuration->members[i];
+
+                /* A server has no vote for a moment after a clean stop (M5). */
+                if (other != member && !other->witness && !other->guest && (other->standing == RAFT_VOTER || !votes))
+                        return false;
+        }
+        return !member->witness && !member->guest;
+}
+
 static enum admin_outcome remove_member(struct replica *replica, struct waiting_admin *admin, const struct raft_member *member)
 {
         const struct raft_configuration *configuration = raft_configuration(replica->raft);
@@ -89,7 +104,8 @@ static enum admin_outcome remove_member(struct replica *replica, struct waiting_
         if (!member)
                 return admin->request.node == 0 ? ADMIN_NO_SUCH_NODE : configuration->index <= replica->applied ? ADMIN_DONE : 0;
         admin->request.node = member->id;
-        if (member->standing == RAFT_VOTER && raft_configuration_voters(configuration) == 1)
+        if ((member->standing == RAFT_VOTER && raft_configuration_voters(configuration) == 1) ||
+            is_last_server(configuration, member))
                 return ADMIN_LAST_VOTER;
         if (member->standing == RAFT_VOTER && !raft_can_do_without(replica->raft, member->id))
                 return wait_for_links(replica, admin);
