@@ -17,6 +17,8 @@
 #define LIMIT_NOTE_BYTES 255
 /* HOST_NAME_MAX of Linux. */
 #define LIMIT_HOST_BYTES 64
+/* The longest text of an IPv6 address. */
+#define LIMIT_IP_BYTES 45
 /* The longest name of a systemd unit. */
 #define LIMIT_UNIT_BYTES 255
 /* Note, host, unit and pid as bytes: the texts with their sizes, four bytes, and one for the format. */

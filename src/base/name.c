@@ -1,6 +1,8 @@
 #include "base/name.h"
 
 #include <assert.h>
+#include <inttypes.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "base/plain.h"
@@ -128,11 +130,27 @@ size_t principal_user_size(const char *principal)
         return strcspn(principal, "@");
 }
 
-static bool has_same_number(const char *a, const char *b)
+bool principal_has_same_number(const char *a, const char *b)
 {
         size_t size = principal_user_size(a);
 
         return size == principal_user_size(b) && memcmp(a, b, size) == 0;
+}
+
+bool principal_is_remote(const char *principal)
+{
+        return principal_has_same_number(principal, "tcp");
+}
+
+/* A socket for both families has IPv4 addresses as ::ffff:a.b.c.d. */
+static const char *unmapped(const char *address)
+{
+        return strncmp(address, "::ffff:", 7) == 0 ? address + 7 : address;
+}
+
+bool principal_is_from(const char *principal, const char *address)
+{
+        return strncmp(principal, "tcp@", 4) == 0 && strcmp(unmapped(principal + 4), unmapped(address)) == 0;
 }
 
 /* A host that got another name is still the same. */
@@ -140,14 +158,25 @@ static const char *host_tag(const char *principal)
 {
         size_t size = strlen(principal);
 
-        return principal_user_size(principal) == size || size < HOST_TAG_BYTES ? NULL : principal + size - HOST_TAG_BYTES;
+        if (principal_user_size(principal) == size || size < HOST_TAG_BYTES || principal_is_remote(principal))
+                return NULL;
+        return principal + size - HOST_TAG_BYTES;
+}
+
+bool principal_is_of_machine(const char *principal, uint32_t machine)
+{
+        char expected[HOST_TAG_BYTES + 1];
+        const char *tag = host_tag(principal);
+
+        (void)snprintf(expected, sizeof(expected), ".%08" PRIx32, machine);
+        return tag && strcmp(tag, expected) == 0;
 }
 
 size_t principal_said_size(const char *principal)
 {
         const char *tag = host_tag(principal);
 
-        return tag ? (size_t)(tag - principal) : strlen(principal);
+        return tag ? (size_t)(tag - principal) : principal_user_size(principal);
 }
 
 /* The tags of other hosts are hexadecimal. */
@@ -177,6 +206,8 @@ struct principal principal_account(const struct principal *principal)
 
         if (principal_is_guest(principal->text))
                 (void)principal_set(&account, host_tag(principal->text), HOST_TAG_BYTES);
+        else if (principal_is_remote(principal->text))
+                (void)principal_set(&account, principal->text, principal_user_size(principal->text));
         return account;
 }
 
@@ -204,12 +235,12 @@ bool principal_is_same_user(const char *a, const char *b)
 {
         bool is_anywhere = (!host_tag(a) || !host_tag(b)) && !principal_is_guest(a) && !principal_is_guest(b);
 
-        return has_same_number(a, b) && (is_anywhere || is_of_same_host(a, b));
+        return principal_has_same_number(a, b) && (is_anywhere || is_of_same_host(a, b));
 }
 
 bool principal_is_root(const char *principal)
 {
-        return has_same_number(principal, "uid:0");
+        return principal_has_same_number(principal, "uid:0");
 }
 
 bool principal_is_meant(const char *said, const char *principal)
@@ -217,7 +248,7 @@ bool principal_is_meant(const char *said, const char *principal)
         size_t size = strlen(said);
 
         if (said[principal_user_size(said)] == '\0')
-                return has_same_number(said, principal);
+                return principal_has_same_number(said, principal);
         return strncmp(said, principal, size) == 0 && (principal[size] == '\0' || strlen(principal + size) == HOST_TAG_BYTES);
 }
 

@@ -23,7 +23,8 @@ struct client_id {
 };
 
 /* A user: "uid:1000@web1.1a2b3c4d" is number 1000 on the host web1, which the last eight digits tell from any other; "uid:1000" is from before
- * feature level 2, or of a host without a machine id, and is that user of every host but of guests. "tcp" is everybody from elsewhere. */
+ * feature level 2, or of a host without a machine id, and is that user of every host but of guests. "tcp" is everybody
+ * from elsewhere. From feature level 4 on, "tcp@192.0.2.7" also says from which address. */
 struct principal {
         uint8_t size;
         char text[LIMIT_PRINCIPAL_BYTES + 1];
@@ -58,13 +59,20 @@ bool principal_equal(const struct principal *a, const struct principal *b);
 bool principal_is_same_user(const char *a, const char *b);
 /* Of any host. */
 bool principal_is_root(const char *principal);
+/* It came over TCP from another host: from any, or from this address. */
+bool principal_is_remote(const char *principal);
+bool principal_is_from(const char *principal, const char *address);
+/* It is a user of the host whose machine id gives these eight digits. */
+bool principal_is_of_machine(const char *principal, uint32_t machine);
+/* Whatever their hosts are. */
+bool principal_has_same_number(const char *a, const char *b);
 /* The digits of the users of this guest: "uid:1000@web1.g00000k7". Returns tag. */
 #define PRINCIPAL_TAG_BYTES 9
 char *principal_guest_tag(uint64_t node, char tag[PRINCIPAL_TAG_BYTES]);
 /* It is a user of any guest, or of this one. */
 bool principal_is_guest(const char *principal);
 bool principal_is_of_guest(const char *principal, uint64_t node);
-/* Whose limits the user has: its own, or those that all users of a guest share. */
+/* Whose limits the user has: its own, or those that all users of a guest, or all remote clients, share. */
 struct principal principal_account(const struct principal *principal);
 /* Whether principal may act for user, if it may act for others at all. A principal of a guest may do so only for users of the same guest. */
 bool principal_reaches(const char *principal, const char *user);

@@ -1,5 +1,6 @@
 /* admission.c - whom this node lets in: processes that want to link as members, and nodes that ask to join. */
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/cleanup.h"
 #include "base/diag.h"
@@ -85,10 +86,24 @@ static bool is_unheard_newcomer(struct daemon *daemon, struct id128 incarnation)
         return true;
 }
 
+/* K5: guests can read the log. So it gets a hash of the secret of a host, with an address that the host cannot choose. */
+static uint64_t mark_host(uint64_t secret, const char *address)
+{
+        struct bytes bytes = { 0 };
+        struct digest digest;
+
+        bytes_put_u64(&bytes, secret);
+        bytes_put_text8(&bytes, address, strlen(address));
+        tls_digest(bytes.data, bytes.size, &digest);
+        bytes_done(&bytes);
+        return bytes_load_u64(digest.bytes);
+}
+
 void daemon_on_newcomer(void *context, uint64_t cookie, const char *host, const struct link_proof *proof, const void *data, size_t size)
 {
         struct daemon *daemon = context;
         const struct replica_origin origin = { .tag = cookie };
+        struct link_proof seen = *proof;
         struct node_message join;
         struct digest secret;
 
@@ -99,7 +114,10 @@ void daemon_on_newcomer(void *context, uint64_t cookie, const char *host, const 
         if (!join.invited && is_unheard_newcomer(daemon, join.incarnation))
                 peer_hub_complain(daemon->hub, "%s asks from %s to join", join.name, host);
         tls_digest(join.secret, sizeof(join.secret), &secret);
-        replica_enter(daemon->replica, &origin, &join, proof, &secret, daemon->config.allow_insecure);
+        seen.address = host;
+        if (join.host != 0)
+                join.host = mark_host(join.host, host);
+        replica_enter(daemon->replica, &origin, &join, &seen, &secret, daemon->config.allow_insecure);
         daemon_want_turn(daemon);
 }
 

@@ -51,6 +51,7 @@ struct connection {
         uint16_t version;                    /* of the protocol */
         struct client_id client;
         struct principal principal;
+        char address[LIMIT_IP_BYTES + 1];    /* of a client on another host; else "" */
         TAILQ_HEAD(, waiting) waiting;
         size_t waiting_count;
         size_t watches;                      /* of waiting; those that are parked are not counted there */

@@ -10,6 +10,7 @@
 #include "base/cleanup.h"
 #include "base/clock.h"
 #include "config/reader.h"
+#include "dlockd/host.h"
 #include "dlockd/neighbour.h"
 #include "net/loop.h"
 #include "peer/hub.h"
@@ -177,8 +178,10 @@ static void on_join_up(void *context, const struct peer_hello *welcome, const ch
         memcpy(attempt->entered->member, welcome->name, sizeof(welcome->name));
         memcpy(request.secret, enter->code.secret, sizeof(request.secret));
         neighbour_followers(enter->state_directory, welcome->cluster, request.followers);
-        if (welcome->level >= 4)
+        if (welcome->level >= 4) {
                 request.host = mark_host(local_host);
+                request.machine = host_machine();
+        }
         (void)snprintf(request.address, sizeof(request.address), "%.*s", LIMIT_ADDRESS_BYTES, attempt->entered->address);
         node_message_put(&bytes, &request);
         peer_hub_join_send(attempt->hub, bytes.data, bytes.size);

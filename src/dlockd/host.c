@@ -1,6 +1,9 @@
 /* host.c - who uses this node, and from which host. The kernel tells the user. The node tells the host, because a local user could pass for one of
  * another host otherwise. */
+#include "dlockd/host.h"
+
 #include <assert.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 #include <systemd/sd-id128.h>
@@ -9,14 +12,23 @@
 #include "dlockd/connection_internal.h"
 #include "net/owner.h"
 
-void host_find_tag(char tag[PRINCIPAL_TAG_BYTES])
+uint32_t host_machine(void)
 {
         /* The machine id itself is no text for the public. */
         static const sd_id128_t application = SD_ID128_MAKE(5d, 0e, 72, c3, 91, 4f, 4b, 7a, 8e, 26, d0, 13, 6b, f9, a8, 54);
         sd_id128_t id;
 
-        if (sd_id128_get_machine_app_specific(application, &id) >= 0)
-                (void)snprintf(tag, PRINCIPAL_TAG_BYTES, "%02x%02x%02x%02x", id.bytes[0], id.bytes[1], id.bytes[2], id.bytes[3]);
+        if (sd_id128_get_machine_app_specific(application, &id) < 0)
+                return 0;
+        return (uint32_t)id.bytes[0] << 24 | (uint32_t)id.bytes[1] << 16 | (uint32_t)id.bytes[2] << 8 | id.bytes[3];
+}
+
+void host_find_tag(char tag[PRINCIPAL_TAG_BYTES])
+{
+        uint32_t machine = host_machine();
+
+        if (machine != 0)
+                (void)snprintf(tag, PRINCIPAL_TAG_BYTES, "%08" PRIx32, machine);
 }
 
 /* It may change while the node runs. */
@@ -53,6 +65,7 @@ void host_find_user(struct connection *connection)
                 return;
         case OWNER_REMOTE:
                 set_principal(&connection->principal, LOCK_PRINCIPAL_TCP);   /* without TLS, clients on other hosts cannot be told apart */
+                stream_peer_host(connection->stream.fd, connection->address, sizeof(connection->address));
                 return;
         }
         abort();
@@ -73,6 +86,15 @@ static void name_guest(struct principal *principal, const char *tag)
         set_principal(principal, text);
 }
 
+/* K5: the host may become a guest, whose users then keep their client ids. */
+static void name_remote(struct principal *principal, const char *address)
+{
+        char text[LIMIT_PRINCIPAL_BYTES + 1];
+
+        (void)snprintf(text, sizeof(text), LOCK_PRINCIPAL_TCP "@%s", address);
+        set_principal(principal, text);
+}
+
 /* A leader of an older version knows root by "uid:0" alone. A client may have connected before the upgrade, or before this node was a member. */
 struct principal connection_principal(const struct connection *connection)
 {
@@ -85,6 +107,8 @@ struct principal connection_principal(const struct connection *connection)
                 principal.text[principal.size] = 0;
         } else if (is_local(connection) && replica_guest_tag(replica, tag)) {
                 name_guest(&principal, tag);
+        } else if (*connection->address && replica_members(replica)->level >= 4) {
+                name_remote(&principal, connection->address);
         }
         return principal;
 }

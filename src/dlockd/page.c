@@ -9,6 +9,7 @@
 #include "base/clock.h"
 #include "dlockd/outcome.h"
 #include "replica/entry.h"
+#include "replica/users.h"
 
 /* A number of 20 digits, "encrypted", a key and "guest". */
 #define LINK_LINE_BYTES (20 + 9 + DIGEST_TEXT_BYTES + 5 + 5 + 32)
@@ -67,23 +68,13 @@ static void write_check(const struct daemon *daemon, struct bytes *out, const st
         wire_write_result(out, &result);
 }
 
-/* Nobody but an operator can act for its user any more. */
-static bool is_left_behind(const struct daemon *daemon, const char *principal)
-{
-        const struct raft_configuration *members = raft_configuration(replica_raft(daemon->replica));
-        bool is_guest = principal_is_guest(principal);
-
-        for (size_t i = 0; i < members->count && is_guest; i++)
-                if (members->members[i].guest && principal_is_of_guest(principal, members->members[i].id))
-                        return false;
-        return is_guest;
-}
-
 static struct holder_view holder_for(const struct daemon *daemon, const struct wire_request *request, const struct lock_view *view, uint8_t buffer[LIMIT_HOLDER_BYTES])
 {
         if (request->version < 2)
                 return holder_view_plain(view->holder, buffer);
-        return is_left_behind(daemon, view->principal) ? holder_view_removed(view->holder, buffer) : view->holder;
+        if (users_is_left_behind(raft_configuration(replica_raft(daemon->replica)), view->principal))
+                return holder_view_removed(view->holder, buffer);
+        return view->holder;
 }
 
 static void write_row(const struct daemon *daemon, struct bytes *out, const struct wire_request *request, const struct lock_view *view, struct wire_row *row)

@@ -17,6 +17,7 @@
 #include "base/clock.h"
 #include "base/random.h"
 #include "dlockd/daemon.h"
+#include "dlockd/host.h"
 #include "store/backup.h"
 
 #define EXIT_NOT_ACCEPTED 2
@@ -155,6 +156,20 @@ static bool is_only_voter(const struct work *work)
         return raft_configuration_voters(configuration) == 1 && raft_configuration_votes(configuration, work->content.identity.node);
 }
 
+/* K5: their users keep what they have when these hosts join the new cluster. Only level 4 can say that. */
+static void remember_members(struct raft_configuration *configuration, const struct raft_configuration *old)
+{
+        configuration->revoked_count = old->revoked_count;
+        memcpy(configuration->revoked, old->revoked, sizeof(old->revoked));
+        for (size_t i = 0; i < old->count; i++) {
+                if (old->members[i].guest)
+                        configuration->level = MAX(configuration->level, 4u);
+                raft_configuration_revoke(configuration, &old->members[i])->key = (struct digest){ { 0 } };
+        }
+        if (configuration->level < 4)
+                configuration->revoked_count = 0;
+}
+
 static void make_configuration(struct work *work)
 {
         const struct config *config = work->rescue->config;
@@ -165,6 +180,8 @@ static void make_configuration(struct work *work)
         configuration->members[0] = (struct raft_member){
                 .id = 1, .incarnation = work->identity.incarnation, .standing = RAFT_VOTER, .preferred = config->role == CONFIG_LEADER };
         memcpy(configuration->members[0].name, config->name, sizeof(configuration->members[0].name));
+        configuration->members[0].users.machine = host_machine();
+        remember_members(configuration, raft_configuration(replica_raft(work->replica)));
         raft_configuration_put(&work->configuration, configuration);
         free(configuration);
 }

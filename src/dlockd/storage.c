@@ -15,6 +15,7 @@
 #include "dlockd/connection.h"
 #include "dlockd/daemon.h"
 #include "dlockd/failure.h"
+#include "dlockd/host.h"
 #include "replica/entry.h"
 
 /* After a snapshot that could not be made, until the next. */
@@ -256,6 +257,7 @@ int daemon_bootstrap(struct daemon *daemon)
         configuration->level = RAFT_FEATURE_LEVEL;
         configuration->members[0] = (struct raft_member){
                 .id = 1, .incarnation = daemon->identity.incarnation, .standing = RAFT_VOTER, .preferred = true, .key = *tls_key_digest(daemon->key) };
+        configuration->members[0].users.machine = host_machine();
         memcpy(configuration->members[0].name, daemon->config.name, sizeof(configuration->members[0].name));
         raft_configuration_put(&body, configuration);
         free(configuration);

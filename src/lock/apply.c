@@ -16,7 +16,7 @@ static struct client_record *touch_client(struct lock_table *table, const struct
         if (!client) {
                 client = lock_table_add_client(table, &change->client);
                 lock_table_charge(table, &client->account, &change->principal, LOCK_ACCOUNT_CLIENTS);
-        } else if (strcmp(client->account->principal.text, LOCK_PRINCIPAL_TCP) == 0) {
+        } else if (principal_is_remote(client->account->principal.text)) {
                 lock_table_set_idle(table, client, false);
                 lock_table_charge(table, &client->account, &change->principal, LOCK_ACCOUNT_CLIENTS);
         }

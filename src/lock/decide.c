@@ -9,7 +9,7 @@
 /* Root of a member's host may act for everybody, and that of a guest's for the users of its host; over insecure TCP nobody can be told apart. */
 static bool may_speak_for(const char *first_user, const struct principal *principal)
 {
-        bool may = principal_is_root(principal->text) || strcmp(principal->text, LOCK_PRINCIPAL_TCP) == 0 || strcmp(first_user, LOCK_PRINCIPAL_TCP) == 0;
+        bool may = principal_is_root(principal->text) || principal_is_remote(principal->text) || principal_is_remote(first_user);
 
         return strcmp(first_user, principal->text) == 0 || principal_is_same_user(first_user, principal->text) || (may && principal_reaches(principal->text, first_user));
 }
@@ -19,7 +19,7 @@ static bool client_is_foreign(const struct lock_table *table, const struct lock_
 {
         struct lock_client_view view;
 
-        return lock_table_find_client(table, &request->client, &view) && (strcmp(view.principal, LOCK_PRINCIPAL_TCP) != 0 || principal_is_guest(request->principal.text)) &&
+        return lock_table_find_client(table, &request->client, &view) && (!principal_is_remote(view.principal) || principal_is_guest(request->principal.text)) &&
                !may_speak_for(view.principal, &request->principal);
 }
 
@@ -578,7 +578,7 @@ void lock_decide(const struct lock_table *table, struct lock_flight *flight, con
         *ret_decision = (struct lock_decision){ .outcome = LOCK_UNKNOWN };
         if (asker_may_change(table, flight, request) || may_be_known(flight, request))
                 refuse(LOCK_LATER, NULL, ret_decision);
-        else if (client_is_foreign(table, request))
+        else if (!request->inherits && client_is_foreign(table, request))
                 refuse(LOCK_FOREIGN_CLIENT, NULL, ret_decision);
         else if (request->kind == LOCK_RENEW || !decide_repeated(table, request, ret_decision))
                 decide(table, flight, request, ret_decision);

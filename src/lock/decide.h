@@ -23,6 +23,7 @@ struct lock_request {
         };
         struct principal principal;
         bool if_waits;                       /* RELEASE: only of a waiter that has not got the lock yet. A client that died may have been told that it got it, and gave nothing back */
+        bool inherits;                       /* the leader knows that the client id is this user's, under another name */
         uint64_t cluster_ms;                 /* now, as its leader knows it */
         uint64_t committed;                  /* when the request arrived: clients may have been told of all entries up to this index */
 };

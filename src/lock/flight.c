@@ -179,7 +179,7 @@ static bool names_client(const struct lock_table *table, const struct lock_chang
         struct lock_client_view client;
 
         return !lock_table_find_client(table, &change->client, &client) ||
-               (strcmp(client.principal, LOCK_PRINCIPAL_TCP) == 0 && strcmp(change->principal.text, LOCK_PRINCIPAL_TCP) != 0);
+               (principal_is_remote(client.principal) && !principal_is_remote(change->principal.text));
 }
 
 /* L1: what is closed is not lost. */

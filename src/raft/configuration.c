@@ -11,10 +11,11 @@
 /* First byte of every body. Format 2 has keys, guests, invites, revoked keys and the cause, from the level on at which every member reads it. */
 enum { FORMAT_1 = 1, FORMAT_2 = 2 };
 #define FORMAT_2_LEVEL 3
-/* From then on it also has where invites were made, and how members joined. */
+/* From then on it also has where invites were made, how members joined, and the names of their users. */
 #define ENTRANCE_LEVEL 4
 
-enum { FLAG_PREFERRED = 1, FLAG_WITNESS = 2, FLAG_GUEST = 4, FLAG_KEY = 8, FLAG_BY = 16, FLAG_ENTRANCE = 32, FLAG_NODE = 64 };
+enum { FLAG_PREFERRED = 1, FLAG_WITNESS = 2, FLAG_GUEST = 4, FLAG_KEY = 8, FLAG_BY = 16, FLAG_ENTRANCE = 32, FLAG_NODE = 64,
+       FLAG_USERS = 128 };
 
 struct raft_configuration *raft_configuration_copy(const struct raft_configuration *source, size_t extra)
 {
@@ -108,6 +109,24 @@ bool raft_configuration_is_barred(const struct raft_configuration *configuration
         return false;
 }
 
+uint64_t raft_member_guest(const struct raft_member *member)
+{
+        return member->users.guest == 0 && member->guest ? member->id : member->users.guest;
+}
+
+struct raft_revoked *raft_configuration_revoke(struct raft_configuration *configuration, const struct raft_member *member)
+{
+        struct raft_revoked *all = configuration->revoked, *revoked;
+
+        if (configuration->revoked_count == LIMIT_REVOKED)
+                memmove(all, all + 1, --configuration->revoked_count * sizeof(*all));
+        revoked = &all[configuration->revoked_count++];
+        *revoked = (struct raft_revoked){ .key = member->key, .entrance = member->entrance };
+        revoked->users = (struct raft_users){ .guest = raft_member_guest(member), .machine = member->users.machine };
+        memcpy(revoked->name, member->name, sizeof(revoked->name));
+        return revoked;
+}
+
 size_t raft_configuration_voters(const struct raft_configuration *configuration)
 {
         size_t voters = 0;
@@ -138,6 +157,39 @@ static void get_entrance(struct bytes_reader *reader, struct raft_entrance *ret_
         ret_entrance->host = bytes_get_u64(reader);
 }
 
+static bool has_users(const struct raft_users *users)
+{
+        return users->guest != 0 || users->machine != 0 || users->address[0] != 0;
+}
+
+static void put_users(struct bytes *bytes, const struct raft_users *users)
+{
+        bytes_put_u64(bytes, users->guest);
+        bytes_put_u32(bytes, users->machine);
+        bytes_put_text8(bytes, users->address, strlen(users->address));
+}
+
+static void get_users(struct bytes_reader *reader, struct raft_users *ret_users)
+{
+        size_t size;
+
+        ret_users->guest = bytes_get_u64(reader);
+        ret_users->machine = bytes_get_u32(reader);
+        size = bytes_get_text8(reader, ret_users->address, sizeof(ret_users->address));
+        if (!reader->bad && size != strlen(ret_users->address))
+                reader->bad = true;
+}
+
+static void put_revoked(struct bytes *bytes, const struct raft_revoked *revoked, unsigned level)
+{
+        digest_put(bytes, &revoked->key);
+        if (level < ENTRANCE_LEVEL)
+                return;
+        put_entrance(bytes, &revoked->entrance);
+        put_users(bytes, &revoked->users);
+        bytes_put_text8(bytes, revoked->name, strlen(revoked->name));
+}
+
 static void put_member(struct bytes *bytes, const struct raft_member *member, unsigned level)
 {
         int flags = (member->preferred ? FLAG_PREFERRED : 0) | (member->witness ? FLAG_WITNESS : 0);
@@ -145,7 +197,7 @@ static void put_member(struct bytes *bytes, const struct raft_member *member, un
         if (level >= FORMAT_2_LEVEL)
                 flags |= (member->guest ? FLAG_GUEST : 0) | (digest_is_null(&member->key) ? 0 : FLAG_KEY);
         if (level >= ENTRANCE_LEVEL)
-                flags |= member->entrance.host != 0 ? FLAG_ENTRANCE : 0;
+                flags |= (member->entrance.host != 0 ? FLAG_ENTRANCE : 0) | (has_users(&member->users) ? FLAG_USERS : 0);
         bytes_put_u64(bytes, member->id);
         id128_put(bytes, member->incarnation);
         bytes_put_u8(bytes, (uint8_t)member->standing);
@@ -155,6 +207,8 @@ static void put_member(struct bytes *bytes, const struct raft_member *member, un
                 digest_put(bytes, &member->key);
         if (flags & FLAG_ENTRANCE)
                 put_entrance(bytes, &member->entrance);
+        if (flags & FLAG_USERS)
+                put_users(bytes, &member->users);
 }
 
 static void put_invite(struct bytes *bytes, const struct raft_invite *invite, unsigned level)
@@ -190,18 +244,16 @@ void raft_configuration_put(struct bytes *bytes, const struct raft_configuration
         for (size_t i = 0; i < configuration->invite_count; i++)
                 put_invite(bytes, &configuration->invites[i], configuration->level);
         bytes_put_u8(bytes, (uint8_t)configuration->revoked_count);
-        for (size_t i = 0; i < configuration->revoked_count; i++) {
-                digest_put(bytes, &configuration->revoked[i].key);
-                if (configuration->level >= ENTRANCE_LEVEL)
-                        put_entrance(bytes, &configuration->revoked[i].entrance);
-        }
+        for (size_t i = 0; i < configuration->revoked_count; i++)
+                put_revoked(bytes, &configuration->revoked[i], configuration->level);
         bytes_put_text8(bytes, configuration->cause, strlen(configuration->cause));
 }
 
 /* previous: the id before, which this one must exceed. */
 static bool get_member(struct bytes_reader *reader, unsigned level, uint64_t previous, struct raft_member *member)
 {
-        int known = FLAG_PREFERRED | FLAG_WITNESS | (level >= FORMAT_2_LEVEL ? FLAG_GUEST | FLAG_KEY : 0) | (level >= ENTRANCE_LEVEL ? FLAG_ENTRANCE : 0);
+        int known = FLAG_PREFERRED | FLAG_WITNESS | (level >= FORMAT_2_LEVEL ? FLAG_GUEST | FLAG_KEY : 0) |
+                    (level >= ENTRANCE_LEVEL ? FLAG_ENTRANCE | FLAG_USERS : 0);
         uint8_t standing, flags;
         size_t size;
 
@@ -214,6 +266,8 @@ static bool get_member(struct bytes_reader *reader, unsigned level, uint64_t pre
                 digest_get(reader, &member->key);
         if (flags & FLAG_ENTRANCE & known)
                 get_entrance(reader, &member->entrance);
+        if (flags & FLAG_USERS & known)
+                get_users(reader, &member->users);
         if (reader->bad || member->id <= previous || !node_name_is_valid(member->name, size))
                 return false;
         if ((standing != RAFT_LEARNER && standing != RAFT_VOTER) || (flags & ~known) || ((flags & FLAG_GUEST) && (standing == RAFT_VOTER || flags & (FLAG_PREFERRED | FLAG_WITNESS))))
@@ -222,7 +276,8 @@ static bool get_member(struct bytes_reader *reader, unsigned level, uint64_t pre
         member->preferred = flags & FLAG_PREFERRED;
         member->witness = flags & FLAG_WITNESS;
         member->guest = flags & FLAG_GUEST;
-        return (!(flags & FLAG_KEY) || !digest_is_null(&member->key)) && (!(flags & FLAG_ENTRANCE) || member->entrance.host != 0);
+        return (!(flags & FLAG_KEY) || !digest_is_null(&member->key)) && (!(flags & FLAG_ENTRANCE) || member->entrance.host != 0) &&
+               (!(flags & FLAG_USERS) || has_users(&member->users));
 }
 
 static bool get_optional_name(struct bytes_reader *reader, char name[LIMIT_NODE_NAME_BYTES + 1])
@@ -253,6 +308,16 @@ static bool get_invite(struct bytes_reader *reader, unsigned level, struct raft_
         return !reader->bad && (!(flags & FLAG_NODE) || invite->node != 0);
 }
 
+static bool get_revoked(struct bytes_reader *reader, unsigned level, struct raft_revoked *revoked)
+{
+        digest_get(reader, &revoked->key);
+        if (level < ENTRANCE_LEVEL)
+                return true;
+        get_entrance(reader, &revoked->entrance);
+        get_users(reader, &revoked->users);
+        return get_optional_name(reader, revoked->name);
+}
+
 /* What format 2 has after the members. */
 static bool get_rest(struct bytes_reader *reader, struct raft_configuration *configuration)
 {
@@ -267,11 +332,9 @@ static bool get_rest(struct bytes_reader *reader, struct raft_configuration *con
         configuration->revoked_count = bytes_get_u8(reader);
         if (configuration->revoked_count > LIMIT_REVOKED)
                 return false;
-        for (size_t i = 0; i < configuration->revoked_count; i++) {
-                digest_get(reader, &configuration->revoked[i].key);
-                if (configuration->level >= ENTRANCE_LEVEL)
-                        get_entrance(reader, &configuration->revoked[i].entrance);
-        }
+        for (size_t i = 0; i < configuration->revoked_count; i++)
+                if (!get_revoked(reader, configuration->level, &configuration->revoked[i]))
+                        return false;
         size = bytes_get_text8(reader, configuration->cause, sizeof(configuration->cause));
         return !reader->bad && size == strlen(configuration->cause) && name_is_clean_utf8(configuration->cause, size);
 }

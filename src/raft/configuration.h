@@ -20,7 +20,14 @@ enum raft_standing {
 /* How a node joined with a code. Null: without one. From level 4 on. */
 struct raft_entrance {
         uint64_t invite;                     /* how the digest of its secret begins */
-        uint64_t host;                       /* what its host says to be: a hash */
+        uint64_t host;                       /* a hash of a secret of its host, and of the address that it came from */
+};
+
+/* The names that the users of a member's host have, and had before (K5). From level 4 on. */
+struct raft_users {
+        uint64_t guest;                      /* the host's first guest, whose id is in the names of its users; 0: none */
+        uint32_t machine;                    /* the digits in these names while the host is no guest; 0: not known */
+        char address[LIMIT_IP_BYTES + 1];    /* of a guest: where it joined from, as the leader saw it; or "" */
 };
 
 struct raft_member {
@@ -33,17 +40,22 @@ struct raft_member {
         char name[LIMIT_NODE_NAME_BYTES + 1];
         struct digest key;                   /* of its public key; null: not known yet. From level 3 on */
         struct raft_entrance entrance;
+        struct raft_users users;
 };
 
+/* A former member. Before level 4 it is only a key. */
 struct raft_revoked {
-        struct digest key;
-        struct raft_entrance entrance;       /* of the member that had the key */
+        struct digest key;                   /* null: it was a member of the cluster that this one replaces */
+        struct raft_entrance entrance;
+        struct raft_users users;
+        char name[LIMIT_NODE_NAME_BYTES + 1];
 };
 
 /* What a link proved of the node at its other end. */
 struct link_proof {
         bool is_local;                       /* a process of this host, as the kernel says, of root or of this node's user */
         struct digest key;                   /* of its public key; null: the link is not encrypted */
+        const char *address;                 /* of the other end, if it asks to join; or NULL */
         struct digest signer;                /* the key of the node that signed that this key belongs to the node; null: none did */
 };
 
@@ -93,6 +105,10 @@ bool raft_invite_is_open(const struct raft_invite *invite, const char *id);
 bool raft_configuration_is_revoked(const struct raft_configuration *configuration, const struct digest *key);
 /* A node of this host joined with this invite, and was removed. */
 bool raft_configuration_is_barred(const struct raft_configuration *configuration, const struct raft_entrance *entrance);
+/* The id in the names of this member's users, now or while its host was a guest. 0: there is none. */
+uint64_t raft_member_guest(const struct raft_member *member);
+/* Adds the member to the former ones. The oldest of them makes room. Returns its record. */
+struct raft_revoked *raft_configuration_revoke(struct raft_configuration *configuration, const struct raft_member *member);
 size_t raft_configuration_voters(const struct raft_configuration *configuration);
 bool raft_configuration_votes(const struct raft_configuration *configuration, uint64_t id);
 

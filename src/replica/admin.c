@@ -11,6 +11,7 @@
 #include "base/alloc.h"
 #include "base/cleanup.h"
 #include "replica/internal.h"
+#include "replica/users.h"
 
 /* So long a leader waits for voters that are not connected before it says so: after a change of leadership or a start, links
  * between those who did not need one are only being made. */
@@ -228,7 +229,7 @@ static uint64_t propose_reset(struct replica *replica, const struct admin_reques
 static bool may_reset(const struct admin_request *request, const struct lock_period_view *period)
 {
         return (request->is_operator && (period->principal ? principal_reaches(request->by.text, period->principal) : !principal_is_guest(request->by.text))) ||
-               (period->principal && strcmp(request->by.text, LOCK_PRINCIPAL_TCP) != 0 && principal_is_same_user(request->by.text, period->principal));
+               (period->principal && !principal_is_remote(request->by.text) && principal_is_same_user(request->by.text, period->principal));
 }
 
 /* The token names the grant. So a second leader that is asked forgets no grant that came later. */
@@ -242,7 +243,8 @@ static enum admin_outcome reset_period(struct replica *replica, struct waiting_a
                 return 0;
         if (!lock_table_find_period(replica->table, &admin->request.lock, &period) || period.token != admin->request.token)
                 return ADMIN_DONE;
-        if (!may_reset(&admin->request, &period))
+        if (!may_reset(&admin->request, &period) &&
+            !(period.principal && users_inherits(raft_configuration(replica->raft), admin->request.by.text, period.principal)))
                 return ADMIN_FOREIGN_GRANT;
         admin->applied = propose_reset(replica, &admin->request, &period);
         return 0;

@@ -44,11 +44,19 @@ void replica_count_guest(struct replica *replica, uint64_t node, int questions)
                 *guest = replica->guests[--replica->guest_count];
 }
 
+/* K5: the users of a guest keep their names when it gets a new node. */
+static uint64_t id_of_users(const struct replica *replica, uint64_t node)
+{
+        const struct raft_member *member = replica_find_member(replica, node);
+
+        return member ? raft_member_guest(member) : node;
+}
+
 bool replica_guest_tag(const struct replica *replica, char ret_tag[PRINCIPAL_TAG_BYTES])
 {
         if (!is_guest(replica, raft_id(replica->raft)))
                 return false;
-        (void)principal_guest_tag(raft_id(replica->raft), ret_tag);
+        (void)principal_guest_tag(id_of_users(replica, raft_id(replica->raft)), ret_tag);
         return true;
 }
 
@@ -59,9 +67,9 @@ bool replica_takes_raft(const struct replica *replica, const struct raft_message
                ((message->kind == RAFT_APPEND_REPLY || message->kind == RAFT_SNAPSHOT_REPLY) && message->term <= raft_term(replica->raft));
 }
 
-static bool is_own_user(uint64_t node, const struct principal *principal)
+static bool is_own_user(const struct replica *replica, uint64_t node, const struct principal *principal)
 {
-        return principal_is_of_guest(principal->text, node);
+        return principal_is_of_guest(principal->text, id_of_users(replica, node));
 }
 
 /* It may report any host, as clients on other hosts do, but verifies only its own name. */
@@ -80,7 +88,7 @@ static bool takes_request(struct replica *replica, uint64_t node, const struct n
 
         if (message->request.kind == LOCK_CHANGE_BREAK)
                 reply.outcome = LOCK_GUEST;
-        else if (!is_own_user(node, &message->request.principal) || !names_itself(replica, node, message->request.holder))
+        else if (!is_own_user(replica, node, &message->request.principal) || !names_itself(replica, node, message->request.holder))
                 reply.outcome = LOCK_FOREIGN_CLIENT;
         else
                 return true;
@@ -92,7 +100,7 @@ static bool takes_admin(struct replica *replica, uint64_t node, const struct nod
 {
         const struct holder_view holder = { .data = message->admin.holder, .size = message->admin.holder_size };
 
-        if (message->admin.kind == ADMIN_RESET_PERIOD && is_own_user(node, &message->admin.by) && names_itself(replica, node, holder))
+        if (message->admin.kind == ADMIN_RESET_PERIOD && is_own_user(replica, node, &message->admin.by) && names_itself(replica, node, holder))
                 return true;
         replica_send(replica, node, &(struct node_message){ .kind = NODE_ADMIN_REPLY, .id = message->id, .admin_outcome = ADMIN_GUEST });
         return false;

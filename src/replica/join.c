@@ -8,6 +8,7 @@
 #include "base/alloc.h"
 #include "base/cleanup.h"
 #include "replica/internal.h"
+#include "replica/users.h"
 
 /* A member that is not heard keeps its name for so many election timeouts. */
 #define NAME_KEPT_TIMEOUTS 3
@@ -142,15 +143,24 @@ static enum join_outcome consider(struct replica *replica, struct candidate *can
 }
 
 /* 0: not now. */
-static uint64_t admit(struct replica *replica, const struct candidate *candidate, bool is_local)
+static uint64_t admit(struct replica *replica, struct candidate *candidate, const struct link_proof *proof)
 {
+        const struct users_newcomer newcomer = {
+                .member = &candidate->member,
+                .replaced = candidate->replaced,
+                .place = candidate->invite ? candidate->invite->name : "",
+                .machine = candidate->message->machine,
+                .address = proof->address,
+        };
         char cause[RAFT_CAUSE_BYTES + 1];
 
         if (!raft_may_change(replica->raft))
                 return 0;
+        if (raft_configuration(replica->raft)->level >= 4)
+                candidate->member.users = users_of_newcomer(raft_configuration(replica->raft), &newcomer);
         replica_propose_own_address(replica);        /* members look for this node there if it is lost, with its database or without */
         (void)snprintf(cause, sizeof(cause), "%s%s joined%s", candidate->replaced ? "a new " : "", candidate->member.name,
-                       candidate->invite ? ", invited" : is_local ? "" : " without an invite");
+                       candidate->invite ? ", invited" : proof->is_local ? "" : " without an invite");
         return raft_add_learner(replica->raft, &candidate->member, candidate->replaced ? candidate->replaced->id : 0,
                                 candidate->invite ? &candidate->invite->secret : NULL, cause);
 }
@@ -196,7 +206,7 @@ void replica_enter(struct replica *replica, const struct replica_origin *origin,
                 id = reply.join == JOIN_WELCOME ? member->id : 0;
         } else if (replica_may_decide(replica)) {
                 reply.join = consider(replica, &candidate, proof, secret, allow_insecure, &reply);
-                id = index = reply.join == JOIN_WELCOME ? admit(replica, &candidate, proof->is_local) : 0;
+                id = index = reply.join == JOIN_WELCOME ? admit(replica, &candidate, proof) : 0;
                 if (reply.join == JOIN_WELCOME && id == 0)
                         reply.join = JOIN_LATER;
         }

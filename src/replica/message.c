@@ -139,6 +139,7 @@ static void code_enter(struct codec codec, struct node_message *message)
         codec_bytes(codec, message->followers, sizeof(message->followers));
         if (codec.out ? message->host != 0 : codec.in->left > 0) {
                 codec_u64(codec, &message->host);
+                codec_u32(codec, &message->machine);
                 codec_check(codec, message->host != 0);
         }
         codec_check(codec, !id128_is_null(message->incarnation) && !digest_is_null(&message->key));

@@ -123,6 +123,7 @@ struct node_message {
         uint8_t secret[INVITE_SECRET_BYTES]; /* ENTER */
         uint8_t followers[FOLLOWERS_BYTES];  /* ENTER: numbers that its host uses already */
         uint64_t host;                       /* ENTER, to a node of level 4: of struct raft_entrance; 0: not said */
+        uint32_t machine;                    /* ENTER, with host: of struct raft_users */
         struct digest key;                   /* ENTER, KEY: own; ENTER_REPLY ELSEWHERE: the leader's, WELCOME: the new member's, null for a guest */
         struct voucher voucher;              /* ENTER_REPLY, WELCOME: the leader's for that key */
         char used_by[LIMIT_NODE_NAME_BYTES + 1];     /* ENTER_REPLY, USED */

@@ -6,6 +6,7 @@
 #include "base/alloc.h"
 #include "base/cleanup.h"
 #include "replica/internal.h"
+#include "replica/users.h"
 
 struct pending {
         struct question question;
@@ -171,6 +172,24 @@ static void renew(struct replica *replica, struct pending *pending)
         wait_for_round(replica, pending);
 }
 
+/* K5. Few requests need this, so it is asked only after a refusal. */
+static bool inherits_client(const struct replica *replica, const struct lock_request *request)
+{
+        struct lock_client_view client;
+
+        return lock_table_find_client(replica->table, &request->client, &client) &&
+               users_inherits(raft_configuration(replica->raft), request->principal.text, client.principal);
+}
+
+static void decide_on_table(struct replica *replica, struct lock_request *request, struct lock_decision *ret_decision)
+{
+        request->inherits = false;
+        lock_decide(replica->table, replica->flight, request, ret_decision);
+        request->inherits = ret_decision->outcome == LOCK_FOREIGN_CLIENT && inherits_client(replica, request);
+        if (request->inherits)
+                lock_decide(replica->table, replica->flight, request, ret_decision);
+}
+
 static void decide(struct replica *replica, struct pending *pending)
 {
         bool cancels = pending->request.kind == LOCK_CHANGE_CANCEL || pending->request.kind == LOCK_RENEW;
@@ -182,7 +201,7 @@ static void decide(struct replica *replica, struct pending *pending)
         if (is_too_new(replica, &pending->request))
                 decision = (struct lock_decision){ .outcome = LOCK_OLD_MEMBER };
         else
-                lock_decide(replica->table, replica->flight, &pending->request, &decision);
+                decide_on_table(replica, &pending->request, &decision);
         /* What happened under another leader since counts for more than what this one refused. A client sends for so long, and a follower
          * that got it at the end for as long again. */
         if (refusal && decision.outcome != LOCK_REPEATED && replica->now - refusal->decided_ms <= 2 * LIMIT_RESEND_MS) {

@@ -184,6 +184,7 @@ class Node:
             name = body[at + 27 : at + 27 + size].decode()
             members[name] = (standing == 2, bool(flags & 1), bool(flags & 2))
             at += 27 + size + (32 if flags & 8 else 0) + (16 if flags & 32 else 0)  # the digest of its key, and how it joined
+            at += 13 + body[at + 12] if flags & 128 else 0  # the names of its users
         assert form == 2 or at == len(body)
         return level, members
 

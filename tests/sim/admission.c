@@ -173,6 +173,14 @@ void admission_cancel(struct sim *sim, struct sim_node *asked, bool all)
         ask_operators_wish(sim, asked, &request);
 }
 
+void admission_remove(struct sim *sim, struct sim_node *asked, const char *name)
+{
+        struct admin_request request = { .kind = ADMIN_REMOVE };
+
+        (void)snprintf(request.name, sizeof(request.name), "%s", name);
+        ask_operators_wish(sim, asked, &request);
+}
+
 /* It knows only members that are gone. An operator gives it the file that a newly joined node has. */
 static void introduce(struct sim *sim, struct sim_node *node)
 {

@@ -48,6 +48,8 @@ static void set_request(struct sim *sim, struct sim_client *client, enum lock_ch
         *request = (struct lock_request){ .kind = kind, .handle = client->handle, .seq = ++client->seq };
         /* The same number, each on a host of its own. */
         (void)snprintf(text, sizeof(text), "uid:1000@c%u.0000000%u", client->number, client->number);
+        if (*client->guest_tag)
+                (void)snprintf(text, sizeof(text), "uid:1000@guest.%s", client->guest_tag);
         (void)principal_set(&request->principal, text, strlen(text));
         if (kind == LOCK_CHANGE_CLIENT)
                 (void)snprintf(text, sizeof(text), "assigned-%" PRIu64 "-%" PRIu64, bytes_load_u64(client->handle.bytes), client->seq);

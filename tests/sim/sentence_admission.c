@@ -92,7 +92,39 @@ static bool is_guest(struct sim *sim, const struct words *words)
         return member && member->guest;
 }
 
+static bool invites_in_place(struct sim *sim, const struct words *words)
+{
+        (void)admission_invite(sim, words->n, words->m->name, 1, true);
+        return true;
+}
+
+/* With the same client id as before. */
+static bool works_on_guest(struct sim *sim, const struct words *words)
+{
+        (void)sim;
+        return words->n->replica && replica_guest_tag(words->n->replica, words->c->guest_tag);
+}
+
+static bool asks_to_remove(struct sim *sim, const struct words *words)
+{
+        const struct raft_member *member = member_of(sim, words->m);
+
+        if (member)
+                admission_remove(sim, words->n, member->name);
+        return member;
+}
+
+static bool hears_of_last_server(struct sim *sim, const struct words *words)
+{
+        (void)words;
+        return sim->told == ADMIN_LAST_VOTER;
+}
+
 const struct sentence sentences_admission[] = {
+        { "node N invites a guest in the place of node M", DO, invites_in_place },
+        { "C works on the guest node N", DO, works_on_guest },
+        { "node N is asked to remove node M", DO, asks_to_remove },
+        { "the operator hears that it is the last server", UNTIL, hears_of_last_server },
         { "node N invites # nodes", DO, invites },
         { "node N invites a guest", DO, invites_a_guest },
         { "node N cancels the invite", DO, cancels_invite },

@@ -130,6 +130,7 @@ struct sim_client {
         uint64_t handle_until;               /* it uses its handle again before this time; 0: not at all */
         bool busy;
         bool retire;                         /* asks nothing more */
+        char guest_tag[PRINCIPAL_TAG_BYTES]; /* of its host; "": that is no guest */
         struct lock_request request;
         uint8_t holder[16];                  /* what request.holder shows */
         bool is_read, consistent;
@@ -421,6 +422,7 @@ bool admission_reply(struct sim *sim, struct sim_node *node, const struct node_m
 uint64_t admission_invite(struct sim *sim, struct sim_node *asked, const char *name, uint16_t uses, bool guest);
 /* An operator takes the last invite back, or all. */
 void admission_cancel(struct sim *sim, struct sim_node *asked, bool all);
+void admission_remove(struct sim *sim, struct sim_node *asked, const char *name);
 /* An operator looks after nodes that were refused. */
 void admission_next(struct sim *sim);
 /* Both are committed, one after the other. */

@@ -1,0 +1,92 @@
+#include "replica/users.h"
+
+#include <stdio.h>
+#include <string.h>
+
+/* --- who inherits: a newcomer gets nothing by its own word (K4) --- */
+
+static bool has_guest(const struct raft_configuration *configuration, uint64_t guest, const struct raft_member *except)
+{
+        for (size_t i = 0; i < configuration->count; i++)
+                if (&configuration->members[i] != except && raft_member_guest(&configuration->members[i]) == guest)
+                        return true;
+        return false;
+}
+
+static void inherit(const struct raft_configuration *configuration, const struct users_newcomer *newcomer,
+                    uint64_t guest, uint32_t machine, struct raft_users *users)
+{
+        if (users->guest == 0 && !has_guest(configuration, guest, newcomer->replaced))
+                users->guest = guest;
+        if (machine == newcomer->machine)
+                users->machine = machine;
+}
+
+/* The newcomer knows the secret of that host, and has its address. */
+static bool is_same_host(const struct raft_revoked *former, const struct raft_member *member)
+{
+        return former->entrance.host != 0 && former->entrance.host == member->entrance.host;
+}
+
+struct raft_users users_of_newcomer(const struct raft_configuration *configuration, const struct users_newcomer *newcomer)
+{
+        const struct raft_member *replaced = newcomer->replaced;
+        struct raft_users users = { 0 };
+        const char *place = replaced ? "" : newcomer->place;
+
+        if (!newcomer->member->guest)
+                users.machine = newcomer->machine;
+        else if (newcomer->address)
+                (void)snprintf(users.address, sizeof(users.address), "%s", newcomer->address);
+        if (replaced)
+                inherit(configuration, newcomer, raft_member_guest(replaced), replaced->users.machine, &users);
+        for (size_t i = configuration->revoked_count; i-- > 0;) {
+                const struct raft_revoked *former = &configuration->revoked[i];
+                bool had_place = *place && strcmp(former->name, place) == 0;
+
+                if (had_place || is_same_host(former, newcomer->member))
+                        inherit(configuration, newcomer, former->users.guest, former->users.machine, &users);
+                if (had_place)
+                        place = "";          /* earlier members of that name may be other hosts */
+        }
+        return users;
+}
+
+/* --- whose names these are --- */
+
+static bool is_guest_of(const struct raft_member *member, const char *principal)
+{
+        return raft_member_guest(member) != 0 && principal_is_of_guest(principal, raft_member_guest(member));
+}
+
+static bool is_user_of(const struct raft_member *member, const char *principal)
+{
+        return is_guest_of(member, principal) ||
+               (member->users.machine != 0 && principal_is_of_machine(principal, member->users.machine));
+}
+
+bool users_inherits(const struct raft_configuration *configuration, const char *principal, const char *owner)
+{
+        bool is_same = principal_is_root(principal) || principal_has_same_number(principal, owner);
+
+        for (size_t i = 0; i < configuration->count; i++) {
+                const struct raft_member *member = &configuration->members[i];
+
+                if (!is_user_of(member, principal))
+                        continue;
+                /* A guest gains nothing by an address: it could do the same over TCP. */
+                if ((is_same && is_user_of(member, owner)) || principal_is_from(owner, member->users.address))
+                        return true;
+        }
+        return false;
+}
+
+bool users_is_left_behind(const struct raft_configuration *configuration, const char *principal)
+{
+        if (!principal_is_guest(principal))
+                return false;
+        for (size_t i = 0; i < configuration->count; i++)
+                if (is_guest_of(&configuration->members[i], principal))
+                        return false;
+        return true;
+}
