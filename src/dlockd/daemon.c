@@ -55,7 +55,7 @@ static void tell_status(struct daemon *daemon)
         if (daemon_may_bootstrap(daemon))
                 notify_status("looking for an existing cluster");
         else if (daemon->join != JOIN_DONE)
-                notify_status("joining a cluster%s%s", daemon->join_complaint[0] ? ": " : "", daemon->join_complaint);
+                notify_status("joining a cluster%s%s", daemon->seek.complaint[0] ? ": " : "", daemon->seek.complaint);
         else if (daemon_is_removed(daemon))
                 notify_status("%s", PEER_WORDS_GONE);
         else if (raft_role(raft) == RAFT_LEADER && raft_has_quorum(raft))

@@ -4,6 +4,7 @@
 #include <sys/queue.h>
 
 #include "config/config.h"
+#include "dlockd/joining.h"
 #include "dlockd/metrics.h"
 #include "net/listen.h"
 #include "net/loop.h"
@@ -19,6 +20,17 @@ enum join_state {
         JOIN_DONE,                           /* a member */
         JOIN_LISTENING,                      /* a first leader: is there a cluster already? */
         JOIN_SEEKING,                        /* asks the join addresses in turn */
+};
+
+/* What seek.c knows of the cluster that it looks for. */
+struct seek {
+        uint64_t listened_ms, listened_at;           /* JOIN_LISTENING: for so long, up to then */
+        size_t asked;                                /* how many addresses it has dialled */
+        struct id128 met_cluster;                    /* an empty leader heard of it while it listened, */
+        char met[LIMIT_ADDRESS_BYTES + 1];           /* from the node at this address; "": it did not */
+        char complaint[LIMIT_REASON_BYTES + 128];    /* the last one */
+        char logged[2 * CONFIG_JOIN_MAX][LIMIT_REASON_BYTES + 128];
+        unsigned logged_count;
 };
 
 /* What was handed to the store, in order, and what becomes true when it is durable. */
@@ -55,17 +67,8 @@ struct daemon {
         uint64_t snapshot_again;             /* 0: none failed */
 
         enum join_state join;
-        uint64_t listened_ms, listened_at;           /* LISTENING: for so long, up to then */
-        uint64_t join_next;
-        size_t join_at;
-        char join_elsewhere[LIMIT_ADDRESS_BYTES + 1];
-        struct peer_pin join_pin;                    /* of the node there */
-        struct id128 join_met_cluster;               /* an empty leader heard of it while it listened, */
-        char join_met[LIMIT_ADDRESS_BYTES + 1];      /* from the node at this address; "": it did not */
-        char join_dialled[LIMIT_ADDRESS_BYTES + 1];
-        char join_complaint[LIMIT_REASON_BYTES + 128];       /* the last one */
-        char join_logged[2 * CONFIG_JOIN_MAX][LIMIT_REASON_BYTES + 128];
-        unsigned join_logged_next;
+        struct joining joining;
+        struct seek seek;
         char address[LIMIT_ADDRESS_BYTES + 1];       /* where this node is reached; "": not known yet */
         uint64_t members_next, linked_at, led_at;
         bool removed;                        /* so said a member, and no leader was heard since */

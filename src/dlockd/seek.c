@@ -15,36 +15,24 @@
 static_assert(LISTEN_MS > 2 * PEER_REDIAL_MS_MAX, "a cluster that is alive must be heard");
 /* Two ticks. A longer gap between two looks at the clock means that the process did not run, and so heard nobody. */
 #define LISTEN_STEP_MS 100
-/* Between two attempts to join, and after a refusal that only a person can mend. */
-#define JOIN_MS 300
-#define JOIN_REFUSED_MS 5000
 
 /* --- being let in --- */
 
-/* The status always names the last address. The log names each address and reason once, although all addresses are asked again and again. */
-static void complain(struct daemon *daemon, const char *reason)
+/* The status always names the last address. The log names each address and reason once, although all addresses are
+ * asked again and again. */
+static void complain(void *context, const char *reason, _unused_ bool lasts)
 {
-        char *text = daemon->join_complaint;
+        struct daemon *daemon = context;
+        struct seek *seek = &daemon->seek;
 
-        (void)snprintf(text, sizeof(daemon->join_complaint), "%.100s: %.200s", daemon->join_dialled, reason);
-        for (size_t i = 0; i < ARRAY_SIZE(daemon->join_logged); i++)
-                if (strcmp(text, daemon->join_logged[i]) == 0)
+        if (daemon->join == JOIN_DONE)
+                return;
+        (void)snprintf(seek->complaint, sizeof(seek->complaint), "%.100s: %.200s", daemon->joining.at, reason);
+        for (size_t i = 0; i < ARRAY_SIZE(seek->logged); i++)
+                if (strcmp(seek->complaint, seek->logged[i]) == 0)
                         return;
-        memcpy(daemon->join_logged[daemon->join_logged_next++ % ARRAY_SIZE(daemon->join_logged)], text, sizeof(daemon->join_complaint));
-        diag_explained(DIAG_NOTICE, MESSAGE_NOT_JOINED, "not a member yet: %s", text);
-}
-
-static void try_again(struct daemon *daemon, uint64_t after_ms)
-{
-        daemon->join_dialled[0] = 0;
-        daemon->join_next = daemon->now + after_ms;
-}
-
-/* Only a person can mend it. */
-static void refused(struct daemon *daemon, const char *reason)
-{
-        complain(daemon, reason);
-        try_again(daemon, JOIN_REFUSED_MS);
+        memcpy(seek->logged[seek->logged_count++ % ARRAY_SIZE(seek->logged)], seek->complaint, sizeof(seek->complaint));
+        diag_explained(DIAG_NOTICE, MESSAGE_NOT_JOINED, "not a member yet: %s", seek->complaint);
 }
 
 /* A leader was a member, most probably, and has lost its disk. */
@@ -55,11 +43,11 @@ static void ask_for_invite(struct daemon *daemon)
 
         (void)snprintf(reason, sizeof(reason), "it is on another host: run \"dlockctl invite%s%s\" on a member, and \"dlockctl join\" here", leads ? " " : "",
                        leads ? daemon->config.name : "");
-        refused(daemon, reason);
+        joining_fail(&daemon->joining, reason, true);
 }
 
 /* There is a cluster: this node will not make another. */
-static void seek(struct daemon *daemon, const char *where)
+static void find_cluster(struct daemon *daemon, const char *where)
 {
         if (daemon->join != JOIN_LISTENING)
                 return;
@@ -88,29 +76,26 @@ void daemon_on_met_cluster(void *context, const struct peer_hello *hello, const 
                 hello = &guessed;
         }
         if (daemon->join == JOIN_LISTENING) {
-                seek(daemon, host);
-                daemon->join_met_cluster = hello->cluster;
-                daemon->join_next = daemon->now;
+                find_cluster(daemon, host);
+                daemon->seek.met_cluster = hello->cluster;
+                daemon->joining.next = daemon->now;
         }
         /* It is asked until it lets this node in: there may be no other address to ask at. */
-        if (hello->address[0] && id128_equal(hello->cluster, daemon->join_met_cluster))
-                (void)snprintf(daemon->join_met, sizeof(daemon->join_met), "%s", hello->address);
+        if (hello->address[0] && id128_equal(hello->cluster, daemon->seek.met_cluster))
+                (void)snprintf(daemon->seek.met, sizeof(daemon->seek.met), "%s", hello->address);
 }
 
 /* Nodes of version 1.0.0 know only NODE_JOIN. */
 static void ask(struct daemon *daemon, unsigned level)
 {
         struct node_message join = { .kind = level >= 3 ? NODE_ENTER : NODE_JOIN, .incarnation = daemon->identity.incarnation };
-        struct bytes bytes = { 0 };
 
         join.witness = daemon->config.witness;
         join.preferred = daemon->config.role == CONFIG_LEADER;
         join.key = *tls_key_digest(daemon->key);
         memcpy(join.name, daemon->config.name, sizeof(join.name));
         memcpy(join.address, daemon->address, sizeof(join.address));
-        node_message_put(&bytes, &join);
-        peer_hub_join_send(daemon->hub, bytes.data, bytes.size);
-        bytes_done(&bytes);
+        joining_ask(daemon->hub, &join);
 }
 
 /* On this host the kernel says whom the other process belongs to. On another one it may be anybody, and only an invite has its key. */
@@ -118,12 +103,9 @@ void daemon_on_join_up(void *context, const struct peer_hello *welcome, const ch
 {
         struct daemon *daemon = context;
 
-        if (welcome->node == 0) {
-                complain(daemon, "it is not in a cluster itself yet");
-                try_again(daemon, JOIN_MS);
+        if (!joining_is_up(&daemon->joining, welcome))
                 return;
-        }
-        seek(daemon, daemon->join_dialled);
+        find_cluster(daemon, daemon->joining.at);
         if (!proof->is_local && !daemon->config.allow_insecure) {
                 ask_for_invite(daemon);
                 return;
@@ -148,11 +130,9 @@ static void let_in(struct daemon *daemon, const struct node_message *reply)
         daemon->identity.cluster = reply->cluster;
         daemon->identity.node = reply->node;
         daemon->join = JOIN_DONE;
-        daemon->join_complaint[0] = daemon->join_met[0] = 0;
+        daemon->seek.complaint[0] = daemon->seek.met[0] = 0;
         daemon->linked_at = 0;               /* the address that let it in is dialled at once, as a member's */
-        (void)snprintf(daemon->join_elsewhere, sizeof(daemon->join_elsewhere), "%s", daemon->join_dialled);
-        daemon->join_pin.size = 0;
-        try_again(daemon, 0);
+        joining_go_to(&daemon->joining, daemon->joining.at, NULL);
         diag_notice("joined the cluster as node %" PRIu64, reply->node);
         replica_joined(daemon->replica, reply->cluster, reply->node);
         if (reply->kind == NODE_ENTER_REPLY)
@@ -162,103 +142,47 @@ static void let_in(struct daemon *daemon, const struct node_message *reply)
         daemon_want_turn(daemon);
 }
 
-static void go_elsewhere(struct daemon *daemon, const struct node_message *reply)
-{
-        (void)snprintf(daemon->join_elsewhere, sizeof(daemon->join_elsewhere), "%s", reply->address);
-        daemon->join_pin.size = digest_is_null(&reply->key) ? 0 : sizeof(reply->key.bytes);
-        memcpy(daemon->join_pin.bytes, reply->key.bytes, sizeof(reply->key.bytes));
-        try_again(daemon, 0);
-}
-
 void daemon_on_join_message(void *context, const void *data, size_t size)
 {
         struct daemon *daemon = context;
         struct node_message reply;
 
-        if (daemon->join == JOIN_DONE || !node_message_get(data, size, &reply) || (reply.kind != NODE_JOIN_REPLY && reply.kind != NODE_ENTER_REPLY))
+        if (daemon->join == JOIN_DONE || !joining_read(&daemon->joining, data, size, &reply))
                 return;
-        switch (reply.join) {
-        case JOIN_WELCOME:
+        if (reply.join == JOIN_WELCOME)
                 let_in(daemon, &reply);
-                return;
-        case JOIN_ELSEWHERE:
-                go_elsewhere(daemon, &reply);
-                return;
-        case JOIN_LATER:
-                complain(daemon, "not now: the cluster has no leader, is changing another member, or was linked to a node of this name a moment ago");
-                try_again(daemon, JOIN_MS);
-                return;
-        case JOIN_NAME_TAKEN:
-                refused(daemon, "a connected member already has this node's name: set another [node] name");
-                return;
-        case JOIN_CLUSTER_FULL:
-                refused(daemon, "the cluster already has the maximum number of members: remove one with \"dlockctl remove\"");
-                return;
-        case JOIN_NO_INVITE:
-        case JOIN_UNKNOWN_CODE:
-        case JOIN_USED:
-        case JOIN_EXPIRED:
-        case JOIN_BARRED:
+        else if (reply.join == JOIN_NO_INVITE)
                 ask_for_invite(daemon);
-                return;
-        case JOIN_REVOKED:
-                refused(daemon, "this node has the key of a removed member: empty its state directory to let it join as a new one");
-                return;
-        case JOIN_COPY:
-                refused(daemon, "a member has the same key or database as this node: empty this node's state directory to let it join as a new one");
-                return;
-        }
+        else
+                joining_refused(&daemon->joining, &reply, false);
 }
 
 void daemon_on_join_down(void *context, const char *reason)
 {
         struct daemon *daemon = context;
 
-        if (!daemon->join_dialled[0])
-                return;
-        if (daemon->join != JOIN_DONE)
-                complain(daemon, reason);
-        try_again(daemon, JOIN_MS);
+        joining_is_down(&daemon->joining, reason);
 }
 
-/* False: there is none. */
-static bool next_join_address(struct daemon *daemon, char text[LIMIT_ADDRESS_BYTES + 16], struct peer_pin *ret_pin)
+static bool choose_address(void *context)
 {
+        struct daemon *daemon = context;
         const struct config_addresses *list = &daemon->config.join;
-        size_t count = list->count + (daemon->join_met[0] != 0), at;
+        size_t count = list->count + (daemon->seek.met[0] != 0), at;
 
-        *ret_pin = (struct peer_pin){ .size = 0 };
-        if (daemon->join_elsewhere[0]) {
-                (void)snprintf(text, LIMIT_ADDRESS_BYTES + 16, "%s", daemon->join_elsewhere);
-                *ret_pin = daemon->join_pin;
-                daemon->join_elsewhere[0] = 0;
-                return true;
-        }
         if (count == 0)
                 return false;
-        at = daemon->join_at++ % count;
+        at = daemon->seek.asked++ % count;
         if (at < list->count)
-                (void)address_format(&list->items[at], text);
+                (void)address_format(&list->items[at], daemon->joining.at);
         else
-                (void)snprintf(text, LIMIT_ADDRESS_BYTES + 16, "%s", daemon->join_met);
+                memcpy(daemon->joining.at, daemon->seek.met, sizeof(daemon->seek.met));
         return true;
 }
 
 void daemon_dial_join(struct daemon *daemon)
 {
-        char text[LIMIT_ADDRESS_BYTES + 16];
-        struct peer_pin pin;
-
-        if (daemon->now < daemon->join_next)
-                return;
-        if (daemon->join_dialled[0] && daemon->now < daemon->join_next + (daemon->join == JOIN_LISTENING ? LISTEN_MS : JOIN_REFUSED_MS))
-                return;                      /* an attempt is under way */
-        daemon->join_dialled[0] = 0;
-        if (!next_join_address(daemon, text, &pin))
-                return;
-        daemon->join_next = daemon->now;
-        (void)snprintf(daemon->join_dialled, sizeof(daemon->join_dialled), "%.*s", LIMIT_ADDRESS_BYTES, text);
-        peer_hub_join(daemon->hub, text, &pin);
+        joining_tick(&daemon->joining, daemon->hub, daemon->now);
 }
 
 /* --- making a cluster --- */
@@ -266,8 +190,8 @@ void daemon_dial_join(struct daemon *daemon)
 /* A node that does not run hears nobody. */
 static void listen_on(struct daemon *daemon)
 {
-        daemon->listened_ms += MIN(daemon->now - daemon->listened_at, (uint64_t)LISTEN_STEP_MS);
-        daemon->listened_at = daemon->now;
+        daemon->seek.listened_ms += MIN(daemon->now - daemon->seek.listened_at, (uint64_t)LISTEN_STEP_MS);
+        daemon->seek.listened_at = daemon->now;
 }
 
 /* Join addresses say that there is a cluster. When they do not answer, the network may be late, and the cluster alive. */
@@ -290,8 +214,8 @@ static bool may_stand_alone(struct daemon *daemon)
         if (daemon->config.bootstrap_now || !joined_beside(daemon->config.directory, directory))
                 return true;
         daemon->join = JOIN_SEEKING;
-        (void)snprintf(daemon->join_complaint, sizeof(daemon->join_complaint), "this host is in a cluster already, by the node in %.200s", directory);
-        diag_warning("%s: stop this node, which it does not need; or set [cluster] bootstrap = now to create another cluster", daemon->join_complaint);
+        (void)snprintf(daemon->seek.complaint, sizeof(daemon->seek.complaint), "this host is in a cluster already, by the node in %.200s", directory);
+        diag_warning("%s: stop this node, which it does not need; or set [cluster] bootstrap = now to create another cluster", daemon->seek.complaint);
         return false;
 }
 
@@ -304,8 +228,8 @@ static void bootstrap(struct daemon *daemon)
                 return;
         }
         daemon->join = JOIN_DONE;
-        daemon->join_complaint[0] = 0;
-        daemon->join_dialled[0] = 0;
+        daemon->seek.complaint[0] = 0;
+        daemon->joining.dialling = false;
         peer_hub_join(daemon->hub, NULL, NULL);
         diag_notice("created a new cluster with this node as its first member; to join an existing one, set [cluster] join");
         daemon_tell_hub(daemon);
@@ -328,12 +252,13 @@ static void recall_welcome(struct daemon *daemon)
 
 void daemon_seek_start(struct daemon *daemon)
 {
+        daemon->joining = (struct joining){ .context = daemon, .choose = choose_address, .failed = complain };
         if (daemon->identity.node != 0) {
                 daemon->join = JOIN_DONE;
                 recall_welcome(daemon);
         } else if (daemon->config.role == CONFIG_LEADER) {
                 daemon->join = JOIN_LISTENING;
-                daemon->listened_at = daemon->now;
+                daemon->seek.listened_at = daemon->now;
                 if (!daemon_may_bootstrap(daemon))
                         diag_notice("the state directory is empty: asking the addresses in [cluster] join until one lets this node join; "
                                     "to create a new cluster instead, set [cluster] bootstrap = now");
@@ -355,6 +280,6 @@ void daemon_seek_tick(struct daemon *daemon)
 
 void daemon_seek_turn(struct daemon *daemon)
 {
-        if (daemon_may_bootstrap(daemon) && daemon->listened_ms >= LISTEN_MS)
+        if (daemon_may_bootstrap(daemon) && daemon->seek.listened_ms >= LISTEN_MS)
                 bootstrap(daemon);
 }

@@ -1,0 +1,138 @@
+#include "dlockd/joining.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/parse.h"
+
+/* Between two attempts, after a refusal that only a person can mend, and until the answer to an attempt. */
+#define AGAIN_MS 300
+#define REFUSED_MS 5000
+#define ANSWER_MS 5000
+
+#define NEW_CODE "; run \"dlockctl invite\" on a member for a new one"
+#define NEW_NODE ": empty its state directory to let it join as a new node"
+
+void joining_fail(struct joining *joining, const char *reason, bool lasts)
+{
+        joining->dialling = false;
+        joining->next = joining->now + (lasts ? REFUSED_MS : AGAIN_MS);
+        joining->failed(joining->context, reason, lasts);
+}
+
+void joining_go_to(struct joining *joining, const char *address, const struct digest *key)
+{
+        if (address != joining->at)
+                (void)snprintf(joining->at, sizeof(joining->at), "%s", address);
+        joining->pin.size = key && !digest_is_null(key) ? sizeof(key->bytes) : 0;
+        if (key)
+                memcpy(joining->pin.bytes, key->bytes, sizeof(key->bytes));
+        joining->dialling = false;
+        joining->is_chosen = true;
+        joining->next = joining->now;
+}
+
+void joining_tick(struct joining *joining, struct peer_hub *hub, uint64_t now)
+{
+        joining->now = now;
+        if (now < joining->next)
+                return;
+        if (joining->dialling) {
+                joining_fail(joining, PEER_REASON_SILENT, false);
+                return;
+        }
+        if (!joining->is_chosen) {
+                joining->pin.size = 0;
+                if (!joining->choose(joining->context))
+                        return;
+        }
+        joining->is_chosen = false;
+        joining->dialling = true;
+        joining->next = now + ANSWER_MS;
+        peer_hub_join(hub, joining->at, &joining->pin);
+}
+
+bool joining_is_up(struct joining *joining, const struct peer_hello *welcome)
+{
+        if (joining->dialling && welcome->node == 0)
+                joining_fail(joining, "it is not in a cluster itself yet", false);
+        return joining->dialling;
+}
+
+void joining_is_down(struct joining *joining, const char *reason)
+{
+        if (joining->dialling)
+                joining_fail(joining, reason, false);
+}
+
+void joining_ask(struct peer_hub *hub, const struct node_message *request)
+{
+        struct bytes bytes = { 0 };
+
+        node_message_put(&bytes, request);
+        peer_hub_join_send(hub, bytes.data, bytes.size);
+        bytes_done(&bytes);
+}
+
+bool joining_read(struct joining *joining, const void *data, size_t size, struct node_message *ret_reply)
+{
+        if (!node_message_get(data, size, ret_reply) ||
+            (ret_reply->kind != NODE_JOIN_REPLY && ret_reply->kind != NODE_ENTER_REPLY))
+                joining_fail(joining, "this version does not know the answer; upgrade dlock-server on this host", true);
+        else if (ret_reply->join == JOIN_ELSEWHERE)
+                joining_go_to(joining, ret_reply->address, &ret_reply->key);
+        else if (ret_reply->join == JOIN_LATER)
+                joining_fail(joining, "the cluster has no leader, is changing another member, "
+                                      "or was linked to a node of this name a moment ago", false);
+        else
+                return true;
+        return false;
+}
+
+static const char *who_used(const struct node_message *reply, char text[512])
+{
+        struct address address;
+        bool is_known = address_parse(reply->address, 0, &address);
+
+        (void)snprintf(text, 512, "%s%s%s%s has already used this code" NEW_CODE, reply->used_by, is_known ? " (" : "",
+                       is_known ? address.host : "", is_known ? ")" : "");
+        return text;
+}
+
+static const char *in_words(const struct node_message *reply, bool has_code, char text[512])
+{
+        switch (reply->join) {
+        case JOIN_NAME_TAKEN:
+                return has_code ? "the node whose place this one takes is connected again; "
+                                  "stop it, or run \"dlockctl invite\" without a name on a member"
+                                : "a connected member already has this node's name: set another [node] name";
+        case JOIN_CLUSTER_FULL:
+                return "the cluster already has the maximum number of members; remove one with \"dlockctl remove\"";
+        case JOIN_NO_INVITE:
+        case JOIN_UNKNOWN_CODE:
+                return "the cluster does not know this code" NEW_CODE;
+        case JOIN_USED:
+                return who_used(reply, text);
+        case JOIN_EXPIRED:
+                return "the code has expired" NEW_CODE;
+        case JOIN_BARRED:
+                return "the node of this host that joined with this code was removed from the cluster" NEW_CODE;
+        case JOIN_REVOKED:
+                return "this node has the key of a removed member" NEW_NODE;
+        case JOIN_COPY:
+                return "a member has the same key or database as this node" NEW_NODE;
+        case JOIN_WELCOME:
+        case JOIN_ELSEWHERE:
+        case JOIN_LATER:
+                break;
+        }
+        abort();
+}
+
+void joining_refused(struct joining *joining, const struct node_message *reply, bool has_code)
+{
+        char text[512];
+
+        joining_fail(joining, in_words(reply, has_code, text), true);
+}
