@@ -343,6 +343,7 @@ static void release(struct daemon *daemon)
 {
         daemon->connections = connection_table_free(daemon->connections);
         backup_forget_all(daemon);
+        former_done(&daemon->former);
         if (daemon->hub)
                 daemon_save_hosts(daemon);
         daemon->hub = peer_hub_free(daemon->hub);

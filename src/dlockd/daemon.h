@@ -4,6 +4,7 @@
 #include <sys/queue.h>
 
 #include "config/config.h"
+#include "dlockd/former.h"
 #include "dlockd/joining.h"
 #include "dlockd/metrics.h"
 #include "net/listen.h"
@@ -69,6 +70,7 @@ struct daemon {
         enum join_state join;
         struct joining joining;
         struct seek seek;
+        struct former former;
         char address[LIMIT_ADDRESS_BYTES + 1];       /* where this node is reached; "": not known yet */
         uint64_t members_next, linked_at, led_at;
         bool removed;                        /* so said a member, and no leader was heard since */

@@ -1,47 +1,15 @@
 #include "dlockd/joined.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <glob.h>
 #include <inttypes.h>
 #include <string.h>
 
 #include "base/cleanup.h"
+#include "base/file.h"
 #include "config/settings.h"
 
 #define NUMBER "number="
-
-static int sync_directory(const char *directory)
-{
-        _cleanup_close_ int fd = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-
-        return fd < 0 || fsync(fd) < 0 ? -errno : 0;
-}
-
-/* Takes the file over. */
-static int finish(FILE *file, const char *unfinished, const char *path)
-{
-        int r = fflush(file) != 0 || ferror(file) || fsync(fileno(file)) < 0 ? -errno : 0;
-
-        (void)fclose(file);
-        if (r == 0 && rename(unfinished, path) < 0)
-                r = -errno;
-        return r;
-}
-
-static int write_file(const char *directory, const char *name, const void *data, size_t size)
-{
-        char path[CONFIG_PATH_BYTES], unfinished[CONFIG_PATH_BYTES];
-        FILE *file;
-
-        (void)snprintf(path, sizeof(path), "%s/%s", directory, name);
-        (void)snprintf(unfinished, sizeof(unfinished), "%s/%s.new", directory, name);
-        file = fopen(unfinished, "we");
-        if (!file)
-                return -errno;
-        (void)fwrite(data, 1, size, file);
-        return finish(file, unfinished, path);
-}
 
 const char *joined_role(const struct node_message *reply)
 {
@@ -56,7 +24,7 @@ int joined_write_members(const char *directory, const struct node_message *reply
         voucher_put(&members, &reply->voucher);
         bytes_put_u64(&members, reply->configuration_index);
         bytes_put(&members, reply->configuration, reply->configuration_size);
-        r = write_file(directory, "members", members.data, members.size);
+        r = file_replace(directory, "members", members.data, members.size, 0600);
         bytes_done(&members);
         return r;
 }
@@ -77,9 +45,7 @@ int joined_write(const char *directory, const struct digest *code, unsigned numb
         size = snprintf(lines, sizeof(lines), "code=%s\nname=%s\n" NUMBER "%u\nrole=%s\naddress=%s\nmember=%s\njoin=%s\ncluster=%s\n", digest_format(code, hex), entered->reply.name,
                         number, joined_role(&entered->reply), entered->address[0] ? entered->address : local, entered->member, entered->join,
                         id128_format(entered->reply.cluster, cluster));
-        if (r == 0)
-                r = write_file(directory, "joined", lines, (size_t)size);
-        return r == 0 ? sync_directory(directory) : r;
+        return r == 0 ? file_replace(directory, "joined", lines, (size_t)size, 0600) : r;
 }
 
 static FILE *open_lines(const char *directory)

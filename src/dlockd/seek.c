@@ -46,13 +46,29 @@ static void ask_for_invite(struct daemon *daemon)
         joining_fail(&daemon->joining, reason, true);
 }
 
+/* "bootstrap = now" creates one cluster. If it is left in the file, it does not create the next one. */
+static bool bootstraps_at_once(const struct daemon *daemon)
+{
+        return daemon->config.bootstrap_now && !daemon->former.had_bootstrap_now;
+}
+
+/* Logs both texts, and a way out. */
+static void say_how_to_create(const struct daemon *daemon, const char *first, const char *second)
+{
+        if (daemon->former.had_bootstrap_now)
+                diag_notice("%s%s; to create a new cluster instead, set [cluster] bootstrap = now, delete %s/" FORMER_FILE
+                            ", and restart this node", first, second, daemon->former.directory);
+        else
+                diag_notice("%s%s; to create a new cluster instead, set [cluster] bootstrap = now", first, second);
+}
+
 /* There is a cluster: this node will not make another. */
 static void find_cluster(struct daemon *daemon, const char *where)
 {
         if (daemon->join != JOIN_LISTENING)
                 return;
         daemon->join = JOIN_SEEKING;
-        diag_notice("found an existing cluster at %s, and will join it; to create a new one instead, set [cluster] bootstrap = now", where);
+        say_how_to_create(daemon, "found an existing cluster at ", where);
 }
 
 /* A member that expects another key here says nothing, so its port is taken for the same as this node's. */
@@ -66,11 +82,26 @@ static void guess_hello(const struct daemon *daemon, const char *host, struct pe
         (void)snprintf(ret_hello->address, sizeof(ret_hello->address), "%.*s", LIMIT_ADDRESS_BYTES, address_format(&address, text));
 }
 
+/* From this host, the hub takes a hello only of root and the user of the nodes. */
+static bool is_this_host(const struct daemon *daemon, const char *host)
+{
+        struct address caller = { .kind = ADDRESS_TCP };
+
+        (void)snprintf(caller.host, sizeof(caller.host), "%s", host);
+        return address_is_local(&caller) || strcmp(host, daemon->config.peers.host) == 0;
+}
+
+/* An empty node knows no keys, so any other caller may be anybody. */
 void daemon_on_met_cluster(void *context, const struct peer_hello *hello, const char *host)
 {
         struct daemon *daemon = context;
         struct peer_hello guessed;
 
+        if (!daemon->config.allow_insecure && !(hello && is_this_host(daemon, host))) {
+                if (daemon_may_bootstrap(daemon))
+                        peer_hub_complain(daemon->hub, "ignored a call from %s, which [cluster] join does not name", host);
+                return;
+        }
         if (!hello) {
                 guess_hello(daemon, host, &guessed);
                 hello = &guessed;
@@ -164,17 +195,20 @@ void daemon_on_join_down(void *context, const char *reason)
         joining_is_down(&daemon->joining, reason);
 }
 
+/* In turn: the addresses of the settings, the members that an empty leader knew, and the one that has called it. */
 static bool choose_address(void *context)
 {
         struct daemon *daemon = context;
-        const struct config_addresses *list = &daemon->config.join;
-        size_t count = list->count + (daemon->seek.met[0] != 0), at;
+        const struct config_addresses *join = &daemon->config.join, *former = &daemon->former.members;
+        size_t listed = join->count + (daemon->join == JOIN_DONE ? 0 : former->count);
+        size_t count = listed + (daemon->seek.met[0] != 0), at;
 
         if (count == 0)
                 return false;
         at = daemon->seek.asked++ % count;
-        if (at < list->count)
-                (void)address_format(&list->items[at], daemon->joining.at);
+        if (at < listed)
+                (void)address_format(at < join->count ? &join->items[at] : &former->items[at - join->count],
+                                     daemon->joining.at);
         else
                 memcpy(daemon->joining.at, daemon->seek.met, sizeof(daemon->seek.met));
         return true;
@@ -194,10 +228,14 @@ static void listen_on(struct daemon *daemon)
         daemon->seek.listened_at = daemon->now;
 }
 
-/* Join addresses say that there is a cluster. When they do not answer, the network may be late, and the cluster alive. */
+/* Addresses that do not answer may be behind a network that is late. Members on this host answer, unless they were
+ * deleted too, as at the end of a trial. */
 bool daemon_may_bootstrap(const struct daemon *daemon)
 {
-        return daemon->join == JOIN_LISTENING && (daemon->config.bootstrap_now || daemon->config.join.count == 0);
+        if (daemon->join != JOIN_LISTENING)
+                return false;
+        return bootstraps_at_once(daemon) ||
+               (!daemon->former.is_elsewhere && (daemon->config.bootstrap_now || daemon->config.join.count == 0));
 }
 
 /* Members on other hosts call again with TLS when they are refused. Those of version 1.0.0 cannot, and need the setting on all hosts. */
@@ -206,16 +244,21 @@ bool daemon_heeds_caller(const struct daemon *daemon, const struct link_proof *p
         return proof->is_local || !digest_is_null(&proof->key) || daemon->config.allow_insecure;
 }
 
+static bool has_asked_all(const struct daemon *daemon)
+{
+        return daemon->seek.asked - daemon->joining.dialling >= daemon->config.join.count + daemon->former.members.count;
+}
+
 /* The clients of a host use any of its nodes, and would get locks of one cluster or the other. False: it stays without a cluster, and has said why. */
 static bool may_stand_alone(struct daemon *daemon)
 {
         char directory[512];
 
-        if (daemon->config.bootstrap_now || !joined_beside(daemon->config.directory, directory))
+        if (bootstraps_at_once(daemon) || !joined_beside(daemon->config.directory, directory))
                 return true;
         daemon->join = JOIN_SEEKING;
         (void)snprintf(daemon->seek.complaint, sizeof(daemon->seek.complaint), "this host is in a cluster already, by the node in %.200s", directory);
-        diag_warning("%s: stop this node, which it does not need; or set [cluster] bootstrap = now to create another cluster", daemon->seek.complaint);
+        say_how_to_create(daemon, daemon->seek.complaint, ": stop this node, which it does not need");
         return false;
 }
 
@@ -253,6 +296,8 @@ static void recall_welcome(struct daemon *daemon)
 void daemon_seek_start(struct daemon *daemon)
 {
         daemon->joining = (struct joining){ .context = daemon, .choose = choose_address, .failed = complain };
+        if (daemon->config.role == CONFIG_LEADER)
+                former_load(&daemon->former, daemon->config_directory);
         if (daemon->identity.node != 0) {
                 daemon->join = JOIN_DONE;
                 recall_welcome(daemon);
@@ -260,8 +305,9 @@ void daemon_seek_start(struct daemon *daemon)
                 daemon->join = JOIN_LISTENING;
                 daemon->seek.listened_at = daemon->now;
                 if (!daemon_may_bootstrap(daemon))
-                        diag_notice("the state directory is empty: asking the addresses in [cluster] join until one lets this node join; "
-                                    "to create a new cluster instead, set [cluster] bootstrap = now");
+                        say_how_to_create(daemon, "the state directory is empty: asking to join at the addresses ",
+                                          daemon->former.is_elsewhere ? "of the members that this node knew"
+                                                                     : "in [cluster] join");
         } else {
                 daemon->join = JOIN_SEEKING;
         }
@@ -269,7 +315,7 @@ void daemon_seek_start(struct daemon *daemon)
 
 void daemon_seek_tick(struct daemon *daemon)
 {
-        if (daemon->join == JOIN_LISTENING && daemon->config.bootstrap_now) {
+        if (daemon->join == JOIN_LISTENING && bootstraps_at_once(daemon)) {
                 bootstrap(daemon);
                 return;
         }
@@ -280,6 +326,8 @@ void daemon_seek_tick(struct daemon *daemon)
 
 void daemon_seek_turn(struct daemon *daemon)
 {
-        if (daemon_may_bootstrap(daemon) && daemon->seek.listened_ms >= LISTEN_MS)
+        if (daemon_may_bootstrap(daemon) && daemon->seek.listened_ms >= LISTEN_MS && has_asked_all(daemon))
                 bootstrap(daemon);
+        if (daemon->join == JOIN_DONE && daemon->config.role == CONFIG_LEADER)
+                former_tick(&daemon->former, &daemon->config, daemon->replica, daemon->now);
 }

@@ -1,0 +1,51 @@
+#include "base/file.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/cleanup.h"
+
+static int fill(int fd, const char *data, size_t size)
+{
+        while (size > 0) {
+                ssize_t written = write(fd, data, size);
+
+                if (written < 0)
+                        return -errno;
+                data += written;
+                size -= (size_t)written;
+        }
+        return fsync(fd) < 0 ? -errno : 0;
+}
+
+int file_replace(const char *directory, const char *name, const void *data, size_t size, mode_t mode)
+{
+        _cleanup_close_ int at = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+        _cleanup_close_ int fd = -1;
+        char unfinished[NAME_MAX + 1];
+        struct stat old;
+        int r;
+
+        if (at < 0)
+                return -errno;
+        (void)snprintf(unfinished, sizeof(unfinished), "%s.new", name);
+        (void)unlinkat(at, unfinished, 0);
+        fd = openat(at, unfinished, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+        if (fd < 0)
+                return -errno;
+        if (fstatat(at, name, &old, 0) < 0)
+                old = (struct stat){ .st_mode = mode, .st_uid = (uid_t)-1, .st_gid = (gid_t)-1 };
+        if ((geteuid() == 0 && fchown(fd, old.st_uid, old.st_gid) < 0) || fchmod(fd, old.st_mode & 0777) < 0)
+                r = -errno;
+        else
+                r = fill(fd, data, size);
+        if (r == 0 && (renameat(at, unfinished, at, name) < 0 || fsync(at) < 0))
+                r = -errno;
+        if (r < 0)
+                (void)unlinkat(at, unfinished, 0);
+        return r;
+}

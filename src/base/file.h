@@ -1,0 +1,9 @@
+/* file.h - small files that are written whole. */
+#pragma once
+
+#include <stddef.h>
+#include <sys/types.h>
+
+/* 0 or -errno. After a crash the file is the old or the new one, and after a success it is on disk. A file that is
+ * there keeps its owner and mode, and a new one gets mode. Blocks on the disk. */
+int file_replace(const char *directory, const char *name, const void *data, size_t size, mode_t mode);
