@@ -177,6 +177,11 @@ const char *server_query(const struct server_request *request, const char *key)
         return target_get(&exchange_of(request)->target, key);
 }
 
+void server_append_query(const struct server_request *request, char *text, size_t size)
+{
+        target_append_query(&exchange_of(request)->target, text, size);
+}
+
 const char *server_header(const struct server_request *request, const char *name)
 {
         return MHD_lookup_connection_value(exchange_of(request)->connection, MHD_HEADER_KIND, name);

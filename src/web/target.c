@@ -1,6 +1,7 @@
 #include "web/target.h"
 
 #include <ctype.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
@@ -84,6 +85,17 @@ void target_done(struct target *target)
 {
         free(target->text);
         *target = (struct target){ 0 };
+}
+
+void target_append_query(const struct target *target, char *text, size_t size)
+{
+        for (size_t i = 0; i < target->count; i++) {
+                const char *value = target->values[i].value;
+                size_t used = strlen(text);
+
+                (void)snprintf(text + used, size - used, "%c%s%s%s", i == 0 ? '?' : '&', target->values[i].key,
+                               *value ? "=" : "", value);
+        }
 }
 
 const char *target_get(const struct target *target, const char *key)

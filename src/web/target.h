@@ -20,5 +20,7 @@ struct target {
  * characters. Call target_done in both cases. */
 bool target_parse(struct target *target, const char *text);
 void target_done(struct target *target);
+/* Appends the decoded query to text, as "?key=value&key". Cuts it to size. */
+void target_append_query(const struct target *target, char *text, size_t size);
 /* The first value of that key; NULL: there is none. */
 const char *target_get(const struct target *target, const char *key);

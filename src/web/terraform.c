@@ -1,6 +1,6 @@
 /* terraform.c - locks for the state of Terraform and OpenTofu, as their "http" backend asks for them.
  *
- * The lock is named after the state, as in "terraform/shop", and held until it is unlocked, because Terraform renews nothing. Its note has the lock info,
+ * The lock is named after the state, as in "terraform/shop?env=prod", and held until it is unlocked, because Terraform renews nothing. Its note has the lock info,
  * so dlock-web on any host can tell who holds it.
  *
  * A lock that Terraform was not told of is released again (undo.c). Until it is told, the lock is a lease, which ends even if dlock-web ends before.
@@ -19,6 +19,7 @@
 #include "web/who.h"
 
 #define HOLDER "terraform"
+#define PREFIX "terraform/"
 /* Of the lease: longer than a request takes. */
 #define TTL_MS 30000
 
@@ -29,6 +30,7 @@ struct state_lock {
         struct cluster_call *call;
         uid_t uid;
         char lock[DLOCK_NAME_MAX + 2];       /* too long if the name is */
+        size_t path_size;                    /* of the name without the query */
         char client[DLOCK_CLIENT_MAX + 1];   /* of the holder */
         char note[DLOCK_NOTE_MAX + 1];       /* lock info; "": none was sent */
         uint64_t token;                      /* once it is granted */
@@ -61,7 +63,9 @@ static struct state_lock *state_new(struct server_request *request, void (*gone)
         state->request = request;
         state->cluster = request->cluster;
         state->uid = request->uid;
-        (void)snprintf(state->lock, sizeof(state->lock), "terraform/%s", request->name);
+        (void)snprintf(state->lock, sizeof(state->lock), PREFIX "%s", request->name);
+        state->path_size = strlen(state->lock);
+        server_append_query(request, state->lock, sizeof(state->lock));
         (void)who_holds(request->uid, HOLDER, state->client);
         request->gone = gone;
         request->context = state;
@@ -114,7 +118,7 @@ static void unlock(struct state_lock *state, const struct dlock_row *row)
         const struct dlock_request release = { .operation = DLOCK_OP_RELEASE, .lock = state->lock, .token = row->token };
 
         if (*state->note && !lock_info_is_same(state->note, row->note)) {
-                answer(state, 409, lock_info_read(row, state->request->name));
+                answer(state, 409, lock_info_read(row, state->lock + strlen(PREFIX)));
         } else if (!who_owns(state->uid, row->owner)) {
                 server_problem(state->request, 403, "not-yours", "Another user, or a user of another host, has locked this state.");
                 state_free(state);
@@ -123,12 +127,27 @@ static void unlock(struct state_lock *state, const struct dlock_row *row)
         }
 }
 
-static void on_found(const struct dlock_answer *found, void *context)
+/* Version 1.0.0 left the query out of the name, and Terraform may have run during the upgrade. */
+static void on_found_without_query(const struct dlock_answer *found, void *context)
 {
         struct state_lock *state = context;
 
+        if (found->outcome == DLOCK_YES && found->count > 0 && lock_info_is_same(state->note, found->rows->note))
+                unlock(state, found->rows);
+        else
+                answer(state, 200, json_object_new_object());
+}
+
+static void on_found(const struct dlock_answer *found, void *context)
+{
+        struct state_lock *state = context;
+        const struct dlock_request question = { .operation = DLOCK_OP_SHOW, .lock = state->lock };
+
         if (found->outcome == DLOCK_YES && found->count > 0) {
                 unlock(state, found->rows);
+        } else if (found->outcome == DLOCK_NO && state->lock[state->path_size]) {
+                state->lock[state->path_size] = 0;
+                ask(state, NULL, &question, on_found_without_query);
         } else if (found->outcome == DLOCK_NO) {
                 answer(state, 200, json_object_new_object());
         } else {
@@ -225,7 +244,7 @@ static void on_holder(const struct dlock_answer *holder, void *context)
         } else if (has_left(state)) {
                 on_undone(true, state);
         } else if (row) {
-                answer(state, 423, lock_info_read(row, state->request->name));
+                answer(state, 423, lock_info_read(row, state->lock + strlen(PREFIX)));
         } else if (holder->outcome == DLOCK_NO) {
                 outcome_answer_later(state->request, "busy", "The lock has just changed hands. Send the request again.");
                 state_free(state);

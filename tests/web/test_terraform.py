@@ -34,6 +34,23 @@ def test_a_state_is_locked_once():
         assert web.get("/v1/locks")["locks"] == []
 
 
+def test_the_query_is_part_of_the_name():
+    with Cluster(followers=0) as cluster, Web(cluster) as web:
+        states = ["shop", "shop?env=dev", "shop?env=prod", "shop?env=prod&eu"]
+        for number, state in enumerate(states):
+            assert web.ask("LOCK", f"/terraform/{state}", info(number)).status == 200
+        assert [row["lock"] for row in web.get("/v1/locks")["locks"]] == [f"terraform/{state}" for state in states]
+        locked = web.ask("LOCK", "/terraform/shop?env=%70rod", info(9))
+        assert (locked.status, locked.json()["ID"], locked.json()["Path"]) == (423, info(2)["ID"], "shop?env=prod"), locked
+        assert web.ask("LOCK", f"/terraform/shop?env={'x' * 250}", info(9)).status == 400
+        for body in (info(2), info(2), None):
+            assert web.ask("UNLOCK", "/terraform/shop?env=prod", body).status == 200
+        assert len(web.get("/v1/locks")["locks"]) == 3
+        # Version 1.0.0 has locked it under the name without the query.
+        assert web.ask("UNLOCK", "/terraform/shop?env=old", info(0)).status == 200
+        assert not web.get("/v1/locks/terraform/shop")["held"]
+
+
 def test_force_unlock_sends_no_lock_info():
     with Cluster(followers=0) as cluster, Web(cluster) as web:
         assert web.ask("LOCK", "/terraform/a/b", info()).status == 200
