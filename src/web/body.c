@@ -79,6 +79,28 @@ static bool read_slots(struct json_object *value, uint32_t *slots)
         return true;
 }
 
+bool body_has_name(const struct body_names *names, const char *name)
+{
+        for (size_t i = 0; i < names->count; i++)
+                if (strcmp(names->names[i], name) == 0)
+                        return true;
+        return false;
+}
+
+static bool read_names(struct json_object *value, struct body_names *names)
+{
+        if (!json_object_is_type(value, json_type_array) || json_object_array_length(value) > DLOCK_LOCKS_MAX - names->count)
+                return false;
+        for (size_t i = 0; i < json_object_array_length(value); i++) {
+                char *name = names->names[names->count];
+
+                if (!read_text(json_object_array_get_idx(value, i), DLOCK_NAME_MAX, name) || !*name || body_has_name(names, name))
+                        return false;
+                names->count++;
+        }
+        return true;
+}
+
 /* False: detail says what is expected. */
 static bool read_field(const struct body_field *field, struct json_object *value, char detail[160])
 {
@@ -92,6 +114,10 @@ static bool read_field(const struct body_field *field, struct json_object *value
         case BODY_SLOTS:
                 (void)snprintf(detail, 160, "%s must be a number from 1 to %d, or \"shared\".", field->name, DLOCK_SLOTS_MAX);
                 return read_slots(value, field->place);
+        case BODY_NAMES:
+                (void)snprintf(detail, 160, "%s must be a list of up to %d other locks, each named once with 1 to %d bytes.",
+                               field->name, DLOCK_LOCKS_MAX - 1, DLOCK_NAME_MAX);
+                return read_names(value, field->place);
         }
         abort();
 }

@@ -29,9 +29,9 @@ void cluster_end_wait(struct cluster_call *call);
 
 /* Undoes a request for a lock that nobody was told about, so that its client does not hold the lock. token: of the grant, which is released. 0: this is called
  * from the handler of the answer; if that is "unknown", the request is cancelled. Both are tried until the cluster is certain. Each attempt that fails calls the
- * handler with false. The last call, with true, may come before this function returns. */
+ * handler with false. The last call, with true, may come before this function returns. locks ends with NULL. */
 typedef void (*cluster_undo_handler)(bool is_undone, void *context);
-void cluster_undo(struct cluster *cluster, const char *client, const char *lock, uint64_t token, cluster_undo_handler handler, void *context);
+void cluster_undo(struct cluster *cluster, const char *client, const char *const locks[], uint64_t token, cluster_undo_handler handler, void *context);
 
 /* What the cluster looked like at most a second ago. Valid until the handler returns. */
 struct cluster_view {

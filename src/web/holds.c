@@ -28,7 +28,9 @@ struct holding {
         struct server_request *request;      /* NULL: its client has left, or has its answer */
         struct cluster *cluster;
         struct cluster_call *call;           /* the question that is open */
-        char lock[DLOCK_NAME_MAX + 2];       /* too long if the name is */
+        struct body_names locks;             /* that of the path, and those that are wanted with it */
+        const char *lock;                    /* the first */
+        size_t checked;                      /* of locks */
         uid_t uid;
         char client[DLOCK_CLIENT_MAX + 1];
         char holder[WHO_HOLDER_MAX + 1], note[DLOCK_NOTE_MAX + 1];
@@ -36,6 +38,7 @@ struct holding {
         uint32_t slots;
         uint64_t token;
         bool releases;                       /* otherwise it renews */
+        bool releases_all;                   /* locks of that grant */
         bool acquires;                       /* it may get the lock */
         bool is_next;                        /* it begins when an earlier request of its holder has ended */
 };
@@ -44,26 +47,46 @@ static LIST_HEAD(, holding) holdings;
 
 static void check(struct holding *holding);
 
-/* Another request of the same holder for the same lock, the last one first; NULL: there is none. */
-static struct holding *find_same(const struct holding *holding)
+static bool overlap(const struct holding *a, const struct holding *b)
+{
+        if (a == b || !*a->holder || a->uid != b->uid || strcmp(a->holder, b->holder) != 0)
+                return false;
+        for (size_t i = 0; i < a->locks.count; i++)
+                if (body_has_name(&b->locks, a->locks.names[i]))
+                        return true;
+        return false;
+}
+
+/* Another request of the same holder for one of these locks; NULL: there is none. unanswered: only one whose client waits. */
+static struct holding *find_same(const struct holding *holding, bool unanswered)
 {
         struct holding *other;
 
         LIST_FOREACH(other, &holdings, link)
-                if (other != holding && *holding->holder && other->uid == holding->uid && strcmp(other->holder, holding->holder) == 0 &&
-                    strcmp(other->lock, holding->lock) == 0)
+                if (overlap(holding, other) && (other->request || !unanswered))
                         break;
         return other;
 }
 
+/* A request that waited for the one that has ended, and for no other. */
+static struct holding *find_next(const struct holding *ended)
+{
+        struct holding *next;
+
+        LIST_FOREACH(next, &holdings, link)
+                if (next->is_next && overlap(ended, next) && !find_same(next, false))
+                        break;
+        return next;
+}
+
 static void holding_free(struct holding *holding)
 {
-        struct holding *next = find_same(holding);
+        struct holding *next;
 
         LIST_REMOVE(holding, link);
-        free(holding);
-        if (next && next->is_next)
+        while ((next = find_next(holding)))
                 check(next);
+        free(holding);
 }
 
 /* Nobody waits for the answer any more. */
@@ -91,7 +114,8 @@ static struct holding *holding_new(struct server_request *request)
         holding->request = request;
         holding->cluster = request->cluster;
         holding->uid = request->uid;
-        (void)snprintf(holding->lock, sizeof(holding->lock), "%s", request->name);
+        holding->lock = holding->locks.names[holding->locks.count++];
+        (void)snprintf(holding->locks.names[0], sizeof(holding->locks.names[0]), "%s", request->name);
         request->gone = on_gone;
         request->context = holding;
         LIST_INSERT_HEAD(&holdings, holding, link);
@@ -118,6 +142,13 @@ static void answer_held(struct holding *holding, unsigned status, const struct d
         uint64_t now = clock_boottime_ms();
 
         json_object_object_add(object, "lock", json_object_new_string(holding->lock));
+        if (holding->locks.count > 1) {
+                struct json_object *locks = json_object_new_array();
+
+                for (size_t i = 0; i < holding->locks.count; i++)
+                        (void)json_object_array_add(locks, json_object_new_string(holding->locks.names[i]));
+                json_object_object_add(object, "locks", locks);
+        }
         json_object_object_add(object, "owner", json_object_new_string(holding->client));
         json_object_object_add(object, "token", json_object_new_uint64(token));
         json_object_object_add(object, "ttl_ms", json_object_new_uint64(answer->ttl_ms));
@@ -125,15 +156,15 @@ static void answer_held(struct holding *holding, unsigned status, const struct d
         server_json(holding->request, status, object);
 }
 
-static void answer_taken(struct server_request *request, const struct dlock_answer *answer)
+static void answer_taken(struct server_request *request, const struct dlock_answer *answer, const char *detail)
 {
         struct json_object *fields = json_object_new_object();
 
-        json_object_object_add(fields, "lock", json_object_new_string(request->name));
+        json_object_object_add(fields, "lock", json_object_new_string(answer->lock));
         json_object_object_add(fields, "owner", tool_json_text(answer->owner));
         json_object_object_add(fields, "token", tool_json_token(answer->token));
         json_object_object_add(fields, "free_in_ms", tool_json_token(answer->free_in_ms));
-        server_problem_with(request, 409, "held", *answer->reason ? answer->reason : "Another client holds the lock.", fields);
+        server_problem_with(request, 409, "held", *detail ? detail : "Another client holds the lock.", fields);
 }
 
 static void acquire(struct holding *holding);
@@ -186,13 +217,14 @@ static void use_hold(struct holding *holding, const struct dlock_row *row)
 {
         const struct dlock_request renewal = { .operation = DLOCK_OP_RENEW, .session = row->session, .ttl_ms = row->ttl_ms };
         const struct dlock_request release = { .operation = DLOCK_OP_RELEASE, .lock = holding->lock, .token = holding->token };
+        const struct dlock_request close = { .operation = DLOCK_OP_CLOSE, .session = row->session };
 
         (void)snprintf(holding->client, sizeof(holding->client), "%s", row->owner);
         if (!who_owns(holding->request->uid, row->owner)) {
                 server_problem(holding->request, 403, "not-yours", "This user does not hold the lock through dlock-web on this host.");
                 holding_free(holding);
         } else if (holding->releases) {
-                ask(holding, holding->client, &release, on_released);
+                ask(holding, holding->client, holding->releases_all && row->lease ? &close : &release, on_released);
         } else if (row->session == 0 && holding->ttl_ms > 0) {
                 acquire(holding);            /* in vain: it is held, but not by this holder, who always has a lease */
         } else if (row->session == 0) {
@@ -245,7 +277,8 @@ void holds_renew(struct server_request *request)
 
 void holds_release(struct server_request *request)
 {
-        const char *text = server_query(request, "token");
+        const char *text = server_query(request, "token"), *all = server_query(request, "all");
+        bool releases_all = false;
         struct holding *holding;
         uint64_t token = 0;
 
@@ -253,9 +286,14 @@ void holds_release(struct server_request *request)
                 server_problem(request, 400, "bad-field", "The address must end with ?token= and the token of the lock.");
                 return;
         }
+        if (all && !parse_bool(all, &releases_all)) {
+                server_problem(request, 400, "bad-query", "all must be 1 or 0.");
+                return;
+        }
         holding = holding_new(request);
         holding->token = token;
         holding->releases = true;
+        holding->releases_all = releases_all;
         find_hold(holding);
 }
 
@@ -264,19 +302,54 @@ void holds_release(struct server_request *request)
 /* The next request of the holder cannot wait for ever. */
 static void on_undone(bool is_undone, void *context)
 {
-        struct holding *holding = context, *next = find_same(holding);
+        struct holding *holding = context, *next;
 
         if (is_undone) {
                 holding_free(holding);
-        } else if (next && next->is_next) {
+                return;
+        }
+        while ((next = find_same(holding, true)) && next->is_next) {
                 outcome_answer_later(next->request, "unknown", "The cluster cannot tell yet whether an earlier request got the lock.");
                 holding_free(next);
         }
 }
 
+/* Asks who holds the next of its locks. */
+static void check_next(struct holding *holding, cluster_handler handler)
+{
+        const struct dlock_request question = { .operation = DLOCK_OP_CHECK, .lock = holding->locks.names[holding->checked++],
+                                                .consistent = 1 };
+
+        ask(holding, holding->client, &question, handler);
+}
+
+/* The refusal of several locks does not say which one is held. */
+static void on_suspect(const struct dlock_answer *answer, void *context)
+{
+        struct holding *holding = context;
+        bool is_free = !answer->owner && answer->free_in_ms == 0;
+
+        if (is_free && answer->outcome == DLOCK_NO && holding->checked < holding->locks.count) {
+                check_next(holding, on_suspect);
+                return;
+        }
+        if (is_free)
+                server_problem(holding->request, 409, "held", "Another client held one of the locks, or waits for it.");
+        else
+                answer_taken(holding->request, answer, answer->owner ? "" : "The lock is in its lock-delay.");
+        holding_free(holding);
+}
+
+static void list_names(const struct holding *holding, const char *names[DLOCK_LOCKS_MAX + 1])
+{
+        for (size_t i = 0; i <= holding->locks.count; i++)
+                names[i] = i < holding->locks.count ? holding->locks.names[i] : NULL;
+}
+
 static void on_acquired(const struct dlock_answer *answer, void *context)
 {
         struct holding *holding = context;
+        const char *names[DLOCK_LOCKS_MAX + 1];
         bool is_told;
 
         if (holding->request && answer->outcome == DLOCK_REJECTED && who_rename(holding->client)) {
@@ -287,66 +360,84 @@ static void on_acquired(const struct dlock_answer *answer, void *context)
                 server_problem(holding->request, 503, "busy", "The client closed its connection before the answer.");
                 holding->request = NULL;
         }
+        if (holding->request && answer->outcome == DLOCK_NO && answer->owner && holding->locks.count > 1) {
+                holding->acquires = false;
+                holding->checked = 0;
+                check_next(holding, on_suspect);
+                return;
+        }
         is_told = holding->request && answer->outcome != DLOCK_UNKNOWN;
         if (holding->request && answer->outcome == DLOCK_YES)
                 answer_held(holding, 201, answer, answer->token);
         else if (holding->request && answer->outcome == DLOCK_NO)
-                answer_taken(holding->request, answer);
+                answer_taken(holding->request, answer, answer->reason);
         else if (holding->request)
                 outcome_answer(holding->request, answer);
         holding->request = NULL;
+        list_names(holding, names);
         if (is_told)
                 holding_free(holding);
         else
-                cluster_undo(holding->cluster, holding->client, holding->lock, answer->outcome == DLOCK_YES ? answer->token : 0, on_undone, holding);
+                cluster_undo(holding->cluster, holding->client, names, answer->outcome == DLOCK_YES ? answer->token : 0, on_undone, holding);
 }
 
 static void acquire(struct holding *holding)
 {
+        const char *names[DLOCK_LOCKS_MAX + 1];
         const struct dlock_request question = {
                 .operation = DLOCK_OP_PREEMPT, .lock = holding->lock, .ttl_ms = (uint32_t)holding->ttl_ms, .wait_ms = holding->wait_ms,
                 .lock_delay_ms = (uint32_t)holding->lock_delay_ms, .slots = holding->slots, .note = *holding->note ? holding->note : NULL,
+                .further = names + 1, .further_count = holding->locks.count - 1,
         };
 
+        list_names(holding, names);
         holding->acquires = true;
         ask(holding, holding->client, &question, on_acquired);
 }
 
-/* A holder that sends its request again gets the lock that it already has, renewed. */
+/* A holder that sends its request again gets the locks that it already has, renewed. They must be of one grant. */
 static void on_checked(const struct dlock_answer *answer, void *context)
 {
         struct holding *holding = context;
+        bool is_own = answer->outcome == DLOCK_YES && answer->owner && who_is(answer->owner, holding->client);
+        uint64_t token = is_own ? answer->token : 0;
 
-        if (answer->outcome == DLOCK_YES && answer->owner && who_is(answer->owner, holding->client)) {
-                holding->token = answer->token;
-                find_hold(holding);
-        } else if (answer->outcome == DLOCK_YES || answer->outcome == DLOCK_NO) {
-                acquire(holding);
-        } else {
+        if (answer->outcome != DLOCK_YES && answer->outcome != DLOCK_NO) {
                 outcome_answer(holding->request, answer);
                 holding_free(holding);
+                return;
         }
+        if (holding->checked > 1 && token != holding->token) {
+                server_problem(holding->request, 409, "held", "This holder has some of these locks from another request. Release them first.");
+                holding_free(holding);
+                return;
+        }
+        holding->token = token;
+        if (holding->checked < holding->locks.count)
+                check_next(holding, on_checked);
+        else if (is_own)
+                find_hold(holding);
+        else
+                acquire(holding);
 }
 
 static void check(struct holding *holding)
 {
-        const struct dlock_request question = { .operation = DLOCK_OP_CHECK, .lock = holding->lock, .consistent = 1 };
-
         holding->is_next = false;
-        ask(holding, holding->client, &question, on_checked);
+        check_next(holding, on_checked);
 }
 
-/* Takes the place of an earlier request, whose client may be gone without a word. */
+/* Takes the place of earlier requests, whose clients may be gone without a word. */
 static void begin(struct holding *holding)
 {
-        struct holding *earlier = find_same(holding);
+        struct holding *earlier;
 
-        if (earlier && earlier->request) {
+        while ((earlier = find_same(holding, true))) {
                 server_set_header(earlier->request, "Retry-After", "1");
                 server_problem(earlier->request, 503, "busy", "The same request has come again.");
                 drop(earlier);
         }
-        holding->is_next = find_same(holding);
+        holding->is_next = find_same(holding, false);
         if (!holding->is_next)
                 check(holding);
 }
@@ -360,6 +451,7 @@ void holds_acquire(struct server_request *request)
                 { "wait_ms", BODY_NUMBER, &holding->wait_ms, 0, WEB_WAIT_MS_MAX },
                 { "lock_delay_ms", BODY_NUMBER, &holding->lock_delay_ms, 0, DLOCK_LOCK_DELAY_MAX },
                 { "slots", BODY_SLOTS, &holding->slots, 0, 0 },
+                { "also", BODY_NAMES, &holding->locks, 0, 0 },
                 { "note", BODY_TEXT, holding->note, 0, DLOCK_NOTE_MAX },
                 { 0 },
         };
@@ -371,6 +463,11 @@ void holds_acquire(struct server_request *request)
         }
         if (*holding->holder && !who_is_holder(holding->holder)) {
                 server_problem(request, 400, "bad-field", "holder must have up to 40 letters, digits, '.', '_' and '-'.");
+                holding_free(holding);
+                return;
+        }
+        if (holding->locks.count > 1 && holding->slots > 1) {
+                server_problem(request, 400, "bad-field", "slots is for a single lock: leave out slots or also.");
                 holding_free(holding);
                 return;
         }

@@ -36,7 +36,7 @@
 #define WEB_CLIENTS_OF_ONE_MAX 32
 /* Requests in flight to the nodes. A node takes 1,024 of one connection. */
 #define WEB_CALLS_MAX 1024
-/* Requests of a user that are still to be undone: during an outage, each "unknown" adds one. Above this limit, the user's requests for locks are refused. Each takes 1 KiB. */
+/* Requests of a user that are still to be undone: during an outage, each "unknown" adds one. Above this limit, the user's requests for locks are refused. Each takes up to 5 KiB. */
 #define WEB_UNDOS_OF_ONE_MAX 64
 /* Changes that are remembered for browsers that connect again. With the longest texts, each has less than 2,500 bytes as an event. So all of them fit into what a
  * stream may leave unread: otherwise a browser would get none of them, and ask for the same ones again. */

@@ -203,7 +203,7 @@ static void on_undone(bool is_undone, void *context)
 /* token 0: of the answer that is handled. */
 static void undo(struct state_lock *state, const char *client, uint64_t token)
 {
-        cluster_undo(state->cluster, client, state->lock, token, on_undone, state);
+        cluster_undo(state->cluster, client, (const char *const[]){ state->lock, NULL }, token, on_undone, state);
 }
 
 static void on_kept(const struct dlock_answer *kept, void *context)

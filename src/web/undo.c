@@ -17,12 +17,14 @@ struct undo {
         LIST_ENTRY(undo) link;
         struct cluster *cluster;
         struct loop_source *timer;
-        char client[DLOCK_CLIENT_MAX + 1], lock[DLOCK_NAME_MAX + 1];
+        char client[DLOCK_CLIENT_MAX + 1];
         struct dlock_doubt doubt;
         uint64_t token;                      /* to release; 0: the request in doubt is cancelled */
         uint64_t until_ms;
         cluster_undo_handler handler;
         void *context;
+        size_t left;                         /* locks to release, the last one first */
+        char locks[][DLOCK_NAME_MAX + 1];
 };
 
 static void undo_free(struct undo *undo)
@@ -51,6 +53,9 @@ static void on_answer(const struct dlock_answer *answer, void *context)
         if (undo->token == 0 && answer->outcome == DLOCK_YES) {
                 undo->token = answer->token;
                 attempt(undo, 0);
+        } else if (is_certain && undo->token != 0 && undo->left > 1) {
+                undo->left--;
+                attempt(undo, 0);
         } else if (is_certain || clock_monotonic_ms() >= undo->until_ms) {
                 end(undo);
         } else {
@@ -62,7 +67,7 @@ static void on_answer(const struct dlock_answer *answer, void *context)
 static void attempt(void *context, uint32_t events)
 {
         struct undo *undo = context;
-        const struct dlock_request release = { .operation = DLOCK_OP_RELEASE, .lock = undo->lock, .token = undo->token };
+        const struct dlock_request release = { .operation = DLOCK_OP_RELEASE, .lock = undo->locks[undo->left - 1], .token = undo->token };
         int r = undo->token != 0 ? cluster_ask(undo->cluster, undo->client, &release, on_answer, undo, NULL) :
                               cluster_cancel(undo->cluster, undo->client, &undo->doubt, on_answer, undo);
 
@@ -71,13 +76,18 @@ static void attempt(void *context, uint32_t events)
                 loop_timer_set(undo->timer, clock_monotonic_ms() + AGAIN_MS);
 }
 
-void cluster_undo(struct cluster *cluster, const char *client, const char *lock, uint64_t token, cluster_undo_handler handler, void *context)
+void cluster_undo(struct cluster *cluster, const char *client, const char *const locks[], uint64_t token, cluster_undo_handler handler, void *context)
 {
-        struct undo *undo = alloc_zeroed(1, sizeof(*undo));
+        struct undo *undo;
+        size_t count = 0;
 
+        while (locks[count])
+                count++;
+        undo = alloc_zeroed(1, sizeof(*undo) + count * sizeof(undo->locks[0]));
         undo->cluster = cluster;
         (void)snprintf(undo->client, sizeof(undo->client), "%s", client);
-        (void)snprintf(undo->lock, sizeof(undo->lock), "%s", lock);
+        for (; undo->left < count; undo->left++)
+                (void)snprintf(undo->locks[undo->left], sizeof(undo->locks[0]), "%s", locks[undo->left]);
         undo->handler = handler;
         undo->context = context;
         /* No lease lives longer. */
