@@ -3,7 +3,16 @@
  * The WAL starts over only when everything in it is in the file and nobody reads
  * it. A thread of its own moves the bulk while the writer goes on; what the
  * writer added meanwhile is little, and the writer moves that itself between two
- * transactions, so that its next commit finds the WAL done and starts it over. */
+ * transactions, so that its next commit finds the WAL done and starts it over.
+ *
+ * This order also avoids the WAL-reset bug of SQLite 3.7.0 to 3.51.2 (https://sqlite.org/wal.html#walresetbug).
+ * There, a checkpoint begins on a WAL that is completely in the file, and a commit on another connection starts the WAL
+ * over at that moment. The checkpoint then marks the new frames as copied, and their changes are lost.
+ * So keep both of these rules:
+ *
+ * - The checkpointer begins only after a commit that added frames, and no other checkpoint runs before it has ended.
+ *   The WAL cannot start over until the checkpointer has copied these frames.
+ * - A checkpoint that may find the WAL complete runs on the writer's connection, where no commit can run beside it. */
 #include <stdlib.h>
 
 #include "store/internal.h"
@@ -68,7 +77,8 @@ void checkpoint_consider(struct store *store)
 {
         switch ((enum checkpoint_state)store->checkpoint_state) {
         case CHECKPOINT_NONE:
-                if (store->writer.wal_frames < store->writer.checkpoint_at)
+                /* Both numbers are 0 until a commit of this process has added frames. */
+                if (store->writer.wal_frames == 0 || store->writer.wal_frames < store->writer.checkpoint_at)
                         return;
                 store->checkpoint_state = CHECKPOINT_RUNNING;
                 worker_push(&store->checkpointer, &store->checkpoint_job);
