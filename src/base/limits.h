@@ -81,6 +81,8 @@ static inline uint16_t slots_capacity(uint16_t slots)
 /* One user who is not root may have a quarter of LIMIT_LOCKS, LIMIT_LOCK_SESSIONS, LIMIT_WAITERS, LIMIT_PERIODS, LIMIT_CLIENTS_IDLE and LIMIT_REQUESTS:
  * then it takes four users to keep everybody else from working. */
 #define LIMIT_USERS 4
+/* The names and holders of that user's locks, waiters and sessions. A million locks fit if each has 67 bytes of them. */
+#define LIMIT_USER_BYTES (64 * 1024 * 1024)
 /* A request that was refused at a limit may have to be cancelled, which is remembered as a result: a sixteenth more is there for that. */
 #define LIMIT_CANCELS 16
 /* A result is kept for this much cluster time, so that a retry gets the same answer. */
@@ -107,6 +109,9 @@ static inline uint16_t slots_capacity(uint16_t slots)
 #define LIMIT_DIRTY_RECORDS 1024
 /* Log rows deleted in one transaction behind the trailing window, unless it adds more. */
 #define LIMIT_TRIM_PER_BATCH 2048
+
+/* Entries of operators that a node keeps for the history after the log has trimmed them; as many again of evictions. */
+#define LIMIT_AUDIT_ENTRIES 10000
 
 /* Members of one cluster; a configuration entry of that many fits LIMIT_ENTRY_BYTES. */
 #define LIMIT_MEMBERS 128

@@ -53,6 +53,8 @@ static int clear_log(struct writer *writer, const struct raft_base *base)
         assert(base);
         assert(base->index > writer->log_last);
         writer->log_last = base->index;
+        if (rc == SQLITE_OK)
+                rc = history_begin_after(writer, base->index);
         return rc == SQLITE_OK ? schema_claim(&writer->database) : rc;
 }
 
@@ -84,6 +86,8 @@ static int append_entry(struct store *store, const struct raft_entry *entry)
                 return SQLITE_MISMATCH;
         }
         writer->log_last = entry->index;
+        if (columns.by_operator)
+                writer->last_by_operator = entry->index;
         rc = database_run(&writer->database, STATEMENT_LOG_APPEND);
         if (rc == SQLITE_OK && entry->kind == RAFT_ENTRY_CONFIGURATION)
                 rc = raise_version(writer, entry->body, entry->size);
@@ -182,6 +186,10 @@ int batch_carry_out(struct store *store, const struct write_job *job)
                 rc = append_entry(store, batch->entries[i]);
         if (rc == SQLITE_OK)
                 rc = apply_records(writer, batch);
+        if (rc == SQLITE_OK)
+                rc = history_write_grants(&writer->database, job->chunk, job->chunk_size);
+        if (rc == SQLITE_OK && batch->base)
+                rc = history_follow_base(store);
         if (rc == SQLITE_OK && batch->trim_to)
                 rc = trim_log(writer, batch->trim_to, MAX(batch->entry_count, (size_t)LIMIT_TRIM_PER_BATCH));
         return rc;

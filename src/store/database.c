@@ -166,7 +166,7 @@ sqlite3_stmt *database_statement(struct database *database, enum statement which
 
 int database_prepare_all(struct database *database)
 {
-        for (enum statement which = 0; which < STATEMENT_COUNT; which++)
+        for (enum statement which = 0; which < STATEMENT_GRANTED_PUT; which++)
                 if (!database_statement(database, which))
                         return sqlite3_extended_errcode(database->handle);
         return SQLITE_OK;

@@ -86,6 +86,21 @@ enum statement {
         STATEMENT_PROMISE_STAGE,
         STATEMENT_PROMISE_STAGE_CLEAR,
 
+        /* From here on, they need the tables of the history, which the first transaction of a process adds. */
+        STATEMENT_GRANTED_PUT,
+        STATEMENT_GRANTED_READ,
+        STATEMENT_GRANTED_TRIM,
+        STATEMENT_GRANTED_HISTORY,
+        STATEMENT_AUDIT_CANDIDATES,
+        STATEMENT_AUDIT_COPY,
+        STATEMENT_AUDIT_TRIM,
+        STATEMENT_AUDIT_CLEAR,
+        STATEMENT_AUDIT_HISTORY,
+        STATEMENT_AUDIT_SPAN_READ,
+        STATEMENT_AUDIT_SPAN_BEGIN,
+        STATEMENT_AUDIT_SPAN_EXTEND,
+        STATEMENT_AUDIT_SPAN_SHORTEN,
+
         STATEMENT_COUNT,
 };
 
@@ -129,7 +144,7 @@ void database_close_untouched(struct database *database);
 
 /* The statement, ready for binding; NULL: it could not be prepared, database->handle knows why. */
 sqlite3_stmt *database_statement(struct database *database, enum statement which);
-/* Prepares every statement: a table or column that is missing shows here. */
+/* Prepares every statement but those of the history: a table or column that is missing shows here. */
 int database_prepare_all(struct database *database);
 /* Runs a bound statement that returns no row. */
 int database_run(struct database *database, enum statement which);

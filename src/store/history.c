@@ -1,58 +1,142 @@
 /* The history thread: log rows for people, a bounded look at a time. */
+#include "store/history.h"
+
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "store/internal.h"
 
 /* Rows looked at for one page: some 20 ms, so that one question does not hold the next. */
 #define LOOK_ROWS 100000
+/* A page ends after so many bytes of grants. With all its rows, and the grants of one more entry, it fits a reply. */
+#define GRANTS_BYTES (LIMIT_CLIENT_REPLY_BYTES / 8)
 
-static int collect(struct store *store, sqlite3_stmt *statement, const struct read_job *job, struct event *event, char reason[ROW_REASON_BYTES])
+/* A page that is being read. */
+struct page {
+        struct store *store;
+        const struct read_job *job;
+        struct event *event;
+        char *reason;                        /* what is damaged */
+};
+
+int history_read_span(struct database *database, struct audit_span *ret_span)
 {
-        struct raft_entry *entry;
-        int rc = SQLITE_DONE;
+        _cleanup_reset_ sqlite3_stmt *statement = database_statement(database, STATEMENT_AUDIT_SPAN_READ);
+        int rc = statement ? sqlite3_step(statement) : sqlite3_extended_errcode(database->handle);
 
-        while (event->rows.count < job->count_max && event->rows.bytes < LIMIT_CLIENT_REPLY_BYTES && (rc = sqlite3_step(statement)) == SQLITE_ROW) {
-                entry = row_read_entry(statement, store->describe, reason);
+        *ret_span = (struct audit_span){ .exists = rc == SQLITE_ROW };
+        if (rc != SQLITE_ROW)
+                return rc == SQLITE_DONE ? SQLITE_OK : rc;
+        ret_span->since_wall_ms = column_u64(statement, 0);
+        ret_span->last = column_u64(statement, 1);
+        return SQLITE_OK;
+}
+
+static bool read_grant(sqlite3_stmt *statement, struct store_grant *grant)
+{
+        const char *lock = column_text(statement, 0), *client = column_text(statement, 1);
+        const uint8_t *data = sqlite3_column_blob(statement, 2);
+        int size = sqlite3_column_bytes(statement, 2);
+        struct holder holder;
+
+        grant->holder = (struct holder_view){ .data = data, .size = (uint16_t)size };
+        return lock && lock_name_set(&grant->lock, lock, strlen(lock)) && client &&
+               client_id_set(&grant->client, client, strlen(client)) && size <= LIMIT_HOLDER_BYTES &&
+               holder_get(grant->holder, &holder);
+}
+
+static int collect_grants(const struct page *page, uint64_t index)
+{
+        struct database *database = &page->store->history_database;
+        _cleanup_reset_ sqlite3_stmt *statement = database_statement(database, STATEMENT_GRANTED_READ);
+        struct store_grant grant = { .index = index };
+        int rc;
+
+        if (!statement)
+                return sqlite3_extended_errcode(database->handle);
+        (void)bind_u64(statement, 1, index);
+        (void)sqlite3_bind_text(statement, 2, page->job->lock, -1, SQLITE_STATIC);
+        (void)bind_u64(statement, 3, LIMIT_ENTRY_RECORDS);
+        while ((rc = sqlite3_step(statement)) == SQLITE_ROW) {
+                if (!read_grant(statement, &grant)) {
+                        (void)snprintf(page->reason, ROW_REASON_BYTES, "a grant of entry %llu is malformed",
+                                       (unsigned long long)index);
+                        return SQLITE_CORRUPT;
+                }
+                history_put_grant(&page->event->data, &grant);
+        }
+        return rc == SQLITE_DONE ? SQLITE_OK : rc;
+}
+
+static bool has_room(const struct page *page)
+{
+        const struct event *event = page->event;
+
+        return event->rows.count < page->job->count_max && event->rows.bytes < LIMIT_CLIENT_REPLY_BYTES &&
+               event->data.size < GRANTS_BYTES;
+}
+
+/* Goes on after what the page has looked at, up to until, or until the page is full. */
+static int collect(const struct page *page, enum statement which, uint64_t until)
+{
+        struct database *database = &page->store->history_database;
+        _cleanup_reset_ sqlite3_stmt *statement = database_statement(database, which);
+        uint64_t *looked_until = &page->event->event.looked_until;
+        struct raft_entry *entry;
+        int rc = SQLITE_OK;
+
+        if (!statement)
+                return sqlite3_extended_errcode(database->handle);
+        if (*looked_until >= until)
+                return SQLITE_OK;
+        (void)bind_u64(statement, 1, *looked_until);
+        (void)bind_u64(statement, 2, until);
+        (void)sqlite3_bind_text(statement, 3, page->job->lock, -1, SQLITE_STATIC);
+        while (rc == SQLITE_OK && has_room(page) && (rc = sqlite3_step(statement)) == SQLITE_ROW) {
+                entry = row_read_entry(statement, page->store->describe, page->reason);
                 if (!entry)
                         return SQLITE_CORRUPT;
-                row_list_add(&event->rows, entry);
-                event->event.looked_until = entry->index;
+                row_list_add(&page->event->rows, entry);
+                *looked_until = entry->index;
+                rc = page->job->exact ? collect_grants(page, entry->index) : SQLITE_OK;
         }
-        return rc;
+        if (rc != SQLITE_DONE)
+                return rc;
+        *looked_until = until;
+        return SQLITE_OK;
+}
+
+static int collect_audit(const struct page *page, uint64_t until)
+{
+        struct audit_span span;
+        int rc = history_read_span(&page->store->history_database, &span);
+
+        page->event->event.audit_since_wall_ms = span.since_wall_ms;
+        return rc == SQLITE_OK ? collect(page, STATEMENT_AUDIT_HISTORY, until) : rc;
 }
 
 static int read_history(struct store *store, const struct read_job *job, struct event *event, char reason[ROW_REASON_BYTES])
 {
-        struct database *database = &store->history_database;
-        _cleanup_reset_ sqlite3_stmt *statement = NULL;
+        const struct page page = { .store = store, .job = job, .event = event, .reason = reason };
         struct row_bounds bounds;
-        uint64_t after, until;
+        uint64_t after, last;
         int rc;
 
-        rc = row_read_bounds(database, &bounds);
+        rc = row_read_bounds(&store->history_database, &bounds);
         if (rc != SQLITE_OK)
                 return rc;
         after = MAX(job->from, bounds.first - 1);
-        until = after < bounds.last && bounds.last - after > LOOK_ROWS ? after + LOOK_ROWS : bounds.last;
+        last = job->exact ? MIN(bounds.last, job->applied) : bounds.last;
         event->event.log_first = bounds.first;
-        event->event.looked_until = after;
-        statement = database_statement(database, STATEMENT_LOG_HISTORY);
-        if (!statement)
-                return sqlite3_extended_errcode(database->handle);
-        (void)bind_u64(statement, 1, MIN(after, (uint64_t)INT64_MAX));
-        (void)bind_u64(statement, 2, until);
-        if (job->lock)
-                (void)sqlite3_bind_text(statement, 3, job->lock, -1, SQLITE_STATIC);
-        (void)sqlite3_bind_int64(statement, 4, (sqlite3_int64)job->count_max);
-        rc = collect(store, statement, job, event, reason);
-        if (rc != SQLITE_DONE && rc != SQLITE_ROW)
-                return rc;
-        /* The rows ran out, not the page: everything until there was looked at. */
-        if (rc == SQLITE_DONE && event->rows.count < job->count_max && after < until)
-                event->event.looked_until = until;
-        event->event.more = event->event.looked_until < bounds.last;
-        return SQLITE_OK;
+        event->event.looked_until = job->exact ? job->from : after;
+        if (job->exact)
+                rc = collect_audit(&page, MIN(bounds.first - 1, last));
+        if (rc == SQLITE_OK)
+                rc = collect(&page, job->exact ? STATEMENT_GRANTED_HISTORY : STATEMENT_LOG_HISTORY,
+                             after < last && last - after > LOOK_ROWS ? after + LOOK_ROWS : last);
+        event->event.more = event->event.looked_until < last;
+        return rc;
 }
 
 static void answer(struct store *store, const struct read_job *read)

@@ -13,6 +13,7 @@
 
 #include "base/cleanup.h"
 #include "store/database.h"
+#include "store/history.h"
 #include "store/row.h"
 #include "store/store.h"
 #include "store/worker.h"
@@ -37,8 +38,8 @@ void event_post_text(struct store *store, enum store_event_kind kind, uint64_t c
 
 /* --- what goes in ------------------------------------------------------------------ */
 
-/* BACKUP and REST write nothing. A backup goes on to the backup thread when all before it is durable. */
-enum write_kind { WRITE_BATCH, WRITE_STAGE_BEGIN, WRITE_STAGE_CHUNK, WRITE_STAGE_INSTALL, WRITE_BACKUP, WRITE_REST };
+/* BEFORE_READ writes only grants. Its read goes on to another thread when all before it is durable. REST writes nothing. */
+enum write_kind { WRITE_BATCH, WRITE_STAGE_BEGIN, WRITE_STAGE_CHUNK, WRITE_STAGE_INSTALL, WRITE_BEFORE_READ, WRITE_REST };
 
 /* A copy of a caller's batch; everything it points to is in the same piece of memory. */
 struct write_job {
@@ -46,9 +47,9 @@ struct write_job {
         enum write_kind kind;
         uint64_t token;
         struct store_batch batch;            /* BATCH; INSTALL: base only */
-        const void *chunk;                   /* STAGE_CHUNK */
+        const void *chunk;                   /* STAGE_CHUNK; BATCH, BEFORE_READ: grants */
         size_t chunk_size;
-        uint64_t cookie;                     /* BACKUP */
+        struct read_job *read;               /* BEFORE_READ: its own, until it is passed on */
 };
 
 struct write_job *write_job_copy(enum write_kind kind, const struct store_batch *batch, const void *chunk, size_t chunk_size);
@@ -72,6 +73,8 @@ struct read_job {
         size_t count_max, bytes_max;
         uint64_t snapshot;                   /* or backup */
         char *lock;                          /* HISTORY; NULL: all */
+        bool exact;                          /* HISTORY: with what history.h keeps, */
+        uint64_t applied;                    /* and up to this entry */
 };
 
 /* --- the threads' own things -------------------------------------------------------- */
@@ -82,6 +85,10 @@ struct writer {
         int version;                         /* as the database will have these three when the open transaction commits; */
         uint64_t base_index;                 /* what a batch says is checked against them */
         uint64_t log_last;
+        bool has_history;                    /* the tables of history.h are there, and these three are known: */
+        uint64_t audited;                    /* the table audit is complete up to this entry */
+        uint64_t last_by_operator;           /* no later entry of the log is of an operator */
+        uint64_t grants_trimmed;             /* no grant of an earlier entry is to be deleted */
         unsigned wal_frames;                 /* in the WAL since it last started over */
         unsigned checkpoint_at;              /* frames at which the next checkpoint is due */
         unsigned tell_held_at;               /* frames at which a reader that holds the WAL is worth a word */
@@ -119,6 +126,9 @@ struct store {
         int directory_fd;                    /* holds the lock against a second process */
         store_describe describe;
         uint64_t last_token;
+        _Atomic uint64_t durable_token;      /* set by the writer */
+        struct bytes grants;                 /* that the writer has not got yet */
+        uint64_t grants_token;               /* of the last job with grants */
         struct bytes configuration;          /* what store_load handed out */
 
         int event_fd;
@@ -175,7 +185,21 @@ void reader_answer(struct store *store, struct database *database, const struct 
 void snapshot_make(struct store *store, const struct read_job *job);
 void snapshot_chunk(struct store *store, const struct read_job *job);
 void snapshot_drop(struct store *store, uint64_t id);
+/* history_write.c: inside the writer's transaction. */
+int history_open(struct store *store);
+void history_put_grant(struct bytes *data, const struct store_grant *grant);
+int history_write_grants(struct database *database, const void *data, size_t size);
+/* The base has moved over entries that the log still has. */
+int history_follow_base(struct store *store);
+/* The node will never apply the entries up to index. */
+int history_begin_after(struct writer *writer, uint64_t index);
 /* history.c */
+struct audit_span {
+        bool exists;
+        uint64_t since_wall_ms;              /* 0: no entry has come since it began */
+        uint64_t last;                       /* the table is complete up to this entry */
+};
+int history_read_span(struct database *database, struct audit_span *ret_span);
 void history_run(void *store, struct job_list *jobs);
 /* spool.c */
 struct spool *spool_free(struct spool *spool);
@@ -189,8 +213,6 @@ void backup_run(void *store, struct job_list *jobs);
  * entry) tells. 0, or -errno and words. -ECANCELED: the store is being closed. */
 int backup_copy(struct store *store, const char *target, uint64_t *ret_last, char error[512]);
 /* store.c */
-/* A copy on the heap, which the worker frees. */
-void store_queue_read(struct worker *worker, const struct read_job *job);
 void store_remove_unfinished(const struct store *store);
 struct store *store_new(const char *directory, const char *file, store_describe describe);
 int store_lock_directory(struct store *store, char error[512]);

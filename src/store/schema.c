@@ -5,6 +5,11 @@
 #define TEXT_OF(value) TEXT_OF_(value)
 #define TEXT_OF_(value) #value
 
+#define LOG_TABLE                                                                                                \
+        "(idx INTEGER PRIMARY KEY CHECK (idx > 0), term INTEGER NOT NULL CHECK (term > 0), kind TEXT NOT NULL,"  \
+        " lock TEXT, client TEXT, token INTEGER, cluster_ms INTEGER NOT NULL, wall_ms INTEGER NOT NULL,"         \
+        " body BLOB NOT NULL) STRICT;"
+
 /* Keys are texts without numbers to count rows by, and rows are small: the tables are their own index. */
 #define STATE_TABLES(prefix)                                                                                   \
         "CREATE TABLE " prefix "client (id TEXT PRIMARY KEY, principal TEXT NOT NULL, last_index INTEGER NOT NULL," \
@@ -36,12 +41,22 @@ static const char *const steps[STORE_SCHEMA_VERSION] = {
         " term INTEGER NOT NULL DEFAULT 0, vote INTEGER NOT NULL DEFAULT 0,"
         " base_index INTEGER NOT NULL DEFAULT 0, base_term INTEGER NOT NULL DEFAULT 0, base_cluster_ms INTEGER NOT NULL DEFAULT 0,"
         " configuration_index INTEGER NOT NULL DEFAULT 0, configuration BLOB) STRICT;"
-        "CREATE TABLE log (idx INTEGER PRIMARY KEY CHECK (idx > 0), term INTEGER NOT NULL CHECK (term > 0), kind TEXT NOT NULL,"
-        " lock TEXT, client TEXT, token INTEGER, cluster_ms INTEGER NOT NULL, wall_ms INTEGER NOT NULL, body BLOB NOT NULL) STRICT;"
+        "CREATE TABLE log " LOG_TABLE
         STATE_TABLES("") STATE_TABLES("stage_")
         "PRAGMA application_id = " TEXT_OF(STORE_APPLICATION_ID) ";",
         "",                                  /* the same tables */
 };
+
+int schema_add_history(struct database *database)
+{
+        return sqlite3_exec(database->handle,
+                            "CREATE TABLE IF NOT EXISTS granted (idx INTEGER, lock TEXT, client TEXT NOT NULL, holder BLOB,"
+                            " PRIMARY KEY (idx, lock)) STRICT, WITHOUT ROWID;"
+                            "CREATE TABLE IF NOT EXISTS audit " LOG_TABLE
+                            "CREATE TABLE IF NOT EXISTS audit_span (one INTEGER PRIMARY KEY CHECK (one = 1),"
+                            " since_wall_ms INTEGER, last_index INTEGER NOT NULL) STRICT;",
+                            NULL, NULL, NULL);
+}
 
 int schema_claim(struct database *database)
 {

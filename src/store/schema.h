@@ -12,6 +12,10 @@
 /* Brings an open database from an older version to SCHEMA_TABLES_VERSION in one transaction; 0 is an empty file. */
 int schema_upgrade(struct database *database, int version);
 
+/* Adds the tables of history.h unless they are there, inside the caller's transaction. They change no version:
+ * an older dlockd ignores them. */
+int schema_add_history(struct database *database);
+
 /* Inside the caller's transaction. */
 int schema_set_version(struct database *database, int version);
 

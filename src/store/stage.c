@@ -89,6 +89,8 @@ static int install(struct writer *writer, const struct raft_base *base)
                 rc = cut_log(writer, base);
         if (rc == SQLITE_OK)
                 rc = batch_set_base(writer, base);
+        if (rc == SQLITE_OK)
+                rc = history_begin_after(writer, base->index);
         return rc;
 }
 
@@ -104,7 +106,7 @@ int stage_carry_out(struct store *store, const struct write_job *job)
         case WRITE_STAGE_INSTALL:
                 return install(writer, job->batch.base);
         case WRITE_BATCH:
-        case WRITE_BACKUP:
+        case WRITE_BEFORE_READ:
         case WRITE_REST:
                 break;
         }

@@ -3,6 +3,19 @@
 
 #define LOG_COLUMNS "idx, term, kind, lock, client, token, cluster_ms, wall_ms, body"
 
+/* The entries after ?1 and up to ?2 that are about the lock ?3, or all of them. */
+#define HISTORY_OF(table, or_else)                                                                            \
+        "SELECT " LOG_COLUMNS " FROM " table " WHERE idx > ?1 AND idx <= ?2 AND (?3 IS NULL OR lock = ?3"     \
+        " OR (instr(lock, char(10)) AND instr(char(10) || lock || char(10), char(10) || ?3 || char(10)))"     \
+        or_else ") ORDER BY idx"
+#define OR_GRANTS_IT " OR idx IN (SELECT idx FROM granted WHERE idx > ?1 AND idx <= ?2 AND lock = ?3)"
+
+/* The newest entry that is too many, if the table keeps ?2. ?1: of evictions, or of all others. */
+#define AUDIT_SURPLUS(column) \
+        "(SELECT " column " FROM audit WHERE (kind = 'evict') = ?1 ORDER BY idx DESC LIMIT 1 OFFSET ?2)"
+/* The table begins with the first entry that comes after it was emptied. */
+#define AUDIT_SINCE "coalesce(since_wall_ms, (SELECT wall_ms FROM log WHERE idx = last_index + 1))"
+
 const char *const statement_texts[STATEMENT_COUNT] = {
         [STATEMENT_BEGIN_READ] = "BEGIN",
         [STATEMENT_BEGIN_WRITE] = "BEGIN IMMEDIATE",
@@ -26,9 +39,7 @@ const char *const statement_texts[STATEMENT_COUNT] = {
         [STATEMENT_LOG_BOUNDS] = "SELECT coalesce((SELECT min(idx) FROM log), base_index + 1),"
                                  " coalesce((SELECT max(idx) FROM log), base_index), base_index FROM meta WHERE one = 1",
         [STATEMENT_LOG_READ] = "SELECT " LOG_COLUMNS " FROM log WHERE idx >= ?1 ORDER BY idx LIMIT ?2",
-        [STATEMENT_LOG_HISTORY] = "SELECT " LOG_COLUMNS " FROM log WHERE idx > ?1 AND idx <= ?2"
-                                  " AND (?3 IS NULL OR lock = ?3 OR (instr(lock, char(10)) AND instr(char(10) || lock || char(10), char(10) || ?3 || char(10))))"
-                                  " ORDER BY idx LIMIT ?4",
+        [STATEMENT_LOG_HISTORY] = HISTORY_OF("log", ""),
 
         [STATEMENT_LOCK_PUT] = "INSERT OR REPLACE INTO lock (name, client, token, body) VALUES (?1, ?2, ?3, ?4)",
         [STATEMENT_LOCK_DELETE] = "DELETE FROM lock WHERE name = ?1",
@@ -88,6 +99,25 @@ const char *const statement_texts[STATEMENT_COUNT] = {
         [STATEMENT_PROMISE_LIST] = "SELECT what, label, longest_ms, body FROM promise",
         [STATEMENT_PROMISE_STAGE] = "INSERT OR REPLACE INTO stage_promise (what, label, longest_ms, body) VALUES (?1, ?2, ?3, ?4)",
         [STATEMENT_PROMISE_STAGE_CLEAR] = "DELETE FROM stage_promise",
+
+        [STATEMENT_GRANTED_PUT] = "INSERT OR REPLACE INTO granted (idx, lock, client, holder) VALUES (?1, ?2, ?3, ?4)",
+        [STATEMENT_GRANTED_READ] = "SELECT lock, client, holder FROM granted WHERE idx = ?1 AND (?2 IS NULL OR lock = ?2)"
+                                   " ORDER BY lock LIMIT ?3",
+        [STATEMENT_GRANTED_TRIM] = "DELETE FROM granted WHERE idx >= ?1 AND idx < ?2"
+                                   " AND idx NOT IN (SELECT idx FROM audit)",
+        [STATEMENT_GRANTED_HISTORY] = HISTORY_OF("log", OR_GRANTS_IT),
+
+        [STATEMENT_AUDIT_CANDIDATES] = "SELECT " LOG_COLUMNS " FROM log WHERE idx > ?1 AND idx <= ?2"
+                                       " AND kind IN ('configuration', 'break', 'evict', 'reset-period')",
+        [STATEMENT_AUDIT_COPY] = "INSERT OR REPLACE INTO audit SELECT " LOG_COLUMNS " FROM log WHERE idx = ?1",
+        [STATEMENT_AUDIT_TRIM] = "DELETE FROM audit WHERE (kind = 'evict') = ?1 AND idx <= " AUDIT_SURPLUS("idx"),
+        [STATEMENT_AUDIT_CLEAR] = "DELETE FROM audit",
+        [STATEMENT_AUDIT_HISTORY] = HISTORY_OF("audit", OR_GRANTS_IT),
+        [STATEMENT_AUDIT_SPAN_READ] = "SELECT " AUDIT_SINCE ", last_index FROM audit_span WHERE one = 1",
+        [STATEMENT_AUDIT_SPAN_BEGIN] = "INSERT OR REPLACE INTO audit_span (one, last_index) VALUES (1, ?1)",
+        [STATEMENT_AUDIT_SPAN_EXTEND] = "UPDATE audit_span SET since_wall_ms = " AUDIT_SINCE ", last_index = ?1",
+        [STATEMENT_AUDIT_SPAN_SHORTEN] = "UPDATE audit_span SET since_wall_ms = max(since_wall_ms, surplus.wall_ms)"
+                                         " FROM " AUDIT_SURPLUS("wall_ms") " AS surplus",
 };
 
 #define STATE_TABLE(name)                                 \

@@ -222,24 +222,41 @@ struct store *store_close(struct store *store)
         cleanup_close(&store->event_fd);
         cleanup_close(&store->directory_fd);
         bytes_done(&store->configuration);
+        bytes_done(&store->grants);
         free(store->directory);
         free(store->path);
         free(store);
         return NULL;
 }
 
-static uint64_t queue_write(struct store *store, enum write_kind kind, const struct store_batch *batch, const void *chunk, size_t chunk_size)
+static uint64_t queue_job(struct store *store, struct write_job *job)
 {
-        struct write_job *job = write_job_copy(kind, batch, chunk, chunk_size);
-
         job->token = ++store->last_token;
         worker_push(&store->writer.worker, &job->job);
         return store->last_token;
 }
 
+static uint64_t queue_write(struct store *store, enum write_kind kind, const struct store_batch *batch, const void *chunk, size_t chunk_size)
+{
+        return queue_job(store, write_job_copy(kind, batch, chunk, chunk_size));
+}
+
+/* The job takes all grants that the writer has not got yet, and the read. */
+static uint64_t queue_with_grants(struct store *store, const struct store_batch *batch, struct read_job *read)
+{
+        enum write_kind kind = read ? WRITE_BEFORE_READ : WRITE_BATCH;
+        struct write_job *job = write_job_copy(kind, batch, store->grants.data, store->grants.size);
+
+        job->read = read;
+        if (store->grants.size > 0)
+                store->grants_token = store->last_token + 1;
+        bytes_done(&store->grants);
+        return queue_job(store, job);
+}
+
 uint64_t store_write(struct store *store, const struct store_batch *batch)
 {
-        return queue_write(store, WRITE_BATCH, batch, NULL, 0);
+        return batch->base ? queue_with_grants(store, batch, NULL) : queue_write(store, WRITE_BATCH, batch, NULL, 0);
 }
 
 bool store_claim(struct store *store)
@@ -291,12 +308,18 @@ int store_flush(struct store *store)
         return store->failed ? -EIO : 0;
 }
 
-void store_queue_read(struct worker *worker, const struct read_job *job)
+/* The worker frees it. */
+static struct read_job *copy_read(const struct read_job *job)
 {
         struct read_job *copy = alloc_zeroed(1, sizeof(*copy));
 
         *copy = *job;
-        worker_push(worker, &copy->job);
+        return copy;
+}
+
+static void store_queue_read(struct worker *worker, const struct read_job *job)
+{
+        worker_push(worker, &copy_read(job)->job);
 }
 
 void store_read_log(struct store *store, uint64_t cookie, uint64_t from, size_t count_max, size_t bytes_max)
@@ -328,13 +351,26 @@ void store_read_history(struct store *store, uint64_t cookie, const char *lock, 
                                                         .lock = lock ? alloc_text(lock, strlen(lock)) : NULL });
 }
 
+void store_read_exact_history(struct store *store, uint64_t cookie, const char *lock, uint64_t after, uint64_t applied,
+                              size_t limit)
+{
+        const struct read_job read = { .kind = READ_HISTORY, .cookie = cookie, .from = after, .count_max = limit,
+                                       .lock = lock ? alloc_text(lock, strlen(lock)) : NULL, .exact = true,
+                                       .applied = applied };
+
+        assert(limit <= LIMIT_PAGE_ROWS);
+        /* The read waits for the disk only if grants are missing there, or the tables, which the first write adds. */
+        if (store->grants.size > 0 || store->durable_token < MAX(store->grants_token, 1u))
+                (void)queue_with_grants(store, &(struct store_batch){}, copy_read(&read));
+        else
+                store_queue_read(&store->history, &read);
+}
+
 void store_backup_make(struct store *store, uint64_t cookie)
 {
-        struct write_job *job = write_job_copy(WRITE_BACKUP, &(struct store_batch){}, NULL, 0);
+        const struct read_job read = { .kind = READ_BACKUP_MAKE, .cookie = cookie };
 
-        job->cookie = cookie;
-        job->token = ++store->last_token;
-        worker_push(&store->writer.worker, &job->job);
+        (void)queue_with_grants(store, &(struct store_batch){}, copy_read(&read));
 }
 
 void store_backup_read(struct store *store, uint64_t cookie, uint64_t backup, uint64_t offset, size_t size_max)

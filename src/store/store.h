@@ -38,6 +38,7 @@ struct store_columns {
         char lock[LIMIT_LOCKS_AT_ONCE * (LIMIT_LOCK_NAME_BYTES + 1)];
         char client[LIMIT_CLIENT_ID_BYTES + 1];
         uint64_t token;
+        bool by_operator;                    /* no column: the entry outlives the log (history.h) */
 };
 
 /* Fills the columns from kind and body. False: the body is not what its kind
@@ -153,11 +154,12 @@ struct store_event {
         uint64_t log_last;                   /* BACKUP_MADE: the newest index in it */
         uint64_t looked_until;               /* HISTORY: go on after this */
         bool more;                           /* HISTORY: there may be more after looked_until */
+        uint64_t audit_since_wall_ms;        /* HISTORY, exact: no entry of an operator is missing since; 0: since now */
         uint64_t snapshot;                   /* SNAPSHOT_*; BACKUP_*: of the backup */
         struct raft_base base;               /* SNAPSHOT_MADE */
         uint64_t offset;                     /* *_CHUNK */
-        const uint8_t *data;                 /* *_CHUNK */
-        size_t size;                         /* *_CHUNK */
+        const uint8_t *data;                 /* *_CHUNK; HISTORY, exact: the grants */
+        size_t size;                         /* of data */
         uint64_t total;                      /* SNAPSHOT_*, BACKUP_*: bytes of the whole stream */
 };
 

@@ -107,8 +107,8 @@ static int carry_out(struct store *store, const struct write_job *job)
         case WRITE_STAGE_CHUNK:
         case WRITE_STAGE_INSTALL:
                 return stage_carry_out(store, job);
-        case WRITE_BACKUP:
-                return SQLITE_OK;
+        case WRITE_BEFORE_READ:
+                return history_write_grants(&store->writer.database, job->chunk, job->chunk_size);
         case WRITE_REST:
                 (void)sqlite3_db_release_memory(store->writer.database.handle);
                 alloc_rest();
@@ -124,6 +124,10 @@ static int carry_out_all(struct store *store, const struct job_list *jobs)
         int rc;
 
         rc = database_run(&store->writer.database, STATEMENT_BEGIN_WRITE);
+        /* Not when the store is opened: a database that cannot be loaded stays as it is. */
+        if (rc == SQLITE_OK && !store->writer.has_history)
+                rc = history_open(store);
+        store->writer.has_history = true;
         STAILQ_FOREACH(job, jobs, next) {
                 if (rc != SQLITE_OK)
                         return rc;
@@ -175,16 +179,16 @@ void store_fail(struct store *store, struct database *database, int rc, const ch
                                 store->path, database_explain(database, buffer, sizeof(buffer)), what_to_do(database, rc));
 }
 
-/* What a backup is to hold is durable now. */
+/* What these reads are to see is durable now. */
 static void pass_on(struct store *store, const struct job_list *jobs)
 {
         struct job *job;
 
         STAILQ_FOREACH(job, jobs, next) {
-                const struct write_job *write = (const struct write_job *)job;
+                struct read_job *read = TAKE_POINTER(((struct write_job *)job)->read);
 
-                if (write->kind == WRITE_BACKUP)
-                        store_queue_read(&store->backups.worker, &(struct read_job){ .kind = READ_BACKUP_MAKE, .cookie = write->cookie });
+                if (read)
+                        worker_push(read->kind == READ_HISTORY ? &store->history : &store->backups.worker, &read->job);
         }
 }
 
@@ -194,8 +198,13 @@ static uint64_t free_jobs(struct job_list *jobs)
         struct job *job;
 
         while ((job = STAILQ_FIRST(jobs))) {
+                struct write_job *write = (struct write_job *)job;
+
                 STAILQ_REMOVE_HEAD(jobs, next);
-                token = ((struct write_job *)job)->token;
+                token = write->token;
+                if (write->read)
+                        free(write->read->lock);
+                free(write->read);
                 free(job);
         }
         return token;
@@ -233,6 +242,7 @@ void writer_run(void *context, struct job_list *jobs)
                 database_rollback(&store->writer.database);
                 return;
         }
+        store->durable_token = token;
         event_post_persisted(store, token, measured ? clock_monotonic_ns() - begin : 0);
         checkpoint_consider(store);
 }

@@ -1,0 +1,169 @@
+/* Fills the tables granted, audit and audit_span, inside the writer's transaction. */
+#include <stdlib.h>
+
+#include "store/history.h"
+#include "store/internal.h"
+#include "store/schema.h"
+
+void history_put_grant(struct bytes *data, const struct store_grant *grant)
+{
+        bytes_put_u64(data, grant->index);
+        lock_name_put(data, &grant->lock);
+        client_id_put(data, &grant->client);
+        holder_view_put(data, grant->holder);
+}
+
+bool store_next_grant(struct bytes_reader *data, struct store_grant *ret_grant)
+{
+        if (data->left == 0)
+                return false;
+        ret_grant->index = bytes_get_u64(data);
+        lock_name_get(data, false, &ret_grant->lock);
+        client_id_get(data, false, &ret_grant->client);
+        holder_view_get(data, &ret_grant->holder);
+        return !data->bad;
+}
+
+void store_add_grant(struct store *store, const struct store_grant *grant)
+{
+        history_put_grant(&store->grants, grant);
+}
+
+/* Runs a statement whose parameters are these numbers, as far as it has any. */
+static int run_with(struct database *database, enum statement which, uint64_t first, uint64_t second)
+{
+        sqlite3_stmt *statement = database_statement(database, which);
+
+        if (!statement)
+                return sqlite3_extended_errcode(database->handle);
+        if (sqlite3_bind_parameter_count(statement) >= 1)
+                (void)bind_u64(statement, 1, first);
+        if (sqlite3_bind_parameter_count(statement) >= 2)
+                (void)bind_u64(statement, 2, second);
+        return database_run(database, which);
+}
+
+int history_write_grants(struct database *database, const void *data, size_t size)
+{
+        struct bytes_reader reader = bytes_reader_of(data, size);
+        struct store_grant grant;
+        int rc = SQLITE_OK;
+
+        while (rc == SQLITE_OK && store_next_grant(&reader, &grant)) {
+                sqlite3_stmt *statement = database_statement(database, STATEMENT_GRANTED_PUT);
+
+                if (!statement)
+                        return sqlite3_extended_errcode(database->handle);
+                (void)bind_u64(statement, 1, grant.index);
+                (void)sqlite3_bind_text(statement, 2, grant.lock.text, -1, SQLITE_STATIC);
+                (void)sqlite3_bind_text(statement, 3, grant.client.text, -1, SQLITE_STATIC);
+                (void)sqlite3_bind_blob(statement, 4, grant.holder.data, grant.holder.size, SQLITE_STATIC);
+                rc = database_run(database, STATEMENT_GRANTED_PUT);
+        }
+        return rc;
+}
+
+/* Copies the entries of operators that are not in the table yet. */
+static int copy_entries(struct store *store, size_t *ret_count)
+{
+        struct writer *writer = &store->writer;
+        struct database *database = &writer->database;
+        _cleanup_reset_ sqlite3_stmt *statement = database_statement(database, STATEMENT_AUDIT_CANDIDATES);
+        int rc;
+
+        if (!statement)
+                return sqlite3_extended_errcode(database->handle);
+        (void)bind_u64(statement, 1, writer->audited);
+        (void)bind_u64(statement, 2, writer->base_index);
+        while ((rc = sqlite3_step(statement)) == SQLITE_ROW) {
+                char reason[ROW_REASON_BYTES];
+                _cleanup_free_ struct raft_entry *entry = row_read_entry(statement, store->describe, reason);
+                struct store_columns columns = { .by_operator = false };
+
+                if (!entry || !store->describe(entry, &columns) || !columns.by_operator)
+                        continue;
+                rc = run_with(database, STATEMENT_AUDIT_COPY, entry->index, 0);
+                if (rc != SQLITE_OK)
+                        return rc;
+                (*ret_count)++;
+        }
+        return rc == SQLITE_DONE ? SQLITE_OK : rc;
+}
+
+/* An eviction has an entry for each lock of the user. So these are counted apart, and push out no other entries. */
+static int drop_oldest(struct writer *writer, bool evictions)
+{
+        int rc = run_with(&writer->database, STATEMENT_AUDIT_SPAN_SHORTEN, evictions, LIMIT_AUDIT_ENTRIES);
+
+        if (rc != SQLITE_OK || sqlite3_changes(writer->database.handle) == 0)
+                return rc;
+        writer->grants_trimmed = 0;
+        return run_with(&writer->database, STATEMENT_AUDIT_TRIM, evictions, LIMIT_AUDIT_ENTRIES);
+}
+
+/* A grant stays as long as its entry, in the log or in the table audit. */
+static int trim_grants(struct writer *writer)
+{
+        struct row_bounds bounds;
+        int rc = row_read_bounds(&writer->database, &bounds);
+
+        if (rc != SQLITE_OK)
+                return rc;
+        rc = run_with(&writer->database, STATEMENT_GRANTED_TRIM, writer->grants_trimmed, bounds.first);
+        writer->grants_trimmed = bounds.first;
+        return rc;
+}
+
+int history_follow_base(struct store *store)
+{
+        struct writer *writer = &store->writer;
+        size_t count = 0;
+        int rc = SQLITE_OK;
+
+        if (writer->last_by_operator > writer->audited)
+                rc = copy_entries(store, &count);
+        if (rc == SQLITE_OK)
+                rc = run_with(&writer->database, STATEMENT_AUDIT_SPAN_EXTEND, writer->base_index, 0);
+        writer->audited = writer->base_index;
+        if (rc == SQLITE_OK && count > 0)
+                rc = drop_oldest(writer, false);
+        if (rc == SQLITE_OK && count > 0)
+                rc = drop_oldest(writer, true);
+        return rc == SQLITE_OK ? trim_grants(writer) : rc;
+}
+
+int history_begin_after(struct writer *writer, uint64_t index)
+{
+        int rc = database_run(&writer->database, STATEMENT_AUDIT_CLEAR);
+
+        writer->audited = index;
+        writer->grants_trimmed = 0;
+        return rc == SQLITE_OK ? run_with(&writer->database, STATEMENT_AUDIT_SPAN_BEGIN, index, 0) : rc;
+}
+
+/* An older dlockd does not fill the tables. The log closes that gap if it still can. */
+static int find_end(struct writer *writer)
+{
+        struct audit_span span;
+        struct row_bounds bounds;
+        int rc = row_read_bounds(&writer->database, &bounds);
+
+        if (rc == SQLITE_OK)
+                rc = history_read_span(&writer->database, &span);
+        if (rc != SQLITE_OK)
+                return rc;
+        writer->audited = span.last;
+        writer->last_by_operator = bounds.last;
+        if (span.exists && span.last + 1 >= bounds.first && span.last <= bounds.base)
+                return SQLITE_OK;
+        return history_begin_after(writer, bounds.first - 1);
+}
+
+int history_open(struct store *store)
+{
+        int rc = schema_add_history(&store->writer.database);
+
+        if (rc == SQLITE_OK)
+                rc = find_end(&store->writer);
+        return rc == SQLITE_OK ? history_follow_base(store) : rc;
+}
