@@ -100,7 +100,10 @@ static void tell_limit(uint64_t token, char reason[LIMIT_REASON_BYTES + 1])
         bool of_user = token & LOCK_LIMIT_OF_USER;
         uint64_t limit = token & ~(uint64_t)LOCK_LIMIT_OF_USER;
 
-        if (limit == 0 || limit >= LOCK_LIMIT_END)
+        if (limit == LOCK_LIMIT_BYTES)
+                (void)snprintf(reason, LIMIT_REASON_BYTES + 1, "limit reached: a user may have at most %d MiB of lock names and notes",
+                               LIMIT_USER_BYTES >> 20);
+        else if (limit == 0 || limit >= LOCK_LIMIT_END)
                 (void)snprintf(reason, LIMIT_REASON_BYTES + 1, "the cluster has reached its limit of locks, sessions or recent requests");
         else
                 (void)snprintf(reason, LIMIT_REASON_BYTES + 1, "limit reached: %s may have at most %zu %s", of_user ? "a user" : "the cluster",

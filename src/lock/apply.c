@@ -177,6 +177,7 @@ static struct session_record *open_session(struct lock_table *table, const struc
         assert(session);                     /* an index is one entry's */
         session->client = client;
         lock_table_charge(table, &session->account, &change->principal, LOCK_LIMIT_SESSIONS);
+        lock_account_add(session->account, LOCK_LIMIT_BYTES, session->holder_size);
         session->cluster_ms = moment->cluster_ms;
         session->wall_ms = moment->wall_ms;
         session->ttl_ms = change->ttl_ms;

@@ -62,6 +62,17 @@ size_t lock_change_adds(const struct lock_change *change, enum lock_limit limit)
         return 0;
 }
 
+size_t lock_change_adds_bytes(const struct lock_change *change)
+{
+        struct names_view further = change->further;
+        size_t bytes = (size_t)change->name.size + change->holder.size;
+        struct lock_name name;
+
+        while (names_view_take(&further, &name))
+                bytes += (size_t)name.size + change->holder.size;
+        return lock_change_wants(change->kind) || change->kind == LOCK_CHANGE_OPEN ? bytes : 0;
+}
+
 /* The fields of a change. In an entry, the format comes before them. */
 static void code_change(struct codec codec, struct lock_change *change)
 {

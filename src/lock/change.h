@@ -76,6 +76,8 @@ enum lock_limit {
         LOCK_LIMIT_RESULTS = 5,
 };
 #define LOCK_LIMIT_END 6
+/* One more that only users have: LIMIT_USER_BYTES. */
+#define LOCK_LIMIT_BYTES ((enum lock_limit)LOCK_LIMIT_END)
 
 /* In all; or of one user who is not root. */
 size_t lock_limit_most(enum lock_limit limit, bool of_user);
@@ -102,6 +104,9 @@ uint64_t lock_change_token(const struct lock_change *change, uint64_t index);
 
 /* So much of it the change adds at most. A waiter counts as the locks that it waits for, too. */
 size_t lock_change_adds(const struct lock_change *change, enum lock_limit limit);
+
+/* The same of LOCK_LIMIT_BYTES. Each lock has its name and its own copy of the holder. */
+size_t lock_change_adds_bytes(const struct lock_change *change);
 
 /* Appends the entry body. */
 void lock_change_put(struct bytes *bytes, const struct lock_change *change);

@@ -127,6 +127,15 @@ static bool will_forget(const struct lock_table *table, const struct lock_flight
         return lock_flight_adds(flight, LOCK_LIMIT_RESULTS) == 0 && lock_table_has_old((struct lock_table *)table, limit, cluster_ms);
 }
 
+/* had: what the user has in the table; comes: and in flight. NULL: nothing. */
+static bool is_over_bytes(const struct lock_change *change, const struct lock_account *had, const struct lock_account *comes)
+{
+        size_t bytes = lock_change_adds_bytes(change);
+        size_t used = (had ? had->counts[LOCK_LIMIT_BYTES] : 0) + (comes ? comes->counts[LOCK_LIMIT_BYTES] : 0);
+
+        return bytes > 0 && used + bytes > LIMIT_USER_BYTES;
+}
+
 /* The limit that keeps the decided change from being made; 0: none. */
 static uint64_t find_limit(const struct lock_table *table, const struct lock_flight *flight, const struct lock_change *change, uint64_t cluster_ms)
 {
@@ -144,7 +153,7 @@ static uint64_t find_limit(const struct lock_table *table, const struct lock_fli
                 if (!will_forget(table, flight, limit, cluster_ms))
                         return is_users ? LOCK_LIMIT_OF_USER | limit : limit;
         }
-        return 0;
+        return !is_root && is_over_bytes(change, had, comes) ? LOCK_LIMIT_OF_USER | LOCK_LIMIT_BYTES : 0;
 }
 
 static void accept_if_there_is_room(const struct lock_table *table, const struct lock_flight *flight, const struct lock_request *request, enum lock_change_kind kind,

@@ -40,6 +40,7 @@ struct mark {
         bool closed;                         /* LOCK */
         struct lock_account *account;        /* REQUEST: whose it is */
         uint8_t adds[LOCK_LIMIT_END];        /* REQUEST: by limit */
+        uint32_t bytes;                      /* REQUEST: what it adds of LOCK_LIMIT_BYTES */
         uint8_t own[];
 };
 
@@ -166,6 +167,8 @@ static void add_request(struct lock_flight *flight, const struct lock_change *ch
 
         assert(!mark->account);              /* a request whose handle is in flight is decided later */
         mark->account = lock_account_of(&flight->accounts, &change->principal);
+        mark->bytes = (uint32_t)lock_change_adds_bytes(change);
+        lock_account_add(mark->account, LOCK_LIMIT_BYTES, mark->bytes);
         for (enum lock_limit limit = LOCK_LIMIT_LOCKS; limit <= LOCK_LIMIT_RESULTS; limit++) {
                 mark->adds[limit] = (uint8_t)lock_change_adds(change, limit);
                 flight->adds[limit] += mark->adds[limit];
@@ -224,6 +227,7 @@ static void drop(struct lock_flight *flight, struct mark *mark)
         RB_REMOVE(mark_tree, &flight->marks, mark);
         flight->counters[mark->hash % COUNTERS]--;
         TAILQ_REMOVE(&flight->order, mark, link);
+        lock_account_take(&flight->accounts, mark->account, LOCK_LIMIT_BYTES, mark->bytes);
         for (enum lock_limit limit = LOCK_LIMIT_LOCKS; limit <= LOCK_LIMIT_RESULTS && mark->account; limit++) {
                 flight->adds[limit] -= mark->adds[limit];
                 lock_account_take(&flight->accounts, mark->account, limit, mark->adds[limit]);

@@ -368,6 +368,7 @@ static struct record *load_session(struct lock_table *table, struct bytes_reader
         session->client = expect_client(table, &client);
         session->client->held++;
         lock_table_charge(table, &session->account, &principal, LOCK_LIMIT_SESSIONS);
+        lock_account_add(session->account, LOCK_LIMIT_BYTES, session->holder_size);
         session->ttl_ms = ttl_ms;
         session->delay_ms = delay_ms;
         session->cluster_ms = cluster_ms;

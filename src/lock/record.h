@@ -116,6 +116,7 @@ struct waiter_record {
         uint64_t seq;
         uint64_t age_ms, wall_ms;            /* when it came: the age of the cluster, and the leader's clock */
         uint64_t period_ms;
+        uint32_t bytes;                      /* what its account is charged of LOCK_LIMIT_BYTES */
         uint16_t slots;
         uint16_t holder_size;
         uint8_t holder[];

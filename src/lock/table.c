@@ -373,6 +373,7 @@ struct lock_record *lock_table_add_lock(struct lock_table *table, const struct h
                 join_crowd(lock, held, hold->slots);
         hold->owner->held++;
         lock_table_charge(table, &lock->account, hold->principal, LOCK_LIMIT_LOCKS);
+        lock_account_add(lock->account, LOCK_LIMIT_BYTES, (size_t)lock->name_size + lock->holder_size);
         table->lock_count++;
         return lock;
 }
@@ -517,7 +518,12 @@ struct waiter_record *lock_table_add_waiter(struct lock_table *table, uint64_t i
 /* Who gets a lock has it as one of its own, and the period with it. */
 void lock_table_charge_waiter(struct lock_table *table, struct waiter_record *waiter, const struct principal *principal)
 {
+        const struct place *place;
+
+        for (unsigned i = 0; (place = lock_table_place(waiter, i)); i++)
+                waiter->bytes += (uint32_t)place->queue->name.size + waiter->holder_size;
         waiter->account = lock_account_of(&table->accounts, principal);
+        lock_account_add(waiter->account, LOCK_LIMIT_BYTES, waiter->bytes);
         lock_account_add(waiter->account, LOCK_LIMIT_WAITERS, 1);
         lock_account_add(waiter->account, LOCK_LIMIT_LOCKS, 1u + waiter->further_count);
         lock_account_add(waiter->account, LOCK_LIMIT_PERIODS, waiter->period_ms != 0);
@@ -527,6 +533,7 @@ static void discharge_waiter(struct lock_table *table, struct waiter_record *wai
 {
         if (!waiter->account)
                 return;
+        lock_account_take(&table->accounts, waiter->account, LOCK_LIMIT_BYTES, waiter->bytes);
         lock_account_take(&table->accounts, waiter->account, LOCK_LIMIT_PERIODS, waiter->period_ms != 0);
         lock_account_take(&table->accounts, waiter->account, LOCK_LIMIT_LOCKS, 1u + waiter->further_count);
         lock_account_take(&table->accounts, waiter->account, LOCK_LIMIT_WAITERS, 1);
@@ -611,6 +618,7 @@ struct delay_record *lock_table_add_delay(struct lock_table *table, const struct
 void lock_table_forget_session(struct lock_table *table, struct session_record *session)
 {
         RB_REMOVE(session_record_tree, &table->sessions, session);
+        lock_account_take(&table->accounts, session->account, LOCK_LIMIT_BYTES, session->holder_size);
         lock_account_take(&table->accounts, session->account, LOCK_LIMIT_SESSIONS, 1);
         table->session_count--;
 }
@@ -665,6 +673,7 @@ void lock_table_drop_lock(struct lock_table *table, struct lock_record *lock)
                 drop_waited(table, lock);
         if (lock->crowd && --lock->crowd->count == 0)
                 free(lock->crowd);
+        lock_account_take(&table->accounts, lock->account, LOCK_LIMIT_BYTES, (size_t)lock->name_size + lock->holder_size);
         lock_account_take(&table->accounts, lock->account, LOCK_LIMIT_LOCKS, 1);
         table->lock_count--;
 }

@@ -462,6 +462,71 @@ START_TEST(a_reset_period_forgets_the_grant_that_it_names)
 }
 END_TEST
 
+static size_t bytes_of(const struct lock_table *counted)
+{
+        struct principal user = { 0 };
+        const struct lock_account *account;
+
+        ck_assert(principal_set(&user, "uid:1", 5));
+        account = lock_account_find(&counted->accounts, &user);
+        return account ? account->counts[LOCK_LIMIT_BYTES] : 0;
+}
+
+START_TEST(names_and_notes_count_for_their_user_and_after_a_load)
+{
+        struct lock_request request = request_of(LOCK_CHANGE_PREEMPT, "a", "plain");
+        struct lock_table *loaded = lock_table_new();
+        struct bytes holder = { 0 };
+        uint64_t token, waiter, session;
+        size_t each;
+
+        holder_put(&holder, &(struct holder){ .note = "a note" });
+        request.holder = (struct holder_view){ .data = holder.data, .size = (uint16_t)holder.size };
+        each = strlen("plain") + holder.size;
+        ck_assert_uint_eq(lock_change_adds_bytes((struct lock_change[]){ decide(&request).change }), each);
+        token = make(&request);
+        request = wait_of("b", "plain", 5000);
+        request.holder = (struct holder_view){ .data = holder.data, .size = (uint16_t)holder.size };
+        waiter = make(&request);
+        request = open_of("c");
+        request.holder = (struct holder_view){ .data = holder.data, .size = (uint16_t)holder.size };
+        session = make(&request);
+        ck_assert_uint_eq(bytes_of(table), 2 * each + holder.size);
+        load_all(table, loaded);
+        ck_assert_uint_eq(bytes_of(loaded), 2 * each + holder.size);
+        lock_table_free(loaded);
+        request = release_of("a", "plain", token);
+        (void)make(&request);                /* the waiter has it now */
+        ck_assert_uint_eq(bytes_of(table), each + holder.size);
+        expire(waiter, "b");
+        expire(session, "c");
+        ck_assert_uint_eq(bytes_of(table), 0);
+        bytes_done(&holder);
+}
+END_TEST
+
+START_TEST(a_user_has_a_share_in_bytes_with_what_is_in_flight_and_can_release)
+{
+        struct lock_request request = request_of(LOCK_CHANGE_PREEMPT, "a", "1234");
+        uint64_t token = make(&request);
+        struct lock_account *account = lock_account_of(&table->accounts, &request.principal);
+
+        lock_account_add(account, LOCK_LIMIT_BYTES, LIMIT_USER_BYTES - 12);
+        request = request_of(LOCK_CHANGE_PREEMPT, "a", "abcd");
+        (void)append(&request);
+        request = request_of(LOCK_CHANGE_PREEMPT, "a", "fits");
+        ck_assert_int_eq(decide(&request).outcome, LOCK_ACCEPTED);
+        request = request_of(LOCK_CHANGE_PREEMPT, "a", "large");
+        expect_full(&request, LOCK_LIMIT_BYTES | LOCK_LIMIT_OF_USER);
+        request = as("uid:2", request_of(LOCK_CHANGE_PREEMPT, "b", "large"));
+        ck_assert_int_eq(decide(&request).outcome, LOCK_ACCEPTED);
+        lock_account_add(account, LOCK_LIMIT_BYTES, 100);
+        request = release_of("a", "1234", token);
+        ck_assert_int_eq(decide(&request).outcome, LOCK_ACCEPTED);
+        lock_account_take(&table->accounts, account, LOCK_LIMIT_BYTES, LIMIT_USER_BYTES - 12 + 100);
+}
+END_TEST
+
 int main(void)
 {
         Suite *suite = suite_create("quota");
@@ -471,6 +536,8 @@ int main(void)
         tcase_add_test(tests, one_user_has_a_quarter_of_the_sessions_and_others_and_root_go_on);
         tcase_add_loop_test(tests, a_full_table_names_the_limit_to_everybody, LOCK_LIMIT_LOCKS, LOCK_LIMIT_END);
         tcase_add_loop_test(tests, one_user_is_told_its_own_limit_and_root_has_none, LOCK_LIMIT_LOCKS, LOCK_LIMIT_END);
+        tcase_add_test(tests, names_and_notes_count_for_their_user_and_after_a_load);
+        tcase_add_test(tests, a_user_has_a_share_in_bytes_with_what_is_in_flight_and_can_release);
         tcase_add_test(tests, the_users_of_a_guest_count_as_one);
         tcase_add_test(tests, what_is_appended_counts_before_it_is_applied);
         tcase_add_test(tests, who_is_refused_at_a_limit_can_cancel_and_release);
