@@ -17,7 +17,7 @@ def test_it_stays_right_through_a_failover():
         page.open(f"http://127.0.0.1:{web.port}/")
         page.wait_for("h1", "The cluster is well")
         page.wait_for("#locks", "No lock is held")
-        page.wait_for("#changes", "released by me")              # and that was earlier
+        page.wait_for("#changes", "released on ")                # and that was earlier
         with cluster.leader.client("me") as client:
             client.preempt("before")
         page.wait_for("#changes", "before")
@@ -42,7 +42,7 @@ def test_names_from_clients_reach_the_page_as_they_are():
             client.preempt(name)
         page.open(f"http://127.0.0.1:{web.port}/")
         for name in [*HOSTILE, ".."]:
-            seen = json.dumps(name.replace("\u202e", "[U+202E]"))
+            seen = json.dumps(name.replace("\u202e", "[U+202E]").replace("\u200b", "[U+200B]"))
             page.wait_for("#locks", json.loads(seen))
             page.run(f"[...document.querySelectorAll('#locks a')].find((link) => link.textContent === {seen}).click()")
             page.wait_for("dialog dl", "me")

@@ -39,7 +39,7 @@ function nameInAddress() {
 
 /** "root@web1 for 3 min: nightly backup", or "uid:998@web1 (uid:1000 nightly) for 3 min" */
 function person(row, ms, at) {
-    return [element('b', foreign(who(row))), principal(row) && ` (${principal(row)})`, ` for ${lasting(ms, at)}`, ...row.note ? [': ', foreign(row.note)] : []];
+    return [element('b.who', foreign(who(row))), principal(row) && ` (${principal(row)})`, ` for ${lasting(ms, at)}`, ...row.note ? [': ', foreign(row.note)] : []];
 }
 
 function showBlocked() {
@@ -68,14 +68,24 @@ function facts(pairs) {
 function lease(hold) {
     if (!hold.ttl_ms)
         return 'none: it is held until it is released';
-    const left = hold.expires_ms === null ? '' : `, ends in ${duration(Math.max(0, hold.expires_ms - Date.now() + opened.at))}${hold.broken ? '' : ' unless renewed'}`;
+    const left = hold.expires_ms === null ? '' : `, ends in ${duration(Math.max(0, hold.expires_ms - Date.now() + opened.at))}${hold.broken ? '; broken: it cannot be renewed' : ' unless renewed'}`;
     return `${duration(hold.ttl_ms)}${left}`;
+}
+
+/** "in 59 min": when a broken lease frees its lock. Only the leader knows how much of a lease is left. */
+function freeIn(hold, at) {
+    const delay = hold.lock_delay_ms ?? 0;
+    if (hold.expires_ms === null)
+        return `in up to ${duration(hold.ttl_ms + delay)}`;
+    return `in ${duration(Math.max(0, hold.expires_ms + delay - Date.now() + at))}`;
 }
 
 function holder(hold) {
     return keyed(`token ${hold.token}`, facts([
         ['Held by', element('b', foreign(who(hold)))], ['For', `${lasting(hold.held_ms, opened.at)}, since ${clock(hold.since_wall_ms)}`],
-        ['Note', hold.note], ['Unit', hold.unit], ['Process', hold.pid], ['Lease', lease(hold)], ['Client', hold.owner], ['Token', hold.token],
+        ['Note', hold.note], ['Unit', hold.unit], ['Process', hold.pid], ['Lease', lease(hold)],
+        ['Free', hold.broken && `${freeIn(hold, opened.at)}, or earlier if its holder releases it`],
+        ['Client', hold.owner], ['Token', hold.token],
     ]));
 }
 
@@ -94,10 +104,19 @@ function commands(name, holders) {
     const word = visible(quoted(name));
     if (word !== quoted(name))
         return [];
-    const lines = [`dlockctl history ${word}`];
-    if (holders.length)
-        lines.push(`dlockctl break --reason 'why'${holders.length > 1 ? ' --token TOKEN' : ''} ${word}`);
-    return [element('h3', 'In a terminal'), element('p', holders.length ? 'See what became of the lock, or take it from its holder:' : 'See what became of the lock:'), element('pre', element('code', lines.join('\n')))];
+    const step = (text, line) => [element('p', text), element('pre', element('code', line))];
+    const steps = step('See what became of the lock:', `dlockctl history ${word}`);
+    const others = holders.filter((hold) => !hold.broken);
+    // A lock in a session can only be broken at once.
+    const now = others.some((hold) => hold.session && !hold.lease) ? ' --now' : '';
+    if (others.length)
+        steps.push(...step('Take it from its holder:', `dlockctl break${now} --reason 'why'${holders.length > 1 ? ' --token TOKEN' : ''} ${word}`));
+    for (const hold of holders.slice(0, QUEUE_SHOWN).filter((each) => each.broken)) {
+        const delay = hold.lock_delay_ms ? ` (a lock-delay of ${duration(hold.lock_delay_ms)} follows)` : '';
+        steps.push(...step(`If the holder is dead, free it now${delay}:`,
+            `dlockctl break --now --token ${hold.token} --reason 'its holder is dead' ${word}`));
+    }
+    return [element('h3', 'In a terminal'), ...steps];
 }
 
 function showOpened() {

@@ -38,9 +38,9 @@ function linkTo(name) {
 
 function lockRow(row, at) {
     const name = element('th', linkTo(row.lock));
-    const holder = element('td', foreign(who(row)));
+    const holder = element('td', element('span.who', foreign(who(row))));
     const held = element('td.number', lasting(row.held_ms, at));
-    const further = [principal(row), mode(row), row.broken && 'told to stop'].filter(Boolean).join(', ');
+    const further = [principal(row), mode(row), row.broken && `told to stop, free ${freeIn(row, at)}`].filter(Boolean).join(', ');
     name.scope = 'row';
     held.title = `since ${clock(row.since_wall_ms)}`;
     if (row.note)

@@ -48,17 +48,19 @@ function labels(list) {
         ? [drawn('text', { x: (place + 1) * step, y: HEIGHT + 14 }, duration(range.limit)), drawn('path', { d: `M${(place + 1) * step} ${HEIGHT}v3` })] : []);
 }
 
-function plot(title, list) {
+function plot(title, list, none) {
     const all = total(list);
-    const words = all ? `${plural(all, 'time')}, half of them for up to ${within(list, 0.5)}, and 95\u00a0% for up to ${within(list, 0.95)}` : 'not yet';
+    if (!all)
+        return element('figure', element('figcaption', none));
+    const words = `${plural(all, 'time')}, half of them for up to ${within(list, 0.5)}, and 95\u00a0% for up to ${within(list, 0.95)}`;
     const figure = element('figure', element('figcaption', element('b', title), ` ${words}`));
-    if (all)
-        figure.append(drawn('svg', { viewBox: `0 0 ${WIDTH} ${HEIGHT + 18}`, 'aria-hidden': 'true' }, drawn('path', { d: `M0 ${HEIGHT}H${WIDTH}` }), ...bars(list), ...labels(list)));
+    figure.append(drawn('svg', { viewBox: `0 0 ${WIDTH} ${HEIGHT + 18}`, 'aria-hidden': 'true' }, drawn('path', { d: `M0 ${HEIGHT}H${WIDTH}` }), ...bars(list), ...labels(list)));
     return figure;
 }
 
 function showTimes() {
     by('times').hidden = !times?.holds.length;
     if (times?.holds.length)
-        show(by('plots'), plot('Held', times.holds), plot('Waited', times.waits));
+        show(by('plots'), plot('Held', times.holds, 'No lock has been released since the node started.'),
+            plot('Waited', times.waits, 'Nobody has got a lock after waiting since the node started.'));
 }

@@ -1,0 +1,53 @@
+"""What people stumbled over on the dashboard."""
+from kinds import needs_browser
+from stand_in import hold, waiter
+from test_page import opened
+
+# For each "user@host" on the page: how many lines it takes.
+LINES = """[...document.querySelectorAll('main bdi')].filter((each) => each.textContent.includes('@')).map((each) => {
+    const range = document.createRange();
+    range.selectNodeContents(each);
+    return new Set([...range.getClientRects()].filter((box) => box.width).map((box) => Math.round(box.top))).size;
+})"""
+
+
+@needs_browser
+def test_a_holder_stays_on_one_line_beside_a_long_note():
+    def change(web):
+        web.locks = [hold("backup", 1, host="vm", waiting=1, note="moves all tables of the shop to the new disks " * 5),
+                     hold("deploy/" + "x" * 200, 2, held_ms=40_000_000, user="uid:1000", host="build1")]
+        web.queues = {"backup": [waiter(3)]}
+
+    for width in (360, 600, 1280):
+        with opened(change, width=width) as (_, page):
+            page.wait_for("#locks", "build1")
+            page.wait_for("#blocked", "wanted by")
+            assert page.run(LINES) == [1, 1, 1, 1], width
+            assert page.run("document.documentElement.scrollWidth") <= width
+
+
+@needs_browser
+def test_changes_come_before_the_times_which_say_what_has_not_happened():
+    def change(web):
+        web.times["dlock_wait_seconds"] = dict.fromkeys(web.times["dlock_wait_seconds"], 0)
+
+    for width in (360, 1280):
+        with opened(change, width=width) as (_, page):
+            page.wait_for("#times", "Nobody has got a lock after waiting")
+            assert page.run("document.querySelector('#changes').offsetTop < document.querySelector('#times').offsetTop")
+
+
+@needs_browser
+def test_a_broken_lease_tells_when_its_lock_is_free_and_which_command_frees_it_now():
+    def change(web):
+        web.locks = [hold("db", 7, broken=True, ttl_ms=3_600_000, expires_ms=1_790_000, lock_delay_ms=60_000)]
+
+    with opened(change) as (web, page):
+        page.wait_for("#locks", "told to stop, free in 30 min")
+        page.run("location.hash = 'db'")
+        page.wait_for("dialog", "in 30 min, or earlier if its holder releases it")
+        assert page.text("dialog code").splitlines()[1:] == ["dlockctl break --now --token 7 --reason 'its holder is dead' db"]
+        # Only the leader knows the rest of a lease.
+        web.locks[0]["expires_ms"] = None
+        web.change("granted", "other", 8)
+        page.wait_for("dialog", "in up to 1 h 1 min")
