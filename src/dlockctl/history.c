@@ -267,7 +267,7 @@ int command_history(struct tool *tool, char **operands)
         struct grants grants = { .count = 0 };
         struct dlock_answer answer;
         uint64_t after = 0;
-        bool first = true;
+        bool first = true, is_empty = true;
         int code = tool_open(tool);
 
         if (code)
@@ -280,6 +280,7 @@ int command_history(struct tool *tool, char **operands)
                 if (first && answer.log_first > 1 && !tool->json)
                         (void)printf("(entries before %" PRIu64 " are no longer in the log)\n", answer.log_first);
                 first = false;
+                is_empty = is_empty && answer.count == 0;
                 if (tool->json)
                         put_page(&answer, &grants);
                 else
@@ -287,5 +288,8 @@ int command_history(struct tool *tool, char **operands)
                 after = answer.next_after;
         } while (answer.more && !ferror(stdout));
         free(grants.all);
+        /* Not on standard output, where scripts count lines. */
+        if (code == EXIT_YES && is_empty && operands[0] && !tool->json)
+                (void)tool_fail(0, "%s: the log has no change of this lock; dlockctl history lists those of all locks", operands[0]);
         return code;
 }

@@ -46,6 +46,15 @@ def test_commands_that_only_read_are_quiet_at_a_closed_pipe():
                 assert (done.returncode, done.stderr) == (command.endswith("free"), b""), done
 
 
+def test_the_history_of_an_unknown_lock_says_that_there_is_none():
+    with Cluster(followers=0) as cluster:
+        take(cluster, "backup")
+        status, out, error = tool(cluster, "history", "bakup")
+        assert (status, out) == (0, "") and "bakup: the log has no change" in error, (status, out, error)
+        assert tool(cluster, "--json", "history", "bakup") == (0, "", "")
+        assert tool(cluster, "history", "backup")[2] == ""
+
+
 def test_a_key_for_one_address_says_so_about_two():
     with Cluster(followers=0) as cluster:
         node = cluster.node("follower-1", [cluster.leader.peer])
