@@ -20,6 +20,7 @@ void raft_election_arm(struct raft *raft)
         uint64_t timeout = raft->settings.election_timeout_ms;
 
         raft->election_deadline = raft->now + (is_witness(raft) ? 2 * timeout : timeout) + raft_random(raft, timeout / 2);
+        raft->election_deadline += raft->told.pause_ms;      /* C7: it has asked for this silence */
 }
 
 /* There is evidence that no leader is there: the pre-vote keeps acting on it at once safe. */

@@ -4,9 +4,12 @@
 #include "base/cleanup.h"
 #include "raft/internal.h"
 
+/* A learner that rests gets one of so many heartbeats, and at least two in a timeout. */
+#define REST_HEARTBEATS 5
+
 static void reject(struct raft *raft, const struct raft_message *message, uint64_t hint)
 {
-        raft->told.match = 0;
+        raft->told.match = raft->told.pause_ms = 0;
         raft_send(raft, &(struct raft_message){
                 .kind = RAFT_APPEND_REPLY,
                 .node = message->node,
@@ -23,8 +26,20 @@ static uint64_t safe_match(const struct raft *raft)
         return MIN(raft->durable, raft->verified);
 }
 
+/* C7: how long the leader may be silent. 0: as long as to a voter. */
+static uint64_t wanted_pause(const struct raft *raft)
+{
+        const struct raft_configuration *configuration = raft_configuration(raft);
+
+        if (configuration->level < 4 || raft_configuration_votes(configuration, raft->id) ||
+            raft->now < raft->read_until_ms)
+                return 0;
+        return MIN(REST_HEARTBEATS * raft->settings.heartbeat_ms, raft->settings.election_timeout_ms / 2);
+}
+
 static void acknowledge(struct raft *raft, uint64_t index)
 {
+        raft->told.pause_ms = wanted_pause(raft);
         raft->told.match = safe_match(raft);
         raft->told.round = raft->round_seen;
         raft_send(raft, &(struct raft_message){
@@ -34,8 +49,35 @@ static void acknowledge(struct raft *raft, uint64_t index)
                 .granted = true,
                 .index = index,
                 .match = raft->told.match,
+                .hint = raft->told.pause_ms,
                 .round = raft->told.round,
         });
+}
+
+static bool rests(const struct raft *raft)
+{
+        return raft->role == RAFT_FOLLOWER && raft->told.pause_ms != 0 && raft_has_quorum(raft);
+}
+
+void raft_end_rest(struct raft *raft)
+{
+        raft->read_until_ms = raft->now + raft->settings.election_timeout_ms;
+        if (!rests(raft))
+                return;
+        acknowledge(raft, 0);
+        if (raft->now - raft->leader_contact_ms > raft->settings.heartbeat_ms)
+                raft->heartbeat_due_ms = raft->now + raft->settings.heartbeat_ms;
+}
+
+uint64_t raft_heartbeat_due(const struct raft *raft)
+{
+        return raft->now < raft->heartbeat_due_ms ? raft->heartbeat_due_ms : 0;
+}
+
+/* The next heartbeat comes before. The rest is shorter than a timeout, so it does not count as a pause (E4). */
+uint64_t raft_rests_until(const struct raft *raft)
+{
+        return rests(raft) ? raft->leader_contact_ms + raft->told.pause_ms + raft->told.pause_ms / 4 : 0;
 }
 
 void raft_ack_durable(struct raft *raft)
@@ -135,6 +177,7 @@ bool raft_hear_leader(struct raft *raft, const struct raft_message *message)
         raft->heard_leader = true;
         raft->leader_link_lost = false;
         raft->leader_contact_ms = raft->now;
+        raft->heartbeat_due_ms = 0;
         raft->round_seen = MAX(raft->round_seen, message->round);
         if (message->kind == RAFT_APPEND)
                 raft->heard_cluster_ms = MAX(raft->heard_cluster_ms, message->cluster_ms);

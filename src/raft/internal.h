@@ -22,10 +22,12 @@ struct progress {
         uint64_t node;
         enum progress_state state;
         bool link_up;
+        bool votes;
         bool active;                         /* heard from in this term */
         uint64_t contact_ms;
         uint64_t match, next;
         uint64_t sent_ms;                    /* of the last message */
+        uint64_t pause_ms;                   /* C7: between heartbeats, as it asked; 0: the usual time */
         uint64_t round_sent, round_acked, commit_sent;
         bool probe_sent;
         struct inflight *inflight;           /* ring of LIMIT_INFLIGHT_MESSAGES */
@@ -84,8 +86,10 @@ struct raft {
         uint64_t round_seen;                 /* follower: highest read round of this leader in this term */
         bool ack_owed;                       /* follower: entries await the disk, then an ack */
         struct {
-                uint64_t match, round;
+                uint64_t match, round, pause_ms;
         } told;                              /* follower: the last ack to this leader on this link */
+        uint64_t read_until_ms;              /* learner: it does not rest before, because a client has read (C7) */
+        uint64_t heartbeat_due_ms;           /* learner: it has ended its rest, and heard nothing since */
 
         struct raft_configuration **configurations; /* the base's and later ones, by index (M2) */
         size_t configuration_count;

@@ -33,10 +33,11 @@ void raft_progress_probe(struct progress *progress, uint64_t next)
         progress->next = MAX(next, progress->match + 1);
         progress->probe_sent = false;
         progress->reading = false;
+        progress->pause_ms = 0;
         clear_inflight(progress);
 }
 
-static void add_progress(struct raft *raft, uint64_t node)
+static struct progress *add_progress(struct raft *raft, uint64_t node)
 {
         struct progress *progress = alloc_zeroed(1, sizeof(*progress));
 
@@ -47,6 +48,7 @@ static void add_progress(struct raft *raft, uint64_t node)
         raft_progress_probe(progress, raft->log.last + 1);
         assert(raft->progress_count < LIMIT_MEMBERS);
         raft->progress[raft->progress_count++] = progress;
+        return progress;
 }
 
 void raft_progress_match_configuration(struct raft *raft)
@@ -61,9 +63,16 @@ void raft_progress_match_configuration(struct raft *raft)
                 (void)progress_free(raft->progress[i]);
                 raft->progress[i] = raft->progress[--raft->progress_count];
         }
-        for (size_t i = 0; i < configuration->count; i++)
-                if (configuration->members[i].id != raft->id && !raft_progress_of(raft, configuration->members[i].id))
-                        add_progress(raft, configuration->members[i].id);
+        for (size_t i = 0; i < configuration->count; i++) {
+                const struct raft_member *member = &configuration->members[i];
+                struct progress *progress = raft_progress_of(raft, member->id);
+
+                if (member->id == raft->id)
+                        continue;
+                if (!progress)
+                        progress = add_progress(raft, member->id);
+                progress->votes = member->standing == RAFT_VOTER;
+        }
 }
 
 void raft_become_leader(struct raft *raft)
@@ -188,10 +197,11 @@ void raft_leader_tick(struct raft *raft)
 
         for (size_t i = 0; i < configuration->count; i++) {
                 const struct raft_member *member = &configuration->members[i];
-                const struct progress *progress = raft_progress_of(raft, member->id);
+                const struct progress *progress;
 
                 if (member->standing != RAFT_VOTER)
                         continue;
+                progress = raft_progress_of(raft, member->id);
                 heard += member->id == raft->id || (progress && raft->now - progress->contact_ms < raft->settings.election_timeout_ms);
         }
         if (heard <= raft_configuration_voters(configuration) / 2 && raft_configuration_voters(configuration) > 0)
@@ -246,9 +256,14 @@ static bool window_is_open(const struct progress *progress)
         return progress->inflight_count < LIMIT_INFLIGHT_MESSAGES && progress->inflight_bytes < LIMIT_INFLIGHT_BYTES;
 }
 
+/* C7: a learner proves no leadership, so it takes no part in rounds. It may rest while it has all entries. */
 static bool heartbeat_is_due(const struct raft *raft, const struct progress *progress)
 {
-        return raft->now - progress->sent_ms >= raft->settings.heartbeat_ms || progress->round_sent < raft->round;
+        uint64_t silent_ms = raft->now - progress->sent_ms;
+
+        if (!progress->votes && progress->match == raft->log.last && silent_ms < progress->pause_ms)
+                return false;
+        return silent_ms >= raft->settings.heartbeat_ms || (progress->votes && progress->round_sent < raft->round);
 }
 
 /* C5: while entries are on their way, it follows the last one. So the follower rejects it if they were lost. */
@@ -466,6 +481,7 @@ void raft_append_reply(struct raft *raft, const struct raft_message *message)
         }
         if (message->match > raft->log.last)
                 return;                      /* nobody can have more of this term's log than its leader */
+        progress->pause_ms = MIN(message->hint, raft->settings.election_timeout_ms / 2);
         if (message->match > progress->match) {
                 progress->match = message->match;
                 release_inflight(progress);

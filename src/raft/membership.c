@@ -232,7 +232,9 @@ unsigned raft_level_of(const struct raft *raft, uint64_t node)
 {
         if (node == raft->id)
                 return raft->settings.level;
-        for (size_t i = 0; i < ARRAY_SIZE(raft->levels) && raft_is_linked(raft, node); i++)
+        if (!raft_is_linked(raft, node))
+                return 0;
+        for (size_t i = 0; i < ARRAY_SIZE(raft->levels); i++)
                 if (raft->levels[i].node == node)
                         return raft->levels[i].level;
         return 0;
@@ -245,7 +247,7 @@ static bool raise_level(struct raft *raft)
         struct raft_configuration *raised;
         unsigned level = raft->settings.level;
 
-        for (size_t i = 0; i < configuration->count; i++)
+        for (size_t i = 0; i < configuration->count && level > configuration->level; i++)
                 level = MIN(level, raft_level_of(raft, configuration->members[i].id));
         if (level <= configuration->level)
                 return false;
@@ -260,11 +262,15 @@ static const struct raft_member *next_voter(struct raft *raft)
 {
         const struct raft_configuration *configuration = raft_configuration(raft);
         const struct raft_member *next = NULL;
+        bool has_room = raft_configuration_voters(configuration) < raft->settings.max_voters;
 
         for (size_t i = 0; i < configuration->count; i++) {
                 const struct raft_member *member = &configuration->members[i];
-                const struct progress *progress = raft_progress_of(raft, member->id);
+                const struct progress *progress;
 
+                if (!has_room && !member->preferred)
+                        continue;
+                progress = raft_progress_of(raft, member->id);
                 if (member->standing != RAFT_LEARNER || member->guest || !raft_keeps_up(raft, progress) || !progress->caught_up || raft->now < progress->learns_until_ms)
                         continue;
                 if (!next || member->preferred)

@@ -164,7 +164,7 @@ void raft_become_follower(struct raft *raft, uint64_t term, uint64_t leader)
         raft->verified = 0;                  /* P2: nothing is compared with the new leader yet */
         raft->round_seen = 0;
         raft->ack_owed = false;
-        raft->told.match = 0;
+        raft->told.match = raft->told.pause_ms = 0;
         raft->role = RAFT_FOLLOWER;
         raft->leader = leader;
         raft->vote_count = 0;
@@ -496,11 +496,6 @@ bool raft_has_quorum(const struct raft *raft)
                 return raft_is_ready(raft);
         return raft->leader != 0 && !raft->leader_link_lost &&
                raft->now - raft->leader_contact_ms < 2 * raft->settings.election_timeout_ms;
-}
-
-uint64_t raft_next_tick(const struct raft *raft)
-{
-        return raft->now + MAX(raft->settings.heartbeat_ms / 4, (uint64_t)1);
 }
 
 uint64_t raft_silent_ms(const struct raft *raft, uint64_t node)

@@ -61,7 +61,8 @@ struct raft_message {
         uint64_t log_term;                   /* VOTE: last term; APPEND: previous term; SNAPSHOT: base term */
         uint64_t commit;                     /* APPEND: the leader's */
         uint64_t match;                      /* APPEND_REPLY: verified in this term, and durable */
-        uint64_t hint;                       /* APPEND_REPLY rejected: try from here */
+        uint64_t hint;                       /* APPEND_REPLY rejected: try from here; accepted, from level 4 on: the
+                                              * next heartbeat may come after so many ms (C7) */
         uint64_t round;                      /* APPEND, SNAPSHOT: read round; replies: the highest seen in this term */
         bool pre;                            /* VOTE, VOTE_REPLY */
         bool transfer;                       /* VOTE: the leader itself asked for this campaign; TIMEOUT_NOW: to stay, preferred or not */
@@ -143,6 +144,8 @@ void raft_log_read(struct raft *raft, uint64_t node, uint64_t from, struct raft_
 /* The answer to make_snapshot; id 0: it failed and is asked for again later. */
 void raft_snapshot_made(struct raft *raft, uint64_t id, const struct raft_base *base, uint64_t total);
 void raft_chunk_read(struct raft *raft, uint64_t node, uint64_t snapshot, uint64_t offset, const void *data, size_t size);
+/* A client reads this node's table: a learner that rests asks for the usual heartbeats again (C7). */
+void raft_end_rest(struct raft *raft);
 /* A member at last: the id the leader gave. */
 void raft_joined(struct raft *raft, uint64_t id);
 
@@ -208,8 +211,10 @@ const struct raft_configuration *raft_configuration_at(const struct raft *raft, 
 bool raft_leader_contact(const struct raft *raft, uint64_t *ret_ms);
 /* Does a node that this one hears have a majority: leader with a quorum, or a follower in touch with one. */
 bool raft_has_quorum(const struct raft *raft);
-/* The next time raft_tick has something to do. */
-uint64_t raft_next_tick(const struct raft *raft);
+/* A learner that rests needs no tick before this time, unless there is an event. 0: it does not rest (C7). */
+uint64_t raft_rests_until(const struct raft *raft);
+/* After raft_end_rest: a heartbeat is on its way, and should come before this time. 0: none is awaited. */
+uint64_t raft_heartbeat_due(const struct raft *raft);
 /* How far this node's log is known to reach, durably: its own, or on a leader any member's; 0: not known. */
 uint64_t raft_match(const struct raft *raft, uint64_t node);
 /* On a leader: for how long a member has said nothing to it; to a new leader not for longer than it leads. */

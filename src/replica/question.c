@@ -204,7 +204,7 @@ void questions_wake(struct replica *replica)
         wake(replica, FOR_INDEX, replica->applied);
         wake(replica, FOR_ROUND, raft_round_confirmed(replica->raft));
         wake(replica, FOR_COMMIT, replica->applied);
-        wake(replica, FOR_START, replica->settled ? UINT64_MAX : replica->now);
+        wake(replica, FOR_START, replica->settled && raft_heartbeat_due(replica->raft) == 0 ? UINT64_MAX : replica->now);
         wake(replica, FOR_INDEX, replica->applied);
 }
 

@@ -21,7 +21,7 @@ enum waits_for {
         FOR_COMMIT,                          /* leader: this index, which the answer is based on, is applied */
         /* These do not. */
         FOR_INDEX,                           /* this node has applied this index */
-        FOR_START,                           /* this node has applied an entry of a leader since its start, or it is this late */
+        FOR_START,                           /* this node has heard the leader since its start or its rest, or it is this late */
         FOR_NEWS,                            /* something happens to this waiter or session */
         FOR_END
 };

@@ -61,10 +61,15 @@ void replica_read(struct replica *replica, const struct replica_origin *origin, 
         struct read *read = question_add(replica, &read_kind, sizeof(*read), 0, origin, deadline);
 
         read->min_index = min_index;
-        if (!consistent && replica->settled)
-                wake(replica, &read->question);
-        else if (!consistent)
+        raft_end_rest(replica->raft);
+        if (consistent)
+                return;
+        if (!replica->settled)
                 question_wait(replica, &read->question, FOR_START, replica->now + SETTLE_MS);
+        else if (raft_heartbeat_due(replica->raft) != 0)     /* C7: the answer is as fresh as that of a voter */
+                question_wait(replica, &read->question, FOR_START, raft_heartbeat_due(replica->raft));
+        else
+                wake(replica, &read->question);
 }
 
 void replica_index_read(struct replica *replica, uint64_t node, const struct node_message *message)

@@ -310,7 +310,7 @@ static void watch_status(struct sim *sim, const struct sim_node *node)
         struct lock_session_view session = { .id = 0 };
         int64_t age_ms = replica_leader_age_ms(replica);
 
-        if (raft_durable(raft) > raft_last(raft) || replica_log_first(replica) > raft_last(raft) + 1 || raft_next_tick(raft) <= raft->now)
+        if (raft_durable(raft) > raft_last(raft) || replica_log_first(replica) > raft_last(raft) + 1 || raft_rests_until(raft) >= raft->now + TIMEOUT_MS)
                 sim_fail(sim, "node %u has a log from %" PRIu64 " to %" PRIu64 ", on disk to %" PRIu64, node->number + 1, replica_log_first(replica),
                          raft_last(raft), raft_durable(raft));
         if (raft_has_quorum(raft) && raft_role(raft) != RAFT_LEADER && (age_ms < 0 || age_ms >= 2 * TIMEOUT_MS))
