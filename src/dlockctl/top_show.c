@@ -46,14 +46,29 @@ static const char *format_times(const struct top_times *times, char buffer[32])
         return buffer;
 }
 
+static void print_hidden(const struct top *top, int columns, size_t shown)
+{
+        char line[96];
+        size_t lost = 0;
+        int size = snprintf(line, sizeof(line), "%zu more nodes are not shown", top->node_count - shown);
+
+        for (size_t i = shown; i < top->node_count; i++)
+                lost += !top->nodes[i].linked && !top->nodes[i].away;
+        if (lost > 0 && !*top->trouble)
+                (void)snprintf(line + size, sizeof(line) - (size_t)size, ", %zu of them without a link", lost);
+        (void)printf("%.*s\n", columns > 0 ? columns : (int)sizeof(line), line);
+}
+
+/* If not all nodes fit, the last of the rows says so. */
 static void print_nodes(const struct top *top, int columns, size_t most)
 {
         const char *titles[] = { "NODE", "HOST", "STATE", "BEHIND", "ANSWER MS", "REQ/S", "SYNC MS", "COMMIT MS", NULL };
         struct table table = { .titles = titles, .whole = 1 };
+        size_t shown = top->node_count <= most ? top->node_count : most - 1;
 
         if (columns > 0 && columns < COLUMNS_OF_ALL)
                 titles[columns < COLUMNS_OF_MOST ? 3 : 5] = NULL;
-        for (size_t i = 0; i < top->node_count && i < most; i++) {
+        for (size_t i = 0; i < shown; i++) {
                 const struct top_node *node = &top->nodes[i];
                 const char *state = *top->trouble ? "-" : node->linked || node->away ? node->state : "no link";
                 char behind[32], answer[32], requests[32], sync[32], commit[32];
@@ -65,6 +80,8 @@ static void print_nodes(const struct top *top, int columns, size_t most)
                                                          format_number(node->load->requests, requests), format_times(&node->load->sync, sync), format_times(&node->load->commit, commit) });
         }
         table_print(&table, columns);
+        if (shown < top->node_count)
+                print_hidden(top, columns, shown);
 }
 
 /* The holds of a ranking, with the number that they are ranked by in front. */

@@ -189,3 +189,11 @@ def test_top_shows_its_first_lines_in_any_window():
             fcntl.ioctl(terminal.fd, termios.TIOCSWINSZ, struct.pack("HHHH", lines, columns, 0, 0))
             text = wait_until(lambda last=last: shown(last), f"the last column is {last}")
             assert "leads in term" in text[0] and len(text) <= lines, text
+
+
+def test_top_says_how_many_nodes_it_hides():
+    with Cluster(followers=4) as cluster, Terminal(cluster) as terminal:
+        cluster.followers[2].kill()
+        begin(terminal, lines=15)
+        lines = picture(terminal, "3 more nodes are not shown, 1 of them without a link")
+        assert len(lines) <= 15 and sum(line.startswith(("leader ", "follower-")) for line in lines[2:]) == 2, lines
