@@ -17,8 +17,10 @@
 #include "dlockd/notify.h"
 #include "replica/entry.h"
 
-/* The longest time between two ticks: deadlines are kept to this. */
+/* The longest time between two ticks, unless the node rests: deadlines are kept to this. */
 #define TICK_MS 50
+/* The same while it rests, however long the timeouts are. */
+#define REST_MS 625
 /* How long a stopping node waits for its answers and for the leader's leave. */
 #define STOP_MS 2000
 /* A node that was up for as long is well: the failures before are past. */
@@ -111,11 +113,14 @@ static void look_at_clock(struct daemon *daemon)
  * committed answers its clients first. True: this thread is to write the entries, and then takes the turn again. */
 static bool replicate(struct daemon *daemon)
 {
+        const struct raft *raft = replica_raft(daemon->replica);
         bool they_wait, writes_here;
 
         replica_turn(daemon->replica);
-        they_wait = raft_role(replica_raft(daemon->replica)) != RAFT_LEADER || replica_effects(daemon->replica)->raft->persist_id != 0;
-        writes_here = !daemon->stopping && daemon_claim_store(daemon);
+        they_wait = raft_role(raft) != RAFT_LEADER || replica_effects(daemon->replica)->raft->persist_id != 0;
+        /* Nobody waits for the disk of a learner. */
+        writes_here = !daemon->stopping && raft_configuration_votes(raft_configuration(raft), raft_id(raft)) &&
+                      daemon_claim_store(daemon);
         carry_out(daemon);
         if (they_wait)
                 peer_hub_send(daemon->hub);
@@ -136,6 +141,29 @@ static void apply(struct daemon *daemon)
         hold_clients(daemon);
         connection_flush(daemon->connections);
         peer_hub_flush(daemon->hub);
+}
+
+static void on_timer(void *context, uint32_t events);
+
+/* Whatever has woken the node must find the clocks right. */
+static void on_wake(void *context, uint32_t events)
+{
+        struct daemon *daemon = context;
+
+        on_timer(daemon, events);
+        replica_tick(daemon->replica, daemon->now, clock_wall_ms());
+}
+
+/* A learner without clients has no deadline that is near. It sleeps until its next heartbeat, and ticks then (C7). */
+static void rest(struct daemon *daemon)
+{
+        uint64_t until = raft_rests_until(replica_raft(daemon->replica));
+
+        if (until <= daemon->now || daemon->stopping || connection_count(daemon->connections) > 0 ||
+            !daemon_members_are_calm(daemon) || !peer_hub_may_rest(daemon->hub))
+                return;
+        loop_timer_set(daemon->timer, MIN(until, daemon->now + REST_MS));
+        loop_on_wake(daemon->loop, on_wake, daemon);
 }
 
 static void on_turn(void *context, uint32_t events);
@@ -175,6 +203,8 @@ static void on_turn(void *context, uint32_t events)
                 stop_when_done(daemon);
         if (replica_has_more(daemon->replica))
                 daemon_want_turn(daemon);
+        else
+                rest(daemon);
 }
 
 static void on_timer(void *context, uint32_t events)

@@ -41,6 +41,11 @@ struct in_flight {
         bool staged;
 };
 
+/* If any of this changes, the node may need other links. */
+struct members_seen {
+        uint64_t links, leader, members, committed_members;
+};
+
 struct daemon {
         struct config config;
         const char *config_directory;
@@ -72,7 +77,10 @@ struct daemon {
         struct seek seek;
         struct former former;
         char address[LIMIT_ADDRESS_BYTES + 1];       /* where this node is reached; "": not known yet */
-        uint64_t members_next, linked_at, led_at;
+        uint64_t members_next, news_next, linked_at, led_at;
+        struct members_seen members_seen;    /* at the last look at the members, */
+        uint64_t position_seen;              /* and how far the log was */
+        uint64_t calm_at;                    /* the last change of members_seen needs no more looks from then on */
         bool removed;                        /* so said a member, and no leader was heard since */
         bool witness_compared, key_compared, key_shared, recommended, stranded, leaderless;  /* so it was logged */
 
@@ -171,6 +179,10 @@ void daemon_members_start(struct daemon *daemon);
 void daemon_members_tick(struct daemon *daemon);
 /* After every socket that was ready: whoever has said hello was heard. */
 void daemon_members_turn(struct daemon *daemon);
+/* There is a leader, and nothing has changed that daemon_members_tick would have to look at. */
+bool daemon_members_are_calm(const struct daemon *daemon);
+/* For people: the member is this node or is linked with it. If the two need no link, a third member is linked with it. */
+bool daemon_is_connected(const struct daemon *daemon, uint64_t node);
 /* It is no member any more, as far as it knows, and waits for its state directory to be emptied. */
 bool daemon_is_removed(const struct daemon *daemon);
 /* It knows which member it is, or that it is none. */

@@ -4,10 +4,16 @@
 
 #include "base/diag.h"
 #include "base/message.h"
-#include "dlockd/daemon.h"
+#include "dlockd/news.h"
 
-/* Members and their addresses are looked at this often. */
+/* Members and their addresses are looked at this often, */
 #define MEMBERS_MS 100
+/* until there is a leader, and members and links have not changed for so long. Then only new entries need a look. */
+#define CALM_MS 2000
+/* The shortest time between two news of this node: each one wakes all members that are linked. */
+#define NEWS_MS 300
+/* A node that looks for a leader dials one more member that does not vote, and another one after this time. */
+#define SEARCH_MS 2000
 /* A member that is linked to nobody for so long tries the join addresses too: the others may have moved. */
 #define ALONE_MS 1000
 /* Who hears of no leader for so long, and is linked to no majority, wakes who is away (see patience). */
@@ -109,19 +115,83 @@ static uint64_t patience(const struct daemon *daemon)
         return has_majority_linked(daemon) ? LEADERLESS_MS + 3 * daemon->config.timeout_ms : LEADERLESS_MS;
 }
 
-/* Everybody dials everybody, so that the others are linked when the leader dies - but with socket activation a dial starts a node, also
- * one that was stopped on purpose. Whom the log knows to be away is dialled only by who looks for a leader in vain. Who said BYE to this
- * very process is left alone even then, unless a majority is linked: that would have a leader, if it were not one that is not linked. */
-static bool shall_dial(const struct daemon *daemon, const struct raft_member *member)
-{
-        bool in_vain = daemon->now - daemon->led_at >= patience(daemon);
+/* What one look at the members finds out for all of them. */
+struct view {
+        struct hearsay hearsay;
+        bool in_vain;                        /* this node has waited long enough for a leader */
+        bool self_votes;
+        uint64_t searched;                   /* the member that it asks for the leader now; 0: none */
+};
 
+/* Or it does so by the word of the log or of another member, either of which may be newer. */
+static bool votes_or_leads(const struct daemon *daemon, const struct hearsay *hearsay, uint64_t node)
+{
+        const struct raft *raft = replica_raft(daemon->replica);
+
+        return raft_configuration_votes(replica_members(daemon->replica), node) || raft_leader(raft) == node ||
+               raft_configuration_votes(raft_configuration(raft), node) || hearsay_leads(hearsay, node);
+}
+
+/* All voters that this node knows may be gone. The others take turns, so that many nodes do not all dial each other. */
+static uint64_t next_to_search(const struct daemon *daemon)
+{
+        const struct raft_configuration *members = replica_members(daemon->replica);
+        uint64_t candidates[LIMIT_MEMBERS];
+        size_t count = 0;
+
+        for (size_t i = 0; i < members->count; i++) {
+                const struct raft_member *member = &members->members[i];
+
+                if (member->standing != RAFT_VOTER && !member->guest && member->id != daemon->identity.node)
+                        candidates[count++] = member->id;
+        }
+        return count > 0 ? candidates[(daemon->now / SEARCH_MS + daemon->identity.node) % count] : 0;
+}
+
+static void take_view(const struct daemon *daemon, struct view *ret_view)
+{
+        hearsay_collect(daemon, &ret_view->hearsay);
+        ret_view->in_vain = daemon->now - daemon->led_at >= patience(daemon);
+        ret_view->self_votes = votes_or_leads(daemon, &ret_view->hearsay, daemon->identity.node);
+        ret_view->searched = ret_view->in_vain && !has_majority_linked(daemon) ? next_to_search(daemon) : 0;
+}
+
+/* Any voter may lead next, so it is linked with all members before that. Older programs dial all members, and tell no news. */
+static enum peer_need need_of(const struct daemon *daemon, const struct view *view, uint64_t node)
+{
+        bool votes = votes_or_leads(daemon, &view->hearsay, node);
+
+        if (view->self_votes && votes)
+                return PEER_NEED_VOTERS;
+        if (view->self_votes || votes || replica_members(daemon->replica)->level < 4)
+                return PEER_NEED_RESERVE;
+        return node == view->searched ? PEER_NEED_SEARCH : PEER_NEED_NONE;
+}
+
+bool daemon_is_connected(const struct daemon *daemon, uint64_t node)
+{
+        const struct raft *raft = replica_raft(daemon->replica);
+        struct view view;
+
+        if (node == raft_id(raft) || raft_is_linked(raft, node))
+                return true;
+        if (raft_configuration_votes(raft_configuration(raft), raft_id(raft)) || replica_is_away(daemon->replica, node))
+                return false;
+        take_view(daemon, &view);
+        return !peer_is_needed(need_of(daemon, &view, node)) && hearsay_is_linked(&view.hearsay, node);
+}
+
+/* With socket activation, a dial starts a node that was stopped on purpose. So a node that is away is dialled only by
+ * one that looks for a leader in vain. A node that said BYE to this process is left alone even then, unless it seems to
+ * lead: another member says so, or a majority is linked and has no leader. */
+static bool shall_dial(const struct daemon *daemon, const struct view *view, const struct raft_member *member)
+{
         /* It would say so again, and be started for that. */
         if (daemon_is_removed(daemon) && peer_hub_is_removed_by(daemon->hub, member->id))
                 return false;
         if (replica_said_bye(daemon->replica, member->id))
-                return in_vain && has_majority_linked(daemon);
-        return in_vain || !replica_is_away(daemon->replica, member->id);
+                return view->in_vain && (has_majority_linked(daemon) || hearsay_leads(&view->hearsay, member->id));
+        return view->in_vain || !replica_is_away(daemon->replica, member->id);
 }
 
 /* What a node is, it says when it joins. */
@@ -139,12 +209,15 @@ static void compare_witness(struct daemon *daemon, const struct raft_member *sel
 static bool has_lost_its_way(const struct daemon *daemon)
 {
         const struct raft_configuration *configuration = raft_configuration(replica_raft(daemon->replica));
+        bool votes = raft_configuration_votes(configuration, daemon->identity.node);
 
         if (daemon->now - daemon->led_at < patience(daemon))
                 return false;
         for (size_t i = 0; i < configuration->count; i++) {
                 uint64_t node = configuration->members[i].id;
 
+                if (!votes && configuration->members[i].standing != RAFT_VOTER)
+                        continue;
                 if (node != daemon->identity.node && !peer_hub_is_linked(daemon->hub, node) && !replica_said_bye(daemon->replica, node))
                         return true;
         }
@@ -189,17 +262,30 @@ static void recommend_settings(struct daemon *daemon, const struct raft_configur
         diag_notice("all links between nodes are encrypted; remove \"allow_insecure = yes\" from [listen]");
 }
 
+static void list_member(struct daemon *daemon, const struct view *view, const struct raft_member *member)
+{
+        enum peer_need need = need_of(daemon, view, member->id);
+        const char *known = NULL, *told = NULL;
+
+        if (need != PEER_NEED_NONE && shall_dial(daemon, view, member)) {
+                known = replica_address(daemon->replica, member->id);
+                told = hearsay_address(&view->hearsay, member->id, known);
+        }
+        peer_hub_member(daemon->hub, member->id, member->name, known ? known : told, &member->key);
+        peer_hub_advise(daemon->hub, member->id, need, known ? told : NULL);
+}
+
 static void look_at_members(struct daemon *daemon)
 {
-        const struct raft *raft = replica_raft(daemon->replica);
+        struct view view;
         bool alone = true;
 
-        if (raft_leader(raft) != 0)
-                daemon->led_at = daemon->now;
+        take_view(daemon, &view);
+        if (daemon->now >= daemon->news_next && daemon_tell_news(daemon, &view.hearsay))
+                daemon->news_next = daemon->now + NEWS_MS;
         peer_hub_members_begin(daemon->hub);
         for (const struct raft_member *member = replica_next_member(daemon->replica, 0); member; member = replica_next_member(daemon->replica, member->id)) {
-                peer_hub_member(daemon->hub, member->id, member->name,
-                                shall_dial(daemon, member) ? replica_address(daemon->replica, member->id) : NULL, &member->key);
+                list_member(daemon, &view, member);
                 if (member->id == daemon->identity.node) {
                         compare_self(daemon, member);
                         continue;            /* its log says that it stopped: no reason not to look for the others */
@@ -208,7 +294,7 @@ static void look_at_members(struct daemon *daemon)
         }
         peer_hub_members_end(daemon->hub);
         recommend_settings(daemon, replica_members(daemon->replica));
-        if (!alone || raft_role(raft) == RAFT_LEADER)
+        if (!alone)
                 daemon->linked_at = daemon->now;
 }
 
@@ -222,14 +308,53 @@ static void tell_if_leaderless(struct daemon *daemon)
         daemon->leaderless = leaderless;
 }
 
+static struct members_seen see_members(const struct daemon *daemon)
+{
+        const struct raft *raft = replica_raft(daemon->replica);
+
+        return (struct members_seen){
+                .links = peer_hub_changes(daemon->hub),
+                .leader = raft_has_quorum(raft) ? raft_leader(raft) : 0,
+                .members = replica_members(daemon->replica)->index,
+                .committed_members = raft_configuration_at(raft, raft_commit(raft))->index,
+        };
+}
+
+/* It changes with any entry, which may be an address. */
+static uint64_t log_position(const struct daemon *daemon)
+{
+        return raft_last(replica_raft(daemon->replica)) + replica_applied(daemon->replica);
+}
+
+bool daemon_members_are_calm(const struct daemon *daemon)
+{
+        struct members_seen seen = see_members(daemon);
+
+        return daemon->now >= daemon->calm_at && seen.leader != 0 && log_position(daemon) == daemon->position_seen &&
+               memcmp(&seen, &daemon->members_seen, sizeof(seen)) == 0;
+}
+
+static void note_changes(struct daemon *daemon)
+{
+        struct members_seen seen = see_members(daemon);
+
+        if (memcmp(&seen, &daemon->members_seen, sizeof(seen)) != 0)
+                daemon->calm_at = daemon->now + CALM_MS;
+        daemon->members_seen = seen;
+        daemon->position_seen = log_position(daemon);
+}
+
 void daemon_members_tick(struct daemon *daemon)
 {
         if (daemon->join != JOIN_DONE) {
                 daemon_seek_tick(daemon);
                 return;
         }
-        if (daemon->now < daemon->members_next)
+        if (raft_leader(replica_raft(daemon->replica)) != 0)
+                daemon->led_at = daemon->linked_at = daemon->now;
+        if (daemon->now < daemon->members_next || daemon_members_are_calm(daemon))
                 return;
+        note_changes(daemon);
         daemon->members_next = daemon->now + MEMBERS_MS;
         look_at_members(daemon);
         if (!daemon->stopping && !daemon_is_removed(daemon))

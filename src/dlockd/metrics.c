@@ -142,7 +142,7 @@ typedef bool member_value(const struct daemon *daemon, const struct raft_member 
 
 static bool get_connected(const struct daemon *daemon, const struct raft_member *member, uint64_t *ret_value)
 {
-        *ret_value = is_linked(daemon, member);
+        *ret_value = daemon_is_connected(daemon, member->id);
         return true;
 }
 
@@ -179,7 +179,7 @@ static void put_members(const struct daemon *daemon, struct exposition *text, co
 
 static void put_peers(const struct daemon *daemon, struct exposition *text)
 {
-        put_members(daemon, text, "dlock_peer_connected", "1 if the other node is connected to this one.", get_connected);
+        put_members(daemon, text, "dlock_peer_connected", "1 if the other node is connected to this one, or to a voter if neither votes.", get_connected);
         put_members(daemon, text, "dlock_peer_stopped", "1 if the other node was stopped on purpose.", get_stopped);
         put_members(daemon, text, "dlock_peer_lag_entries", "Committed log entries that the other node lacks on its disk. Only the leader knows.", get_lag);
         put_one(text, "dlock_peer_messages_total", "counter", "Messages that the node sent to other nodes.", daemon->metrics.messages);

@@ -263,14 +263,13 @@ void page_write_members(const struct daemon *daemon, struct bytes *out, uint64_t
         for (size_t i = 0; i < configuration->count; i++) {
                 const struct raft_member *member = &configuration->members[i];
                 const char *address = replica_address(daemon->replica, member->id);
-                bool self = member->id == raft_id(raft);
                 struct wire_member row = {
                         .id = member->id,
                         .voter = member->standing == RAFT_VOTER,
                         .witness = member->witness,
                         .preferred = member->preferred,
                         .leader = raft_has_quorum(raft) && member->id == raft_leader(raft),
-                        .linked = self || raft_is_linked(raft, member->id),
+                        .linked = daemon_is_connected(daemon, member->id),
                         .away = replica_is_away(daemon->replica, member->id),
                         .match = raft_match(raft, member->id),
                         .level = (uint16_t)raft_level_of(raft, member->id),

@@ -25,6 +25,8 @@ struct loop {
         void (*work)(void *context);         /* after the handler; NULL: there is none */
         void (*done)(void *context);
         void *context;
+        loop_handler wake;                   /* NULL: none */
+        void *wake_context;
 };
 
 struct loop_source {
@@ -199,14 +201,36 @@ static bool is_over(const struct loop *loop)
         return sd_event_get_exit_code(loop->event, &code) >= 0;
 }
 
+void loop_on_wake(struct loop *loop, loop_handler handler, void *context)
+{
+        loop->wake = handler;
+        loop->wake_context = context;
+}
+
+/* As sd_event_run, with the handler of loop_on_wake between the wait and the source. */
+static int run_once(struct loop *loop, uint64_t timeout_usec)
+{
+        loop_handler wake = loop->wake;
+        int r = sd_event_prepare(loop->event);
+
+        if (r == 0)
+                r = sd_event_wait(loop->event, timeout_usec);
+        if (r <= 0)
+                return r;
+        loop->wake = NULL;
+        if (wake)
+                wake(loop->wake_context, 0);
+        return sd_event_dispatch(loop->event);
+}
+
 static void run_meanwhile(void *context)
 {
-        const struct loop *loop = context;
+        struct loop *loop = context;
 
         if (is_over(loop))
                 (void)usleep(STAND_IN_USEC);
         else
-                (void)sd_event_run(loop->event, STAND_IN_USEC);
+                (void)run_once(loop, STAND_IN_USEC);
 }
 
 bool loop_may_work(struct loop *loop)
@@ -240,7 +264,7 @@ int loop_run(struct loop *loop)
         int r = 0, code;
 
         while (r >= 0 && !is_over(loop)) {
-                r = sd_event_run(loop->event, UINT64_MAX);
+                r = run_once(loop, UINT64_MAX);
                 while (loop->work)
                         do_work(loop);
         }

@@ -29,6 +29,8 @@ int loop_add_signal(struct loop *loop, int signal, loop_handler handler, void *c
 /* Called after loop_want_turn when nothing else is ready, or when it was wanted often, or again after 50 ms. */
 int loop_add_turn(struct loop *loop, loop_handler handler, void *context, struct loop_source **ret_source);
 void loop_want_turn(struct loop_source *source);
+/* Calls the handler once, when the loop wakes next, before the handler of any source. */
+void loop_on_wake(struct loop *loop, loop_handler handler, void *context);
 /* Accepts NULL; returns NULL. May be called from the source's own handler. */
 struct loop_source *loop_source_free(struct loop_source *source);
 

@@ -248,3 +248,10 @@ void stream_tune(int fd, bool detect_dead_host)
         for (size_t i = 0; detect_dead_host && i < ARRAY_SIZE(alive); i++)
                 (void)setsockopt(fd, alive[i].level, alive[i].name, &alive[i].value, sizeof(alive[i].value));
 }
+
+void stream_probe_seldom(int fd, bool seldom)
+{
+        int idle_s = seldom ? 3 : 2;
+
+        (void)setsockopt(fd, IPPROTO_TCP, TCP_KEEPIDLE, &idle_s, sizeof(idle_s));
+}

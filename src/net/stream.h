@@ -48,3 +48,5 @@ void stream_peer_host(int fd, char *buffer, size_t size);
 void stream_local_host(int fd, char *buffer, size_t size);
 /* No delay for small frames, and a dead host is noticed within seconds. Harmless on Unix sockets. */
 void stream_tune(int fd, bool detect_dead_host);
+/* After detect_dead_host: the kernel probes an idle connection every 3 s, not every 2 s. It still gives up after 5 s. */
+void stream_probe_seldom(int fd, bool seldom);

@@ -5,7 +5,9 @@
 #include <string.h>
 
 #include "base/alloc.h"
+#include "base/cleanup.h"
 #include "base/codec.h"
+#include "base/parse.h"
 
 /* "dlkP": a client or a stranger on the wrong port is recognised at once. */
 #define PEER_MAGIC UINT32_C(0x506b6c64)
@@ -159,6 +161,50 @@ bool peer_read_voucher(const struct peer_frame *frame, struct voucher *ret_vouch
         struct bytes_reader reader = bytes_reader_of(frame->body, frame->body_size);
 
         voucher_get(&reader, ret_voucher);
+        return bytes_reader_finished(&reader);
+}
+
+bool peer_is_address(const char *text)
+{
+        struct address address;
+
+        return strlen(text) <= LIMIT_ADDRESS_BYTES && address_parse(text, 0, &address) && address.kind == ADDRESS_TCP &&
+               name_is_clean_utf8(text, strlen(text));
+}
+
+static void code_news(struct codec codec, struct peer_news *news)
+{
+        codec_u64(codec, &news->leader);
+        codec_bool(codec, &news->lacks_members);
+        codec_u8(codec, &news->linked_count);
+        codec_u8(codec, &news->place_count);
+        if (news->linked_count > ARRAY_SIZE(news->linked) || news->place_count > ARRAY_SIZE(news->places)) {
+                codec_check(codec, false);
+                return;
+        }
+        for (size_t i = 0; i < news->linked_count; i++)
+                codec_u64(codec, &news->linked[i]);
+        for (size_t i = 0; i < news->place_count; i++) {
+                codec_u64(codec, &news->places[i].node);
+                codec_text16(codec, news->places[i].address, sizeof(news->places[i].address));
+                codec_check(codec, peer_is_address(news->places[i].address));
+        }
+}
+
+void peer_write_news(struct bytes *out, const struct peer_news *news)
+{
+        size_t offset = begin(out, PEER_NEWS);
+
+        code_news((struct codec){ .out = out }, (struct peer_news *)news);
+        end(out, offset);
+}
+
+bool peer_read_news(const struct peer_frame *frame, struct peer_news *ret_news)
+{
+        struct bytes_reader reader = bytes_reader_of(frame->body, frame->body_size);
+
+        *ret_news = (struct peer_news){ .leader = 0 };
+        code_news((struct codec){ .in = &reader }, ret_news);
         return bytes_reader_finished(&reader);
 }
 

@@ -33,6 +33,7 @@ enum peer_type {
         PEER_RUN = 7,                        /* before PEER_READY: which process the sender is; after it: which other one says to be the receiver */
         PEER_READY = 8,                      /* the sender takes the receiver for the member that it says to be. From 1.1.0 on with its version, which older programs skip */
         PEER_VOUCHER = 9,                    /* who signed for the sender: the receiver may not know it yet */
+        PEER_NEWS = 10,                      /* to programs from level 4 on: the sender's leader and links */
 };
 
 /* Both directions of the handshake. */
@@ -52,6 +53,20 @@ struct peer_hello {
 struct peer_run {
         struct id128 id;
         char address[LIMIT_ADDRESS_BYTES + 1];       /* "": not known */
+};
+
+struct peer_place {
+        uint64_t node;
+        char address[LIMIT_ADDRESS_BYTES + 1];
+};
+
+/* What a member sees now. It replaces what the member has said before. */
+struct peer_news {
+        uint64_t leader;                     /* 0: it hears none */
+        bool lacks_members;                  /* it was told of a leader that it does not know as a member */
+        uint8_t linked_count, place_count;
+        uint64_t linked[LIMIT_MEMBERS];      /* the members that it is linked with */
+        struct peer_place places[LIMIT_VOTERS + 1];  /* where the voters among them are, and the leader */
 };
 
 struct peer_frame {
@@ -76,6 +91,9 @@ void peer_write_run(struct bytes *out, const struct peer_run *run);
 /* With the version of this program. */
 void peer_write_ready(struct bytes *out);
 void peer_write_voucher(struct bytes *out, const struct voucher *voucher);
+void peer_write_news(struct bytes *out, const struct peer_news *news);
+/* News may have this text as an address. */
+bool peer_is_address(const char *text);
 
 /* Readers: false means malformed. */
 bool peer_read_hello(const struct peer_frame *frame, struct peer_hello *ret_hello);
@@ -85,6 +103,7 @@ bool peer_read_run(const struct peer_frame *frame, struct peer_run *ret_run);
 /* The version of the sender; "": it does not say. */
 void peer_read_ready(const struct peer_frame *frame, char version[PEER_VERSION_TEXT_BYTES]);
 bool peer_read_voucher(const struct peer_frame *frame, struct voucher *ret_voucher);
+bool peer_read_news(const struct peer_frame *frame, struct peer_news *ret_news);
 
 /* A decoded raft message; its pointers lead into here and into the frame. */
 struct peer_raft {

@@ -43,9 +43,12 @@ static struct peer_link *dial(struct peer_hub *hub, const char *text, const char
 static void dial_member(struct peer_hub *hub, struct member *member)
 {
         const char *reason;
-        struct peer_link *link = dial(hub, member->address, member->host, &reason);
+        bool by_hint = member->hint_is_next && member->hint[0];
+        struct peer_link *link = dial(hub, by_hint ? member->hint : member->address, member->host, &reason);
 
+        member->hint_is_next = !by_hint;
         if (link) {
+                link->by_hint = by_hint;
                 link->node = member->node;
                 member->dialling = true;
         } else if (reason) {
@@ -91,7 +94,7 @@ void hub_dial(struct peer_hub *hub)
                 struct member *member = &hub->members[i];
 
                 if (member->listed && !member->dialling && member->address[0] && hub->now >= member->redial_ms &&
-                    (member->links_up == 0 || hub_is_exposed(hub, member)))
+                    (member->links_up == 0 || (member->was_exposed && hub_is_exposed(hub, member))))
                         dial_member(hub, member);
         }
 }

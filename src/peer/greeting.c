@@ -169,7 +169,7 @@ void hub_go_on_meeting(struct peer_link *link)
         struct peer_hub *hub = link->hub;
         const struct peer_handler *handler = &hub->handler;
         const struct peer_link *first = hub_link_to(hub, link->hello.node);
-        bool found = link->dialled && link->node != 0;       /* at the member's address */
+        bool found = link->dialled && link->node != 0 && !link->by_hint;     /* at the member's address */
         const char *reason;
 
         if (!link->accepted && (link->version == 1 || !id128_is_null(link->run.id))) {
@@ -237,6 +237,10 @@ void hub_on_hello(struct peer_link *link, const struct peer_hello *hello)
         /* It may have dialled the node that was at this address before: a cluster is alive all the same. */
         if (!reason && hello->node != 0 && hub->self.node == 0)
                 hub->handler.met_cluster(hub->handler.context, hello, link->host);
+        if (!reason && hello->expects != 0 && hub->self.node == 0) {
+                hub_refuse(link, PEER_REASON_EMPTY);
+                return;
+        }
         if (!reason && hello->expects != 0 && hello->expects != hub->self.node)
                 reason = "this address now belongs to another node";
         if (reason) {

@@ -21,13 +21,29 @@ void peer_hub_tick(struct peer_hub *hub, uint64_t now)
         hub_listen_again(hub);
         for (link = TAILQ_FIRST(&hub->links); link; link = next) {
                 next = TAILQ_NEXT(link, link);
-                hub_limit_exposure(link);
                 if (now >= link->give_up_ms)
                         hub_close_link(link, why_late(link));
+                else if (link->spare_until_ms != 0 && now >= link->spare_until_ms)
+                        hub_close_link(link, NULL);
                 else if (link->state == LINK_MEETING && !link->accepted)
                         hub_go_on_meeting(link);
         }
         hub_dial(hub);
+}
+
+bool peer_hub_may_rest(const struct peer_hub *hub)
+{
+        const struct peer_link *link;
+
+        TAILQ_FOREACH(link, &hub->links, link)
+                if (link->state == LINK_MEETING)
+                        return false;
+        return true;
+}
+
+uint64_t peer_hub_changes(const struct peer_hub *hub)
+{
+        return hub->changes;
 }
 
 /* --- life --- */
@@ -80,6 +96,7 @@ struct peer_hub *peer_hub_free(struct peer_hub *hub)
                 TAILQ_REMOVE(&hub->links, link, link);
                 loop_source_free(link->source);
                 stream_done(&link->stream);
+                free(link->news);
                 free(link);
         }
         for (size_t i = 0; i < hub->sockets.count; i++)
@@ -87,6 +104,7 @@ struct peer_hub *peer_hub_free(struct peer_hub *hub)
         listen_close(&hub->sockets);
         resolver_done(&hub->resolver);
         peer_raft_done(&hub->raft);
+        bytes_done(&hub->news);
         free(hub);
         return NULL;
 }

@@ -3,7 +3,7 @@
  * A link carries messages both ways, whoever dialled it. Only an answered hello
  * is contact: with socket activation a dead node's socket still accepts. A node
  * is linked while at least one link to it is up. The newest one carries all
- * messages to it, or the newest encrypted one. Links between hosts are encrypted
+ * messages to it, or the newest encrypted one; others are closed. Links between hosts are encrypted
  * once the key of the member is known. With DLOCK_TLS=always in the environment,
  * those within the host are, too. Never blocks. */
 #pragma once
@@ -20,6 +20,8 @@
 #define PEER_REASON_GONE "not a member any more: empty its state directory to let it join as a new one"
 /* What people are told instead. */
 #define PEER_WORDS_GONE "it was removed from the cluster. To let it join again, stop it, run \"dlockctl invite\" on a member, and \"dlockctl join\" on its host"
+/* The log may have a new member and its address before that node has the answer to its request to join. */
+#define PEER_REASON_EMPTY "the node at this address has not joined the cluster yet"
 /* Not said by the other node, but why a link to it ended. */
 #define PEER_REASON_OTHER_KEY "its key is not the expected one: another node has this address, or somebody is between the two hosts"
 #define PEER_REASON_SILENT "no answer to the hello"
@@ -28,6 +30,20 @@
 #define PEER_REDIAL_MS_MAX 1000
 
 enum peer_meeting { PEER_MEET, PEER_WAIT, PEER_REFUSE, PEER_REPLACE };
+
+/* Why this node wants a link to a member. */
+enum peer_need {
+        PEER_NEED_VOTERS,                    /* both vote */
+        PEER_NEED_RESERVE,                   /* one of the two votes, so it leads or may lead */
+        PEER_NEED_SEARCH,                    /* neither votes, but the member may know where the leader is */
+        PEER_NEED_NONE,                      /* a link that this node has dialled is closed */
+};
+
+/* It is a fault if there is no such link. */
+static inline bool peer_is_needed(enum peer_need need)
+{
+        return need == PEER_NEED_VOTERS || need == PEER_NEED_RESERVE;
+}
 
 struct peer_hub;
 struct peer_link;
@@ -79,11 +95,22 @@ struct peer_hub *peer_hub_free(struct peer_hub *hub);
 /* Who this node is changed: it was let in. Existing links are closed. */
 void peer_hub_set_self(struct peer_hub *hub, const struct peer_hello *self);
 
-/* The members. address NULL: not known, or not to be dialled now. key: what a remote link to it must prove; null: not known. Call for all, and
- * often: begin, add each, end. A node that is missing is told so within a second, and its links are closed. */
+/* The members. address NULL: not known, or not to be dialled now. key: what a remote link to it must prove; null: not known. Call for all, often
+ * after a change: begin, add each, end. A node that is missing is told so within a second, and its links are closed. */
 void peer_hub_members_begin(struct peer_hub *hub);
 void peer_hub_member(struct peer_hub *hub, uint64_t node, const char *name, const char *address, const struct digest *key);
+/* After peer_hub_member. hint: another address, which is dialled in turn with the first one; or NULL. */
+void peer_hub_advise(struct peer_hub *hub, uint64_t node, enum peer_need need, const char *hint);
 void peer_hub_members_end(struct peer_hub *hub);
+/* Counts links that came and went, and news that arrived. */
+uint64_t peer_hub_changes(const struct peer_hub *hub);
+
+/* Tells all members that are linked, now or later. False: they have these news already. */
+bool peer_hub_tell(struct peer_hub *hub, const struct peer_news *news);
+/* What this member has told last. NULL: it is not linked, or has told nothing. Valid until the next event. */
+const struct peer_news *peer_hub_news(const struct peer_hub *hub, uint64_t node);
+/* Where this member says that it is; "": it is not linked, or does not know. */
+const char *peer_hub_address(const struct peer_hub *hub, uint64_t node);
 
 /* Where the last link to this member led, numeric; "": not known. It is tried while the name of the member has no address. */
 const char *peer_hub_host(const struct peer_hub *hub, uint64_t node);
@@ -115,6 +142,8 @@ void peer_hub_flush(struct peer_hub *hub);
 
 /* Dials who is due, closes who is silent. now: monotonic ms. */
 void peer_hub_tick(struct peer_hub *hub, uint64_t now);
+/* No process waits to be accepted as a member, so ticks may be half a second apart. */
+bool peer_hub_may_rest(const struct peer_hub *hub);
 bool peer_hub_is_linked(const struct peer_hub *hub, uint64_t node);
 
 enum peer_link_kind {

@@ -34,7 +34,12 @@ struct peer_link {
         uint64_t cookie;
         uint64_t node;                       /* UP; dialled: who is expected, 0: to join */
         uint64_t give_up_ms;
+        uint64_t spare_until_ms;             /* UP: it is not needed, and is closed then; 0: it stays */
+        uint64_t since_ms;                   /* when it was accepted; UP: when it came up */
         bool dialled, for_join, closing;
+        bool by_hint;                        /* dialled where another member has found the node */
+        bool is_reserve;                     /* UP: the kernel probes it less often */
+        struct peer_news *news;              /* UP: the last that came; NULL: none */
         char host[64], local_host[64];
         struct link_proof proof;             /* from the first frame on */
         struct voucher voucher;              /* that the other end has shown */
@@ -48,7 +53,6 @@ struct peer_link {
         struct in6_addr from;                /* IPv4 addresses are mapped; ::, if it came through a Unix socket */
         bool from_member;                    /* a member on another host has this address */
         const char *unwelcome;               /* why its user may not speak for a node; NULL: it may */
-        uint64_t since_ms;
         size_t early_bytes;                  /* received before the hello */
         bool asked;                          /* NEWCOMER: it has no answer yet, and may not ask again before */
         bool waits;                          /* its TLS handshake begins in a later turn */
@@ -58,6 +62,11 @@ struct member {
         uint64_t node;
         char name[LIMIT_NODE_NAME_BYTES + 1];
         char address[LIMIT_ADDRESS_BYTES + 1];       /* "": not known */
+        char hint[LIMIT_ADDRESS_BYTES + 1];          /* where another member has found it; "": nowhere else */
+        bool hint_is_next;
+        enum peer_need need;
+        bool was_exposed;                    /* at the last members_end, a link to it had rank 0 */
+        uint64_t empty_since_ms;             /* it has refused with PEER_REASON_EMPTY since then; 0: it has not */
         char host[64];                       /* where its last link led, numeric; "": none yet */
         struct digest key;                   /* null: not known */
         bool listed;                         /* during members_begin .. end */
@@ -106,6 +115,8 @@ struct peer_hub {
         char join_address[LIMIT_ADDRESS_BYTES + 16];
         bool join_due;                       /* to be dialled; its name may still be looked up */
         bool join_wants_tls;                 /* it refused a plain link */
+        uint64_t changes;                    /* see peer_hub_changes */
+        struct bytes news;                   /* of this node, as a frame */
         struct peer_raft raft;               /* decoding scratch */
 };
 
@@ -134,6 +145,19 @@ void hub_close_link(struct peer_link *link, const char *reason);
 
 /* Takes the frames that are whole. False: the link is gone. */
 bool hub_take_frames(struct peer_hub *hub, uint64_t cookie);
+
+/* --- news.c --- */
+
+void hub_send_news(struct peer_link *link);
+/* False: the frame is malformed, and the link must be closed. */
+bool hub_take_news(struct peer_link *link, const struct peer_frame *frame);
+
+/* --- spare.c --- */
+
+/* A link comes up while another one to the same member is up. True: the one before goes on to carry the messages. */
+bool hub_link_gives_way(const struct peer_link *link, const struct peer_link *before);
+/* Of a link that is up: decides whether it stays. */
+void hub_review_link(struct peer_link *link, const struct member *member);
 
 /* --- dial.c --- */
 

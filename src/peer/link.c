@@ -9,6 +9,12 @@
 #include "base/diag.h"
 #include "peer/internal.h"
 
+/* Links between nodes that do not vote come and go. */
+static bool is_logged(const struct member *member)
+{
+        return !member->refuses && peer_is_needed(member->need);
+}
+
 /* Tells who must know, then frees. */
 void hub_close_link(struct peer_link *link, const char *reason)
 {
@@ -21,13 +27,15 @@ void hub_close_link(struct peer_link *link, const char *reason)
         TAILQ_REMOVE(&hub->links, link, link);
         loop_source_free(link->source);
         stream_done(&link->stream);
+        free(link->news);
         free(link);
         if (for_join)
                 hub->join = NULL;
 
         if (member && state == LINK_UP) {
                 member->links_up--;
-                if (reason && member->links_up == 0 && !member->refuses)
+                hub->changes++;
+                if (reason && member->links_up == 0 && is_logged(member))
                         diag_info("link to %s is down: %s", member->name, reason);
                 hub_schedule_redial(hub, member);
                 if (member->links_up == 0)
@@ -81,6 +89,7 @@ void hub_link_is_up(struct peer_link *link)
         struct peer_hub *hub = link->hub;
         const struct peer_hello *hello = &link->hello;
         struct member *member = hub_find_or_add_member(hub, hello->node);    /* it may be let in by an entry that has not reached this node yet */
+        struct peer_link *before = hub_link_to(hub, hello->node);
         bool was_exposed;
 
         if (!member) {
@@ -93,23 +102,29 @@ void hub_link_is_up(struct peer_link *link)
         if (hub->join == link)
                 hub->join = NULL;            /* a member found through a join address is a link like any other */
         TAILQ_REMOVE(&hub->links, link, link);
-        TAILQ_INSERT_HEAD(&hub->links, link, link);  /* the newest link first, for hub_link_to */
+        if (before && hub_link_gives_way(link, before))
+                TAILQ_INSERT_AFTER(&hub->links, before, link, link);
+        else
+                TAILQ_INSERT_HEAD(&hub->links, link, link);  /* hub_link_to takes the first */
+        hub->changes++;
+        link->since_ms = hub->now;
         link->state = LINK_UP;
         link->node = hello->node;
         link->give_up_ms = UINT64_MAX;
         if (link->dialled)
                 member->dialling = false;
         member->removed_self = false;
-        member->backoff_ms = 0;
+        member->backoff_ms = member->empty_since_ms = 0;
         member->hangups = 0;
         member->refuses = member->refuses && !link->dialled;
         member->complained = member->refuses;
         stream_local_host(link->stream.fd, link->local_host, sizeof(link->local_host));
         hub->handler.reached(hub->handler.context, link->local_host);
-        if (member->links_up++ == 0 && !member->refuses)
+        if (member->links_up++ == 0 && is_logged(member))
                 diag_info("link to %s is up", member->name);
         else if (was_exposed && hub_link_rank(link) > 0)
                 diag_info("link to %s is encrypted from now on", member->name);
+        hub_send_news(link);
         /* Of one more link, too: the other may be dead and not missed yet, with what was sent on it, and from before an upgrade. */
         hub->handler.linked(hub->handler.context, hello->node, hello->level, true);
 }

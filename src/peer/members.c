@@ -41,11 +41,33 @@ void peer_hub_member(struct peer_hub *hub, uint64_t node, const char *name, cons
         member->key = *key;
         member->listed = member->was_listed = true;
         member->gone_ms = 0;
+        member->was_exposed = false;
         (void)snprintf(member->name, sizeof(member->name), "%s", name);
         if (strcmp(member->address, address ? address : "") != 0) {
                 (void)snprintf(member->address, sizeof(member->address), "%s", address ? address : "");
                 member->redial_ms = member->backoff_ms = 0;
         }
+}
+
+void peer_hub_advise(struct peer_hub *hub, uint64_t node, enum peer_need need, const char *hint)
+{
+        struct member *member = hub_find_member(hub, node);
+
+        if (!member)
+                return;
+        member->need = need;
+        if (strcmp(member->hint, hint ? hint : "") != 0) {
+                (void)snprintf(member->hint, sizeof(member->hint), "%s", hint ? hint : "");
+                member->redial_ms = member->backoff_ms = 0;
+                member->hint_is_next = true;
+        }
+}
+
+const char *peer_hub_address(const struct peer_hub *hub, uint64_t node)
+{
+        const struct peer_link *link = hub_link_to((struct peer_hub *)hub, node);
+
+        return link ? link->hello.address : "";
 }
 
 const char *peer_hub_host(const struct peer_hub *hub, uint64_t node)
@@ -90,8 +112,24 @@ static bool is_gone(struct peer_hub *hub, struct member *member)
         return hub->now - member->gone_ms >= GONE_MS;
 }
 
+static void review_links(struct peer_hub *hub)
+{
+        struct peer_link *link;
+
+        TAILQ_FOREACH(link, &hub->links, link) {
+                struct member *member = link->state == LINK_UP ? hub_find_member(hub, link->node) : NULL;
+
+                if (!member)
+                        continue;
+                member->was_exposed = member->was_exposed || hub_link_rank(link) == 0;
+                hub_limit_exposure(link);
+                hub_review_link(link, member);
+        }
+}
+
 void peer_hub_members_end(struct peer_hub *hub)
 {
+        review_links(hub);
         for (size_t i = 0; i < hub->member_count;) {
                 if (is_gone(hub, &hub->members[i]))
                         drop_links(hub, hub->members[i].node, PEER_REASON_GONE);

@@ -5,6 +5,19 @@
 #include "base/message.h"
 #include "peer/internal.h"
 
+/* A node that has just been admitted learns of it within this time. */
+#define JOINING_MS 10000
+
+/* False: it may only be about to join. */
+static bool is_worth_telling(const struct peer_hub *hub, struct member *member, const char *reason)
+{
+        if (strcmp(reason, PEER_REASON_EMPTY) != 0)
+                return true;
+        if (member->empty_since_ms == 0)
+                member->empty_since_ms = hub->now;
+        return hub->now - member->empty_since_ms >= JOINING_MS;
+}
+
 /* Said once, until the other has this node again. */
 static void on_refusal(struct peer_link *link, const char *reason)
 {
@@ -15,6 +28,10 @@ static void on_refusal(struct peer_link *link, const char *reason)
 
         if (hub_dial_encrypted(link, reason))
                 return;
+        if (member && !is_worth_telling(hub, member, reason)) {
+                hub_close_link(link, reason);
+                return;
+        }
         if (member && !member->complained)
                 diag_explained(DIAG_NOTICE, MESSAGE_NOT_LINKED, "%s at %s refused this node: %s", member->name, *member->address ? member->address : link->host, hub_words(reason));
         if (member) {
@@ -92,6 +109,10 @@ static void on_frame(struct peer_link *link, const struct peer_frame *frame)
                 } else {
                         break;
                 }
+                return;
+        case PEER_NEWS:
+                if (link->state != LINK_UP || !hub_take_news(link, frame))
+                        break;
                 return;
         case PEER_BYE:
                 if (link->state != LINK_UP)

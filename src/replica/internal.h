@@ -185,8 +185,6 @@ void replica_admin_reply(struct replica *replica, const struct node_message *mes
 /* admission.c */
 /* NULL: it may not be linked as a member. */
 const struct raft_member *replica_find_member(const struct replica *replica, uint64_t node);
-/* To a member that was linked. */
-void replica_tell_members(struct replica *replica, uint64_t node);
 void replica_tell_key(struct replica *replica);
 void replica_key_message(struct replica *replica, uint64_t node, const struct digest *key);
 

@@ -131,6 +131,8 @@ bool replica_believes(const struct replica *replica, uint64_t node);
 bool replica_guest_tag(const struct replica *replica, char ret_tag[PRINCIPAL_TAG_BYTES]);
 /* A committed configuration, from the reply to a join. A node that has just joined knows the keys of the others from it. False: not well formed. */
 bool replica_hear_members(struct replica *replica, uint64_t index, const void *body, size_t size);
+/* Sends the newest committed configuration to a linked member. */
+void replica_tell_members(struct replica *replica, uint64_t node);
 
 /* From a member. False: an entry of a kind this program does not know, or not well formed: the node must stop. */
 bool replica_raft_message(struct replica *replica, const struct raft_message *message);

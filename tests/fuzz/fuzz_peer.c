@@ -20,6 +20,7 @@ static void read_frame(const struct peer_frame *frame)
         struct peer_hello hello;
         struct voucher voucher;
         struct peer_run run;
+        struct peer_news news;
         struct bytes out = { 0 };
 
         if (peer_read_hello(frame, &hello) && hello.version_max <= PEER_VERSION_MAX) {
@@ -32,6 +33,10 @@ static void read_frame(const struct peer_frame *frame)
         }
         if (frame->type == PEER_VOUCHER && peer_read_voucher(frame, &voucher)) {
                 peer_write_voucher(&out, &voucher);
+                must_be_same(&out, frame);
+        }
+        if (frame->type == PEER_NEWS && peer_read_news(frame, &news)) {
+                peer_write_news(&out, &news);
                 must_be_same(&out, frame);
         }
         (void)peer_read_refusal(frame, reason);

@@ -1,0 +1,112 @@
+#include "dlockd/news.h"
+
+#include <stdio.h>
+#include <string.h>
+
+/* --- hearing --- */
+
+void hearsay_collect(const struct daemon *daemon, struct hearsay *ret_hearsay)
+{
+        const struct raft_configuration *members = replica_members(daemon->replica);
+
+        ret_hearsay->count = 0;
+        for (size_t i = 0; i < members->count; i++) {
+                const struct peer_news *news = peer_hub_news(daemon->hub, members->members[i].id);
+
+                if (news && !members->members[i].guest)
+                        ret_hearsay->news[ret_hearsay->count++] = news;
+        }
+}
+
+bool hearsay_leads(const struct hearsay *hearsay, uint64_t node)
+{
+        for (size_t i = 0; i < hearsay->count; i++)
+                if (hearsay->news[i]->leader == node)
+                        return true;
+        return false;
+}
+
+bool hearsay_is_linked(const struct hearsay *hearsay, uint64_t node)
+{
+        for (size_t i = 0; i < hearsay->count; i++)
+                for (size_t j = 0; j < hearsay->news[i]->linked_count; j++)
+                        if (hearsay->news[i]->linked[j] == node)
+                                return true;
+        return false;
+}
+
+const char *hearsay_address(const struct hearsay *hearsay, uint64_t node, const char *known)
+{
+        for (size_t i = 0; i < hearsay->count; i++) {
+                for (size_t j = 0; j < hearsay->news[i]->place_count; j++) {
+                        const struct peer_place *place = &hearsay->news[i]->places[j];
+
+                        if (place->node == node && (!known || strcmp(known, place->address) != 0))
+                                return place->address;
+                }
+        }
+        return NULL;
+}
+
+/* The leader has joined since this node heard of one, so this node does not have its key. */
+static bool names_unknown_leader(const struct daemon *daemon, const struct hearsay *hearsay)
+{
+        for (size_t i = 0; i < hearsay->count; i++)
+                if (hearsay->news[i]->leader > replica_members(daemon->replica)->index)
+                        return true;
+        return false;
+}
+
+/* --- telling --- */
+
+/* The log is right while there is a leader. Without one, only the link tells that a member has moved. NULL: unknown. */
+static const char *locate(const struct daemon *daemon, uint64_t node, bool has_leader, char text[LIMIT_ADDRESS_BYTES + 16])
+{
+        const char *known = replica_address(daemon->replica, node), *said = peer_hub_address(daemon->hub, node);
+        struct address address;
+
+        if (has_leader && known)
+                return known;
+        if (*said)
+                return said;
+        if (!known || !address_parse(known, 0, &address))
+                return NULL;
+        (void)snprintf(address.host, sizeof(address.host), "%s", peer_hub_host(daemon->hub, node));
+        return address_format(&address, text);
+}
+
+static void add_place(const struct daemon *daemon, uint64_t node, struct peer_news *news)
+{
+        char text[LIMIT_ADDRESS_BYTES + 16];
+        const char *address = locate(daemon, node, news->leader != 0, text);
+        struct peer_place *place = &news->places[news->place_count];
+
+        if (!address || !peer_is_address(address) || news->place_count == ARRAY_SIZE(news->places))
+                return;
+        place->node = node;
+        memcpy(place->address, address, strlen(address) + 1);
+        news->place_count++;
+}
+
+bool daemon_tell_news(struct daemon *daemon, const struct hearsay *hearsay)
+{
+        const struct raft *raft = replica_raft(daemon->replica);
+        const struct raft_configuration *members = replica_members(daemon->replica);
+        struct peer_news news = { .leader = raft_has_quorum(raft) ? raft_leader(raft) : 0 };
+
+        news.lacks_members = news.leader == 0 && names_unknown_leader(daemon, hearsay);
+        for (size_t i = 0; i < members->count; i++) {
+                const struct raft_member *member = &members->members[i];
+                const struct peer_news *theirs;
+
+                if (!raft_is_linked(raft, member->id))
+                        continue;
+                news.linked[news.linked_count++] = member->id;
+                if (member->standing == RAFT_VOTER || member->id == news.leader)
+                        add_place(daemon, member->id, &news);
+                theirs = peer_hub_news(daemon->hub, member->id);
+                if (theirs && theirs->lacks_members && news.leader != 0)
+                        replica_tell_members(daemon->replica, member->id);
+        }
+        return peer_hub_tell(daemon->hub, &news);
+}

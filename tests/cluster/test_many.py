@@ -1,0 +1,190 @@
+"""Clusters in which most nodes do not vote: their links, their heartbeats, and what they cost."""
+import json
+import os
+import pathlib
+import time
+
+from asking import take
+from kinds import takes_long
+from network import Network
+from nodes import NETWORK, PATIENCE, Cluster, open_files, wait_until
+from test_counts import metrics
+from test_tool import tool
+
+
+class Many(Cluster):
+    def __init__(self, count, voters, settings=""):
+        self.voter_count = voters
+        super().__init__(count - 1, f"max_voters = {voters}\n{settings}")
+
+    def wait_for_voters(self, _):
+        super().wait_for_voters(self.voter_count)
+
+    def members(self, node):
+        status, out, error = tool(self, "--json", "members", server=node.address)
+        assert status == 0, error
+        return {member["name"]: member for member in map(json.loads, out.splitlines())}
+
+    def learners(self):
+        members = self.members(self.leader)
+        return [node for node in self.nodes if members[node.name]["role"] == "learner"]
+
+    def links(self, nodes):
+        """The pair of names of each connection between these nodes, sorted."""
+        owners = {file: node.name for node in nodes for file in open_files(node.process.pid)}
+        rows = [line.split() for line in proc(nodes[0], "net/tcp").splitlines()[1:]]
+        ends = {(row[1], row[2]): owners.get(f"socket:[{row[9]}]") for row in rows if row[3] == "01"}
+        pairs = [(name, ends.get((remote, local))) for (local, remote), name in ends.items()]
+        return sorted((a, b) for a, b in pairs if a and b and a < b)
+
+    def wait_for_needed_links(self, nodes):
+        """One link for each pair with a voter in it, and no other."""
+        def surplus_and_lack():
+            voters = {name for name, member in self.members(nodes[0]).items() if member["role"] != "learner"}
+            needed = {(a.name, b.name) for a in nodes for b in nodes if a.name < b.name and {a.name, b.name} & voters}
+            links = self.links(nodes)
+            return [pair for pair in set(links) if links.count(pair) > (pair in needed)], needed - set(links)
+        wait_until(lambda: not any(surplus_and_lack()), lambda: f"too many links, and too few: {surplus_and_lack()}")
+
+
+def proc(node, file):
+    return pathlib.Path(f"/proc/{node.process.pid}/{file}").read_text()
+
+
+def states(cluster, node):
+    return {name: member["state"] for name, member in cluster.members(node).items()}
+
+
+def wait_for_rest(node):
+    """It has missed two of the heartbeats that a voter gets."""
+    wait_until(lambda: (state := node.is_ready()) and state["leader_age_ms"] > 300, f"{node.name} rests")
+
+
+def test_each_pair_with_a_voter_has_one_link_after_a_start_at_the_same_moment():
+    with Many(6, voters=3) as cluster:
+        for node in cluster.nodes:
+            node.kill()
+        for node in cluster.nodes:
+            node.launch()
+        wait_until(lambda: all(node.is_ready() for node in cluster.nodes), "all have a leader")
+        cluster.wait_for_needed_links(cluster.nodes)
+        assert not [node.name for node in cluster.nodes if "belongs to another node" in node.log()]
+
+
+def test_a_learner_tells_the_state_of_learners_without_a_link_to_them():
+    with Many(4, voters=1) as cluster:
+        asked, killed, stopped = cluster.followers
+        cluster.wait_for_needed_links(cluster.nodes)
+        wait_until(lambda: set(states(cluster, asked).values()) == {"connected"}, lambda: str(states(cluster, asked)))
+        assert set(metrics(cluster, asked)["dlock_peer_connected"].values()) == {1}
+        killed.kill()
+        stopped.stop()
+        expected = {"leader": "connected", asked.name: "connected", killed.name: "not connected", stopped.name: "stopped"}
+        wait_until(lambda: states(cluster, asked) == expected, lambda: str(states(cluster, asked)))
+        assert metrics(cluster, asked)["dlock_peer_connected"] == {"leader": 1, killed.name: 0, stopped.name: 0}
+
+
+def test_a_learner_gets_fewer_heartbeats_and_its_checks_are_as_fresh_as_before():
+    with Many(2, voters=1) as cluster, cluster.followers[0].client() as client:
+        ages = []
+        for _ in range(3):                   # a busy machine may delay a heartbeat
+            wait_for_rest(cluster.followers[0])
+            ages.append(client.check("a").leader_age_ms)
+            if ages[-1] < 100:
+                return
+        raise AssertionError(f"the checks say that the leader was heard {ages} ms ago")
+
+
+def test_a_learner_serves_through_a_failover_and_then_becomes_a_voter():
+    with Many(5, voters=3) as cluster:
+        learners = cluster.learners()
+        token = take(cluster, "--ttl", "1h", "a")
+        wait_for_rest(learners[0])
+        cluster.leader.kill()
+        for node in learners:
+            wait_until(lambda: tool(cluster, "check", "--consistent", "a", server=node.address)[0] == 0, f"{token} is held")
+        status, _, error = tool(cluster, "remove", "leader", server=learners[0].address)
+        assert status == 0, error
+        wait_until(lambda: [cluster.members(learners[0])[node.name]["role"] for node in learners].count("learner") == 1,
+                   "one of the learners votes")
+        cluster.wait_for_needed_links(cluster.followers)
+
+
+def test_a_node_that_has_not_joined_is_not_called_another_node():
+    with Cluster() as cluster:
+        emptied = cluster.followers[1]
+        emptied.kill()
+        for file in emptied.data.iterdir():
+            file.unlink()
+        emptied.configure([f"127.0.0.1:{emptied.client_port}"])     # it finds nobody to ask
+        emptied.start()
+        before = accepted = 0
+
+        def was_dialled_thrice():
+            nonlocal before, accepted
+            rows = [line.split() for line in proc(emptied, "net/tcp").splitlines()[1:]]
+            now = {row[1] for row in rows if row[2].endswith(f":{emptied.peer_port:04X}")}
+            before, accepted = before or now, len(now - (before or now))
+            return accepted >= 3
+        wait_until(was_dialled_thrice, "the others dial it")
+        assert not [node.log() for node in cluster.nodes if "belongs to another node" in node.log()]
+
+
+# --- the limit of 128 nodes ---
+
+NODES = int(os.environ.get("NODES", 128))
+IDLE_SECONDS = 10
+
+
+def processor_seconds(nodes):
+    """Of all threads. /proc/PID/stat counts in ticks, of which an idle node uses few."""
+    files = [file for node in nodes for file in pathlib.Path(f"/proc/{node.process.pid}/task").glob("*/schedstat")]
+    return sum(int(file.read_text().split()[0]) for file in files) / 1e9
+
+
+def packets(node):
+    line = next(line for line in proc(node, "net/dev").splitlines() if line.split()[0] == "lo:")
+    return int(line.split()[2])
+
+
+def start_at_once(cluster):
+    """Returns the seconds until all nodes have a leader."""
+    begin = time.monotonic()
+    for node in cluster.nodes:
+        node.launch()
+    for node in cluster.nodes:
+        wait_until(node.is_ready, lambda: f"{node.name} has a leader\n{node.log()[-1500:]}", 4 * PATIENCE)
+    return time.monotonic() - begin
+
+
+def cost_when_idle(cluster):
+    """(cores, packets a second)"""
+    cluster.wait_for_voters(5)
+    cluster.wait_for_needed_links(cluster.nodes)
+    time.sleep(3)                            # nodes rest two seconds after the last change
+    begin = time.monotonic(), processor_seconds(cluster.nodes), packets(cluster.leader)
+    time.sleep(IDLE_SECONDS)
+    seconds = time.monotonic() - begin[0]
+    return (processor_seconds(cluster.nodes) - begin[1]) / seconds, (packets(cluster.leader) - begin[2]) / seconds
+
+
+@takes_long
+def test_128_nodes_have_a_leader_soon_and_cost_little_when_idle():
+    network, cluster = Network(NETWORK, [1]), Many(NODES, voters=5)
+    try:
+        for node in cluster.nodes:
+            node.prefix = network.prefix(1)
+        results = []
+        for start in "first", "second":
+            results.append((start_at_once(cluster), *cost_when_idle(cluster)))
+            print("      {} nodes, {} start: a leader after {:.1f} s; idle: {:.3f} cores, {:.0f} packets a second"
+                  .format(NODES, start, *results[-1]), flush=True)
+            for node in cluster.nodes:
+                node.process.kill()
+            for node in cluster.nodes:
+                node.wait_for_exit()
+        assert all(seconds <= 10 and cores <= 0.2 and rate <= 2000 for seconds, cores, rate in results), results
+        assert not [node.name for node in cluster.nodes if "belongs to another node" in node.log()]
+    finally:
+        cluster.__exit__(True)
+        network.close()
