@@ -1,4 +1,5 @@
 #include <inttypes.h>
+#include <poll.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -6,18 +7,23 @@
 #include "fields.h"
 #include "table.h"
 #include "tool.h"
+#include "trial.h"
 #include "waiting.h"
 #include "who.h"
 
 #define HOUR_MS INT64_C(3600000)
 /* Where nodes listen for others if nothing else is set. */
 #define PORT 7402
+#define KEY_TRIES 50
+#define KEY_PAUSE_MS 100
 
 const char invite_details[] =
         "\n"
         "Prints the command that lets a host join the cluster. Run it there as root. Each\n"
         "code works once and for an hour, unless you say otherwise. With NODE, the new\n"
         "node replaces the member of that name, for a host that has lost its disk.\n"
+        "If the nodes of a trial are still in the cluster, it says so. At a terminal it\n"
+        "offers to remove them, which keeps all locks.\n"
         "\n"
         "  --for TIME              how long the code can be used (1s to 30d; default: 1h)\n"
         "  --uses N                how many hosts can use it (1 to 128; default: 1)\n"
@@ -88,16 +94,23 @@ static void print_invite(const struct tool *tool, uint32_t uses, int64_t for_ms,
 }
 
 /* One that was removed before can come back, but a mistyped name leaves the lost node in the cluster, where it counts for the majority. */
-static void warn_of_new_name(const struct tool *tool, const char *name)
+static void warn_of_new_name(const struct dlock_answer *members, const char *name)
+{
+        for (size_t i = 0; i < members->count; i++)
+                if (strcmp(members->members[i].name, name) == 0)
+                        return;
+        (void)tool_fail(0, "no member is called %s: the new node gets this name, but replaces no other one", name);
+}
+
+static void look_at_members(const struct tool *tool, const char *name)
 {
         struct dlock_answer answer;
 
-        if (!name || waiting_ask(tool, &(struct dlock_request){ .operation = DLOCK_OP_MEMBERS }, &answer) < 0 || answer.outcome != DLOCK_YES)
+        if (waiting_ask(tool, &(struct dlock_request){ .operation = DLOCK_OP_MEMBERS }, &answer) < 0 || answer.outcome != DLOCK_YES)
                 return;
-        for (size_t i = 0; i < answer.count; i++)
-                if (strcmp(answer.members[i].name, name) == 0)
-                        return;
-        (void)tool_fail(0, "no member is called %s: the new node gets this name, but replaces no other one", name);
+        if (name)
+                warn_of_new_name(&answer, name);
+        trial_offer_end(tool, &answer);
 }
 
 /* --- the open codes --- */
@@ -198,6 +211,18 @@ static bool has_wishes(const struct tool *tool, char **operands)
 
 /* --- a new code --- */
 
+/* A node that has just made a new cluster tells it its key first. */
+static int ask_for_code(const struct tool *tool, const struct dlock_request *request, struct dlock_answer *ret_answer)
+{
+        int r = waiting_ask(tool, request, ret_answer);
+
+        for (int i = 0; i < KEY_TRIES && r == 0 && ret_answer->outcome != DLOCK_YES && strstr(ret_answer->reason, "in a moment"); i++) {
+                (void)poll(NULL, 0, KEY_PAUSE_MS);
+                r = waiting_ask(tool, request, ret_answer);
+        }
+        return r;
+}
+
 int command_invite(struct tool *tool, char **operands)
 {
         int64_t for_ms = tool->for_ms >= 0 ? tool->for_ms : HOUR_MS;
@@ -224,7 +249,7 @@ int command_invite(struct tool *tool, char **operands)
                 return list_codes(tool);
         if (tool->cancelled)
                 return cancel_code(tool);
-        if (waiting_ask(tool, &request, &answer) < 0)
+        if (ask_for_code(tool, &request, &answer) < 0)
                 return tool_call_failed(tool);
         r = tool_outcome(&answer);
         if (r)
@@ -232,7 +257,7 @@ int command_invite(struct tool *tool, char **operands)
         if (!answer.data || !fields_get(answer.data, "code", code, sizeof(code)) || !fields_get(answer.data, "address", address, sizeof(address)))
                 return tool_fail(EXIT_UNKNOWN, "the node at %s gave no code", answer.server);
         (void)fields_get(answer.data, "id", id, sizeof(id));
-        warn_of_new_name(tool, request.node);
+        look_at_members(tool, request.node);
         print_invite(tool, request.limit, for_ms, shorten(address, &parsed), code, id);
         return EXIT_YES;
 }

@@ -7,11 +7,10 @@
 
 #include "base/invite_code.h"
 #include "base/parse.h"
+#include "confirm.h"
 #include "fields.h"
 #include "program.h"
 
-/* Where nodes listen for others if nothing else is set. */
-#define PORT 7402
 #define CODE_BYTES 256
 
 const char join_details[] =
@@ -20,11 +19,14 @@ const char join_details[] =
         "dlockctl invite printed there; with - it is read from standard input, so that\n"
         "it is not in the history of the shell. Only root can do this.\n"
         "It writes the settings of the node to /etc/dlock, starts the node, and waits\n"
-        "until it votes. After an interruption, run the same command again. On a host\n"
-        "that is in the cluster already, it changes nothing.\n"
+        "until it votes. After an interruption, run the same command again.\n"
+        "A host that is in the cluster already keeps its node, which is started if it is\n"
+        "stopped. Other nodes of this host, such as those of a trial, are disabled, and\n"
+        "their state directories are renamed. If an earlier installation of this host\n"
+        "has left a member behind, it says so, and at a terminal offers to remove it.\n"
         "\n"
         "  --print                 print the files and commands, and change nothing\n"
-        "  -q, --quiet             print nothing if it succeeds\n"
+        "  -q, --quiet             print only warnings and errors\n"
         "  -t, --timeout TIME      how long to wait for the vote (default: 5min)\n"
         "\n"
         "--json: name, role (voter, witness, guest), votes, address, unit, file, member,\n"
@@ -40,7 +42,7 @@ static int read_address(const char *text, char buffer[LIMIT_ADDRESS_BYTES + 16])
         const char *colon = strchr(text, ':');
 
         (void)snprintf(bracketed, sizeof(bracketed), *text != '[' && colon && strchr(colon + 1, ':') ? "[%s]" : "%s", text);
-        if (!address_parse(bracketed, PORT, &address) || address.kind != ADDRESS_TCP || !address_is_plain(&address) || address_is_any(&address))
+        if (!address_parse(bracketed, JOIN_PORT, &address) || address.kind != ADDRESS_TCP || !address_is_plain(&address) || address_is_any(&address))
                 return tool_fail(EXIT_USAGE, "invalid address %s: expected a host name or address of a member, such as 10.0.0.1", text);
         (void)address_format(&address, buffer);
         return EXIT_YES;
@@ -69,41 +71,84 @@ static int read_code(char **words, struct invite_code *ret_code)
 
 /* --- the cluster --- */
 
+static const char *command_to_end_all(const struct join *join, char command[UNITS_COMMAND_BYTES])
+{
+        for (unsigned number = 0; number < UNITS_NODES; number++)
+                if (units_may_run(number) && !(join->number[0] && number == join_number(join)))
+                        (void)units_add_to_command(number, command);
+        return command;
+}
+
 /* Clients of this host would go on to use the other cluster, and get locks that are held in this one. */
 static int refuse_other_cluster(const struct join *join)
 {
+        char command[UNITS_COMMAND_BYTES] = "";
+
         if (!*join->cluster_here || !*join->cluster || strcmp(join->cluster_here, join->cluster) == 0)
                 return EXIT_YES;
-        return tool_fail(EXIT_USAGE, "%s has joined, but is not started, because this host runs a node of another cluster, which its clients use: stop that node and its sockets, "
-                                     "and run this command again. For dlock-leader: systemctl disable --now dlock-leader.socket dlock-leader-peer.socket dlock-leader",
-                         join->name);
+        return tool_fail(EXIT_USAGE, "this host runs a node of another cluster, which its clients use: run \"%s\", and this command again",
+                         command_to_end_all(join, command));
 }
 
-static int enter(struct join *join, const char *address, const struct invite_code *code)
+/* Its directories are moved away when the host has joined. */
+static int end_trial(struct join *join)
 {
-        char code_text[INVITE_CODE_TEXT_BYTES];
-        char member[LIMIT_ADDRESS_BYTES + 32], config[JOIN_PATH_BYTES], state[JOIN_PATH_BYTES], text[4096];
-        char *const argv[] = { (char *)join_dlockd(), config, state, member, NULL };
-        char here[8];
+        char command[UNITS_COMMAND_BYTES] = "";
+        int code = EXIT_YES;
+
+        if (!confirm(join->tool, "This host runs a cluster of its own. End it, with all its locks?"))
+                return tool_fail(EXIT_USAGE, "this host runs a cluster of its own, which its clients use: end it first with \"%s\", "
+                                             "and run this command again", command_to_end_all(join, command));
+        for (unsigned number = 0; number < UNITS_NODES && code == EXIT_YES; number++)
+                if (units_may_run(number))
+                        code = units_end(number, NULL);
+        join->cluster_here[0] = 0;
+        return code;
+}
+
+int join_run_dlockd(const struct join *join, char *const words[], char *text, size_t size)
+{
+        char member[LIMIT_ADDRESS_BYTES + 32], config[JOIN_PATH_BYTES], state[JOIN_PATH_BYTES];
+        char *argv[8] = { (char *)join_dlockd(), config, state, member };
+        char code[INVITE_CODE_TEXT_BYTES];
         int r;
 
-        (void)snprintf(member, sizeof(member), "--join=%s", address);
+        for (size_t i = 0; words[i]; i++)
+                argv[4 + i] = words[i];
+        (void)snprintf(member, sizeof(member), "--join=%s", join->asked);
         (void)snprintf(config, sizeof(config), "--config-dir=%s", join_config_directory());
         (void)snprintf(state, sizeof(state), "--state-dir=%s", join_state_directory());
-        r = program_run(argv, invite_code_format(code, code_text), text, sizeof(text));
+        r = program_run(argv, invite_code_format(join->code, code), text, size);
         if (r == -ENOENT)
                 return tool_fail(EXIT_USAGE, "%s is missing: install the package dlock-server, and run this command again", argv[0]);
         if (r < 0)
                 return tool_fail(EXIT_USAGE, "cannot run %s: %s", argv[0], strerror(-r));
-        if (r != 0)
-                return EXIT_USAGE;           /* it has said why */
-        if (!fields_get(text, "name", join->name, sizeof(join->name)) || !fields_get(text, "number", join->number, sizeof(join->number)) ||
+        return r == 0 ? EXIT_YES : EXIT_USAGE;       /* it has said why */
+}
+
+int join_take_node(struct join *join, const char *text)
+{
+        if (!fields_get(text, "name", join->name, sizeof(join->name)) || !join->number[0] ||
             !fields_get(text, "role", join->role, sizeof(join->role)) || !fields_get(text, "address", join->address, sizeof(join->address)) ||
             !fields_get(text, "member", join->member, sizeof(join->member)) || !fields_get(text, "join", join->join, sizeof(join->join)))
-                return tool_fail(EXIT_USAGE, "%s does not say which node this is: it has another version than dlockctl", argv[0]);
+                return tool_fail(EXIT_USAGE, "%s does not say which node this is: it has another version than dlockctl", join_dlockd());
         (void)fields_get(text, "cluster", join->cluster, sizeof(join->cluster));
-        join->was_here = fields_get(text, "here", here, sizeof(here));
         return EXIT_YES;
+}
+
+static int enter(struct join *join)
+{
+        char text[4096], here[8];
+        int r = join_make_room(join);
+
+        if (r == EXIT_YES)
+                r = join_run_dlockd(join, (char *[]){ NULL }, text, sizeof(text));
+        if (r != EXIT_YES)
+                return r;
+        (void)fields_get(text, "number", join->number, sizeof(join->number));
+        join->was_here = fields_get(text, "here", here, sizeof(here));
+        r = join_take_node(join, text);
+        return r == EXIT_YES && !join->was_here ? refuse_other_cluster(join) : r;
 }
 
 /* --- what is printed --- */
@@ -114,7 +159,7 @@ static void print_plan(const char *address)
                      "%s --join=%s    # reads the code, and makes %s/follower-N\n"
                      "cat >%s/follower-N.ini <<END\n[listen]\npeers = ADDRESS:%d\n[cluster]\njoin = %s\n[node]\nwitness = no    ; yes if the code is for a witness\nEND\n"
                      "%s daemon-reload\n%s enable --now dlock-follower@N\n",
-                     join_dlockd(), address, join_state_directory(), join_config_directory(), PORT, address, join_systemctl(), join_systemctl());
+                     join_dlockd(), address, join_state_directory(), join_config_directory(), JOIN_PORT, address, join_systemctl(), join_systemctl());
 }
 
 static void put_join(const struct join *join)
@@ -143,7 +188,7 @@ static void print_join(const struct join *join)
         if (join->tool->quiet)
                 return;
         (void)printf("%s has joined the cluster of %s (%s); it listens on %s and %s\n", join->name, join->member,
-                     address_parse(join->join, PORT, &member) ? member.host : join->join, join->address,
+                     address_parse(join->join, JOIN_PORT, &member) ? member.host : join->join, join->address,
                      join->votes                          ? "votes"
                      : strcmp(join->role, "guest") == 0 ? "is a guest, which never votes"
                                                           : "does not vote, because the cluster has enough voters");
@@ -160,32 +205,52 @@ static void print_member(struct join *join)
 
 static void print_result(struct join *join)
 {
-        if (join->was_here)
-                print_member(join);
-        else
+        if (!join->was_here)
                 print_join(join);
+        else if (!join->was_stopped)
+                print_member(join);
+        else if (join->tool->json)
+                put_join(join);
+        else if (!join->tool->quiet)
+                (void)printf("%s of this host is a member, and was stopped; it runs again, and listens on %s\n", join->name, join->address);
 }
 
-static int join_cluster(struct join *join, const char *address, const struct invite_code *code)
+/* The others end before it starts. So a host whose node runs has nothing left to do, also after an interruption. */
+static int run_node(struct join *join)
 {
-        int r = enter(join, address, code);
+        int r = !join->was_here || join->has_moved ? join_set_up(join) : join_find_unit(join);
 
-        if (r == EXIT_YES && !join->was_here)
+        if (r != EXIT_YES || (join->was_here && !join->was_stopped))
+                return r;
+        r = join_end_others(join);
+        return r == EXIT_YES ? join_start(join) : r;
+}
+
+static int join_cluster(struct join *join)
+{
+        int r = join_find_nodes(join);
+
+        if (r == EXIT_YES && (!join->was_here || join->was_stopped))
                 r = refuse_other_cluster(join);
+        if (r == EXIT_YES && !join->was_here)
+                r = enter(join);
         if (r == EXIT_YES)
-                r = join->was_here ? join_find_unit(join) : join_set_up(join);
+                r = run_node(join);
         if (r == EXIT_YES)
                 r = join_wait(join);
-        if (r == EXIT_YES)
-                print_result(join);
-        return r;
+        if (r != EXIT_YES)
+                return r;
+        print_result(join);
+        if (!join->was_here)
+                join_offer_removal(join);
+        return EXIT_YES;
 }
 
 int command_join(struct tool *tool, char **operands)
 {
         char address[LIMIT_ADDRESS_BYTES + 16];
-        struct join join = { .tool = tool };
         struct invite_code code;
+        struct join join = { .tool = tool, .asked = address, .code = &code };
         int r = read_address(operands[0], address);
 
         if (r == EXIT_YES)
@@ -203,10 +268,10 @@ int command_join(struct tool *tool, char **operands)
                 print_member(&join);
                 return EXIT_YES;
         case JOIN_HERE_TRIAL:
-                return tool_fail(EXIT_USAGE, "this host runs a cluster of its own, which its clients use: end it first, as \"End the trial\" in \"man dlock-cluster\" shows, "
-                                             "and run this command again");
+                r = end_trial(&join);
+                break;
         case JOIN_HERE_UNKNOWN:
                 break;
         }
-        return join_cluster(&join, address, &code);
+        return r == EXIT_YES ? join_cluster(&join) : r;
 }

@@ -92,6 +92,7 @@ static enum join_here look(struct join *join, const struct tool *here, const str
 {
         _cleanup_free_ char *links = NULL;
         struct dlock_answer answer;
+        enum join_here found;
 
         if (!ask_any_cluster(here, &answer))
                 return JOIN_HERE_UNKNOWN;
@@ -100,7 +101,9 @@ static enum join_here look(struct join *join, const struct tool *here, const str
         if (!*answer.status->leader || !ask(here, DLOCK_OP_MEMBERS, &answer) || !links_are_known(&answer))
                 return JOIN_HERE_UNKNOWN;
         links = links_ask(here);
-        return links && ask(here, DLOCK_OP_MEMBERS, &answer) ? find_members(join, code, &answer, links) : JOIN_HERE_UNKNOWN;
+        found = links && ask(here, DLOCK_OP_MEMBERS, &answer) ? find_members(join, code, &answer, links) : JOIN_HERE_UNKNOWN;
+        /* A node that was removed a moment ago may not know it. */
+        return found == JOIN_HERE_MEMBER && !join_has_caught_up(here->dlock) ? JOIN_HERE_UNKNOWN : found;
 }
 
 enum join_here join_look_here(struct join *join, const struct invite_code *code)

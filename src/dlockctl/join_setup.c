@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "base/cleanup.h"
+#include "base/parse.h"
 #include "fields.h"
 #include "join.h"
 #include "program.h"
@@ -46,6 +47,11 @@ const char *join_state_directory(void)
         return place("DLOCK_STATE_DIR", "/var/lib/dlock");
 }
 
+unsigned join_number(const struct join *join)
+{
+        return (unsigned)strtoul(join->number, NULL, 10);
+}
+
 static bool is_leader(const struct join *join)
 {
         return strcmp(join->number, "0") == 0;
@@ -60,6 +66,15 @@ static bool is_witness(const struct join *join)
 
 #define SETTINGS_BYTES 16384
 #define MADE_BY_JOIN "; Made by dlockctl join. dlock.ini(5) has more settings.\n"
+
+static const char *name_file(unsigned number, char path[JOIN_PATH_BYTES])
+{
+        if (number == 0)
+                (void)snprintf(path, JOIN_PATH_BYTES, "%s/leader.ini", join_config_directory());
+        else
+                (void)snprintf(path, JOIN_PATH_BYTES, "%s/follower-%u.ini", join_config_directory(), number);
+        return path;
+}
 
 /* *ret_text NULL: there is no such file. */
 static int read_file(const char *path, char **ret_text)
@@ -79,8 +94,10 @@ static int read_file(const char *path, char **ret_text)
 static int write_file(const char *path, const char *text)
 {
         struct target target;
-        int code = target_begin(&target, path, TARGET_SHARED);
+        int code;
 
+        (void)umask(0022);                   /* nodes read their files as another user */
+        code = target_begin(&target, path, TARGET_SHARED);
         if (code == EXIT_YES)
                 code = target_write(&target, text, strlen(text));
         if (code == EXIT_YES)
@@ -125,6 +142,32 @@ static int write_settings(const struct join *join)
         return code;
 }
 
+static bool has_address(const struct join *join, const char *text)
+{
+        char peers[LIMIT_ADDRESS_BYTES + 1];
+        struct address own, other;
+
+        (void)fields_get(text, "peers", peers, sizeof(peers));
+        peers[strcspn(peers, " \t\r")] = 0;
+        return address_parse(join->address, 0, &own) && address_parse(peers, JOIN_PORT, &other) && own.port == other.port &&
+               !address_is_local(&other) && (address_is_any(&other) || strcmp(own.host, other.host) == 0);
+}
+
+/* Somebody may start the other node by hand, and its socket would keep this one from starting. It gets its default
+ * address. The file of a follower that somebody else made stays as it is. */
+int join_take_address(const struct join *join, unsigned number)
+{
+        _cleanup_free_ char *before = NULL, *text = NULL;
+        char path[JOIN_PATH_BYTES], loopback[32];
+        int code = read_file(name_file(number, path), &before);
+
+        if (!before || !has_address(join, before) || (number > 0 && strncmp(before, MADE_BY_JOIN, strlen(MADE_BY_JOIN)) != 0))
+                return code;
+        (void)snprintf(loopback, sizeof(loopback), "127.%d.0.%u:%d", number > 0 ? 77 : 0, number > 0 ? number : 1, JOIN_PORT);
+        text = fields_set(before, "listen", "peers", loopback);
+        return write_file(path, text);
+}
+
 /* As dlockd understands the files, with all defaults. Sets the socket for clients. */
 static int read_settings(struct join *join, char text[SETTINGS_BYTES])
 {
@@ -137,6 +180,7 @@ static int read_settings(struct join *join, char text[SETTINGS_BYTES])
         r = program_run(is_leader(join) ? leader : follower, NULL, text, SETTINGS_BYTES);
         if (r != 0)
                 return tool_fail(EXIT_USAGE, "%s has joined, but its settings are wrong: correct them, and run this command again", join->name);
+        (void)fields_get(text, "directory", join->directory, sizeof(join->directory));
         (void)fields_get(text, "clients", join->socket, sizeof(join->socket));
         join->socket[join->socket[0] == '/' ? strcspn(join->socket, ",") : 0] = 0;
         return EXIT_YES;
@@ -172,7 +216,7 @@ static int run_systemctl(const struct join *join, char *const argv[])
 }
 
 /* Sockets that are open keep their old address. A node that runs already has the new one. */
-static int start_unit(struct join *join)
+int join_start(struct join *join)
 {
         char *systemctl = (char *)join_systemctl();
         int code = run_systemctl(join, (char *[]){ systemctl, "--quiet", "daemon-reload", NULL });
@@ -180,25 +224,20 @@ static int start_unit(struct join *join)
         if (code != EXIT_YES)
                 return code;
         if (program_run((char *[]){ systemctl, "--quiet", "is-active", join->unit, NULL }, NULL, NULL, 0) != 0)
-                code = run_systemctl(join, (char *[]){ systemctl, "--quiet", "stop", join->sockets[0], join->sockets[1], join->unit, NULL });
+                code = units_stop(join_number(join));
         return code == EXIT_YES ? run_systemctl(join, (char *[]){ systemctl, "--quiet", "enable", "--now", join->unit, NULL }) : code;
 }
 
-static void name_units(struct join *join)
+static void name_unit(struct join *join)
 {
-        if (is_leader(join))
-                (void)strcpy(join->unit, "dlock-leader");
-        else
-                (void)snprintf(join->unit, sizeof(join->unit), "dlock-follower@%s", join->number);
-        (void)snprintf(join->sockets[0], sizeof(join->sockets[0]), "%s.socket", join->unit);
-        (void)snprintf(join->sockets[1], sizeof(join->sockets[1]), is_leader(join) ? "dlock-leader-peer.socket" : "dlock-follower-peer@%s.socket", join->number);
+        (void)snprintf(join->unit, sizeof(join->unit), "%s", units_of(join_number(join)).service);
 }
 
 int join_find_unit(struct join *join)
 {
         char text[SETTINGS_BYTES];
 
-        name_units(join);
+        name_unit(join);
         return read_settings(join, text);
 }
 
@@ -206,11 +245,8 @@ int join_set_up(struct join *join)
 {
         int code;
 
-        name_units(join);
-        (void)snprintf(join->file, sizeof(join->file), "%s/%s%s.ini", join_config_directory(), is_leader(join) ? "leader" : "follower-", is_leader(join) ? "" : join->number);
-        (void)umask(0022);                   /* nodes read their files as another user */
+        name_unit(join);
+        (void)name_file(join_number(join), join->file);
         code = write_settings(join);
-        if (code == EXIT_YES)
-                code = check_settings(join);
-        return code == EXIT_YES ? start_unit(join) : code;
+        return code == EXIT_YES ? check_settings(join) : code;
 }

@@ -19,19 +19,28 @@ struct look {
         char why[512];                       /* it does not vote yet */
 };
 
-/* A witness has no socket for clients, but tells systemd how it is: "follower, term 3, commit 40, leader web1". */
-static void look_at_unit(const struct join *join, struct look *ret_look)
+void join_read_status(const char *unit, char *text, size_t size)
 {
-        char *const argv[] = { (char *)join_systemctl(), "show", "--property=StatusText", "--value", (char *)join->unit, NULL };
+        char *const argv[] = { (char *)join_systemctl(), "show", "--property=StatusText", "--value", (char *)unit, NULL };
 
-        if (program_run(argv, NULL, ret_look->why, sizeof(ret_look->why)) != 0)
-                ret_look->why[0] = 0;
-        ret_look->why[strcspn(ret_look->why, "\n")] = 0;
-        ret_look->votes = strncmp(ret_look->why, "follower, ", 10) == 0 && strstr(ret_look->why, ", leader ");
+        if (program_run(argv, NULL, text, size) != 0)
+                text[0] = 0;
+        text[strcspn(text, "\n")] = 0;
 }
 
-/* A consistent answer has everything that anybody was told before. */
-static bool has_caught_up(struct dlock *dlock)
+/* A witness has no socket for clients, but tells systemd how it is. */
+static void look_at_unit(const struct join *join, struct look *ret_look)
+{
+        const char *status = ret_look->why;
+
+        join_read_status(join->unit, ret_look->why, sizeof(ret_look->why));
+        if (!strstr(status, ", leader ") || strstr(status, ", commit 0,"))
+                return;
+        ret_look->votes = strncmp(status, "follower, ", 10) == 0;
+        ret_look->caught_up = strncmp(status, "learner, ", 9) == 0;
+}
+
+bool join_has_caught_up(struct dlock *dlock)
 {
         const struct dlock_request request = { .operation = DLOCK_OP_CHECK, .lock = "any", .consistent = 1, .timeout_ms = ANSWER_MS };
         struct dlock_answer answer;
@@ -55,7 +64,7 @@ static void look_at_node(struct dlock *dlock, struct look *ret_look)
         ret_look->votes = strcmp(role, "follower") == 0 || strcmp(role, "leader") == 0;
         (void)snprintf(ret_look->why, sizeof(ret_look->why), "%s",
                        strcmp(role, "learner") != 0 ? "it has no connection to the leader yet" : "it copies the locks of the cluster");
-        ret_look->caught_up = strcmp(role, "learner") == 0 && has_caught_up(dlock);
+        ret_look->caught_up = strcmp(role, "learner") == 0 && join_has_caught_up(dlock);
 }
 
 static void tell(const struct join *join, const char *why, char told[512])
@@ -70,7 +79,7 @@ static int wait_with(struct join *join, struct dlock *dlock)
 {
         uint64_t begin_ms = lease_now_ms(), end_ms = begin_ms + (join->tool->timeout_ms ? join->tool->timeout_ms : PATIENCE_MS), caught_up_ms = 0, now_ms;
         bool is_guest = strcmp(join->role, "guest") == 0;
-        char told[512] = "";
+        char told[512] = "", command[UNITS_COMMAND_BYTES] = "";
         struct look look;
 
         for (;;) {
@@ -86,8 +95,8 @@ static int wait_with(struct join *join, struct dlock *dlock)
                 if (look.votes || (look.caught_up && (is_guest || now_ms - caught_up_ms >= VOTE_MS)))
                         return EXIT_YES;
                 if (look.removed)
-                        return tool_fail(EXIT_USAGE, "%s was removed from the cluster: run \"systemctl stop %s %s %s\" here, \"dlockctl invite\" on a member, and join with the new code",
-                                         join->name, join->sockets[0], join->sockets[1], join->unit);
+                        return tool_fail(EXIT_USAGE, "%s was removed from the cluster: run \"%s\" here, \"dlockctl invite\" on a member, and join with the new code",
+                                         join->name, units_add_to_command(join_number(join), command));
                 if (now_ms >= end_ms)
                         return tool_fail(EXIT_UNKNOWN, "%s has joined, but does not take part yet%s%s; \"journalctl -u %s\" may say why", join->name, *look.why ? ": " : "",
                                          look.why, join->unit);

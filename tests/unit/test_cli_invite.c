@@ -20,16 +20,16 @@ START_TEST(invite_prints_the_command_for_the_other_host)
 {
         const struct cli_reply one = TO(INVITE, YES, .text = "code=" CODE "\naddress=10.0.0.1:7402\n");
 
-        cli_run("invite", MEMBERS_OF_LEVEL(3), one);
+        cli_run("invite", MEMBERS_OF_LEVEL(3), one, MEMBERS_OF_LEVEL(3));
         cli_said(0, "Run this command as root on the new host, within one hour:\n  dlockctl join 10.0.0.1 " CODE "\n");
-        cli_asked("members\ninvite uses=1 period=3600000\n");
-        cli_run("invite --uses 2 --guest --for 2d", MEMBERS_OF_LEVEL(3), one);
+        cli_asked("members\ninvite uses=1 period=3600000\nmembers\n");
+        cli_run("invite --uses 2 --guest --for 2d", MEMBERS_OF_LEVEL(3), one, MEMBERS_OF_LEVEL(3));
         cli_said(0, "Run this command as root on each new host, within 2 days:\n  dlockctl join 10.0.0.1 " CODE "\n");
-        cli_asked("members\ninvite guest uses=2 period=172800000\n");
+        cli_asked("members\ninvite guest uses=2 period=172800000\nmembers\n");
         cli_run("invite --quiet --witness --for 90s leader", MEMBERS_OF_LEVEL(3), one, MEMBERS_OF_LEVEL(3));
         cli_said(0, CODE "\n");
         cli_asked("members\ninvite leader witness uses=1 period=90000\nmembers\n");
-        cli_run("--json invite", MEMBERS_OF_LEVEL(3), one);
+        cli_run("--json invite", MEMBERS_OF_LEVEL(3), one, MEMBERS_OF_LEVEL(3));
         cli_said(0, "{\"code\":\"" CODE "\",\"address\":\"10.0.0.1\",\"uses\":1,\"expires_in_ms\":3600000,\"id\":null}\n");
 }
 END_TEST

@@ -22,6 +22,10 @@ static const char dlockd[] =
         "        sed -n 's/^witness = /&/p; s/^peers = /&/p; s/^join = /&/p' \"$DLOCK_CONFIG_DIR/$file\"\n"
         "        grep -q '^witness = yes' \"$DLOCK_CONFIG_DIR/$file\" && echo 'clients = none' || echo \"clients = $DLOCK_SERVER, 127.0.0.1:7401\"\n"
         "        ;;\n"
+        "*--known*)\n"
+        "        for number; do :; done\n"
+        "        cat known-$number 2>/dev/null || echo standing=none\n"
+        "        ;;\n"
         "*)\n"
         "        echo \"${3##*/} code=$(cat)\" >>calls\n"
         "        cat answer 2>/dev/null && exit\n"
@@ -33,6 +37,7 @@ static const char dlockd[] =
 static const char systemctl[] =
         "#!/bin/sh\n"
         "[ \"$1\" = show ] && echo 'follower, term 3, commit 40, leader leader' && exit\n"
+        "[ \"$1\" = cat ] && { cat unit 2>/dev/null; exit 0; }\n"
         "shift\n"
         "echo \"$*\" >>calls\n"
         "[ \"$1\" != is-active ] || exit 3\n"
@@ -79,6 +84,8 @@ static void prepare(const char *name, const char *number, const char *role)
 }
 
 #define FOLLOWER_INI "; Made by dlockctl join. dlock.ini(5) has more settings.\n\n[listen]\npeers = 10.0.0.2:7402\n\n[cluster]\njoin = 10.0.0.1:7402\n\n[node]\nwitness = "
+#define ENDS(unit, peer) "disable --now " unit ".socket " peer ".socket " unit "\n"
+#define ENDS_LEADER ENDS("dlock-leader", "dlock-leader-peer")
 #define STARTS(unit, peer) "daemon-reload\nis-active " unit "\nstop " unit ".socket " peer ".socket " unit "\nenable --now " unit "\n"
 
 START_TEST(join_sets_up_a_node_and_waits_for_its_vote)
@@ -87,7 +94,7 @@ START_TEST(join_sets_up_a_node_and_waits_for_its_vote)
         cli_run("join 10.0.0.1 " CODE, TO(STATUS, YES, .state = &joins), TO(STATUS, YES, .state = &learns), TO(CHECK, NO), TO(STATUS, YES, .state = &votes));
         cli_said(0, "follower-1 has joined the cluster of leader (10.0.0.1); it listens on 10.0.0.2:7402 and votes\n");
         expect_file("etc/follower-1.ini", FOLLOWER_INI "no\n");
-        expect_file("calls", "--join=10.0.0.1:7402 code=" CODE "\n" STARTS("dlock-follower@1", "dlock-follower-peer@1"));
+        expect_file("calls", "--join=10.0.0.1:7402 code=" CODE "\n" ENDS_LEADER STARTS("dlock-follower@1", "dlock-follower-peer@1"));
 }
 END_TEST
 
@@ -154,7 +161,7 @@ START_TEST(guest_has_joined_when_it_has_caught_up)
         prepare("web-2", "1", "guest");
         cli_run("join db1.example:7500 " CODE, TO(STATUS, YES, .state = &learns), TO(CHECK, UNKNOWN, .reason = "behind"), TO(STATUS, YES, .state = &learns), TO(CHECK, NO));
         cli_printed(0, "it listens on 10.0.0.2:7402 and is a guest, which never votes\n");
-        expect_file("calls", "--join=db1.example:7500 code=" CODE "\n" STARTS("dlock-follower@1", "dlock-follower-peer@1"));
+        expect_file("calls", "--join=db1.example:7500 code=" CODE "\n" ENDS_LEADER STARTS("dlock-follower@1", "dlock-follower-peer@1"));
 }
 END_TEST
 
@@ -165,7 +172,19 @@ START_TEST(witness_is_watched_through_systemd)
         cli_run("join fd00::1 " CODE);
         cli_printed(0, "it listens on 10.0.0.2:7402 and votes\n");
         expect_file("etc/follower-1.ini", FOLLOWER_INI "yes\n");
-        expect_file("calls", "--join=[fd00::1]:7402 code=" CODE "\n" STARTS("dlock-follower@1", "dlock-follower-peer@1"));
+        expect_file("calls", "--join=[fd00::1]:7402 code=" CODE "\n" ENDS_LEADER STARTS("dlock-follower@1", "dlock-follower-peer@1"));
+}
+END_TEST
+
+/* The cluster cannot tell whose key it is, and a second node would get a second vote. */
+START_TEST(stopped_node_with_a_key_from_systemd_is_left_alone)
+{
+        prepare("follower-1", "1", "voter");
+        write_file("known-leader", "standing=keyless\nruns=no\n");
+        write_file("unit", "[Service]\nLoadCredentialEncrypted=dlock.key\n");
+        cli_run("join 10.0.0.1 " CODE);
+        cli_failed(2, "dlock-leader is stopped, and gets its key from systemd: run \"systemctl start dlock-leader\"");
+        ck_assert_int_lt(access("calls", F_OK), 0);
 }
 END_TEST
 
@@ -182,7 +201,7 @@ START_TEST(host_of_another_cluster_is_not_mixed)
         prepare("follower-1", "1", "voter");
         write_file("answer", "name=follower-1\nnumber=1\nrole=voter\naddress=10.0.0.2:7402\nmember=leader\njoin=10.0.0.1:7402\ncluster=02000000-0000-0000-0000-000000000000\n");
         cli_run("--server \"$DLOCK_SERVER\" join 10.0.0.1 " CODE, TO(STATUS, YES, .state = &votes));
-        cli_failed(2, "follower-1 has joined, but is not started, because this host runs a node of another cluster, which its clients use: stop that node");
+        cli_failed(2, "this host runs a node of another cluster, which its clients use: run \"systemctl disable --now dlock-leader.socket ");
         ck_assert_int_lt(access("etc/follower-1.ini", F_OK), 0);
         write_file("answer", "name=follower-1\nnumber=1\nrole=voter\naddress=10.0.0.2:7402\nmember=leader\njoin=10.0.0.1:7402\ncluster=01000000-0000-0000-0000-000000000000\n");
         cli_run("--server \"$DLOCK_SERVER\" join 10.0.0.1 " CODE, TO(STATUS, YES, .state = &votes), TO(STATUS, YES, .state = &votes));
@@ -201,11 +220,11 @@ END_TEST
 START_TEST(host_with_a_node_of_the_cluster_needs_no_other)
 {
         prepare("follower-2", "2", "voter");
-        cli_run("--server \"$DLOCK_SERVER\" join 10.0.0.1 " CODE_OF_KEY, TO(STATUS, YES, .state = &votes), MEMBERS_HERE, LINKS_HERE, MEMBERS_HERE);
+        cli_run("--server \"$DLOCK_SERVER\" join 10.0.0.1 " CODE_OF_KEY, TO(STATUS, YES, .state = &votes), MEMBERS_HERE, LINKS_HERE, MEMBERS_HERE, TO(CHECK, NO));
         cli_said(0, "this host is in the cluster already: follower-1 listens on 10.0.0.2:7402\n");
-        cli_run("--server \"$DLOCK_SERVER\" --json join 10.0.0.1 " CODE_OF_KEY, TO(STATUS, YES, .state = &votes), MEMBERS_HERE, LINKS_HERE, MEMBERS_HERE);
+        cli_run("--server \"$DLOCK_SERVER\" --json join 10.0.0.1 " CODE_OF_KEY, TO(STATUS, YES, .state = &votes), MEMBERS_HERE, LINKS_HERE, MEMBERS_HERE, TO(CHECK, NO));
         cli_said_json(0, "{'name':'follower-1','role':'voter','votes':true,'address':'10.0.0.2:7402','unit':null,'file':null,'member':'leader','join':'10.0.0.1:7402'}");
-        cli_run("--server \"$DLOCK_SERVER\" join --quiet 10.0.0.1 " CODE_OF_KEY, TO(STATUS, YES, .state = &votes), MEMBERS_HERE, LINKS_HERE, MEMBERS_HERE);
+        cli_run("--server \"$DLOCK_SERVER\" join --quiet 10.0.0.1 " CODE_OF_KEY, TO(STATUS, YES, .state = &votes), MEMBERS_HERE, LINKS_HERE, MEMBERS_HERE, TO(CHECK, NO));
         cli_said(0, "");
         ck_assert_int_lt(access("calls", F_OK), 0);
 }
@@ -233,7 +252,8 @@ START_TEST(host_with_a_trial_does_not_use_up_the_code)
 {
         prepare("follower-1", "1", "voter");
         cli_run("--server \"$DLOCK_SERVER\" join 10.0.0.1 " CODE, TO(STATUS, YES, .state = &votes), MEMBERS_AT("127.0.0."), LINKS_HERE, MEMBERS_AT("127.0.0."));
-        cli_failed(2, "this host runs a cluster of its own, which its clients use: end it first, as \"End the trial\" in \"man dlock-cluster\" shows, and run this command again");
+        cli_failed(2, "this host runs a cluster of its own, which its clients use: end it first with "
+                      "\"systemctl disable --now dlock-leader.socket dlock-leader-peer.socket dlock-leader\", and run this command again");
         ck_assert_int_lt(access("calls", F_OK), 0);
 }
 END_TEST
@@ -253,7 +273,7 @@ START_TEST(removed_node_is_not_waited_for)
 {
         prepare("follower-1", "1", "voter");
         cli_run("join 10.0.0.1 " CODE, TO(STATUS, YES, .state = &removed));
-        cli_failed(2, "follower-1 was removed from the cluster: run \"systemctl stop dlock-follower@1.socket dlock-follower-peer@1.socket dlock-follower@1\" here, "
+        cli_failed(2, "follower-1 was removed from the cluster: run \"systemctl disable --now dlock-follower@1.socket dlock-follower-peer@1.socket dlock-follower@1\" here, "
                       "\"dlockctl invite\" on a member, and join with the new code");
 }
 END_TEST
@@ -303,6 +323,7 @@ static Suite *suite(void)
         tcase_add_test(c, node_in_the_place_of_one_with_a_name_of_its_own_has_that_name);
         tcase_add_test(c, guest_has_joined_when_it_has_caught_up);
         tcase_add_test(c, witness_is_watched_through_systemd);
+        tcase_add_test(c, stopped_node_with_a_key_from_systemd_is_left_alone);
         tcase_add_test(c, node_that_never_votes_ends_the_wait);
         tcase_add_test(c, host_of_another_cluster_is_not_mixed);
         tcase_add_test(c, host_with_a_node_of_the_cluster_needs_no_other);

@@ -1,0 +1,130 @@
+/* join_former.c - a newly installed host has left its former node in the cluster.
+ *
+ * That member still counts for the majority, and its turn to reboot keeps all other hosts from theirs. Its key is lost,
+ * so only a person can say that it belonged to this host. */
+#include <limits.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/cleanup.h"
+#include "confirm.h"
+#include "fields.h"
+#include "join.h"
+#include "links.h"
+
+/* The client id of a host that reboots begins with it. The fingerprint of its node's key follows. */
+#define REBOOT_CLIENT "reboot-"
+#define REBOOT_DIGITS 32
+/* A host may have been installed several times. */
+#define FORMER_MAX 8
+
+struct former {
+        char name[LIMIT_NODE_NAME_BYTES + 1];
+        bool has_turn;
+};
+
+static bool ask(const struct tool *tool, const struct dlock_request *request, struct dlock_answer *ret_answer)
+{
+        return dlock_ask(tool->dlock, request, ret_answer) == 0 && ret_answer->outcome == DLOCK_YES;
+}
+
+static void find_reboot_lock(char lock[DLOCK_NAME_MAX + 1])
+{
+        char path[JOIN_PATH_BYTES], text[8192] = "";
+        _cleanup_fclose_ FILE *file = NULL;
+
+        (void)snprintf(path, sizeof(path), "%s/reboot.ini", join_config_directory());
+        file = fopen(path, "re");
+        if (file)
+                text[fread(text, 1, sizeof(text) - 1, file)] = 0;
+        if (!fields_get(text, "lock", lock, DLOCK_NAME_MAX + 1))
+                (void)snprintf(lock, DLOCK_NAME_MAX + 1, "reboot");
+        lock[strcspn(lock, " \t\r")] = 0;
+}
+
+/* The key under which a host with this host's name has its turn to reboot. "": none has. */
+static void find_turn(const struct tool *tool, char key[REBOOT_DIGITS + 1])
+{
+        char lock[DLOCK_NAME_MAX + 1], host[HOST_NAME_MAX + 1] = "";
+        struct dlock_answer answer;
+
+        key[0] = 0;
+        find_reboot_lock(lock);
+        (void)gethostname(host, sizeof(host) - 1);
+        if (!ask(tool, &(struct dlock_request){ .operation = DLOCK_OP_SHOW, .lock = lock }, &answer))
+                return;
+        for (size_t i = 0; i < answer.count; i++) {
+                const struct dlock_row *row = &answer.rows[i];
+
+                if (strcmp(row->host, host) == 0 && strncmp(row->owner, REBOOT_CLIENT, strlen(REBOOT_CLIENT)) == 0)
+                        (void)snprintf(key, REBOOT_DIGITS + 1, "%s", row->owner + strlen(REBOOT_CLIENT));
+        }
+}
+
+static bool is_missing(const struct join *join, const struct dlock_member *member)
+{
+        return !member->linked && strcmp(member->name, join->name) != 0;
+}
+
+/* Missing members that had the address of the new node, or have a turn to reboot under the name of this host. */
+static size_t find_former(const struct join *join, const struct tool *tool, struct former found[FORMER_MAX])
+{
+        const struct dlock_request members = { .operation = DLOCK_OP_MEMBERS };
+        _cleanup_free_ char *links = NULL;
+        char turn[REBOOT_DIGITS + 1];
+        struct dlock_answer answer;
+        struct member_link link;
+        size_t count = 0;
+
+        find_turn(tool, turn);
+        if (turn[0])
+                links = links_ask(tool);
+        if (!ask(tool, &members, &answer))
+                return 0;
+        for (size_t i = 0; i < answer.count && count < FORMER_MAX; i++) {
+                const struct dlock_member *member = &answer.members[i];
+
+                links_find(links, member->id, &link);
+                found[count].has_turn = turn[0] && strncmp(link.key, turn, REBOOT_DIGITS) == 0;
+                if (is_missing(join, member) && (found[count].has_turn || strcmp(member->address, join->address) == 0))
+                        (void)snprintf(found[count++].name, sizeof(found->name), "%s", member->name);
+        }
+        return count;
+}
+
+/* The users of a guest may remove no member. */
+static void offer_removal(const struct join *join, struct former *former)
+{
+        bool is_guest = strcmp(join->role, "guest") == 0;
+        struct tool here = *join->tool;
+        char question[128];
+
+        (void)tool_fail(0, "%s seems to be the node of an earlier installation of this host, and is still a member: %s",
+                        former->name, former->has_turn ? "it has the turn to reboot under the name of this host, so no other host reboots"
+                                                       : "it had this address, and is not connected");
+        (void)snprintf(question, sizeof(question), "Remove %s from the cluster?", former->name);
+        if (is_guest || !confirm(join->tool, question)) {
+                (void)tool_fail(0, "to remove it, run \"dlockctl remove %s\"%s", former->name, is_guest ? " on a host that votes" : "");
+                return;
+        }
+        here.servers = join->socket;
+        here.dlock = NULL;
+        (void)command_remove(&here, (char *[]){ former->name, NULL });
+        (void)dlock_free(here.dlock);
+}
+
+void join_offer_removal(const struct join *join)
+{
+        struct former found[FORMER_MAX];
+        struct tool here = *join->tool;
+        size_t count;
+
+        if (!join->socket[0] || tool_new_handle(&here, join->socket, &here.dlock) != 0)
+                return;
+        count = find_former(join, &here, found);
+        (void)dlock_free(here.dlock);
+        (void)fflush(stdout);
+        for (size_t i = 0; i < count; i++)
+                offer_removal(join, &found[i]);
+}

@@ -1,0 +1,111 @@
+#include "units.h"
+
+#include <errno.h>
+#include <glob.h>
+#include <libgen.h>
+#include <string.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "join.h"
+#include "program.h"
+
+struct units units_of(unsigned number)
+{
+        struct units units = { "dlock-leader", "dlock-leader.socket", "dlock-leader-peer.socket" };
+
+        if (number == 0)
+                return units;
+        (void)snprintf(units.service, sizeof(units.service), "dlock-follower@%u", number);
+        (void)snprintf(units.clients, sizeof(units.clients), "dlock-follower@%u.socket", number);
+        (void)snprintf(units.peers, sizeof(units.peers), "dlock-follower-peer@%u.socket", number);
+        return units;
+}
+
+const char *units_directory(unsigned number, char buffer[UNITS_PATH_BYTES])
+{
+        if (number == 0)
+                (void)snprintf(buffer, UNITS_PATH_BYTES, "%s/leader", join_state_directory());
+        else
+                (void)snprintf(buffer, UNITS_PATH_BYTES, "%s/follower-%u", join_state_directory(), number);
+        return buffer;
+}
+
+/* By the links in /etc/systemd, which is beside /etc/dlock. To ask systemctl about every number would take seconds. */
+static bool is_enabled(unsigned number)
+{
+        char settings[UNITS_PATH_BYTES], pattern[2 * UNITS_PATH_BYTES];
+        glob_t found = { 0 };
+        int r;
+
+        (void)snprintf(settings, sizeof(settings), "%s", join_config_directory());
+        (void)snprintf(pattern, sizeof(pattern), "%s/systemd/system/*.wants/dlock-follower*@%u.*", dirname(settings), number);
+        r = glob(pattern, GLOB_NOSORT, NULL, &found);
+        globfree(&found);
+        return r == 0;
+}
+
+bool units_may_run(unsigned number)
+{
+        char directory[UNITS_PATH_BYTES], settings[UNITS_PATH_BYTES];
+
+        (void)snprintf(settings, sizeof(settings), "%s/follower-%u.ini", join_config_directory(), number);
+        return number == 0 || access(units_directory(number, directory), F_OK) == 0 || access(settings, F_OK) == 0 ||
+               is_enabled(number);
+}
+
+const char *units_add_to_command(unsigned number, char command[UNITS_COMMAND_BYTES])
+{
+        struct units units = units_of(number);
+        size_t used = strlen(command);
+
+        (void)snprintf(command + used, UNITS_COMMAND_BYTES - used, "%s %s %s %s", used ? "" : "systemctl disable --now",
+                       units.clients, units.peers, units.service);
+        return command;
+}
+
+/* The sockets come first, because a connection would start the service again. */
+static int run(unsigned number, bool disables)
+{
+        struct units units = units_of(number);
+        char *systemctl = (char *)join_systemctl();
+        char *stop[] = { systemctl, "--quiet", "stop", units.clients, units.peers, units.service, NULL };
+        char *disable[] = { systemctl, "--quiet", "disable", "--now", units.clients, units.peers, units.service, NULL };
+        int r = program_run(disables ? disable : stop, NULL, NULL, 0);
+
+        if (r == 0)
+                return EXIT_YES;
+        return tool_fail(EXIT_USAGE, "cannot %s %s: %s; correct that, and run this command again",
+                         disables ? "disable" : "stop", units.service, r < 0 ? strerror(-r) : "systemctl failed");
+}
+
+int units_stop(unsigned number)
+{
+        return run(number, false);
+}
+
+/* A directory that cannot be renamed, such as a mount point, does no harm while its units are disabled. */
+static void move_away(unsigned number, const char *directory)
+{
+        char kept[UNITS_PATH_BYTES + 64], when[32] = "";
+        struct units units = units_of(number);
+        time_t now = time(NULL);
+        struct tm parts;
+
+        if (gmtime_r(&now, &parts))
+                (void)strftime(when, sizeof(when), "%Y%m%dT%H%M%SZ", &parts);
+        (void)snprintf(kept, sizeof(kept), "%s.before-join-%s", directory, when);
+        if (rename(directory, kept) == 0)
+                (void)tool_fail(0, "disabled %s, and kept its state directory as %s", units.service, kept);
+        else if (errno != ENOENT)
+                (void)tool_fail(0, "disabled %s, but cannot rename %s: %s", units.service, directory, strerror(errno));
+}
+
+int units_end(unsigned number, const char *directory)
+{
+        int code = run(number, true);
+
+        if (code == EXIT_YES && directory)
+                move_away(number, directory);
+        return code;
+}

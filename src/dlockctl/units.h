@@ -1,0 +1,31 @@
+/* units.h - the units and directories of the nodes of this host. A node has a number: 0 is the leader, N is follower N. */
+#pragma once
+
+#include <stdbool.h>
+#include <stddef.h>
+
+#include "config/config.h"
+
+#define UNITS_NODES (CONFIG_INSTANCE_MAX + 1)
+#define UNITS_PATH_BYTES 512
+#define UNITS_COMMAND_BYTES 1024
+
+struct units {
+        char service[32];                    /* "dlock-follower@1" */
+        char clients[48], peers[48];         /* its sockets */
+};
+
+struct units units_of(unsigned number);
+/* Its state directory, unless its settings name another one. */
+const char *units_directory(unsigned number, char buffer[UNITS_PATH_BYTES]);
+/* Whether the node may run, now or after a boot: it has a directory or settings, or is enabled. The leader always may. */
+bool units_may_run(unsigned number);
+
+/* Adds the node to a command "systemctl disable --now" for people. command is "" at first. */
+const char *units_add_to_command(unsigned number, char command[UNITS_COMMAND_BYTES]);
+
+/* These return 0, or what to exit with after a line on standard error. */
+/* Stops the node and its sockets. */
+int units_stop(unsigned number);
+/* Stops and disables the node and its sockets. Then renames its directory, if that is not NULL. */
+int units_end(unsigned number, const char *directory);

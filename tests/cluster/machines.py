@@ -1,0 +1,131 @@
+"""Hosts on which dlockctl sets up nodes: each has its own address, name, /run, settings and state, and systemctl.py."""
+import json
+import os
+import pathlib
+import shutil
+import subprocess
+import sys
+import tempfile
+
+from network import Network, address
+from nodes import DLOCKCTL, DLOCKD, NETWORK, PATIENCE, wait_until
+
+HERE = pathlib.Path(__file__).resolve().parent
+ENTER = 'mount --bind "$1" /run && echo "$2" >/proc/sys/kernel/hostname && shift 2 && exec "$@"'
+
+
+class Machine:
+    def __init__(self, site, number):
+        self.site, self.number, self.name = site, number, f"host{number}"
+        self.top = site.directory / self.name
+        self.config, self.state, self.run_directory = self.top / "etc/dlock", self.top / "state", self.top / "run"
+        self.install()
+
+    def install(self):
+        for directory in (self.config, self.state, self.run_directory / "dlock"):
+            directory.mkdir(parents=True)
+
+    def command(self, *words):
+        environment = {
+            "DLOCK_CONFIG_DIR": self.config, "DLOCK_STATE_DIR": self.state, "XDG_STATE_HOME": self.top / "home",
+            "DLOCK_DLOCKD": DLOCKD.resolve(), "DLOCK_SYSTEMCTL": self.site.directory / "systemctl", "DLOCK_SERVER": "local",
+        }
+        return [*self.site.network.prefix(self.number), "unshare", "--mount", "--uts", "sh", "-c", ENTER, "-", self.run_directory,
+                self.name, "env", *(f"{key}={value}" for key, value in environment.items()), *words]
+
+    def tool(self, *words, check=True):
+        done = subprocess.run(self.command(DLOCKCTL, *words), stdin=subprocess.DEVNULL, capture_output=True, text=True,
+                              timeout=2 * PATIENCE, check=False)
+        assert not check or done.returncode == 0, f"{words}: {done.returncode}\n{done.stdout}{done.stderr}{self.logs()}"
+        return done
+
+    def at_terminal(self, answer, *words):
+        """All that dlockctl prints to a person who gives this answer."""
+        keyboard, terminal = os.openpty()
+        with subprocess.Popen(self.command(DLOCKCTL, *words), stdin=terminal, stdout=terminal, stderr=terminal) as process:
+            os.close(terminal)
+            os.write(keyboard, f"{answer}\n".encode())
+            status = process.wait(2 * PATIENCE)
+        screen = b""
+        try:
+            while piece := os.read(keyboard, 4096):
+                screen += piece
+        except OSError:  # the end of a terminal
+            pass
+        os.close(keyboard)
+        assert status == 0, screen.decode()
+        return screen.decode()
+
+    def dlockd(self, *words, code):
+        command = self.command(DLOCKD, "--config-dir", self.config, "--state-dir", self.state, *words)
+        subprocess.run(command, input=code, text=True, stdout=subprocess.DEVNULL, timeout=2 * PATIENCE, check=True)
+
+    def systemctl(self, *words):
+        subprocess.run(self.command(self.site.directory / "systemctl", *words), timeout=2 * PATIENCE, check=True)
+
+    def running(self):
+        return sorted(path.stem for path in self.run_directory.glob("*.pid"))
+
+    def enabled(self):
+        return sorted(path.stem for path in self.top.glob("etc/systemd/system/*.wants/*"))
+
+    def directories(self):
+        """Without the times in their names."""
+        return sorted(path.name.partition("-join-")[0] for path in self.state.iterdir() if path.name != "joining")
+
+    def logs(self):
+        return "".join(f"--- {path.name}\n{path.read_text()[-1500:]}" for path in self.run_directory.glob("*.log"))
+
+    def cut_power(self):
+        self.systemctl("kill", *self.running())
+
+    def reinstall(self):
+        self.cut_power()
+        shutil.rmtree(self.top)
+        self.install()
+
+    def members(self):
+        """{name: all about it}"""
+        return {member["name"]: member for member in map(json.loads, self.tool("--json", "members", check=False).stdout.splitlines())
+                if "name" in member}
+
+    def wait_for_voters(self, *names):
+        """These vote and are connected, and no others vote."""
+        def voters():
+            return {name: member["state"] == "connected" for name, member in self.members().items() if member["role"] != "learner"}
+        wait_until(lambda: voters() == dict.fromkeys(names, True), lambda: f"{names} vote, not {voters()}\n{self.logs()}")
+
+    def wait_for_leader(self):
+        wait_until(lambda: any((member["role"], member["state"]) == ("leader", "connected") for member in self.members().values()), "a node leads")
+
+    def lead(self, is_trial=False, more=""):
+        """Starts the first node of a cluster."""
+        peers = "127.0.0.1" if is_trial else address(self.number)
+        (self.config / "leader.ini").write_text(f"[listen]\npeers = {peers}:7402\n[cluster]\nbootstrap = now\n{more}")
+        self.systemctl("enable", "--now", "dlock-leader")
+        self.wait_for_voters("leader")
+
+    def invite(self, *options):
+        """The words of the command for the new host."""
+        return "join", address(self.number), self.tool("invite", "--quiet", *options).stdout.strip()
+
+
+class Machines:
+    """A context manager that gives the hosts 1 to count."""
+
+    def __init__(self, count):
+        self.directory = pathlib.Path(tempfile.mkdtemp(prefix="dlock-machines-"))
+        self.directory.chmod(0o755)         # for the user of the nodes, if there is one
+        (self.directory / "systemctl").write_text(f'#!/bin/sh\nexec {sys.executable} -IS {HERE}/systemctl.py "$@"\n')
+        (self.directory / "systemctl").chmod(0o755)
+        self.network = Network(NETWORK, range(1, count + 1))
+        self.hosts = [Machine(self, number) for number in range(1, count + 1)]
+
+    def __enter__(self):
+        return self.hosts
+
+    def __exit__(self, *_):
+        for host in self.hosts:
+            host.cut_power()
+        self.network.close()
+        shutil.rmtree(self.directory, ignore_errors=True)

@@ -1,0 +1,70 @@
+"""Stands in for systemctl on a host of machines.py. A unit is a process, and its sockets are its own.
+
+Beside the verbs that dlockctl uses, "boot" starts the enabled nodes.
+"""
+import os
+import pathlib
+import re
+import select
+import signal
+import subprocess
+import sys
+
+CONFIG = pathlib.Path(os.environ["DLOCK_CONFIG_DIR"])
+WANTS = CONFIG.parent / "systemd/system/multi-user.target.wants"
+RUN = pathlib.Path("/run")
+
+
+def process_of(unit):
+    """A descriptor of its process; None: it does not run."""
+    try:
+        process = os.pidfd_open(int((RUN / f"{unit}.pid").read_text()))
+    except (FileNotFoundError, ProcessLookupError):
+        return None
+    return None if select.select([process], [], [], 0)[0] else process
+
+
+def start(unit):
+    if process_of(unit) is not None:
+        return
+    words = unit.removeprefix("dlock-").split("@")
+    directory = pathlib.Path(os.environ["DLOCK_STATE_DIR"], "-".join(words))
+    directory.mkdir(parents=True, exist_ok=True)
+    environment = {**os.environ, "STATE_DIRECTORY": str(directory), "NOTIFY_SOCKET": str(RUN / "notify")}
+    with open(RUN / f"{unit}.log", "ab") as log:
+        node = subprocess.Popen([os.environ["DLOCK_DLOCKD"], "--config-dir", CONFIG, *words], env=environment,
+                                stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True)
+    (RUN / f"{unit}.pid").write_text(str(node.pid))
+
+
+def stop(unit, number=signal.SIGTERM):
+    process = process_of(unit)
+    if process is not None:
+        signal.pidfd_send_signal(process, number)
+        select.select([process], [], [])
+    (RUN / f"{unit}.pid").unlink(missing_ok=True)
+
+
+def main():
+    verb, *names = [word for word in sys.argv[1:] if not word.startswith("-")]
+    units = [re.sub(r"-peer|\.socket|\.service", "", name) for name in names]
+    now = "--now" in sys.argv
+    WANTS.mkdir(parents=True, exist_ok=True)
+    if verb == "is-active":
+        return 3 if process_of(units[0]) is None else 0
+    if verb == "show":
+        print((RUN / "status").read_text() if (RUN / "status").exists() else "")
+    for unit in sorted(path.stem for path in WANTS.iterdir()) if verb == "boot" else units:
+        if verb == "enable":
+            (WANTS / f"{unit}.service").touch()
+        if verb == "disable":
+            (WANTS / f"{unit}.service").unlink(missing_ok=True)
+        if verb in ("start", "boot") or (verb == "enable" and now):
+            start(unit)
+        if verb in ("stop", "kill") or (verb == "disable" and now):
+            stop(unit, signal.SIGKILL if verb == "kill" else signal.SIGTERM)
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())

@@ -1,0 +1,194 @@
+"""What dlockctl join and invite do about the nodes that a host has, or had."""
+import json
+import re
+import shutil
+
+from kinds import needs_root, takes_long
+from machines import Machines
+from network import address
+from nodes import wait_until
+
+THREE = "leader", "follower-1", "follower-2"
+FOLLOWER_1 = "dlock-follower@1"
+
+
+def make_cluster(first, *others):
+    first.lead()
+    for host in others:
+        host.tool(*first.invite())
+
+
+def start_trial(host):
+    host.lead(is_trial=True)
+    host.systemctl("enable", "--now", FOLLOWER_1, "dlock-follower@2")
+    host.wait_for_voters(*THREE)
+
+
+def copy_disk(source, target):
+    for part in ("etc", "state"):
+        shutil.copytree(source.top / part, target.top / part, dirs_exist_ok=True)
+
+
+# --- a host that the cluster knows ---
+
+
+@needs_root
+def test_a_stopped_node_is_started_and_its_host_gets_no_other():
+    with Machines(3) as (a, b, c):
+        make_cluster(a, b, c)
+        for host, unit in ((b, FOLLOWER_1), (a, "dlock-leader")):
+            host.systemctl("disable", "--now", unit)
+            c.wait_for_leader()
+            join = c.invite()
+            said = host.tool(*join).stdout
+            assert "was stopped; it runs again" in said and "already" not in said, said
+            assert host.running() == host.enabled() == [unit] and len(host.directories()) == 1
+            assert "already" in host.tool(*join).stdout
+            c.wait_for_voters(*THREE)
+        assert len(c.members()) == 3 and len(c.tool("--json", "invite", "--list").stdout.splitlines()) == 2, "no code was used"
+
+
+@needs_root
+def test_a_code_with_its_name_replaces_a_stopped_node():
+    with Machines(3) as (a, b, c):
+        make_cluster(a, b, c)
+        before = b.members()["leader"]["key"]
+        a.systemctl("stop", "dlock-leader")
+        b.wait_for_leader()
+        a.tool(*b.invite("leader"))
+        b.wait_for_voters(*THREE)
+        assert b.members()["leader"]["key"] != before and a.directories() == ["leader", "leader.before"]
+
+
+@needs_root
+def test_a_join_that_was_cut_off_before_the_settings_goes_on_with_another_code():
+    with Machines(2) as (a, b):
+        a.lead()
+        _, member, code = a.invite()
+        b.dlockd(f"--join={member}", code=code)
+        b.tool(*a.invite())
+        a.wait_for_voters("leader", "follower-1")
+        assert {name: member["address"] for name, member in a.members().items()}["follower-1"] == f"{address(2)}:7402"
+        assert len(a.members()) == 2
+
+
+@takes_long
+def test_a_host_with_another_address_gets_its_node_back():
+    with Machines(3) as (a, b, c):
+        make_cluster(a, b)
+        b.systemctl("stop", FOLLOWER_1)
+        copy_disk(b, c)
+        c.tool(*a.invite())
+        a.wait_for_voters("leader", "follower-1")
+        wait_until(lambda: a.members()["follower-1"]["address"] == f"{address(3)}:7402", "the cluster knows the new address")
+        assert len(a.members()) == 2
+
+
+# --- what stays behind ---
+
+
+@needs_root
+def test_a_trial_is_refused_while_it_runs_and_ended_for_good_when_it_is_stopped():
+    with Machines(2) as (a, b):
+        a.lead()
+        start_trial(b)
+        join = a.invite()
+        refused = b.tool(*join, check=False)
+        units = re.search(r'"systemctl disable --now (.*?)"', refused.stderr)
+        assert refused.returncode == 2 and units and set(b.enabled()) <= set(units[1].split()), refused
+        b.cut_power()
+        # A code that is refused changes nothing.
+        a.tool("invite", "--cancel", "all")
+        assert b.tool(*join, check=False).returncode == 2 and b.directories() == sorted(THREE) and len(b.enabled()) == 3
+        shutil.rmtree(b.state / "follower-2")
+        unit = json.loads(b.tool("--json", *a.invite()).stdout)["unit"]
+        assert b.enabled() == b.running() == [unit]
+        assert {"leader.before", "follower-1.before"} < set(b.directories()) and len(b.directories()) == 3
+
+
+@needs_root
+def test_join_offers_to_end_a_trial():
+    with Machines(2) as (a, b):
+        a.lead()
+        b.lead(is_trial=True)
+        assert "End it, with all its locks? [y/N]" in b.at_terminal("y", *a.invite())
+        assert b.enabled() == b.running() == [FOLLOWER_1] and b.directories() == ["follower-1", "leader.before"]
+
+
+@needs_root
+def test_a_node_of_another_cluster_is_found_before_the_code_is_used():
+    with Machines(3) as (a, b, c):
+        a.lead()
+        make_cluster(b, c)
+        join = a.invite()
+        refused = c.tool(*join, check=False)
+        command = re.search(r'another cluster.*"systemctl (disable --now .*?)"', refused.stderr)
+        assert refused.returncode == 2 and command and len(a.members()) == 1, refused
+        c.systemctl(*command[1].split())
+        c.tool(*join)
+        assert c.enabled() == ["dlock-follower@2"] and c.directories() == ["follower-1.before", "follower-2"]
+
+
+@needs_root
+def test_a_removed_node_does_not_come_back_beside_its_successor():
+    with Machines(3) as (a, b, c):
+        make_cluster(a, b, c)
+        b.tool("remove", "leader")
+        b.wait_for_voters("follower-1", "follower-2")
+        a.tool(*b.invite())
+        assert a.enabled() == a.running() == ["dlock-follower@3"] and a.directories() == ["follower-3", "leader.before"]
+        assert address(1) not in (a.config / "leader.ini").read_text(), "it would take the address if somebody starts it"
+
+
+# --- a host that was newly installed ---
+
+
+@needs_root
+def test_join_names_the_member_of_an_earlier_installation_and_offers_to_remove_it():
+    with Machines(3) as (a, b, c):
+        make_cluster(a, b, c)
+        c.reinstall()
+        said = c.tool(*a.invite()).stderr
+        assert 'run "dlockctl remove follower-2"' in said and "follower-1" not in said and len(a.members()) == 4, said
+        a.tool("remove", "follower-2")
+        c.reinstall()
+        assert "Remove follower-3 from the cluster? [y/N]" in c.at_terminal("y", *a.invite())
+        a.wait_for_voters(*THREE)
+
+
+@needs_root
+def test_a_new_installation_at_another_address_is_known_by_its_turn_to_reboot():
+    with Machines(4) as (a, b, c, d):
+        make_cluster(a, b, c)
+        c.tool("--client", "reboot-" + a.members()["follower-2"]["key"][:32], "lock", "reboot")
+        c.cut_power()
+        d.name = c.name
+        screen = d.at_terminal("n", *a.invite())
+        assert "turn to reboot" in screen and 'run "dlockctl remove follower-2"' in screen and len(a.members()) == 4, screen
+
+
+# --- the trial of the first host ---
+
+
+def open_trial(host):
+    """Its leader listens for other hosts."""
+    host.lead()
+    (host.config / "follower.ini").write_text(f"[cluster]\njoin = {address(host.number)}:7402\n")
+    host.systemctl("enable", "--now", FOLLOWER_1, "dlock-follower@2")
+    host.wait_for_voters(*THREE)
+
+
+@needs_root
+def test_invite_offers_to_end_the_trial_and_keeps_the_locks():
+    with Machines(1) as (a,):
+        open_trial(a)
+        a.tool("lock", "job")
+        done = a.tool("invite", "--quiet")
+        assert len(done.stdout.split()) == 1 and "still runs a trial" in done.stderr and "systemctl disable --now" in done.stderr, done
+        assert "dlockctl remove follower-2" in a.at_terminal("", "invite") and len(a.members()) == 3
+        screen = a.at_terminal("y", "invite")
+        assert "End the trial?" in screen and "dlockctl join" in screen, screen
+        assert list(a.members()) == ["leader"] and a.enabled() == a.running() == ["dlock-leader"]
+        assert a.directories() == ["follower-1.before", "follower-2.before", "leader"]
+        a.tool("check", "--mine", "job")
+        assert a.tool("invite").stderr == ""
