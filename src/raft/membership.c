@@ -29,13 +29,6 @@ static uint64_t propose_configuration(struct raft *raft, struct raft_configurati
         return index;
 }
 
-static void revoke_key(struct raft_configuration *configuration, const struct raft_member *member)
-{
-        if (configuration->revoked_count == LIMIT_REVOKED)
-                memmove(&configuration->revoked[0], &configuration->revoked[1], --configuration->revoked_count * sizeof(configuration->revoked[0]));
-        configuration->revoked[configuration->revoked_count++] = (struct raft_revoked){ .key = member->key, .entrance = member->entrance };
-}
-
 /* The codes name its key. */
 static void drop_invites_of(struct raft_configuration *configuration, uint64_t id)
 {
@@ -54,7 +47,7 @@ static void take_out(struct raft_configuration *configuration, uint64_t id)
         size_t kept = 0;
 
         if (member && !digest_is_null(&member->key))
-                revoke_key(configuration, member);
+                (void)raft_configuration_revoke(configuration, member);
         if (member)
                 drop_invites_of(configuration, id);
         for (size_t i = 0; i < configuration->count; i++)
