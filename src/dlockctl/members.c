@@ -1,9 +1,11 @@
 #include "members.h"
 
 #include <inttypes.h>
+#include <poll.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/cleanup.h"
 #include "links.h"
 #include "table.h"
 #include "tool.h"
@@ -65,6 +67,65 @@ bool members_behind(const struct dlock_answer *answer, const struct dlock_member
 {
         *ret_behind = answer->index > member->match ? answer->index - member->match : 0;
         return member->match != 0 && leader_answered(answer);
+}
+
+static bool ask(struct dlock *dlock, struct dlock_answer *ret_members)
+{
+        return dlock_members(dlock, ret_members) == 0 && ret_members->outcome == DLOCK_YES;
+}
+
+/* Only learners can be guests, and it takes a third voter to see that two others miss each other. */
+static bool links_may_tell(const struct dlock_answer *members)
+{
+        for (size_t i = 0; i < members->count; i++)
+                if (!members->members[i].voter)
+                        return true;
+        return members->count > 2;
+}
+
+bool members_ask_links(struct dlock *dlock, struct dlock_answer *members, char **ret_links)
+{
+        *ret_links = NULL;
+        if (!links_are_known(members) || !links_may_tell(members))
+                return true;
+        *ret_links = links_ask_node(dlock);
+        return ask(dlock, members);          /* the other answer took its place */
+}
+
+bool members_ask(struct dlock *dlock, struct dlock_answer *ret_members, char **ret_links)
+{
+        *ret_links = NULL;
+        return ask(dlock, ret_members) && members_ask_links(dlock, ret_members, ret_links);
+}
+
+static bool misses_voter(const struct dlock_answer *members)
+{
+        for (size_t i = 0; i < members->count; i++)
+                if (members->members[i].voter && !members->members[i].linked && !members->members[i].away)
+                        return true;
+        return false;
+}
+
+/* A node tells of a missing link after three seconds. It never does if the other voter is down. */
+#define GAP_LOOKS 25
+#define GAP_LOOK_MS 200
+
+void members_warn_of_gaps(struct dlock *dlock)
+{
+        for (unsigned i = 0; i < GAP_LOOKS; i++) {
+                _cleanup_free_ char *links = NULL;
+                struct dlock_answer members;
+                char text[GAP_TEXT_BYTES];
+                bool warned = false;
+
+                if (!members_ask(dlock, &members, &links))
+                        return;
+                for (size_t at = 0; links_next_gap(&members, links, &at, text); warned = true)
+                        (void)tool_fail(0, "%s; until then, the loss of the leader can stop the cluster", text);
+                if (warned || !links || !misses_voter(&members))
+                        return;
+                (void)poll(NULL, 0, GAP_LOOK_MS);
+        }
 }
 
 /* For people. */

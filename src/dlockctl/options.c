@@ -19,7 +19,7 @@ enum { OPTION_CLIENTS = 256, OPTION_SECONDS, OPTION_PREFIX, OPTION_SPREAD, OPTIO
        OPTION_NOTE, OPTION_TTL, OPTION_ONCE_PER, OPTION_WAIT, OPTION_REASON, OPTION_NOW, OPTION_KILL_AFTER, OPTION_ON_LOST, OPTION_HOLD_AT_LEAST,
        OPTION_AFTER, OPTION_COUNT, OPTION_FOR, OPTION_ONCE, OPTION_NOTE_ONLY, OPTION_UNIT, OPTION_FINISH, OPTION_LOCK_DELAY, OPTION_SHARED, OPTION_SLOTS, OPTION_ALSO,
        OPTION_EXACT_NAME, OPTION_HOLD_FOR, OPTION_USES, OPTION_WITNESS, OPTION_GUEST, OPTION_PRINT, OPTION_KEYS, OPTION_LIST, OPTION_CANCEL, OPTION_EXEC,
-       OPTION_STATE };
+       OPTION_STATE, OPTION_DRY_RUN };
 
 #define ACQUIRES (COMMAND_LOCK | COMMAND_RUN | COMMAND_HOLD)
 #define FOLLOWS (COMMAND_WATCH | COMMAND_OBSERVE)
@@ -72,6 +72,7 @@ static const struct known_option {
         { "list", no_argument, OPTION_LIST, COMMAND_INVITE },
         { "cancel", required_argument, OPTION_CANCEL, COMMAND_INVITE },
         { "print", no_argument, OPTION_PRINT, COMMAND_JOIN },
+        { "dry-run", no_argument, OPTION_DRY_RUN, COMMAND_REMOVE },
         { "keys", no_argument, OPTION_KEYS, COMMAND_MEMBERS },
         { "once", no_argument, OPTION_ONCE, COMMAND_OBSERVE | COMMAND_TOP },
         { "note", no_argument, OPTION_NOTE_ONLY, COMMAND_OBSERVE },
@@ -555,6 +556,9 @@ static int take_option(struct reader *reader, int option)
                 return take_text("cancel", "the id of a code, as --list shows it, or all", &tool->cancelled);
         case OPTION_PRINT:
                 tool->print = true;
+                return -1;
+        case OPTION_DRY_RUN:
+                tool->dry_run = true;
                 return -1;
         case OPTION_KEYS:
                 tool->keys = true;

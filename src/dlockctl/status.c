@@ -2,6 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/cleanup.h"
 #include "links.h"
 #include "members.h"
 #include "tool.h"
@@ -9,19 +10,22 @@
 
 const char status_details[] =
         "\n"
-        "Shows the node that answers, its role, the leader, and whether there is a\n"
-        "majority. Without a majority, no lock can be acquired or released.\n"
+        "Shows whether there is a majority, the node that answers, its role, and the\n"
+        "leader. Without a majority, no lock can be acquired or released. Voters that\n"
+        "cannot reach each other are named, with the port to open.\n"
         "\n"
         "  --check                 exit with 1 if there is no majority\n"
         "\n"
         "--json: node, role (leader, candidate, follower, learner, joining, removed),\n"
         "term, commit, applied, leader, leader_age_ms, cluster, log_first, log_last,\n"
         "locks, voters, members, version, server, majority, voters_connected, no_grants,\n"
-        "host, leader_host, guest.\n";
+        "host, leader_host, guest, may_fail, warnings.\n";
 
 /* From the list of members. */
 struct surroundings {
         int connected;                       /* voters that are connected to the leader, itself included; -1: only the leader knows */
+        int spare;                           /* how many of them may fail */
+        struct json_object *warnings;        /* texts about voters that cannot reach each other */
         char no_grants[512];                 /* why the cluster grants no locks now; "": it does, as far as is known */
         char host[MEMBERS_HOST_SIZE], leader_host[MEMBERS_HOST_SIZE];
         bool guest;                          /* the node that answers */
@@ -57,22 +61,31 @@ static void print_role(const struct dlock_status *status, bool guest)
         (void)printf("\n");
 }
 
-static void print_majority(const struct dlock_status *status, int connected)
+/* Scripts read the line of the majority up to "may fail". */
+static void print_health(const struct dlock_status *status, const struct surroundings *around)
 {
-        int voters = (int)status->voters, spare = connected - (voters / 2 + 1);
+        size_t warnings = json_object_array_length(around->warnings);
 
-        if (!*status->leader)
-                (void)printf("%-9sno: no lock can be acquired or released now\n", "majority");
-        else if (connected < 0)
-                (void)printf("%-9syes\n", "majority");
-        else
-                (void)printf("%-9syes: %d of %d voters are connected, and %d more may fail\n", "majority", connected, voters, spare > 0 ? spare : 0);
+        (void)printf("%-9s%s", "majority", *status->leader ? "yes" : "no: no lock can be acquired or released now");
+        if (*status->leader && around->connected >= 0) {
+                (void)printf(": %d of %" PRIu64 " voters are connected, ", around->connected, status->voters);
+                if (warnings > 0 && around->spare == 0)
+                        (void)printf("but the loss of one can stop the cluster");
+                else
+                        (void)printf("and %d more may fail without stopping the cluster", around->spare);
+        }
+        (void)printf("\n");
+        for (size_t i = 0; i < warnings; i++)
+                print_text("warning", json_object_get_string(json_object_array_get_idx(around->warnings, i)));
+        if (*around->no_grants)
+                print_text("grants", around->no_grants);
 }
 
 static void print_status(const struct dlock_status *status, const char *server, const struct surroundings *around)
 {
         char age[64];
 
+        print_health(status, around);
         print_node("node", status->node, around->host);
         print_role(status, around->guest);
         if (*status->leader)
@@ -90,9 +103,6 @@ static void print_status(const struct dlock_status *status, const char *server, 
         (void)printf("%-9s%" PRIu64 ", of which %" PRIu64 " vote\n", "members", status->members, status->voters);
         print_text("version", status->version);
         print_text("server", server);
-        print_majority(status, around->connected);
-        if (*around->no_grants)
-                print_text("grants", around->no_grants);
 }
 
 static void put_status(const struct dlock_status *status, const char *server, const struct surroundings *around)
@@ -120,29 +130,22 @@ static void put_status(const struct dlock_status *status, const char *server, co
         json_object_object_add(object, "host", tool_json_text(around->host));
         json_object_object_add(object, "leader_host", tool_json_text(around->leader_host));
         json_object_object_add(object, "guest", json_object_new_boolean(around->guest));
+        json_object_object_add(object, "may_fail", around->connected >= 0 ? json_object_new_int(around->spare) : NULL);
+        json_object_object_add(object, "warnings", json_object_get(around->warnings));
         tool_put_json(object);
-}
-
-/* Only learners can be guests. */
-static bool is_guest(const struct tool *tool, uint64_t node)
-{
-        struct member_link link;
-        char *links = links_ask(tool);
-
-        links_find(links, node, &link);
-        free(links);
-        return link.guest;
 }
 
 static void ask_members(const struct tool *tool, const struct dlock_status *status, struct surroundings *ret_around)
 {
+        _cleanup_free_ char *links = NULL;
         struct dlock_answer answer;
-        bool leads = false, may_be_guest;
-        uint64_t node = 0;
+        struct member_link link;
+        char text[GAP_TEXT_BYTES];
+        bool leads = false;
         int count = 0;
 
-        *ret_around = (struct surroundings){ .connected = -1 };
-        if (dlock_members(tool->dlock, &answer) < 0 || answer.outcome != DLOCK_YES)
+        *ret_around = (struct surroundings){ .connected = -1, .warnings = json_object_new_array() };
+        if (!members_ask(tool->dlock, &answer, &links))
                 return;
         (void)snprintf(ret_around->no_grants, sizeof(ret_around->no_grants), "%s", answer.reason);
         for (size_t i = 0; i < answer.count; i++) {
@@ -152,14 +155,16 @@ static void ask_members(const struct tool *tool, const struct dlock_status *stat
                 leads = leads || (member->leader && member->match != 0);
                 if (strcmp(member->name, status->node) == 0) {
                         members_host(member, ret_around->host);
-                        node = member->id;
+                        links_find(links, member->id, &link);
+                        ret_around->guest = link.guest;
                 }
                 if (strcmp(member->name, status->leader) == 0)
                         members_host(member, ret_around->leader_host);
         }
         ret_around->connected = leads ? count : -1;
-        may_be_guest = strcmp(status->role, "learner") == 0 && links_are_known(&answer);
-        ret_around->guest = may_be_guest && is_guest(tool, node);
+        ret_around->spare = MAX(links_spare(&answer, links, NULL), 0);
+        for (size_t at = 0; links_next_gap(&answer, links, &at, text);)
+                (void)json_object_array_add(ret_around->warnings, json_object_new_string(text));
 }
 
 /* The next request overwrites the texts of an answer. */
@@ -195,5 +200,6 @@ int command_status(struct tool *tool, char **operands)
         server = keep(texts[5], answer.server);
         ask_members(tool, &status, &around);
         (tool->json ? put_status : print_status)(&status, server, &around);
+        (void)json_object_put(around.warnings);
         return tool->check && !*status.leader ? EXIT_NO : EXIT_YES;
 }

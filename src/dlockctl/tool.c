@@ -114,7 +114,7 @@ int tool_ask(struct tool *tool, const char *lock, const struct tool_question *qu
 
 int tool_ask_node(struct tool *tool, enum dlock_operation operation, const char *node, struct dlock_answer *ret_answer)
 {
-        int code = tool_open(tool);
+        int code = tool->dlock ? EXIT_YES : tool_open(tool);
 
         if (code)
                 return code;

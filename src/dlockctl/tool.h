@@ -80,6 +80,7 @@ struct tool {
         const char *cancelled;               /* cancels this one instead; NULL: not given */
 
         bool print;                          /* join: changes nothing */
+        bool dry_run;                        /* remove: changes nothing */
         bool keys;                           /* members */
 
         /* bench */
@@ -112,6 +113,7 @@ enum command_kind {
         COMMAND_INVITE = 1 << 19,
         COMMAND_JOIN = 1 << 20,
         COMMAND_TOP = 1 << 21,
+        COMMAND_REMOVE = 1 << 22,
 };
 
 struct command {

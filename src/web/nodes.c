@@ -102,10 +102,21 @@ static struct json_object *list_members(const struct cluster_view *view, struct 
         return list;
 }
 
+static struct json_object *list_warnings(const struct cluster_view *view)
+{
+        struct json_object *list = json_object_new_array();
+        char text[GAP_TEXT_BYTES];
+
+        for (size_t at = 0; links_next_gap(view->members, view->links, &at, text);)
+                (void)json_object_array_add(list, json_object_new_string(text));
+        return list;
+}
+
 static void show_nodes(const struct cluster_view *view, void *context)
 {
         const struct dlock_status *status = view->status->status;
         struct json_object *object, *nodes, *connected;
+        int spare;
 
         if (!status) {
                 outcome_answer(context, view->status);
@@ -121,6 +132,9 @@ static void show_nodes(const struct cluster_view *view, void *context)
         json_object_object_add(object, "majority", json_object_new_boolean(*status->leader != 0));
         json_object_object_add(object, "voters", json_object_new_uint64(status->voters));
         json_object_object_add(object, "voters_connected", connected);
+        spare = links_spare(view->members, view->links, NULL);
+        json_object_object_add(object, "may_fail", json_object_new_int(spare > 0 ? spare : 0));
+        json_object_object_add(object, "warnings", list_warnings(view));
         json_object_object_add(object, "no_grants", tool_json_text(view->members->outcome == DLOCK_YES ? view->members->reason : NULL));
         json_object_object_add(object, "term", json_object_new_uint64(status->term));
         json_object_object_add(object, "commit", json_object_new_uint64(status->commit));

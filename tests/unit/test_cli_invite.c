@@ -143,21 +143,21 @@ START_TEST(status_tells_a_guest_what_it_is)
 {
         static const struct wire_state guest = { .node = "web-2", .role = "learner", .leader = "leader", .version = "1.0.0", .cluster = { { 1 } }, .voters = 1, .members = 2 };
 
-        cli_run("status", TO(STATUS, YES, .state = &guest), MEMBERS_OF_LEVEL(3), LINKS);
+        cli_run("status", TO(STATUS, YES, .state = &guest), MEMBERS_OF_LEVEL(3), LINKS, MEMBERS_OF_LEVEL(3));
         cli_printed(0, "role     learner (this host is a guest: it uses locks, but never votes or leads)\n");
-        cli_run("--json status", TO(STATUS, YES, .state = &guest), MEMBERS_OF_LEVEL(3), LINKS);
+        cli_run("--json status", TO(STATUS, YES, .state = &guest), MEMBERS_OF_LEVEL(3), LINKS, MEMBERS_OF_LEVEL(3));
         cli_said_json(0, "{'role':'learner','guest':true,'host':'10.0.0.2'}");
 }
 END_TEST
 
 START_TEST(remove_tells_how_the_host_can_join_again)
 {
-        cli_run("remove web-2", TO(REMOVE, YES), TO(MEMBERS, YES, .MEMBERS({ .id = 1, .name = "leader", .voter = true, .level = 3 })));
+        cli_run("remove web-2", TO(MEMBERS, YES), TO(REMOVE, YES), TO(MEMBERS, YES, .MEMBERS({ .id = 1, .name = "leader", .voter = true, .level = 3 })));
         cli_printed(0, "web-2 is removed from the cluster; 1 member left, 1 of them voting. It is cut off, and cannot come back with its key. "
                        "To let its host join again, stop its node, run \"dlockctl invite\" on a member, and \"dlockctl join\" there.\n");
-        cli_run("remove web-2", TO(REMOVE, YES, .reason = "1 code that was made there is cancelled"), TO(MEMBERS, YES));
+        cli_run("remove web-2", TO(MEMBERS, YES), TO(REMOVE, YES, .reason = "1 code that was made there is cancelled"), TO(MEMBERS, YES));
         cli_printed(0, "web-2 is removed from the cluster; 0 members left, 0 of them voting. 1 code that was made there is cancelled. It is cut off");
-        cli_run("--json remove web-2", TO(REMOVE, YES, .reason = "1 code that was made there is cancelled"));
+        cli_run("--json remove web-2", TO(MEMBERS, YES), TO(REMOVE, YES, .reason = "1 code that was made there is cancelled"));
         cli_said_json(0, "{'removed':'web-2','note':'1 code that was made there is cancelled'}");
 }
 END_TEST

@@ -383,11 +383,11 @@ END_TEST
 START_TEST(status_tells_a_role_from_a_name)
 {
         cli_run("status", TO(STATUS, YES, .state = &follows), ROSTER);
-        cli_printed(0, "node     leader on 10.0.0.1\n"
+        cli_printed(0, "majority yes\n"
+                       "node     leader on 10.0.0.1\n"
                        "role     follower (another node leads)\n"
                        "leader   follower-1 on fd00::2\n"
                        "         leader heard 12 ms ago\n");
-        cli_printed(0, "\nmajority yes\n");
         cli_run("--json status", TO(STATUS, YES, .state = &follows), ROSTER);
         cli_said_json(0, "{'node':'leader','role':'follower','leader':'follower-1','majority':true,'voters_connected':null,'no_grants':null,'host':'10.0.0.1','leader_host':'fd00::2'}");
 }

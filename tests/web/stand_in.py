@@ -92,6 +92,7 @@ class StandIn:
                        "img-src data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'; trusted-types 'none'")
         self.nodes = [node("web1", "leader"), node("web2"), node("web3")]
         self.majority, self.no_grants, self.problem = True, None, None
+        self.warnings = []
         self.locks, self.queues = [], {}        # held locks by name; waiters of a lock
         self.times = {}                         # histograms: {name: {limit in seconds: count}}
         self.streams, self.asked, self.server = [], [], None
@@ -135,8 +136,11 @@ class StandIn:
 
     def show_nodes(self, _):
         leader = next((each["name"] for each in self.nodes if each["role"] == "leader"), None)
+        voters = [each for each in self.nodes if each["role"] != "learner"]
+        connected = sum(each["state"] == "connected" for each in voters)
         return {"cluster": "5a0cd0a2-3f0e-4a6b-9a1e-2f6f7c3e8d10", "node": self.nodes[0]["name"], "role": "leader", "leader": leader, "leader_age_ms": 0,
-                "majority": self.majority, "voters": 3, "voters_connected": 3, "no_grants": self.no_grants, "term": 7, "commit": 12345,
+                "majority": self.majority, "voters": 3, "voters_connected": 3, "warnings": self.warnings,
+                "may_fail": 0 if self.warnings else max(0, connected - len(voters) // 2 - 1), "no_grants": self.no_grants, "term": 7, "commit": 12345,
                 "locks": len(self.locks), "version": "1.0.0", "server": "/run/dlock/leader.sock", "nodes": self.nodes}
 
     def list_locks(self, query):

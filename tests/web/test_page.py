@@ -32,6 +32,18 @@ def rows(page):
 
 
 @needs_browser
+def test_it_is_green_only_while_a_node_may_fail():
+    with opened() as (web, page):
+        page.wait_for("#reason", "Locks keep working if up to 1 node fails.")
+        web.warnings = ["web2 and web3 cannot reach each other: open TCP port 7402 on web2 and port 7402 on web3"]
+        page.wait_for("h1", "Locks work, but some nodes cannot reach each other")
+        page.wait_for("#reason", f"{web.warnings[0]}. If one more node fails, locks can stop working.")
+        web.nodes, web.warnings = web.nodes[:2], []
+        page.wait_for("h1", "Locks work, but no node may fail")
+        page.wait_for("#verdict[data-level=warning]", "Add a third node")
+
+
+@needs_browser
 def test_it_says_whether_the_cluster_is_well_and_who_blocks_whom():
     with opened() as (web, page):
         page.wait_for("h1", "The cluster is well")

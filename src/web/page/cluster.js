@@ -26,21 +26,26 @@ function judge() {
         return { level: 'unknown', title: 'Asking the cluster', reason: '' };
     const voters = cluster.nodes.filter((node) => node.role !== 'learner');
     const missing = voters.filter((node) => node.state !== 'connected');
-    const spare = voters.length - missing.length - Math.floor(voters.length / 2) - 1;
+    const reserve = cluster.may_fail > 0 ? `Locks keep working if up to ${plural(cluster.may_fail, 'more node')} ${cluster.may_fail === 1 ? 'fails' : 'fail'}.`
+        : `If one more node fails, ${cluster.warnings.length ? 'locks can stop working' : 'no lock can change hands'}.`;
     if (!cluster.majority)
         return { level: 'bad', title: 'No lock can change hands', reason: 'There is no leader, because too few nodes are connected. Whoever holds a lock without a lease keeps it.' };
     if (cluster.no_grants)
         return { level: 'warning', title: 'No lock is granted for now', reason: visible(cluster.no_grants) };
+    if (cluster.warnings.length)
+        return { level: 'warning', title: 'Locks work, but some nodes cannot reach each other', reason: `${visible(cluster.warnings.join('. '))}. ${reserve}` };
     if (missing.length)
         return {
             level: 'warning',
             title: `Locks work, but ${missing.length === 1 ? `${missing[0].name} is ${missing[0].state}` : `${missing.length} nodes are missing`}`,
-            reason: spare > 0 ? `${plural(spare, 'more node')} may fail.` : 'If one more node fails, no lock can change hands.',
+            reason: reserve,
         };
+    if (voters.length === 2)
+        return { level: 'warning', title: 'Locks work, but no node may fail', reason: 'Two nodes vote, and the cluster needs both. Add a third node or a witness.' };
     return {
         level: 'good',
         title: 'The cluster is well',
-        reason: voters.length === 1 ? 'It has one node, and no other to take over.' : `All ${voters.length} voting nodes are connected. ${spare} of them may fail.`,
+        reason: voters.length === 1 ? 'It has one node, and no other to take over.' : `All ${voters.length} voting nodes are connected. ${reserve.replace(' more', '')}`,
     };
 }
 
