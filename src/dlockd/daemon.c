@@ -53,6 +53,7 @@ static void tell_status(struct daemon *daemon)
 {
         const struct raft *raft = replica_raft(daemon->replica);
         uint64_t leader = raft_leader(raft), term = raft_term(raft), commit = raft_commit(raft);
+        const char *follower = raft_configuration_votes(raft_configuration(raft), raft_id(raft)) ? "follower" : "learner";
 
         if (daemon_may_bootstrap(daemon))
                 notify_status("looking for an existing cluster");
@@ -63,9 +64,9 @@ static void tell_status(struct daemon *daemon)
         else if (raft_role(raft) == RAFT_LEADER && raft_has_quorum(raft))
                 notify_status("leader, term %" PRIu64 ", commit %" PRIu64, term, commit);
         else if (raft_role(raft) != RAFT_LEADER && leader != 0 && raft_has_quorum(raft))
-                notify_status("follower, term %" PRIu64 ", commit %" PRIu64 ", leader %s", term, commit, daemon_node_name(daemon, leader));
+                notify_status("%s, term %" PRIu64 ", commit %" PRIu64 ", leader %s", follower, term, commit, daemon_node_name(daemon, leader));
         else
-                notify_status("%s, term %" PRIu64 ", commit %" PRIu64 ", no majority", raft_role(raft) == RAFT_LEADER ? "leader" : "follower", term, commit);
+                notify_status("%s, term %" PRIu64 ", commit %" PRIu64 ", no majority", raft_role(raft) == RAFT_LEADER ? "leader" : follower, term, commit);
 }
 
 /* --- the turn --- */

@@ -84,9 +84,11 @@ static void log_leader(struct daemon *daemon)
 static void log_member(const struct daemon *daemon, const struct raft_member *old, const struct raft_member *member)
 {
         const struct raft_member *any = member ? member : old;
+        char unit[DAEMON_UNIT_BYTES], peer[DAEMON_UNIT_BYTES];
 
         if (any->id == daemon->identity.node && !member)
-                diag_explained(DIAG_INFO, MESSAGE_REMOVED, "this node is no longer a member");
+                diag_explained(DIAG_INFO, MESSAGE_REMOVED, "this node is no longer a member: run \"systemctl disable --now %s.socket %s.socket %s\"",
+                               daemon_unit(&daemon->config, "", unit), daemon_unit(&daemon->config, "-peer", peer), unit);
         else if (any->id == daemon->identity.node)
                 diag_info("this node %s", member->standing == RAFT_VOTER ? "votes now" : "no longer votes");
         else if (!old)

@@ -19,7 +19,7 @@
 #define PEER_REASON_OLD "the refused node's program is older than what the cluster uses by now: upgrade dlock-server on its host"
 #define PEER_REASON_GONE "not a member any more: empty its state directory to let it join as a new one"
 /* What people are told instead. */
-#define PEER_WORDS_GONE "it was removed from the cluster. To let it join again, stop it, run \"dlockctl invite\" on a member, and \"dlockctl join\" on its host"
+#define PEER_WORDS_GONE "it was removed from the cluster. Run \"systemctl disable --now\" for it and its sockets. To join again, run \"dlockctl invite\" on a member, and \"dlockctl join\" on its host"
 /* The log may have a new member and its address before that node has the answer to its request to join. */
 #define PEER_REASON_EMPTY "the node at this address has not joined the cluster yet"
 /* Not said by the other node, but why a link to it ended. */

@@ -20,7 +20,7 @@ RETURN_S = 10
 KILLS = 4
 # The longest pause between two attempts to dial a member.
 REDIAL_S = 1
-GONE = 'was removed from the cluster. To let it join again, stop it, run "dlockctl invite" on a member, and "dlockctl join" on its host'
+GONE = 'was removed from the cluster. Run "systemctl disable --now" for it and its sockets. To join again, run "dlockctl invite" on a member, and "dlockctl join" on its host'
 
 
 def running(cluster):

@@ -2,6 +2,8 @@
 import json
 import re
 import shutil
+import socket
+import threading
 
 from kinds import needs_root, takes_long
 from machines import Machines
@@ -192,3 +194,26 @@ def test_invite_offers_to_end_the_trial_and_keeps_the_locks():
         assert a.directories() == ["follower-1.before", "follower-2.before", "leader"]
         a.tool("check", "--mine", "job")
         assert a.tool("invite").stderr == ""
+
+
+# --- what join says ---
+
+
+def keep_status(host, listener):
+    """As systemd does."""
+    while message := listener.recv(4096).decode():
+        for status in re.findall(r"^STATUS=(.*)", message, re.M):
+            (host.run_directory / "status").write_text(status)
+
+
+@takes_long
+def test_a_witness_without_a_vote_is_not_said_to_vote():
+    with Machines(2) as (a, b), socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as listener:
+        listener.bind(str(b.run_directory / "notify"))
+        keeper = threading.Thread(target=keep_status, args=(b, listener), daemon=True)
+        keeper.start()
+        a.lead(more="max_voters = 1\n")
+        said = b.tool(*a.invite("--witness")).stdout
+        listener.shutdown(socket.SHUT_RD)
+        keeper.join()
+        assert "does not vote" in said and a.members()["follower-1"]["role"] == "learner", said
