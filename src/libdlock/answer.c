@@ -19,7 +19,7 @@ static bool ask_another(struct dlock *dlock, struct request *request, enum wire_
                 return false;
         request->moves++;
         (void)snprintf(request->told, sizeof(request->told), "; %s: %s", dlock->link.server, reason);
-        link_fail(dlock, false, "%s", reason);
+        link_fail(dlock, LINK_BUSY, "%s", reason);
         return true;
 }
 
@@ -122,6 +122,14 @@ static void finish_alive(struct dlock *dlock, struct request *request, uint64_t 
         request_finish_plainly(dlock, request, DLOCK_YES);
 }
 
+/* The lock must be made permanent first. Or a wait got it late, and renews the lease before the caller counts on it. */
+static bool is_unfinished(const struct request *request)
+{
+        bool is_late = clock_boottime_ms() - request->first_sent > request->ttl_ms / 2;
+
+        return request->keeps || (request->wait_ms > 0 && request->ttl_ms > 0 && !request->given_up && is_late);
+}
+
 /* --- results --- */
 
 /* While another copy of it is on its way, a request that one leader refused may be accepted by the next. A late copy of an open or
@@ -157,7 +165,7 @@ static void take_cancelled(struct dlock *dlock, struct request *request, const s
                 request->owner = dlock->client;
                 request->answer.owner = request->owner.text;
         }
-        if (request->keeps)
+        if (is_unfinished(request))
                 (void)wait_begin(dlock, request, result->token, request);
         else if (begins_life(request))
                 finish_alive(dlock, request, result->token);
@@ -212,7 +220,7 @@ static bool take_result(struct dlock *dlock, struct request *request, const stru
                 request_finish(dlock, request, DLOCK_UNKNOWN, "refused, but an earlier copy of this request may have taken effect: %s", result.reason);
         } else if (must_cancel(request, result.outcome)) {
                 request_cancel(dlock, request, result.outcome, result.reason);
-        } else if (result.outcome == WIRE_YES && request->keeps) {
+        } else if (result.outcome == WIRE_YES && is_unfinished(request)) {
                 return wait_begin(dlock, request, result.token, request);
         } else if (result.outcome == WIRE_YES && begins_life(request)) {
                 finish_alive(dlock, request, result.token);

@@ -43,7 +43,7 @@ struct dlock_hold {
         uint64_t renew_at;                   /* when the renewal went out, or goes, that is to move the deadline */
         uint64_t next_try;                   /* not before that the next request for it */
         struct request *renewal;             /* in flight */
-        bool listens;
+        bool of_waiter;                      /* time alone does not end it, and it does not ask to be told of its end */
         bool bound;                          /* it ends with this process */
         struct request *news;                /* in flight: the node tells when it has ended */
         uint64_t next_news;                  /* not before that the next request for those */
@@ -68,7 +68,7 @@ static uint64_t life_of(uint32_t ttl_ms)
 
 static uint64_t lost_at(const struct dlock_hold *hold)
 {
-        return hold->deadline - hold->stop_ms;
+        return hold->of_waiter ? UINT64_MAX : hold->deadline - hold->stop_ms;
 }
 
 static uint64_t risk_at(const struct dlock_hold *hold)
@@ -93,7 +93,7 @@ static uint64_t interval(const struct dlock_hold *hold)
 
 static uint64_t news_at(const struct dlock_hold *hold)
 {
-        return hold->listens && !hold->news ? hold->next_news : UINT64_MAX;
+        return !hold->of_waiter && !hold->news ? hold->next_news : UINT64_MAX;
 }
 
 /* When it has something to do; 0: now; UINT64_MAX: never. */
@@ -152,7 +152,7 @@ static void renew(struct dlock_hold *hold, uint64_t now)
                 request->session = hold->session;
                 request->ttl_ms = hold->ttl_ms;
                 request->hold = hold;
-                if (request_enter(hold->dlock, request, lost_at(hold)) == 0) {
+                if (request_enter(hold->dlock, request, MIN(lost_at(hold), now + hold->ttl_ms)) == 0) {
                         hold->renewal = request;
                         return;
                 }
@@ -321,7 +321,7 @@ static int check(struct dlock *dlock, const struct dlock_answer *answer, uint32_
         return 0;
 }
 
-int hold_new(struct dlock_hold **ret_hold, struct dlock *dlock, const struct dlock_answer *answer, uint32_t stop_ms, bool listens, dlock_hold_handler handler,
+int hold_new(struct dlock_hold **ret_hold, struct dlock *dlock, const struct dlock_answer *answer, uint32_t stop_ms, bool of_waiter, dlock_hold_handler handler,
              void *userdata)
 {
         struct dlock_hold *hold;
@@ -348,7 +348,7 @@ int hold_new(struct dlock_hold **ret_hold, struct dlock *dlock, const struct dlo
                 .userdata = userdata,
                 .deadline = answer->deadline_ms,
                 .told = DLOCK_HELD,
-                .listens = listens,
+                .of_waiter = of_waiter,
         };
         hold->renew_at = hold->next_try = hold->deadline - life_of(hold->ttl_ms) + interval(hold);
         hold->next_news = clock_boottime_ms() + MIN(tenth_of(hold), (uint64_t)LISTEN_MS);
@@ -364,7 +364,18 @@ int hold_new(struct dlock_hold **ret_hold, struct dlock *dlock, const struct dlo
 int dlock_hold_new(struct dlock_hold **ret_hold, struct dlock *dlock, const struct dlock_answer *answer, uint32_t stop_ms, dlock_hold_handler handler,
                    void *userdata)
 {
-        return hold_new(ret_hold, dlock, answer, stop_ms, true, handler, userdata);
+        return hold_new(ret_hold, dlock, answer, stop_ms, false, handler, userdata);
+}
+
+void hold_hurry(struct dlock_hold *hold)
+{
+        hold->next_try = 0;
+        plan(hold, clock_boottime_ms());
+}
+
+bool hold_is_overdue(const struct dlock_hold *hold)
+{
+        return !hold->lost && *hold->reason && clock_boottime_ms() >= hold->deadline;
 }
 
 int dlock_hold_bind(struct dlock_hold *hold)

@@ -65,7 +65,7 @@ struct request {
         bool finding;                        /* RELEASE: it asks for the token first, and has released nothing yet */
         bool awaits;                         /* PREEMPT: it asks how a wait stands; CHECK: of LISTENER */
         bool keeps;                          /* PREEMPT: no lease was asked for: what it waits in is not to be what it holds in */
-        bool given_up;                       /* PREEMPT: before it was known that it waits */
+        bool given_up;                       /* PREEMPT: its wait is over, also if it does not know yet that it waits */
         uint64_t wait_ms, wait_until;        /* PREEMPT: its patience in the queue; 0: none */
         uint32_t timeout_ms;
         uint64_t deadline;
@@ -89,6 +89,7 @@ struct request {
         char told[SERVER_BYTES + LIMIT_REASON_BYTES + 8];    /* why the last server that could not answer could not */
         char kept_reason[LIMIT_REASON_BYTES + 1];
         char reason[ERROR_BYTES];
+        char away[ERROR_BYTES];              /* PREEMPT that waits: why it has no place in the queue yet; "": no attempt has failed */
         char server[SERVER_BYTES];
         char cluster[ID128_TEXT_BYTES];
         struct dlock_status status;          /* once the answer shows it */
@@ -179,6 +180,7 @@ struct dlock {
 
         /* What went wrong since the last answer. */
         unsigned failures;                   /* attempts */
+        unsigned wrong;                      /* the last attempts, which met something that is no server for this client */
         uint64_t down_since, retry_at;
         bool alive;                          /* in this round somebody was there, but could not help */
         bool round_over;                     /* and the next failure begins another */
@@ -236,6 +238,12 @@ static inline uint32_t renewal_patience(const struct request *request)
         return MIN(request->ttl_ms / 10, (uint32_t)DLOCK_TIMEOUT_DEFAULT);
 }
 
+/* To try again is of no use. Each server was tried twice, because a new socket gets its permissions a moment later. */
+static inline bool servers_are_wrong(const struct dlock *dlock)
+{
+        return dlock->wrong >= 2 * MAX(dlock->servers.found_count, (size_t)1);
+}
+
 /* In a child of fork(2) the handle is its parent's. Asked at every call, so it costs no system call where the kernel helps. */
 static inline bool is_forked(const struct dlock *dlock)
 {
@@ -263,20 +271,26 @@ void holds_turn(struct dlock *dlock, uint64_t now);
 void hold_take_answer(struct request *request);
 /* What was asked for one that listens has its outcome. It is freed by who calls. */
 void hold_take_news(struct request *request);
-/* As dlock_hold_new. listens: it asks to be told of its end. */
-int hold_new(struct dlock_hold **ret_hold, struct dlock *dlock, const struct dlock_answer *answer, uint32_t stop_ms, bool listens, dlock_hold_handler handler,
+/* As dlock_hold_new. of_waiter: nothing depends on the lease yet, so it is renewed until a node says that it has ended. */
+int hold_new(struct dlock_hold **ret_hold, struct dlock *dlock, const struct dlock_answer *answer, uint32_t stop_ms, bool of_waiter, dlock_hold_handler handler,
              void *userdata);
+/* A renewal goes out in the next turn, unless one is on its way. */
+void hold_hurry(struct dlock_hold *hold);
+/* Its deadline has passed, and a renewal has failed. */
+bool hold_is_overdue(const struct dlock_hold *hold);
 /* Is one of them not lost? */
 bool holds_any(const struct dlock *dlock);
 /* The handle is freed: they are lost. */
 void holds_forget(struct dlock *dlock);
 
 /* wait.c */
-/* The node says that the request waits, as this one: it leaves its list, and is answered later. granted: it has the lock already, as that says,
- * and is to keep it. False: out of memory; nothing has changed. */
 /* Why the lock is not granted yet, as the node told the request that waits, or the question about it. */
 void wait_explain(struct request *told, const char *reason);
+/* The node says that the request waits, as this waiter. The request leaves its list, and is answered later. granted: it has the lock already, but
+ * the lock must be made permanent, or the lease renewed. False: out of memory; nothing has changed. */
 bool wait_begin(struct dlock *dlock, struct request *asked, uint64_t waiter, const struct request *granted);
+/* A request of the user has this outcome, and is on no list. True: its wait goes on, so it is sent again later. */
+bool wait_for_cluster(struct dlock *dlock, struct request *asked, enum dlock_outcome outcome);
 /* Asks again, and ends what has lasted long enough. */
 void waits_turn(struct dlock *dlock, uint64_t now);
 /* What was asked for one who waits has its outcome. It is freed by who calls. */
@@ -305,12 +319,16 @@ int request_set_name(struct dlock *dlock, struct lock_name *name, const char *te
 struct request *request_new(struct dlock *dlock);
 /* Into the queue, with a slot and an id. 0, or -ENOMEM and it is still the caller's. */
 int request_enter(struct dlock *dlock, struct request *request, uint64_t deadline);
+/* The same for a request of the user that was in the queue before. It keeps its id, and its request id if it has one. */
+int request_enter_again(struct dlock *dlock, struct request *request, uint64_t deadline);
+/* It is sent as a new request the next time. */
+void request_forget_copies(struct request *request);
 /* It has its place no more, and is on no list. */
 void request_detach(struct dlock *dlock, struct request *request);
 /* One that was detached is answered. */
 void request_answer(struct dlock *dlock, struct request *request, enum dlock_outcome outcome);
 /* The user's, queued or sent. */
-struct request *request_of_id(struct dlock *dlock, uint64_t id);
+struct request *request_of_id(const struct dlock *dlock, uint64_t id);
 /* Nobody wants its answer any more: it is freed. */
 void request_drop(struct dlock *dlock, struct request *request);
 void request_finish(struct dlock *dlock, struct request *request, enum dlock_outcome outcome, const char *format, ...) _printf_(4, 5);
@@ -346,8 +364,13 @@ extern const char link_no_name[];            /* why there is no connection in LI
 void link_receive(struct dlock *dlock, uint64_t now);
 void link_send(struct dlock *dlock, uint64_t now);
 void link_close(struct dlock *dlock);
-/* The node is there and cannot help, or (hard) is not there: the next one is tried. */
-void link_fail(struct dlock *dlock, bool hard, const char *format, ...) _printf_(3, 4);
+enum link_failure {
+        LINK_BUSY,                           /* a node is there, but cannot help now */
+        LINK_DOWN,                           /* no node is there, but one may be starting */
+        LINK_WRONG,                          /* what is there will never serve this client */
+};
+/* The next server is tried. */
+void link_fail(struct dlock *dlock, enum link_failure failure, const char *format, ...) _printf_(3, 4);
 /* It says nothing. While a renewal waits, its next turn is another one's. */
 void link_fail_silent(struct dlock *dlock, const char *text);
 /* For who holds something: its server and the name server may be lost together. */

@@ -32,8 +32,12 @@
 #define PAUSE_MS_MAX 1000
 /* Between two looks whether a host name has been looked up. */
 #define LOOK_MS 10
+/* The type of the frame with which a node answers a client at its port for nodes: PEER_REFUSAL of peer/codec.h. */
+#define PEER_PORT_REFUSAL 3
 
 const char link_no_name[] = "no name server has answered yet";
+static const char strange[] = "does not speak the dlock protocol";
+static const char wrong_port[] = "closed the connection: expected the port for clients, which is 7401 by default";
 
 /* --- failing --- */
 
@@ -69,14 +73,14 @@ static void end_round(struct dlock *dlock, uint64_t now)
         uint64_t pause = rounds < PAUSE_DOUBLINGS ? (uint64_t)PAUSE_MS << rounds : PAUSE_MS_MAX;
 
         pause = MIN(pause, (uint64_t)dlock->hold_tenth);
-        if (!dlock->alive && now - dlock->down_since >= DOWN_MS)
+        if (servers_are_wrong(dlock) || (!dlock->alive && now - dlock->down_since >= DOWN_MS))
                 request_give_up(dlock);
         dlock->retry_at = now + pause + random_u64() % (pause / 4);
         dlock->alive = false;
         dlock->round_over = true;
 }
 
-void link_fail(struct dlock *dlock, bool hard, const char *format, ...)
+void link_fail(struct dlock *dlock, enum link_failure failure, const char *format, ...)
 {
         uint64_t now = clock_boottime_ms();
         char text[ERROR_BYTES];
@@ -85,12 +89,13 @@ void link_fail(struct dlock *dlock, bool hard, const char *format, ...)
         va_start(values, format);
         (void)vsnprintf(text, sizeof(text), format, values);
         va_end(values);
+        dlock->wrong = failure == LINK_WRONG ? dlock->wrong + 1 : 0;
         note_failure(dlock, text);
         request_requeue_sent(dlock);
         link_close(dlock);
         if (dlock->down_since == 0)
                 dlock->down_since = now;
-        if (!hard)
+        if (failure == LINK_BUSY)
                 dlock->alive = true;
         dlock->next_server++;
         dlock->failures++;
@@ -102,14 +107,14 @@ void link_fail_silent(struct dlock *dlock, const char *text)
 {
         if (dlock->renewing > 0)
                 dlock->shunned = dlock->link.address;
-        link_fail(dlock, false, "%s", text);
+        link_fail(dlock, LINK_BUSY, "%s", text);
 }
 
 /* The conversation is over. While nobody waits for anything that is no failure. */
 static void lose(struct dlock *dlock, const char *text)
 {
         if (dlock->pending > 0)
-                link_fail(dlock, false, "%s", text);
+                link_fail(dlock, LINK_BUSY, "%s", text);
         else
                 link_close(dlock);
 }
@@ -126,7 +131,7 @@ static void set_events(struct dlock *dlock)
         if (events == link->events)
                 return;
         if (epoll_ctl(dlock->epoll, link->events ? EPOLL_CTL_MOD : EPOLL_CTL_ADD, link->fd, &event) < 0)
-                link_fail(dlock, true, "%s", strerror(errno));
+                link_fail(dlock, LINK_DOWN, "%s", strerror(errno));
         else
                 link->events = events;
 }
@@ -206,9 +211,9 @@ static void opened(struct dlock *dlock, int r, uint64_t now)
         struct link *link = &dlock->link;
 
         if (r == -EAGAIN) {
-                link_fail(dlock, false, "too many connections are already waiting there");
+                link_fail(dlock, LINK_BUSY, "too many connections are already waiting there");
         } else if (r < 0) {
-                link_fail(dlock, true, "%s", strerror(-r));
+                link_fail(dlock, r == -EACCES ? LINK_WRONG : LINK_DOWN, "%s", strerror(-r));
         } else if (r > 0) {
                 link->state = LINK_CONNECTING;
                 link->events = 0;
@@ -239,12 +244,12 @@ static void connect_to_host(struct dlock *dlock, uint64_t now)
         int r = resolver_find(&dlock->resolver, &link->address, &link->found, &problem);
 
         if (r == -EAGAIN && link->give_up && now >= link->give_up) {
-                link_fail(dlock, true, "%s", link_no_name);
+                link_fail(dlock, LINK_DOWN, "%s", link_no_name);
         } else if (r == -EAGAIN) {
                 link->state = LINK_LOOKING;
                 link->look_at = now + LOOK_MS;
         } else if (r < 0) {
-                link_fail(dlock, true, "%s", problem);
+                link_fail(dlock, LINK_DOWN, "%s", problem);
         } else {
                 /* The addresses of a name may be old, and new ones on their way. */
                 link->give_up = end_of_attempt(dlock, now, link->found.count > 1 || !address_is_numeric(&link->address));
@@ -277,12 +282,12 @@ static void begin(struct dlock *dlock, uint64_t now)
 
         if (dlock->failures == 0 || dlock->round_over) {
                 if (servers_find(&dlock->servers) < 0) {
-                        link_fail(dlock, true, "out of memory");
+                        link_fail(dlock, LINK_DOWN, "out of memory");
                         return;
                 }
         }
         if (dlock->servers.found_count == 0) {
-                link_fail(dlock, true, "there is no socket in " SERVERS_DIRECTORY "; expected dlockd to run on this host, or the address of another host in DLOCK_SERVER or " SERVERS_INI_PATH);
+                link_fail(dlock, LINK_DOWN, "there is no socket in " SERVERS_DIRECTORY "; expected dlockd to run on this host, or the address of another host in DLOCK_SERVER or " SERVERS_INI_PATH);
                 return;
         }
         link->address = *choose(dlock);
@@ -305,7 +310,7 @@ static void try_next_address(struct dlock *dlock, int error, uint64_t now)
                 return;
         }
         if (link->trying >= link->found.count) {
-                link_fail(dlock, true, "%s", strerror(-error));
+                link_fail(dlock, LINK_DOWN, "%s", strerror(-error));
                 return;
         }
         (void)epoll_ctl(dlock->epoll, EPOLL_CTL_DEL, link->fd, NULL);
@@ -343,12 +348,12 @@ static void on_welcome(struct dlock *dlock, const struct wire_welcome *welcome)
         bool member = !id128_is_null(welcome->cluster);
 
         if (member && !identity_is_cluster(dlock, welcome->cluster)) {
-                link_fail(dlock, true, "belongs to cluster %s, this client to cluster %s (dlockctl forget-cluster would make it forget that)",
+                link_fail(dlock, LINK_WRONG, "belongs to cluster %s, this client to cluster %s (dlockctl forget-cluster would make it forget that)",
                           id128_format(welcome->cluster, theirs), id128_format(dlock->cluster, ours));
                 return;
         }
         if (link->assign && welcome->client.size == 0) {
-                link_fail(dlock, true, "assigned no client id");
+                link_fail(dlock, LINK_DOWN, "assigned no client id");
                 return;
         }
         if (link->assign) {
@@ -360,6 +365,7 @@ static void on_welcome(struct dlock *dlock, const struct wire_welcome *welcome)
         link->stranger = !member && !id128_is_null(dlock->cluster);
         if (member)
                 watches_meet_cluster(dlock);
+        dlock->wrong = 0;
         link->state = LINK_READY;
         link->give_up = 0;
 }
@@ -375,7 +381,7 @@ static void on_refusal(struct dlock *dlock, const struct wire_refusal *refusal)
                         link_close(dlock);           /* the next hello names the other cluster, or none */
                         return;
                 }
-                link_fail(dlock, true, "belongs to cluster %s, this client to cluster %s (dlockctl forget-cluster would make it forget that)",
+                link_fail(dlock, LINK_WRONG, "belongs to cluster %s, this client to cluster %s (dlockctl forget-cluster would make it forget that)",
                           id128_format(refusal->cluster, theirs), id128_format(dlock->cluster, ours));
                 return;
         case WIRE_REFUSAL_PROTOCOL:
@@ -383,10 +389,10 @@ static void on_refusal(struct dlock *dlock, const struct wire_refusal *refusal)
                         lose(dlock, refusal->reason);
                         return;
                 }
-                link_fail(dlock, true, "%s", refusal->reason);
+                link_fail(dlock, LINK_DOWN, "%s", refusal->reason);
                 return;
         case WIRE_REFUSAL_VERSION:
-                link_fail(dlock, true, "%s", refusal->reason);
+                link_fail(dlock, LINK_WRONG, "%s", refusal->reason);
                 return;
         case WIRE_REFUSAL_BUSY:
         case WIRE_REFUSAL_STOPPING:
@@ -419,9 +425,16 @@ static bool take_frame(struct dlock *dlock, const struct wire_frame *frame)
         return answer_take(dlock, frame);
 }
 
+static void fail_strange(struct dlock *dlock, bool is_peer_port)
+{
+        if (dlock->link.state != LINK_GREETING)
+                link_fail(dlock, LINK_DOWN, "%s", strange);
+        else
+                link_fail(dlock, LINK_WRONG, "%s", is_peer_port ? wrong_port : strange);
+}
+
 static void take_frames(struct dlock *dlock)
 {
-        static const char strange[] = "does not speak the dlock protocol";
         struct link *link = &dlock->link;
         struct wire_frame frame;
 
@@ -431,14 +444,14 @@ static void take_frames(struct dlock *dlock)
                         return;
                 case WIRE_FRAME_TOO_LONG:
                 case WIRE_FRAME_MALFORMED:
-                        link_fail(dlock, true, "%s", strange);
+                        fail_strange(dlock, false);
                         return;
                 case WIRE_FRAME_READY:
                         break;
                 }
                 link->in_taken += frame.total;
                 if (!take_frame(dlock, &frame))
-                        link_fail(dlock, true, "%s", strange);
+                        fail_strange(dlock, frame.type == PEER_PORT_REFUSAL);
         }
 }
 
@@ -469,10 +482,10 @@ static void receive(struct dlock *dlock, uint64_t now)
                 if (n < 0 && (errno == EINTR || errno == EAGAIN))
                         return;
                 if (n <= 0) {
-                        /* So does a node at its port for nodes. */
+                        /* So does a node of version 1.0.0 at its port for nodes, but also a proxy whose node restarts. */
                         bool greets = link->state == LINK_GREETING && link->address.kind != ADDRESS_UNIX;
 
-                        lose(dlock, n < 0 ? strerror(errno) : greets ? "closed the connection: expected the port for clients, which is 7401 by default" : "closed the connection");
+                        lose(dlock, n < 0 ? strerror(errno) : greets ? wrong_port : "closed the connection");
                         return;
                 }
                 link->in.size += (size_t)n;
@@ -550,7 +563,7 @@ static void send_to_stranger(struct dlock *dlock, uint64_t now)
         }
         /* It may be the old node on an emptied disk: what it would say of locks is not what this client's cluster says. */
         if (dlock->sent_count == 0 && dlock->pending > 0)
-                link_fail(dlock, false, "is not, or not yet, a member of the cluster");
+                link_fail(dlock, LINK_BUSY, "is not, or not yet, a member of the cluster");
 }
 
 static struct request *next_to_send(const struct dlock *dlock)

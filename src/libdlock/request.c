@@ -31,7 +31,7 @@ struct request *request_new(struct dlock *dlock)
         bytes_clear(&request->holder_bytes);
         bytes_clear(&request->further_bytes);
         request->told[0] = request->kept_reason[0] = 0;
-        request->reason[0] = request->server[0] = request->cluster[0] = 0;
+        request->reason[0] = request->away[0] = request->server[0] = request->cluster[0] = 0;
         return request;
 }
 
@@ -308,7 +308,7 @@ static struct request_list *list_of(struct dlock *dlock, const struct request *r
 /* The first request after a quiet time begins anew, whatever went wrong before it. */
 static void forget_failures(struct dlock *dlock)
 {
-        dlock->failures = 0;
+        dlock->failures = dlock->wrong = 0;
         dlock->down_since = dlock->retry_at = 0;
         dlock->alive = dlock->round_over = false;
         dlock->why[0] = 0;
@@ -323,7 +323,8 @@ int request_enter(struct dlock *dlock, struct request *request, uint64_t deadlin
                 return r;
         if (dlock->pending == 0)
                 forget_failures(dlock);
-        request->id = request_is_own(request) ? RENEWAL_ID | ++dlock->last_renewal : ++dlock->last_id;
+        if (request->id == 0)
+                request->id = request_is_own(request) ? RENEWAL_ID | ++dlock->last_renewal : ++dlock->last_id;
         request->slot = dlock->first_free;
         slot = &dlock->slots[request->slot];
         dlock->first_free = slot->next_free;
@@ -342,9 +343,36 @@ int request_enter(struct dlock *dlock, struct request *request, uint64_t deadlin
         return 0;
 }
 
+/* An earlier copy may have got a place in the queue, and the same request id finds that place. But nodes cannot judge a
+ * sequence number above 1 when they have forgotten its handle. */
+int request_enter_again(struct dlock *dlock, struct request *request, uint64_t deadline)
+{
+        int r = request_enter(dlock, request, deadline);
+        struct slot *slot;
+
+        if (r < 0)
+                return r;
+        request->moves = 0;
+        request->told[0] = 0;
+        if (request->seq > 1 && clock_boottime_ms() - request->first_sent > HANDLE_KEPT_MS)
+                request_forget_copies(request);
+        slot = &dlock->slots[request->slot];
+        if (request->first_sent != 0)
+                *slot = (struct slot){ .request = request, .handle = request->handle, .seq = request->seq };
+        return 0;
+}
+
+void request_forget_copies(struct request *request)
+{
+        request->first_sent = request->last_sent = 0;
+        request->copies = request->moves = 0;
+        request->cancelling = false;
+        request->told[0] = 0;
+}
+
 static int64_t submit(struct dlock *dlock, struct request *request)
 {
-        if (dlock->pending - dlock->renewing - dlock->watching == REQUESTS_MAX)
+        if (dlock->pending - dlock->renewing - dlock->watching >= REQUESTS_MAX)
                 return set_error(dlock, -EAGAIN, "too many requests: %d are already in flight", REQUESTS_MAX);
         if (request_enter(dlock, request, clock_boottime_ms() + request->timeout_ms) < 0)
                 return set_error(dlock, -ENOMEM, "out of memory");
@@ -487,9 +515,7 @@ void request_found(struct dlock *dlock, struct request *request, uint64_t token)
         requeue(dlock, request);
         request->finding = false;
         request->token = token;
-        request->first_sent = request->last_sent = 0;
-        request->copies = request->moves = 0;
-        request->told[0] = 0;
+        request_forget_copies(request);
 }
 
 /* --- the end --- */
@@ -556,7 +582,7 @@ void request_answer(struct dlock *dlock, struct request *request, enum dlock_out
         TAILQ_INSERT_TAIL(&dlock->answered, request, link);
 }
 
-struct request *request_of_id(struct dlock *dlock, uint64_t id)
+struct request *request_of_id(const struct dlock *dlock, uint64_t id)
 {
         for (uint32_t i = 0; i < dlock->slot_count; i++)
                 if (dlock->slots[i].request && dlock->slots[i].request->id == id)
@@ -567,12 +593,13 @@ struct request *request_of_id(struct dlock *dlock, uint64_t id)
 static void finish(struct dlock *dlock, struct request *request, enum dlock_outcome outcome)
 {
         settle_request_id(dlock, request, outcome);
-        fill_answer(request, outcome);
         leave(dlock, request);
         if (!request_is_own(request)) {
-                TAILQ_INSERT_TAIL(&dlock->answered, request, link);
+                if (!wait_for_cluster(dlock, request, outcome))
+                        request_answer(dlock, request, outcome);
                 return;
         }
+        fill_answer(request, outcome);
         (request->hold ? hold_take_answer : request->listener ? hold_take_news : request->watch ? watch_take_answer : wait_take_answer)(request);
         request_free(dlock, request);
 }
@@ -649,10 +676,11 @@ static void finish_without_answer(struct dlock *dlock, struct request *request)
                 request_finish(dlock, request, DLOCK_UNKNOWN, "it may have happened or not, and no server could answer: %s", why);
 }
 
-/* When the request ends without an answer: at the end of its patience, or when it could be sent again no more. */
+/* When the request ends without an answer: at the end of its patience, or when it could be sent again no more. A wait
+ * can always be sent again: if the nodes have forgotten it, it gets a new place in the queue. */
 static uint64_t end_of(const struct request *request)
 {
-        if (!request->on_wire && request->first_sent && request_acts(request))
+        if (!request->on_wire && request->first_sent && request_acts(request) && request->wait_ms == 0)
                 return MIN(request->deadline, request->first_sent + LIMIT_RESEND_MS);
         return request->deadline;
 }

@@ -5,10 +5,14 @@
  * what becomes of it:
  *
  *   granted          the answer is yes, with the lease; or, when no lease was asked for, after the hold is made one that lasts
- *   out of patience, given up, in vain (once in a period), or too late to count on the lease
+ *   out of patience, given up, in vain (once in a period)
  *                    the waiter is given up by its id, whatever has become of it by then: it has the lock neither way
  *
- * The request that the user made is on no list meanwhile; what is asked for it are requests of their own. */
+ * The request that the user made is on no list meanwhile; what is asked for it are requests of their own.
+ *
+ * A cluster that is away ends no wait. A request that got no answer is sent again under its request id. A new leader
+ * treats the lease of a waiter as just renewed (T4), so the waiter keeps its place. If the lease has expired all the same,
+ * the request is sent as a new one. The caller is told of a grant only when the lease was renewed recently. */
 #include <errno.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -23,7 +27,14 @@
 /* From one question to the next, at the least. */
 #define AGAIN_MS 500
 
-enum wait_state { ASKING, LEAVING, KEEPING, ENDED };
+enum wait_state {
+        RESTING,                             /* it has no place in the queue, and the user's request is sent again at next_try */
+        ASKING,
+        RENEWING,                            /* granted, but the lease must be renewed first */
+        LEAVING,
+        KEEPING,
+        ENDED,
+};
 
 struct waiting {
         TAILQ_ENTRY(waiting) link;
@@ -92,6 +103,17 @@ static void end(struct waiting *waiting, enum dlock_outcome outcome)
         plan(waiting, 0);
 }
 
+static bool goes_on(const struct dlock *dlock, const struct request *asked, uint64_t now)
+{
+        return asked->wait_ms > 0 && !asked->given_up && now < asked->wait_until && !servers_are_wrong(dlock);
+}
+
+/* A lease that ends before its deadline was ended on purpose, such as by an operator. */
+static bool may_have_expired(const struct waiting *waiting, uint64_t now)
+{
+        return waiting->hold && now >= dlock_hold_get_deadline(waiting->hold);
+}
+
 /* --- asking --- */
 
 static void ask(struct waiting *waiting, uint64_t now)
@@ -126,7 +148,32 @@ static void go_on(struct waiting *waiting, enum wait_state state, uint64_t now)
         plan(waiting, 0);
 }
 
+/* The waiter is gone. True: its lease may have expired, so the request is sent as a new one. */
+static bool queue_again(struct waiting *waiting, uint64_t now)
+{
+        struct request *asked = waiting->asked;
+
+        if (!may_have_expired(waiting, now) || !goes_on(waiting->dlock, asked, now))
+                return false;
+        request_forget_copies(asked);
+        asked->answer = (struct dlock_answer){ .outcome = DLOCK_NO };
+        go_on(waiting, RESTING, now);
+        return true;
+}
+
 /* --- answers --- */
+
+static void tell_grant(struct waiting *waiting)
+{
+        struct dlock_answer *answer = &waiting->asked->answer;
+
+        if (waiting->hold) {
+                answer->session = waiting->waiter;
+                answer->deadline_ms = dlock_hold_get_deadline(waiting->hold);
+                answer->ttl_ms = waiting->asked->ttl_ms;
+        }
+        end(waiting, DLOCK_YES);
+}
 
 static void be_granted(struct waiting *waiting, const struct request *told, uint64_t now)
 {
@@ -142,18 +189,13 @@ static void be_granted(struct waiting *waiting, const struct request *told, uint
                 answer->index = told->answer.index;
                 (void)strcpy(asked->server, told->server);
         }
-        if (waiting->hold && dlock_hold_get_state(waiting->hold) == DLOCK_LOST) {
-                explain(waiting, "granted as %llu, but the answer came so late that the lease may have expired", (unsigned long long)answer->token);
-                go_on(waiting, LEAVING, now);
-        } else if (waiting->hold && asked->keeps) {
+        if (asked->keeps) {
                 go_on(waiting, KEEPING, now);
+        } else if (waiting->hold && dlock_hold_get_state(waiting->hold) != DLOCK_HELD) {
+                go_on(waiting, RENEWING, now);
+                hold_hurry(waiting->hold);
         } else {
-                if (waiting->hold) {
-                        answer->session = waiting->waiter;
-                        answer->deadline_ms = dlock_hold_get_deadline(waiting->hold);
-                        answer->ttl_ms = asked->ttl_ms;
-                }
-                end(waiting, DLOCK_YES);
+                tell_grant(waiting);
         }
 }
 
@@ -162,7 +204,8 @@ static void be_refused(struct waiting *waiting, const struct request *told, uint
         explain(waiting, "%s", told->reason);
         (void)strcpy(waiting->asked->server, told->server);
         if (told->answer.token == 0) {
-                end(waiting, DLOCK_NO);
+                if (!queue_again(waiting, now))
+                        end(waiting, DLOCK_NO);
                 return;
         }
         waiting->in_vain = true;
@@ -183,6 +226,11 @@ static void take_ask(struct waiting *waiting, const struct request *told, uint64
         case DLOCK_UNREACHABLE:
         case DLOCK_REJECTED:
         case DLOCK_REENTERED:
+                if (servers_are_wrong(waiting->dlock)) {
+                        explain(waiting, "%s", told->reason);
+                        end(waiting, waiting->hold ? DLOCK_UNREACHABLE : DLOCK_UNKNOWN);
+                        return;
+                }
                 /* A node that has no news says so at the end of the patience that it was given. One that says so at once is not asked all the time. */
                 plan(waiting, waiting->next_try);
                 return;
@@ -199,12 +247,22 @@ static void take_leave(struct waiting *waiting, const struct request *told)
         end(waiting, certain ? DLOCK_NO : DLOCK_UNKNOWN);
 }
 
-static void take_keep(struct waiting *waiting, const struct request *told)
+/* A keep can be repeated, also after it has taken effect. */
+static void take_keep(struct waiting *waiting, const struct request *told, uint64_t now)
 {
+        bool is_answered = told->answer.outcome != DLOCK_UNKNOWN && told->answer.outcome != DLOCK_UNREACHABLE;
+
+        if (!is_answered && goes_on(waiting->dlock, waiting->asked, now)) {
+                waiting->until = MAX(now, waiting->next_try) + waiting->asked->timeout_ms;
+                plan(waiting, waiting->next_try);
+                return;
+        }
         if (told->answer.outcome == DLOCK_NO)
                 explain(waiting, "granted as %llu, but the hold ended before it could be made permanent", (unsigned long long)waiting->asked->answer.token);
         else
                 explain(waiting, "%s", told->reason);
+        if (told->answer.outcome == DLOCK_NO && queue_again(waiting, now))
+                return;
         if (told->answer.outcome == DLOCK_NO)
                 waiting->asked->answer.token = 0;
         end(waiting, told->answer.outcome == DLOCK_YES || told->answer.outcome == DLOCK_NO ? told->answer.outcome : DLOCK_UNKNOWN);
@@ -224,8 +282,10 @@ void wait_take_answer(struct request *told)
                 take_leave(waiting, told);
                 return;
         case KEEPING:
-                take_keep(waiting, told);
+                take_keep(waiting, told, now);
                 return;
+        case RESTING:
+        case RENEWING:
         case ENDED:
                 return;
         }
@@ -239,22 +299,56 @@ static void leave(struct waiting *waiting, uint64_t now, const char *why)
         go_on(waiting, LEAVING, now);
 }
 
-static void turn(struct waiting *waiting, uint64_t now)
+static bool has_place(const struct waiting *waiting)
 {
-        if (waiting->state == ASKING && waiting->hold && dlock_hold_get_state(waiting->hold) == DLOCK_LOST) {
-                char why[ERROR_BYTES];
+        return waiting->state == ASKING || waiting->state == RENEWING;
+}
 
-                (void)snprintf(why, sizeof(why), "the wait ended, because its lease was not renewed in time: %s", dlock_hold_get_reason(waiting->hold));
-                leave(waiting, now, why);
-        } else if (waiting->state == ASKING && now >= waiting->until) {
+static void look_at_place(struct waiting *waiting, uint64_t now)
+{
+        enum dlock_hold_state lease = waiting->hold ? dlock_hold_get_state(waiting->hold) : DLOCK_HELD;
+
+        if (lease == DLOCK_LOST) {
+                explain(waiting, "the wait ended: %s", dlock_hold_get_reason(waiting->hold));
+                if (!queue_again(waiting, now))
+                        go_on(waiting, LEAVING, now);
+        } else if (waiting->state == RENEWING && lease == DLOCK_HELD) {
+                tell_grant(waiting);
+        } else if (now >= waiting->asked->wait_until) {
                 waiting->timed_out = true;
                 leave(waiting, now, "not granted in time");
+        } else {
+                plan(waiting, waiting->asked->wait_until);
         }
-        if (!waiting->request && now >= waiting->next_try)
+}
+
+static void rest(struct waiting *waiting, uint64_t now)
+{
+        struct request *asked = waiting->asked;
+        uint64_t last = MAX(asked->wait_until, now + AGAIN_MS), deadline = MIN(now + asked->timeout_ms, last);
+
+        if (!asked->given_up && now < waiting->next_try) {
+                plan(waiting, waiting->next_try);
+        } else if (asked->given_up || request_enter_again(waiting->dlock, asked, deadline) < 0) {
+                end(waiting, asked->answer.outcome);
+        } else {
+                (void)forget(waiting);
+        }
+}
+
+static void turn(struct waiting *waiting, uint64_t now)
+{
+        if (has_place(waiting))
+                look_at_place(waiting, now);
+        if (waiting->state == RESTING) {
+                rest(waiting, now);
+                return;
+        }
+        if (waiting->request || waiting->state == RENEWING || waiting->state == ENDED)
+                return;
+        if (now >= waiting->next_try)
                 ask(waiting, now);
-        if (waiting->state == ASKING)
-                plan(waiting, waiting->until);
-        if (!waiting->request)
+        else
                 plan(waiting, waiting->next_try);
 }
 
@@ -280,7 +374,7 @@ void waits_turn(struct dlock *dlock, uint64_t now)
 static void on_hold(struct dlock_hold *hold, enum dlock_hold_state state, void *userdata)
 {
         (void)hold;
-        if (state == DLOCK_LOST)
+        if (state != DLOCK_AT_RISK)
                 plan(userdata, 0);
 }
 
@@ -290,7 +384,7 @@ static int renew_own(struct waiting *waiting)
         const struct request *asked = waiting->asked;
         const struct dlock_answer answer = { .outcome = DLOCK_YES, .session = waiting->waiter, .deadline_ms = wait_deadline_of(asked), .ttl_ms = asked->ttl_ms };
 
-        return asked->session == 0 ? hold_new(&waiting->hold, waiting->dlock, &answer, 0, false, on_hold, waiting) : 0;
+        return asked->session == 0 ? hold_new(&waiting->hold, waiting->dlock, &answer, 0, true, on_hold, waiting) : 0;
 }
 
 bool wait_begin(struct dlock *dlock, struct request *asked, uint64_t waiter, const struct request *granted)
@@ -299,13 +393,14 @@ bool wait_begin(struct dlock *dlock, struct request *asked, uint64_t waiter, con
 
         if (!waiting)
                 return false;
-        *waiting = (struct waiting){ .dlock = dlock, .asked = asked, .waiter = waiter, .until = asked->wait_until };
+        *waiting = (struct waiting){ .dlock = dlock, .asked = asked, .state = ASKING, .waiter = waiter, .until = asked->wait_until };
         TAILQ_INSERT_TAIL(&dlock->waits, waiting, link);
         if (renew_own(waiting) < 0) {
                 (void)forget(waiting);
                 return false;
         }
         request_detach(dlock, asked);
+        asked->away[0] = 0;
         plan(waiting, 0);
         if (granted) {
                 be_granted(waiting, granted, clock_boottime_ms());
@@ -318,14 +413,47 @@ bool wait_begin(struct dlock *dlock, struct request *asked, uint64_t waiter, con
         return true;
 }
 
-const char *dlock_get_wait_reason(const struct dlock *dlock, uint64_t id)
+bool wait_for_cluster(struct dlock *dlock, struct request *asked, enum dlock_outcome outcome)
 {
-        const struct waiting *waiting;
+        uint64_t now = asked->wait_ms > 0 ? clock_boottime_ms() : 0;
+        struct waiting *waiting;
+
+        if ((outcome != DLOCK_UNKNOWN && outcome != DLOCK_UNREACHABLE) || !goes_on(dlock, asked, now))
+                return false;
+        waiting = calloc(1, sizeof(*waiting));
+        if (!waiting)
+                return false;
+        *waiting = (struct waiting){ .dlock = dlock, .asked = asked, .state = RESTING };
+        waiting->next_try = MIN(now + AGAIN_MS, asked->wait_until);
+        TAILQ_INSERT_TAIL(&dlock->waits, waiting, link);
+        plan(waiting, waiting->next_try);
+        /* The details differ from one attempt to the next, and callers print each new reason. */
+        if (outcome != asked->answer.outcome)
+                (void)strcpy(asked->away, asked->reason);
+        asked->answer.outcome = outcome;
+        return true;
+}
+
+static struct waiting *find(const struct dlock *dlock, uint64_t id)
+{
+        struct waiting *waiting;
 
         TAILQ_FOREACH(waiting, &dlock->waits, link)
-                if (waiting->state == ASKING && waiting->asked->id == id)
-                        return waiting->asked->reason;
-        return "";
+                if (waiting->state != ENDED && waiting->asked->id == id)
+                        return waiting;
+        return NULL;
+}
+
+const char *dlock_get_wait_reason(const struct dlock *dlock, uint64_t id)
+{
+        const struct waiting *waiting = find(dlock, id);
+        const struct request *asked = waiting ? waiting->asked : request_of_id(dlock, id);
+
+        if (!waiting || waiting->state == RESTING)
+                return asked ? asked->away : "";
+        if (waiting->state != LEAVING && waiting->hold && hold_is_overdue(waiting->hold))
+                return "no node with a majority answers";
+        return waiting->state == ASKING ? asked->reason : "";
 }
 
 int dlock_give_up(struct dlock *dlock, uint64_t id)
@@ -335,16 +463,15 @@ int dlock_give_up(struct dlock *dlock, uint64_t id)
 
         if (is_forked(dlock))
                 return -ECHILD;
-        TAILQ_FOREACH(waiting, &dlock->waits, link)
-                if (waiting->state != ENDED && waiting->asked->id == id) {
-                        if (waiting->state == ASKING)
-                                leave(waiting, clock_boottime_ms(), "the wait was given up");
-                        return 0;
-                }
-        request = request_of_id(dlock, id);
-        if (!request || request->wait_ms == 0)
+        waiting = find(dlock, id);
+        request = waiting ? waiting->asked : request_of_id(dlock, id);
+        if (!request || (!waiting && request->wait_ms == 0))
                 return set_error(dlock, -ENOENT, "no request with this id is waiting for a lock");
         request->given_up = true;
+        if (waiting && has_place(waiting))
+                leave(waiting, clock_boottime_ms(), "the wait was given up");
+        if (waiting)
+                plan(waiting, 0);
         return 0;
 }
 

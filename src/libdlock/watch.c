@@ -208,7 +208,7 @@ static void doubt_server(struct dlock *dlock, const struct request *request)
 
         if (request->operation == DLOCK_OP_WATCH && answer->outcome == DLOCK_YES && answer->count == 0 && dlock->servers.found_count > 1 &&
             (answer->leader_age_ms < 0 || answer->leader_age_ms > STALE_MS) && dlock->link.state == LINK_READY)
-                link_fail(dlock, false, "has not heard from a leader lately");
+                link_fail(dlock, LINK_BUSY, "has not heard from a leader lately");
 }
 
 void watch_take_answer(struct request *request)
