@@ -1,0 +1,101 @@
+"""A wait lasts while the cluster is away. Without a wait, the timeout is the limit, and what cannot get better fails at once."""
+import contextlib
+import json
+import signal
+import subprocess
+import threading
+import time
+
+from kinds import takes_long
+from nodes import DLOCKCTL, PATIENCE, Cluster, wait_until
+from test_run import UNKNOWN, Run, environment_of
+from test_tool import tool
+
+
+@contextlib.contextmanager
+def started(cluster, *arguments):
+    options = {"stdin": subprocess.DEVNULL, "stdout": subprocess.PIPE, "stderr": subprocess.PIPE, "text": True}
+    with subprocess.Popen([DLOCKCTL, *arguments], env=environment_of(cluster), **options) as process:
+        try:
+            yield process
+        finally:
+            process.kill()
+
+
+def queue_of(cluster, lock="x"):
+    status, out, _ = tool(cluster, "--json", "show", "--consistent", lock)
+    return [row["waiter"] for row in json.loads(out)["queue"] or []] if status == 0 else []
+
+
+def wait_for_queue(cluster, count):
+    return wait_until(lambda: len(queue := queue_of(cluster)) == count and queue, f"{count} clients wait")
+
+
+def expect_line(process, text):
+    timer = threading.Timer(PATIENCE, process.kill)
+    timer.start()
+    line = process.stderr.readline()
+    timer.cancel()
+    assert text in line, line
+
+
+def test_a_wait_begins_before_any_node_is_there():
+    with Cluster(followers=0) as cluster:
+        cluster.leader.stop()
+        with Run(cluster, "--wait", "x", "echo", "ran") as job, started(cluster, "lock", "--wait=1h", "y") as lock:
+            for process in (job.process, lock):
+                expect_line(process, "dlockctl: waiting: no server could be reached")
+            cluster.leader.start()
+            assert job.finish()[:2] == (0, "ran\n")
+            assert lock.wait(PATIENCE) == 0
+
+
+def test_a_waiter_whose_lease_expired_queues_again():
+    with Cluster(followers=0) as cluster:
+        assert tool(cluster, "lock", "x")[0] == 0
+        with started(cluster, "--client", "other", "lock", "--wait", "--ttl", "1s", "--lock-delay", "0", "x") as lock:
+            before = wait_for_queue(cluster, 1)
+            lock.send_signal(signal.SIGSTOP)
+            wait_until(lambda: not queue_of(cluster), "the lease expires")
+            lock.send_signal(signal.SIGCONT)
+            assert wait_for_queue(cluster, 1) > before
+            assert tool(cluster, "unlock", "x")[0] == 0
+            assert lock.wait(PATIENCE) == 0
+
+
+@takes_long
+def test_waiters_keep_their_places_through_a_long_outage():
+    with Cluster() as cluster, contextlib.ExitStack() as stack:
+        assert tool(cluster, "lock", "x")[0] == 0
+        commands = [("run", "--wait", "x", "true"), ("run", "--wait=1h", "x", "true"), ("--client", "other", "lock", "--wait", "x"), ("hold", "x")]
+        waiters = []
+        for command in commands:
+            waiters.append(stack.enter_context(started(cluster, *command)))
+            before = wait_for_queue(cluster, len(waiters))
+        for node in cluster.nodes[:-1]:
+            node.kill()
+        late = stack.enter_context(started(cluster, "run", "--wait", "y", "true"))
+        # Longer than a lease of 30 s and a timeout together: first without a majority, then without a node.
+        time.sleep(45)
+        cluster.nodes[-1].kill()
+        time.sleep(25)
+        assert [waiter.poll() for waiter in (*waiters, late)] == [None] * 5
+        for node in cluster.nodes:
+            node.start()
+        assert wait_for_queue(cluster, 4) == before
+        assert tool(cluster, "unlock", "x")[0] == 0
+        assert [waiter.wait(PATIENCE) for waiter in (*waiters[:3], late)] == [0] * 4
+        assert tool(cluster, "--client", "other", "unlock", "x")[0] == 0
+        assert waiters[3].stdout.readline().startswith("x: held")
+
+
+@takes_long
+def test_without_a_majority_the_timeout_is_the_limit():
+    with Cluster() as cluster:
+        for node in cluster.followers:
+            node.kill()
+        for command in (("run", "x", "true"), ("hold", "--try", "x")):
+            begin = time.monotonic()
+            status = tool(cluster, *command, server=cluster.leader.address)[0]
+            took = time.monotonic() - begin
+            assert status == UNKNOWN and took < 11.5, (command, status, took)
