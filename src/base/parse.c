@@ -100,9 +100,10 @@ bool parse_duration_ms(const char *text, uint64_t *ret_ms)
 
         text = skip_spaces(text);
         do {
-                uint64_t number, part, whole, ms, larger = unit;
+                uint64_t number = 0, part, whole, ms, larger = unit;
 
-                if (!take_digits(&text, &number) || !take_fraction(&text, &part, &whole))
+                /* ".5" is a number, but "1s.5ms" is a slip. */
+                if (((*text != '.' || larger != UINT64_MAX) && !take_digits(&text, &number)) || !take_fraction(&text, &part, &whole))
                         return false;
                 text = skip_spaces(text);
                 unit = take_unit(&text);
