@@ -144,6 +144,7 @@ struct dlock {
         struct link link;
         struct address shunned;              /* that was silent while a renewal waited, and is passed over once; no host: none */
 
+        bool was_welcomed;                   /* by a node, ever */
         bool client_known, client_assign, cluster_read, cluster_kept, submitted;
         struct client_id client;
         char client_text[LIMIT_CLIENT_ID_BYTES + 1];
@@ -183,6 +184,7 @@ struct dlock {
         unsigned wrong;                      /* the last attempts, which met something that is no server for this client */
         uint64_t down_since, retry_at;
         bool alive;                          /* in this round somebody was there, but could not help */
+        bool lacks_socket;                   /* the last attempt found no socket on this host */
         bool round_over;                     /* and the next failure begins another */
         bool fresh;                          /* something was submitted since the last turn */
         char why[ERROR_BYTES];
@@ -367,6 +369,8 @@ void link_close(struct dlock *dlock);
 enum link_failure {
         LINK_BUSY,                           /* a node is there, but cannot help now */
         LINK_DOWN,                           /* no node is there, but one may be starting */
+        LINK_NO_SOCKET,                      /* the same, on this host */
+        LINK_ODD_PATH,                       /* the same, and the path may be mistyped: no wait goes on for it */
         LINK_WRONG,                          /* what is there will never serve this client */
 };
 /* The next server is tried. */

@@ -73,7 +73,7 @@ static void end_round(struct dlock *dlock, uint64_t now)
         uint64_t pause = rounds < PAUSE_DOUBLINGS ? (uint64_t)PAUSE_MS << rounds : PAUSE_MS_MAX;
 
         pause = MIN(pause, (uint64_t)dlock->hold_tenth);
-        if (servers_are_wrong(dlock) || (!dlock->alive && now - dlock->down_since >= DOWN_MS))
+        if ((servers_are_wrong(dlock) && !dlock->lacks_socket) || (!dlock->alive && now - dlock->down_since >= DOWN_MS))
                 request_give_up(dlock);
         dlock->retry_at = now + pause + random_u64() % (pause / 4);
         dlock->alive = false;
@@ -89,7 +89,8 @@ void link_fail(struct dlock *dlock, enum link_failure failure, const char *forma
         va_start(values, format);
         (void)vsnprintf(text, sizeof(text), format, values);
         va_end(values);
-        dlock->wrong = failure == LINK_WRONG ? dlock->wrong + 1 : 0;
+        dlock->wrong = failure == LINK_WRONG || failure == LINK_ODD_PATH ? dlock->wrong + 1 : 0;
+        dlock->lacks_socket = failure == LINK_NO_SOCKET || failure == LINK_ODD_PATH;
         note_failure(dlock, text);
         request_requeue_sent(dlock);
         link_close(dlock);
@@ -206,6 +207,15 @@ static int open_tcp(struct link *link)
         return r;
 }
 
+static enum link_failure failure_of(const struct dlock *dlock, int error)
+{
+        if (dlock->link.address.kind != ADDRESS_UNIX)
+                return LINK_DOWN;
+        if (error != -ENOENT)
+                return error == -EACCES ? LINK_WRONG : LINK_DOWN;
+        return dlock->was_welcomed || servers_is_usual_socket(dlock->link.address.host) ? LINK_NO_SOCKET : LINK_ODD_PATH;
+}
+
 static void opened(struct dlock *dlock, int r, uint64_t now)
 {
         struct link *link = &dlock->link;
@@ -213,7 +223,7 @@ static void opened(struct dlock *dlock, int r, uint64_t now)
         if (r == -EAGAIN) {
                 link_fail(dlock, LINK_BUSY, "too many connections are already waiting there");
         } else if (r < 0) {
-                link_fail(dlock, r == -EACCES ? LINK_WRONG : LINK_DOWN, "%s", strerror(-r));
+                link_fail(dlock, failure_of(dlock, r), "%s", strerror(-r));
         } else if (r > 0) {
                 link->state = LINK_CONNECTING;
                 link->events = 0;
@@ -287,7 +297,7 @@ static void begin(struct dlock *dlock, uint64_t now)
                 }
         }
         if (dlock->servers.found_count == 0) {
-                link_fail(dlock, LINK_DOWN, "there is no socket in " SERVERS_DIRECTORY "; expected dlockd to run on this host, or the address of another host in DLOCK_SERVER or " SERVERS_INI_PATH);
+                link_fail(dlock, LINK_NO_SOCKET, "there is no socket in " SERVERS_DIRECTORY "; expected dlockd to run on this host, or the address of another host in DLOCK_SERVER or " SERVERS_INI_PATH);
                 return;
         }
         link->address = *choose(dlock);
@@ -366,6 +376,8 @@ static void on_welcome(struct dlock *dlock, const struct wire_welcome *welcome)
         if (member)
                 watches_meet_cluster(dlock);
         dlock->wrong = 0;
+        dlock->lacks_socket = false;
+        dlock->was_welcomed = true;
         link->state = LINK_READY;
         link->give_up = 0;
 }

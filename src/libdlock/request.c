@@ -654,6 +654,15 @@ static void explain_silence(const struct dlock *dlock, const struct request *req
                 (void)snprintf(why, 2 * ERROR_BYTES, "%s%sno time left to ask", server, *server ? ": " : "");
 }
 
+static void finish_unreachable(struct dlock *dlock, struct request *request, const char *why)
+{
+        char advice[SERVERS_ADVICE_BYTES] = "";
+
+        if (dlock->lacks_socket)
+                servers_advise(&dlock->servers, advice);
+        request_finish(dlock, request, DLOCK_UNREACHABLE, "no server could be reached: %s%s%s", why, *advice ? "; " : "", advice);
+}
+
 static void finish_without_answer(struct dlock *dlock, struct request *request)
 {
         static const char perhaps[] = ": it may have happened or not";
@@ -671,7 +680,7 @@ static void finish_without_answer(struct dlock *dlock, struct request *request)
         else if (!acts && *request->told)
                 request_finish(dlock, request, DLOCK_UNKNOWN, "no server could answer: %s%s", why, strstr(why, request->told + 2) ? "" : request->told);
         else if (request->first_sent == 0 || !acts)
-                request_finish(dlock, request, DLOCK_UNREACHABLE, "no server could be reached: %s", why);
+                finish_unreachable(dlock, request, why);
         else
                 request_finish(dlock, request, DLOCK_UNKNOWN, "it may have happened or not, and no server could answer: %s", why);
 }

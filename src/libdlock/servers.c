@@ -129,13 +129,19 @@ int servers_load(struct servers *servers, const char *path, char error[SERVERS_E
 
 /* --- the sockets that are there --- */
 
+bool servers_is_usual_socket(const char *path)
+{
+        const char *name = basename(path);
+        size_t size = strlen(name);
+
+        if (strcmp(name, "leader.sock") == 0)
+                return true;
+        return strncmp(name, "follower-", 9) == 0 && size > 14 && strcmp(name + size - 5, ".sock") == 0;
+}
+
 static int is_socket_name(const struct dirent *item)
 {
-        size_t size = strlen(item->d_name);
-
-        if (strcmp(item->d_name, "leader.sock") == 0)
-                return 1;
-        return strncmp(item->d_name, "follower-", 9) == 0 && size > 14 && strcmp(item->d_name + size - 5, ".sock") == 0;
+        return servers_is_usual_socket(item->d_name);
 }
 
 /* leader.sock, then follower-2.sock before follower-10.sock. */
@@ -192,6 +198,35 @@ int servers_find(struct servers *servers)
         for (size_t i = 0; r == 0 && i < servers->wanted_count; i++)
                 r = *servers->wanted[i].host ? add_found(servers, &servers->wanted[i]) : add_local(servers);
         return r;
+}
+
+/* --- the nodes that are not there --- */
+
+static int is_node_name(const struct dirent *item)
+{
+        const char *number = item->d_name + strlen("follower-");
+
+        if (strncmp(item->d_name, "follower-", strlen("follower-")) != 0)
+                return strcmp(item->d_name, "leader") == 0;
+        return *number && strlen(number) < 10 && number[strspn(number, "0123456789")] == 0;
+}
+
+/* On a host that has joined a cluster, dlock-leader would make a second one. */
+void servers_advise(const struct servers *servers, char advice[SERVERS_ADVICE_BYTES])
+{
+        struct dirent **items = NULL;
+        int count = scandir(servers->state_directory ? servers->state_directory : SERVERS_STATE_DIRECTORY, &items, is_node_name, versionsort);
+        size_t used = (size_t)snprintf(advice, SERVERS_ADVICE_BYTES, "%s", count > 0 ? "to start the nodes of this host: systemctl start" :
+                                       "for a new cluster, install dlock-server and run: systemctl start dlock-leader");
+
+        for (int i = 0; i < count; i++) {
+                const char *number = strchr(items[i]->d_name, '-');
+
+                if (used + sizeof(" dlock-follower@123456789") <= SERVERS_ADVICE_BYTES)
+                        used += (size_t)snprintf(advice + used, SERVERS_ADVICE_BYTES - used, " dlock-%s%.9s", number ? "follower@" : "leader", number ? number + 1 : "");
+                free(items[i]);
+        }
+        free(items);
 }
 
 void servers_done(struct servers *servers)

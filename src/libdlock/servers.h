@@ -1,6 +1,7 @@
 /* servers.h - which servers there are to ask, from text, file and directory. */
 #pragma once
 
+#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/parse.h"
@@ -9,6 +10,8 @@
 #define SERVERS_INI_PATH "/etc/dlock/client.ini"
 #define SERVERS_MAX 512
 #define SERVERS_ERROR_BYTES 512
+#define SERVERS_ADVICE_BYTES 200
+#define SERVERS_STATE_DIRECTORY "/var/lib/dlock"
 
 /* What was asked for: addresses, and "local" for the sockets of this host. */
 struct servers {
@@ -17,6 +20,7 @@ struct servers {
         struct address *found;               /* local replaced by what is there */
         size_t found_count, found_capacity;
         const char *directory;               /* where local sockets are */
+        const char *state_directory;         /* where local nodes have their databases */
 };
 
 /* "ADDR[,ADDR...]". 0; -EINVAL with one line in error; -ENOMEM. */
@@ -25,4 +29,8 @@ int servers_set(struct servers *servers, const char *text, char error[SERVERS_ER
 int servers_load(struct servers *servers, const char *path, char error[SERVERS_ERROR_BYTES]);
 /* Fills found, looking for local sockets again. 0 or -ENOMEM. */
 int servers_find(struct servers *servers);
+/* Its name is one that the sockets of nodes have by default. */
+bool servers_is_usual_socket(const char *path);
+/* For a socket that is not there: says how a node of this host is started. */
+void servers_advise(const struct servers *servers, char advice[SERVERS_ADVICE_BYTES]);
 void servers_done(struct servers *servers);

@@ -346,11 +346,35 @@ START_TEST(host_without_a_node_says_what_to_do)
         struct dlock *dlock;
 
         ck_assert_int_eq(dlock_new(&dlock, "local", NULL, 0), 0);
-        dlock->servers.directory = directory;
+        dlock->servers.directory = dlock->servers.state_directory = directory;
         ck_assert_int_eq(dlock_set_timeout(dlock, 50), 0);
         ck_assert_int_eq(dlock_check(dlock, "x", &answer), 0);
         ck_assert_int_eq(answer.outcome, DLOCK_UNREACHABLE);
-        ck_assert_str_eq(answer.reason, "no server could be reached: there is no socket in /run/dlock; expected dlockd to run on this host, or the address of another host in DLOCK_SERVER or /etc/dlock/client.ini");
+        ck_assert_str_eq(answer.reason, "no server could be reached: there is no socket in /run/dlock; expected dlockd to run on this host, or the address of another host in DLOCK_SERVER or /etc/dlock/client.ini; "
+                                        "for a new cluster, install dlock-server and run: systemctl start dlock-leader");
+        dlock_free(dlock);
+}
+END_TEST
+
+START_TEST(host_whose_nodes_are_stopped_names_their_units)
+{
+        static const char *const names[] = { "follower-7", "follower-7.old", "leader" };
+        struct dlock_answer answer;
+        struct dlock *dlock;
+        char path[256];
+
+        for (size_t i = 0; i < 2 + (size_t)_i; i++) {
+                (void)snprintf(path, sizeof(path), "%s/%s", directory, names[i]);
+                ck_assert_int_eq(mkdir(path, 0700), 0);
+        }
+        (void)snprintf(path, sizeof(path), "%s/leader.sock", directory);
+        ck_assert_int_eq(dlock_new(&dlock, path, NULL, 0), 0);
+        dlock->servers.state_directory = directory;
+        ck_assert_int_eq(dlock_set_timeout(dlock, 50), 0);
+        ck_assert_int_eq(dlock_check(dlock, "x", &answer), 0);
+        ck_assert_pstr_eq(strstr(answer.reason, "No such file"),
+                          _i ? "No such file or directory; to start the nodes of this host: systemctl start dlock-follower@7 dlock-leader"
+                             : "No such file or directory; to start the nodes of this host: systemctl start dlock-follower@7");
         dlock_free(dlock);
 }
 END_TEST
@@ -495,6 +519,7 @@ static Suite *suite(void)
         tcase_add_test(c, lists_of_servers_are_read);
         tcase_add_test(c, what_is_no_server_is_refused);
         tcase_add_test(c, host_without_a_node_says_what_to_do);
+        tcase_add_loop_test(c, host_whose_nodes_are_stopped_names_their_units, 0, 2);
         tcase_add_test(c, local_sockets_are_found_leader_first_then_by_number);
         tcase_add_test(c, ini_file_names_servers);
         tcase_add_test(c, ini_file_that_is_not_understood_is_refused_with_its_line);

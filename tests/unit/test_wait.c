@@ -426,6 +426,7 @@ START_TEST(wait_begins_while_no_node_is_there)
 {
         struct wire_request request;
 
+        node_start(0);
         make_handle(1);
         wait_id = submit(kinds[_i].ttl_ms, kinds[_i].session, kinds[_i].wait_ms);
         be_away(HOUR_MS);
@@ -495,6 +496,7 @@ START_TEST(wait_for_a_cluster_ends_at_its_limit_or_when_it_is_given_up)
 {
         uint64_t begin = clock_boottime_ms();
 
+        node_start(0);
         make_handle(1);
         wait_id = submit(TTL_MS, 0, _i ? DLOCK_WAIT_FOREVER : 60000);
         be_away(59000);
