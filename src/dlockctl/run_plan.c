@@ -98,6 +98,31 @@ static bool make_shared(struct run_plan *plan)
         return true;
 }
 
+/* "run my backup -- backup.sh" takes backup for the command. Returns where "--" is, if words of a name may stand before it; else 0. */
+static size_t count_name_words(char **operands)
+{
+        for (size_t i = 1; operands[i] && !strpbrk(operands[i], "/'"); i++)
+                if (operands[i][0] == '-')
+                        return strcmp(operands[i], "--") == 0 && i > 1 && operands[i + 1] ? i : 0;
+        return 0;
+}
+
+/* problem: of spawn_look_up. */
+static int refuse_command(char **operands, int problem)
+{
+        size_t words = count_name_words(operands), used = 0;
+        const char *command = operands[1];
+        char name[2 * DLOCK_NAME_MAX] = "";
+
+        for (size_t i = 0; i < words && used < sizeof(name); i++)
+                used += (size_t)snprintf(name + used, sizeof(name) - used, "%s%s", i > 0 ? " " : "", operands[i]);
+        if (words > 0)
+                return tool_fail((int)run_exit_of(problem), "%s cannot be run: %s; expected quotes around a lock name with spaces: '%s'",
+                                 command, strerror(problem), name);
+        return tool_fail((int)run_exit_of(problem), "%s cannot be run: %s%s", command, strerror(problem),
+                         problem == ENOENT && strchr(command, ' ') ? "; expected the command without quotes, or after sh -c" : "");
+}
+
 int run_make_plan(struct run_plan *plan, const struct tool *tool, char **operands)
 {
         struct sigaction child;
@@ -117,8 +142,7 @@ int run_make_plan(struct run_plan *plan, const struct tool *tool, char **operand
         /* After the lock was granted, this would use up the period of --once-per for all hosts. */
         code = spawn_look_up(plan->command[0], program);
         if (code < 0)
-                return tool_fail((int)run_exit_of(-code), "%s cannot be run: %s%s", plan->command[0], strerror(-code),
-                                 code == -ENOENT && strchr(plan->command[0], ' ') ? "; expected the command without quotes, or after sh -c" : "");
+                return refuse_command(operands, -code);
         if (!make_shared(plan))
                 return tool_fail(LEASE_EXIT_FAILED, "%s", strerror(errno));
         (void)sigaction(SIGCHLD, NULL, &child);

@@ -79,7 +79,7 @@ START_TEST(run_takes_the_options_of_flock)
                 cli_failed(7, "job is held by");
                 cli_asked("preempt job client=new ttl=30000 delay=8500\nshow job\n");
         }
-        cli_run("run -w 0.5 -E 7 job true", QUEUED, { .to = WIRE_AWAIT }, TO(RELEASE, YES, .token = 9), SHOWN());
+        cli_run("run -w .5 -E 7 job true", QUEUED, { .to = WIRE_AWAIT }, TO(RELEASE, YES, .token = 9), SHOWN());
         cli_failed(7, "job is held by");
 }
 END_TEST
@@ -132,6 +132,8 @@ START_TEST(command_that_is_not_there_is_told_before_the_lock_is_asked_for)
         cli_run("run -E 0 --once-per 20h job /not/installed");
         cli_failed(127, "/not/installed cannot be run: No such file or directory");
         cli_asked("");
+        cli_run("run my nightly backup -- backup.sh");
+        cli_failed(127, "nightly cannot be run: No such file or directory; expected quotes around a lock name with spaces: 'my nightly backup'");
         cli_run("run job 'echo hi'");
         cli_failed(127, "echo hi cannot be run: No such file or directory; expected the command without quotes, or after sh -c");
         cli_asked("");
