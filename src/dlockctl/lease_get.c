@@ -4,6 +4,7 @@
 #include <stdarg.h>
 #include <string.h>
 
+#include "callers.h"
 #include "lease.h"
 
 /* For questions whose answer is only printed. */
@@ -250,6 +251,10 @@ int lease_get(struct lease *lease, uint64_t wait_ms, struct dlock_answer *ret_an
         uint64_t end_ms = lease_now_ms() + (tool->timeout_ms ? tool->timeout_ms : DLOCK_TIMEOUT_DEFAULT);
         int r;
 
+        if (callers_block(tool, lease->dlock, lease->lock, wait_ms)) {
+                conclude(lease, LEASE_EXIT_HELD, "%s", "");
+                return -EDEADLK;
+        }
         lease->unwanted = false;
         lease->at_begin = lease->runs && tool->period_ms != 0;
         if (lease->at_begin)

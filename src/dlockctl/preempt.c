@@ -6,6 +6,7 @@
 #include <sys/signalfd.h>
 #include <unistd.h>
 
+#include "callers.h"
 #include "keeper.h"
 #include "spawn.h"
 #include "waiting.h"
@@ -333,6 +334,7 @@ static bool is_command(const struct tool *tool, const char *word)
 int command_preempt(struct tool *tool, char **operands)
 {
         struct tool_question question = { .call = ask, .print = print_answer, .put_json = put_answer };
+        bool waits = tool->wait_ms > 0;
         int code = tool->hold_for ? keeper_begin(&keeper, tool, operands[0]) : 0;
 
         if (code)
@@ -348,9 +350,15 @@ int command_preempt(struct tool *tool, char **operands)
                 return tool_fail(EXIT_USAGE, "invalid --lock-delay: expected a lease, with --ttl TIME");
         for (char **further = operands + 1; *further; further++)
                 tool_add_lock(tool, *further);
+        code = tool_open(tool);
+        if (code)
+                return code;
+        /* The refusal is then that of a request that does not wait. */
+        if (callers_block(tool, tool->dlock, operands[0], tool->wait_ms))
+                tool->wait_ms = 0;
         code = tool_ask(tool, operands[0], &question);
         /* Someone who waited was told already, and several locks can have several holders. */
-        if (code == EXIT_NO && tool->wait_ms == 0 && tool->further_count == 0)
+        if (code == EXIT_NO && !waits && tool->further_count == 0)
                 waiting_tell_holder(tool, operands[0]);
         return code;
 }

@@ -96,6 +96,16 @@ bool tree_is_busy(pid_t pid)
         return rest && (*rest == 'R' || *rest == 'D');
 }
 
+bool tree_is_below(pid_t pid, pid_t ancestor)
+{
+        struct tree_process process;
+
+        for (; pid > 0 && look(pid, &process); pid = process.parent)
+                if (process.parent == ancestor)
+                        return ancestor > 0;
+        return false;
+}
+
 /* The children of one thread. The kernel may leave out some while others end. */
 static void list_children_of_thread(pid_t parent, const char *thread, struct tree_list *list)
 {

@@ -33,6 +33,8 @@ struct tree {
 
 /* It runs, is ready to run, or waits for a disk. False also if there is no such process. */
 bool tree_is_busy(pid_t pid);
+/* The first process is a descendant of the second. */
+bool tree_is_below(pid_t pid, pid_t ancestor);
 
 /* From now on this process adopts orphans. Its present children do not belong to the tree. 0; -ENOSYS: /proc is not mounted; -errno of prctl(2). */
 int tree_begin(struct tree *tree);

@@ -1,0 +1,93 @@
+#include "callers.h"
+
+#include <limits.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "tree.h"
+
+/* The holds that callers have of one lock. */
+struct held {
+        uint32_t count;
+        uint32_t slots;                      /* as in struct dlock_row */
+        uint32_t waiting;
+};
+
+/* A process can have the environment of a run without being below it. That can be seen only on the host of the run. */
+static bool is_caller(const struct dlock_row *row)
+{
+        char host[HOST_NAME_MAX + 1];
+
+        return gethostname(host, sizeof(host)) < 0 || strcmp(host, row->host) != 0 || tree_is_below(getpid(), (pid_t)row->pid);
+}
+
+/* The run may have ended. Then nobody holds the lock under its token. */
+static void count_hold(struct dlock *dlock, const char *lock, uint64_t token, struct held *held)
+{
+        const struct dlock_request request = {
+                .operation = DLOCK_OP_SHOW, .lock = lock, .after_token = token - 1, .limit = 1, .consistent = 1,
+        };
+        struct dlock_answer answer;
+
+        if (dlock_ask(dlock, &request, &answer) < 0 || answer.outcome != DLOCK_YES)
+                return;
+        if (answer.rows->token == token && is_caller(answer.rows))
+                *held = (struct held){ held->count + 1, answer.rows->slots, answer.rows->waiting };
+}
+
+/* Each line of DLOCK_HELD is a token, a space and a name. */
+static struct held find_held(struct dlock *dlock, const char *lock)
+{
+        struct held held = { 0 };
+        size_t size = strlen(lock);
+
+        for (const char *line = getenv("DLOCK_HELD"), *end; line && *line; line = *end ? end + 1 : end) {
+                const char *name = line + strspn(line, "0123456789");
+                uint64_t token = strtoull(line, NULL, 10);
+
+                end = strchrnul(line, '\n');
+                if (token != 0 && *name == ' ' && (size_t)(end - name) == size + 1 && memcmp(name + 1, lock, size) == 0)
+                        count_hold(dlock, lock, token, &held);
+        }
+        return held;
+}
+
+/* H2: a request that could share the lock does not pass a waiter that cannot. */
+static bool has_other_waiter(struct dlock *dlock, const char *lock, uint32_t slots)
+{
+        struct dlock_request request = { .operation = DLOCK_OP_QUEUE, .lock = lock, .consistent = 1 };
+        struct dlock_answer answer;
+
+        while (dlock_ask(dlock, &request, &answer) == 0 && answer.outcome == DLOCK_YES) {
+                for (size_t i = 0; i < answer.count; i++)
+                        if (answer.rows[i].slots != slots)
+                                return true;
+                if (!answer.more)
+                        break;
+                request.after_token = answer.rows[answer.count - 1].token;
+        }
+        return false;
+}
+
+bool callers_block(const struct tool *tool, struct dlock *dlock, const char *lock, uint64_t wait_ms)
+{
+        const char *name;
+
+        for (size_t i = 0; wait_ms > 0 && (name = tool_lock_of(tool, lock, i)); i++) {
+                struct held held = find_held(dlock, name);
+                const char *why = NULL;
+
+                if (held.count == 0)
+                        continue;
+                if (held.slots == 0 || held.slots != tool->slots || held.count >= held.slots)
+                        why = "it releases the lock only after this command has ended";
+                else if (wait_ms == DLOCK_WAIT_FOREVER && held.waiting > 0 && has_other_waiter(dlock, name, held.slots))
+                        why = "this command would wait behind a client that waits for that run";
+                if (why) {
+                        (void)tool_fail(0, "%s: your own caller holds it, a dlockctl run: %s", name, why);
+                        return true;
+                }
+        }
+        return false;
+}
