@@ -136,8 +136,14 @@ def test_nobody_waits_for_itself():
             other.join()
             with dlock.lock("r", shared=True):
                 refused("r", shared=True)
+            with dlock.lock("a", slots=2), dlock.lock("a", slots=2, wait=True):
+                refused("a", slots=2)
+            held = dlock.lock("a").acquire()
+            refused("a")
+            held.release()
+            refused("a")
         """)
-        assert lines == [f"{names}: this thread holds a, and would wait for itself" for names in ("a", "b, a", "a")], lines
+        assert lines == [f"{names}: this thread holds a, and would wait for itself" for names in ("a", "b, a", "a", "a", "a")], lines
 
 
 def test_a_decorated_function_has_the_lock_until_it_is_finished():

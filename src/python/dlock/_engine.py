@@ -257,7 +257,7 @@ class Hold:
         self._loss: Future[None] = Future()                 # cancelled by a release
         self._release: Future[None] = Future()
         self._user: threading.Thread | None = None          # runs the with statement
-        self._block: threading.Thread | None = None         # the same, until the statement ends, but not if it is an async one
+        self._block: threading.Thread | None = None         # the same, or the caller of acquire, until the release; not of an async statement
         self._names, self._slots = frozenset(names), slots
         if (error := library.dlock_hold_new(ctypes.byref(self._pointer), engine.handle, ctypes.byref(answer), self._stop_ms, None, None)) < 0:
             try:

@@ -100,16 +100,21 @@ class Lock:
         future: Future[Hold] = Future()
         try:
             self._ask(future)
-            return future.result()
+            hold = future.result()
+            hold._block = threading.current_thread()
+            return hold
         except BaseException:
             abandon(future)
             raise
 
     def _expect_others(self, engine: Engine) -> None:
-        """A thread cannot end its own with statements while it waits."""
-        slots = self._request.slots
-        for hold in list(engine.holds) if self._request.wait_ms == _library.WAIT_FOREVER else ():
-            if hold._block is threading.current_thread() and hold._names & set(self._names) and (slots == 0 or hold._slots != slots) and not hold.lost:
+        """A thread cannot release its own locks while it waits."""
+        if self._request.wait_ms != _library.WAIT_FOREVER:
+            return
+        slots, thread = self._request.slots, threading.current_thread()
+        own = [hold for hold in list(engine.holds) if hold._block is thread and hold._names & set(self._names) and not hold.lost]
+        for hold in own:
+            if hold._slots != slots or len(own) >= slots:
                 raise Held(f"{', '.join(self._names)}: this thread holds {hold.lock}, and would wait for itself")
 
     def _ask(self, future: Future[Hold]) -> None:
