@@ -13,6 +13,8 @@
 
 #define CLIENTS_MAX 10000
 #define EVENTS 256
+/* In the place of a client's number. */
+#define SIGNAL_EVENT UINT32_MAX
 /* How often handles are looked at whose descriptors are quiet: deadlines, retries. */
 #define LOOK_MS 100
 
@@ -38,7 +40,8 @@ struct runner {
         struct dlock *dlock;
         char lock[DLOCK_NAME_MAX + 1];
         uint64_t began;                      /* ns; 0: nothing is asked */
-        bool holds;
+        bool holds;                          /* or may hold */
+        bool tried_again;                    /* after the end, to release what it may hold */
         uint64_t token;                      /* of what it holds; 0: not known */
 };
 
@@ -158,7 +161,7 @@ static void take(struct bench *bench, struct runner *runner, const struct dlock_
         if (answer->outcome != DLOCK_YES) {
                 note_failure(bench, answer);
                 /* Whether it is held is not known: a release finds out. */
-                runner->holds = answer->outcome == DLOCK_UNKNOWN;
+                runner->holds = answer->outcome == DLOCK_UNKNOWN || (runner->holds && answer->outcome == DLOCK_UNREACHABLE);
                 runner->token = 0;
         } else {
                 if (now < bench->until && !samples_add(&bench->samples, now - runner->began))
@@ -180,8 +183,10 @@ static void turn(struct bench *bench, struct runner *runner)
         while (dlock_next(runner->dlock, &answer) > 0) {
                 now = now_ns();
                 take(bench, runner, &answer, now);
-                if (now < bench->until || (runner->holds && answer.outcome == DLOCK_YES))
-                        (void)ask(bench, runner);
+                if (now >= bench->until && (!runner->holds || runner->tried_again))
+                        continue;
+                runner->tried_again = now >= bench->until && answer.outcome != DLOCK_YES;
+                (void)ask(bench, runner);
         }
 }
 
@@ -263,13 +268,37 @@ static void run(struct bench *bench)
                 int count = epoll_wait(bench->epoll, ready, EVENTS, LOOK_MS);
 
                 for (int i = 0; i < count; i++)
-                        turn(bench, &bench->runners[ready[i].data.u32]);
+                        if (ready[i].data.u32 == SIGNAL_EVENT)
+                                bench->until = 0;
+                        else
+                                turn(bench, &bench->runners[ready[i].data.u32]);
                 if (now_ns() < look)
                         continue;
                 look = now_ns() + LOOK_MS * UINT64_C(1000000);
                 for (unsigned i = 0; i < bench->count; i++)
                         turn(bench, &bench->runners[i]);
         }
+}
+
+/* The locks have no lease. So a signal ends the measurement, and ends the program when they are released. */
+static void run_and_release(struct bench *bench)
+{
+        struct epoll_event event = { .events = EPOLLIN | EPOLLONESHOT, .data.u32 = SIGNAL_EVENT };
+        sigset_t set;
+        int signals = tool_catch_signals(&set);
+
+        if (signals >= 0 && epoll_ctl(bench->epoll, EPOLL_CTL_ADD, signals, &event) == 0) {
+                run(bench);
+        } else {
+                bench->code = tool_fail(EXIT_USAGE, "%s", strerror(errno));
+                bench->until = 0;
+        }
+        for (unsigned i = 0; i < bench->count; i++)
+                if (bench->runners[i].holds)
+                        (void)tool_fail(0, "%s may still be held: dlockctl unlock releases it", bench->runners[i].lock);
+        if (signals >= 0)
+                (void)close(signals);
+        (void)sigprocmask(SIG_UNBLOCK, &set, NULL);
 }
 
 /* first: of the rows, which has the titles above it. */
@@ -316,7 +345,7 @@ static int measure(const struct tool *tool, unsigned clients, bool first)
         if (code == 0) {
                 began = now_ns();
                 bench.until = began + tool->seconds_ms * 1000000;
-                run(&bench);
+                run_and_release(&bench);
                 code = bench.code;
                 if (bench.until)
                         show(&bench, (double)tool->seconds_ms / 1000, first);
