@@ -182,8 +182,9 @@ static int add_found(struct look *look, const char *name)
         return 0;
 }
 
-/* The first names units that stop whenever this unit does. The others name units that stop only if a stop job for this unit exists. */
-static const char *const properties[] = { "BoundBy", "RequiredBy", "RequisiteOf", "ConsistsOf", "PropagatesStopTo" };
+/* The first two name units that stop whenever this unit does. The others name units that stop only if a stop job for this unit exists. */
+static const char *const properties[] = { "BoundBy", "PropagatesStopTo", "RequiredBy", "RequisiteOf", "ConsistsOf" };
+#define TIGHT_PROPERTIES 2
 #define PROPERTIES (sizeof(properties) / sizeof(properties[0]))
 
 /* Adds the units in the properties number first to end - 1 of the unit at path. */
@@ -304,7 +305,7 @@ static int look_at_found(struct look *look, size_t first, bool loose)
         return r;
 }
 
-/* If the main unit fails, systemd makes stop jobs for the units in BoundBy=, and these stop all that depends on them. Other units are loose. */
+/* If the main unit fails, systemd makes stop jobs for the units in BoundBy= and PropagatesStopTo=, and these stop all that depends on them. Other units are loose. */
 static int look_at_all(struct look *look)
 {
         char *path = NULL;
@@ -314,13 +315,13 @@ static int look_at_all(struct look *look)
         if (r >= 0)
                 r = look_at_state(look, path, &active, &look->bound->stopping);
         if (r >= 0)
-                r = find_bound_to(look, path, 0, 1);
+                r = find_bound_to(look, path, 0, TIGHT_PROPERTIES);
         if (r >= 0)
                 r = look_at_found(look, 0, false);
         if (r >= 0) {
                 size_t first = look->count;
 
-                r = find_bound_to(look, path, 1, PROPERTIES);
+                r = find_bound_to(look, path, TIGHT_PROPERTIES, PROPERTIES);
                 if (r >= 0)
                         r = look_at_found(look, first, true);
         }
