@@ -132,7 +132,27 @@ static void hear_front(struct guardian *guardian)
 
 /* --- the command --- */
 
-/* The process of the command has the texts already, except for what the grant tells. */
+/* With these, systemd says which process its sockets and its watchdog are for. */
+static void pass_on_pid_variables(const struct run_plan *plan)
+{
+        static const char *const names[] = { "LISTEN_PID", "WATCHDOG_PID", "SYSTEMD_EXEC_PID" };
+        char front[16];
+
+        (void)snprintf(front, sizeof(front), "%d", plan->front);
+        for (size_t i = 0; i < PID_VARIABLES; i++) {
+                const char *value = getenv(names[i]);
+
+                if (!value || strcmp(value, front) != 0)
+                        continue;
+                (void)snprintf(plan->shared->pid_variables[i], sizeof(plan->shared->pid_variables[i]), "%s=", names[i]);
+                (void)putenv(plan->shared->pid_variables[i]);
+        }
+        /* It names the front, too, and sd_listen_fds(3) does without it. */
+        if (*plan->shared->pid_variables[0])
+                (void)unsetenv("LISTEN_PIDFDID");
+}
+
+/* The process of the command has the texts already, except for its own number and what the grant tells. */
 static void set_environment(const struct run_plan *plan)
 {
         struct run_shared *shared = plan->shared;
@@ -143,6 +163,7 @@ static void set_environment(const struct run_plan *plan)
         (void)putenv(shared->token_variable);
         (void)putenv(shared->deadline_variable);
         (void)putenv(shared->held_variable);
+        pass_on_pid_variables(plan);
 }
 
 static void complete_environment(const struct guardian *guardian)
@@ -154,6 +175,9 @@ static void complete_environment(const struct guardian *guardian)
 
         (void)snprintf(shared->token_variable, sizeof(shared->token_variable), "DLOCK_TOKEN=%" PRIu64, token);
         (void)snprintf(shared->deadline_variable, sizeof(shared->deadline_variable), "DLOCK_DEADLINE_BOOTTIME_NS=%" PRIu64 "000000", dlock_hold_get_deadline(guardian->hold));
+        for (size_t i = 0; i < PID_VARIABLES; i++)
+                if (*shared->pid_variables[i])
+                        (void)sprintf(strchr(shared->pid_variables[i], '=') + 1, "%d", guardian->process.pid);
         /* One pair on each line, the innermost last. Names contain no line ends. */
         for (size_t i = 0; (lock = tool_lock_of(guardian->plan->tool, guardian->plan->lock, i)); i++)
                 end += sprintf(end, "%s%" PRIu64 " %s", strcmp(shared->held_variable, "DLOCK_HELD=") == 0 ? "" : "\n", token, lock);
@@ -285,6 +309,16 @@ static void wait_for_something(struct guardian *guardian)
 
 /* --- the beginning --- */
 
+/* The group of a script without a terminal is orphaned: no member has a parent in another group of its session. The command
+ * would be such a member. At its end, the kernel would send SIGHUP to the whole group if a process in it is stopped.
+ * So the guardian leaves the session, unless the run has the group for itself. */
+static void leave_session(const struct run_plan *plan)
+{
+        /* The leader of a group cannot begin a session. */
+        if (plan->shares_group && setpgid(0, plan->group) == 0 && setsid() < 0)
+                (void)setpgid(0, 0);
+}
+
 /* Makes the process of the command. A signal to its group that came before did not reach it, and ends the run: the front looks for signals when it is asked. */
 static int prepare_command(struct guardian *guardian)
 {
@@ -296,6 +330,7 @@ static int prepare_command(struct guardian *guardian)
         r = spawn_prepare(&command, &guardian->process);
         if (r < 0)
                 return r;
+        leave_session(plan);
         (void)send(guardian->front, &(struct run_report){ .news = RUN_ASKS }, sizeof(struct run_report), MSG_NOSIGNAL);
         spawn_leave_files(STDOUT_FILENO + 1);
         return 0;
@@ -353,6 +388,9 @@ static void note_end(struct guardian *guardian)
 {
         int r = spawn_get_problem(&guardian->process);
 
+        /* The watcher kills the command at the deadline if this process stands still. */
+        if (WIFSIGNALED(guardian->status) && WTERMSIG(guardian->status) == SIGKILL)
+                look_at_lock(guardian);
         guardian->ended = true;
         if (r < 0)
                 note_problem(guardian, r);

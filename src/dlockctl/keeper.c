@@ -34,7 +34,8 @@ int keeper_begin(struct keeper *keeper, const struct tool *tool, const char *loc
 {
         *keeper = (struct keeper){ .tool = tool, .lock = lock, .process = pidfd_open(tool->hold_for, 0) };
         if (keeper->process < 0 || pidfd_send_signal(keeper->process, 0, NULL, 0) < 0)
-                return tool_fail(EXIT_USAGE, "invalid --hold-for %d: expected a process that you may signal, such as $$ in a script: %s", tool->hold_for, strerror(errno));
+                return tool_fail(EXIT_USAGE, "invalid --hold-for %d: expected a process that you may signal, such as $$ in a script: %s", tool->hold_for,
+                                 errno == EINVAL || errno == ENOENT ? "this is the number of a thread" : strerror(errno));
         return lease_plan_times(tool, false, &keeper->times);
 }
 

@@ -12,6 +12,7 @@
 
 #include "base/journal.h"
 #include "base/message.h"
+#include "relay.h"
 #include "signals.h"
 #include "spawn.h"
 #include "tree.h"
@@ -23,12 +24,15 @@
 #define ASK_MS 10
 /* Servers that are up answer sooner. */
 #define LEAVES_MS 1000
+/* Messages for systemd that are passed on after the command has ended. */
+#define LAST_MESSAGES 512
 
 struct front {
         struct run_plan plan;
         struct tree tree;
         pid_t guardian;
         struct signals signals;
+        struct relay relay;
         int timer;
         bool held;                           /* the command runs */
 };
@@ -251,11 +255,13 @@ static int watch(struct front *front)
         int code;
 
         for (;;) {
-                struct pollfd ready[] = { { .fd = front->signals.fd, .events = POLLIN }, { .fd = front->signals.guardian, .events = POLLIN }, { .fd = front->timer, .events = POLLIN } };
+                struct pollfd ready[] = { { .fd = front->signals.fd, .events = POLLIN }, { .fd = front->signals.guardian, .events = POLLIN }, { .fd = front->timer, .events = POLLIN },
+                                          { .fd = front->relay.command, .events = POLLIN } };
 
                 if (is_at_work(front))
                         lease_set_timer(front->timer, own_turn_ms(front));
-                (void)poll(ready, 3, -1);
+                (void)poll(ready, 4, -1);
+                (void)relay_pass_on(&front->relay);
                 (void)!read(front->timer, &times, sizeof(times));
                 code = take_signals(front);
                 if (code)
@@ -279,6 +285,7 @@ static int start_guardian(struct front *front, int watcher)
         if (front->guardian == 0) {
                 (void)close(ends[0]);
                 (void)close(watcher);
+                relay_close(&front->relay);
                 _exit(run_guard(&front->plan, &front->tree, ends[1]));
         }
         (void)close(ends[1]);
@@ -319,6 +326,8 @@ static int open_front(struct front *front)
         if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) < 0)
                 return tool_fail(LEASE_EXIT_FAILED, "%s", strerror(errno));
         front->plan.watcher = ends[0];
+        front->plan.shares_group = front->plan.group != front->plan.front || front->tree.spared.count > 0;
+        relay_open(&front->relay);
         signals_block(&front->plan);
         r = start_guardian(front, ends[1]);
         if (r < 0)
@@ -353,6 +362,8 @@ int command_run(struct tool *tool, char **operands)
         /* From now on the files belong to the command. */
         spawn_leave_files(STDOUT_FILENO + 1);
         code = watch(&front);
+        for (int i = 0; i < LAST_MESSAGES && relay_pass_on(&front.relay); i++) {
+        }
         tree_end(&front.tree);
         if (front.signals.interrupted && code == 128 + SIGINT)
                 die_of_interrupt(&front.plan);

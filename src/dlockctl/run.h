@@ -17,6 +17,7 @@
 #include "tree.h"
 
 #define SIGNALS_COUNT 65                     /* by number, from 1 on */
+#define PID_VARIABLES 3                      /* of systemd, such as LISTEN_PID */
 
 /* In addition to the statuses of a lease and of the command. */
 enum run_exit {
@@ -47,6 +48,7 @@ struct run_shared {
         char cgroup[CGROUP_PATH_SIZE];       /* that the command runs in */
         /* Variables for the environment of the command. They have room here because its process exists before the lock is granted. */
         char token_variable[48], deadline_variable[64];
+        char pid_variables[PID_VARIABLES][40]; /* "": systemd did not set it for the front */
         char held_variable[];
 };
 
@@ -60,6 +62,7 @@ struct run_plan {
         struct lease_times times;            /* the front acts after half of the margin */
         char client[LEASE_CLIENT_SIZE];
         pid_t front, group;
+        bool shares_group;                   /* with the script that started the front, or with its children */
         pid_t canary;                        /* tells which signals reach the command directly (signals.c) */
         sigset_t mask;                       /* signal mask for the command */
         bool ignores_child;
