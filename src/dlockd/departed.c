@@ -200,8 +200,8 @@ void departed_look(struct departed_table *table, const struct departed_left *lef
         TAILQ_INSERT_TAIL(&table->looks, look, link);
         table->count++;
         look->pidfd = pidfd_open(left->pid, 0);
-        /* Also when a thread has its number by now. */
-        if (look->pidfd < 0 && (errno == ESRCH || errno == EINVAL))
+        /* A thread may have its number by now. Then older kernels answer EINVAL, and newer ones ENOENT. */
+        if (look->pidfd < 0 && (errno == ESRCH || errno == EINVAL || errno == ENOENT))
                 has_ended(look);
         else if (look->pidfd < 0 || loop_add_io(table->daemon->loop, look->pidfd, EPOLLIN, on_end, look, &look->source) < 0)
                 (void)forget(look);

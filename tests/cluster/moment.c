@@ -4,12 +4,15 @@
  *   leave   the guardian leaves the process group of the front, while SIGTSTP is on its way to it
  *   join    the command's process is about to join that group, which gets SIGTERM
  *   begin   the command's process is about to execute the command, and is stopped
- *   report  the guardian has read its last order, and has not sent its final report; the front gets SIGUSR1, and passes it on */
+ *   report  the guardian has read its last order, and has not sent its final report; the front gets SIGUSR1, and passes it on
+ *   thread  in dlockd: a thread has the number of each process that the node asks the kernel about */
+#include <errno.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/pidfd.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -59,6 +62,18 @@ int setpgid(pid_t pid, pid_t group)
         result = next(pid, group);
         (void)sigprocmask(SIG_SETMASK, &before, NULL);
         return result;
+}
+
+__attribute__((visibility("default"))) int pidfd_open(pid_t pid, unsigned flags);
+int pidfd_open(pid_t pid, unsigned flags)
+{
+        int (*next)(pid_t, unsigned);
+
+        find("pidfd_open", &next);
+        if (!is_moment("thread"))
+                return next(pid, flags);
+        errno = ENOENT;
+        return -1;
 }
 
 __attribute__((visibility("default"))) int execvp(const char *file, char *const argv[]);

@@ -10,8 +10,8 @@ import threading
 
 from kinds import needs_root
 from nodes import DLOCKCTL, PATIENCE, Cluster, wait_until
-from test_outage import started
-from test_run import LOST, Run, children_of, environment_of, is_alive, run, state_of
+from test_outage import queue_of, started, wait_for_queue
+from test_run import LOST, Run, at_moment, children_of, environment_of, is_alive, run, state_of
 from test_tool import tool
 
 NOTIFY = """
@@ -128,6 +128,16 @@ def test_an_interrupted_bench_leaves_no_locks():
                 bench.send_signal(number)
                 assert (bench.wait(PATIENCE), bench.stderr.read()) == (-number, "")
             assert "b/" not in tool(cluster, "list")[1]
+
+
+def test_a_waiter_is_dead_if_a_thread_has_its_number():
+    cluster = Cluster(followers=0)
+    cluster.leader.environment = at_moment(cluster, "thread")
+    with cluster:
+        assert tool(cluster, "lock", "x")[0] == 0
+        with started(cluster, "lock", "--wait", "--ttl", "24h", "x"):
+            wait_for_queue(cluster, 1)
+        wait_until(lambda: not queue_of(cluster), "the node gives up its place")
 
 
 def test_a_thread_is_no_process_to_hold_a_lock_for():
