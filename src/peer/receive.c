@@ -57,6 +57,13 @@ static void on_accepted(struct peer_link *link)
         diag_info("link to %s is up", member->name);
 }
 
+/* The hello of a client has the same type, and a tag of 0 in the place of PEER_MAGIC. A client that gets no answer
+ * tries again until its timeout, as it does for a node that restarts. */
+static bool is_of_client(const struct peer_frame *frame)
+{
+        return frame->body_size >= sizeof(uint64_t) && bytes_load_u64(frame->body) == 0;
+}
+
 /* The link may be gone afterwards: callers look it up again by its cookie. */
 static void on_frame(struct peer_link *link, const struct peer_frame *frame)
 {
@@ -71,6 +78,11 @@ static void on_frame(struct peer_link *link, const struct peer_frame *frame)
                 return;
         switch (frame->type) {
         case PEER_HELLO:
+                if (link->state == LINK_ACCEPTED && is_of_client(frame)) {
+                        peer_hub_complain(hub, "refused a client from %s: this is the port for nodes", link->host);
+                        hub_refuse(link, "this is the port for nodes");
+                        return;
+                }
                 if (link->state != LINK_ACCEPTED || !peer_read_hello(frame, &hello))
                         break;
                 hub_on_hello(link, &hello);

@@ -2,13 +2,14 @@
 import contextlib
 import json
 import signal
+import socket
 import subprocess
 import threading
 import time
 
 from kinds import takes_long
 from nodes import DLOCKCTL, PATIENCE, Cluster, wait_until
-from test_run import UNKNOWN, Run, environment_of
+from test_run import UNKNOWN, UNREACHABLE, Run, environment_of
 from test_tool import tool
 
 
@@ -99,3 +100,20 @@ def test_without_a_majority_the_timeout_is_the_limit():
             status = tool(cluster, *command, server=cluster.leader.address)[0]
             took = time.monotonic() - begin
             assert status == UNKNOWN and took < 11.5, (command, status, took)
+
+
+def test_a_wrong_port_fails_at_once():
+    with Cluster(followers=0) as cluster:
+        for options in ((), ("--wait",)):
+            status, _, error = tool(cluster, "--timeout", "1h", "run", *options, "x", "true", server=cluster.leader.peer)
+            assert status == UNREACHABLE and "expected the port for clients" in error and "waiting" not in error, (status, error)
+
+
+def test_a_proxy_whose_node_restarts_is_waited_for():
+    """It closes each connection without a word."""
+    with Cluster(followers=0) as cluster, socket.create_server(("127.0.0.1", 0)) as proxy:
+        proxy.settimeout(PATIENCE)
+        with started(cluster, "--server", f"127.0.0.1:{proxy.getsockname()[1]}", "--timeout", "1h", "status"):
+            for _ in range(7):
+                with proxy.accept()[0] as connection:
+                    connection.recv(1000)
