@@ -264,11 +264,13 @@ static const struct server_route *find_route(struct exchange *exchange, char all
         return NULL;
 }
 
-static bool has_json(const struct server_request *request)
+static bool lacks_json(const struct server_request *request)
 {
         const char *type = server_header(request, "Content-Type");
 
-        return type && strncasecmp(type, "application/json", 16) == 0 && strchr("; ", type[16]);
+        if (strcmp(request->method, "GET") == 0 || (request->body_size == 0 && strcmp(request->method, "POST") != 0))
+                return false;
+        return !type || strncasecmp(type, "application/json", 16) != 0 || !strchr("; ", type[16]);
 }
 
 /* Everything that a route needs not look at. Answers if the request is refused. */
@@ -293,8 +295,6 @@ static void check(struct exchange *exchange)
                 server_problem(request, 400, "bad-json", "The body has a zero byte.");
         else if (changes && !request->is_user)
                 server_problem(request, 403, "nobody", "Only users of this host can change locks here.");
-        else if (changes && (exchange->body_size > 0 || strcmp(request->method, "POST") == 0) && !has_json(request))
-                server_problem(request, 415, "not-json", "The body must be JSON, with the header Content-Type: application/json.");
 }
 
 /* Answers at once if the body is too large, and closes the connection. A body in chunks does not say its size before. */
@@ -331,8 +331,12 @@ static void handle(struct exchange *exchange)
         if (exchange->response)
                 return;
         route = find_route(exchange, allowed);
-        if (route) {
+        if (route && lacks_json(request)) {
+                server_problem(request, 415, "not-json", "The body must be JSON, with the header Content-Type: application/json.");
+        } else if (route) {
                 route->handle(request);
+        } else if (strcmp(request->path, "*") == 0 && strcmp(request->method, "OPTIONS") == 0) {
+                server_answer(request, 204, "text/plain", "", 0);
         } else if (*allowed && strcmp(request->method, "OPTIONS") == 0) {
                 server_set_header(request, "Allow", allowed);
                 server_answer(request, 204, "text/plain", "", 0);
@@ -389,7 +393,8 @@ static enum MHD_Result on_request(void *context, struct MHD_Connection *connecti
                 return MHD_NO;
         if (!exchange->has_begun) {
                 exchange->has_begun = true;
-                exchange->request.method = strcmp(method, "HEAD") == 0 ? "GET" : method;
+                exchange->is_head = strcmp(method, "HEAD") == 0;
+                exchange->request.method = exchange->is_head ? "GET" : method;
                 check_size(exchange);
                 return exchange->response ? queue_answer(exchange) : MHD_YES;
         }

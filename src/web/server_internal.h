@@ -33,7 +33,7 @@ struct exchange {
         const struct peer *peer;
         struct MHD_Connection *connection;
         struct target target;
-        bool is_parsed, has_begun, is_handled, is_dead;
+        bool is_parsed, has_begun, is_handled, is_dead, is_head;
         bool sleeps;                         /* its connection is suspended */
         struct loop_source *hangup;          /* while it sleeps */
         char *body;

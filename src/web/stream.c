@@ -99,6 +99,9 @@ struct server_stream *server_stream_open(struct server_request *request, void (*
         response = MHD_create_response_from_callback(MHD_SIZE_UNKNOWN, 4096, read_stream, stream, free_stream);
         if (!response)
                 abort();
+        /* libmicrohttpd would send the end of the chunks as a body. */
+        if (exchange->is_head)
+                (void)MHD_set_response_options(response, MHD_RF_HTTP_1_0_COMPATIBLE_STRICT, MHD_RO_END);
         LIST_INSERT_HEAD(&server->streams, stream, link);
         server->stream_count++;
         server_set_header(request, "Content-Type", "text/event-stream");

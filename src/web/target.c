@@ -54,9 +54,10 @@ static bool take_value(struct target *target, char *pair)
 /* Ends the host with a zero, and returns what follows it. */
 static char *take_host(struct target *target)
 {
-        size_t scheme = strlen("http://"), size;
+        const char *start = strncasecmp(target->text, "https", 5) == 0 ? "https://" : "http://";
+        size_t scheme = strlen(start), size;
 
-        if (strncasecmp(target->text, "http://", scheme) != 0)
+        if (strncasecmp(target->text, start, scheme) != 0)
                 return target->text;
         size = strcspn(target->text + scheme, "/?");
         (void)memmove(target->text, target->text + scheme, size);
@@ -73,7 +74,7 @@ bool target_parse(struct target *target, const char *text)
         query = path = take_host(target);
         (void)strsep(&query, "?");
         target->path = target->host && !*path ? "/" : path;
-        if (*target->path != '/' || !decode(path, false))
+        if ((*target->path != '/' && strcmp(text, "*") != 0) || !decode(path, false))
                 return false;
         while ((pair = strsep(&query, "&")))
                 if (*pair && !take_value(target, pair))

@@ -16,8 +16,9 @@ struct target {
         } values[TARGET_VALUES_MAX];
 };
 
-/* Accepts "/path?key=value&...", also behind "http://host". False: it is something else, has more than TARGET_VALUES_MAX values, or stands for text that is not UTF-8 or has control
- * characters. Call target_done in both cases. */
+/* Accepts "/path?key=value&...", also behind "http://host" or "https://host", and "*". False: it is something else, has
+ * more than TARGET_VALUES_MAX values, or stands for text that is not UTF-8 or has control characters.
+ * Call target_done in both cases. */
 bool target_parse(struct target *target, const char *text);
 void target_done(struct target *target);
 /* Appends the decoded query to text, as "?key=value&key". Cuts it to size. */

@@ -43,12 +43,19 @@ def test_unknown_addresses_and_methods_are_problems():
         assert kind(web.ask("OPTIONS", "/nothing")) == (404, "no-path")
         assert kind(web.ask("OPTIONS", "/v1/locks/a", headers={"Origin": "http://evil.example"})) == (403, "other-site")
         # A target can name the server, whose name then counts instead of the header.
-        for target, status in ((f"http://{web.host}:{web.port}/health", 200), ("HTTP://localhost", 200), ("http://localhost?x=1", 200),
+        for target, status in ((f"http://{web.host}:{web.port}/health", 200), ("HTTP://localhost", 200), ("https://localhost/health", 200),
+                               ("http://localhost?x=1", 200),
                                ("http://evil.example/health", 403), ("ftp://localhost/", 400), ("localhost/health", 400)):
             assert status_of(web, f"GET {target}") == status, target
         for path in ("/%00", "/%ff", "/v1/locks/a%0ab", "/v1/locks/%zz", "/v1/locks/%4", "/v1/locks?search=%00", "/?" + "&".join("abcdefghijklmnopqrst")):
             assert kind(web.ask("GET", path)) == (400, "bad-address"), path
         assert web.ask("HEAD", "/health").status == 200
+        assert kind(web.ask("POST", "/health")) == (405, "method")
+        assert (status_of(web, "OPTIONS *"), status_of(web, "GET *")) == (204, 404)
+        with socket.create_connection((web.host, web.port), timeout=PATIENCE) as connection:
+            connection.sendall(b"HEAD /v1/events HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n")
+            head, _, body = connection.makefile("rb").read().partition(b"\r\n\r\n")
+        assert b"text/event-stream" in head and body == b"", (head, body)
         assert web.get("/v1/openapi.json")["openapi"] == "3.1.0"
 
 

@@ -76,6 +76,7 @@ def test_a_proxy_passes_reads_and_events_at_once():
         for kind in (nginx, haproxy):
             with kind(web) as proxy:
                 assert b"<title>" in proxy.ask("GET", "/dlock/").body
+                assert status_of(proxy, "GET /dlock") in (301, 302)
                 assert status_of(proxy, "PUT /dlock/v1/locks/a", "Content-Length: 0") == 403
                 with Events(proxy, "", path="/dlock/v1/events") as events:
                     assert events.next()[0] == "anew"
