@@ -130,7 +130,7 @@ $(BUILD)/obj/tests/%.o: tests/%.c
 # --- programs ------------------------------------------------------------------
 $(BUILD)/dlockd: $(BUILD)/obj/dlockd/main.o $(call rooms,dlockd replica peer net store config wire lock raft base)
 	$(call say,LD,$@)
-	$(Q)$(CC) $(ALL_CFLAGS) $(ALL_LDFLAGS) -o $@ $^ $(SYSTEMD_LIBS) $(SQLITE_LIBS) $(GNUTLS_LIBS) $(INIH_LIBS) -lpthread
+	$(Q)$(CC) $(ALL_CFLAGS) $(ALL_LDFLAGS) -o $@ $^ $(SYSTEMD_LIBS) $(SQLITE_LIBS) $(GNUTLS_LIBS) $(INIH_LIBS) $(MD_LIBS) -lpthread
 
 $(BUILD)/dlock-generator: $(BUILD)/obj/config/main_generator.o $(call rooms,config base)
 	$(call say,LD,$@)

@@ -11,15 +11,13 @@
 #include <sys/statvfs.h>
 
 #include "base/alloc.h"
+#include "store/checksum.h"
+#include "store/header.h"
 #include "store/internal.h"
 #include "store/schema.h"
 
 /* 4 MiB between two looks at whether the store is being closed. */
 #define STEP_PAGES 1024
-
-/* Where the header of an SQLite file has what is changed in a copy (https://sqlite.org/fileformat2.html, 1.3). */
-#define HEADER_VERSIONS 18
-#define HEADER_APPLICATION_ID 68
 
 /* What a node at work may write while a backup of it is there. */
 #define ROOM_LEFT_BYTES (32 * 1024 * 1024)
@@ -83,6 +81,12 @@ static int copy_between(struct store *store, struct database *source, const char
         return r;
 }
 
+static int set_header(int fd, off_t offset, const uint8_t *data, size_t size)
+{
+        errno = EIO;                         /* for a short write */
+        return pwrite(fd, data, size, offset) == (ssize_t)size ? 0 : -errno;
+}
+
 int backup_copy(struct store *store, const char *target, uint64_t *ret_last, char error[512])
 {
         /* Made here and not by SQLite: nobody else may read it for a moment either. */
@@ -98,21 +102,18 @@ int backup_copy(struct store *store, const char *target, uint64_t *ret_last, cha
                 r = say_database(error, store->path, &source);
         database_rollback(&source);
         database_close(&source);
+        if (r == 0 && set_header(fd, HEADER_VERSIONS, (const uint8_t[]){ 1, 1 }, 2) < 0)
+                r = say(error, -errno, "%.300s: %s", target, strerrordesc_np(errno));
         return r;
 }
 
-/* Not a node's database any more, and a file that needs no others beside it. */
+/* Not a node's database any more. */
 static int mark(int fd)
 {
-        static const uint8_t versions[] = { 1, 1 };
         static const uint8_t application[] = { STORE_BACKUP_APPLICATION_ID >> 24 & 0xff, STORE_BACKUP_APPLICATION_ID >> 16 & 0xff,
                                                STORE_BACKUP_APPLICATION_ID >> 8 & 0xff, STORE_BACKUP_APPLICATION_ID & 0xff };
 
-        errno = EIO;                         /* for a short write */
-        if (pwrite(fd, versions, sizeof(versions), HEADER_VERSIONS) != sizeof(versions) ||
-            pwrite(fd, application, sizeof(application), HEADER_APPLICATION_ID) != sizeof(application))
-                return -errno;
-        return 0;
+        return set_header(fd, HEADER_APPLICATION_ID, application, sizeof(application));
 }
 
 /* A disk that a backup filled would stop the node: it is not begun without room for it and some more. */
@@ -141,6 +142,8 @@ static int finish_copy(const char *path, struct spool *spool, char error[512])
         if (spool->fd < 0)
                 return say(error, -errno, "%.300s: %s", path, strerrordesc_np(errno));
         r = mark(spool->fd);
+        if (r == 0)
+                r = checksum_append(spool->fd);
         size = lseek(spool->fd, 0, SEEK_END);
         if (r < 0 || size < 0)
                 return say(error, -EIO, "%.300s: %s", path, strerrordesc_np(r < 0 ? -r : errno));

@@ -1,7 +1,7 @@
 /* backup.h - whole copies of a node's database: made from a running node, and turned into a new cluster's.
  *
  * A backup is an SQLite database like the node's, with all its tables, but with
- * an application id of its own: no node starts on it. */
+ * an application id of its own: no node starts on it. A checksum follows its pages. */
 #pragma once
 
 #include "store/store.h"
@@ -25,8 +25,16 @@ void store_backup_drop(struct store *store, uint64_t backup);
  * The directory must be there, be used by nobody and hold no database (-EEXIST). Nothing is in its place yet. */
 int store_restore_open(const char *directory, const char *node_name, int fd, const char *from, store_describe describe,
                        struct store **ret_store, char error[512]);
+/* NONE: an older dlockd made the backup. EDITED: somebody changed it with SQLite, so that its checksum says nothing. */
+enum store_checksum { STORE_CHECKSUM_NONE, STORE_CHECKSUM_RIGHT, STORE_CHECKSUM_EDITED };
+/* What store_restore_open found. It refuses a wrong checksum (-EBADMSG). */
+enum store_checksum store_restore_checksum(const struct store *store);
 /* Closes it; in_place: and makes it the directory's database, durably, in one step. Otherwise nothing remains of it. */
 int store_restore_close(struct store *store, bool in_place, char error[512]);
+
+/* The cluster of the database in this directory, whose node may run; null: it is in none, or there is no database.
+ * Changes no file. 0, or -EIO without words. */
+int store_read_cluster(const char *directory, struct id128 *ret_cluster);
 
 /* Keeps a copy of the database of an open store beside it under this name, durably, before what follows may change it. */
 int store_keep_copy(struct store *store, const char *name, char error[512]);

@@ -8,6 +8,7 @@
 
 #include "base/bytes.h"
 #include "store/backup.h"
+#include "store/header.h"
 #include "store/schema.h"
 #include "store/wal.h"
 
@@ -50,11 +51,11 @@ static int side_file(const char *path, const char *suffix, char error[512])
 }
 
 /* The first bytes, before SQLite sees the file; it is synced on the way, because
- * it may be a fresh copy that is still only in memory (P8). */
+ * it may be a fresh copy that is still only in memory (P8). 1: it is a copy, which has no WAL. */
 static int check_header(const char *path, char error[512])
 {
         _cleanup_close_ int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK);
-        char magic[sizeof(MAGIC)];
+        char header[HEADER_VERSIONS + 1];
         struct stat status;
         ssize_t size;
 
@@ -64,12 +65,12 @@ static int check_header(const char *path, char error[512])
                 return refuse_not_a_database(error, path);
         if (fsync(fd) < 0)
                 return refuse(error, -errno, "%.300s cannot be synced: %s: check the disk", path, strerrordesc_np(errno));
-        size = pread(fd, magic, sizeof(magic), 0);
+        size = pread(fd, header, sizeof(header), 0);
         if (size < 0)
                 return refuse(error, -errno, "%.300s cannot be read: %s: check the disk", path, strerrordesc_np(errno));
-        if (size != sizeof(magic) || memcmp(magic, MAGIC, sizeof(magic)) != 0)
+        if (size != sizeof(header) || memcmp(header, MAGIC, sizeof(MAGIC)) != 0)
                 return refuse_not_a_database(error, path);
-        return 0;
+        return header[HEADER_VERSIONS] == 1;
 }
 
 /* Before SQLite sees it: what it would take for the end may be damage. */
@@ -222,6 +223,10 @@ int inspect_database(const char *path, const char *node_name, int *ret_version, 
         r = check_header(path, error);
         if (r < 0)
                 return r;
+        /* SQLite would apply any WAL that it finds. */
+        if (r > 0 && wal)
+                return refuse(error, -EBADMSG, "%.180s is a copy that was put back, and the -wal beside it belongs to the database"
+                              " that it replaced; nothing was changed: to use the copy, delete the -wal and the -shm", path);
         if (journal)
                 return refuse(error, -EBADMSG, "%.180s has a -journal beside it, left by another program that was interrupted;"
                               " nothing was changed: open it once with sqlite3 to roll that back", path);

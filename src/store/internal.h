@@ -12,6 +12,7 @@
 #include <stdatomic.h>
 
 #include "base/cleanup.h"
+#include "store/backup.h"
 #include "store/database.h"
 #include "store/history.h"
 #include "store/row.h"
@@ -130,6 +131,7 @@ struct store {
         struct bytes grants;                 /* that the writer has not got yet */
         uint64_t grants_token;               /* of the last job with grants */
         struct bytes configuration;          /* what store_load handed out */
+        enum store_checksum checksum;        /* of the backup that is being restored */
 
         int event_fd;
         pthread_mutex_t event_mutex;         /* protects the list and nothing else */
@@ -210,7 +212,7 @@ int spool_read(const struct spool *spool, struct bytes *bytes, uint64_t offset, 
 /* backup.c */
 void backup_run(void *store, struct job_list *jobs);
 /* Copies the database page by page to target, which is made and must not be there, as of one moment, which *ret_last (the newest
- * entry) tells. 0, or -errno and words. -ECANCELED: the store is being closed. */
+ * entry) tells. The copy says that it has no WAL. 0, or -errno and words. -ECANCELED: the store is being closed. */
 int backup_copy(struct store *store, const char *target, uint64_t *ret_last, char error[512]);
 /* store.c */
 void store_remove_unfinished(const struct store *store);

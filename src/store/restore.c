@@ -8,6 +8,7 @@
 
 #include "base/alloc.h"
 #include "store/backup.h"
+#include "store/checksum.h"
 #include "store/internal.h"
 #include "store/schema.h"
 
@@ -65,6 +66,18 @@ static int check_empty(const struct store *store, char error[512])
         return 0;
 }
 
+static int check_sum(struct store *store, const char *from, char error[512])
+{
+        _cleanup_close_ int fd = open(store->path, O_RDWR | O_NOFOLLOW | O_CLOEXEC);
+        int r = fd < 0 ? -errno : checksum_take(fd, &store->checksum);
+
+        if (r != -EBADMSG)
+                return r < 0 ? say_file(error, r, store->path, "checked") : 0;
+        (void)snprintf(error, 512, "%.300s is damaged: it does not match its checksum, or it is cut off; nothing was changed:"
+                       " use another copy of it, or an older backup", from);
+        return r;
+}
+
 static int open_copy(struct store *store, int fd, const char *from, char error[512])
 {
         int r;
@@ -76,6 +89,8 @@ static int open_copy(struct store *store, int fd, const char *from, char error[5
                 return r;
         store_remove_unfinished(store);
         r = copy_file(fd, from, store->path, error);
+        if (r == 0)
+                r = check_sum(store, from, error);
         if (r == 0)
                 r = inspect_backup(store->path, from, true, error);
         if (r < 0)
@@ -99,6 +114,11 @@ int store_restore_open(const char *directory, const char *node_name, int fd, con
         }
         *ret_store = store;
         return 0;
+}
+
+enum store_checksum store_restore_checksum(const struct store *store)
+{
+        return store->checksum;
 }
 
 /* Under its own name last of all: a crash before leaves no database, after it the whole. */
@@ -166,5 +186,29 @@ int store_keep_copy(struct store *store, const char *name, char error[512])
         r = keep_copy(store, name, error);
         if (r < 0)
                 store_remove_unfinished(store);
+        return r;
+}
+
+int store_read_cluster(const char *directory, struct id128 *ret_cluster)
+{
+        _cleanup_free_ char *path = NULL, *wal = NULL;
+        struct database database = {};
+        sqlite3_stmt *statement = NULL;
+        const char *cluster;
+        int r = -EIO;
+
+        *ret_cluster = (struct id128){ 0 };
+        if (asprintf(&path, "%s/dlock.db", directory) < 0 || asprintf(&wal, "%s-wal", path) < 0)
+                return -EIO;
+        if (access(path, F_OK) < 0)
+                return errno == ENOENT ? 0 : -EIO;
+        if (database_open_look(&database, path, access(wal, F_OK) == 0) == SQLITE_OK &&
+            sqlite3_prepare_v2(database.handle, "SELECT cluster FROM meta WHERE one = 1", -1, &statement, NULL) == SQLITE_OK &&
+            sqlite3_step(statement) == SQLITE_ROW) {
+                cluster = column_text(statement, 0);
+                r = !cluster || id128_parse(cluster, ret_cluster) ? 0 : -EIO;
+        }
+        (void)sqlite3_finalize(statement);
+        database_close_untouched(&database);
         return r;
 }

@@ -1,0 +1,104 @@
+#include "store/checksum.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <sha2.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/cleanup.h"
+#include "store/header.h"
+
+#define DIGEST_AT (sizeof("dlock backup 12345678 sha256 ") - 1)
+#define LINE_BYTES (DIGEST_AT + SHA256_DIGEST_STRING_LENGTH)
+
+static uint32_t number_at(const uint8_t header[HEADER_BYTES], size_t offset, size_t size)
+{
+        uint32_t number = 0;
+
+        for (size_t i = 0; i < size; i++)
+                number = number << 8 | header[offset + i];
+        return number;
+}
+
+static int read_at(int fd, void *data, size_t size, off_t offset)
+{
+        ssize_t n = pread(fd, data, size, offset);
+
+        return n < 0 ? -errno : (size_t)n == size ? 0 : -EIO;
+}
+
+/* The line that belongs behind the first size bytes of the file. */
+static int make_line(int fd, off_t size, char line[LINE_BYTES + 1])
+{
+        char digest[SHA256_DIGEST_STRING_LENGTH];
+        uint8_t data[16384];
+        SHA2_CTX context;
+        int r = 0;
+
+        SHA256Init(&context);
+        for (off_t at = 0; r == 0 && at < size; at += (off_t)sizeof(data)) {
+                size_t piece = (size_t)MIN(size - at, (off_t)sizeof(data));
+
+                r = read_at(fd, data, piece, at);
+                SHA256Update(&context, data, r == 0 ? piece : 0);
+        }
+        if (r == 0)
+                r = read_at(fd, data, HEADER_BYTES, 0);
+        if (r == 0)
+                (void)snprintf(line, LINE_BYTES + 1, "dlock backup %08" PRIx32 " sha256 %s\n",
+                               number_at(data, HEADER_CHANGE_COUNTER, 4), SHA256End(&context, digest));
+        return r;
+}
+
+int checksum_append(int fd)
+{
+        off_t size = lseek(fd, 0, SEEK_END);
+        char line[LINE_BYTES + 1];
+        int r = size < 0 ? -errno : make_line(fd, size, line);
+
+        if (r < 0)
+                return r;
+        errno = ENOSPC;                      /* for a short write */
+        return pwrite(fd, line, LINE_BYTES, size) == (ssize_t)LINE_BYTES ? 0 : -errno;
+}
+
+/* SQLite counts its changes of a file in two places. Damage does not raise both. */
+static bool was_edited(const uint8_t header[HEADER_BYTES], const char *found, const char *wanted)
+{
+        return number_at(header, HEADER_CHANGE_COUNTER, 4) == number_at(header, HEADER_CHANGE_COUNTER_AGAIN, 4) &&
+               strncmp(found, "dlock backup ", strlen("dlock backup ")) == 0 && memcmp(found, wanted, DIGEST_AT) < 0 &&
+               memcmp(found + DIGEST_AT, wanted + DIGEST_AT, LINE_BYTES - DIGEST_AT) != 0;
+}
+
+int checksum_take(int fd, enum store_checksum *ret_checksum)
+{
+        char found[LINE_BYTES], wanted[LINE_BYTES + 1];
+        uint8_t header[HEADER_BYTES] = { 0 };
+        struct stat status;
+        off_t size;
+        int r;
+
+        if (fstat(fd, &status) < 0 || pread(fd, header, sizeof(header), 0) < 0)
+                return -errno;
+        size = (off_t)number_at(header, HEADER_PAGES, 4) * number_at(header, HEADER_PAGE_BYTES, 2);
+        *ret_checksum = STORE_CHECKSUM_NONE;
+        if (number_at(header, HEADER_APPLICATION_ID, 4) != STORE_BACKUP_APPLICATION_ID || status.st_size == size)
+                return 0;
+        if (status.st_size != size + (off_t)LINE_BYTES || size < HEADER_BYTES)
+                return -EBADMSG;
+        r = read_at(fd, found, sizeof(found), size);
+        if (r == 0)
+                r = make_line(fd, size, wanted);
+        if (r < 0)
+                return r;
+        if (memcmp(found, wanted, LINE_BYTES) == 0)
+                *ret_checksum = STORE_CHECKSUM_RIGHT;
+        else if (was_edited(header, found, wanted))
+                *ret_checksum = STORE_CHECKSUM_EDITED;
+        else
+                return -EBADMSG;
+        return ftruncate(fd, size) < 0 ? -errno : 0;
+}

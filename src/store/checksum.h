@@ -1,0 +1,15 @@
+/* checksum.h - the checksum of a backup. Internal to store/.
+ *
+ * It is a line of text behind the last page, where SQLite and older versions of dlockd do not look:
+ *
+ *     dlock backup CHANGE-COUNTER sha256 DIGEST-OF-ALL-PAGES */
+#pragma once
+
+#include "store/backup.h"
+
+/* Appends it to a complete backup. 0 or -errno. */
+int checksum_append(int fd);
+
+/* Compares a copy of a backup with its checksum, and cuts that off. A file that is no backup has none, and stays as it is.
+ * 0; -EBADMSG: it is damaged; or -errno. */
+int checksum_take(int fd, enum store_checksum *ret_checksum);
