@@ -18,6 +18,7 @@
 #include "base/random.h"
 #include "dlockd/daemon.h"
 #include "dlockd/host.h"
+#include "dlockd/replaced.h"
 #include "store/backup.h"
 
 #define EXIT_NOT_ACCEPTED 2
@@ -34,6 +35,7 @@
 /* What is under way. */
 struct work {
         const struct rescue *rescue;
+        struct replaced replaced;
         struct store *store;
         struct replica *replica;
         struct store_content content;        /* of the old cluster */
@@ -217,6 +219,12 @@ static void tell_quiet(const struct work *work)
                      work->rescue->quiet_ms >= 0 ? "as set with --grants-after." : "the longest lease so far with its lock-delay: by then all earlier holders have stopped.");
 }
 
+static const char *const checksum_words[] = {
+        [STORE_CHECKSUM_NONE] = "none: an older dlockd made this backup, or SQLite wrote it anew. Damage may go unnoticed",
+        [STORE_CHECKSUM_RIGHT] = "right",
+        [STORE_CHECKSUM_EDITED] = "not compared: somebody changed this backup with SQLite. Damage may go unnoticed",
+};
+
 static void tell_what(const struct work *work)
 {
         const struct config *config = work->rescue->config;
@@ -224,6 +232,8 @@ static void tell_what(const struct work *work)
 
         (void)printf("From:     %s%s, node '%s' of cluster %s\n", work->rescue->backup ? work->rescue->backup : config->directory,
                      work->rescue->backup ? "" : "/dlock.db", work->content.identity.name, id128_format(work->content.identity.cluster, cluster));
+        if (work->rescue->backup)
+                (void)printf("Checksum: %s\n", checksum_words[store_restore_checksum(work->store)]);
         (void)printf("Holds:    everything up to entry %" PRIu64 " of term %" PRIu64 ": %zu held locks, %zu clients\n", work->content.log_last,
                      work->last_term, lock_table_lock_count(replica_table(work->replica)), lock_table_client_count(replica_table(work->replica)));
         (void)printf("Lost:     every grant and release acknowledged after that entry. A request that was answered \"unknown\" may turn\n"
@@ -239,6 +249,7 @@ static void tell_what(const struct work *work)
 static int refuse_to_go_on(const struct work *work)
 {
         tell_what(work);
+        replaced_tell(&work->replaced, work->content.identity.cluster);
         if (!work->rescue->backup)
                 (void)printf("Do this only if a majority of the voters is lost for good: if it came back, the old cluster would continue beside the\n"
                              "new one. If several nodes survive, use the one with the highest term, and among those the highest entry.\n");
@@ -316,6 +327,7 @@ static int keep_copy(struct work *work)
         if (store_keep_copy(work->store, work->kept, error) < 0)
                 return fail("nothing was changed: %s", error);
         (void)printf("Kept:     the old database, as %s/%s\n", work->rescue->config->directory, work->kept);
+        (void)printf("          To go back to it, see \"Undo a recovery\" in dlock-operations(7).\n");
         return EXIT_SUCCESS;
 }
 
@@ -325,9 +337,10 @@ static void tell_what_next(const struct work *work)
         char cluster[ID128_TEXT_BYTES], unit[DAEMON_UNIT_BYTES];
 
         (void)printf("Done:     cluster %s\n", id128_format(work->identity.cluster, cluster));
-        (void)printf("Next:     systemctl start %s\n", daemon_unit(config, "", unit));
-        (void)printf("          on every other node: stop its units and empty its state directory. On this host, set its [cluster] join to this node and start it.\n"
-                     "          On another host, run \"dlockctl join\" with a code from \"dlockctl invite\" on this host\n");
+        (void)printf("Next:     systemctl %s %s\n", work->rescue->backup ? "enable --now" : "start", daemon_unit(config, "", unit));
+        (void)printf("          every other node of the old cluster, or a boot starts it again: \"systemctl disable --now\" for its service\n"
+                     "          and both sockets, and move its state directory away; see \"End the old nodes\" in dlock-operations(7)\n"
+                     "          every other host: \"dlockctl join\" with a code from \"dlockctl invite\" on this host\n");
         (void)printf("          every user of dlockctl: dlockctl forget-cluster\n");
 }
 
@@ -343,9 +356,11 @@ static int do_it(struct work *work)
                 r = write_anew(work);
         if (r == EXIT_SUCCESS && work->rescue->backup && store_restore_close(TAKE_POINTER(work->store), true, error) < 0)
                 r = fail("%s", error);
-        if (r == EXIT_SUCCESS)
-                tell_what_next(work);
-        return r;
+        if (r != EXIT_SUCCESS)
+                return r;
+        replaced_end(&work->replaced, work->content.identity.cluster);
+        tell_what_next(work);
+        return EXIT_SUCCESS;
 }
 
 /* --- a new cluster that waits --- */
@@ -378,6 +393,9 @@ static int run(struct work *work)
 
         if (rescue->config->witness)
                 return fail("node '%s' is a witness, but the first node of a cluster must serve clients: set its [node] witness = no", rescue->config->name);
+        r = rescue->units_settings ? replaced_begin(&work->replaced) : 0;
+        if (r < 0)
+                return fail("cannot start a process: %s", strerror(-r));
         r = rescue->backup ? open_backup(work) : open_survivor(work);
         if (r != EXIT_SUCCESS)
                 return r;
@@ -399,11 +417,12 @@ static void release(struct work *work)
                 (void)store_close(work->store);
         (void)replica_free(work->replica);
         bytes_done(&work->configuration);
+        replaced_done(&work->replaced);
 }
 
 int rescue_run(const struct rescue *rescue)
 {
-        struct work work = { .rescue = rescue };
+        struct work work = { .rescue = rescue, .replaced = { .config_directory = rescue->units_settings, .own = rescue->config } };
         int r = run(&work);
 
         release(&work);

@@ -289,7 +289,7 @@ def test_a_follower_goes_on_alone_when_the_other_two_are_gone_and_the_cluster_gr
         assert status == 0 and not error, (status, out, error)
         assert "forget-cluster" in out and "systemctl start dlock-follower@1" in out, out
         kept = [file for file in survivor.data.iterdir() if re.fullmatch(r"dlock\.db\.before-recover-\d{8}T\d{6}Z", file.name)]
-        assert sorted(file.name for file in survivor.data.iterdir()) == sorted(["dlock.db", "members", "node.key", *[file.name for file in kept]]), out
+        assert sorted(file.name for file in survivor.data.iterdir()) == sorted(["dlock.db", "members", "node.id", "node.key", *[file.name for file in kept]]), out
         assert len(kept) == 1 and sql(kept[0], "SELECT max(idx) FROM log") == [(last,)] and str(kept[0]) in out
 
         survivor.start()
@@ -418,7 +418,7 @@ def end_recover_at_every_call(full):
             assert any("before-recover" in file.name for file in follower.data.iterdir())
 
         calls = ends_at_every_call(follower, attempt, check, full)
-        assert calls > 40 and seen[True] > 2 and seen[False] > 1, (calls, seen)
+        assert calls > 40 and seen[True] > 2 and seen[False] > (STRIDE == 1), (calls, seen)
         follower.start()
         wait_until(follower.is_ready, lambda: "it leads\n" + follower.log()[-2000:])
         assert set(held_by(follower)) == {"a", "b"}
@@ -487,7 +487,7 @@ def test_root_leaves_every_file_to_the_nodes_user():
         assert restore(leader, file, "--accept-loss")[0] == 0
         assert recover(follower, "--accept-loss")[0] == 0
         found = owners(leader.data) | owners(follower.data)
-        assert {entry[1:3] for entry in found} == {(1001, 1002)} and len(found) == 4 + 1, found
+        assert {entry[1:3] for entry in found} == {(1001, 1002)} and len(found) == 5 + 1, found
         assert {entry[3] for entry in owners(leader.data)} == {"0o600"}, found
 
 

@@ -1,0 +1,166 @@
+#include "dlockd/replaced.h"
+
+#include <err.h>
+#include <errno.h>
+#include <spawn.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <sys/wait.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "dlockd/daemon.h"
+#include "store/backup.h"
+
+/* Finds the settings of another node. Number 0 is the leader. */
+static bool find_other(const struct replaced *replaced, unsigned number, struct config *ret_config)
+{
+        enum config_role role = number == 0 ? CONFIG_LEADER : CONFIG_FOLLOWER;
+        char error[512];
+
+        return config_load(replaced->config_directory, role, number, ret_config, error) >= 0 &&
+               strcmp(ret_config->directory, replaced->own->directory) != 0;
+}
+
+/* --- as root --- */
+
+/* The words end at the first NULL. */
+static bool systemctl(const char *verb, const char *first, const char *second, const char *third, const char *fourth)
+{
+        const char *program = getenv("DLOCK_SYSTEMCTL") ? getenv("DLOCK_SYSTEMCTL") : "systemctl";
+        const char *words[] = { program, "--quiet", verb, first, second, third, fourth, NULL };
+        int status;
+        pid_t pid;
+
+        return posix_spawnp(&pid, program, NULL, NULL, (char *const *)words, environ) == 0 &&
+               waitpid(pid, &status, 0) == pid && status == 0;
+}
+
+static void move_away(const struct config *config, const char *unit)
+{
+        char kept[sizeof(config->directory) + 64], when[32] = "";
+        time_t now = time(NULL);
+        struct tm parts;
+
+        if (gmtime_r(&now, &parts))
+                (void)strftime(when, sizeof(when), "%Y%m%dT%H%M%SZ", &parts);
+        (void)snprintf(kept, sizeof(kept), "%s.before-recover-%s", config->directory, when);
+        if (rename(config->directory, kept) == 0)
+                (void)printf("Ended:    %s is disabled, and its state directory is kept as %s\n", unit, kept);
+        else if (errno == ENOENT)
+                (void)printf("Ended:    %s is disabled\n", unit);
+        else
+                warn("%s is disabled, but %s cannot be renamed", unit, config->directory);
+}
+
+/* The sockets come first, because a connection would start the service again. */
+static void end_node(const struct config *config)
+{
+        char unit[DAEMON_UNIT_BYTES], peer[DAEMON_UNIT_BYTES], units[3][DAEMON_UNIT_BYTES + 16];
+        char database[sizeof(config->directory) + 16];
+
+        (void)snprintf(units[0], sizeof(units[0]), "%s.socket", daemon_unit(config, "", unit));
+        (void)snprintf(units[1], sizeof(units[1]), "%s.socket", daemon_unit(config, "-peer", peer));
+        (void)snprintf(units[2], sizeof(units[2]), "%s.service", unit);
+        (void)snprintf(database, sizeof(database), "%s/dlock.db", config->directory);
+        /* Most hosts have the settings of a leader, and have never used them. */
+        if (access(database, F_OK) < 0 && !systemctl("is-enabled", units[0], units[1], units[2], NULL))
+                return;
+        if (systemctl("disable", "--now", units[0], units[1], units[2]))
+                move_away(config, unit);
+        else
+                warnx("cannot disable %s, which could start another cluster: run \"systemctl disable --now %s %s %s\","
+                      " and move %s away", unit, units[0], units[1], units[2], config->directory);
+}
+
+static int serve(const struct replaced *replaced, int fd)
+{
+        struct config config;
+        uint8_t number;
+
+        while (read(fd, &number, 1) == 1)
+                if (number <= CONFIG_INSTANCE_MAX && find_other(replaced, number, &config))
+                        end_node(&config);
+        return fflush(stdout) == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
+}
+
+int replaced_begin(struct replaced *replaced)
+{
+        int fds[2], r;
+        pid_t child;
+
+        if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, fds) < 0)
+                return -errno;
+        child = fork();
+        if (child == 0) {
+                (void)close(fds[0]);
+                _exit(serve(replaced, fds[1]));
+        }
+        r = child < 0 ? -errno : 0;
+        (void)close(fds[1]);
+        if (r < 0) {
+                (void)close(fds[0]);
+                return r;
+        }
+        replaced->child = child;
+        replaced->fd = fds[0];
+        return 0;
+}
+
+/* --- as the user of the nodes --- */
+
+/* Null: it is in none. False: that is not known, or there is no such node. */
+static bool find_cluster(const struct replaced *replaced, unsigned number, struct config *ret_config, struct id128 *ret_cluster)
+{
+        return find_other(replaced, number, ret_config) && store_read_cluster(ret_config->directory, ret_cluster) == 0;
+}
+
+void replaced_tell(const struct replaced *replaced, struct id128 cluster)
+{
+        char unit[DAEMON_UNIT_BYTES];
+        struct config config;
+        struct id128 found;
+
+        for (unsigned number = 0; replaced->child != 0 && number <= CONFIG_INSTANCE_MAX; number++)
+                if (find_cluster(replaced, number, &config, &found) && id128_equal(found, cluster))
+                        (void)printf("Ends:     %s, another node of the old cluster on this host\n", daemon_unit(&config, "", unit));
+}
+
+/* The cluster of this node was not rescued, so only a person knows whether it is needed. */
+static void warn_of_stranger(const struct config *config)
+{
+        char unit[DAEMON_UNIT_BYTES], peer[DAEMON_UNIT_BYTES];
+
+        (void)daemon_unit(config, "", unit);
+        (void)printf("Beware:   %s belongs to yet another cluster, which clients of this host may use. Unless you need it:\n"
+                     "          systemctl disable --now %s.socket %s.socket %s.service\n",
+                     unit, unit, daemon_unit(config, "-peer", peer), unit);
+}
+
+void replaced_end(struct replaced *replaced, struct id128 cluster)
+{
+        struct config config;
+        struct id128 found;
+
+        (void)fflush(stdout);
+        for (uint8_t number = 0; replaced->child != 0 && number <= CONFIG_INSTANCE_MAX; number++) {
+                if (!find_cluster(replaced, number, &config, &found))
+                        continue;
+                if (id128_equal(found, cluster) || (number == 0 && id128_is_null(found)))
+                        (void)send(replaced->fd, &number, 1, MSG_NOSIGNAL);
+                else if (!id128_is_null(found))
+                        warn_of_stranger(&config);
+        }
+        replaced_done(replaced);
+}
+
+void replaced_done(struct replaced *replaced)
+{
+        if (replaced->child == 0)
+                return;
+        (void)close(replaced->fd);
+        (void)waitpid(replaced->child, NULL, 0);
+        replaced->child = 0;
+}
