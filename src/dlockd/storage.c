@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/epoll.h>
+#include <unistd.h>
 
 #include "base/alloc.h"
 #include "base/cleanup.h"
@@ -17,6 +18,7 @@
 #include "dlockd/failure.h"
 #include "dlockd/host.h"
 #include "replica/entry.h"
+#include "store/history.h"
 
 /* After a snapshot that could not be made, until the next. */
 #define SNAPSHOT_AGAIN_MS 1000
@@ -39,6 +41,23 @@ static void join_names(struct entry_columns *columns, char *text)
         }
 }
 
+/* Every user may reset the period of their own job, as often as they like. */
+static bool is_by_operator(const struct raft_entry *entry)
+{
+        struct lock_change change;
+        char own[32];
+
+        if (entry->kind != RAFT_ENTRY_RESET_PERIOD)
+                return entry->kind == RAFT_ENTRY_CONFIGURATION || entry->kind == RAFT_ENTRY_BREAK ||
+                       entry->kind == RAFT_ENTRY_EVICT;
+        if (!lock_change_get(LOCK_CHANGE_RESET_PERIOD, entry->body, entry->size, &change) ||
+            principal_is_guest(change.principal.text))
+                return false;
+        change.principal.text[principal_user_size(change.principal.text)] = 0;
+        (void)snprintf(own, sizeof(own), "uid:%u", (unsigned)geteuid());
+        return principal_is_root(change.principal.text) || strcmp(change.principal.text, own) == 0;
+}
+
 bool daemon_describe(const struct raft_entry *entry, struct store_columns *ret_columns)
 {
         struct entry_columns columns;
@@ -49,6 +68,7 @@ bool daemon_describe(const struct raft_entry *entry, struct store_columns *ret_c
         join_names(&columns, ret_columns->lock);
         memcpy(ret_columns->client, columns.client.text, columns.client.size + 1u);
         ret_columns->token = columns.token;
+        ret_columns->by_operator = is_by_operator(entry);
         return true;
 }
 
@@ -129,6 +149,21 @@ static void replica_settings_of(const struct daemon *daemon, struct replica_sett
         memcpy(settings->address, daemon->address, sizeof(settings->address));
 }
 
+/* A preempt says who got the lock. Other entries do not. */
+static void on_grant(void *context, const struct lock_event *event)
+{
+        struct daemon *daemon = context;
+        struct store_grant grant = { .index = event->index, .holder = event->holder };
+        bool valid;
+
+        if (raft_entry_at(replica_raft(daemon->replica), event->index)->kind == RAFT_ENTRY_PREEMPT)
+                return;
+        valid = lock_name_set(&grant.lock, event->name, event->name_size) &&
+                client_id_set(&grant.client, event->client, event->client_size);
+        assert(valid);
+        store_add_grant(daemon->store, &grant);
+}
+
 void daemon_make_replica(struct daemon *daemon, const struct store_content *content)
 {
         struct raft_start start = {
@@ -143,6 +178,7 @@ void daemon_make_replica(struct daemon *daemon, const struct store_content *cont
         replica_settings_of(daemon, &settings);
         replica_free(daemon->replica);
         daemon->replica = replica_new(&settings, &start);
+        replica_listen(daemon->replica, on_grant, daemon);
 }
 
 /* What every node writes together must be there together. NULL: nothing is wrong. */

@@ -35,6 +35,8 @@ struct lock_events {
         size_t run;                          /* events of that index */
         uint64_t counts[LOCK_EVENT_BROKEN + 1];      /* by kind */
         struct lock_spans holds, waits;
+        lock_events_listener *listener;      /* or NULL */
+        void *context;
 };
 
 #define SECOND UINT64_C(1000)
@@ -89,6 +91,12 @@ void lock_events_limit(struct lock_events *events, size_t bytes)
         shrink_to(events, events->most);
 }
 
+void lock_events_listen(struct lock_events *events, lock_events_listener *listener, void *context)
+{
+        events->listener = listener;
+        events->context = context;
+}
+
 void lock_events_clear(struct lock_events *events, uint64_t floor)
 {
         shrink_to(events, 0);
@@ -140,6 +148,8 @@ void lock_events_add(struct lock_events *events, const struct lock_event *event)
         struct item *item;
 
         count_entry(events, event->index);
+        if (event->kind == LOCK_EVENT_GRANTED && events->listener)
+                events->listener(events->context, event);
         events->counts[event->kind]++;
         if (event->kind != LOCK_EVENT_GRANTED)
                 count_span(&events->holds, event->lasted_ms);

@@ -59,6 +59,9 @@ struct lock_events *lock_events_free(struct lock_events *events);
 void lock_events_clear(struct lock_events *events, uint64_t floor);
 /* Remembers at most so many bytes from here on, LIMIT_EVENTS_BYTES at first. What is too much goes at once. */
 void lock_events_limit(struct lock_events *events, size_t bytes);
+/* lock_events_add calls listener with each grant from here on, also if the ring soon forgets it. */
+typedef void lock_events_listener(void *context, const struct lock_event *event);
+void lock_events_listen(struct lock_events *events, lock_events_listener *listener, void *context);
 /* In the order of the index; of one entry at most LIMIT_ENTRY_RECORDS. The oldest make room. */
 void lock_events_add(struct lock_events *events, const struct lock_event *event);
 

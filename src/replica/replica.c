@@ -357,6 +357,11 @@ const struct lock_events *replica_events(const struct replica *replica)
         return replica->events;
 }
 
+void replica_listen(struct replica *replica, lock_events_listener *listener, void *context)
+{
+        lock_events_listen(replica->events, listener, context);
+}
+
 void replica_limit_events(struct replica *replica, size_t bytes)
 {
         lock_events_limit(replica->events, bytes);

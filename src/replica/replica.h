@@ -185,6 +185,8 @@ const struct lock_table *replica_table(const struct replica *replica);
 const struct lock_events *replica_events(const struct replica *replica);
 /* Sets the memory that the history of changes may take from now on. */
 void replica_limit_events(struct replica *replica, size_t bytes);
+/* Calls listener with each grant, while its entry is applied; never on a node that is unwatched. */
+void replica_listen(struct replica *replica, lock_events_listener *listener, void *context);
 const struct directory *replica_directory(const struct replica *replica);
 /* Where a member may be dialled, from entries that may not be committed yet too: a node that starts knows little else. NULL: unknown. */
 const char *replica_address(const struct replica *replica, uint64_t node);

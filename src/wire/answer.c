@@ -178,7 +178,8 @@ bool wire_read_page(const struct wire_frame *frame, struct wire_page *ret_page, 
         if (reader.bad || reader.left < (size_t)ret_page->count * shortest)
                 return false;
         *ret_rows = reader;
-        return ret_page->count > 0 || bytes_reader_finished(&reader);
+        return ret_page->count > 0 || bytes_reader_finished(&reader) ||
+               (frame->type == WIRE_EVENTS && reader.left == sizeof(uint64_t));      /* of an exact history */
 }
 
 static void code_row(struct codec codec, struct wire_row *row)

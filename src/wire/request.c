@@ -169,6 +169,10 @@ static void code_request(struct codec codec, struct wire_request *request)
                 codec_lock_name(codec, true, &request->name);
                 codec_u64(codec, &request->after_index);
                 code_limit(codec, request);
+                if (codec.out ? request->exact : codec.in->left > 0) {
+                        codec_bool(codec, &request->exact);
+                        codec_check(codec, request->exact);
+                }
                 return;
         case WIRE_WATCH:
                 codec_lock_name(codec, true, &request->name);

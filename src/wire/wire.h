@@ -138,7 +138,7 @@ struct wire_request {
         uint64_t after_token;                /* LIST: of those who hold that one together, up to this one. SHOW: the same of the one that is asked about. QUEUE: up
                                               * to this waiter */
         uint64_t after_index;                /* HISTORY, WATCH: everything up to and with this was seen; the node waits to have applied it */
-        bool exact;                          /* WATCH: of the lock of that name only */
+        bool exact;                          /* WATCH: of the lock of that name only. HISTORY, from version 2 on: see struct wire_page */
         uint16_t limit;                      /* LIST, HISTORY, WATCH: 1 to LIMIT_PAGE_ROWS. INVITE: how many nodes may join, 1 to LIMIT_MEMBERS */
         uint64_t backup, offset;             /* BACKUP: a piece of this one from there on; both 0: make one. It ends with the connection */
 };
@@ -221,6 +221,10 @@ struct wire_member {
 };
 
 /* Head of WIRE_ROWS, WIRE_EVENTS, WIRE_ROSTER and WIRE_CHANGES; rows follow one by one, count of them.
+ *
+ * An exact HISTORY also has the entries of operators before log_first, and the entries that granted the lock without naming it.
+ * A yes goes on behind its rows: u64, the time since which no entry of an operator is missing; then, up to the end of the
+ * frame, a change for each waiter that got a lock by these entries, without session and slots.
  *
  * WIRE_CHANGES has whole entries only, so that next_after is a place to go on from: up to limit rows, or those of one entry, which are at most
  * LIMIT_ENTRY_RECORDS. Without rows it says that nothing asked for has happened up to and with next_after. NO: the node remembers only what came after
