@@ -188,9 +188,9 @@ static uint64_t change_standing(struct raft *raft, uint64_t id, enum raft_standi
 uint64_t raft_demote(struct raft *raft, uint64_t id)
 {
         uint64_t index = change_standing(raft, id, RAFT_LEARNER);
-        struct progress *progress = index != 0 ? raft_progress_of(raft, id) : NULL;
+        struct progress *progress = raft_progress_of(raft, id);
 
-        /* M5: who was demoted is about to stop. */
+        /* M5, M7: the node is not promoted again at once. */
         if (progress)
                 progress->learns_until_ms = raft->now + 2 * raft->settings.election_timeout_ms;
         return index;

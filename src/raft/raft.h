@@ -182,6 +182,7 @@ uint64_t raft_add_invite(struct raft *raft, const struct raft_invite *invite, co
 uint64_t raft_cancel_invites(struct raft *raft, const char *id, const char *cause);
 /* Of the voters without this one a majority is there, so that they can commit that it votes no more. */
 bool raft_can_do_without(const struct raft *raft, uint64_t id);
+/* At the leader. The node gets no vote for two timeouts, also if it is a learner already. */
 uint64_t raft_demote(struct raft *raft, uint64_t id);
 /* Its key is revoked with it. */
 uint64_t raft_remove(struct raft *raft, uint64_t id, const char *cause);

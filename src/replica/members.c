@@ -4,6 +4,7 @@
 
 #include "base/alloc.h"
 #include "base/cleanup.h"
+#include "base/parse.h"
 #include "replica/internal.h"
 
 void replica_propose_address(struct replica *replica, uint64_t node, const char *address, bool away)
@@ -122,6 +123,54 @@ static void member_leaves(struct replica *replica, uint64_t node, bool returns)
                 replica_send(replica, node, &(struct node_message){ .kind = NODE_LEAVE_REPLY });
 }
 
+/* --- the nodes of a trial --- */
+
+/* From so many hosts on, the cluster can lose any of them. */
+#define HOSTS_TO_LOSE_ONE 3
+
+static bool is_on_loopback(const char *text)
+{
+        return strncmp(text, "127.", 4) == 0 || strncmp(text, "[::1]", 5) == 0;
+}
+
+/* Whether members that may vote are on enough hosts, by their addresses. */
+static bool has_enough_hosts(const struct replica *replica)
+{
+        const struct raft_configuration *configuration = raft_configuration(replica->raft);
+        const struct directory *directory = &replica->directory;
+        struct address hosts[HOSTS_TO_LOSE_ONE];
+        size_t count = 0, same;
+
+        for (size_t i = 0; i < directory->count && count < HOSTS_TO_LOSE_ONE; i++) {
+                const struct directory_change *known = &directory->items[i].change;
+                const struct raft_member *member =
+                        is_on_loopback(known->address) ? NULL : raft_configuration_find(configuration, known->node);
+
+                if (!member || member->guest || !address_parse(known->address, 0, &hosts[count]))
+                        continue;
+                for (same = 0; strcmp(hosts[same].host, hosts[count].host) != 0;)
+                        same++;
+                count += same == count;
+        }
+        return count == HOSTS_TO_LOSE_ONE;
+}
+
+/* M7: a node on loopback shares its host with another member, and both fail together. */
+static void take_votes_of_trial(struct replica *replica)
+{
+        const struct directory *directory = &replica->directory;
+
+        if (!has_enough_hosts(replica))
+                return;
+        for (size_t i = 0; i < directory->count; i++) {
+                uint64_t node = directory->items[i].change.node;
+
+                if (is_on_loopback(directory->items[i].change.address) && node != raft_id(replica->raft) &&
+                    raft_can_do_without(replica->raft, node))
+                        (void)raft_demote(replica->raft, node);
+        }
+}
+
 /* --- who stopped cleanly --- */
 
 /* Its start is in the log, by another node that it reached: this one may be away to it, and must dial. */
@@ -209,6 +258,8 @@ void replica_members_tick(struct replica *replica)
                 replica->leaderless_since = replica->now;
         if (replica->leaving && replica->now >= replica->leave_next)
                 leave(replica);
+        if (raft_role(replica->raft) == RAFT_LEADER)
+                take_votes_of_trial(replica);
         if (raft_id(replica->raft) == 0 || replica->leader == 0)
                 return;
         if (replica->leaving || replica->settings.address[0] == 0 || replica->now < replica->announce_next ||

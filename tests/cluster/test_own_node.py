@@ -196,6 +196,17 @@ def test_invite_offers_to_end_the_trial_and_keeps_the_locks():
         assert a.tool("invite").stderr == ""
 
 
+@needs_root
+def test_three_hosts_survive_the_loss_of_the_one_that_still_runs_its_trial():
+    with Machines(3) as (a, b, c):
+        open_trial(a)
+        for host in (b, c):
+            host.tool(*a.invite())
+        b.wait_for_voters("leader", "follower-3", "follower-4")
+        a.cut_power()
+        b.tool("--timeout", "1min", "lock", "job")
+
+
 # --- what join says ---
 
 

@@ -1,6 +1,7 @@
 /* sentence_node.c - what scenarios say of nodes and their members. */
 #include "sentence.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "raft/internal.h"
@@ -100,6 +101,28 @@ static bool moves(struct sim *sim, const struct words *words)
         (void)sim;
         words->n->moved = true;
         return !words->n->replica;
+}
+
+static bool listen_at(const struct words *words, const char *network)
+{
+        char address[32];
+
+        (void)snprintf(address, sizeof(address), "%s%u:7402", network, words->n->number + 1);
+        if (words->n->replica)
+                replica_set_address(words->n->replica, address);
+        return words->n->replica;
+}
+
+static bool listen_on_loopback(struct sim *sim, const struct words *words)
+{
+        (void)sim;
+        return listen_at(words, "127.77.0.");
+}
+
+static bool listen_for_hosts(struct sim *sim, const struct words *words)
+{
+        (void)sim;
+        return listen_at(words, "10.0.0.");
 }
 
 static bool leads(struct sim *sim, const struct words *words)
@@ -322,6 +345,8 @@ const struct sentence sentences_node[] = {
         { "node N loses its disk", DO, be_emptied },
         { "node N runs on a copy of the disk of node M", DO, runs_on_a_copy },
         { "node N moves", DO, moves },
+        { "node N listens on loopback", DO, listen_on_loopback },
+        { "node N listens for other hosts", DO, listen_for_hosts },
         { "node N leads", UNTIL, leads },
         { "node N does not lead", NOW, does_not_lead },
         { "node N leads no more", UNTIL, does_not_lead },

@@ -321,7 +321,7 @@ static void watch_status(struct sim *sim, const struct sim_node *node)
         for (size_t i = 0; i < configuration->count; i++) {
                 const char *address = replica_address(replica, configuration->members[i].id);
 
-                if (address ? strncmp(address, "10.0.0.", 7) != 0 : replica_is_away(replica, configuration->members[i].id))
+                if (address ? strncmp(address, "10.0.0.", 7) != 0 && strncmp(address, "127.77.0.", 9) != 0 : replica_is_away(replica, configuration->members[i].id))
                         sim_fail(sim, "node %u knows member %" PRIu64 " by the address %s", node->number + 1, configuration->members[i].id,
                                  address ? address : "of nobody");
         }
