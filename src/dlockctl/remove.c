@@ -3,17 +3,20 @@
 
 #include "base/cleanup.h"
 #include "base/limits.h"
+#include "base/parse.h"
 #include "json.h"
 #include "links.h"
 #include "members.h"
 #include "tool.h"
+#include "units.h"
 
 const char remove_details[] =
         "\n"
         "Removes the node for good, and closes its connections within a second. It no\n"
         "longer counts for majorities, and cannot come back with its key, or with the\n"
         "code that it joined with. Codes that were made on it are cancelled. Its process\n"
-        "and its state directory stay. To let its host join again, stop the node there,\n"
+        "and its state directory stay: run systemctl disable --now for the node and its\n"
+        "sockets, or the next boot starts it again. To let its host join again,\n"
         "run dlockctl invite on a member, and dlockctl join there. Only root and the\n"
         "user that a node runs as may do this, through a node on their own host.\n"
         "If a guest is removed, the locks that its users still hold without a lease are\n"
@@ -152,6 +155,20 @@ static void print_left_locks(struct json_object *locks)
         (void)printf("When nothing on those hosts needs them any more, free each with \"dlockctl break --reason TEXT NAME\".\n");
 }
 
+/* The units of a node with a name of its own are not known here. */
+static void print_next_steps(const char *name)
+{
+        char command[UNITS_COMMAND_BYTES] = "";
+        uint64_t number = 0;
+
+        if (strcmp(name, "leader") == 0 || (strncmp(name, "follower-", 9) == 0 && parse_u64(name + 9, &number) && number < UNITS_NODES))
+                (void)printf("On its host, run \"%s\"", units_add_to_command((unsigned)number, command));
+        else
+                (void)printf("On its host, run \"systemctl disable --now\" for the node and its sockets");
+        (void)printf(", or the next boot starts it again.\n"
+                     "To let that host join again, run \"dlockctl invite\" on a member, and \"dlockctl join\" there.\n");
+}
+
 static int remove_node(struct tool *tool, char **operands, const struct outlook *outlook)
 {
         struct dlock_answer answer;
@@ -171,7 +188,8 @@ static int remove_node(struct tool *tool, char **operands, const struct outlook 
         if (!tool->json) {
                 (void)printf("%s is removed from the cluster", operands[0]);
                 print_rest(tool, operands[0]);
-                (void)printf("%s%s. It is cut off, and cannot come back with its key. To let its host join again, stop its node, run \"dlockctl invite\" on a member, and \"dlockctl join\" there.\n", *note ? ". " : "", note);
+                (void)printf("%s%s. It is cut off, and cannot come back with its key.\n", *note ? ". " : "", note);
+                print_next_steps(operands[0]);
                 if (outlook->spare >= 0)
                         (void)printf("Now %s.\n", describe(outlook, text));
         }

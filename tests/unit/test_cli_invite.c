@@ -153,8 +153,11 @@ END_TEST
 START_TEST(remove_tells_how_the_host_can_join_again)
 {
         cli_run("remove web-2", TO(MEMBERS, YES), TO(REMOVE, YES), TO(MEMBERS, YES, .MEMBERS({ .id = 1, .name = "leader", .voter = true, .level = 3 })));
-        cli_printed(0, "web-2 is removed from the cluster; 1 member left, 1 of them voting. It is cut off, and cannot come back with its key. "
-                       "To let its host join again, stop its node, run \"dlockctl invite\" on a member, and \"dlockctl join\" there.\n");
+        cli_printed(0, "web-2 is removed from the cluster; 1 member left, 1 of them voting. It is cut off, and cannot come back with its key.\n"
+                       "On its host, run \"systemctl disable --now\" for the node and its sockets, or the next boot starts it again.\n"
+                       "To let that host join again, run \"dlockctl invite\" on a member, and \"dlockctl join\" there.\n");
+        cli_run("remove follower-12", TO(MEMBERS, YES), TO(REMOVE, YES), TO(MEMBERS, YES));
+        cli_printed(0, "\"systemctl disable --now dlock-follower@12.socket dlock-follower-peer@12.socket dlock-follower@12\"");
         cli_run("remove web-2", TO(MEMBERS, YES), TO(REMOVE, YES, .reason = "1 code that was made there is cancelled"), TO(MEMBERS, YES));
         cli_printed(0, "web-2 is removed from the cluster; 0 members left, 0 of them voting. 1 code that was made there is cancelled. It is cut off");
         cli_run("--json remove web-2", TO(MEMBERS, YES), TO(REMOVE, YES, .reason = "1 code that was made there is cancelled"));

@@ -1,0 +1,157 @@
+"""Hosts are added, replaced and moved as the guides say, and some steps are forgotten. Then all hosts reboot."""
+import json
+import re
+
+from dlock import AT, FOLLOWER_1, FOLLOWER_2, LEADER, NODES, SOCKETS, ask, install, preempt, wait_for_voters
+from lab import wait_until
+from test_guides import edit, here, invite, section, three_hosts_as_printed, type_in
+
+(TRIAL,) = section("dlock-cluster", "ONE HOST")
+(END_TRIAL,) = section("dlock-cluster", "End the trial")
+SETTINGS, BEGIN, _ = section("dlock-cluster", "THREE HOSTS")
+RESTART_LEADER, RESTART_FOLLOWER = section("dlock-cluster", "CHANGE ADDRESSES")
+(NEW_ADDRESS,) = section("dlock-cluster", "Move a host")
+(PLAY,) = section("dlock-cluster", "ANSIBLE")
+ADD = section("dlock-operations", "ADD A HOST")[0]
+REMOVE, END_FOLLOWER = section("dlock-operations", "TAKE A NODE OUT")
+END_LEADER, REPLACE = section("dlock-operations", "Replace a node")
+
+AT_TERMINAL = "import pty, sys; sys.exit(pty.spawn(sys.argv[1:]) != 0)"
+
+
+def say_yes(host, command):
+    """What a person sees who answers the question of the command with y."""
+    return host.run(["python3", "-c", AT_TERMINAL, *command.split()], stdin="y\n").stdout
+
+
+def nodes_of(host):
+    """Those with a service or socket that runs or has failed."""
+    units = host.out("systemctl list-units --plain --no-legend 'dlock-leader*' 'dlock-follower*'")
+    return {line.split(".")[0].replace("-peer", "") for line in units.splitlines()}
+
+
+def members(host):
+    return [json.loads(line) for line in host.run("dlockctl --json members", check=False).stdout.splitlines()]
+
+
+def reboot_all(lab, hosts, token):
+    """Afterwards each of these hosts has one node, and the others none. They are one cluster, which has kept the lock."""
+    lab.each(lambda host: host.reboot())
+    for host in hosts:
+        wait_for_voters(host, None, len(hosts))
+        assert ask(host, "check", "--consistent", "held")[1]["token"] == token
+    assert [len(nodes_of(host)) for host in lab.hosts] == [host in hosts for host in lab.hosts], lab.each(nodes_of)
+    wait_until(lambda: [member.get("state") for member in members(hosts[0])] == ["connected"] * len(hosts), "all members to connect")
+
+
+def stop_only(host, *nodes):
+    host.run(["systemctl", "stop", *(socket for node in nodes for socket in SOCKETS[node]), *nodes])
+
+
+def start_trial(host):
+    type_in(host, TRIAL)
+    wait_for_voters(host, AT[LEADER], 3)
+
+
+def move(host, address):
+    host.run(f"sed -i s/{host.address}/{address}/ /etc/systemd/network/10-host0.network && networkctl reload")
+    wait_until(lambda: host.out("ip -o -4 address show host0").count("inet ") == 1 and address in host.out("ip -o address"), "the address")
+    host.address = address
+
+
+def test_hosts_are_added_replaced_and_taken_out(labs):
+    lab = labs.boot("a", "b", "c", "d")
+    a, b, c, d = lab.hosts
+    lab.each(install)
+    three_hosts_as_printed(lab)
+    token = preempt(a, "held", client="owner")
+
+    # On another host. The old one has lost its files, and would make a second cluster.
+    type_in(a, END_LEADER)
+    a.run("rm -r /var/lib/dlock/leader")
+    type_in(d, invite(b, REPLACE))
+    reboot_all(lab, [b, c, d], token)
+
+    # On the same host, whose files are still there.
+    type_in(d, END_LEADER)
+    type_in(d, invite(b, REPLACE))
+    reboot_all(lab, [b, c, d], token)
+
+    type_in(a, invite(b, ADD))
+    reboot_all(lab, [a, b, c, d], token)
+
+    type_in(b, REMOVE)
+    type_in(c, END_FOLLOWER)
+    reboot_all(lab, [a, b, d], token)
+
+
+def test_hosts_move_to_other_addresses(labs):
+    lab = labs.boot("a", "b", "c")
+    a, b, _ = lab.hosts
+    lab.each(install)
+    three_hosts_as_printed(lab)
+    token = preempt(a, "held", client="owner")
+    for host, file, restart, last in ((b, "follower-1.ini", RESTART_FOLLOWER, "12"), (a, "leader.ini", RESTART_LEADER, "11")):
+        move(host, f"10.77.0.{last}")
+        edit(host, file, NEW_ADDRESS.replace(".12:", f".{last}:"))
+        type_in(host, restart)
+        wait_for_voters(host, None, 3)
+        reboot_all(lab, lab.hosts, token)
+    assert {member["address"] for member in members(b)} == {f"{host.address}:7402" for host in lab.hosts}
+
+
+def test_nodes_that_were_only_stopped_come_back_if_they_are_members_and_else_never(labs):
+    lab = labs.boot("a", "b", "c")
+    a, b, c = lab.hosts
+    lab.each(install)
+    lab.each(start_trial)
+    type_in(a, END_TRIAL)
+    stop_only(b, *NODES)
+    edit(a, "leader.ini", SETTINGS)
+    join = invite(a, BEGIN)
+    type_in(b, join)
+    refused = c.run(join, check=False)
+    type_in(c, re.search(r'"(systemctl disable --now .*?)"', refused.stderr)[1])
+    type_in(c, join)
+    assert b.ok("ls -d /var/lib/dlock/leader.before-join-*") and not b.ok("ls /var/lib/dlock/leader")
+    token = preempt(a, "held", client="owner")
+    reboot_all(lab, lab.hosts, token)
+
+    # The play of Ansible runs while somebody works on a host.
+    b.run("systemctl stop 'dlock-follower*.socket' && systemctl stop 'dlock-follower*'")
+    create, play = re.findall(r"(?:command|cmd): (dlockctl .*)", PLAY)
+    code = type_in(a, create)
+    assert ["already" in host.run(here(play), stdin=code).stdout for host in lab.hosts] == [True, False, True]
+    reboot_all(lab, lab.hosts, token)
+
+    # The first node is removed, and its host joins again.
+    b.run("dlockctl remove leader")
+    stop_only(a, LEADER)
+    type_in(a, invite(b, ADD))
+    reboot_all(lab, lab.hosts, token)
+
+
+def test_the_trial_of_the_first_host_and_a_host_that_is_installed_anew(labs):
+    lab = labs.boot("a", "b", "c")
+    a, b, c = lab.hosts
+    lab.each(install)
+    start_trial(a)
+    token = preempt(a, "held", client="owner")
+    edit(a, "leader.ini", SETTINGS)
+    type_in(a, RESTART_LEADER)
+    wait_until(lambda: [member.get("role") for member in members(a)][:1] == ["leader"], "dlock-leader to lead")
+    for host in (b, c):
+        assert "still runs a trial" in a.run(ADD).stderr
+        type_in(host, invite(a, ADD))
+    a.power_cut()
+    preempt(b, "without-the-first-host", client="owner")
+    a.boot()
+    wait_for_voters(a, AT[LEADER], 3)
+    assert "End the trial?" in say_yes(a, ADD)
+    assert not any(a.is_active(unit) for unit in (FOLLOWER_1, FOLLOWER_2))
+    reboot_all(lab, lab.hosts, token)
+
+    c.run("systemctl kill --signal=KILL 'dlock-follower*.service'; systemctl stop 'dlock-follower*.socket' && systemctl stop 'dlock-follower*'")
+    c.run("rm -r /var/lib/dlock/* /etc/dlock/follower-*.ini /etc/systemd/system/*.wants/dlock-* && dlockctl forget-cluster")
+    assert "is removed from the cluster" in say_yes(c, invite(a, ADD))
+    reboot_all(lab, lab.hosts, token)
