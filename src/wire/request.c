@@ -125,6 +125,21 @@ static void code_limit(struct codec codec, struct wire_request *request)
         codec_check(codec, request->limit > 0 && request->limit <= LIMIT_PAGE_ROWS);
 }
 
+/* An exact one ends with two more bytes: the version of the protocol that introduced it. */
+static void code_history(struct codec codec, struct wire_request *request)
+{
+        uint16_t version = 2;
+
+        codec_lock_name(codec, true, &request->name);
+        codec_u64(codec, &request->after_index);
+        code_limit(codec, request);
+        if (codec.in)
+                request->exact = codec.in->left > 0;
+        if (request->exact)
+                codec_u16(codec, &version);
+        codec_check(codec, version == 2);
+}
+
 static void code_request(struct codec codec, struct wire_request *request)
 {
         codec_u32(codec, &request->deadline_ms);
@@ -166,13 +181,7 @@ static void code_request(struct codec codec, struct wire_request *request)
                 code_limit(codec, request);
                 return;
         case WIRE_HISTORY:
-                codec_lock_name(codec, true, &request->name);
-                codec_u64(codec, &request->after_index);
-                code_limit(codec, request);
-                if (codec.out ? request->exact : codec.in->left > 0) {
-                        codec_bool(codec, &request->exact);
-                        codec_check(codec, request->exact);
-                }
+                code_history(codec, request);
                 return;
         case WIRE_WATCH:
                 codec_lock_name(codec, true, &request->name);
