@@ -9,6 +9,7 @@
 #include "base/clock.h"
 #include "dlockd/outcome.h"
 #include "replica/entry.h"
+#include "store/history.h"
 #include "replica/users.h"
 
 /* A number of 20 digits, "encrypted", a key and "guest". */
@@ -184,6 +185,27 @@ void page_write_read(const struct daemon *daemon, struct bytes *out, const struc
                 write_rows(daemon, out, request, fresh);
 }
 
+static void write_exact_history(struct bytes *out, const struct store_event *event)
+{
+        struct bytes_reader grants = bytes_reader_of(event->data, event->size);
+        struct store_grant grant;
+
+        bytes_put_u64(out, event->audit_since_wall_ms != 0 ? event->audit_since_wall_ms : clock_wall_ms());
+        for (size_t at = 0; store_next_grant(&grants, &grant);) {
+                while (event->entries[at]->index < grant.index)
+                        at++;
+                wire_write_change(out, &(struct wire_change){
+                        .kind = WIRE_CHANGE_GRANTED,
+                        .index = grant.index,
+                        .wall_ms = event->entries[at]->wall_ms,
+                        .lock = grant.lock,
+                        .client = grant.client,
+                        .token = grant.index,
+                        .holder = grant.holder,
+                });
+        }
+}
+
 void page_write_history(const struct daemon *daemon, struct bytes *out, const struct wire_request *request, const struct store_event *event)
 {
         struct wire_page page = {
@@ -222,6 +244,8 @@ void page_write_history(const struct daemon *daemon, struct bytes *out, const st
                 entry_detail(entry, raft_configuration(replica_raft(daemon->replica)), &row.lock, request->version >= 2, row.detail);
                 wire_write_event(out, &row);
         }
+        if (event && request->exact)
+                write_exact_history(out, event);
         wire_write_page_end(out, frame);
 }
 

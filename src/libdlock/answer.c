@@ -290,34 +290,6 @@ static bool take_rows(struct request *request, const struct wire_page *page, str
         return bytes_reader_finished(reader);
 }
 
-static bool take_events(struct request *request, const struct wire_page *page, struct bytes_reader *reader)
-{
-        struct dlock_event *events = malloc(page->count * sizeof(events[0]) + reader->left);
-        char *arena = (char *)(events + page->count);
-
-        if (!events)
-                return false;
-        free(request->rows);
-        request->rows = events;
-        for (unsigned i = 0; i < page->count; i++) {
-                struct wire_event event;
-
-                if (!wire_read_event(reader, &event))
-                        return false;
-                events[i].index = event.index;
-                events[i].term = event.term;
-                events[i].kind = add_text(&arena, event.kind, strlen(event.kind));
-                events[i].lock = add_text(&arena, event.lock.text, event.lock.size);
-                events[i].client = add_text(&arena, event.client.text, event.client.size);
-                events[i].detail = add_text(&arena, event.detail, strlen(event.detail));
-                events[i].token = event.token;
-                events[i].cluster_ms = event.cluster_ms;
-                events[i].wall_ms = event.wall_ms;
-        }
-        request->answer.events = events;
-        return bytes_reader_finished(reader);
-}
-
 static bool take_members(struct request *request, const struct wire_page *page, struct bytes_reader *reader)
 {
         struct dlock_member *members = malloc(page->count * sizeof(members[0]) + reader->left);
@@ -380,38 +352,105 @@ static void set_after(struct dlock_change *changes, size_t count, uint64_t after
         }
 }
 
+/* before: the index of the change before it. */
+static bool take_change(const struct request *request, const struct wire_page *page, struct bytes_reader *reader,
+                        uint64_t before, struct dlock_change *ret_change, char **arena)
+{
+        struct wire_change change;
+
+        if (!wire_read_change(reader, &change) || !is_in_order(request, page, &change, before))
+                return false;
+        *ret_change = (struct dlock_change){
+                .kind = change.kind,
+                .lock = add_text(arena, change.lock.text, change.lock.size),
+                .owner = add_text(arena, change.client.text, change.client.size),
+                .token = change.token,
+                .session = change.session,
+                .ttl_ms = change.ttl_ms,
+                .slots = change.slots,
+                .index = change.index,
+                .wall_ms = change.wall_ms,
+        };
+        return take_change_holder(ret_change, &change, arena);
+}
+
 static bool take_changes(struct request *request, const struct wire_page *page, struct bytes_reader *reader)
 {
         struct dlock_change *changes = malloc(page->count * sizeof(changes[0]) + reader->left);
         char *arena = (char *)(changes + page->count);
-        uint64_t before = 0;
 
         if (!changes)
                 return false;
         free(request->rows);
         request->rows = changes;
-        for (unsigned i = 0; i < page->count; i++) {
-                struct wire_change change;
-
-                if (!wire_read_change(reader, &change) || !is_in_order(request, page, &change, before))
+        for (unsigned i = 0; i < page->count; i++)
+                if (!take_change(request, page, reader, i > 0 ? changes[i - 1].index : 0, &changes[i], &arena))
                         return false;
-                before = change.index;
-                changes[i] = (struct dlock_change){
-                        .kind = change.kind,
-                        .lock = add_text(&arena, change.lock.text, change.lock.size),
-                        .owner = add_text(&arena, change.client.text, change.client.size),
-                        .token = change.token,
-                        .session = change.session,
-                        .ttl_ms = change.ttl_ms,
-                        .slots = change.slots,
-                        .index = change.index,
-                        .wall_ms = change.wall_ms,
-                };
-                if (!take_change_holder(&changes[i], &change, &arena))
-                        return false;
-        }
         set_after(changes, page->count, request->after_index);
         request->answer.changes = changes;
+        return bytes_reader_finished(reader);
+}
+
+static bool take_event(struct bytes_reader *reader, struct dlock_event *ret_event, char **arena)
+{
+        struct wire_event event;
+
+        if (!wire_read_event(reader, &event))
+                return false;
+        *ret_event = (struct dlock_event){
+                .index = event.index,
+                .term = event.term,
+                .kind = add_text(arena, event.kind, strlen(event.kind)),
+                .lock = add_text(arena, event.lock.text, event.lock.size),
+                .client = add_text(arena, event.client.text, event.client.size),
+                .detail = add_text(arena, event.detail, strlen(event.detail)),
+                .token = event.token,
+                .cluster_ms = event.cluster_ms,
+                .wall_ms = event.wall_ms,
+        };
+        return true;
+}
+
+/* The changes behind the rows of an exact history. */
+static size_t count_grants(const struct wire_page *page, struct bytes_reader reader)
+{
+        struct wire_event event;
+        struct wire_change change;
+        size_t count = 0;
+
+        for (unsigned i = 0; i < page->count; i++)
+                (void)wire_read_event(&reader, &event);
+        (void)bytes_get_u64(&reader);
+        while (reader.left > 0 && wire_read_change(&reader, &change))
+                count++;
+        return count;
+}
+
+static bool take_events(struct request *request, const struct wire_page *page, struct bytes_reader *reader)
+{
+        size_t grant_count = request->exact ? count_grants(page, *reader) : 0;
+        size_t rows_size = page->count * sizeof(struct dlock_event) + (grant_count + 1) * sizeof(struct dlock_change);
+        struct dlock_event *events = calloc(1, rows_size + reader->left);
+        struct dlock_change *grants;
+        char *arena;
+
+        if (!events)
+                return false;
+        grants = (struct dlock_change *)(void *)(events + page->count);
+        arena = (char *)events + rows_size;
+        free(request->rows);
+        request->rows = events;
+        for (unsigned i = 0; i < page->count; i++)
+                if (!take_event(reader, &events[i], &arena))
+                        return false;
+        request->answer.events = events;
+        if (!request->exact || reader->left == 0)
+                return bytes_reader_finished(reader);
+        request->answer.offset = bytes_get_u64(reader);
+        for (size_t i = 0; i < grant_count; i++)
+                if (!take_change(request, page, reader, i > 0 ? grants[i - 1].index : 0, &grants[i], &arena))
+                        return false;
+        request->answer.changes = grants;
         return bytes_reader_finished(reader);
 }
 
@@ -456,7 +495,7 @@ static bool take_page(struct dlock *dlock, struct request *request, const struct
                 return false;
         if (ask_another(dlock, request, page.outcome, page.reason))
                 return true;
-        if (page.count > 0 && !take_content(request, &page, &reader))
+        if (reader.left > 0 && !take_content(request, &page, &reader))
                 return false;
         saw_index(dlock, page.outcome, page.index);
         request->answer.count = page.count;

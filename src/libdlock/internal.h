@@ -120,6 +120,7 @@ struct link {
         size_t in_taken, out_sent;
         uint32_t events;
         bool introduced;                     /* over a Unix socket: a descriptor went with the hello */
+        uint16_t version;                    /* of the protocol, from the welcome */
         bool assign;                         /* the hello asked for a client id */
         bool stranger;                       /* not a member yet, and the client knows a cluster */
         uint64_t heard, pinged;              /* pinged 0: no sign of life is awaited */

@@ -366,6 +366,7 @@ static void on_welcome(struct dlock *dlock, const struct wire_welcome *welcome)
                 link_fail(dlock, LINK_DOWN, "assigned no client id");
                 return;
         }
+        link->version = welcome->version;
         if (link->assign) {
                 dlock->client = welcome->client;
                 (void)strcpy(dlock->client_text, welcome->client.text);

@@ -468,6 +468,8 @@ void request_send(struct dlock *dlock, struct request *request, uint64_t now)
         request->handle = slot->handle;
         request->seq = slot->seq;
         request->client = dlock->client;
+        if (request->type == WIRE_HISTORY && dlock->link.version < 2)
+                request->exact = false;
         wire_write_request(&dlock->link.out, &request->frame);
         if (request->first_sent == 0)
                 request->first_sent = now;
