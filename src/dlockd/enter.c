@@ -2,7 +2,6 @@
 
 #include <err.h>
 #include <errno.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 #include <systemd/sd-id128.h>
@@ -11,9 +10,9 @@
 #include "base/clock.h"
 #include "config/reader.h"
 #include "dlockd/host.h"
+#include "dlockd/joining.h"
 #include "dlockd/neighbour.h"
 #include "net/loop.h"
-#include "peer/hub.h"
 
 /* Patience with a cluster that has no leader, or whose leader dies while it answers; and with a host from which nothing has come yet. */
 #define PATIENCE_MS 30000
@@ -21,9 +20,6 @@
 #define TICK_MS 50
 /* A short wait is not worth a word. */
 #define QUIET_MS 1000
-/* Between two attempts, and until the answer to one. */
-#define AGAIN_MS 300
-#define ANSWER_MS 5000
 
 struct attempt {
         const struct enter *enter;
@@ -31,10 +27,9 @@ struct attempt {
         struct loop *loop;
         struct loop_source *timer;
         struct peer_hub *hub;
-        struct address at;                   /* the node that is asked */
-        struct peer_pin pin;
-        uint64_t now, begin, next;           /* next: when to dial, or to give up an attempt */
-        bool dialling, met;                  /* met: a node has proved its key */
+        struct joining joining;
+        uint64_t begin;
+        bool met;                            /* a node has proved its key */
         char waits_for[512];                 /* as it has said */
         enum enter_outcome outcome;
 };
@@ -45,71 +40,72 @@ static void end(struct attempt *attempt, enum enter_outcome outcome)
         loop_exit(attempt->loop, 0);
 }
 
-static void fail(struct attempt *attempt, const char *format, ...) _printf_(2, 3);
-static void fail(struct attempt *attempt, const char *format, ...)
-{
-        va_list values;
-
-        va_start(values, format);
-        vwarnx(format, values);
-        va_end(values);
-        end(attempt, ENTER_FAILED);
-}
+#define fail(attempt, ...) (warnx(__VA_ARGS__), end(attempt, ENTER_FAILED))
 
 /* --- one node after the other --- */
 
-static void set_code_node(struct attempt *attempt)
-{
-        attempt->at = attempt->enter->address;
-        attempt->pin.size = INVITE_KEY_BYTES;
-        memcpy(attempt->pin.bytes, attempt->enter->code.key, INVITE_KEY_BYTES);
-}
-
-static void dial(struct attempt *attempt)
-{
-        char text[LIMIT_ADDRESS_BYTES + 16];
-
-        attempt->dialling = true;
-        attempt->next = attempt->now + ANSWER_MS;
-        peer_hub_join(attempt->hub, address_format(&attempt->at, text), &attempt->pin);
-}
-
-/* Begins again with the node that made the code: the leader may be another one by then. */
-static void try_again(struct attempt *attempt, const char *format, ...) _printf_(2, 3);
-static void try_again(struct attempt *attempt, const char *format, ...)
-{
-        char text[sizeof(attempt->waits_for)];
-        va_list values;
-
-        va_start(values, format);
-        (void)vsnprintf(text, sizeof(text), format, values);
-        va_end(values);
-        if (attempt->now - attempt->begin >= (attempt->met ? PATIENCE_MS : SILENCE_MS)) {
-                fail(attempt, "%s", text);
-                return;
-        }
-        if (attempt->now - attempt->begin >= QUIET_MS && strcmp(text, attempt->waits_for) != 0) {
-                warnx("%s; trying again for up to %d s", text, attempt->met ? PATIENCE_MS / 1000 : SILENCE_MS / 1000);
-                memcpy(attempt->waits_for, text, sizeof(text));
-        }
-        set_code_node(attempt);
-        attempt->dialling = false;
-        attempt->next = attempt->now + AGAIN_MS;
-}
-
-static void on_timer(void *context, uint32_t events)
+/* Each attempt begins with the node that made the code: the leader may be another one by then. */
+static bool choose_code_node(void *context)
 {
         struct attempt *attempt = context;
 
-        (void)events;
-        attempt->now = clock_monotonic_ms();
-        peer_hub_tick(attempt->hub, attempt->now);
-        if (attempt->now >= attempt->next && attempt->dialling)
-                try_again(attempt, "%s does not answer on port %u; check that its node runs and its firewall allows the port", attempt->at.host, attempt->at.port);
-        else if (attempt->now >= attempt->next)
-                dial(attempt);
+        (void)address_format(&attempt->enter->address, attempt->joining.at);
+        attempt->joining.pin.size = INVITE_KEY_BYTES;
+        memcpy(attempt->joining.pin.bytes, attempt->enter->code.key, INVITE_KEY_BYTES);
+        return true;
+}
+
+static struct address asked(const struct attempt *attempt)
+{
+        struct address address = attempt->enter->address;
+
+        (void)address_parse(attempt->joining.at, 0, &address);
+        return address;
+}
+
+/* The hub gives a text for people. These stand for a host or port that nothing comes from. */
+static bool is_silence(const char *reason)
+{
+        static const int errors[] = { ECONNREFUSED, EHOSTUNREACH, ENETUNREACH, ETIMEDOUT };
+
+        for (size_t i = 0; i < ARRAY_SIZE(errors); i++)
+                if (strcmp(reason, strerror(errors[i])) == 0)
+                        return true;
+        return strcmp(reason, PEER_REASON_SILENT) == 0;
+}
+
+static void on_failed(void *context, const char *reason, bool lasts)
+{
+        struct attempt *attempt = context;
+        uint64_t spent_ms = attempt->joining.now - attempt->begin, patience_ms = attempt->met ? PATIENCE_MS : SILENCE_MS;
+        const struct address at = asked(attempt);
+        char text[sizeof(attempt->waits_for)];
+
+        if (is_silence(reason))
+                (void)snprintf(text, sizeof(text), "%s does not answer on port %u; "
+                               "check that its node runs and its firewall allows the port", at.host, at.port);
+        else
+                (void)snprintf(text, sizeof(text), "%s: %.200s", at.host, reason);
+        if (strcmp(reason, PEER_REASON_OTHER_KEY) == 0 && attempt->joining.pin.size == INVITE_KEY_BYTES) {
+                fail(attempt, "%s is not the node that made this code; use the address that \"dlockctl invite\" printed",
+                     at.host);
+        } else if (lasts || spent_ms >= patience_ms) {
+                fail(attempt, "%s", lasts ? reason : text);
+        } else if (spent_ms >= QUIET_MS && strcmp(text, attempt->waits_for) != 0) {
+                warnx("%s; trying again for up to %d s", text, (int)(patience_ms / 1000));
+                memcpy(attempt->waits_for, text, sizeof(text));
+        }
+}
+
+static void on_timer(void *context, _unused_ uint32_t events)
+{
+        struct attempt *attempt = context;
+        uint64_t now = clock_monotonic_ms();
+
+        peer_hub_tick(attempt->hub, now);
+        joining_tick(&attempt->joining, attempt->hub, now);
         peer_hub_flush(attempt->hub);
-        loop_timer_set(attempt->timer, attempt->now + TICK_MS);
+        loop_timer_set(attempt->timer, now + TICK_MS);
 }
 
 /* --- what comes back --- */
@@ -162,18 +158,13 @@ static void on_join_up(void *context, const struct peer_hello *welcome, const ch
         struct attempt *attempt = context;
         const struct enter *enter = attempt->enter;
         struct node_message request = { .kind = NODE_ENTER, .invited = true, .incarnation = attempt->entered->incarnation, .key = *tls_key_digest(enter->key) };
-        struct bytes bytes = { 0 };
 
         attempt->met = true;
         if (welcome->level < 3) {
-                fail(attempt, "%s runs an older dlock, which has no invites; upgrade it", attempt->at.host);
+                fail(attempt, "%s runs an older dlock, which has no invites; upgrade it", asked(attempt).host);
                 return;
         }
-        if (welcome->node == 0) {
-                try_again(attempt, "%s is not in a cluster yet", attempt->at.host);
-                return;
-        }
-        if (!choose_address(attempt, local_host, proof))
+        if (!joining_is_up(&attempt->joining, welcome) || !choose_address(attempt, local_host, proof))
                 return;
         memcpy(attempt->entered->member, welcome->name, sizeof(welcome->name));
         memcpy(request.secret, enter->code.secret, sizeof(request.secret));
@@ -183,28 +174,21 @@ static void on_join_up(void *context, const struct peer_hello *welcome, const ch
                 request.machine = host_machine();
         }
         (void)snprintf(request.address, sizeof(request.address), "%.*s", LIMIT_ADDRESS_BYTES, attempt->entered->address);
-        node_message_put(&bytes, &request);
-        peer_hub_join_send(attempt->hub, bytes.data, bytes.size);
-        bytes_done(&bytes);
+        joining_ask(attempt->hub, &request);
 }
 
-static void go_elsewhere(struct attempt *attempt, const struct node_message *reply)
+/* Only a node that proves the leader's key may learn the secret. */
+static void check_leader(struct attempt *attempt, const struct address *member)
 {
-        struct address address;
+        struct address leader = asked(attempt);
 
-        if (!address_parse(reply->address, 0, &address) || digest_is_null(&reply->key)) {
-                try_again(attempt, "the leader is not known yet");
-                return;
+        if (attempt->joining.pin.size == 0) {
+                attempt->joining.is_chosen = false;
+                joining_fail(&attempt->joining, "the key of the leader is not known yet", false);
+        } else if (address_is_local(&leader) && attempt->entered->address[0]) {
+                fail(attempt, "the leader listens on %s only; "
+                              "set \"peers = %s\" in its leader.ini and restart its sockets", leader.host, member->host);
         }
-        if (address_is_local(&address) && attempt->entered->address[0]) {
-                fail(attempt, "the leader listens on %s only; set \"peers = %s\" in its leader.ini and restart its sockets", address.host, attempt->at.host);
-                return;
-        }
-        attempt->at = address;
-        attempt->pin.size = sizeof(reply->key.bytes);
-        memcpy(attempt->pin.bytes, reply->key.bytes, sizeof(reply->key.bytes));
-        attempt->dialling = false;
-        attempt->next = attempt->now;
 }
 
 static void take_answer(struct attempt *attempt, const struct node_message *reply)
@@ -215,92 +199,33 @@ static void take_answer(struct attempt *attempt, const struct node_message *repl
         bytes_put(&entered->members, reply->configuration, reply->configuration_size);
         entered->reply = *reply;
         entered->reply.configuration = NULL;
-        (void)address_format(&attempt->at, entered->join);
+        memcpy(entered->join, attempt->joining.at, sizeof(entered->join));
         end(attempt, ENTER_DONE);
-}
-
-static void refuse_used(struct attempt *attempt, const struct node_message *reply)
-{
-        struct address address;
-
-        if (address_parse(reply->address, 0, &address))
-                fail(attempt, "%s (%s) has already used this code; run \"dlockctl invite\" on a member for a new one", reply->used_by, address.host);
-        else
-                fail(attempt, "%s has already used this code; run \"dlockctl invite\" on a member for a new one", reply->used_by);
 }
 
 static void on_join_message(void *context, const void *data, size_t size)
 {
         struct attempt *attempt = context;
+        const struct address member = asked(attempt);
         struct node_message reply;
 
-        if (!node_message_get(data, size, &reply) || reply.kind != NODE_ENTER_REPLY) {
-                fail(attempt, "%s sent an answer that this version does not know; upgrade dlock-server on this host", attempt->at.host);
-                return;
-        }
-        if (attempt->enter->only_asks && reply.join != JOIN_ELSEWHERE && reply.join != JOIN_LATER) {
+        if (!joining_read(&attempt->joining, data, size, &reply)) {
+                if (attempt->joining.is_chosen)
+                        check_leader(attempt, &member);
+        } else if (reply.join == JOIN_WELCOME || attempt->enter->only_asks) {
                 take_answer(attempt, &reply);
-                return;
-        }
-        switch (reply.join) {
-        case JOIN_WELCOME:
-                take_answer(attempt, &reply);
-                return;
-        case JOIN_ELSEWHERE:
-                go_elsewhere(attempt, &reply);
-                return;
-        case JOIN_LATER:
-                try_again(attempt, "the cluster has no leader, or is changing another member");
-                return;
-        case JOIN_NAME_TAKEN:
-                fail(attempt, "the node whose place this one takes is connected again; stop it, or run \"dlockctl invite\" without a name on a member");
-                return;
-        case JOIN_CLUSTER_FULL:
-                fail(attempt, "the cluster has %d members, which is the limit; remove one with \"dlockctl remove\"", LIMIT_MEMBERS);
-                return;
-        case JOIN_NO_INVITE:
-        case JOIN_UNKNOWN_CODE:
-                fail(attempt, "the cluster does not know this code; run \"dlockctl invite\" on a member for a new one");
-                return;
-        case JOIN_USED:
-                refuse_used(attempt, &reply);
-                return;
-        case JOIN_EXPIRED:
-                fail(attempt, "the code has expired; run \"dlockctl invite\" on a member for a new one");
-                return;
-        case JOIN_BARRED:
-                fail(attempt, "the node of this host that joined with this code was removed from the cluster; run \"dlockctl invite\" on a member for a new one");
-                return;
-        case JOIN_REVOKED:
-        case JOIN_COPY:
+        } else if (reply.join == JOIN_REVOKED || reply.join == JOIN_COPY) {
                 end(attempt, ENTER_NEW_KEY);
-                return;
+        } else {
+                joining_refused(&attempt->joining, &reply, true);
         }
-}
-
-/* The hub gives a text for people. These stand for a host or port that nothing comes from. */
-static bool is_silence(const char *reason)
-{
-        static const int errors[] = { ECONNREFUSED, EHOSTUNREACH, ENETUNREACH, ETIMEDOUT };
-
-        for (size_t i = 0; i < ARRAY_SIZE(errors); i++)
-                if (strcmp(reason, strerror(errors[i])) == 0)
-                        return true;
-        return strcmp(reason, PEER_REASON_SILENT) == 0;
 }
 
 static void on_join_down(void *context, const char *reason)
 {
         struct attempt *attempt = context;
 
-        if (!attempt->dialling)
-                return;
-        if (strcmp(reason, PEER_REASON_OTHER_KEY) == 0 && attempt->pin.size == INVITE_KEY_BYTES)
-                fail(attempt, "%s is not the node that made this code; use the address that \"dlockctl invite\" printed", attempt->at.host);
-        else if (is_silence(reason))
-                try_again(attempt, "%s does not answer on port %u; check that its node runs and its firewall allows the port", attempt->at.host, attempt->at.port);
-        else
-                try_again(attempt, "%s: %s", attempt->at.host, reason);
+        joining_is_down(&attempt->joining, reason);
 }
 
 /* --- life --- */
@@ -337,7 +262,7 @@ enum enter_outcome enter_cluster(const struct enter *enter, struct entered *ret_
         int r;
 
         ret_entered->incarnation = enter->incarnation ? *enter->incarnation : incarnation_of(enter->key);
-        set_code_node(&attempt);
+        attempt.joining = (struct joining){ .context = &attempt, .choose = choose_code_node, .failed = on_failed };
         r = start(&attempt);
         if (r >= 0) {
                 on_timer(&attempt, 0);
