@@ -115,6 +115,9 @@ void daemon_on_newcomer(void *context, uint64_t cookie, const char *host, const 
                 peer_hub_complain(daemon->hub, "%s asks from %s to join", join.name, host);
         tls_digest(join.secret, sizeof(join.secret), &secret);
         seen.address = host;
+        seen.signer = (struct digest){ { 0 } };
+        if (!voucher_is_null(&join.voucher) && (proof->is_local || digest_equal(&join.key, &proof->key)))
+                (void)tls_is_vouched(&join.voucher, daemon->identity.cluster, 0, &join.key, &seen.signer);
         if (join.host != 0)
                 join.host = mark_host(join.host, host);
         replica_enter(daemon->replica, &origin, &join, &seen, &secret, daemon->config.allow_insecure);
@@ -140,6 +143,7 @@ static const char *why_refused(enum join_outcome outcome)
         case JOIN_BARRED:
                 return "its host was removed after it had joined with this code";
         case JOIN_WELCOME:
+        case JOIN_OFFER:
         case JOIN_ELSEWHERE:
         case JOIN_LATER:
         case JOIN_NAME_TAKEN:

@@ -106,7 +106,8 @@ static const char *in_words(const struct node_message *reply, bool has_code, cha
         case JOIN_NAME_TAKEN:
                 return has_code ? "the node whose place this one takes is connected again; "
                                   "stop it, or run \"dlockctl invite\" without a name on a member"
-                                : "a connected member already has this node's name: set another [node] name";
+                                : "a member that is connected, or on another host, has this node's name: "
+                                  "set another [node] name";
         case JOIN_CLUSTER_FULL:
                 return "the cluster already has the maximum number of members; remove one with \"dlockctl remove\"";
         case JOIN_NO_INVITE:
@@ -122,6 +123,8 @@ static const char *in_words(const struct node_message *reply, bool has_code, cha
                 return "this node has the key of a removed member" NEW_NODE;
         case JOIN_COPY:
                 return "a member has the same key or database as this node" NEW_NODE;
+        case JOIN_OFFER:
+                return "it has made an offer that was not asked for";
         case JOIN_WELCOME:
         case JOIN_ELSEWHERE:
         case JOIN_LATER:

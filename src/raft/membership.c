@@ -40,13 +40,13 @@ static void drop_invites_of(struct raft_configuration *configuration, uint64_t i
         configuration->invite_count = kept;
 }
 
-/* K3 */
-static void take_out(struct raft_configuration *configuration, uint64_t id)
+/* K3. keeps_key: its successor has the same key. */
+static void take_out(struct raft_configuration *configuration, uint64_t id, bool keeps_key)
 {
         const struct raft_member *member = raft_configuration_find(configuration, id);
         size_t kept = 0;
 
-        if (member && !digest_is_null(&member->key))
+        if (member && !digest_is_null(&member->key) && !keeps_key)
                 (void)raft_configuration_revoke(configuration, member);
         if (member)
                 drop_invites_of(configuration, id);
@@ -85,7 +85,8 @@ uint64_t raft_add_learner(struct raft *raft, const struct raft_member *newcomer,
         configuration = raft_configuration_copy(raft_configuration(raft), 1);
         if (invite)
                 use_invite(configuration, invite, newcomer->name);
-        take_out(configuration, replaces);
+        take_out(configuration, replaces,
+                 !digest_is_null(&newcomer->key) && raft_configuration_find_key(configuration, &newcomer->key));
         member = &configuration->members[configuration->count];
         *member = *newcomer;
         member->id = raft->log.last + 1;
@@ -203,7 +204,7 @@ uint64_t raft_remove(struct raft *raft, uint64_t id, const char *cause)
         if (!raft_may_change(raft) || !raft_configuration_find(raft_configuration(raft), id))
                 return 0;
         configuration = raft_configuration_copy(raft_configuration(raft), 0);
-        take_out(configuration, id);
+        take_out(configuration, id, false);
         set_cause(configuration, cause);
         return propose_configuration(raft, configuration);
 }

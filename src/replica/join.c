@@ -7,6 +7,7 @@
 
 #include "base/alloc.h"
 #include "base/cleanup.h"
+#include "base/parse.h"
 #include "replica/internal.h"
 #include "replica/users.h"
 
@@ -24,6 +25,7 @@ static const struct question_kind join_kind;
 
 struct candidate {
         const struct node_message *message;
+        const struct link_proof *proof;
         const struct raft_invite *invite;    /* NULL: it has none */
         struct raft_member member;           /* what it will be */
         const struct raft_member *replaced;  /* the member whose place it takes; or NULL */
@@ -81,6 +83,32 @@ static bool choose_name(const struct raft_configuration *configuration, const ui
         return false;
 }
 
+static bool is_connected(const struct replica *replica, const struct raft_member *member)
+{
+        return member->id == raft_id(replica->raft) || raft_is_linked(replica->raft, member->id);
+}
+
+static bool have_same_host(const char *first, const struct address *second)
+{
+        struct address address;
+
+        return first && address_parse(first, 0, &address) && strcmp(address.host, second->host) == 0;
+}
+
+/* K6. The keys of the member were lost with its directory, so only its address tells its host. */
+static bool is_on_host_of(const struct replica *replica, const struct candidate *candidate, uint64_t member)
+{
+        const char *text = replica_address(replica, member);
+        struct address address;
+
+        if (!text || !address_parse(text, 0, &address))
+                return true;
+        if (address_is_local(&address))
+                return candidate->proof->is_local;
+        return have_same_host(candidate->message->address, &address) ||
+               (candidate->proof->is_local && have_same_host(replica->settings.address, &address));
+}
+
 /* A connected member keeps its name. One that is not connected has lost its disk, or is about to be replaced by the node that was given its name. */
 static enum join_outcome take_place(struct replica *replica, struct candidate *candidate)
 {
@@ -90,7 +118,7 @@ static enum join_outcome take_place(struct replica *replica, struct candidate *c
         candidate->replaced = holder;
         if (!holder)
                 return configuration->count < LIMIT_MEMBERS ? JOIN_WELCOME : JOIN_CLUSTER_FULL;
-        if (holder->id == raft_id(replica->raft) || raft_is_linked(replica->raft, holder->id))
+        if (is_connected(replica, holder) || (!candidate->invite && !is_on_host_of(replica, candidate, holder->id)))
                 return JOIN_NAME_TAKEN;
         /* It may only be starting again. An operator who invites a new one knows better. */
         if (!candidate->invite && raft_silent_ms(replica->raft, holder->id) < NAME_KEPT_TIMEOUTS * replica->settings.raft.election_timeout_ms)
@@ -98,20 +126,42 @@ static enum join_outcome take_place(struct replica *replica, struct candidate *c
         return JOIN_WELCOME;
 }
 
+/* The member with this key, unless it is connected. */
+static const struct raft_member *find_former(const struct replica *replica, const struct digest *key)
+{
+        const struct raft_member *member =
+                digest_is_null(key) ? NULL : raft_configuration_find_key(raft_configuration(replica->raft), key);
+
+        return member && !is_connected(replica, member) ? member : NULL;
+}
+
+/* A node of its host that has lost its database may have signed for it. A guest cannot choose its name, because that
+ * is shown as the host of its users. */
+static enum join_outcome name_invited(const struct replica *replica, struct candidate *candidate)
+{
+        const struct raft_configuration *configuration = raft_configuration(replica->raft);
+        const struct raft_member *former = find_former(replica, &candidate->proof->signer);
+        const char *given = candidate->invite->name[0] ? candidate->invite->name : former ? former->name : NULL;
+        char *name = candidate->member.name;
+
+        if (!given && (!candidate->message->wants_name || candidate->invite->guest))
+                return choose_name(configuration, candidate->message->followers, name) ? JOIN_WELCOME : JOIN_CLUSTER_FULL;
+        memcpy(name, given ? given : candidate->message->name, sizeof(candidate->member.name));
+        return !given && raft_configuration_find_name(configuration, name) ? JOIN_NAME_TAKEN : JOIN_WELCOME;
+}
+
 static enum join_outcome make_invited(struct replica *replica, struct candidate *candidate)
 {
         const struct raft_invite *invite = candidate->invite;
         struct raft_member *member = &candidate->member;
-        enum join_outcome outcome;
+        enum join_outcome outcome = name_invited(replica, candidate);
 
         member->witness = invite->witness;
         member->guest = invite->guest;
-        if (invite->name[0])
-                memcpy(member->name, invite->name, sizeof(member->name));
-        else if (!choose_name(raft_configuration(replica->raft), candidate->message->followers, member->name))
-                return JOIN_CLUSTER_FULL;
-        outcome = take_place(replica, candidate);
-        member->preferred = !member->guest && (candidate->replaced ? candidate->replaced->preferred : strcmp(member->name, "leader") == 0);
+        if (outcome == JOIN_WELCOME)
+                outcome = take_place(replica, candidate);
+        member->preferred = !member->guest && !member->witness &&
+                            (candidate->replaced ? candidate->replaced->preferred : strcmp(invite->name, "leader") == 0);
         return outcome;
 }
 
@@ -123,13 +173,21 @@ static enum join_outcome make_uninvited(struct replica *replica, struct candidat
         return take_place(replica, candidate);
 }
 
+/* A member whose database was moved away asks with its name and its key. */
+static bool has_lost_database(const struct replica *replica, const struct candidate *candidate)
+{
+        const struct raft_member *former = find_former(replica, &candidate->member.key);
+
+        return former && !candidate->message->invited && strcmp(former->name, candidate->message->name) == 0;
+}
+
 static enum join_outcome consider(struct replica *replica, struct candidate *candidate, const struct link_proof *proof, const struct digest *secret, bool allow_insecure,
                                   struct node_message *reply)
 {
         const struct raft_configuration *configuration = raft_configuration(replica->raft);
         enum join_outcome outcome = check_key(configuration, &candidate->member.key);
 
-        if (outcome != JOIN_WELCOME)
+        if (outcome != JOIN_WELCOME && !has_lost_database(replica, candidate))
                 return outcome;
         if (!candidate->message->invited)
                 return proof->is_local || allow_insecure ? make_uninvited(replica, candidate) : JOIN_NO_INVITE;
@@ -180,6 +238,17 @@ static void name_leader(const struct replica *replica, struct node_message *repl
                 reply->key = member->key;
 }
 
+static struct node_message describe(const struct raft_member *member, enum join_outcome outcome)
+{
+        struct node_message reply = { .join = outcome, .node = member->id };
+
+        reply.witness = member->witness;
+        reply.preferred = member->preferred;
+        reply.guest = member->guest;
+        memcpy(reply.name, member->name, sizeof(reply.name));
+        return reply;
+}
+
 /* It has asked before. */
 static enum join_outcome recognize(const struct raft_member *member, const struct digest *key)
 {
@@ -192,7 +261,7 @@ void replica_enter(struct replica *replica, const struct replica_origin *origin,
         const struct raft_configuration *configuration = raft_configuration(replica->raft);
         const struct raft_member *member = raft_configuration_find_incarnation(configuration, message->incarnation);
         enum node_message_kind kind = message->kind == NODE_JOIN ? NODE_JOIN_REPLY : NODE_ENTER_REPLY;
-        struct candidate candidate = { .message = message, .member = { .incarnation = message->incarnation } };
+        struct candidate candidate = { .message = message, .proof = proof, .member = { .incarnation = message->incarnation } };
         struct node_message reply = { .join = JOIN_LATER };
         uint64_t id = 0, index = configuration->index;
         struct join *join;
@@ -206,6 +275,10 @@ void replica_enter(struct replica *replica, const struct replica_origin *origin,
                 id = reply.join == JOIN_WELCOME ? member->id : 0;
         } else if (replica_may_decide(replica)) {
                 reply.join = consider(replica, &candidate, proof, secret, allow_insecure, &reply);
+                if (reply.join == JOIN_WELCOME && message->wants_offer) {
+                        reply = describe(&candidate.member, JOIN_OFFER);
+                        reply.name_is_free = candidate.invite && !candidate.invite->name[0] && !candidate.replaced && !reply.guest;
+                }
                 id = index = reply.join == JOIN_WELCOME ? admit(replica, &candidate, proof) : 0;
                 if (reply.join == JOIN_WELCOME && id == 0)
                         reply.join = JOIN_LATER;
@@ -238,18 +311,11 @@ static void welcome(struct replica *replica, struct question *question)
         if (member) {                        /* it may have been removed since */
                 bytes_clear(&replica->join_configuration);
                 raft_configuration_put(&replica->join_configuration, configuration);
-                reply = (struct node_message){
-                        .join = JOIN_WELCOME,
-                        .node = member->id,
-                        .witness = member->witness,
-                        .preferred = member->preferred,
-                        .guest = member->guest,
-                        .key = member->guest ? (struct digest){ { 0 } } : member->key,
-                        .configuration_index = configuration->index,
-                        .configuration = replica->join_configuration.data,
-                        .configuration_size = replica->join_configuration.size,
-                };
-                memcpy(reply.name, member->name, sizeof(reply.name));
+                reply = describe(member, JOIN_WELCOME);
+                reply.key = member->guest ? (struct digest){ { 0 } } : member->key;
+                reply.configuration_index = configuration->index;
+                reply.configuration = replica->join_configuration.data;
+                reply.configuration_size = replica->join_configuration.size;
         }
         answer(replica, question, &reply);
 }

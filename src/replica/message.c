@@ -140,10 +140,12 @@ static void code_enter(struct codec codec, struct node_message *message)
         if (codec.out ? message->host != 0 : codec.in->left > 0) {
                 codec_u64(codec, &message->host);
                 codec_u32(codec, &message->machine);
+                codec_flags(codec, 2, (bool *const[]){ &message->wants_offer, &message->wants_name });
+                codec_bytes(codec, message->voucher.bytes, sizeof(message->voucher.bytes));
                 codec_check(codec, message->host != 0);
         }
         codec_check(codec, !id128_is_null(message->incarnation) && !digest_is_null(&message->key));
-        codec_check(codec, *message->name || message->invited);      /* only an invite gives a name */
+        codec_check(codec, *message->name || (message->invited && !message->wants_name));    /* only an invite gives a name */
 }
 
 static bool is_configuration(const struct node_message *message)
@@ -165,11 +167,11 @@ static void code_members(struct codec codec, bool may_be_empty, struct node_mess
 
 static void code_enter_reply(struct codec codec, struct node_message *message)
 {
-        codec_enum(codec, JOIN_WELCOME, JOIN_BARRED, message->join);
+        codec_enum(codec, JOIN_WELCOME, JOIN_OFFER, message->join);
         codec_u64(codec, &message->node);
         codec_id128(codec, &message->cluster);
         code_name(codec, true, message->name);
-        codec_flags(codec, 3, (bool *const[]){ &message->witness, &message->preferred, &message->guest });
+        codec_flags(codec, 4, (bool *const[]){ &message->witness, &message->preferred, &message->guest, &message->name_is_free });
         codec_text16(codec, message->address, sizeof(message->address));
         code_digest(codec, &message->key);
         codec_bytes(codec, message->voucher.bytes, sizeof(message->voucher.bytes));

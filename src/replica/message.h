@@ -48,6 +48,7 @@ enum join_outcome {
         JOIN_REVOKED = 10,                   /* its key is that of a removed member */
         JOIN_COPY = 11,                      /* a member has the same database with another key, or the same key with another database */
         JOIN_BARRED = 12,                    /* level 4: a node of its host has joined with this invite, and was removed */
+        JOIN_OFFER = 13,                     /* level 4: it would be let in, with this name and role */
 };
 
 /* What an operator may want of the cluster. Each names a state; it is done when a leader sees it. */
@@ -119,13 +120,16 @@ struct node_message {
         struct admin_request admin;          /* ADMIN */
         enum admin_outcome admin_outcome;    /* ADMIN_REPLY */
         bool guest;                          /* ENTER_REPLY: what the new member is, with witness */
+        bool name_is_free;                   /* ENTER_REPLY, OFFER: the node may ask for another name */
         bool invited;                        /* ENTER: it has a secret */
+        bool wants_offer;                    /* ENTER, with host: the leader only says what it would do */
+        bool wants_name;                     /* ENTER, with host: it asks for its name, although it is invited */
         uint8_t secret[INVITE_SECRET_BYTES]; /* ENTER */
         uint8_t followers[FOLLOWERS_BYTES];  /* ENTER: numbers that its host uses already */
         uint64_t host;                       /* ENTER, to a node of level 4: of struct raft_entrance; 0: not said */
         uint32_t machine;                    /* ENTER, with host: of struct raft_users */
         struct digest key;                   /* ENTER, KEY: own; ENTER_REPLY ELSEWHERE: the leader's, WELCOME: the new member's, null for a guest */
-        struct voucher voucher;              /* ENTER_REPLY, WELCOME: the leader's for that key */
+        struct voucher voucher;              /* ENTER_REPLY, WELCOME: the leader's for that key; ENTER, with host: a former node's */
         char used_by[LIMIT_NODE_NAME_BYTES + 1];     /* ENTER_REPLY, USED */
         uint64_t configuration_index;        /* MEMBERS, ENTER_REPLY WELCOME */
         const uint8_t *configuration;        /* the same: the body; read: a part of the message */

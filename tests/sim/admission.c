@@ -121,6 +121,7 @@ bool admission_reply(struct sim *sim, struct sim_node *node, const struct node_m
         case JOIN_USED:
         case JOIN_EXPIRED:
         case JOIN_BARRED:
+        case JOIN_OFFER:
                 node->wants_invite = true;
                 return false;
         case JOIN_REVOKED:

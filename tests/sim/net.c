@@ -245,7 +245,7 @@ void net_join(struct sim *sim, struct sim_node *node)
         if (to == node->number || !sim->nodes[to].replica || sim->cut[node->number][to] || sim->cut[to][node->number])
                 return;
         admission_ask(node, &sim->nodes[to], &join);
-        (void)snprintf(join.name, sizeof(join.name), "n%u", node->number + 1);
+        (void)snprintf(join.name, sizeof(join.name), "n%u", (node->namesake ? node->namesake : node)->number + 1);
         (void)snprintf(join.address, sizeof(join.address), "10.0.0.%u:7402", node->number + 1);
         post_node_message(sim, node->number, to, MESSAGE_JOIN, node->life, &join);
 }

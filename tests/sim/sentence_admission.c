@@ -53,6 +53,13 @@ static bool has_other_key(struct sim *sim, const struct words *words)
         return !words->n->replica;
 }
 
+static bool borrows_name(struct sim *sim, const struct words *words)
+{
+        (void)sim;
+        words->n->namesake = words->m;
+        return !words->n->replica;
+}
+
 /* With the key, and a database of its own. */
 static bool joins_with_key_of(struct sim *sim, const struct words *words)
 {
@@ -77,7 +84,7 @@ static bool is_not_linked(struct sim *sim, const struct words *words)
 static bool is_refused(struct sim *sim, const struct words *words)
 {
         static const char *const reasons[] = { [JOIN_NO_INVITE] = "uninvited", [JOIN_UNKNOWN_CODE] = "unknown", [JOIN_USED] = "used", [JOIN_EXPIRED] = "expired",
-                                               [JOIN_REVOKED] = "revoked", [JOIN_COPY] = "copy", [JOIN_BARRED] = "barred" };
+                                               [JOIN_REVOKED] = "revoked", [JOIN_COPY] = "copy", [JOIN_BARRED] = "barred", [JOIN_NAME_TAKEN] = "taken" };
         enum join_outcome told = words->n->told_at_join;
 
         if (told == JOIN_WELCOME)
@@ -134,6 +141,7 @@ const struct sentence sentences_admission[] = {
         { "node N has the invite", DO, has_invite },
         { "node N has another key", DO, has_other_key },
         { "node N gets the key of node M", DO, joins_with_key_of },
+        { "node N has the name of node M", DO, borrows_name },
         { "node N is linked to node M", UNTIL, is_linked },
         { "node N is not linked to node M", NOW, is_not_linked },
         { "node N is refused: W", UNTIL, is_refused },

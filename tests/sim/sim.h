@@ -90,6 +90,7 @@ struct sim_node {
         bool turn_wanted, leaving, stopped;
         bool awake;                          /* in a scenario: its election timer runs */
         bool witness, guest;
+        const struct sim_node *namesake;     /* whose name it asks to join with; NULL: its own */
         bool has_other_key;                  /* than the one that it had when it joined */
         char name[LIMIT_NODE_NAME_BYTES + 1];        /* that the leader gave it; "": its own */
         uint64_t invite;                     /* that it joins with; 0: none */

@@ -235,6 +235,72 @@ START_TEST(a_removed_host_does_not_return_with_its_invite)
 }
 END_TEST
 
+static const struct node_message *ask_with(struct node_message message, const struct link_proof *proof)
+{
+        static uint64_t tag = 400;
+        const struct digest secret = key_of(50);
+
+        message.kind = NODE_ENTER;
+        message.incarnation.bytes[0] = (uint8_t)++tag;
+        replica_enter(nodes[1].replica, &(struct replica_origin){ .tag = tag }, &message, proof, &secret, true);
+        turn(1);
+        run(300);
+        return &answer_of(1, tag)->join;
+}
+
+static void lose(uint64_t node)
+{
+        cut[node] = true;
+        replica_link(nodes[1].replica, node, 0, false);
+}
+
+START_TEST(an_offer_uses_no_invite_and_a_guest_cannot_choose_its_name)
+{
+        const struct node_message offer = { .invited = true, .wants_offer = true };
+        const struct node_message named = { .invited = true, .wants_name = true, .name = "db1" };
+
+        invite(50, 1, "", true);
+        for (int i = 0; i < 2; i++) {
+                const struct node_message *reply = ask_with(offer, REMOTE(9));
+
+                ck_assert(reply->join == JOIN_OFFER && reply->guest && !reply->name_is_free);
+                ck_assert_uint_eq(members()->count, NODES);
+        }
+        ck_assert_str_eq(ask_with(named, REMOTE(9))->name, "follower-1");
+}
+END_TEST
+
+START_TEST(a_name_that_a_node_asks_for_replaces_nobody)
+{
+        invite(50, 1, "", false);
+        lose(2);
+        ck_assert_int_eq(ask_with((struct node_message){ .invited = true, .wants_name = true, .name = "b" }, REMOTE(9))->join,
+                         JOIN_NAME_TAKEN);
+}
+END_TEST
+
+START_TEST(the_key_of_a_lost_member_signs_for_its_successor)
+{
+        const struct node_message message = { .invited = true };
+
+        invite(50, 2, "", false);
+        ck_assert_str_eq(ask_with(message, &(struct link_proof){ .key = key_of(8), .signer = key_of(2) })->name, "follower-1");
+        run(500);
+        lose(2);
+        ck_assert_str_eq(ask_with(message, &(struct link_proof){ .key = key_of(9), .signer = key_of(2) })->name, "b");
+        ck_assert_ptr_null(raft_configuration_find(members(), 2));
+}
+END_TEST
+
+/* The members of the kit listen on loopback. */
+START_TEST(another_host_takes_no_place_without_an_invite)
+{
+        lose(2);
+        run(3000);
+        ck_assert_int_eq(ask_with((struct node_message){ .name = "b", .address = "127.0.0.1:9" }, REMOTE(9))->join, JOIN_NAME_TAKEN);
+}
+END_TEST
+
 START_TEST(invites_go_with_the_member_that_made_them)
 {
         struct admin_request request = { .kind = ADMIN_INVITE, .invite = { .secret = key_of(51), .until_cluster_ms = 60000, .uses = 1 } };
@@ -549,6 +615,10 @@ static Suite *suite(void)
         suite_add_tcase(s, c);
         c = make_case("level 4", setup_level_4);
         tcase_add_test(c, a_removed_host_does_not_return_with_its_invite);
+        tcase_add_test(c, an_offer_uses_no_invite_and_a_guest_cannot_choose_its_name);
+        tcase_add_test(c, a_name_that_a_node_asks_for_replaces_nobody);
+        tcase_add_test(c, the_key_of_a_lost_member_signs_for_its_successor);
+        tcase_add_test(c, another_host_takes_no_place_without_an_invite);
         tcase_add_test(c, invites_go_with_the_member_that_made_them);
         suite_add_tcase(s, c);
         c = make_case("guests", setup_guest);
