@@ -385,7 +385,7 @@ static void ask_invite(struct connection *connection, const struct wire_request 
         struct admin_request admin = { .kind = ADMIN_INVITE, .by = connection_principal(connection) };
         const struct daemon *daemon = connection->table->daemon;
         char words[LIMIT_REASON_BYTES + 1];
-        const char *problem = is_operator(connection) ? invite_problem(daemon, words) : not_an_operator;
+        const char *problem = is_operator(connection) ? invite_problem(daemon, request, words) : not_an_operator;
         struct replica_origin origin;
         struct waiting *waiting;
 

@@ -37,7 +37,15 @@ static const char *example_address(char buffer[INET_ADDRSTRLEN])
         return buffer;
 }
 
-const char *invite_problem(const struct daemon *daemon, char words[LIMIT_REASON_BYTES + 1])
+static bool is_for_leader(const struct daemon *daemon, const char *name)
+{
+        const struct raft_member *member = raft_configuration_find_name(raft_configuration(replica_raft(daemon->replica)), name);
+
+        return member ? member->preferred : strcmp(name, "leader") == 0;
+}
+
+const char *invite_problem(const struct daemon *daemon, const struct wire_request *request,
+                           char words[LIMIT_REASON_BYTES + 1])
 {
         const struct config *config = &daemon->config;
         const struct raft_member *self = own_member(daemon);
@@ -46,6 +54,9 @@ const char *invite_problem(const struct daemon *daemon, char words[LIMIT_REASON_
 
         if (!self)
                 return "this node is not a member of a cluster yet";
+        if (request->witness && is_for_leader(daemon, request->node))
+                return "a witness cannot take the place of dlock-leader: remove that node with \"dlockctl remove\", "
+                       "and invite the witness without a name";
         if (address_parse(daemon->address, 0, &address) && !address_is_local(&address) && !address_is_any(&address))
                 return digest_is_null(&self->key) ? "the cluster does not know the key of this node yet: try again in a moment" : NULL;
         if (config->role == CONFIG_FOLLOWER)
