@@ -223,6 +223,26 @@ int config_settings_load(const char *directory, enum config_role role, unsigned 
         return r < 0 ? r : loader_end(&loader, ret_settings, ret_config, error);
 }
 
+int config_settings_try(const char *directory, unsigned instance, const char *own_path, char *own_text,
+                        struct config *ret_config, char error[512])
+{
+        _cleanup_fclose_ FILE *own = fmemopen(own_text, strlen(own_text), "r");
+        struct config_settings settings;
+        struct config config;
+        struct loader loader = { &settings, &config };
+        char path[CONFIG_PATH_BYTES - 64];
+        int r = loader_begin(&loader, instance == 0 ? CONFIG_LEADER : CONFIG_FOLLOWER, instance, error);
+
+        if (!own)
+                abort();
+        (void)snprintf(path, sizeof(path), "%s/follower.ini", directory);
+        if (r == 0 && instance != 0)
+                r = loader_read_path(&loader, path, error);
+        if (r == 0)
+                r = loader_read(&loader, own, own_path, error);
+        return r < 0 ? r : loader_end(&loader, &settings, ret_config, error);
+}
+
 int config_settings_load_stream(FILE *file, const char *path, enum config_role role, unsigned instance, struct config_settings *ret_settings,
                                 struct config *ret_config, char error[512])
 {

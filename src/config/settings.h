@@ -27,6 +27,10 @@ struct config_settings {
 int config_settings_load(const char *directory, enum config_role role, unsigned instance, bool shared_only, struct config_settings *ret_settings,
                          struct config *ret_config, char error[512]);
 
+/* Like config_load, as if the node's own file, leader.ini or follower-N.ini, had this text. instance 0: the leader. */
+int config_settings_try(const char *directory, unsigned instance, const char *own_path, char *own_text,
+                        struct config *ret_config, char error[512]);
+
 /* Like config_settings_load, from one open file. */
 int config_settings_load_stream(FILE *file, const char *path, enum config_role role, unsigned instance, struct config_settings *ret_settings,
                                 struct config *ret_config, char error[512]);

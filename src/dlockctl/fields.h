@@ -6,6 +6,3 @@
 
 /* Copies the value of the first line with that name, cut to size. False: there is none, and buffer is "". */
 bool fields_get(const char *text, const char *name, char *buffer, size_t size);
-
-/* Returns a copy of an ini file's text in which key has this value, in the place of its line if there is one. The caller frees it. */
-char *fields_set(const char *text, const char *section, const char *key, const char *value);

@@ -157,9 +157,11 @@ static void print_plan(const char *address)
 {
         (void)printf("# The cluster chooses the number N. ADDRESS is the one of this host that reaches the member.\n"
                      "%s --join=%s    # reads the code, and makes %s/follower-N\n"
-                     "cat >%s/follower-N.ini <<END\n[listen]\npeers = ADDRESS:%d\n[cluster]\njoin = %s\n[node]\nwitness = no    ; yes if the code is for a witness\nEND\n"
+                     "# It also writes %s/follower-N.ini:\n"
+                     "#   [listen]\n#   peers = ADDRESS:%d\n#   [cluster]\n#   join = %s\n"
                      "%s daemon-reload\n%s enable --now dlock-follower@N\n",
-                     join_dlockd(), address, join_state_directory(), join_config_directory(), JOIN_PORT, address, join_systemctl(), join_systemctl());
+                     join_dlockd(), address, join_state_directory(), join_config_directory(), JOIN_PORT, address,
+                     join_systemctl(), join_systemctl());
 }
 
 static void put_join(const struct join *join)

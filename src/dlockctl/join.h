@@ -77,10 +77,8 @@ int join_take_node(struct join *join, const char *text);
 int join_find_nodes(struct join *join);
 /* Stops or ends the nodes that are in the way of a new one. */
 int join_make_room(struct join *join);
-/* Writes the settings, unless they are there. */
+/* The unit, file and socket of a new node. One that has moved gets its new address. */
 int join_set_up(struct join *join);
-/* Takes the address of the node out of the settings of another one, which has ended. */
-int join_take_address(const struct join *join, unsigned number);
 /* The unit and the socket of a node that was here. */
 int join_find_unit(struct join *join);
 /* Disables the nodes that are no members, and moves their directories away. */

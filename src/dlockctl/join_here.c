@@ -12,6 +12,7 @@
 /* A leader without data answers nobody for 3 s, while it listens for an existing cluster. Then it makes its own, and the
  * other nodes of a trial join it. On a busy host that takes longer. */
 #define SETTLE_MS 20000
+#define LISTEN_MS 4000
 #define LOOK_MS 200
 
 static bool ask(const struct tool *tool, enum dlock_operation operation, struct dlock_answer *ret_answer)
@@ -25,13 +26,26 @@ static bool is_new(const struct dlock_status *status)
         return strcmp(status->role, "joining") == 0 || (!*status->leader && status->members == 1);
 }
 
+/* A node that has lost its database asks to join for ever, and is no reason to wait. */
+static bool may_settle(const struct dlock_status *status, uint64_t waited_ms)
+{
+        char leader[64];
+
+        if (!is_new(status) || waited_ms >= SETTLE_MS)
+                return false;
+        if (waited_ms < LISTEN_MS || status->members > 0)
+                return true;
+        join_read_status(units_of(0).service, leader, sizeof(leader));
+        return leader[0] && strncmp(leader, "joining", 7) != 0;
+}
+
 static bool ask_status(const struct tool *tool, struct dlock_answer *ret_answer)
 {
         const struct dlock_request request = { .operation = DLOCK_OP_STATUS, .timeout_ms = SETTLE_MS };
-        uint64_t end_ms = lease_now_ms() + SETTLE_MS;
+        uint64_t begin_ms = lease_now_ms();
 
         while (dlock_ask(tool->dlock, &request, ret_answer) == 0 && ret_answer->outcome == DLOCK_YES) {
-                if (!is_new(ret_answer->status) || lease_now_ms() >= end_ms)
+                if (!may_settle(ret_answer->status, lease_now_ms() - begin_ms))
                         return true;
                 (void)poll(NULL, 0, LOOK_MS);
         }

@@ -157,8 +157,6 @@ int join_end_others(const struct join *join)
                 if (node->fate == JOIN_STAYS || number == join_number(join))
                         continue;
                 code = units_end(number, moves ? node->directory : NULL);
-                if (code == EXIT_YES)
-                        code = join_take_address(join, number);
         }
         return code;
 }

@@ -28,6 +28,7 @@ struct attempt {
         struct loop_source *timer;
         struct peer_hub *hub;
         struct joining joining;
+        struct node_message request;
         uint64_t begin;
         bool met;                            /* a node has proved its key */
         char waits_for[512];                 /* as it has said */
@@ -130,7 +131,7 @@ static bool choose_address(struct attempt *attempt, const char *local_host, cons
         (void)snprintf(address.host, sizeof(address.host), "%s", local_host);
         if (attempt->enter->only_asks || proof->is_local || address_is_local(&address))
                 return true;
-        if (neighbour_is_there(attempt->enter->config_directory, &address, &entered->neighbour, entered->problem)) {
+        if (neighbour_is_there(attempt->enter->join->config_directory, &address, &entered->neighbour, entered->problem)) {
                 end(attempt, ENTER_NO_ADDRESS);
                 return false;
         }
@@ -157,7 +158,7 @@ static void on_join_up(void *context, const struct peer_hello *welcome, const ch
 {
         struct attempt *attempt = context;
         const struct enter *enter = attempt->enter;
-        struct node_message request = { .kind = NODE_ENTER, .invited = true, .incarnation = attempt->entered->incarnation, .key = *tls_key_digest(enter->key) };
+        struct node_message *request = &attempt->request;
 
         attempt->met = true;
         if (welcome->level < 3) {
@@ -167,14 +168,20 @@ static void on_join_up(void *context, const struct peer_hello *welcome, const ch
         if (!joining_is_up(&attempt->joining, welcome) || !choose_address(attempt, local_host, proof))
                 return;
         memcpy(attempt->entered->member, welcome->name, sizeof(welcome->name));
-        memcpy(request.secret, enter->code.secret, sizeof(request.secret));
-        neighbour_followers(enter->state_directory, welcome->cluster, request.followers);
+        *request = (struct node_message){ .kind = NODE_ENTER, .invited = true, .key = *tls_key_digest(enter->key) };
+        request->incarnation = attempt->entered->incarnation;
+        memcpy(request->secret, enter->code.secret, sizeof(request->secret));
+        if (!enter->only_asks)
+                neighbour_followers(enter->join, welcome->cluster, request->followers);
         if (welcome->level >= 4) {
-                request.host = mark_host(local_host);
-                request.machine = host_machine();
+                request->host = mark_host(local_host);
+                request->machine = host_machine();
+                request->wants_offer = enter->accepts != NULL;
+                if (enter->former)
+                        tls_vouch(enter->former, welcome->cluster, 0, &request->key, &request->voucher);
         }
-        (void)snprintf(request.address, sizeof(request.address), "%.*s", LIMIT_ADDRESS_BYTES, attempt->entered->address);
-        joining_ask(attempt->hub, &request);
+        (void)snprintf(request->address, sizeof(request->address), "%.*s", LIMIT_ADDRESS_BYTES, attempt->entered->address);
+        joining_ask(attempt->hub, request);
 }
 
 /* Only a node that proves the leader's key may learn the secret. */
@@ -200,7 +207,21 @@ static void take_answer(struct attempt *attempt, const struct node_message *repl
         entered->reply = *reply;
         entered->reply.configuration = NULL;
         memcpy(entered->join, attempt->joining.at, sizeof(entered->join));
-        end(attempt, ENTER_DONE);
+}
+
+static void take_offer(struct attempt *attempt)
+{
+        struct node_message *request = &attempt->request;
+
+        if (!request->wants_offer) {
+                joining_fail(&attempt->joining, "it has made an offer that was not asked for", false);
+        } else if (!attempt->enter->accepts(attempt->enter->join, attempt->entered, request->name)) {
+                end(attempt, ENTER_FAILED);
+        } else {
+                request->wants_offer = false;
+                request->wants_name = request->name[0];
+                joining_ask(attempt->hub, request);
+        }
 }
 
 static void on_join_message(void *context, const void *data, size_t size)
@@ -214,6 +235,12 @@ static void on_join_message(void *context, const void *data, size_t size)
                         check_leader(attempt, &member);
         } else if (reply.join == JOIN_WELCOME || attempt->enter->only_asks) {
                 take_answer(attempt, &reply);
+                end(attempt, ENTER_DONE);
+        } else if (reply.join == JOIN_OFFER) {
+                take_answer(attempt, &reply);
+                take_offer(attempt);
+        } else if (reply.join == JOIN_NAME_TAKEN && attempt->request.name[0]) {
+                fail(attempt, "a member is called %s already; set another [node] name", attempt->request.name);
         } else if (reply.join == JOIN_REVOKED || reply.join == JOIN_COPY) {
                 end(attempt, ENTER_NEW_KEY);
         } else {

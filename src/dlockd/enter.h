@@ -8,8 +8,11 @@
 #include "base/invite_code.h"
 #include "base/parse.h"
 #include "config/config.h"
+#include "dlockd/join.h"
 #include "net/tls.h"
 #include "replica/message.h"
+
+struct entered;
 
 struct enter {
         struct address address;              /* of a member */
@@ -17,7 +20,11 @@ struct enter {
         const struct tls_key *key;           /* of the new node */
         bool only_asks;                      /* what the cluster says to this key. The code has no secret then, so nobody is let in */
         const struct id128 *incarnation;     /* only_asks: of the node that has the key; NULL: not known */
-        const char *state_directory, *config_directory;      /* of the nodes of this host */
+        const struct join *join;             /* the directories of this host */
+        const struct tls_key *former;        /* of a node of this host whose place the new one takes; or NULL */
+        /* Gets what the cluster would answer, before the code is used. May set a name for the node. False: the attempt
+         * ends, and it has said why. Leaders of earlier versions make no such offer. */
+        bool (*accepts)(const struct join *join, const struct entered *offer, char name[LIMIT_NODE_NAME_BYTES + 1]);
 };
 
 struct entered {

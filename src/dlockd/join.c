@@ -11,14 +11,15 @@
 #include <sys/file.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "base/cleanup.h"
+#include "config/edit.h"
 #include "dlockd/daemon.h"
 #include "dlockd/enter.h"
 #include "dlockd/joined.h"
 #include "dlockd/neighbour.h"
+#include "dlockd/place.h"
 
 #define UNFINISHED "joining"
 /* Not an error: a node of this host is a member already, and the answer says so. */
@@ -33,6 +34,7 @@ struct work {
         struct digest secret;                /* the SHA-256 of the code's */
         const struct passwd *user;           /* who gets the files; NULL: whoever runs this */
         char directory[CONFIG_PATH_BYTES];   /* the unfinished one */
+        struct place place;                  /* of the node, when it has joined */
 };
 
 static int read_code(struct work *work)
@@ -48,32 +50,9 @@ static int read_code(struct work *work)
         return EXIT_SUCCESS;
 }
 
-/* --- state directories --- */
-
-static void path_of(const struct work *work, unsigned number, char path[CONFIG_PATH_BYTES])
-{
-        if (number == 0)
-                (void)snprintf(path, CONFIG_PATH_BYTES, "%s/leader", work->join->state_directory);
-        else
-                (void)snprintf(path, CONFIG_PATH_BYTES, "%s/follower-%u", work->join->state_directory, number);
-}
-
-/* Whether this host has joined with this code before. */
-static bool find_joined(const struct work *work, char path[CONFIG_PATH_BYTES])
-{
-        unsigned number;
-
-        for (unsigned i = 0; i <= CONFIG_INSTANCE_MAX; i++) {
-                path_of(work, i, path);
-                if (joined_read(path, &work->secret, &number))
-                        return true;
-        }
-        return false;
-}
-
 static int prepare(struct work *work, int *ret_fd)
 {
-        const char *state = work->join->state_directory;
+        const char *state = work->join->state_directory, *config = work->join->config_directory;
 
         (void)umask(0022);                   /* the user of the nodes must find its directories */
         if (mkdir(state, 0755) < 0 && errno != EEXIST)
@@ -83,6 +62,10 @@ static int prepare(struct work *work, int *ret_fd)
                 return fail("cannot open %s: %s", state, strerror(errno));
         if (flock(*ret_fd, LOCK_EX | LOCK_NB) < 0)
                 return fail("another join of this host is under way; wait for its end");
+        if (mkdir(config, 0755) < 0 && errno != EEXIST && geteuid() == 0)
+                return fail("cannot create %s: %s", config, strerror(errno));
+        if (access(config, W_OK) < 0 && geteuid() == 0)
+                return fail("cannot write the settings of the node to %s: %s", config, strerror(errno));
         (void)umask(0077);
         if (mkdir(work->directory, 0700) < 0 && errno != EEXIST)
                 return fail("cannot create %s: %s; run this command as root", work->directory, strerror(errno));
@@ -139,6 +122,8 @@ static int look_at_neighbour(const struct enter *wish, const struct entered *ent
                 return fail("%s", entered->problem);
         question.key = key;
         question.only_asks = true;
+        question.former = NULL;
+        question.accepts = NULL;
         memset(question.code.secret, 0, sizeof(question.code.secret));
         outcome = enter_cluster(&question, &answer);
         (void)tls_key_free(key);
@@ -153,9 +138,53 @@ static int look_at_neighbour(const struct enter *wish, const struct entered *ent
         return fail("%s", entered->problem);
 }
 
-static int enter(struct work *work, struct entered *entered)
+/* 0: the leader. */
+static unsigned number_of(const struct join *join, const struct node_message *reply)
 {
-        struct enter wish = { .code = work->code, .state_directory = work->join->state_directory, .config_directory = work->join->config_directory };
+        uint64_t number;
+
+        if (reply->preferred && !reply->witness)
+                return 0;
+        if (strncmp(reply->name, "follower-", 9) == 0 && parse_u64(reply->name + 9, &number) && number >= 1 &&
+            number <= CONFIG_INSTANCE_MAX && reply->name[9] != '0')
+                return (unsigned)number;
+        number = neighbour_number_for(join, reply->cluster, reply->name);
+        return number != 0 ? (unsigned)number : CONFIG_INSTANCE_MAX;       /* which is in use */
+}
+
+/* Whether the node could run as the cluster says. name: the one that it will have. */
+static int check_node(const struct join *join, const struct entered *entered, const struct place *place, const char *name)
+{
+        char peers[LIMIT_ADDRESS_BYTES + 16], error[512];
+        const struct edit edit = {
+                .directory = join->config_directory,
+                .number = place->config.instance,
+                .peers = joined_address(entered, place->config.instance, peers),
+                .join = entered->join,
+                .name = name,
+                .witness = entered->reply.witness ? "yes" : "no",
+        };
+
+        if (edit_check(&edit, error) < 0)
+                return fail("%s; then run this command again", error);
+        return place_check(place, entered->reply.cluster, name);
+}
+
+/* The cluster offers follower-N unless it has a name for the node. The settings of that follower may ask for another. */
+static bool accept_offer(const struct join *join, const struct entered *offer, char name[LIMIT_NODE_NAME_BYTES + 1])
+{
+        struct place place;
+
+        if (place_find(join, number_of(join, &offer->reply), &place) != EXIT_SUCCESS)
+                return false;
+        if (offer->reply.name_is_free && strcmp(place.config.name, offer->reply.name) != 0)
+                memcpy(name, place.config.name, sizeof(place.config.name));
+        return check_node(join, offer, &place, name[0] ? name : offer->reply.name) == EXIT_SUCCESS;
+}
+
+static int enter(struct work *work, const struct tls_key *former, struct entered *entered)
+{
+        struct enter wish = { .code = work->code, .join = work->join, .former = former, .accepts = accept_offer };
         enum enter_outcome outcome = ENTER_NEW_KEY;
         struct tls_key *key;
 
@@ -197,58 +226,56 @@ static int write_database(const struct work *work, const struct entered *entered
         return r < 0 ? fail("cannot write %s/dlock.db: %s", work->directory, strerror(-r)) : EXIT_SUCCESS;
 }
 
-/* 0: the leader. A node with a name of its own gets a free number. */
-static unsigned number_of(const struct work *work, const struct node_message *reply)
-{
-        uint8_t followers[FOLLOWERS_BYTES];
-        uint64_t number;
-
-        if (reply->preferred)
-                return 0;
-        if (strncmp(reply->name, "follower-", 9) == 0 && parse_u64(reply->name + 9, &number) && number >= 1 && number <= CONFIG_INSTANCE_MAX && reply->name[9] != '0')
-                return (unsigned)number;
-        neighbour_followers(work->join->state_directory, (struct id128){ { 0 } }, followers);
-        return neighbour_free_number(followers);
-}
-
-/* The node that is to be replaced may have been on this host. Its state directory is moved away, but not that of a node that runs, or of another cluster. */
-static int check_place(unsigned number, const struct node_message *reply, const char *path)
-{
-        const struct config config = { .role = number == 0 ? CONFIG_LEADER : CONFIG_FOLLOWER, .instance = number };
-        char command[DAEMON_REOPEN_BYTES];
-        struct id128 cluster;
-
-        (void)daemon_stop_command(&config, command);
-        switch (neighbour_look(path, reply->name, &cluster)) {
-        case NEIGHBOUR_NONE:
-                return EXIT_SUCCESS;
-        case NEIGHBOUR_MEMBER:
-                return id128_equal(cluster, reply->cluster) ? EXIT_SUCCESS :
-                       fail("%s belongs to another cluster: if you do not need it, run \"%s\", move the directory away, and run this command again", path, command);
-        case NEIGHBOUR_RUNS:
-                return fail("%s is in use: run \"%s\", and this command again", path, command);
-        }
-        abort();
-}
-
+/* The check is repeated: another host may have got the offered name, and earlier versions make no offer. */
 static int join_cluster(struct work *work)
 {
+        struct tls_key *former = neighbour_former_key(work->join);
         struct entered entered = { .address = "" };
-        char path[CONFIG_PATH_BYTES];
-        int r = enter(work, &entered);
-        unsigned number;
+        int r = enter(work, former, &entered);
 
-        if (r == EXIT_SUCCESS) {
-                number = number_of(work, &entered.reply);
-                path_of(work, number, path);
-                r = number == 0 && !entered.reply.preferred ? fail("this host has %d followers, which is the limit", CONFIG_INSTANCE_MAX) : check_place(number, &entered.reply, path);
-        }
+        if (r == EXIT_SUCCESS)
+                r = place_find(work->join, number_of(work->join, &entered.reply), &work->place);
+        if (r == EXIT_SUCCESS)
+                r = check_node(work->join, &entered, &work->place, entered.reply.name);
         if (r == EXIT_SUCCESS)
                 r = write_database(work, &entered);
-        if (r == EXIT_SUCCESS && (r = joined_write(work->directory, &work->secret, number, &entered)) < 0)
+        if (r == EXIT_SUCCESS && (r = joined_write(work->directory, &work->secret, work->place.config.instance, &entered)) < 0)
                 r = fail("cannot write to %s: %s", work->directory, strerror(-r));
         bytes_done(&entered.members);
+        (void)tls_key_free(former);
         return r;
+}
+
+static int check_database(struct work *work)
+{
+        struct neighbour found;
+        enum neighbour_kind kind = neighbour_look(&work->place.config, &found);
+
+        return kind == NEIGHBOUR_NONE || kind == NEIGHBOUR_DAMAGED ? EXIT_FAILURE : EXIT_SUCCESS;
+}
+
+static int tell_if_damaged(struct work *work)
+{
+        struct neighbour found;
+
+        if (neighbour_look(&work->place.config, &found) == NEIGHBOUR_DAMAGED)
+                warnx("the database in %s is damaged, and a new node takes its place", work->place.config.directory);
+        return EXIT_SUCCESS;
+}
+
+static int fill_place(struct work *work)
+{
+        return place_fill(&work->place, work->directory);
+}
+
+/* With this key, the next join would get the same member again, but an empty database. */
+static int drop_files(struct work *work)
+{
+        static const char *const names[] = { "node.key", "joined", "members", "dlock.db" };
+
+        for (size_t i = 0; i < ARRAY_SIZE(names); i++)
+                drop_file(work, names[i]);
+        return EXIT_SUCCESS;
 }
 
 static int become(const struct passwd *user)
@@ -258,71 +285,138 @@ static int become(const struct passwd *user)
         return EXIT_SUCCESS;
 }
 
-/* Everything that comes from the network is read without root's rights. */
-static int join_as_owner(struct work *work)
+/* What comes from the network is read without root's rights, and so are the directories of the nodes. */
+static int as_owner(struct work *work, int (*step)(struct work *work))
 {
         int status = 0;
         pid_t child;
 
         if (!work->user)
-                return join_cluster(work);
+                return step(work);
         child = fork();
         if (child < 0)
                 return fail("cannot start a process: %s", strerror(errno));
         if (child == 0)
-                _exit(become(work->user) == EXIT_SUCCESS ? join_cluster(work) : EXIT_FAILURE);
+                _exit(become(work->user) == EXIT_SUCCESS ? step(work) : EXIT_FAILURE);
         while (waitpid(child, &status, 0) < 0 && errno == EINTR)
                 continue;
         return WIFEXITED(status) ? WEXITSTATUS(status) : EXIT_FAILURE;
 }
 
-/* --- the end --- */
+/* --- as root --- */
 
-static int move_away(const char *path)
+/* Whether this host has joined with this code before, and still has that node. */
+static bool find_joined(struct work *work)
 {
-        char kept[CONFIG_PATH_BYTES + 64], when[32] = "";
-        time_t now = time(NULL);
-        struct tm parts;
+        char error[512];
+        unsigned number;
 
-        if (gmtime_r(&now, &parts))
-                (void)strftime(when, sizeof(when), "%Y%m%dT%H%M%SZ", &parts);
-        (void)snprintf(kept, sizeof(kept), "%s.before-join-%s", path, when);
-        if (rename(path, kept) < 0)
-                return fail("cannot rename %s: %s", path, strerror(errno));
-        warnx("kept the earlier state directory as %s", kept);
+        for (unsigned i = 0; i <= CONFIG_INSTANCE_MAX; i++) {
+                (void)neighbour_settings(work->join, i, &work->place.config, error);
+                if (joined_read(work->place.config.directory, &work->secret, &number) && number == i &&
+                    as_owner(work, check_database) == EXIT_SUCCESS)
+                        return true;
+        }
+        return false;
+}
+
+/* Somebody may start an earlier node by hand, and its socket would keep the new one from starting. So it gets its
+ * default address, unless somebody else has made its file. */
+static void take_address_from_others(const struct join *join, const struct edit *edit)
+{
+        char loopback[LIMIT_ADDRESS_BYTES + 16], error[512];
+        struct edit other = { .directory = edit->directory };
+        struct address address;
+        struct config config;
+
+        if (!address_parse(edit->peers, INI_PORT_PEERS, &address) || address_is_local(&address))
+                return;
+        for (; other.number <= CONFIG_INSTANCE_MAX; other.number++) {
+                other.peers = joined_address(&(struct entered){ .address = "" }, other.number, loopback);
+                if (other.number != edit->number && neighbour_settings(join, other.number, &config, error) >= 0 &&
+                    neighbour_listens_at(&config, &address) && edit_has_file(&other))
+                        (void)edit_write(&other, error);
+        }
+}
+
+/* Another user than root may have settings elsewhere, and write them by other means. */
+static int write_settings(const struct join *join, const struct edit *edit)
+{
+        char error[512];
+
+        if (geteuid() != 0 && access(edit->directory, W_OK) < 0)
+                return EXIT_SUCCESS;
+        if (edit_write(edit, error) < 0)
+                return fail("%s; then run this command again", error);
+        take_address_from_others(join, edit);
         return EXIT_SUCCESS;
 }
 
-static int finish(const struct work *work, int state_fd, char path[CONFIG_PATH_BYTES])
+/* directory: where the file "joined" is. */
+static int write_joined_settings(const struct work *work, const char *directory)
+{
+        char peers[JOINED_LINE_BYTES], join[JOINED_LINE_BYTES], name[JOINED_LINE_BYTES], role[JOINED_LINE_BYTES];
+        struct edit edit = { .directory = work->join->config_directory, .peers = peers, .join = join, .name = name };
+
+        if (!joined_get(directory, "address", peers) || !joined_get(directory, "join", join) ||
+            !joined_get(directory, "name", name) || !joined_get(directory, "role", role))
+                return fail("%s/joined is damaged: remove it, and run this command again", directory);
+        edit.number = work->place.config.instance;
+        edit.witness = strcmp(role, "witness") == 0 ? "yes" : "no";
+        return write_settings(work->join, &edit);
+}
+
+/* The settings come first, so a node that is in its place can run. */
+static int finish(struct work *work)
 {
         unsigned number;
 
         if (!joined_read(work->directory, &work->secret, &number))
                 return fail("%s/joined is damaged: remove it, and run this command again", work->directory);
-        path_of(work, number, path);
-        if (rename(work->directory, path) < 0) {
-                if ((errno != ENOTEMPTY && errno != EEXIST) || move_away(path) != EXIT_SUCCESS || rename(work->directory, path) < 0)
-                        return fail("cannot rename %s to %s: %s", work->directory, path, strerror(errno));
-        }
-        return fsync(state_fd) < 0 ? fail("cannot sync %s: %s", work->join->state_directory, strerror(errno)) : EXIT_SUCCESS;
+        if (place_find(work->join, number, &work->place) != EXIT_SUCCESS ||
+            write_joined_settings(work, work->directory) != EXIT_SUCCESS)
+                return EXIT_FAILURE;
+        (void)as_owner(work, tell_if_damaged);
+        if (place_can_be_renamed(&work->place))
+                return place_rename(&work->place, work->directory);
+        return place_make(&work->place, work->user) == EXIT_SUCCESS ? as_owner(work, fill_place) : EXIT_FAILURE;
+}
+
+static int join_once(struct work *work)
+{
+        int r;
+
+        if (find_joined(work))
+                return write_joined_settings(work, work->place.config.directory);
+        r = as_owner(work, join_cluster);
+        return r == EXIT_SUCCESS ? finish(work) : r;
 }
 
 int join_run(const struct join *join)
 {
         struct work work = { .join = join, .user = geteuid() == 0 ? getpwnam("dlock") : NULL };
         _cleanup_close_ int state_fd = -1;
-        char path[CONFIG_PATH_BYTES];
         int r = read_code(&work);
 
         (void)snprintf(work.directory, sizeof(work.directory), "%s/" UNFINISHED, join->state_directory);
-        if (r == EXIT_SUCCESS && !find_joined(&work, path)) {
+        if (r == EXIT_SUCCESS)
                 r = prepare(&work, &state_fd);
-                if (r == EXIT_SUCCESS)
-                        r = join_as_owner(&work);
-                if (r == EXIT_SUCCESS)
-                        r = finish(&work, state_fd, path);
-        }
+        if (r == EXIT_SUCCESS)
+                r = join_once(&work);
         if (r != EXIT_SUCCESS)
                 return r == EXIT_MEMBER ? EXIT_SUCCESS : r;
-        return joined_print(path, stdout) < 0 ? fail("joined, but cannot write to standard output: %s", strerror(errno)) : EXIT_SUCCESS;
+        (void)as_owner(&work, drop_files);
+        (void)rmdir(work.directory);
+        if (fsync(state_fd) < 0)
+                return fail("cannot sync %s: %s", join->state_directory, strerror(errno));
+        if (joined_print(work.place.config.directory, stdout) < 0)
+                return fail("joined, but cannot write to standard output: %s", strerror(errno));
+        return EXIT_SUCCESS;
+}
+
+int join_set_peers(const struct join *join, unsigned number, const char *peers)
+{
+        const struct edit edit = { .directory = join->config_directory, .number = number, .peers = peers, .join = join->address };
+
+        return write_settings(join, &edit);
 }

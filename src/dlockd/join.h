@@ -1,6 +1,7 @@
-/* join.h - lets this host join a cluster with a code: for "dlockctl join", which sets up the unit afterwards.
+/* join.h - lets this host join a cluster with a code: for "dlockctl join", which starts the unit afterwards.
  *
- * Works in the directory "joining" beside those of the nodes, and gives it its name at the end. So it can be cut off at any point and run again. */
+ * Checks the settings and the directory of the new node before the code is used. Works in the directory "joining"
+ * beside those of the nodes, and moves the files to their place at the end. So it can be cut off and run again. */
 #pragma once
 
 struct join {
@@ -11,3 +12,5 @@ struct join {
 
 /* Reads the code from standard input, and prints who the node is on standard output, or in one line on stderr why it could not join. The exit status. */
 int join_run(const struct join *join);
+/* Writes this address, and that of the member, into the settings of a node. number: 0 for the leader. The exit status. */
+int join_set_peers(const struct join *join, unsigned number, const char *peers);

@@ -9,8 +9,6 @@
 #include "base/file.h"
 #include "config/settings.h"
 
-#define NUMBER "number="
-
 const char *joined_role(const struct node_message *reply)
 {
         return reply->guest ? "guest" : reply->witness ? "witness" : "voter";
@@ -29,21 +27,28 @@ int joined_write_members(const char *directory, const struct node_message *reply
         return r;
 }
 
+const char *joined_address(const struct entered *entered, unsigned number, char text[LIMIT_ADDRESS_BYTES + 16])
+{
+        if (entered->address[0])
+                memcpy(text, entered->address, sizeof(entered->address));
+        else if (number == 0)
+                (void)snprintf(text, sizeof(entered->address), "127.0.0.1:%d", INI_PORT_PEERS);
+        else
+                (void)snprintf(text, sizeof(entered->address), "127.77.0.%u:%d", number, INI_PORT_PEERS);
+        return text;
+}
+
 int joined_write(const char *directory, const struct digest *code, unsigned number, const struct entered *entered)
 {
         char lines[8 * JOINED_LINE_BYTES], hex[DIGEST_TEXT_BYTES], cluster[ID128_TEXT_BYTES], local[LIMIT_ADDRESS_BYTES + 16];
         struct node_message reply = entered->reply;
         int r, size;
 
-        if (number == 0)
-                (void)snprintf(local, sizeof(local), "127.0.0.1:%d", INI_PORT_PEERS);
-        else
-                (void)snprintf(local, sizeof(local), "127.77.0.%u:%d", number, INI_PORT_PEERS);
         reply.configuration = entered->members.data;
         reply.configuration_size = entered->members.size;
         r = joined_write_members(directory, &reply);
-        size = snprintf(lines, sizeof(lines), "code=%s\nname=%s\n" NUMBER "%u\nrole=%s\naddress=%s\nmember=%s\njoin=%s\ncluster=%s\n", digest_format(code, hex), entered->reply.name,
-                        number, joined_role(&entered->reply), entered->address[0] ? entered->address : local, entered->member, entered->join,
+        size = snprintf(lines, sizeof(lines), "code=%s\nname=%s\nnumber=%u\nrole=%s\naddress=%s\nmember=%s\njoin=%s\ncluster=%s\n", digest_format(code, hex), entered->reply.name,
+                        number, joined_role(&entered->reply), joined_address(entered, number, local), entered->member, entered->join,
                         id128_format(entered->reply.cluster, cluster));
         return r == 0 ? file_replace(directory, "joined", lines, (size_t)size, 0600) : r;
 }
@@ -56,23 +61,30 @@ static FILE *open_lines(const char *directory)
         return fopen(path, "re");
 }
 
-bool joined_read(const char *directory, const struct digest *code, unsigned *ret_number)
+bool joined_get(const char *directory, const char *key, char value[JOINED_LINE_BYTES])
 {
-        char line[JOINED_LINE_BYTES], wanted[DIGEST_TEXT_BYTES + 8], hex[DIGEST_TEXT_BYTES];
         _cleanup_fclose_ FILE *file = open_lines(directory);
-        uint64_t number;
+        char line[JOINED_LINE_BYTES];
+        size_t size = strlen(key);
 
-        (void)snprintf(wanted, sizeof(wanted), "code=%s\n", digest_format(code, hex));
-        if (!file || !fgets(line, sizeof(line), file) || strcmp(line, wanted) != 0)
-                return false;
-        while (fgets(line, sizeof(line), file)) {
-                line[strcspn(line, "\n")] = 0;
-                if (strncmp(line, NUMBER, strlen(NUMBER)) == 0 && parse_u64(line + strlen(NUMBER), &number) && number <= CONFIG_INSTANCE_MAX) {
-                        *ret_number = (unsigned)number;
+        while (file && fgets(line, sizeof(line), file))
+                if (strncmp(line, key, size) == 0 && line[size] == '=') {
+                        (void)snprintf(value, JOINED_LINE_BYTES, "%.*s", (int)strcspn(line + size + 1, "\r\n"), line + size + 1);
                         return true;
                 }
-        }
         return false;
+}
+
+bool joined_read(const char *directory, const struct digest *code, unsigned *ret_number)
+{
+        char value[JOINED_LINE_BYTES], hex[DIGEST_TEXT_BYTES];
+        uint64_t number;
+
+        if (!joined_get(directory, "code", value) || strcmp(value, digest_format(code, hex)) != 0 ||
+            !joined_get(directory, "number", value) || !parse_u64(value, &number) || number > CONFIG_INSTANCE_MAX)
+                return false;
+        *ret_number = (unsigned)number;
+        return true;
 }
 
 bool joined_beside(const char *directory, char ret_found[512])

@@ -14,6 +14,10 @@
 
 /* 0 or -errno; complete and on disk, or not there. code: the SHA-256 of the secret. number: of the follower, 0: the leader. */
 int joined_write(const char *directory, const struct digest *code, unsigned number, const struct entered *entered);
+/* Where the node listens for others. number: as above. Returns text. */
+const char *joined_address(const struct entered *entered, unsigned number, char text[LIMIT_ADDRESS_BYTES + 16]);
+/* The value of a line, such as "name". False: there is none. */
+bool joined_get(const char *directory, const char *key, char value[JOINED_LINE_BYTES]);
 /* True: the node in this directory joined with this code. */
 bool joined_read(const char *directory, const struct digest *code, unsigned *ret_number);
 /* Finds another node of this host that joined with a code, by its state directory. */

@@ -17,6 +17,7 @@
 #include "dlockd/daemon.h"
 #include "dlockd/enter.h"
 #include "dlockd/joined.h"
+#include "dlockd/neighbour.h"
 
 #define fail(...) (warnx(__VA_ARGS__), EXIT_FAILURE)
 
@@ -46,17 +47,11 @@ static bool has_file(const char *directory, const char *name)
 /* Wrong settings do not matter for a node that has never run. */
 static int read_settings(const struct join *join, unsigned number, struct config *config)
 {
-        char usual[sizeof(config->directory)], error[512];
+        char error[512];
 
-        if (number == 0)
-                (void)snprintf(usual, sizeof(usual), "%s/leader", join->state_directory);
-        else
-                (void)snprintf(usual, sizeof(usual), "%s/follower-%u", join->state_directory, number);
-        (void)setenv("STATE_DIRECTORY", usual, 1);   /* as its unit does */
-        if (config_load(join->config_directory, number == 0 ? CONFIG_LEADER : CONFIG_FOLLOWER, number, config, error) >= 0)
+        if (neighbour_settings(join, number, config, error) >= 0)
                 return EXIT_SUCCESS;
-        memcpy(config->directory, usual, sizeof(usual));
-        return has_file(usual, "dlock.db") ? fail("%s", error) : EXIT_SUCCESS;
+        return has_file(config->directory, "dlock.db") ? fail("%s", error) : EXIT_SUCCESS;
 }
 
 static int become(uid_t user, gid_t group)
@@ -122,8 +117,7 @@ static int ask(const struct join *join, struct node *node)
                 .key = node->key,
                 .only_asks = true,
                 .incarnation = node->identity.node != 0 ? &node->identity.incarnation : NULL,
-                .state_directory = join->state_directory,
-                .config_directory = join->config_directory,
+                .join = join,
         };
         memcpy(node->question.code.key, node->code.key, sizeof(node->code.key));
         if (!address_parse(join->address, INI_PORT_PEERS, &node->question.address))

@@ -43,6 +43,8 @@ static const char usage[] =
         "                           /var/lib/dlock)\n"
         "      --known              with --join and a node of this host: print what that\n"
         "                           cluster knows of the node, and change nothing\n"
+        "      --peers=ADDRESS      with --join and a node of this host: only write both\n"
+        "                           addresses into the settings of that node\n"
         "      --restore=FILE       make a new cluster from a backup, in an empty state\n"
         "                           directory, and exit\n"
         "      --recover            make a new cluster from the database of this node,\n"
@@ -69,6 +71,7 @@ struct arguments {
         const char *join;                    /* the address of a member */
         const char *state_directory;
         bool known;
+        const char *peers;
         const char *restore;                 /* the backup */
         bool recover, accept_loss;
         uint64_t tokens_above;
@@ -120,7 +123,7 @@ static int check_join(const struct arguments *arguments)
 
 static int read_arguments(int argc, char **argv, struct arguments *arguments)
 {
-        enum { CHECK_CONFIG = 256, JOIN, STATE_DIR, KNOWN, RESTORE, RECOVER, TOKENS_ABOVE, GRANTS_AFTER, ACCEPT_LOSS, VERSION };
+        enum { CHECK_CONFIG = 256, JOIN, STATE_DIR, KNOWN, PEERS, RESTORE, RECOVER, TOKENS_ABOVE, GRANTS_AFTER, ACCEPT_LOSS, VERSION };
         static const struct option options[] = {
                 { "config-dir", required_argument, NULL, 'c' },
                 { "check-config", no_argument, NULL, CHECK_CONFIG },
@@ -128,6 +131,7 @@ static int read_arguments(int argc, char **argv, struct arguments *arguments)
                 { "join", required_argument, NULL, JOIN },
                 { "state-dir", required_argument, NULL, STATE_DIR },
                 { "known", no_argument, NULL, KNOWN },
+                { "peers", required_argument, NULL, PEERS },
                 { "restore", required_argument, NULL, RESTORE },
                 { "recover", no_argument, NULL, RECOVER },
                 { "tokens-above", required_argument, NULL, TOKENS_ABOVE },
@@ -159,6 +163,9 @@ static int read_arguments(int argc, char **argv, struct arguments *arguments)
                         break;
                 case KNOWN:
                         arguments->known = true;
+                        break;
+                case PEERS:
+                        arguments->peers = optarg;
                         break;
                 case RESTORE:
                         arguments->restore = optarg;
@@ -201,9 +208,11 @@ static int read_arguments(int argc, char **argv, struct arguments *arguments)
                 return misused("--state-dir without --join: expected both");
         if (arguments->known && !arguments->join)
                 return misused("--known without --join: expected both");
-        if (arguments->known && check_join(arguments) >= 0)
+        if (arguments->peers && (!arguments->join || arguments->known))
+                return misused("--peers without --join, or with --known: expected --join and --peers");
+        if ((arguments->known || arguments->peers) && check_join(arguments) >= 0)
                 return EXIT_USAGE;
-        if (!arguments->join || arguments->known)
+        if (!arguments->join || arguments->known || arguments->peers)
                 return read_operands(argc - optind, argv + optind, arguments);
         return argc > optind ? misused("--join with a node: the cluster chooses its name") : check_join(arguments);
 }
@@ -361,6 +370,8 @@ static int join(const struct arguments *arguments)
                 .state_directory = arguments->state_directory ? arguments->state_directory : "/var/lib/dlock",
         };
 
+        if (arguments->peers)
+                return join_set_peers(&wish, arguments->instance, arguments->peers);
         return arguments->known ? known_run(&wish, arguments->instance) : join_run(&wish);
 }
 

@@ -9,9 +9,24 @@
 #include "dlockd/daemon.h"
 #include "net/listen.h"
 
-static bool is_set(const uint8_t followers[FOLLOWERS_BYTES], unsigned number)
+char *neighbour_usual_directory(const struct join *join, unsigned number, char path[CONFIG_PATH_BYTES])
 {
-        return followers[(number - 1) / 8] & 1u << (number - 1) % 8;
+        if (number == 0)
+                (void)snprintf(path, CONFIG_PATH_BYTES, "%s/leader", join->state_directory);
+        else
+                (void)snprintf(path, CONFIG_PATH_BYTES, "%s/follower-%u", join->state_directory, number);
+        return path;
+}
+
+int neighbour_settings(const struct join *join, unsigned number, struct config *ret_config, char error[512])
+{
+        int r;
+
+        *ret_config = (struct config){ .role = number == 0 ? CONFIG_LEADER : CONFIG_FOLLOWER, .instance = number };
+        (void)setenv("STATE_DIRECTORY", neighbour_usual_directory(join, number, ret_config->directory), 1);
+        r = config_load(join->config_directory, ret_config->role, number, ret_config, error);
+        (void)unsetenv("STATE_DIRECTORY");
+        return r;
 }
 
 static const char *keep_identity(void *context, const struct store_content *content)
@@ -20,68 +35,91 @@ static const char *keep_identity(void *context, const struct store_content *cont
         return "it was only looked at";
 }
 
-enum neighbour_kind neighbour_look(const char *directory, const char *name, struct id128 *ret_cluster)
+enum neighbour_kind neighbour_look(const struct config *config, struct neighbour *ret_found)
 {
-        struct store_identity identity = { .node = 1 };
+        struct store_identity identity = { .node = UINT64_MAX };
         const struct store_loader loader = { .context = &identity, .begin = keep_identity };
-        char path[CONFIG_PATH_BYTES + 16], error[512];
+        char path[CONFIG_PATH_BYTES + 16];
         struct store_content content;
         struct store *store;
         int r;
 
-        *ret_cluster = identity.cluster;
-        (void)snprintf(path, sizeof(path), "%s/dlock.db", directory);
+        (void)snprintf(path, sizeof(path), "%s/dlock.db", config->directory);
         if (access(path, F_OK) < 0 && errno == ENOENT)
                 return NEIGHBOUR_NONE;
-        r = store_open(directory, name, daemon_describe, &store, error);
-        if (r == -EBUSY)
-                return NEIGHBOUR_RUNS;
+        r = store_open(config->directory, config->name, daemon_describe, &store, ret_found->error);
         if (r < 0)
-                return NEIGHBOUR_MEMBER;
-        (void)store_load(store, &loader, &content, error);
+                return r == -EBUSY ? NEIGHBOUR_RUNS : r == -EBADMSG ? NEIGHBOUR_DAMAGED : NEIGHBOUR_UNREADABLE;
+        (void)store_load(store, &loader, &content, ret_found->error);
         (void)store_close(store);
-        *ret_cluster = identity.cluster;
-        return identity.node == 0 ? NEIGHBOUR_NONE : NEIGHBOUR_MEMBER;
+        ret_found->cluster = identity.cluster;
+        return identity.node == 0 ? NEIGHBOUR_NONE : identity.node == UINT64_MAX ? NEIGHBOUR_DAMAGED : NEIGHBOUR_MEMBER;
 }
 
-static bool is_used(const char *state_directory, struct id128 cluster, unsigned number)
+static enum neighbour_kind look_at(const struct join *join, unsigned number, struct config *ret_config,
+                                   struct neighbour *ret_found)
 {
-        char path[CONFIG_PATH_BYTES], name[32];
-        struct id128 found;
-
-        if (number > CONFIG_INSTANCE_MAX)
-                return true;
-        (void)snprintf(name, sizeof(name), "follower-%u", number);
-        (void)snprintf(path, sizeof(path), "%s/%s", state_directory, name);
-        switch (neighbour_look(path, name, &found)) {
-        case NEIGHBOUR_NONE:
-                return false;
-        case NEIGHBOUR_MEMBER:
-                return id128_is_null(found) || !id128_equal(found, cluster);
-        case NEIGHBOUR_RUNS:
-                return true;
-        }
-        abort();
+        (void)neighbour_settings(join, number, ret_config, ret_found->error);
+        return neighbour_look(ret_config, ret_found);
 }
 
-void neighbour_followers(const char *state_directory, struct id128 cluster, uint8_t ret_followers[FOLLOWERS_BYTES])
+static bool is_used(const struct join *join, struct id128 cluster, unsigned number, struct config *ret_config)
 {
+        struct neighbour found;
+        enum neighbour_kind kind = look_at(join, number, ret_config, &found);
+
+        return kind == NEIGHBOUR_MEMBER ? !id128_equal(found.cluster, cluster)
+                                        : kind == NEIGHBOUR_RUNS || kind == NEIGHBOUR_UNREADABLE;
+}
+
+void neighbour_followers(const struct join *join, struct id128 cluster, uint8_t ret_followers[FOLLOWERS_BYTES])
+{
+        struct config config;
+        bool has_room = false;
 
         memset(ret_followers, 0, FOLLOWERS_BYTES);
         for (unsigned number = 1; number <= 8 * FOLLOWERS_BYTES; number++)
-                if (is_used(state_directory, cluster, number))
+                if (number > CONFIG_INSTANCE_MAX || is_used(join, cluster, number, &config))
                         ret_followers[(number - 1) / 8] |= (uint8_t)(1u << (number - 1) % 8);
+                else
+                        has_room = true;
+        /* The settings give all of them one directory. The check of the offer says what is wrong with it. */
+        if (!has_room)
+                memset(ret_followers, 0, FOLLOWERS_BYTES);
 }
 
-unsigned neighbour_free_number(const uint8_t followers[FOLLOWERS_BYTES])
+struct tls_key *neighbour_former_key(const struct join *join)
 {
-        for (unsigned number = 1; number <= CONFIG_INSTANCE_MAX; number++)
-                if (!is_set(followers, number))
-                        return number;
-        return 0;
+        char path[CONFIG_PATH_BYTES + 16];
+        struct neighbour found;
+        struct config config;
+        struct tls_key *key;
+
+        for (unsigned number = 0; number <= CONFIG_INSTANCE_MAX; number++) {
+                enum neighbour_kind kind = look_at(join, number, &config, &found);
+
+                (void)snprintf(path, sizeof(path), "%s/node.key", config.directory);
+                if ((kind == NEIGHBOUR_NONE || kind == NEIGHBOUR_DAMAGED) && tls_key_load(path, &key) >= 0)
+                        return key;
+        }
+        return NULL;
 }
 
-static bool listens_at(const struct config *config, const struct address *address)
+unsigned neighbour_number_for(const struct join *join, struct id128 cluster, const char *name)
+{
+        struct config config;
+        unsigned lowest = 0;
+
+        for (unsigned number = 1; number <= CONFIG_INSTANCE_MAX; number++) {
+                if (!is_used(join, cluster, number, &config) && strcmp(config.name, name) == 0)
+                        return number;
+                if (lowest == 0 && !is_used(join, (struct id128){ { 0 } }, number, &config))
+                        lowest = number;
+        }
+        return lowest;
+}
+
+bool neighbour_listens_at(const struct config *config, const struct address *address)
 {
         return config->peers.port == address->port && (address_is_any(&config->peers) || strcmp(config->peers.host, address->host) == 0);
 }
@@ -95,7 +133,7 @@ static bool find_config(const char *config_directory, const struct address *addr
                 (void)snprintf(ini, sizeof(ini), "%s/follower-%u.ini", config_directory, number);
                 if (number > 0 && access(ini, F_OK) < 0)
                         continue;
-                if (config_load(config_directory, number == 0 ? CONFIG_LEADER : CONFIG_FOLLOWER, number, ret_config, error) >= 0 && listens_at(ret_config, address))
+                if (config_load(config_directory, number == 0 ? CONFIG_LEADER : CONFIG_FOLLOWER, number, ret_config, error) >= 0 && neighbour_listens_at(ret_config, address))
                         return true;
         }
         return false;

@@ -4,20 +4,36 @@
 #include <stdbool.h>
 
 #include "config/settings.h"
+#include "dlockd/join.h"
 #include "replica/message.h"
 
 enum neighbour_kind {
         NEIGHBOUR_NONE,                      /* there is no database, or one that is not a member of a cluster */
-        NEIGHBOUR_MEMBER,                    /* of *ret_cluster; null: that cannot be read */
+        NEIGHBOUR_MEMBER,
+        NEIGHBOUR_DAMAGED,
+        NEIGHBOUR_UNREADABLE,                /* for another reason, such as a newer version */
         NEIGHBOUR_RUNS,
 };
 
-/* Whose state directory this is. name: of the node that is expected there. */
-enum neighbour_kind neighbour_look(const char *directory, const char *name, struct id128 *ret_cluster);
-/* Numbers of followers that are used. One that does not run, and was a member of this cluster, can be replaced; null: none can. */
-void neighbour_followers(const char *state_directory, struct id128 cluster, uint8_t ret_followers[FOLLOWERS_BYTES]);
-/* The lowest number that is not used; 0: all are. */
-unsigned neighbour_free_number(const uint8_t followers[FOLLOWERS_BYTES]);
+struct neighbour {
+        struct id128 cluster;                /* MEMBER */
+        char error[512];                     /* DAMAGED, UNREADABLE: for people */
+};
+
+/* In these, number is that of a follower, or 0 for the leader. */
+/* The state directory that its unit gives to a node. Returns path. */
+char *neighbour_usual_directory(const struct join *join, unsigned number, char path[CONFIG_PATH_BYTES]);
+/* As config_load, and as the node's unit would get them. After an error, *ret_config has the usual directory. */
+int neighbour_settings(const struct join *join, unsigned number, struct config *ret_config, char error[512]);
+/* Whose state directory this is. */
+enum neighbour_kind neighbour_look(const struct config *config, struct neighbour *ret_found);
+/* Numbers of followers that are used. One that does not run, and was a member of this cluster, can be replaced. */
+void neighbour_followers(const struct join *join, struct id128 cluster, uint8_t ret_followers[FOLLOWERS_BYTES]);
+/* The key of a node that has lost its database; NULL: there is none. The caller frees it. */
+struct tls_key *neighbour_former_key(const struct join *join);
+/* The number for a follower of this name: one whose settings have it, or else the lowest free one. 0: all are used. */
+unsigned neighbour_number_for(const struct join *join, struct id128 cluster, const char *name);
+bool neighbour_listens_at(const struct config *config, const struct address *address);
 /* True: something listens at this address already. problem says what, and what to do. ret_config: the settings of the node that does; its name "": it is
  * another process. */
 bool neighbour_is_there(const char *config_directory, const struct address *address, struct config *ret_config, char problem[512]);

@@ -12,15 +12,12 @@
 
 static const struct wire_state votes = AS("follower", "leader"), learns = AS("learner", "leader"), joins = AS("joining", ""), removed = AS("removed", "");
 
-/* It prints what the test has put into "answer", or for --check-config the settings of the ini file, as dlockd does. */
+/* It prints what the test has put into "answer", or for --check-config the sockets for clients. */
 static const char dlockd[] =
         "#!/bin/sh\n"
         "case \"$*\" in\n"
         "*--check-config*)\n"
-        "        for number; do :; done\n"
-        "        case $number in leader) file=leader.ini ;; *) file=follower-$number.ini ;; esac\n"
-        "        sed -n 's/^witness = /&/p; s/^peers = /&/p; s/^join = /&/p' \"$DLOCK_CONFIG_DIR/$file\"\n"
-        "        grep -q '^witness = yes' \"$DLOCK_CONFIG_DIR/$file\" && echo 'clients = none' || echo \"clients = $DLOCK_SERVER, 127.0.0.1:7401\"\n"
+        "        grep -q '^role=witness' answer && echo 'clients = none' || echo \"clients = $DLOCK_SERVER, 127.0.0.1:7401\"\n"
         "        ;;\n"
         "*--known*)\n"
         "        for number; do :; done\n"
@@ -83,7 +80,6 @@ static void prepare(const char *name, const char *number, const char *role)
         ck_assert_int_eq(setenv("DLOCK_CONFIG_DIR", path, 1) | setenv("DLOCK_DLOCKD", "./dlockd", 1) | setenv("DLOCK_SYSTEMCTL", "./systemctl", 1), 0);
 }
 
-#define FOLLOWER_INI "; Made by dlockctl join. dlock.ini(5) has more settings.\n\n[listen]\npeers = 10.0.0.2:7402\n\n[cluster]\njoin = 10.0.0.1:7402\n\n[node]\nwitness = "
 #define ENDS(unit, peer) "disable --now " unit ".socket " peer ".socket " unit "\n"
 #define ENDS_LEADER ENDS("dlock-leader", "dlock-leader-peer")
 #define STARTS(unit, peer) "daemon-reload\nis-active " unit "\nstop " unit ".socket " peer ".socket " unit "\nenable --now " unit "\n"
@@ -93,7 +89,6 @@ START_TEST(join_sets_up_a_node_and_waits_for_its_vote)
         prepare("follower-1", "1", "voter");
         cli_run("join 10.0.0.1 " CODE, TO(STATUS, YES, .state = &joins), TO(STATUS, YES, .state = &learns), TO(CHECK, NO), TO(STATUS, YES, .state = &votes));
         cli_said(0, "follower-1 has joined the cluster of leader (10.0.0.1); it listens on 10.0.0.2:7402 and votes\n");
-        expect_file("etc/follower-1.ini", FOLLOWER_INI "no\n");
         expect_file("calls", "--join=10.0.0.1:7402 code=" CODE "\n" ENDS_LEADER STARTS("dlock-follower@1", "dlock-follower-peer@1"));
 }
 END_TEST
@@ -104,55 +99,18 @@ START_TEST(join_can_be_repeated)
         for (int i = 0; i < 2; i++) {
                 cli_run("--json join 10.0.0.1 " CODE, TO(STATUS, YES, .state = &votes));
                 cli_said_json(0, "{'name':'follower-1','role':'voter','votes':true,'address':'10.0.0.2:7402','unit':'dlock-follower@1','member':'leader','join':'10.0.0.1:7402'}");
-                expect_file("etc/follower-1.ini", FOLLOWER_INI "no\n");
         }
         cli_run("join --quiet 10.0.0.1 " CODE, TO(STATUS, YES, .state = &votes));
         cli_said(0, "");
 }
 END_TEST
 
-START_TEST(join_keeps_a_file_with_other_settings)
-{
-        prepare("follower-1", "1", "voter");
-        write_file("etc/follower-1.ini", "[listen]\npeers = 10.0.0.9:7402\n[cluster]\njoin = 10.0.0.1:7402\n");
-        cli_run("join 10.0.0.1 " CODE);
-        cli_failed(2, "follower-1.ini has other settings: expected peers = 10.0.0.2:7402, join = 10.0.0.1:7402; correct it, or move it away, and run this command again");
-        expect_file("etc/follower-1.ini", "[listen]\npeers = 10.0.0.9:7402\n[cluster]\njoin = 10.0.0.1:7402\n");
-        expect_file("calls", "--join=10.0.0.1:7402 code=" CODE "\n");
-}
-END_TEST
-
-/* The node was removed, and comes back through another member and in another role. */
-START_TEST(join_corrects_the_file_of_an_earlier_join)
-{
-        prepare("follower-1", "1", "witness");
-        write_file("etc/follower-1.ini", "; Made by dlockctl join. dlock.ini(5) has more settings.\n\n[listen]\npeers = 10.0.0.2:7402\n\n[cluster]\njoin = 10.0.0.3:7402\nmax_voters = 3\n\n"
-                                         "[node]\nwitness = no\n");
-        cli_run("join 10.0.0.1 " CODE);
-        cli_printed(0, "and votes\n");
-        expect_file("etc/follower-1.ini", "; Made by dlockctl join. dlock.ini(5) has more settings.\n\n[listen]\npeers = 10.0.0.2:7402\n\n[cluster]\njoin = 10.0.0.1:7402\nmax_voters = 3\n\n"
-                                          "[node]\nwitness = yes\n");
-}
-END_TEST
-
-START_TEST(join_in_the_place_of_the_leader_changes_two_lines)
+START_TEST(join_in_the_place_of_the_leader_starts_its_unit)
 {
         prepare("leader", "0", "voter");
-        write_file("etc/leader.ini", "; mine\n[node]\nname = leader\n[listen]\n  peers = 127.0.0.1:7402 ; old\nclients = none\n[cluster]\njoin = a,\n  b\nmax_voters = 3\n");
         cli_run("join 10.0.0.1 " CODE, TO(STATUS, YES, .state = &votes));
         cli_printed(0, "leader has joined the cluster of leader (10.0.0.1)");
-        expect_file("etc/leader.ini", "; mine\n[node]\nname = leader\n[listen]\npeers = 10.0.0.2:7402\nclients = none\n[cluster]\njoin = 10.0.0.1:7402\nmax_voters = 3\n");
         expect_file("calls", "--join=10.0.0.1:7402 code=" CODE "\n" STARTS("dlock-leader", "dlock-leader-peer"));
-}
-END_TEST
-
-START_TEST(node_in_the_place_of_one_with_a_name_of_its_own_has_that_name)
-{
-        prepare("web1", "3", "voter");
-        cli_run("join 10.0.0.1 " CODE, TO(STATUS, YES, .state = &votes));
-        cli_printed(0, "web1 has joined the cluster of leader (10.0.0.1)");
-        expect_file("etc/follower-3.ini", "; Made by dlockctl join. dlock.ini(5) has more settings.\n\n[listen]\npeers = 10.0.0.2:7402\n\n[cluster]\njoin = 10.0.0.1:7402\n\n"
-                                          "[node]\nwitness = no\nname = web1\n");
 }
 END_TEST
 
@@ -171,7 +129,6 @@ START_TEST(witness_is_watched_through_systemd)
         prepare("follower-1", "1", "witness");
         cli_run("join fd00::1 " CODE);
         cli_printed(0, "it listens on 10.0.0.2:7402 and votes\n");
-        expect_file("etc/follower-1.ini", FOLLOWER_INI "yes\n");
         expect_file("calls", "--join=[fd00::1]:7402 code=" CODE "\n" ENDS_LEADER STARTS("dlock-follower@1", "dlock-follower-peer@1"));
 }
 END_TEST
@@ -202,7 +159,6 @@ START_TEST(host_of_another_cluster_is_not_mixed)
         write_file("answer", "name=follower-1\nnumber=1\nrole=voter\naddress=10.0.0.2:7402\nmember=leader\njoin=10.0.0.1:7402\ncluster=02000000-0000-0000-0000-000000000000\n");
         cli_run("--server \"$DLOCK_SERVER\" join 10.0.0.1 " CODE, TO(STATUS, YES, .state = &votes));
         cli_failed(2, "this host runs a node of another cluster, which its clients use: run \"systemctl disable --now dlock-leader.socket ");
-        ck_assert_int_lt(access("etc/follower-1.ini", F_OK), 0);
         write_file("answer", "name=follower-1\nnumber=1\nrole=voter\naddress=10.0.0.2:7402\nmember=leader\njoin=10.0.0.1:7402\ncluster=01000000-0000-0000-0000-000000000000\n");
         cli_run("--server \"$DLOCK_SERVER\" join 10.0.0.1 " CODE, TO(STATUS, YES, .state = &votes), TO(STATUS, YES, .state = &votes));
         cli_printed(0, "and votes\n");
@@ -235,15 +191,13 @@ START_TEST(node_that_is_a_member_already_is_waited_for_and_stays_as_it_is)
 {
         prepare("follower-1", "1", "witness");
         write_file("answer", "here=yes\nname=follower-1\nnumber=1\nrole=witness\naddress=10.0.0.2:7402\nmember=leader\njoin=10.0.0.1:7402\n");
-        write_file("etc/follower-1.ini", "[node]\nwitness = yes\n");
         cli_run("join 10.0.0.1 " CODE);
         cli_said(0, "this host is in the cluster already: follower-1 listens on 10.0.0.2:7402\n");
-        write_file("etc/follower-1.ini", "[listen]\npeers = 10.0.0.2:7402\n");
+        write_file("answer", "here=yes\nname=follower-1\nnumber=1\nrole=voter\naddress=10.0.0.2:7402\nmember=leader\njoin=10.0.0.1:7402\n");
         cli_run("join 10.0.0.1 " CODE, TO(STATUS, YES, .state = &joins), TO(STATUS, YES, .state = &learns), TO(CHECK, NO), TO(STATUS, YES, .state = &votes));
         cli_said(0, "this host is in the cluster already: follower-1 listens on 10.0.0.2:7402\n");
-        expect_file("etc/follower-1.ini", "[listen]\npeers = 10.0.0.2:7402\n");
         cli_run("--json join 10.0.0.1 " CODE, TO(STATUS, YES, .state = &votes));
-        cli_said_json(0, "{'name':'follower-1','role':'witness','votes':true,'unit':null,'file':null}");
+        cli_said_json(0, "{'name':'follower-1','role':'voter','votes':true,'unit':null,'file':null}");
         expect_file("calls", "--join=10.0.0.1:7402 code=" CODE "\n--join=10.0.0.1:7402 code=" CODE "\n--join=10.0.0.1:7402 code=" CODE "\n");
 }
 END_TEST
@@ -304,9 +258,8 @@ START_TEST(join_can_only_print_what_it_would_do)
 {
         prepare("follower-1", "1", "voter");
         cli_run("join --print 10.0.0.1 k7q4m 2xprd 9tfhb w3nce 5jva8 6hz1t xbj");
-        cli_printed(0, "peers = ADDRESS:7402\n[cluster]\njoin = 10.0.0.1:7402\n");
+        cli_printed(0, "#   peers = ADDRESS:7402\n#   [cluster]\n#   join = 10.0.0.1:7402\n");
         ck_assert_int_lt(access("calls", F_OK), 0);
-        ck_assert_int_lt(access("etc/follower-1.ini", F_OK), 0);
 }
 END_TEST
 
@@ -317,10 +270,7 @@ static Suite *suite(void)
 
         tcase_add_test(c, join_sets_up_a_node_and_waits_for_its_vote);
         tcase_add_test(c, join_can_be_repeated);
-        tcase_add_test(c, join_keeps_a_file_with_other_settings);
-        tcase_add_test(c, join_corrects_the_file_of_an_earlier_join);
-        tcase_add_test(c, join_in_the_place_of_the_leader_changes_two_lines);
-        tcase_add_test(c, node_in_the_place_of_one_with_a_name_of_its_own_has_that_name);
+        tcase_add_test(c, join_in_the_place_of_the_leader_starts_its_unit);
         tcase_add_test(c, guest_has_joined_when_it_has_caught_up);
         tcase_add_test(c, witness_is_watched_through_systemd);
         tcase_add_test(c, stopped_node_with_a_key_from_systemd_is_left_alone);
