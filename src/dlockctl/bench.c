@@ -17,6 +17,8 @@
 #define SIGNAL_EVENT UINT32_MAX
 /* How often handles are looked at whose descriptors are quiet: deadlines, retries. */
 #define LOOK_MS 100
+/* For the last release of a client whose request had no answer. */
+#define LAST_MS 1000
 
 const char bench_details[] =
         "\n"
@@ -133,6 +135,7 @@ static int ask(struct bench *bench, struct runner *runner)
 {
         struct dlock_request request = { .operation = runner->holds ? DLOCK_OP_RELEASE : DLOCK_OP_PREEMPT, .lock = runner->lock, .token = runner->holds ? runner->token : 0 };
 
+        request.timeout_ms = runner->tried_again ? LAST_MS : 0;
         runner->began = now_ns();
         if (dlock_submit(runner->dlock, &request) < 0 || dlock_process(runner->dlock) < 0) {
                 runner->began = 0;

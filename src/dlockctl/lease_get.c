@@ -10,8 +10,6 @@
 /* For questions whose answer is only printed. */
 #define LOOK_MS 2000
 #define HURRY_MS 2000
-/* For a release when the timeout is used up. A cluster that works answers sooner. */
-#define LAST_MS 200
 /* Between two looks at the clock when the caller waits for the answer only until end_ms. */
 #define PAUSE_MS 100
 /* The shortest period, and a lease that lasts until it is released. */
@@ -213,16 +211,14 @@ static void tell_why_not(struct lease *lease, const struct dlock_answer *answer)
 }
 
 /* A lock that may have been granted is released, in the rest of the timeout. After a signal, nobody waits for that. */
-static void be_unsure(struct lease *lease, const struct dlock_answer *answer, uint64_t end_ms)
+static void be_unsure(struct lease *lease, const struct dlock_answer *answer, uint64_t begin_ms)
 {
-        uint64_t now_ms = lease_now_ms();
-        uint32_t left_ms = end_ms > now_ms + LAST_MS ? (uint32_t)(end_ms - now_ms) : LAST_MS;
         char reason[512], duration[48];
         const char *ignored;
         bool released;
 
         (void)snprintf(reason, sizeof(reason), "%s", answer->reason);
-        released = lease->unwanted ? release_all(lease) : lease_release(lease, 0, 0, left_ms, &ignored);
+        released = lease->unwanted ? release_all(lease) : lease_release(lease, 0, 0, tool_time_left(lease->tool, begin_ms), &ignored);
         conclude(lease, LEASE_EXIT_UNKNOWN, "%s: outcome unknown%s: %s%s%s", lease->label, lease->runs ? ", nothing was run" : "", reason,
                  released ? "" : "; if a lease was granted, it expires within ", released ? "" : tool_duration(lease->times->ttl_ms, duration));
 }
@@ -248,7 +244,7 @@ int lease_get(struct lease *lease, uint64_t wait_ms, struct dlock_answer *ret_an
         const struct tool *tool = lease->tool;
         struct dlock_request request = { .operation = DLOCK_OP_PREEMPT, .lock = lease->lock, .ttl_ms = lease->times->ttl_ms, .lock_delay_ms = lease->times->lock_delay_ms, .period_ms = tool->period_ms,
                                                .wait_ms = wait_ms, .slots = tool->slots, .further = tool->further, .further_count = tool->further_count, .note = tool->note, .pid = lease->pid };
-        uint64_t end_ms = lease_now_ms() + (tool->timeout_ms ? tool->timeout_ms : DLOCK_TIMEOUT_DEFAULT);
+        uint64_t begin_ms = lease_now_ms();
         int r;
 
         if (callers_block(tool, lease->dlock, lease->lock, wait_ms)) {
@@ -277,7 +273,7 @@ int lease_get(struct lease *lease, uint64_t wait_ms, struct dlock_answer *ret_an
                 tell_why_not(lease, ret_answer);
                 return 0;
         case DLOCK_UNKNOWN:
-                be_unsure(lease, ret_answer, end_ms);
+                be_unsure(lease, ret_answer, begin_ms);
                 return 0;
         case DLOCK_UNREACHABLE:
                 conclude(lease, LEASE_EXIT_UNREACHABLE, "%s", ret_answer->reason);

@@ -1,7 +1,7 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "waiting.h"
+#include "lease.h"
 
 static void print_answer(const struct tool *tool, const struct dlock_answer *answer)
 {
@@ -82,7 +82,7 @@ static int release(struct tool *tool, const char *lock)
 
 int command_release(struct tool *tool, char **operands)
 {
-        uint64_t token = tool->token;
+        uint64_t token = tool->token, begin_ms = lease_now_ms();
         int worst = EXIT_YES;
 
         for (size_t i = 0; operands[i]; i++) {
@@ -92,6 +92,8 @@ int command_release(struct tool *tool, char **operands)
                 code = release(tool, operands[i]);
                 if (code > EXIT_NO && operands[1])
                         (void)tool_fail(0, "%s may still be held", operands[i]);
+                if (code >= EXIT_UNKNOWN)
+                        (void)dlock_set_timeout(tool->dlock, tool_time_left(tool, begin_ms));
                 worst = code > worst ? code : worst;
         }
         return worst;

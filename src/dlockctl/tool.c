@@ -14,7 +14,9 @@
 #include "base/diag.h"
 #include "base/journal.h"
 #include "base/plain.h"
-#include "waiting.h"
+#include "lease.h"
+
+#define LAST_MS 200
 
 /* --- handles and outcomes --- */
 
@@ -42,13 +44,23 @@ int tool_call_failed(const struct tool *tool)
         return tool_fail(EXIT_USAGE, "%s", dlock_get_error(tool->dlock));
 }
 
+uint32_t tool_time_left(const struct tool *tool, uint64_t begin_ms)
+{
+        uint64_t end_ms = begin_ms + (tool->timeout_ms ? tool->timeout_ms : DLOCK_TIMEOUT_DEFAULT), now_ms = lease_now_ms();
+
+        return end_ms > now_ms + LAST_MS ? (uint32_t)(end_ms - now_ms) : LAST_MS;
+}
+
 bool tool_refuse_old_member(const struct tool *tool, uint32_t level)
 {
+        uint64_t begin_ms = lease_now_ms();
         struct dlock_answer answer;
         size_t i = 0;
 
         if (dlock_members(tool->dlock, &answer) < 0)
                 return false;
+        if (answer.outcome != DLOCK_YES)
+                (void)dlock_set_timeout(tool->dlock, tool_time_left(tool, begin_ms));
         while (i < answer.count && (answer.members[i].level == 0 || answer.members[i].level >= level))
                 i++;
         if (i < answer.count)

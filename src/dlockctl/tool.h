@@ -188,6 +188,9 @@ int tool_fail_explained(int code, const char *id, const char *format, ...) TOOL_
 int tool_new_handle(const struct tool *tool, const char *servers, struct dlock **ret_dlock);
 /* The same for tool->dlock. */
 int tool_open(struct tool *tool);
+/* After a request without an answer: the time for the next one, so that the timeout limits both. begin_ms: of lease_now_ms.
+ * It is at least a moment, in which a cluster that works answers. */
+uint32_t tool_time_left(const struct tool *tool, uint64_t begin_ms);
 /* True: a member runs a version below this feature level, which does not know what is to be asked, and that was said. */
 bool tool_refuse_old_member(const struct tool *tool, uint32_t level);
 /* For a call of the library that returned r < 0. */

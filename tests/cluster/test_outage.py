@@ -95,11 +95,11 @@ def test_without_a_majority_the_timeout_is_the_limit():
     with Cluster() as cluster:
         for node in cluster.followers:
             node.kill()
-        for command in (("run", "x", "true"), ("hold", "--try", "x")):
+        for expected, *command in ((UNKNOWN, "run", "x", "true"), (UNKNOWN, "hold", "--try", "x"), (3, "unlock", "x", "y", "z")):
             begin = time.monotonic()
             status = tool(cluster, *command, server=cluster.leader.address)[0]
             took = time.monotonic() - begin
-            assert status == UNKNOWN and took < 11.5, (command, status, took)
+            assert status == expected and took < 11.5, (command, status, took)
 
 
 def test_a_wrong_port_fails_at_once():
