@@ -378,6 +378,7 @@ static int join(const struct arguments *arguments)
 /* The exit status. */
 static int rescue(const struct arguments *arguments)
 {
+        bool has_units = !arguments->directory_given || getenv("DLOCK_SYSTEMCTL");
         struct config config;
         char error[512];
 
@@ -385,7 +386,8 @@ static int rescue(const struct arguments *arguments)
                 diag_error("%s", error);
                 return EXIT_USAGE;
         }
-        return rescue_run(&(struct rescue){ .config = &config, .backup = arguments->restore, .tokens_above = arguments->tokens_above,
+        return rescue_run(&(struct rescue){ .config = &config, .units_settings = has_units ? arguments->directory : NULL,
+                                            .backup = arguments->restore, .tokens_above = arguments->tokens_above,
                                             .quiet_ms = arguments->grants_given ? (int64_t)arguments->grants_after_ms : -1,
                                             .accept_loss = arguments->accept_loss });
 }

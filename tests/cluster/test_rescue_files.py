@@ -1,0 +1,126 @@
+"""The files of a rescue: backups that were damaged, a recovery that is undone, and the nodes that it replaces."""
+import os
+import random
+import re
+import shutil
+import sqlite3
+import subprocess
+from contextlib import closing
+
+from nodes import ROOT, Cluster, wait_until
+from test_rescue import assert_said, backup, empty, held_by, picture, recover, restore, take_locks
+
+CHECKSUM_BYTES = 94
+
+
+def test_a_backup_with_a_flipped_bit_or_without_its_end_is_refused():
+    with Cluster(followers=0) as cluster:
+        leader = cluster.leader
+        take_locks(leader, "job")
+        whole = backup(cluster, "backup").read_bytes()
+        leader.stop()
+        empty(leader)
+        file = cluster.directory / "damaged"
+        # The page size, the change counters, the number of pages, a holder, the checksum, and anywhere.
+        places = [16, 27, 31, 95, whole.index(b"uid:") + 4, *range(len(whole) - CHECKSUM_BYTES, len(whole), 10),
+                  *random.Random(1).sample(range(100, len(whole)), 20)]
+        damaged = [whole[:at] + bytes([whole[at] ^ 1]) + whole[at + 1:] for at in places]
+        for content in (*damaged, whole[:-1], whole[:-4096], whole + b"\n"):
+            file.write_bytes(content)
+            assert_said(restore(leader, file, "--accept-loss"), 1, f"{file} is damaged", "checksum")
+            assert picture(leader.data) == {}
+        file.write_bytes(whole)
+        assert "Checksum: right" in restore(leader, file, "--accept-loss")[1]
+        assert (leader.data / "dlock.db").stat().st_size % 4096 == 0
+
+
+def test_restore_says_if_no_checksum_protects_a_backup():
+    with Cluster(followers=0) as cluster:
+        leader = cluster.leader
+        take_locks(leader, "job")
+        file = backup(cluster, "backup")
+        leader.stop()
+        empty(leader)
+        with closing(sqlite3.connect(file)) as database:
+            assert database.execute("PRAGMA integrity_check").fetchall() == [("ok",)]
+            database.execute("UPDATE meta SET term = term + 1")
+            database.commit()
+        assert "Checksum: not compared: somebody changed" in restore(leader, file)[1]
+        os.truncate(file, file.stat().st_size - CHECKSUM_BYTES)
+        status, out, _ = restore(leader, file, "--accept-loss")
+        assert status == 0 and "Checksum: none" in out, out
+
+
+def undo_of_the_manual(directory):
+    text = (ROOT / "packaging/man/dlock-operations.7.md").read_text(encoding="utf-8").partition("### Undo a recovery")[2]
+    commands = re.search(r"```sh\n(.*?)```", text, re.S)[1].replace("/var/lib/dlock/follower-1", str(directory))
+    return [line for line in commands.splitlines() if not line.startswith("systemctl")]
+
+
+def test_the_kept_database_is_refused_beside_the_new_wal_and_comes_back_as_the_manual_says():
+    with Cluster() as cluster:
+        leader, survivor, _ = cluster.nodes
+        tokens = take_locks(leader, "old")
+        cluster.wait_until_equal()
+        survivor.kill()
+        assert recover(survivor, "--accept-loss")[0] == 0
+        survivor.start()
+        wait_until(survivor.is_ready, "the survivor leads")
+        take_locks(survivor, "new")
+        survivor.kill()
+        rename, delete = undo_of_the_manual(survivor.data)
+        subprocess.run(rename, shell=True, check=True)
+        before = picture(survivor.data)
+        survivor.launch()
+        assert survivor.wait_for_exit() == 1
+        assert "delete the -wal" in survivor.log().splitlines()[-1] and picture(survivor.data) == before
+        subprocess.run(delete, shell=True, check=True)
+        survivor.start()
+        cluster.wait_for_voters(3)
+        assert survivor.status()["cluster"] == leader.status()["cluster"] and set(held_by(survivor)) == set(tokens)
+
+
+def one_host(cluster, status=0):
+    """Gives all nodes one directory of settings. Returns the options for dlockd, and the file with the calls of systemctl."""
+    settings, calls, systemctl = cluster.followers[0].config, cluster.directory / "calls", cluster.directory / "systemctl"
+    shutil.copy(cluster.leader.config / "leader.ini", settings)
+    (settings / "follower.ini").write_text(f"[node]\ndirectory = {cluster.directory}/follower-%i\n")
+    systemctl.write_text(f'#!/bin/sh\necho "$2 $3 $4 $5 $6" >>{calls}\nexit {status}\n')
+    systemctl.chmod(0o755)
+    return {"env": {**os.environ, "DLOCK_SYSTEMCTL": str(systemctl)}}, calls
+
+
+def test_recover_ends_the_other_nodes_of_its_cluster_on_this_host_and_no_others():
+    with Cluster() as cluster, Cluster(followers=0) as stranger:
+        leader, survivor, other = cluster.nodes
+        for node in (*cluster.nodes, stranger.leader):
+            node.kill()
+        shutil.copytree(stranger.leader.data, cluster.directory / "follower-3")
+        options, calls = one_host(cluster)
+        status, out, _ = recover(survivor, **options)
+        assert (status, re.findall(r"Ends: +(\S+),", out)) == (2, ["dlock-leader", "dlock-follower@2"]) and not calls.exists(), out
+        status, out, error = recover(survivor, "--accept-loss", **options)
+        assert (status, error) == (0, "") and "Beware:   dlock-follower@3 belongs to yet another cluster" in out, (out, error)
+        assert calls.read_text().splitlines() == [
+            "disable --now dlock-leader.socket dlock-leader-peer.socket dlock-leader.service",
+            "disable --now dlock-follower@2.socket dlock-follower-peer@2.socket dlock-follower@2.service"]
+        for node in (leader, other):
+            (kept,) = cluster.directory.glob(f"{node.name}.before-recover-*")
+            assert not node.data.exists() and (kept / "dlock.db").exists() and str(kept) in out
+
+
+def test_restore_disables_a_leader_that_lost_its_directory_and_says_what_it_could_not_disable():
+    for fails in (False, True):
+        with Cluster(followers=1) as cluster:
+            leader, follower = cluster.nodes
+            file = backup(cluster, "backup")
+            for node in cluster.nodes:
+                node.kill()
+            empty(follower)
+            if not fails:
+                shutil.rmtree(leader.data)
+            options, calls = one_host(cluster, int(fails))
+            status, out, error = restore(follower, file, "--accept-loss", **options)
+            assert status == 0 and "systemctl enable --now dlock-follower@1" in out, (out, error)
+            assert calls.read_text().splitlines()[-1].startswith("disable --now dlock-leader.socket")
+            assert ('run "systemctl disable --now dlock-leader.socket' in error) == fails == leader.data.exists(), error
