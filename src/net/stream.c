@@ -16,6 +16,9 @@
 #define RECEIVE_BYTES 65536
 /* Buffers that grew beyond this are given back when they are empty: idle connections cost little. */
 #define KEEP_BYTES 16384
+#define KEEP_SHRUNK_BYTES 512
+/* What the kernel keeps for a peer that does not read. */
+#define KERNEL_BYTES 16384
 
 void stream_init(struct stream *stream, int fd)
 {
@@ -127,6 +130,16 @@ const uint8_t *stream_unread(const struct stream *stream, size_t *ret_size)
 void stream_take(struct stream *stream, size_t count)
 {
         stream->in_offset += count;
+}
+
+void stream_shrink(struct stream *stream)
+{
+        bytes_drop(&stream->in, stream->in_offset);
+        stream->in_offset = 0;
+        if (stream->in.size == 0 && stream->in.capacity > KEEP_SHRUNK_BYTES)
+                bytes_done(&stream->in);
+        if (stream->out.size == 0 && stream->out.capacity > KEEP_SHRUNK_BYTES)
+                bytes_done(&stream->out);
 }
 
 static int send_from(int fd, struct bytes *bytes, size_t *offset)
@@ -244,7 +257,8 @@ void stream_tune(int fd, bool detect_dead_host)
         };
         int on = 1;
 
-        (void)setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
+        if (setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on)) < 0)
+                return;                      /* a Unix socket */
         for (size_t i = 0; detect_dead_host && i < ARRAY_SIZE(alive); i++)
                 (void)setsockopt(fd, alive[i].level, alive[i].name, &alive[i].value, sizeof(alive[i].value));
 }
@@ -254,4 +268,13 @@ void stream_probe_seldom(int fd, bool seldom)
         int idle_s = seldom ? 3 : 2;
 
         (void)setsockopt(fd, IPPROTO_TCP, TCP_KEEPIDLE, &idle_s, sizeof(idle_s));
+}
+
+/* TCP keeps its window, which a long path needs. The kernel doubles the size of a send buffer. */
+void stream_limit_kernel(int fd)
+{
+        int unsent = KERNEL_BYTES, buffer = KERNEL_BYTES / 2;
+
+        if (setsockopt(fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &unsent, sizeof(unsent)) < 0)
+                (void)setsockopt(fd, SOL_SOCKET, SO_SNDBUF, &buffer, sizeof(buffer));
 }

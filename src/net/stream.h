@@ -35,6 +35,10 @@ const uint8_t *stream_unread(const struct stream *stream, size_t *ret_size);
 /* Takes count unread bytes away; pointers from stream_unread stay valid until stream_receive. */
 void stream_take(struct stream *stream, size_t count);
 
+/* For one of thousands of connections: drops the bytes that were taken, and frees empty buffers unless they are tiny.
+ * Pointers from stream_unread become invalid. */
+void stream_shrink(struct stream *stream);
+
 /* Sends what the kernel takes. 0: all or as much as it took (ask stream_unsent); -errno: the connection is dead. */
 int stream_send(struct stream *stream);
 size_t stream_unsent(const struct stream *stream);
@@ -50,3 +54,5 @@ void stream_local_host(int fd, char *buffer, size_t size);
 void stream_tune(int fd, bool detect_dead_host);
 /* After detect_dead_host: the kernel probes an idle connection every 3 s, not every 2 s. It still gives up after 5 s. */
 void stream_probe_seldom(int fd, bool seldom);
+/* The kernel keeps about 16 KiB for a peer that does not read. By default it keeps 200 KiB, and up to 4 MiB for TCP. */
+void stream_limit_kernel(int fd);
