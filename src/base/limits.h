@@ -164,10 +164,13 @@ static inline uint16_t slots_capacity(uint16_t slots)
 #define LIMIT_CONNECTIONS 20000
 /* The last connections are for root, and for clients that hold or wait for something: they come back to renew it. */
 #define LIMIT_CONNECTIONS_KEPT 64
-/* Requests in flight from one connection before the node stops reading from it. */
-#define LIMIT_CONNECTION_REQUESTS 1024
-/* Requests in flight from all of them: some 100 MiB with long notes. Beyond it every connection has one. */
+/* Requests in flight from one user of this host, or from one other host, and from all of them: some 100 MiB with long
+ * notes. Beyond either limit, a connection has one request at a time. */
+#define LIMIT_USER_REQUESTS 1024
 #define LIMIT_REQUESTS_WAITING 65536
+/* Requests that one turn of the loop takes, and new connections. Heartbeats and answers wait for them. */
+#define LIMIT_CLIENT_WORK_PER_TURN 256
+#define LIMIT_ACCEPTS_PER_TURN 32
 /* Questions of one connection, and of all of them, how a wait in the queue of a lock stands: some 500 bytes each, and a look 20 times a second
  * at each. They are answered when there is news; those beyond it are told at once that there is none. */
 #define LIMIT_CONNECTION_AWAITS 8192
@@ -184,6 +187,10 @@ static inline uint16_t slots_capacity(uint16_t slots)
 #define LIMIT_WATCHES_PER_TURN 512
 /* Unsent answers of one connection before it is closed as a slow reader; at a quarter of it no request is taken. */
 #define LIMIT_CONNECTION_UNSENT_BYTES (4 * 1024 * 1024)
+/* Memory for the unsent answers of all connections, and of one user. Beyond it, clients that do not read are
+ * disconnected. */
+#define LIMIT_UNREAD_BYTES (64 * 1024 * 1024)
+#define LIMIT_USER_UNREAD_BYTES (LIMIT_UNREAD_BYTES / 2)
 /* A connection that takes nothing of what is to be sent for so long is closed. */
 #define LIMIT_STALL_MS 10000
 /* Unsent messages to one peer before its link is closed and dialled again. */

@@ -19,6 +19,8 @@
 #define DEADLINE_DEFAULT_MS 10000
 /* How long who watches waits for this node to reach what the client has seen. */
 #define BEHIND_MS 3000
+/* A small page counts as so much of a turn. */
+#define PAGE_BYTES_MIN 1024
 
 /* The rows of the page that is asked for; 0: not a page. */
 static size_t rows_of(const struct wire_request *request)
@@ -88,17 +90,29 @@ static void forget_waiter(struct connection *connection, uint64_t id)
                 }
 }
 
+static void leave_pages(struct connection *connection, struct waiting *waiting)
+{
+        waiting->due = false;
+        TAILQ_REMOVE(&connection->pages, waiting, page_link);
+        fair_remove(&connection->pager);
+}
+
+/* The request leaves its place in the user's share. */
+static void count_out(struct connection *connection, struct waiting *waiting)
+{
+        waiting->counted_out = true;
+        connection->table->waiting_count--;
+        connection->user->waiting_count--;
+        connection->waiting_count--;
+}
+
 void ask_forget(struct connection *connection, struct waiting *waiting)
 {
         if (waiting->due)
-                TAILQ_REMOVE(&connection->table->pages, waiting, page_link);
+                leave_pages(connection, waiting);
         if (waiting->parked)
                 watch_remove(connection->table->watch, &waiting->watcher);
         TAILQ_REMOVE(&connection->waiting, waiting, link);
-        if (!waiting->counted_out) {
-                connection->table->waiting_count--;
-                connection->waiting_count--;
-        }
         if (waiting->type == WIRE_WATCH) {
                 connection->table->watches--;
                 connection->user->watches--;
@@ -106,8 +120,11 @@ void ask_forget(struct connection *connection, struct waiting *waiting)
         }
         if (waiting->type == WIRE_AWAIT && waiting->counted_out) {
                 connection->table->awaits--;
+                connection->user->awaits--;
                 connection->awaits--;
         }
+        if (!waiting->counted_out)
+                count_out(connection, waiting);
         connection->waiting_rows -= rows_of(waiting->request);
         free(waiting->request);
         free(waiting->wants);
@@ -136,6 +153,7 @@ static struct waiting *add_waiting(struct connection *connection, const struct w
         }
         TAILQ_INSERT_TAIL(&connection->waiting, waiting, link);
         connection->table->waiting_count++;
+        connection->user->waiting_count++;
         connection->waiting_count++;
         connection->waiting_rows += rows_of(waiting->request);
         return waiting;
@@ -213,10 +231,9 @@ static void ask_change(struct connection *connection, const struct wire_request 
 
 static void count_await(struct connection *connection, struct waiting *waiting)
 {
-        waiting->counted_out = true;
-        connection->table->waiting_count--;
-        connection->waiting_count--;
+        count_out(connection, waiting);
         connection->table->awaits++;
+        connection->user->awaits++;
         connection->awaits++;
 }
 
@@ -224,7 +241,8 @@ static void ask_await(struct connection *connection, const struct wire_request *
 {
         struct waiting *waiting = add_waiting(connection, request, false);
         struct replica_origin origin = origin_of(connection, waiting);
-        bool too_many = connection->awaits == LIMIT_CONNECTION_AWAITS || connection->table->awaits == LIMIT_AWAITS;
+        bool too_many = connection->awaits == LIMIT_CONNECTION_AWAITS || connection->table->awaits == LIMIT_AWAITS ||
+                        share_passes_half(connection, connection->user->awaits + 1, LIMIT_AWAITS);
 
         /* It is long in coming, and what keeps the wait alive must not stand behind it. One more than may be told soon how it stands. */
         if (!too_many)
@@ -264,7 +282,7 @@ static void ask_watch(struct connection *connection, const struct wire_request *
                 refuse_watch(connection, request->tag, WIRE_UNKNOWN, "too many clients watch this node; try another");
                 return;
         }
-        if (connection_passes_half(connection, connection->user->watches + 1, LIMIT_WATCHES)) {
+        if (share_passes_half(connection, connection->user->watches + 1, LIMIT_WATCHES)) {
                 refuse_watch(connection, request->tag, WIRE_UNKNOWN,
                              "this user has half of the watches of this node, the maximum for one user; try another node");
                 return;
@@ -278,13 +296,15 @@ static void ask_watch(struct connection *connection, const struct wire_request *
         replica_read(table->daemon->replica, &origin, request->after_index, false, MIN(waiting->deadline, table->now + BEHIND_MS));
 }
 
-/* From here on it costs the node nothing, and counts for nothing else that the connection asks. */
+/* A parked watch costs the node nothing, so the requests behind it go on. */
 static void park_watch(struct connection *connection, struct waiting *waiting)
 {
-        waiting->parked = waiting->counted_out = true;
-        connection->table->waiting_count--;
-        connection->waiting_count--;
-        watch_add(connection->table->watch, &waiting->watcher, waiting->request, waiting->deadline);
+        waiting->parked = true;
+        count_out(connection, waiting);
+        watch_add(connection->table->watch, &connection->user->watchers, &waiting->watcher, waiting->request,
+                  waiting->deadline);
+        if (connection->backlog)
+                (void)connection_out(connection);
 }
 
 static struct waiting *waiting_of(struct watcher *watcher)
@@ -363,9 +383,9 @@ static void ask_reset_period(struct connection *connection, const struct wire_re
         replica_admin(connection->table->daemon->replica, &origin, &admin, deadline_of(connection, request->deadline_ms));
 }
 
-static void ask_history(struct connection *connection, const struct wire_request *request)
+static void read_history(const struct connection *connection, const struct waiting *waiting)
 {
-        const struct waiting *waiting = add_waiting(connection, request, true);
+        const struct wire_request *request = waiting->request;
         const struct read_request read = { .kind = READ_HISTORY, .connection = connection->id, .tag = (uint64_t)(uintptr_t)waiting };
 
         store_read_history(connection->table->daemon->store, daemon_read_cookie(connection->table->daemon, &read),
@@ -482,7 +502,7 @@ bool ask_request(struct connection *connection, const struct wire_frame *frame)
                 return true;
         case WIRE_INVITES:
                 if (is_operator(connection))
-                        invite_write_list(connection->table->daemon, connection_out(connection), request.tag);
+                        ask_read(connection, &request);
                 else
                         reject_piece(connection, request.tag, WIRE_REJECTED, not_an_operator);
                 return true;
@@ -499,10 +519,8 @@ bool ask_request(struct connection *connection, const struct wire_frame *frame)
         case WIRE_SHOW:
         case WIRE_QUEUE:
         case WIRE_LIST:
-                ask_read(connection, &request);
-                return true;
         case WIRE_HISTORY:
-                ask_history(connection, &request);
+                ask_read(connection, &request);
                 return true;
         case WIRE_WATCH:
                 ask_watch(connection, &request);
@@ -563,7 +581,7 @@ static void answer_change(struct connection *connection, const struct waiting *w
 
 static bool has_rows(enum wire_type type)
 {
-        return type == WIRE_LIST || type == WIRE_SHOW || type == WIRE_QUEUE;
+        return type == WIRE_LIST || type == WIRE_SHOW || type == WIRE_QUEUE || type == WIRE_HISTORY;
 }
 
 static void answer_admin(struct connection *connection, const struct waiting *waiting, const struct replica_answer *answer)
@@ -594,7 +612,8 @@ void connection_answer(struct connection_table *table, const struct replica_answ
         if (answer->kind == REPLICA_ANSWER_READ && has_rows(waiting->type)) {
                 waiting->due = true;
                 waiting->fresh = answer->outcome == LOCK_YES;
-                TAILQ_INSERT_TAIL(&table->pages, waiting, page_link);
+                TAILQ_INSERT_TAIL(&connection->pages, waiting, page_link);
+                ask_offer_page(connection);
                 return;
         }
         if (answer->kind == REPLICA_ANSWER_READ && waiting->type == WIRE_WATCH && answer->outcome == LOCK_YES) {
@@ -609,6 +628,10 @@ void connection_answer(struct connection_table *table, const struct replica_answ
                 answer_change(connection, waiting, answer);
         else if (waiting->type == WIRE_BACKUP)
                 no_backup(connection, waiting);
+        else if (waiting->type == WIRE_INVITES && answer->outcome == LOCK_YES)
+                invite_write_list(table->daemon, connection_out(connection), waiting->tag);
+        else if (waiting->type == WIRE_INVITES)
+                reject_piece(connection, waiting->tag, WIRE_UNKNOWN, page_why_not(table->daemon, false));
         else if (waiting->type == WIRE_INVITE)
                 answer_invite(connection, waiting, answer->admin);
         else if (waiting->type == WIRE_WATCH)
@@ -620,29 +643,55 @@ void connection_answer(struct connection_table *table, const struct replica_answ
         ask_forget(connection, waiting);
 }
 
-/* A page may have a thousand rows and everybody may ask for one: a turn writes a few, so that no turn is long. A connection that has much to read gets its
- * pages later. */
+void ask_offer_page(struct connection *connection)
+{
+        const struct waiting *waiting = TAILQ_FIRST(&connection->pages);
+
+        if (!waiting || !flow_has_room(connection))
+                return;
+        if (waiting->type == WIRE_HISTORY && waiting->fresh)
+                fair_add(&connection->table->histories, &connection->user->histories, &connection->pager);
+        else
+                fair_add(&connection->table->pages, &connection->user->pages, &connection->pager);
+}
+
+/* The page whose turn it is; NULL: there is none. A connection without room is offered again when its client reads. */
+static struct waiting *take_page(struct fair_queue *queue)
+{
+        struct fair_item *item;
+
+        while ((item = fair_take(queue))) {
+                struct connection *connection = FAIR_OWNER(item, struct connection, pager);
+                struct waiting *waiting = TAILQ_FIRST(&connection->pages);
+
+                if (!flow_has_room(connection))
+                        continue;
+                leave_pages(connection, waiting);
+                ask_offer_page(connection);
+                return waiting;
+        }
+        return NULL;
+}
+
+/* A page may have a thousand rows, so a turn writes only a few. The store gets one page of history at a time, because
+ * it would read them in the order of their arrival. */
 void ask_write_pages(struct connection_table *table)
 {
-        struct waiting *waiting, *next;
+        struct waiting *waiting;
         size_t written = 0;
 
-        for (waiting = TAILQ_FIRST(&table->pages); waiting && written < LIMIT_PAGES_PER_TURN_BYTES; waiting = next) {
-                struct connection *connection = waiting->connection;
-                struct bytes *out;
-                size_t before;
+        while (written < LIMIT_PAGES_PER_TURN_BYTES && (waiting = take_page(&table->pages))) {
+                struct bytes *out = connection_out(waiting->connection);
+                size_t before = out->size;
 
-                next = TAILQ_NEXT(waiting, page_link);
-                if (stream_unsent(&connection->stream) > LIMIT_CONNECTION_UNSENT_BYTES / 4)
-                        continue;
-                out = connection_out(connection);
-                before = out->size;
                 page_write_read(table->daemon, out, waiting->request, waiting->fresh);
-                written += out->size - before;
-                ask_forget(connection, waiting);
+                written += MAX(out->size - before, (size_t)PAGE_BYTES_MIN);
+                ask_forget(waiting->connection, waiting);
         }
-        if (waiting)
-                daemon_want_turn(table->daemon);
+        if (!table->reads_history && (waiting = take_page(&table->histories))) {
+                table->reads_history = true;
+                read_history(waiting->connection, waiting);
+        }
 }
 
 void connection_history(struct connection_table *table, const struct read_request *request, const struct store_event *event)
@@ -650,11 +699,12 @@ void connection_history(struct connection_table *table, const struct read_reques
         struct connection *connection = connection_find(table, request->connection);
         struct waiting *waiting = (struct waiting *)(uintptr_t)request->tag;
 
+        table->reads_history = false;
+        daemon_want_turn(table->daemon);
         if (!connection)
                 return;
         page_write_history(table->daemon, connection_out(connection), waiting->request, event);
         ask_forget(connection, waiting);
-        daemon_want_turn(table->daemon);
 }
 
 void connection_backup(struct connection_table *table, const struct read_request *request, const struct store_event *event, const char *why)

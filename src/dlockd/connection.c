@@ -18,20 +18,15 @@
 #include "base/random.h"
 #include "dlockd/backup.h"
 
-/* Sockets drained per wakeup, and connections accepted. */
+/* Sockets drained per wakeup. */
 #define DRAIN_EVENTS 256
-#define ACCEPT_BATCH 64
 /* Looks for more per wakeup: the loop's own way back here takes three calls of epoll_wait(2). */
 #define DRAIN_ROUNDS 16
-/* Bytes read ahead of the requests in them. */
-#define UNREAD_MAX 65536
 /* No descriptor for another client: until the next attempt, and between two lines about it. */
 #define STARVED_MS 1000
 #define STARVED_SAY_MS 60000
 /* Descriptors that clients never get: links and guests, the database, snapshots on their way. */
 #define DESCRIPTORS_KEPT 512
-/* Between two looks for readers that stand still. */
-#define STALL_LOOK_MS 1000
 
 static const char too_many[] = "too many connections to this node; try another";
 
@@ -101,39 +96,9 @@ void connection_refuse(struct connection *connection, enum wire_refusal_code cod
 
 /* --- a share of the connections for everybody --- */
 
-static struct user *join_user(struct connection_table *table, const struct principal *principal)
-{
-        struct user *user;
-
-        LIST_FOREACH(user, &table->users, link)
-                if (strcmp(user->principal.text, principal->text) == 0)
-                        break;
-        if (!user) {
-                user = alloc_zeroed(1, sizeof(*user));
-                user->principal = *principal;
-                LIST_INSERT_HEAD(&table->users, user, link);
-        }
-        user->count++;
-        return user;
-}
-
-static void leave_user(struct user *user)
-{
-        if (--user->count > 0)
-                return;
-        LIST_REMOVE(user, link);
-        free(user);
-}
-
 static bool is_root(const struct connection *connection)
 {
         return principal_is_root(connection->principal.text);
-}
-
-/* Remote clients have one principal, but are not one user. */
-bool connection_passes_half(const struct connection *connection, size_t count, size_t most)
-{
-        return !is_root(connection) && strcmp(connection->principal.text, LOCK_PRINCIPAL_TCP) != 0 && count > most / 2;
 }
 
 static size_t kept(const struct connection_table *table)
@@ -153,7 +118,7 @@ static bool has_something(const struct connection *connection)
 
 /* --- life of a connection --- */
 
-static void close_connection(struct connection *connection)
+void connection_close(struct connection *connection)
 {
         struct connection_table *table = connection->table;
         struct waiting *waiting;
@@ -165,41 +130,15 @@ static void close_connection(struct connection *connection)
                 replica_forget(table->daemon->replica, connection->id);
         while ((waiting = TAILQ_FIRST(&connection->waiting)))
                 ask_forget(connection, waiting);
-        if (connection->dirty)
-                TAILQ_REMOVE(&table->dirty, connection, dirty_link);
+        flow_forget(connection);
         if (!connection->greeted)
                 TAILQ_REMOVE(&table->strange, connection, strange_link);
         free_slot(table, connection->id);
         stream_done(&connection->stream);    /* closing takes it out of the epoll set */
         table->count--;
-        leave_user(connection->user);
+        share_leave(connection);
         free(connection->waiters);
         free(connection);
-}
-
-/* One connection has one page of rows on its way, and little that it does not read; when many wait, each has one request. */
-static bool may_take(const struct connection *connection)
-{
-        const struct connection_table *table = connection->table;
-        size_t most = table->waiting_count < LIMIT_REQUESTS_WAITING ? LIMIT_CONNECTION_REQUESTS : 1;
-
-        return !connection->closing && !connection->assigning && !table->held && connection->waiting_count < most &&
-               connection->waiting_rows < LIMIT_PAGE_ROWS && stream_unsent(&connection->stream) <= LIMIT_CONNECTION_UNSENT_BYTES / 4;
-}
-
-/* What the turn will send is not waited for: the socket would be ready all the time. */
-static void set_events(struct connection *connection)
-{
-        size_t unread;
-        bool full = (stream_unread(&connection->stream, &unread), unread >= UNREAD_MAX) || connection->closing ||
-                    connection->waiting_count >= LIMIT_CONNECTION_REQUESTS || stream_unsent(&connection->stream) > LIMIT_CONNECTION_UNSENT_BYTES / 4;
-        uint32_t events = (full ? 0 : (uint32_t)EPOLLIN) | (stream_unsent(&connection->stream) > 0 && !connection->dirty ? (uint32_t)EPOLLOUT : 0);
-        struct epoll_event event = { .events = events, .data.u64 = connection->id };
-
-        if (events == connection->events)
-                return;
-        connection->events = events;
-        (void)epoll_ctl(connection->table->epoll, EPOLL_CTL_MOD, connection->stream.fd, &event);
 }
 
 /* Clients that have not said hello give way, of this user or (NULL) of any but root. False: there is none. */
@@ -223,24 +162,25 @@ static void add_connection(struct connection_table *table, int fd)
         connection->table = table;
         stream_init(&connection->stream, fd);
         stream_tune(fd, true);
+        stream_limit_kernel(fd);
         TAILQ_INIT(&connection->waiting);
+        TAILQ_INIT(&connection->pages);
         connection->events = EPOLLIN;
         connection->hello_by = table->now + LIMIT_HELLO_MS;
-        connection->sent_ms = table->now;
         host_find_user(connection);
-        connection->user = join_user(table, &connection->principal);
+        connection->user = share_join(connection);
         connection->id = take_slot(table, connection);
         TAILQ_INSERT_TAIL(&table->strange, connection, strange_link);
         table->count++;
         event.data.u64 = connection->id;
         if (epoll_ctl(table->epoll, EPOLL_CTL_ADD, fd, &event) < 0) {
-                close_connection(connection);
+                connection_close(connection);
                 return;
         }
         connection->one_of_last = table->count > table->count_max - kept(table) && !is_root(connection);
         if (table->stopped)
                 connection_refuse(connection, WIRE_REFUSAL_STOPPING, "this node is stopping; try another");
-        else if (connection_passes_half(connection, connection->user->count, table->count_max) && !make_room(connection, connection->user))
+        else if (share_passes_half(connection, connection->user->count, table->count_max) && !make_room(connection, connection->user))
                 connection_refuse(connection, WIRE_REFUSAL_BUSY,
                                   "this user has half of the connections to this node, the maximum for one user; try another node");
         else if (table->count > table->count_max && !make_room(connection, NULL))
@@ -308,53 +248,15 @@ static void on_hello(struct connection *connection, const struct wire_frame *fra
                 connection_welcome(connection);
 }
 
+void connection_take(struct connection *connection, const struct wire_frame *frame)
+{
+        if (!connection->greeted)
+                on_hello(connection, frame);
+        else if (!ask_request(connection, frame))
+                connection_refuse(connection, WIRE_REFUSAL_PROTOCOL, "malformed request");
+}
+
 /* --- the sockets --- */
-
-/* Takes the requests that are whole, as far as they may be. */
-static void take_frames(struct connection *connection)
-{
-        while (may_take(connection)) {
-                size_t size;
-                const uint8_t *data = stream_unread(&connection->stream, &size);
-                struct wire_frame frame;
-
-                switch (wire_frame_parse(data, size, LIMIT_CLIENT_REQUEST_BYTES, &frame)) {
-                case WIRE_FRAME_INCOMPLETE:
-                        return;
-                case WIRE_FRAME_TOO_LONG:
-                case WIRE_FRAME_MALFORMED:
-                        connection_refuse(connection, WIRE_REFUSAL_PROTOCOL, "malformed frame, or longer than a request may be");
-                        return;
-                case WIRE_FRAME_READY:
-                        break;
-                }
-                stream_take(&connection->stream, frame.total);
-                if (!connection->greeted)
-                        on_hello(connection, &frame);
-                else if (!ask_request(connection, &frame))
-                        connection_refuse(connection, WIRE_REFUSAL_PROTOCOL, "malformed request");
-        }
-}
-
-static void on_connection(struct connection *connection, uint32_t events)
-{
-        int r = -EAGAIN;
-
-        if (events & (EPOLLIN | EPOLLHUP | EPOLLERR)) {
-                r = stream_receive(&connection->stream, UNREAD_MAX);
-                /* A client that is gone wants nothing any more: what it had not yet been heard to ask is dropped. It is
-                 * seen to be gone also when so much of it is unread that no more is read. */
-                if (r == 0 || (r < 0 && r != -EAGAIN) || (r < 0 && events & (EPOLLHUP | EPOLLERR))) {
-                        close_connection(connection);
-                        return;
-                }
-        }
-        if (r > 0)
-                take_frames(connection);
-        if (events & EPOLLOUT)
-                (void)connection_out(connection);
-        set_events(connection);
-}
 
 static void listen_for(struct connection_table *table, uint32_t events)
 {
@@ -376,9 +278,12 @@ static void pause_accepting(struct connection_table *table, int reason)
         diag_explained(DIAG_WARNING, MESSAGE_DESCRIPTORS, "cannot accept another client: %s: raise LimitNOFILE, or the system's limits", strerror(reason));
 }
 
+/* Each listening socket has its part of a turn's connections. After the last one, the sockets rest until the turn. */
 static void on_accept(struct connection_table *table, size_t at)
 {
-        for (int i = 0; i < ACCEPT_BATCH; i++) {
+        size_t batch = MAX(LIMIT_ACCEPTS_PER_TURN / table->sockets.count, (size_t)1);
+
+        for (size_t i = 0; i < batch && table->accepted < LIMIT_ACCEPTS_PER_TURN; i++) {
                 int fd = listen_accept(table->sockets.fds[at]);
 
                 if (fd == -EMFILE || fd == -ENFILE || fd == -ENOBUFS || fd == -ENOMEM)
@@ -386,6 +291,8 @@ static void on_accept(struct connection_table *table, size_t at)
                 if (fd < 0)
                         return;
                 add_connection(table, fd);
+                if (++table->accepted == LIMIT_ACCEPTS_PER_TURN)
+                        listen_for(table, 0);
         }
 }
 
@@ -404,7 +311,7 @@ static bool drain(struct connection_table *table)
                 }
                 connection = connection_find(table, ready[i].data.u64);
                 if (connection)
-                        on_connection(connection, ready[i].events);
+                        flow_ready(connection, ready[i].events);
         }
         return count > 0;
 }
@@ -422,56 +329,19 @@ static void on_clients(void *context, uint32_t events)
 
 /* --- once per turn, once per tick --- */
 
-/* False: it is at its end. */
-static bool send_some(struct connection *connection)
-{
-        size_t before = stream_unsent(&connection->stream), after;
-
-        if (stream_send(&connection->stream) < 0)
-                return false;
-        after = stream_unsent(&connection->stream);
-        if (after == 0 || after < before)
-                connection->sent_ms = connection->table->now;
-        return after <= LIMIT_CONNECTION_UNSENT_BYTES && !(connection->closing && after == 0);
-}
-
 void connection_flush(struct connection_table *table)
 {
-        struct connection *connection;
+        bool has_more;
 
+        table->now = MAX(table->now, table->daemon->now);
+        if (table->accepted == LIMIT_ACCEPTS_PER_TURN && table->accept_again == 0)
+                listen_for(table, EPOLLIN);
+        table->accepted = 0;
         ask_write_pages(table);
-        if (watch_turn(table->watch))
+        has_more = watch_turn(table->watch);
+        has_more = flow_turn(table) || has_more;
+        if (has_more || !TAILQ_EMPTY(&table->pages) || (!TAILQ_EMPTY(&table->histories) && !table->reads_history))
                 daemon_want_turn(table->daemon);
-        while ((connection = TAILQ_FIRST(&table->dirty))) {
-                size_t waited = connection->waiting_count + connection->awaits;
-
-                TAILQ_REMOVE(&table->dirty, connection, dirty_link);
-                connection->dirty = false;
-                if (!send_some(connection)) {
-                        close_connection(connection);
-                        continue;
-                }
-                /* The buffer may hold requests that came while too many others waited. Their immediate answers are sent in this round. Pages that waited for
-                 * room in the send buffer need another turn. */
-                take_frames(connection);
-                if (connection->waiting_count + connection->awaits > waited || connection->assigning || !TAILQ_EMPTY(&table->pages))
-                        daemon_want_turn(table->daemon);
-                set_events(connection);
-        }
-}
-
-/* Who reads nothing of what waits for it holds memory and a descriptor. */
-static void close_stalled(struct connection_table *table)
-{
-        if (table->now < table->stall_look)
-                return;
-        table->stall_look = table->now + STALL_LOOK_MS;
-        for (uint32_t i = 0; i < table->slot_count; i++) {
-                struct connection *connection = table->slots[i].connection;
-
-                if (connection && stream_unsent(&connection->stream) > 0 && table->now - connection->sent_ms >= LIMIT_STALL_MS)
-                        close_connection(connection);
-        }
 }
 
 void connection_tick(struct connection_table *table, uint64_t now)
@@ -479,7 +349,7 @@ void connection_tick(struct connection_table *table, uint64_t now)
         struct connection *connection, *next;
 
         table->now = now;
-        close_stalled(table);
+        flow_tick(table);
         departed_tick(table->departed);
         if (table->accept_again != 0 && now >= table->accept_again) {
                 table->accept_again = 0;
@@ -488,7 +358,7 @@ void connection_tick(struct connection_table *table, uint64_t now)
         for (connection = TAILQ_FIRST(&table->strange); connection; connection = next) {
                 next = TAILQ_NEXT(connection, strange_link);
                 if (now >= connection->hello_by)
-                        close_connection(connection);
+                        connection_close(connection);
         }
 }
 
@@ -550,7 +420,9 @@ int connection_table_new(struct daemon *daemon, struct listen_sockets *sockets, 
 
         TAILQ_INIT(&table->dirty);
         TAILQ_INIT(&table->strange);
+        TAILQ_INIT(&table->readers);
         TAILQ_INIT(&table->pages);
+        TAILQ_INIT(&table->histories);
         table->count_max = connections_max();
         host_find_tag(table->host_tag);
         table->daemon = daemon;
@@ -583,7 +455,7 @@ struct connection_table *connection_table_free(struct connection_table *table)
                 return NULL;
         for (uint32_t i = 0; i < table->slot_count; i++)
                 if (table->slots[i].connection)
-                        close_connection(table->slots[i].connection);
+                        connection_close(table->slots[i].connection);
         table->watch = watch_table_free(table->watch);
         table->departed = departed_table_free(table->departed);
         loop_source_free(table->source);

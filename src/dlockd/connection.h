@@ -16,9 +16,9 @@ void connection_answer(struct connection_table *table, const struct replica_answ
 void connection_backup(struct connection_table *table, const struct read_request *request, const struct store_event *event, const char *why);
 /* The store's answer to a history request; event NULL: it could not be read. */
 void connection_history(struct connection_table *table, const struct read_request *request, const struct store_event *event);
-/* Sends what is queued. Once per turn. */
+/* Sends what is queued, and takes requests that had to wait. Once per turn. */
 void connection_flush(struct connection_table *table);
-/* Closes who has not said hello in time. */
+/* Closes connections that send no hello in time, or do not read. */
 void connection_tick(struct connection_table *table, uint64_t now);
 /* While held, requests wait unread; answers to what was asked before still go out. */
 void connection_hold(struct connection_table *table, bool hold);

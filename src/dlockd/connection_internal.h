@@ -1,4 +1,4 @@
-/* connection_internal.h - what connection.c, which has the connections of clients, and ask.c, which has what is asked on them, share. */
+/* connection_internal.h - clients and their requests, for the files that serve them. */
 #pragma once
 
 #include <sys/queue.h>
@@ -6,6 +6,7 @@
 #include "base/invite_code.h"
 #include "dlockd/connection.h"
 #include "dlockd/departed.h"
+#include "dlockd/fair.h"
 #include "dlockd/watch.h"
 #include "net/stream.h"
 #include "wire/wire.h"
@@ -17,7 +18,7 @@ struct waiting {
         uint64_t tag;                        /* the client's */
         enum wire_type type;
         struct wire_request *request;        /* reads: what was asked; NULL for changes */
-        bool due, fresh;                     /* a list in table->pages */
+        bool due, fresh;                     /* a page in connection->pages */
         bool parked;                         /* WATCH: in table->watch */
         bool counted_out;                    /* WATCH, AWAIT: not in the counts of what waits */
         uint64_t bound;                      /* AWAIT: this waiter, or session, is given up when the client's process has ended; 0: it is not */
@@ -30,12 +31,14 @@ struct waiting {
         bool guest;                          /* and it is one */
 };
 
-/* Everybody with one principal. */
+/* A user of this host, or another host. */
 struct user {
-        LIST_ENTRY(user) link;
-        struct principal principal;
+        RB_ENTRY(user) link;
+        struct principal name;               /* the principal, or the address of the host */
         size_t count;                        /* of connections */
-        size_t watches;                      /* of all of them */
+        size_t waiting_count, watches, awaits, unread_bytes;         /* of all its connections */
+        TAILQ_HEAD(, connection) unread;     /* its connections with unsent answers */
+        struct fair_lane readers, pages, histories, watchers;
 };
 
 struct connection {
@@ -45,6 +48,7 @@ struct connection {
         uint64_t id;
         uint32_t events;                     /* as epoll knows them */
         bool greeted, assigning, dirty, closing;
+        bool backlog;                        /* it may have sent requests that were not taken yet */
         bool backup;                         /* it has asked for one */
         bool one_of_last;                    /* it may stay only if its client holds or waits for something */
         uint64_t hello_by;
@@ -60,8 +64,12 @@ struct connection {
         uint64_t *waiters;                   /* those of its that it was told of, and has not asked about yet */
         size_t waiter_count, waiter_capacity;
         size_t waiting_rows;                 /* the most that the pages asked for may have */
-        uint64_t sent_ms;                    /* when something was sent last, or all was */
-        TAILQ_ENTRY(connection) dirty_link, strange_link;
+        TAILQ_HEAD(, waiting) pages;         /* that are due */
+        struct fair_item reader, pager;      /* in table->readers; in table->pages or table->histories */
+        size_t unread_bytes;                 /* the memory for its unsent answers */
+        uint64_t sent_ms;                    /* since when nothing could be sent */
+        uint64_t read_ms;                    /* when the client last made room for unsent answers; 0: never */
+        TAILQ_ENTRY(connection) dirty_link, strange_link, unread_link;
 };
 
 struct slot {
@@ -78,14 +86,17 @@ struct connection_table {
         struct slot *slots;
         uint32_t slot_count, first_free;
         size_t count, count_max;
-        LIST_HEAD(, user) users;
+        RB_HEAD(user_tree, user) users;
         size_t waiting_count;                /* of all connections */
         struct watch_table *watch;
         struct departed_table *departed;
-        size_t watches, awaits;              /* of all connections */
-        TAILQ_HEAD(, waiting) pages;         /* due, in the order of their turn */
+        size_t watches, awaits, unread_bytes;        /* of all connections */
+        struct fair_queue readers;           /* connections with a backlog that may be taken */
+        struct fair_queue pages, histories;  /* connections with room for their next page */
+        bool reads_history;                  /* the store reads a page */
+        size_t work, accepted;               /* in this turn */
         TAILQ_HEAD(, connection) dirty, strange;
-        uint64_t now, stall_look;
+        uint64_t now, next_look, unread_say;
         uint64_t accept_again, starved_say;  /* 0: listening */
         bool held;                           /* no request is taken now */
         bool stopped;
@@ -99,12 +110,34 @@ struct connection_table {
 struct connection *connection_find(const struct connection_table *table, uint64_t id);
 /* Where its next frame goes; it is sent at the end of the turn. */
 struct bytes *connection_out(struct connection *connection);
-/* One user may have half of what a node has for all. True: this connection's user would have more, with count of most. */
-bool connection_passes_half(const struct connection *connection, size_t count, size_t most);
 /* The last that is said on it. */
 void connection_refuse(struct connection *connection, enum wire_refusal_code code, const char *reason);
 /* The client has an id, and may ask. */
 void connection_welcome(struct connection *connection);
+/* Handles the hello or a request. */
+void connection_take(struct connection *connection, const struct wire_frame *frame);
+void connection_close(struct connection *connection);
+
+/* --- share.c --- */
+
+struct user *share_join(const struct connection *connection);
+/* Frees the user with its last connection. */
+void share_leave(const struct connection *connection);
+struct user *share_most_unread(struct connection_table *table);
+/* A local user other than root may have half of what a node has for all. True: count is more than that. */
+bool share_passes_half(const struct connection *connection, size_t count, size_t most);
+
+/* --- flow.c --- */
+
+/* Handles the events of epoll. It may close the connection. */
+void flow_ready(struct connection *connection, uint32_t events);
+/* The client has read enough of its answers to get more. */
+bool flow_has_room(const struct connection *connection);
+/* Sends answers, and takes requests that had to wait. True: another turn is needed. */
+bool flow_turn(struct connection_table *table);
+void flow_tick(struct connection_table *table);
+/* The connection is about to be freed. */
+void flow_forget(struct connection *connection);
 
 /* --- host.c --- */
 
@@ -121,7 +154,9 @@ void host_name_holder(struct connection *connection, struct wire_request *reques
 
 /* False: the connection is to be closed. */
 bool ask_request(struct connection *connection, const struct wire_frame *frame);
-/* Pages that are due, some of them. Once per turn. */
+/* Queues the connection for its next page, if one is due and the client has room for it. */
+void ask_offer_page(struct connection *connection);
+/* Writes some pages, of each user in turn. Once per turn. */
 void ask_write_pages(struct connection_table *table);
 void ask_forget(struct connection *connection, struct waiting *waiting);
 /* The connection is about to be closed, by whom ever. */

@@ -21,7 +21,7 @@ const char *page_why_not(const struct daemon *daemon, bool consistent)
                 return "no leader with a majority confirmed the answer in time";
         if (replica_applied(daemon->replica) == 0)
                 return "this node has no data from its cluster yet: it is waiting for the leader";
-        return "this node is behind what this client has already seen, and did not catch up in time";
+        return "this node is behind its cluster, or behind what this client has already seen, and did not catch up in time";
 }
 
 /* As far as this node knows the time; 0: it is not in its lock-delay. */
@@ -136,7 +136,7 @@ static void write_rows(const struct daemon *daemon, struct bytes *out, const str
         page.free_in_ms = is_show && fresh && page.count == 0 ? free_in_ms(daemon, &request->name) : 0;
         page.more = page.count == limit && next_row(table, request, &view);
 
-        frame = wire_write_page_begin(out, WIRE_ROWS, &page);
+        frame = wire_write_page_begin(out, request->type == WIRE_HISTORY ? WIRE_EVENTS : WIRE_ROWS, &page);
         view = begin;
         for (uint16_t i = 0; i < page.count; i++) {
                 bool found = next_row(table, request, &view);

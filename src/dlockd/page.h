@@ -4,7 +4,8 @@
 #include "dlockd/daemon.h"
 #include "wire/wire.h"
 
-/* CHECK or LIST, from the table as it is now; fresh false: min_index was not reached in time. */
+/* CHECK, SHOW, QUEUE or LIST, from the table as it is now. fresh false: the node did not catch up in time, which is also
+ * said for HISTORY. */
 void page_write_read(const struct daemon *daemon, struct bytes *out, const struct wire_request *request, bool fresh);
 /* event NULL: the log could not be read. */
 void page_write_history(const struct daemon *daemon, struct bytes *out, const struct wire_request *request, const struct store_event *event);

@@ -12,14 +12,12 @@
 
 #define BUCKETS_FIRST 64
 
-/* Those that wait for one name, or prefix, in the order of what they have seen. */
+/* The watchers that wait for one name or prefix. No event up to table->matched is for them. */
 struct watch_group {
         LIST_ENTRY(watch_group) link;        /* of its bucket */
-        TAILQ_ENTRY(watch_group) due_link;
         TAILQ_HEAD(, watcher) watchers;
         uint64_t hash;
-        bool exact, due;
-        uint64_t first, last;                /* DUE: the first event since it was not, and the newest */
+        bool exact;
         struct lock_name name;
 };
 
@@ -33,8 +31,7 @@ struct watch_table {
         struct watch_bucket *buckets;
         size_t bucket_count, group_count;
         size_t prefixes[LIMIT_LOCK_NAME_BYTES + 1];  /* groups of prefixes, by their size */
-        TAILQ_HEAD(, watcher) looking;
-        TAILQ_HEAD(, watch_group) due;
+        struct fair_queue looking;
         struct deadline_tree deadlines;
         uint64_t serial;
         uint64_t matched;                    /* events up to here have found their groups */
@@ -126,18 +123,8 @@ static struct watch_group *group_of(struct watch_table *table, const struct wire
         return group;
 }
 
-static void set_due(struct watch_table *table, struct watch_group *group, bool due)
-{
-        if (group->due)
-                TAILQ_REMOVE(&table->due, group, due_link);
-        group->due = due;
-        if (due)
-                TAILQ_INSERT_TAIL(&table->due, group, due_link);
-}
-
 static void free_group(struct watch_table *table, struct watch_group *group)
 {
-        set_due(table, group, false);
         LIST_REMOVE(group, link);
         table->group_count--;
         if (!group->exact)
@@ -154,10 +141,12 @@ static void park(struct watch_table *table, struct watcher *watcher)
         (void)RB_INSERT(deadline_tree, &table->deadlines, watcher);
 }
 
-void watch_add(struct watch_table *table, struct watcher *watcher, const struct wire_request *request, uint64_t deadline)
+void watch_add(struct watch_table *table, struct fair_lane *lane, struct watcher *watcher,
+               const struct wire_request *request, uint64_t deadline)
 {
-        *watcher = (struct watcher){ .request = request, .serial = table->serial++, .deadline = deadline, .seen = request->after_index };
-        TAILQ_INSERT_TAIL(&table->looking, watcher, link);
+        *watcher = (struct watcher){ .lane = lane, .request = request, .serial = table->serial++, .deadline = deadline,
+                                     .seen = request->after_index };
+        fair_add(&table->looking, lane, &watcher->turn);
 }
 
 void watch_remove(struct watch_table *table, struct watcher *watcher)
@@ -165,7 +154,7 @@ void watch_remove(struct watch_table *table, struct watcher *watcher)
         struct watch_group *group = watcher->group;
 
         if (!group) {
-                TAILQ_REMOVE(&table->looking, watcher, link);
+                fair_remove(&watcher->turn);
                 return;
         }
         TAILQ_REMOVE(&group->watchers, watcher, link);
@@ -177,15 +166,23 @@ void watch_remove(struct watch_table *table, struct watcher *watcher)
 
 /* --- events find groups --- */
 
+/* No event up to this index is for the watcher. */
+static void wake(struct watch_table *table, struct watcher *watcher, uint64_t index)
+{
+        watcher->seen = MAX(watcher->seen, index);
+        watch_remove(table, watcher);
+        fair_add(&table->looking, watcher->lane, &watcher->turn);
+}
+
+/* The group is freed with its last watcher. */
 static void mark(struct watch_table *table, struct watch_group *group, uint64_t index)
 {
-        if (!group)
-                return;
-        group->last = index;
-        if (group->due)
-                return;
-        group->first = index;
-        set_due(table, group, true);
+        struct watcher *watcher, *next;
+
+        for (watcher = group ? TAILQ_FIRST(&group->watchers) : NULL; watcher; watcher = next) {
+                next = TAILQ_NEXT(watcher, link);
+                wake(table, watcher, index - 1);
+        }
 }
 
 static void match(struct watch_table *table, const struct lock_event *event)
@@ -201,17 +198,13 @@ static void match(struct watch_table *table, const struct lock_event *event)
         mark(table, find_group(table, finish_hash(hash, true), true, event->name, event->name_size), event->index);
 }
 
-/* A state took the place of what led to it: whoever waits has missed something. */
-static void mark_all(struct watch_table *table, uint64_t floor)
+/* Wakes the watchers with a deadline up to this time. */
+static void wake_until(struct watch_table *table, uint64_t time)
 {
-        for (size_t i = 0; i < table->bucket_count; i++) {
-                struct watch_group *group;
+        struct watcher *watcher;
 
-                LIST_FOREACH(group, &table->buckets[i], link) {
-                        set_due(table, group, false);
-                        mark(table, group, floor);
-                }
-        }
+        while ((watcher = RB_MIN(deadline_tree, &table->deadlines)) && watcher->deadline <= time)
+                wake(table, watcher, table->matched);
 }
 
 static void match_new(struct watch_table *table)
@@ -223,7 +216,7 @@ static void match_new(struct watch_table *table)
 
         if (table->generation != lock_events_generation(events)) {
                 table->generation = lock_events_generation(events);
-                mark_all(table, lock_events_floor(events));
+                wake_until(table, UINT64_MAX);       /* a snapshot has replaced events that they wait for */
                 table->matched = lock_events_floor(events);
         }
         if (table->group_count > 0 && table->matched < applied) {
@@ -369,52 +362,13 @@ static void serve(struct watch_table *table, struct watcher *watcher)
                 page.next_after = watcher->seen;
                 answer(table, watcher, &page, 0);
         } else {
-                TAILQ_INSERT_TAIL(&table->looking, watcher, link);
+                fair_add(&table->looking, watcher->lane, &watcher->turn);
         }
 }
 
 static bool may_go_on(const struct watch_table *table)
 {
         return table->events_left > 0 && table->bytes_left > 0 && table->answers_left > 0;
-}
-
-static void serve_new(struct watch_table *table)
-{
-        struct watcher *watcher = TAILQ_FIRST(&table->looking);
-
-        TAILQ_REMOVE(&table->looking, watcher, link);
-        serve(table, watcher);
-}
-
-/* Of what happened before the first event since the group was not due, nothing is for it. Who has seen the last one came later. */
-static void serve_due(struct watch_table *table)
-{
-        struct watch_group *group = TAILQ_FIRST(&table->due);
-        struct watcher *watcher = TAILQ_FIRST(&group->watchers);
-        uint64_t first = group->first, last = group->last;
-
-        if (watcher->seen >= last) {
-                set_due(table, group, false);
-                return;
-        }
-        set_due(table, group, true);         /* the others first */
-        watcher->seen = MAX(watcher->seen, first - 1);
-        watch_remove(table, watcher);
-        serve(table, watcher);
-}
-
-/* Only of those who wait: for the others there is something else to say first. */
-static void serve_late(struct watch_table *table)
-{
-        struct watcher *watcher;
-
-        while (may_go_on(table) && (watcher = RB_MIN(deadline_tree, &table->deadlines)) && watcher->deadline <= table->daemon->now) {
-                bool waits = !watcher->group->due;
-
-                watcher->seen = waits ? table->matched : MAX(watcher->seen, watcher->group->first - 1);
-                watch_remove(table, watcher);
-                serve(table, watcher);
-        }
 }
 
 static void limit_events(struct watch_table *table)
@@ -428,19 +382,17 @@ static void limit_events(struct watch_table *table)
 
 bool watch_turn(struct watch_table *table)
 {
+        struct fair_item *item;
+
         limit_events(table);
         match_new(table);
+        wake_until(table, table->daemon->now);
         table->events_left = LIMIT_EVENTS_PER_TURN;
         table->bytes_left = LIMIT_PAGES_PER_TURN_BYTES;
         table->answers_left = LIMIT_WATCHES_PER_TURN;
-        while (may_go_on(table) && (!TAILQ_EMPTY(&table->due) || !TAILQ_EMPTY(&table->looking))) {
-                if (!TAILQ_EMPTY(&table->due))
-                        serve_due(table);
-                if (!TAILQ_EMPTY(&table->looking) && may_go_on(table))
-                        serve_new(table);
-        }
-        serve_late(table);
-        return !may_go_on(table);
+        while (may_go_on(table) && (item = fair_take(&table->looking)))
+                serve(table, FAIR_OWNER(item, struct watcher, turn));
+        return !TAILQ_EMPTY(&table->looking);
 }
 
 void watch_refuse(const struct daemon *daemon, struct bytes *out, uint64_t tag, enum wire_outcome outcome, const char *reason)
@@ -463,7 +415,6 @@ struct watch_table *watch_table_new(const struct daemon *daemon, const struct wa
         table->bucket_count = BUCKETS_FIRST;
         table->buckets = alloc_zeroed(table->bucket_count, sizeof(table->buckets[0]));
         TAILQ_INIT(&table->looking);
-        TAILQ_INIT(&table->due);
         return table;
 }
 

@@ -12,6 +12,7 @@
 struct asked {
         struct watcher watcher;
         struct wire_request request;
+        unsigned user;
         struct bytes out;
         bool answered;
 };
@@ -20,6 +21,7 @@ static struct lock_events *events;
 static struct daemon node;
 static struct watch_table *watch;
 static struct asked asked, many[MANY];
+static struct fair_lane lanes[2];
 static struct wire_page page;
 static struct wire_change changes[LIMIT_ENTRY_RECORDS];
 
@@ -68,7 +70,7 @@ static void ask(struct asked *who, const char *name, bool exact, uint64_t after,
         who->request = (struct wire_request){ .type = WIRE_WATCH, .tag = 5, .exact = exact, .after_index = after, .limit = limit };
         who->request.name.size = (uint8_t)strlen(name);
         memcpy(who->request.name.text, name, strlen(name) + 1);
-        watch_add(watch, &who->watcher, &who->request, node.now + 1000);
+        watch_add(watch, &lanes[who->user], &who->watcher, &who->request, node.now + 1000);
 }
 
 /* The answer of a client is in page and changes. */
@@ -371,6 +373,27 @@ START_TEST(many_watchers_are_answered_over_some_turns)
 }
 END_TEST
 
+START_TEST(watcher_does_not_wait_for_all_watchers_of_another_user)
+{
+        uint64_t token;
+
+        for (unsigned i = 0; i < MANY; i++)
+                ask(&many[i], "w/", false, 0, 100);
+        asked.user = 1;
+        ask(&asked, "w/", false, 0, 100);
+        while (watch_turn(watch))
+                ;
+        token = take("me", "w/a");
+        ck_assert(watch_turn(watch));
+        read_answer(&asked);
+        expect(0, LOCK_EVENT_GRANTED, "w/a", "me", token);
+        look_at("w/", false, 0, 100);
+        ck_assert(!many[MANY - 1].answered);
+        while (watch_turn(watch))
+                ;
+}
+END_TEST
+
 static Suite *suite(void)
 {
         Suite *s = suite_create("watchers");
@@ -385,6 +408,7 @@ static Suite *suite(void)
         tcase_add_test(c, client_is_told_that_the_node_does_not_remember);
         tcase_add_test(c, node_remembers_more_while_somebody_watches_it_and_for_ten_minutes);
         tcase_add_test(c, many_watchers_are_answered_over_some_turns);
+        tcase_add_test(c, watcher_does_not_wait_for_all_watchers_of_another_user);
         suite_add_tcase(s, c);
         return s;
 }

@@ -1,0 +1,40 @@
+#include "dlockd/fair.h"
+
+void fair_add(struct fair_queue *queue, struct fair_lane *lane, struct fair_item *item)
+{
+        if (item->lane)
+                return;
+        if (TAILQ_EMPTY(&lane->items)) {
+                TAILQ_INIT(&lane->items);
+                TAILQ_INSERT_TAIL(queue, lane, link);
+                lane->queue = queue;
+        }
+        TAILQ_INSERT_TAIL(&lane->items, item, link);
+        item->lane = lane;
+}
+
+void fair_remove(struct fair_item *item)
+{
+        struct fair_lane *lane = item->lane;
+
+        if (!lane)
+                return;
+        TAILQ_REMOVE(&lane->items, item, link);
+        item->lane = NULL;
+        if (TAILQ_EMPTY(&lane->items))
+                TAILQ_REMOVE(lane->queue, lane, link);
+}
+
+struct fair_item *fair_take(struct fair_queue *queue)
+{
+        struct fair_lane *lane = TAILQ_FIRST(queue);
+        struct fair_item *item;
+
+        if (!lane)
+                return NULL;
+        TAILQ_REMOVE(queue, lane, link);
+        TAILQ_INSERT_TAIL(queue, lane, link);
+        item = TAILQ_FIRST(&lane->items);
+        fair_remove(item);
+        return item;
+}

@@ -1,0 +1,62 @@
+/* share.c - who has a share of the node: each user of this host, and each other host. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/alloc.h"
+#include "base/cleanup.h"
+#include "dlockd/connection_internal.h"
+
+static int compare_users(const struct user *a, const struct user *b)
+{
+        return strcmp(a->name.text, b->name.text);
+}
+
+RB_GENERATE_INTERNAL(user_tree, user, link, compare_users, _unused_ static)
+
+static bool is_remote(const struct connection *connection)
+{
+        return strcmp(connection->principal.text, LOCK_PRINCIPAL_TCP) == 0;
+}
+
+struct user *share_join(const struct connection *connection)
+{
+        struct user probe = { .name = connection->principal }, *user;
+
+        if (is_remote(connection)) {
+                stream_peer_host(connection->stream.fd, probe.name.text, sizeof(probe.name.text));
+                probe.name.size = (uint8_t)strlen(probe.name.text);
+        }
+        user = RB_FIND(user_tree, &connection->table->users, &probe);
+        if (!user) {
+                user = alloc_zeroed(1, sizeof(*user));
+                user->name = probe.name;
+                TAILQ_INIT(&user->unread);
+                (void)RB_INSERT(user_tree, &connection->table->users, user);
+        }
+        user->count++;
+        return user;
+}
+
+void share_leave(const struct connection *connection)
+{
+        if (--connection->user->count > 0)
+                return;
+        RB_REMOVE(user_tree, &connection->table->users, connection->user);
+        free(connection->user);
+}
+
+struct user *share_most_unread(struct connection_table *table)
+{
+        struct user *user, *most = RB_ROOT(&table->users);
+
+        RB_FOREACH(user, user_tree, &table->users)
+                if (user->unread_bytes > most->unread_bytes)
+                        most = user;
+        return most;
+}
+
+/* All remote clients may come through one proxy. */
+bool share_passes_half(const struct connection *connection, size_t count, size_t most)
+{
+        return !principal_is_root(connection->principal.text) && !is_remote(connection) && count > most / 2;
+}
