@@ -68,6 +68,7 @@ struct replica {
         uint64_t leader;
         bool leader_linked;
         struct member_process processes[LIMIT_MEMBERS];
+        uint64_t heard_commit;               /* the highest index that a leader has called committed */
         bool settled;                        /* has applied an entry of a leader's term since the start */
 
         struct origin_tree by_origin;

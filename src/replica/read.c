@@ -8,6 +8,7 @@
 struct read {
         struct question question;
         uint64_t min_index;
+        bool has_heard;                      /* min_index includes a commit index that a leader has told */
 };
 
 /* --- read-index (Ongaro 2014, 6.4): what is committed when the read comes, by a leader that proves it leads after that --- */
@@ -32,18 +33,21 @@ static void forward(struct replica *replica, struct question *question)
         replica_send(replica, replica->leader, &(struct node_message){ .kind = NODE_READ, .id = replica->read_batch, .term = raft_term(replica->raft) });
 }
 
-/* A node that has just started may be behind what it said before it stopped, until
- * it has applied an entry of the leader's own term. One that has nothing at all yet
- * knows of no lock whether it is free. */
+/* Q3: a read waits for what a leader has called committed. It waits only once, or a node that always lags a little
+ * would never answer. A node that has nothing at all yet knows of no lock whether it is free. */
 static void wake(struct replica *replica, struct question *question)
 {
-        const struct read *read = (struct read *)question;
+        struct read *read = (struct read *)question;
         struct lock_answer yes = { .outcome = LOCK_YES, .index = question->node != 0 ? read->min_index : replica->applied };
+        bool knows = read->has_heard || replica->applied >= replica->heard_commit;
 
-        if (question->waits == FOR_INDEX || question->node != 0)
+        if (question->node != 0 || (question->waits == FOR_INDEX && knows)) {
                 question_answer(replica, question, &yes);
-        else
-                question_wait(replica, question, FOR_INDEX, MAX(read->min_index, 1u));
+                return;
+        }
+        read->has_heard = replica->heard_commit != 0;
+        read->min_index = MAX(read->min_index, replica->heard_commit);
+        question_wait(replica, question, FOR_INDEX, MAX(read->min_index, 1u));
 }
 
 static void expire(struct replica *replica, struct question *question)

@@ -247,6 +247,9 @@ bool replica_raft_message(struct replica *replica, const struct raft_message *me
                 return false;
         for (size_t i = 0; i < message->entry_count; i++)
                 replica_hear_address(replica, message->entries[i]);
+        if (message->kind == RAFT_APPEND || message->kind == RAFT_SNAPSHOT)
+                replica->heard_commit = MAX(replica->heard_commit,
+                                            message->kind == RAFT_APPEND ? message->commit : message->index);
         raft_receive(replica->raft, message);
         notice_leadership(replica);
         return true;

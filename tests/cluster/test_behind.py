@@ -1,0 +1,57 @@
+"""A node that comes back after a long time, and does not know the locks yet."""
+import signal
+import struct
+
+import wire
+from disk import Disk
+from flooding import INVITES, QUEUE, preempt
+from nodes import DISK, PATIENCE, STEADY, Cluster, wait_until
+
+# Longer than a node waits for its leader after its start.
+DEADLINE_MS = 2500
+
+
+def reads_of(lock, deadline_ms):
+    """The frames of every kind of read."""
+    deadline, name = struct.pack("<I", deadline_ms), wire.text8(lock)
+    rows = deadline + struct.pack("<QB", 0, False) + name + struct.pack("<Q", 0)
+    bodies = {
+        wire.CHECK: wire.request_body(wire.CHECK, deadline_ms, lock),
+        wire.SHOW: rows,
+        QUEUE: rows,
+        wire.LIST: deadline + struct.pack("<Q", 0) + name + b"\0" + struct.pack("<QH", 0, 10),
+        wire.HISTORY: deadline + name + struct.pack("<QH", 0, 10),
+        wire.WATCH: wire.watch_body(lock, deadline_ms=deadline_ms),
+        wire.BACKUP: deadline + struct.pack("<QQQ", 0, 0, 0),
+        INVITES: deadline,
+    }
+    return [wire.frame(kind, kind, body) for kind, body in bodies.items()]
+
+
+def test_a_node_that_loads_a_snapshot_answers_no_read_before_it_knows_the_locks():
+    with Cluster(settings=f"[log]\nkeep_entries = 1000\n{STEADY}") as cluster, cluster.leader.client("alice") as alice:
+        leader, _, late = cluster.nodes
+        wait_until(lambda: late.sql("SELECT count(*) FROM address")[0][0] > 0, "it has a state of its own")
+        late.kill()
+        known, token = alice.status()["log_last"], alice.preempt("job").token
+        for batch in range(8):  # more than the leader keeps in memory
+            alice.socket.sendall(b"".join(preempt(f"{batch}/{number}/{'x' * 240}") for number in range(1000)))
+            assert {alice.receive()[2][0] for _ in range(1000)} == {wire.YES}
+        wait_until(lambda: alice.status()["log_first"] > known + 1, "the log has lost what the node lacks")
+
+        disk = Disk(DISK, cluster.directory / "disk", late.data)
+        late.environment.update(disk.environment)
+        leader.process.send_signal(signal.SIGSTOP)
+        late.start()
+        disk.stall(10 * PATIENCE)
+        leader.process.send_signal(signal.SIGCONT)
+        wait_until(late.is_ready, "it hears its leader")
+        with late.client() as reader, late.client() as patient:
+            patient.send(wire.CHECK, wire.request_body(wire.CHECK, 3600000, "job"))
+            reads = reads_of("job", DEADLINE_MS)
+            reader.socket.sendall(b"".join(reads))
+            told = {kind: (body[0], b"behind" in body) for _, kind, body in (reader.receive() for _ in reads)}
+            assert set(told.values()) == {(wire.UNKNOWN, True)}, told
+            disk.heal()
+            assert wire.Result(wire.Reader(patient.receive()[2])).token == token
+            assert reader.list("job") == [("job", "alice", token)]
