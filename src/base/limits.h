@@ -141,8 +141,11 @@ static inline uint16_t slots_capacity(uint16_t slots)
 #define LIMIT_LOG_CACHE_BYTES (2 * 1024 * 1024)
 /* Entries a leader appends beyond the committed ones: what a slow disk may queue. */
 #define LIMIT_UNCOMMITTED 65536
-/* The same for requests of clients: a new request waits for these, which takes some 50 ms. */
+/* The same for requests of all clients, and of one user. A new request waits for these. */
 #define LIMIT_REQUESTS_AHEAD 1024
+#define LIMIT_USER_AHEAD 256
+/* Requests of one user that a leader keeps: more than that user has waiting at one node. Other nodes ask again. */
+#define LIMIT_USER_QUESTIONS 16384
 /* One chunk of a streamed snapshot. */
 #define LIMIT_SNAPSHOT_CHUNK_BYTES (256 * 1024)
 

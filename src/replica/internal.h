@@ -75,7 +75,12 @@ struct replica {
         struct number_tree waiting[FOR_END];         /* questions, by what they wait for */
         uint64_t number_next;
         uint64_t lap;                        /* the latest from which the leader has taken a question */
-        uint64_t last_laps[4096];            /* of the newest question of each user, by a hash */
+        uint64_t committed_lap;              /* the same, as of the commit index */
+        uint64_t entry_laps[LIMIT_REQUESTS_AHEAD];   /* the same, as of each entry in flight: a ring by index */
+        struct replica_user {
+                uint64_t last_lap;           /* of its newest question */
+                size_t questions;
+        } users[4096];                       /* by a hash */
         uint64_t read_batch;                 /* the number under which reads were forwarded in this turn; 0: none were */
         uint64_t changed;                    /* an entry was applied after questions below this number were decided */
         uint64_t next_sweep;

@@ -58,10 +58,10 @@ void question_wait(struct replica *replica, struct question *question, enum wait
         (void)RB_INSERT(number_tree, &replica->waiting[waits], question);
 }
 
-/* F6: each user has one question in a lap, so the only question of one user does not wait for a thousand of another. */
+/* F7: each user has one question in a lap, so the only question of one user does not wait for a thousand of another. */
 static uint64_t next_lap(struct replica *replica, const struct question *question)
 {
-        uint64_t *last = &replica->last_laps[question->user];
+        uint64_t *last = &replica->users[question->user].last_lap;
 
         if (question->user == 0)
                 return 0;
@@ -75,15 +75,26 @@ uint64_t question_queue(struct replica *replica, struct question *question, enum
         return question->number;
 }
 
-void question_share_leader(struct replica *replica, struct question *question, const struct principal *principal)
+static unsigned user_of(const struct replica *replica, const struct principal *principal)
 {
         struct principal account = principal_account(principal);
         uint64_t hash = replica->settings.raft.seed;
 
         for (size_t i = 0; i < account.size; i++)
                 hash = (hash ^ (uint8_t)account.text[i]) * UINT64_C(0x100000001b3);
-        question->user = 1 + (unsigned)((hash >> 32) % (ARRAY_SIZE(replica->last_laps) - 1));
+        return 1 + (unsigned)((hash >> 32) % (ARRAY_SIZE(replica->users) - 1));
+}
+
+void question_share_leader(struct replica *replica, struct question *question, const struct principal *principal)
+{
+        question->user = user_of(replica, principal);
+        replica->users[question->user].questions++;
         (void)question_queue(replica, question, FOR_LEADER);
+}
+
+bool question_share_is_full(const struct replica *replica, const struct principal *principal)
+{
+        return replica->users[user_of(replica, principal)].questions >= LIMIT_USER_QUESTIONS;
 }
 
 void question_drop(struct replica *replica, struct question *question)
@@ -92,6 +103,8 @@ void question_drop(struct replica *replica, struct question *question)
         RB_REMOVE(number_tree, &replica->waiting[question->waits], question);
         if (question->node != 0)
                 replica_count_guest(replica, question->node, -1);
+        if (question->user != 0)
+                replica->users[question->user].questions--;
         free(question);
 }
 
@@ -164,10 +177,14 @@ void questions_done(struct replica *replica)
                 question_drop(replica, question);
 }
 
-/* F6: whatever is asked next waits until these entries are committed. */
-static bool has_room(const struct replica *replica)
+/* F7: whatever is asked next waits until the entries in flight are committed. A user has one of them in each lap. */
+static bool has_room(struct replica *replica, const struct question *question)
 {
-        return replica_may_decide(replica) && raft_last(replica->raft) - raft_commit(replica->raft) < LIMIT_REQUESTS_AHEAD;
+        uint64_t commit = raft_commit(replica->raft), ahead = raft_last(replica->raft) - commit;
+
+        replica->committed_lap = MAX(replica->committed_lap, replica->entry_laps[commit % LIMIT_REQUESTS_AHEAD]);
+        return replica_may_decide(replica) && ahead < LIMIT_REQUESTS_AHEAD &&
+               (ahead == 0 || question->number <= replica->committed_lap + LIMIT_USER_AHEAD);
 }
 
 void questions_ask(struct replica *replica)
@@ -178,7 +195,7 @@ void questions_ask(struct replica *replica)
 
         replica->read_batch = 0;
         for (question = question_first(replica, FOR_LEADER, 0); question && (leads || may_forward); question = next) {
-                if (leads && question->user != 0 && !has_room(replica))
+                if (leads && question->user != 0 && !has_room(replica, question))
                         return;
                 next = question_next(question);
                 replica->lap = MAX(replica->lap, question->number);
@@ -186,6 +203,7 @@ void questions_ask(struct replica *replica)
                         question->kind->decide(replica, question);
                 else if (replica->now >= question->retry_at)
                         question->kind->forward(replica, question);
+                replica->entry_laps[raft_last(replica->raft) % LIMIT_REQUESTS_AHEAD] = replica->lap;
         }
 }
 

@@ -62,9 +62,11 @@ RB_HEAD(number_tree, question);
 
 /* Adds a question that waits for a leader. Returns size zeroed bytes, which begin with it. */
 void *question_add(struct replica *replica, const struct question_kind *kind, size_t size, uint64_t node, const struct replica_origin *origin, uint64_t deadline);
-/* A question FOR_LEADER that changes the log. The leader has a limited number of such entries in flight, and takes these questions from
- * each user in turn. */
+/* A question FOR_LEADER that changes the log. The leader has a limited number of such entries in flight, and takes
+ * these questions from each user in turn. */
 void question_share_leader(struct replica *replica, struct question *question, const struct principal *principal);
+/* This user has as many such questions here as a leader keeps. */
+bool question_share_is_full(const struct replica *replica, const struct principal *principal);
 /* From here on it waits for this. */
 void question_wait(struct replica *replica, struct question *question, enum waits_for waits, uint64_t number);
 /* The same, after all others that wait for it. Returns its number. */

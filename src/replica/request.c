@@ -351,6 +351,11 @@ void replica_forwarded(struct replica *replica, uint64_t node, const struct node
                 question_send_back(replica, node, message);
                 return;
         }
+        /* F7: the other node limits what waits there, but it does not tell when a client leaves or gives up. */
+        if (message->request.kind != LOCK_RENEW && question_share_is_full(replica, &message->request.principal)) {
+                question_send_back(replica, node, message);
+                return;
+        }
         add(replica, node, &origin, &message->request, replica->now + LIMIT_RESEND_MS)->asked_cluster_ms = message->cluster_ms;
 }
 

@@ -20,6 +20,12 @@
 #undef LIMIT_UNCOMMITTED
 #define LIMIT_UNCOMMITTED 8
 
+/* Requests that wait. */
+#undef LIMIT_USER_AHEAD
+#define LIMIT_USER_AHEAD 2
+#undef LIMIT_USER_QUESTIONS
+#define LIMIT_USER_QUESTIONS 3
+
 /* Turns. */
 #undef LIMIT_APPLY_PER_TURN
 #define LIMIT_APPLY_PER_TURN 3

@@ -1,0 +1,63 @@
+/* replica: what one user may have of a leader. */
+#include <string.h>
+
+#include "base/limits.h"
+#include "unit/replica_kit.h"
+#include "unit/suite.h"
+
+static void ask_through_2(uint64_t connection, uint64_t tag, const char *user, const char *lock)
+{
+        struct lock_request request = request_of(LOCK_CHANGE_PREEMPT, (uint8_t)connection, 1, user, lock);
+        const struct replica_origin origin = { .connection = connection, .tag = tag };
+
+        ck_assert(principal_set(&request.principal, user, strlen(user)));
+        replica_request(nodes[2].replica, &origin, &request, now + 60000);
+}
+
+static void forward_all(void)
+{
+        turn(2);
+        while (first)
+                deliver();
+}
+
+/* The follower forgets the requests of a client that has left, and so would forward any number of them. */
+START_TEST(leader_keeps_a_limited_number_of_requests_of_one_user)
+{
+        hold_disks(1, 2, true);
+        for (uint64_t tag = 100; tag < 100 + 2 * LIMIT_USER_QUESTIONS; tag++) {
+                ask_through_2(2, tag, "uid:1000", "x");
+                if (tag % LIMIT_USER_REQUESTS == 0) {
+                        forward_all();
+                        replica_forget(nodes[2].replica, 2);
+                }
+        }
+        replica_forget(nodes[2].replica, 2);
+        ck_assert_uint_eq(replica_pending_count(nodes[1].replica), LIMIT_USER_QUESTIONS);
+        ask_through_2(3, 1, "uid:1000", "y");
+        ask_through_2(4, 2, "uid:1001", "z");
+        forward_all();
+        ck_assert_uint_eq(replica_pending_count(nodes[1].replica), LIMIT_USER_QUESTIONS + 1);
+
+        hold_disks(1, 2, false);
+        run(500);
+        ck_assert_int_eq(answer_of(2, 1)->outcome, LOCK_YES);
+        ck_assert_int_eq(answer_of(2, 2)->outcome, LOCK_YES);
+}
+END_TEST
+
+static Suite *suite(void)
+{
+        Suite *s = suite_create("replica shares");
+        TCase *c = tcase_create("shares");
+
+        tcase_add_checked_fixture(c, replica_setup, replica_teardown);
+        tcase_add_test(c, leader_keeps_a_limited_number_of_requests_of_one_user);
+        suite_add_tcase(s, c);
+        return s;
+}
+
+int main(void)
+{
+        return run_suite(suite());
+}
