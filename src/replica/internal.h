@@ -90,6 +90,7 @@ struct replica {
         struct timer_tree timers;
         struct due_tree timers_due;
         uint64_t timed_term;                 /* the term of this node's leadership in which all sessions have a timer; 0: none */
+        uint64_t own_last;                   /* the newest entry that ends a session or grants a lock unasked; 0: none */
         uint64_t expiry_round, expiry_asked; /* the proof of leadership that is waited for, and when it was asked for; ROUND 0: none */
         struct bytes join_configuration;     /* of the replies to joins in this turn */
         struct raft_configuration *heard_members;    /* the newest that other members told this one; or NULL */

@@ -81,7 +81,7 @@ void replica_sessions_done(struct replica *replica)
 void replica_sessions_leader_changed(struct replica *replica)
 {
         replica_sessions_done(replica);
-        replica->timed_term = replica->expiry_round = 0;
+        replica->timed_term = replica->expiry_round = replica->own_last = 0;
 }
 
 /* T4: what was renewed with leaders before is not known, so all begin anew. */
@@ -129,6 +129,12 @@ void replica_sessions_stalled(struct replica *replica, uint64_t gap_ms)
                         set_due(replica, timer, replica->now + gap_ms + timer->ttl_ms);
 }
 
+/* F7: one user can let many sessions end at once. Requests of the others would wait for all these entries. */
+static bool has_room(const struct replica *replica)
+{
+        return replica->own_last <= raft_commit(replica->raft) + LIMIT_USER_AHEAD;
+}
+
 static void propose_end(struct replica *replica, const struct lock_session_view *session)
 {
         struct lock_change change = { .kind = LOCK_CHANGE_EXPIRE, .session = session->id };
@@ -138,7 +144,7 @@ static void propose_end(struct replica *replica, const struct lock_session_view 
         (void)principal_set(&change.principal, session->principal, strlen(session->principal));
         if (session->lock_size > 0)
                 (void)lock_name_set(&change.name, session->lock, session->lock_size);
-        (void)replica_append(replica, &change);
+        replica->own_last = replica_append(replica, &change);
 }
 
 /* The rest of one that held more than an entry may free, whoever ended it. */
@@ -159,7 +165,8 @@ bool replica_sessions_have_more(const struct replica *replica)
 {
         struct lock_session_view session;
 
-        return replica_may_decide(replica) && lock_table_next_ended(replica->table, 0, &session) && !lock_flight_ends(replica->flight, session.id);
+        return replica_may_decide(replica) && has_room(replica) && lock_table_next_ended(replica->table, 0, &session) &&
+               !lock_flight_ends(replica->flight, session.id);
 }
 
 /* T3: false as long as there is no proof from after the time was over. */
@@ -214,22 +221,25 @@ static void propose_grants(struct replica *replica, const struct lock_name *name
 
                 (void)client_id_set(&change.client, waiters[i].client, strlen(waiters[i].client));
                 (void)principal_set(&change.principal, waiters[i].principal, strlen(waiters[i].principal));
-                (void)replica_append(replica, &change);
+                replica->own_last = replica_append(replica, &change);
         }
 }
 
 /* Of the queues after that of this name, which moves on to the last that was looked at, or to none when that was all. */
 static void grant_after(struct replica *replica, struct lock_name *after)
 {
+        uint64_t last = raft_last(replica->raft) + END_PER_TURN;
         struct lock_name name = *after;
         struct lock_waiter_view waiter;
         bool more = lock_table_next_held_up(replica->table, name.size > 0 ? &name : NULL, replica_cluster_ms(replica), &waiter);
 
-        for (unsigned i = 0; more && i < HELD_UP_PER_LOOK; i++) {
+        for (unsigned i = 0; more && i < HELD_UP_PER_LOOK && raft_last(replica->raft) < last; i++) {
                 (void)lock_name_set(&name, waiter.name, waiter.name_size);
                 propose_grants(replica, &name, &waiter);
                 more = lock_table_next_held_up(replica->table, &name, replica_cluster_ms(replica), &waiter);
         }
+        if (more && raft_last(replica->raft) >= last)
+                replica->held_up_next = 0;
         *after = more ? name : (struct lock_name){ .size = 0 };
 }
 
@@ -253,6 +263,8 @@ void replica_sessions_turn(struct replica *replica)
                 return;
         if (replica->timed_term != raft_term(replica->raft))
                 time_all(replica);
+        if (!has_room(replica))
+                return;
         free_ended(replica);
         end_due(replica);
         grant_held_up(replica);

@@ -46,6 +46,36 @@ START_TEST(leader_keeps_a_limited_number_of_requests_of_one_user)
 }
 END_TEST
 
+START_TEST(sessions_that_end_together_leave_room_for_a_request)
+{
+        const struct raft *raft = replica_raft(nodes[1].replica);
+        uint64_t before;
+
+        for (uint64_t seq = 1; seq <= 3000; seq++) {
+                struct lock_request request = about_session(LOCK_CHANGE_OPEN, 2, 1, "many");
+
+                memcpy(request.handle.bytes + 8, &seq, sizeof(seq));
+                request.ttl_ms = 1000;
+                submit(1, seq, &request);
+                nodes[1].answer_count = 0;
+        }
+        ck_assert_uint_eq(lock_table_session_count(replica_table(nodes[1].replica)), 3000);
+        before = raft_last(raft);
+        hold_disks(1, 2, true);
+        run(2000);
+        ck_assert_uint_gt(raft_last(raft), before);
+        ck_assert_uint_le(raft_last(raft), before + 2 * LIMIT_USER_AHEAD);
+        before = raft_last(raft);
+        ask(2, 1, LOCK_CHANGE_PREEMPT, 3, 1, "other", "a");
+        ck_assert_uint_eq(raft_last(raft), before + 1);
+
+        hold_disks(1, 2, false);
+        run(500);
+        ck_assert_int_eq(answer_of(2, 1)->outcome, LOCK_YES);
+        ck_assert_uint_eq(lock_table_session_count(replica_table(nodes[1].replica)), 0);
+}
+END_TEST
+
 static Suite *suite(void)
 {
         Suite *s = suite_create("replica shares");
@@ -53,6 +83,7 @@ static Suite *suite(void)
 
         tcase_add_checked_fixture(c, replica_setup, replica_teardown);
         tcase_add_test(c, leader_keeps_a_limited_number_of_requests_of_one_user);
+        tcase_add_test(c, sessions_that_end_together_leave_room_for_a_request);
         suite_add_tcase(s, c);
         return s;
 }
