@@ -15,8 +15,8 @@ DEADLINE = struct.pack("<I", 60000)
 BATCH = 20
 
 
-def preempt(name):
-    return wire.frame(wire.PREEMPT, 1, wire.request_body(wire.PREEMPT, 60000, name, os.urandom(16), 1))
+def preempt(name, **more):
+    return wire.frame(wire.PREEMPT, 1, wire.request_body(wire.PREEMPT, 60000, name, os.urandom(16), 1, **more))
 
 
 def check(name="x", min_index=0):
@@ -36,6 +36,7 @@ HISTORY = wire.frame(wire.HISTORY, 1, DEADLINE + b"\0" + struct.pack("<QH", 0, 1
 # Each makes a request from a name that is new.
 KINDS = {
     "locks": preempt,
+    "leases": lambda name: preempt(name, ttl_ms=20000 - int(time.monotonic() * 1000) % 19000),  # they end together
     "one-lock": lambda _: preempt("flood"),
     "checks": check,
     "lists": lambda _: LIST,
@@ -43,6 +44,7 @@ KINDS = {
     "watches": lambda _: wire.frame(wire.WATCH, 1, wire.watch_body("", deadline_ms=1)),
     "status": lambda _: STATUS,
     "metrics": lambda _: COUNTS,
+    "connections": None,  # it connects and closes, as fast as it can
 }
 
 
@@ -97,6 +99,18 @@ class Flood:
     def run(self, addresses, make, per_second, seconds):
         if os.geteuid() == 0:
             os.setuid(NOBODY)
+        if make:
+            self.ask(addresses, make, per_second, seconds)
+        else:
+            self.connect(addresses, seconds)
+
+    def connect(self, addresses, seconds):
+        end = time.monotonic() + seconds
+        while time.monotonic() < end:
+            wire.connect(addresses[self.sent.value % len(addresses)], None).close()
+            self.sent.value += 1
+
+    def ask(self, addresses, make, per_second, seconds):
         sockets = [wire.Connection(addresses[at % len(addresses)], f"flood-{os.getpid()}-{at}").socket for at in range(64)]
         unsent, begin = dict.fromkeys(sockets, b""), time.monotonic()
         while (elapsed := time.monotonic() - begin) < seconds:
