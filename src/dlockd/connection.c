@@ -290,7 +290,11 @@ static void on_accept(struct connection_table *table, size_t at)
                         pause_accepting(table, -fd);
                 if (fd < 0)
                         return;
-                add_connection(table, fd);
+                /* New clients wait behind all that connect and leave at once, so these have to be cheap. */
+                if (stream_has_ended(fd))
+                        (void)close(fd);
+                else
+                        add_connection(table, fd);
                 if (++table->accepted == LIMIT_ACCEPTS_PER_TURN)
                         listen_for(table, 0);
         }

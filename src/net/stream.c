@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <poll.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -215,6 +216,13 @@ int stream_connect_result(int fd)
         if (getsockopt(fd, SOL_SOCKET, SO_ERROR, &error, &size) < 0)
                 return -errno;
         return -error;
+}
+
+bool stream_has_ended(int fd)
+{
+        struct pollfd end = { .fd = fd, .events = POLLRDHUP };
+
+        return poll(&end, 1, 0) > 0;
 }
 
 static void name_host(const struct sockaddr_storage *storage, char *buffer, size_t size)

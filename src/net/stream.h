@@ -47,6 +47,8 @@ size_t stream_unsent(const struct stream *stream);
  * looked up, try again soon. Else -errno, and *ret_problem says why. */
 int stream_connect(struct resolver *resolver, const struct address *address, int *ret_fd, const char **ret_problem);
 int stream_connect_result(int fd);
+/* The peer has closed the connection, or sends no more. */
+bool stream_has_ended(int fd);
 /* A peer's address as "host:port", numeric; "" when there is none. */
 void stream_peer_host(int fd, char *buffer, size_t size);
 void stream_local_host(int fd, char *buffer, size_t size);
