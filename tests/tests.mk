@@ -364,6 +364,7 @@ bench: $(BUILD)/dlockd $(BUILD)/dlockctl $(BUILD)/dlock-web $(BUILD)/tests/least
 	@BUILD=$(BUILD) python3 tests/bench/run.py $(BENCH_SECONDS)
 	@BUILD=$(BUILD) python3 tests/bench/links.py
 	@BUILD=$(BUILD) python3 tests/bench/flood.py
+	@BUILD=$(BUILD) python3 tests/bench/one_user.py
 	@BUILD=$(BUILD) python3 tests/bench/web.py
 	@BUILD=$(BUILD) python3 tests/bench/flock.py
 
