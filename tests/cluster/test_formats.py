@@ -56,15 +56,23 @@ def keys_and_invites(node):
     body = node.sql("SELECT body FROM log WHERE kind = 'configuration' ORDER BY idx DESC LIMIT 1")[0][0]
     keys, invites, at = {}, {}, 5
     for _ in range(struct.unpack_from("<H", body, 3)[0]):
-        has_key, end = body[at + 25] & 8, at + 27 + body[at + 26]
-        keys[body[at + 27 : end].decode()] = body[end : end + 32] if has_key else None
-        at = end + (32 if has_key else 0)
+        flags, end = body[at + 25], at + 27 + body[at + 26]
+        keys[body[at + 27 : end].decode()] = body[end : end + 32] if flags & 8 else None
+        at = end + (32 if flags & 8 else 0) + (16 if flags & 32 else 0)  # and how it joined
+        at += 13 + body[at + 12] if flags & 128 else 0  # the names of its users
     count, at = body[at], at + 1
     for _ in range(count):
         invites[body[at : at + 32]] = struct.unpack_from("<H", body, at + 40)[0]
         at += 44 + body[at + 43]
         at += 1 + body[at]
-    return keys, invites, [body[at + 1 + 32 * n : at + 33 + 32 * n] for n in range(body[at])]
+    revoked, count, at = [], body[at], at + 1
+    for _ in range(count):
+        revoked.append(body[at : at + 32])
+        at += 32
+        if struct.unpack_from("<H", body, 1)[0] >= 4:  # how it joined, the names of its users, and its own
+            at += 29 + body[at + 28]
+            at += 1 + body[at]
+    return keys, invites, revoked
 
 
 def test_nodes_that_have_a_copy_of_one_key_at_the_upgrade_say_what_to_do():
