@@ -38,6 +38,13 @@ START_TEST(metrics_of_scripts_are_numbers)
 }
 END_TEST
 
+START_TEST(scripts_of_the_first_version_find_its_field)
+{
+        cli_run("--json metrics", TO(METRICS, YES, .text = "dlock_version_info{node=\"leader\",version=\"1.1.0\"} 1\n"));
+        cli_said_json(0, "{'node':'leader','dlock_version_info':{'1.1.0':1,'1.0.0':0}}");
+}
+END_TEST
+
 START_TEST(node_without_metrics_says_so)
 {
         cli_run("metrics", TO(METRICS, REJECTED, .reason = "too old"));
@@ -80,6 +87,7 @@ static Suite *suite(void)
 
         tcase_add_test(c, metrics_are_told_with_their_meaning);
         tcase_add_test(c, metrics_of_scripts_are_numbers);
+        tcase_add_test(c, scripts_of_the_first_version_find_its_field);
         tcase_add_test(c, node_without_metrics_says_so);
         tcase_add_test(c, percentile_is_the_limit_that_reaches_it);
         tcase_add_test(c, sample_that_is_cut_is_left_out);
