@@ -1,7 +1,7 @@
 /* history.c - the entries of the log, for people and for programs.
  *
- * The log does not say which waiter got a released lock: that follows from the state of the cluster. But nodes remember the newest grants for
- * DLOCK_OP_WATCH, so this asks for them if a client waited. */
+ * The log does not say which waiter got a released lock, so a node adds the grants to each page. A node before 1.1.0 does not.
+ * But it remembers the newest grants for DLOCK_OP_WATCH, so this asks for them if a client waited. */
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -16,10 +16,10 @@
 
 const char history_details[] =
         "\n"
-        "NAME limits the list to one lock. The log keeps recent changes only.\n"
+        "NAME limits the list to one lock. The log keeps recent changes only. What\n"
+        "operators did stays for 10,000 such entries, and the top says since when.\n"
         "Each line shows when a request came, its kind, the lock, the user and the host.\n"
-        "A waiter that gets the lock has a line of its own, \"granted\", while the node\n"
-        "remembers it.\n"
+        "A waiter that gets the lock has a line of its own, \"granted\".\n"
         "\n"
         "  --wide                  show long texts whole, as on a very wide terminal\n"
         "\n"
@@ -251,8 +251,15 @@ static void print_page(const struct tool *tool, const struct dlock_answer *answe
 /* Reads a page, and the waiters that got a lock by its entries. */
 static int ask_page(const struct tool *tool, const char *lock, uint64_t after, struct grants *grants, struct dlock_answer *ret_answer)
 {
-        if (waiting_ask(tool, &(struct dlock_request){ .operation = DLOCK_OP_HISTORY, .lock = lock, .after_index = after }, ret_answer) < 0)
+        const struct dlock_request request = { .operation = DLOCK_OP_HISTORY, .lock = lock, .after_index = after, .exact = 1 };
+
+        if (waiting_ask(tool, &request, ret_answer) < 0)
                 return -1;
+        if (ret_answer->changes) {
+                for (const struct dlock_change *change = ret_answer->changes; change->index != 0; change++)
+                        add_grant(grants, change);
+                return 0;
+        }
         for (size_t i = 0; i < ret_answer->count; i++)
                 grants->waited = grants->waited || strcmp(ret_answer->events[i].kind, "wait") == 0;
         if (!grants->waited || ret_answer->count == 0)
@@ -260,6 +267,15 @@ static int ask_page(const struct tool *tool, const char *lock, uint64_t after, s
         find_grants(tool, lock, after, ret_answer->events[ret_answer->count - 1].index, grants);
         /* The request for the grants has overwritten the page. Committed entries do not change, so this reads the same ones. */
         return dlock_history(tool->dlock, lock, after, 0, ret_answer);
+}
+
+static void print_span(const struct dlock_answer *answer)
+{
+        char when[48];
+
+        (void)printf("(entries before %" PRIu64 " are no longer in the log)\n", answer->log_first);
+        if (answer->changes)
+                (void)printf("(this node has what operators did since %s)\n", tool_time(answer->offset, when));
 }
 
 int command_history(struct tool *tool, char **operands)
@@ -278,7 +294,7 @@ int command_history(struct tool *tool, char **operands)
                 if (code)
                         break;
                 if (first && answer.log_first > 1 && !tool->json)
-                        (void)printf("(entries before %" PRIu64 " are no longer in the log)\n", answer.log_first);
+                        print_span(&answer);
                 first = false;
                 is_empty = is_empty && answer.count == 0;
                 if (tool->json)

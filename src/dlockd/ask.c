@@ -15,6 +15,7 @@
 #include "dlockd/page.h"
 #include "net/owner.h"
 #include "replica/entry.h"
+#include "store/history.h"
 
 #define DEADLINE_DEFAULT_MS 10000
 /* How long who watches waits for this node to reach what the client has seen. */
@@ -387,9 +388,14 @@ static void read_history(const struct connection *connection, const struct waiti
 {
         const struct wire_request *request = waiting->request;
         const struct read_request read = { .kind = READ_HISTORY, .connection = connection->id, .tag = (uint64_t)(uintptr_t)waiting };
+        const char *lock = request->name.size ? request->name.text : NULL;
+        struct daemon *daemon = connection->table->daemon;
+        uint64_t cookie = daemon_read_cookie(daemon, &read), applied = replica_applied(daemon->replica);
 
-        store_read_history(connection->table->daemon->store, daemon_read_cookie(connection->table->daemon, &read),
-                           request->name.size ? request->name.text : NULL, request->after_index, request->limit);
+        if (request->exact)
+                store_read_exact_history(daemon->store, cookie, lock, request->after_index, applied, request->limit);
+        else
+                store_read_history(daemon->store, cookie, lock, request->after_index, request->limit);
 }
 
 static void reject_piece(struct connection *connection, uint64_t tag, enum wire_outcome outcome, const char *reason)
