@@ -151,9 +151,11 @@ static bool has_original(const struct node *node)
         _cleanup_close_ int errors = dup(STDERR_FILENO), nowhere = open("/dev/null", O_WRONLY | O_CLOEXEC);
         struct entered answer = { .address = "" };
         struct enter question = node->question;
+        const struct id128 stranger = { { 1 } };
         bool answers;
 
         question.address = node->config.peers;
+        question.incarnation = &stranger;    /* it would refuse its own */
         memcpy(question.code.key, tls_key_digest(node->key)->bytes, sizeof(question.code.key));
         (void)dup2(nowhere, STDERR_FILENO);
         answers = enter_cluster(&question, &answer) == ENTER_DONE;

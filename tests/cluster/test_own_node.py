@@ -50,7 +50,7 @@ def test_a_stopped_node_is_started_and_its_host_gets_no_other():
         assert len(c.members()) == 3 and len(c.tool("--json", "invite", "--list").stdout.splitlines()) == 2, "no code was used"
 
 
-@needs_root
+@takes_long
 def test_a_code_with_its_name_replaces_a_stopped_node():
     with Machines(3) as (a, b, c):
         make_cluster(a, b, c)
@@ -72,6 +72,19 @@ def test_a_join_that_was_cut_off_before_the_settings_goes_on_with_another_code()
         a.wait_for_voters("leader", "follower-1")
         assert {name: member["address"] for name, member in a.members().items()}["follower-1"] == f"{address(2)}:7402"
         assert len(a.members()) == 2
+
+
+@takes_long
+def test_a_copy_of_a_host_gets_a_node_of_its_own():
+    with Machines(3) as (a, b, c):
+        make_cluster(a, b)
+        b.systemctl("stop", FOLLOWER_1)
+        copy_disk(b, c)
+        b.systemctl("boot")
+        a.wait_for_voters("leader", "follower-1")
+        c.tool(*a.invite())
+        a.wait_for_voters(*THREE)
+        assert c.enabled() == ["dlock-follower@2"] and c.directories() == ["follower-1.before", "follower-2"]
 
 
 @takes_long
@@ -117,7 +130,7 @@ def test_join_offers_to_end_a_trial():
         assert b.enabled() == b.running() == [FOLLOWER_1] and b.directories() == ["follower-1", "leader.before"]
 
 
-@needs_root
+@takes_long
 def test_a_node_of_another_cluster_is_found_before_the_code_is_used():
     with Machines(3) as (a, b, c):
         a.lead()
@@ -158,7 +171,7 @@ def test_join_names_the_member_of_an_earlier_installation_and_offers_to_remove_i
         a.wait_for_voters(*THREE)
 
 
-@needs_root
+@takes_long
 def test_a_new_installation_at_another_address_is_known_by_its_turn_to_reboot():
     with Machines(4) as (a, b, c, d):
         make_cluster(a, b, c)
