@@ -5,6 +5,11 @@
 #include "base/clock.h"
 #include "libdlock/internal.h"
 
+void dlock_ask_once(struct dlock *dlock)
+{
+        dlock->asks_once = true;
+}
+
 bool dlock_get_doubt(const struct dlock *dlock, struct dlock_doubt *ret_doubt)
 {
         const struct request *request = dlock->current;

@@ -16,6 +16,8 @@ struct dlock_doubt {
         uint32_t ttl_ms;
 };
 
+/* From now on, a wait that gets no place in the queue within its timeout ends. It is not sent again. */
+void dlock_ask_once(struct dlock *dlock);
 /* For the answer that dlock_next has just returned. False: it is no preempt with DLOCK_UNKNOWN. */
 bool dlock_get_doubt(const struct dlock *dlock, struct dlock_doubt *ret_doubt);
 /* Cancels that request. Returns the id of the cancel, or -errno as dlock_submit does. Its answer is DLOCK_NO: the request is not granted, and never will be;

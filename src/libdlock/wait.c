@@ -105,7 +105,9 @@ static void end(struct waiting *waiting, enum dlock_outcome outcome)
 
 static bool goes_on(const struct dlock *dlock, const struct request *asked, uint64_t now)
 {
-        return asked->wait_ms > 0 && !asked->given_up && now < asked->wait_until && !servers_are_wrong(dlock);
+        if (dlock->asks_once || servers_are_wrong(dlock))
+                return false;
+        return asked->wait_ms > 0 && !asked->given_up && now < asked->wait_until;
 }
 
 /* A lease that ends before its deadline was ended on purpose, such as by an operator. */

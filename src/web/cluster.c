@@ -6,6 +6,7 @@
 
 #include "base/alloc.h"
 #include "base/clock.h"
+#include "libdlock/doubt.h"
 #include "web/cluster_internal.h"
 #include "web/who.h"
 
@@ -104,6 +105,8 @@ static int new_agent(struct cluster *cluster, const char *client, struct agent *
 
         if (r < 0)
                 return r;
+        /* A client that is told 503 can go to another host. */
+        dlock_ask_once(dlock);
         agent = alloc_zeroed(1, sizeof(*agent));
         agent->cluster = cluster;
         agent->dlock = dlock;
