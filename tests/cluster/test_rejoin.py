@@ -67,8 +67,8 @@ def test_a_node_without_a_code_does_not_take_the_place_of_another_host():
         rebooted.kill()
         wait_for_words(site.leader, "link to follower-1 is down")
         second = site.run(1, "follower-1", [f"{LEADER}:7402"], peer="127.77.0.1:7402")
-        wait_until(lambda: "not a member yet" in second.log(), second.log)
-        assert "on another host, has this node's name" in second.log(), second.log()
+        wait_until(lambda: "on another host, has this node's name" in second.log() or "joined the" in second.log(), second.log)
+        assert "joined the" not in second.log(), second.log()
         rebooted.start()
         wait_until(rebooted.is_ready, rebooted.log)
         assert second.status()["role"] == "joining"
