@@ -78,7 +78,8 @@ static bool is_silence(const char *reason)
 static void on_failed(void *context, const char *reason, bool lasts)
 {
         struct attempt *attempt = context;
-        uint64_t spent_ms = attempt->joining.now - attempt->begin, patience_ms = attempt->met ? PATIENCE_MS : SILENCE_MS;
+        uint64_t spent_ms = attempt->joining.now - attempt->begin;
+        uint64_t patience_ms = attempt->met ? PATIENCE_MS : SILENCE_MS;
         const struct address at = asked(attempt);
         char text[sizeof(attempt->waits_for)];
 
@@ -88,8 +89,8 @@ static void on_failed(void *context, const char *reason, bool lasts)
         else
                 (void)snprintf(text, sizeof(text), "%s: %.200s", at.host, reason);
         if (strcmp(reason, PEER_REASON_OTHER_KEY) == 0 && attempt->joining.pin.size == INVITE_KEY_BYTES) {
-                fail(attempt, "%s is not the node that made this code; use the address that \"dlockctl invite\" printed",
-                     at.host);
+                fail(attempt, "%s is not the node that made this code; "
+                              "use the address that \"dlockctl invite\" printed", at.host);
         } else if (lasts || spent_ms >= patience_ms) {
                 fail(attempt, "%s", lasts ? reason : text);
         } else if (spent_ms >= QUIET_MS && strcmp(text, attempt->waits_for) != 0) {
@@ -131,7 +132,8 @@ static bool choose_address(struct attempt *attempt, const char *local_host, cons
         (void)snprintf(address.host, sizeof(address.host), "%s", local_host);
         if (attempt->enter->only_asks || proof->is_local || address_is_local(&address))
                 return true;
-        if (neighbour_is_there(attempt->enter->join->config_directory, &address, &entered->neighbour, entered->problem)) {
+        if (neighbour_is_there(attempt->enter->join->config_directory, &address, &entered->neighbour,
+                               entered->problem)) {
                 end(attempt, ENTER_NO_ADDRESS);
                 return false;
         }
@@ -180,7 +182,8 @@ static void on_join_up(void *context, const struct peer_hello *welcome, const ch
                 if (enter->former)
                         tls_vouch(enter->former, welcome->cluster, 0, &request->key, &request->voucher);
         }
-        (void)snprintf(request->address, sizeof(request->address), "%.*s", LIMIT_ADDRESS_BYTES, attempt->entered->address);
+        (void)snprintf(request->address, sizeof(request->address), "%.*s", LIMIT_ADDRESS_BYTES,
+                       attempt->entered->address);
         joining_ask(attempt->hub, request);
 }
 
@@ -194,7 +197,8 @@ static void check_leader(struct attempt *attempt, const struct address *member)
                 joining_fail(&attempt->joining, "the key of the leader is not known yet", false);
         } else if (address_is_local(&leader) && attempt->entered->address[0]) {
                 fail(attempt, "the leader listens on %s only; "
-                              "set \"peers = %s\" in its leader.ini and restart its sockets", leader.host, member->host);
+                              "set \"peers = %s\" in its leader.ini and restart its sockets",
+                     leader.host, member->host);
         }
 }
 

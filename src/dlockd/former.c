@@ -129,7 +129,8 @@ void former_tick(struct former *former, const struct config *config, struct repl
         former->next = now + AGAIN_MS;
         if (former->is_needed && !former->has_warned)
                 diag_warning("cannot write to %s: %s; so that a lost disk makes no second cluster, name other members "
-                             "in [cluster] join, and set bootstrap = auto", former->directory, strerror(-former->error));
+                             "in [cluster] join, and set bootstrap = auto",
+                             former->directory, strerror(-former->error));
         former->has_warned = former->has_warned || former->is_needed;
 }
 

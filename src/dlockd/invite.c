@@ -39,7 +39,8 @@ static const char *example_address(char buffer[INET_ADDRSTRLEN])
 
 static bool is_for_leader(const struct daemon *daemon, const char *name)
 {
-        const struct raft_member *member = raft_configuration_find_name(raft_configuration(replica_raft(daemon->replica)), name);
+        const struct raft_configuration *members = raft_configuration(replica_raft(daemon->replica));
+        const struct raft_member *member = raft_configuration_find_name(members, name);
 
         return member ? member->preferred : strcmp(name, "leader") == 0;
 }

@@ -153,7 +153,8 @@ static unsigned number_of(const struct join *join, const struct node_message *re
 }
 
 /* Whether the node could run as the cluster says. name: the one that it will have. */
-static int check_node(const struct join *join, const struct entered *entered, const struct place *place, const char *name)
+static int check_node(const struct join *join, const struct entered *entered, const struct place *place,
+                      const char *name)
 {
         char peers[LIMIT_ADDRESS_BYTES + 16], error[512];
         const struct edit edit = {
@@ -170,7 +171,7 @@ static int check_node(const struct join *join, const struct entered *entered, co
         return place_check(place, entered->reply.cluster, name);
 }
 
-/* The cluster offers follower-N unless it has a name for the node. The settings of that follower may ask for another. */
+/* The cluster offers follower-N unless it has a name for the node. Its settings may ask for another. */
 static bool accept_offer(const struct join *join, const struct entered *offer, char name[LIMIT_NODE_NAME_BYTES + 1])
 {
         struct place place;
@@ -239,7 +240,8 @@ static int join_cluster(struct work *work)
                 r = check_node(work->join, &entered, &work->place, entered.reply.name);
         if (r == EXIT_SUCCESS)
                 r = write_database(work, &entered);
-        if (r == EXIT_SUCCESS && (r = joined_write(work->directory, &work->secret, work->place.config.instance, &entered)) < 0)
+        if (r == EXIT_SUCCESS &&
+            (r = joined_write(work->directory, &work->secret, work->place.config.instance, &entered)) < 0)
                 r = fail("cannot write to %s: %s", work->directory, strerror(-r));
         bytes_done(&entered.members);
         (void)tls_key_free(former);
@@ -416,7 +418,8 @@ int join_run(const struct join *join)
 
 int join_set_peers(const struct join *join, unsigned number, const char *peers)
 {
-        const struct edit edit = { .directory = join->config_directory, .number = number, .peers = peers, .join = join->address };
+        const struct edit edit = {
+                .directory = join->config_directory, .number = number, .peers = peers, .join = join->address };
 
         return write_settings(join, &edit);
 }

@@ -69,7 +69,8 @@ bool joined_get(const char *directory, const char *key, char value[JOINED_LINE_B
 
         while (file && fgets(line, sizeof(line), file))
                 if (strncmp(line, key, size) == 0 && line[size] == '=') {
-                        (void)snprintf(value, JOINED_LINE_BYTES, "%.*s", (int)strcspn(line + size + 1, "\r\n"), line + size + 1);
+                        (void)snprintf(value, JOINED_LINE_BYTES, "%.*s",
+                                       (int)strcspn(line + size + 1, "\r\n"), line + size + 1);
                         return true;
                 }
         return false;

@@ -133,7 +133,8 @@ static bool find_config(const char *config_directory, const struct address *addr
                 (void)snprintf(ini, sizeof(ini), "%s/follower-%u.ini", config_directory, number);
                 if (number > 0 && access(ini, F_OK) < 0)
                         continue;
-                if (config_load(config_directory, number == 0 ? CONFIG_LEADER : CONFIG_FOLLOWER, number, ret_config, error) >= 0 && neighbour_listens_at(ret_config, address))
+                if (config_load(config_directory, number == 0 ? CONFIG_LEADER : CONFIG_FOLLOWER, number, ret_config, error) >= 0 &&
+                    neighbour_listens_at(ret_config, address))
                         return true;
         }
         return false;

@@ -76,8 +76,8 @@ int place_check(const struct place *place, struct id128 cluster, const char *nam
         case NEIGHBOUR_MEMBER:
                 if (id128_equal(found.cluster, cluster))
                         return EXIT_SUCCESS;
-                return fail("%s belongs to another cluster: if you do not need it, run \"%s\", move the directory away, "
-                            "and run this command again", path, command);
+                return fail("%s belongs to another cluster: if you do not need it, run \"%s\", "
+                            "move the directory away, and run this command again", path, command);
         case NEIGHBOUR_RUNS:
                 return fail("%s is in use: run \"%s\", and this command again", path, command);
         }
@@ -106,8 +106,10 @@ bool place_can_be_renamed(const struct place *place)
 {
         struct statx status;
 
-        return place->is_usual && (statx(AT_FDCWD, place->config.directory, AT_SYMLINK_NOFOLLOW, STATX_TYPE, &status) < 0 ||
-                                   (S_ISDIR(status.stx_mode) && !(status.stx_attributes & STATX_ATTR_MOUNT_ROOT)));
+        if (!place->is_usual)
+                return false;
+        return statx(AT_FDCWD, place->config.directory, AT_SYMLINK_NOFOLLOW, STATX_TYPE, &status) < 0 ||
+               (S_ISDIR(status.stx_mode) && !(status.stx_attributes & STATX_ATTR_MOUNT_ROOT));
 }
 
 int place_rename(const struct place *place, const char *unfinished)

@@ -56,8 +56,9 @@ static bool bootstraps_at_once(const struct daemon *daemon)
 static void say_how_to_create(const struct daemon *daemon, const char *first, const char *second)
 {
         if (daemon->former.had_bootstrap_now)
-                diag_notice("%s%s; to create a new cluster instead, set [cluster] bootstrap = now, delete %s/" FORMER_FILE
-                            ", and restart this node", first, second, daemon->former.directory);
+                diag_notice("%s%s; to create a new cluster instead, set [cluster] bootstrap = now, "
+                            "delete %s/" FORMER_FILE ", and restart this node",
+                            first, second, daemon->former.directory);
         else
                 diag_notice("%s%s; to create a new cluster instead, set [cluster] bootstrap = now", first, second);
 }
@@ -99,7 +100,8 @@ void daemon_on_met_cluster(void *context, const struct peer_hello *hello, const 
 
         if (!daemon->config.allow_insecure && !(hello && is_this_host(daemon, host))) {
                 if (daemon_may_bootstrap(daemon))
-                        peer_hub_complain(daemon->hub, "ignored a call from %s, which [cluster] join does not name", host);
+                        peer_hub_complain(daemon->hub, "ignored a call from %s, which [cluster] join does not name",
+                                          host);
                 return;
         }
         if (!hello) {
@@ -246,7 +248,9 @@ bool daemon_heeds_caller(const struct daemon *daemon, const struct link_proof *p
 
 static bool has_asked_all(const struct daemon *daemon)
 {
-        return daemon->seek.asked - daemon->joining.dialling >= daemon->config.join.count + daemon->former.members.count;
+        size_t ended = daemon->seek.asked - daemon->joining.dialling;
+
+        return ended >= daemon->config.join.count + daemon->former.members.count;
 }
 
 /* The clients of a host use any of its nodes, and would get locks of one cluster or the other. False: it stays without a cluster, and has said why. */

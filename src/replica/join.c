@@ -145,7 +145,8 @@ static enum join_outcome name_invited(const struct replica *replica, struct cand
         char *name = candidate->member.name;
 
         if (!given && (!candidate->message->wants_name || candidate->invite->guest))
-                return choose_name(configuration, candidate->message->followers, name) ? JOIN_WELCOME : JOIN_CLUSTER_FULL;
+                return choose_name(configuration, candidate->message->followers, name) ? JOIN_WELCOME
+                                                                                       : JOIN_CLUSTER_FULL;
         memcpy(name, given ? given : candidate->message->name, sizeof(candidate->member.name));
         return !given && raft_configuration_find_name(configuration, name) ? JOIN_NAME_TAKEN : JOIN_WELCOME;
 }
@@ -161,7 +162,8 @@ static enum join_outcome make_invited(struct replica *replica, struct candidate 
         if (outcome == JOIN_WELCOME)
                 outcome = take_place(replica, candidate);
         member->preferred = !member->guest && !member->witness &&
-                            (candidate->replaced ? candidate->replaced->preferred : strcmp(invite->name, "leader") == 0);
+                            (candidate->replaced ? candidate->replaced->preferred
+                                                 : strcmp(invite->name, "leader") == 0);
         return outcome;
 }
 
@@ -249,6 +251,11 @@ static struct node_message describe(const struct raft_member *member, enum join_
         return reply;
 }
 
+static bool may_choose_name(const struct candidate *candidate)
+{
+        return candidate->invite && !candidate->invite->name[0] && !candidate->invite->guest && !candidate->replaced;
+}
+
 /* It has asked before. */
 static enum join_outcome recognize(const struct raft_member *member, const struct digest *key)
 {
@@ -261,7 +268,8 @@ void replica_enter(struct replica *replica, const struct replica_origin *origin,
         const struct raft_configuration *configuration = raft_configuration(replica->raft);
         const struct raft_member *member = raft_configuration_find_incarnation(configuration, message->incarnation);
         enum node_message_kind kind = message->kind == NODE_JOIN ? NODE_JOIN_REPLY : NODE_ENTER_REPLY;
-        struct candidate candidate = { .message = message, .proof = proof, .member = { .incarnation = message->incarnation } };
+        struct candidate candidate = {
+                .message = message, .proof = proof, .member = { .incarnation = message->incarnation } };
         struct node_message reply = { .join = JOIN_LATER };
         uint64_t id = 0, index = configuration->index;
         struct join *join;
@@ -277,7 +285,7 @@ void replica_enter(struct replica *replica, const struct replica_origin *origin,
                 reply.join = consider(replica, &candidate, proof, secret, allow_insecure, &reply);
                 if (reply.join == JOIN_WELCOME && message->wants_offer) {
                         reply = describe(&candidate.member, JOIN_OFFER);
-                        reply.name_is_free = candidate.invite && !candidate.invite->name[0] && !candidate.replaced && !reply.guest;
+                        reply.name_is_free = may_choose_name(&candidate);
                 }
                 id = index = reply.join == JOIN_WELCOME ? admit(replica, &candidate, proof) : 0;
                 if (reply.join == JOIN_WELCOME && id == 0)
