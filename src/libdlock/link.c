@@ -30,6 +30,9 @@
 #define PAUSE_MS 25
 #define PAUSE_DOUBLINGS 6
 #define PAUSE_MS_MAX 1000
+/* A flood of connections keeps the backlog of a Unix socket full most of the time. So a client tries often, for a while. */
+#define KNOCK_MS 1
+#define KNOCKING_MS 500
 /* Between two looks whether a host name has been looked up. */
 #define LOOK_MS 10
 /* The type of the frame with which a node answers a client at its port for nodes: PEER_REFUSAL of peer/codec.h. */
@@ -219,8 +222,14 @@ static enum link_failure failure_of(const struct dlock *dlock, int error)
 static void opened(struct dlock *dlock, int r, uint64_t now)
 {
         struct link *link = &dlock->link;
+        bool ends_round = (dlock->failures + 1) % dlock->servers.found_count == 0;
 
-        if (r == -EAGAIN) {
+        if (r == -EAGAIN && dlock->down_since == 0)
+                dlock->down_since = now;
+        if (r == -EAGAIN && ends_round && now < dlock->down_since + KNOCKING_MS) {
+                dlock->retry_at = now + KNOCK_MS;
+                link_close(dlock);
+        } else if (r == -EAGAIN) {
                 link_fail(dlock, LINK_BUSY, "too many connections are already waiting there");
         } else if (r < 0) {
                 link_fail(dlock, failure_of(dlock, r), "%s", strerror(-r));

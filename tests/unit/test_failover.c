@@ -35,6 +35,25 @@ START_TEST(server_that_is_just_starting_is_waited_for)
 }
 END_TEST
 
+START_TEST(client_gets_a_place_in_a_full_backlog_that_is_free_for_a_moment)
+{
+        struct sockaddr_un address = { .sun_family = AF_UNIX };
+        _cleanup_close_ int flood = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+
+        node_start(0);
+        node_path(0, address.sun_path);
+        ck_assert_int_eq(listen(nodes[0].listener, 0), 0);
+        ck_assert_int_eq(connect(flood, (struct sockaddr *)&address, sizeof(address)), 0);
+        make_handle(1);
+        (void)ask(DLOCK_OP_CHECK, "x");
+        go_on(250);
+        ck_assert_int_eq(close(accept(nodes[0].listener, NULL, NULL)), 0);
+        go_on(3);
+        nodes[0].fd = accept4(nodes[0].listener, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC);
+        ck_assert_int_ge(nodes[0].fd, 0);
+}
+END_TEST
+
 START_TEST(what_was_sent_is_never_called_unreachable)
 {
         struct dlock_answer answer;
@@ -433,6 +452,7 @@ static Suite *suite(void)
         suite_add_tcase(s, c);
         tcase_add_test(c, nobody_there_is_unreachable_within_seconds);
         tcase_add_test(c, server_that_is_just_starting_is_waited_for);
+        tcase_add_test(c, client_gets_a_place_in_a_full_backlog_that_is_free_for_a_moment);
         tcase_add_test(c, what_was_sent_is_never_called_unreachable);
         tcase_add_loop_test(c, busy_or_stopping_nodes_are_left_for_the_next, 0, 2);
         tcase_add_test(c, node_that_stops_hands_its_requests_to_the_next);
