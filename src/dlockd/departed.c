@@ -19,6 +19,10 @@
 #define LOOK_MS 5000
 /* Looked at at once: each has the descriptor of a connection that was closed. Of those beyond, the time to live tells. */
 #define LOOKS_MAX 4096
+/* What one user may leave to be looked at and given up: some 700 bytes each. A look counts as so many that the user has
+ * half of them at most. */
+#define USER_LOAD 32768
+#define LOOK_LOAD (USER_LOAD / (LOOKS_MAX / 2))
 /* How long it may take until there is a leader. */
 #define PATIENCE_MS 60000
 
@@ -42,11 +46,18 @@ struct giving_up {
         struct lock_request request;
 };
 
+struct load {
+        LIST_ENTRY(load) link;
+        struct principal principal;
+        size_t count;
+};
+
 struct departed_table {
         struct daemon *daemon;
         TAILQ_HEAD(, look) looks;            /* by until */
         size_t count;
         LIST_HEAD(, giving_up) asked;
+        LIST_HEAD(, load) loads;
 };
 
 pid_t departed_process_of(int fd)
@@ -61,8 +72,40 @@ pid_t departed_process_of(int fd)
         return getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &credentials, &size) < 0 ? 0 : credentials.pid;
 }
 
+static struct load *load_of(struct departed_table *table, const struct principal *principal)
+{
+        struct load *load;
+
+        LIST_FOREACH(load, &table->loads, link)
+                if (strcmp(load->principal.text, principal->text) == 0)
+                        return load;
+        load = alloc_zeroed(1, sizeof(*load));
+        load->principal = *principal;
+        LIST_INSERT_HEAD(&table->loads, load, link);
+        return load;
+}
+
+static void unload(struct departed_table *table, const struct principal *principal, size_t count)
+{
+        struct load *load = load_of(table, principal);
+
+        load->count -= count;
+        if (load->count > 0)
+                return;
+        LIST_REMOVE(load, link);
+        free(load);
+}
+
+static void forget_asked(struct departed_table *table, struct giving_up *asked)
+{
+        unload(table, &asked->request.principal, 1);
+        LIST_REMOVE(asked, link);
+        free(asked);
+}
+
 static struct look *forget(struct look *look)
 {
+        unload(look->table, &look->principal, LOOK_LOAD + look->id_count + look->pending_count);
         TAILQ_REMOVE(&look->table->looks, look, link);
         look->table->count--;
         loop_source_free(look->source);
@@ -110,6 +153,7 @@ static void give_up(struct departed_table *table, const struct lock_request *req
 
         asked->request = *request;
         LIST_INSERT_HEAD(&table->asked, asked, link);
+        load_of(table, &request->principal)->count++;
         replica_request(table->daemon->replica, &origin, request, table->daemon->now + PATIENCE_MS);
         daemon_want_turn(table->daemon);
 }
@@ -133,8 +177,7 @@ void departed_answer(struct departed_table *table, const struct replica_answer *
         struct lock_request request = asked->request;
         bool was_cancelled = request.kind == LOCK_CHANGE_CANCEL;
 
-        LIST_REMOVE(asked, link);
-        free(asked);
+        forget_asked(table, asked);
         if (!was_cancelled || answer->outcome != LOCK_WAITING)
                 return;
         request.kind = LOCK_CHANGE_RELEASE;
@@ -184,8 +227,9 @@ void departed_look(struct departed_table *table, const struct departed_left *lef
 {
         struct look *look;
 
-        if (table->count == LOOKS_MAX || table->daemon->stopping)
+        if (table->count == LOOKS_MAX || table->daemon->stopping || load_of(table, left->principal)->count >= USER_LOAD)
                 return;
+        load_of(table, left->principal)->count += LOOK_LOAD + left->id_count + left->pending_count;
         look = alloc_zeroed(1, sizeof(*look));
         *look = (struct look){
                 .table = table,
@@ -232,10 +276,8 @@ struct departed_table *departed_table_free(struct departed_table *table)
 
         if (!table)
                 return NULL;
-        while ((asked = LIST_FIRST(&table->asked))) {
-                LIST_REMOVE(asked, link);
-                free(asked);
-        }
+        while ((asked = LIST_FIRST(&table->asked)))
+                forget_asked(table, asked);
         while ((look = TAILQ_FIRST(&table->looks)))
                 (void)forget(look);
         free(table);

@@ -1,16 +1,20 @@
 """One user asks much, or reads nothing, and the node serves the others. These tests count requests and bytes."""
+import concurrent.futures
 import contextlib
 import fcntl
 import os
+import resource
 import select
 import signal
 import struct
 import termios
 
 import wire
-from flooding import COUNTS, HISTORY, KINDS, LIST, NOBODY, STATUS, Flood, check, count_in, count_of, crowd, watch
+from asking import Waiter, wait_for_queue
+from flooding import COUNTS, HISTORY, KINDS, LIST, NOBODY, STATUS, Flood, check, count_in, count_of, crowd, user, watch
+from hosts import Hosts
 from kinds import needs_root, takes_long
-from nodes import STEADY, Cluster, ms, wait_until
+from nodes import STEADY, Cluster, ms, open_files, wait_until
 from test_hostile import fill_a_page, memory_mib
 
 SHARE = 1024
@@ -63,6 +67,43 @@ def test_a_full_share_of_one_user_takes_nothing_from_the_share_of_another():
         taken_in_the_end(other)
         other.socket.sendall(NEVER * (SHARE - 1))
         assert other.status()["role"] == "leader"
+
+
+@needs_root
+def test_each_other_host_has_a_share_of_its_own():
+    def connect(number):
+        cluster.network.enter(number)
+        return wire.Connection(cluster.leader.tcp, "remote")
+
+    with Hosts(followers=0, spare=2) as cluster, concurrent.futures.ThreadPoolExecutor(1) as thread:
+        first, second, other = thread.map(connect, (2, 2, 3))
+        with first, second, other:
+            before = count_of(other, REQUESTS)
+            for each in (first, second):
+                each.socket.sendall(NEVER * SHARE)
+            assert taken_in_the_end(other) - before <= SHARE + 1
+            other.socket.sendall(NEVER * (SHARE - 1))
+            assert other.status()["role"] == "leader"
+
+
+@needs_root
+def test_a_user_cannot_keep_the_node_from_noticing_that_a_process_of_another_has_died():
+    resource.setrlimit(resource.RLIMIT_NOFILE, (min(65536, resource.getrlimit(resource.RLIMIT_NOFILE)[1]),) * 2)
+    waits = wire.frame(wire.AWAIT, 1, wire.request_body(wire.AWAIT, 60000, "job", token=1 << 40))
+    with Cluster(followers=0) as cluster, cluster.leader.client("holder") as holder:
+        node = cluster.leader
+        cluster.directory.chmod(0o755)
+        holder.preempt("job")
+        with Waiter(cluster, "preempt", "--ttl", "24h", "--wait", "job") as waiter:
+            wait_for_queue(cluster, "job", 1)
+            with user(NOBODY):
+                for _ in range(4200):
+                    with wire.Connection(node.address, "leaver", pid=os.getpid()) as leaver:
+                        leaver.socket.sendall(waits + STATUS)
+                        leaver.receive()
+            assert sum("pidfd" in file for file in open_files(node.process.pid)) <= 2048
+            waiter.process.kill()
+            wait_for_queue(cluster, "job", 0)
 
 
 def test_a_parked_watch_lets_the_requests_behind_it_go_on():
