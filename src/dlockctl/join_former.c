@@ -101,11 +101,13 @@ static void offer_removal(const struct join *join, struct former *former)
         char question[128];
 
         (void)tool_fail(0, "%s seems to be the node of an earlier installation of this host, and is still a member: %s",
-                        former->name, former->has_turn ? "it has the turn to reboot under the name of this host, so no other host reboots"
-                                                       : "it had this address, and is not connected");
+                        former->name,
+                        former->has_turn ? "it has the turn to reboot under the name of this host, so others wait"
+                                         : "it had this address, and is not connected");
         (void)snprintf(question, sizeof(question), "Remove %.64s from the cluster?", former->name);
         if (is_guest || !confirm(join->tool, question)) {
-                (void)tool_fail(0, "to remove it, run \"dlockctl remove %s\"%s", former->name, is_guest ? " on a host that votes" : "");
+                (void)tool_fail(0, "to remove it, run \"dlockctl remove %s\"%s", former->name,
+                                is_guest ? " on a host that votes" : "");
                 return;
         }
         here.servers = join->socket;

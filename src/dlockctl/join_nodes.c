@@ -27,7 +27,8 @@ static bool is(const struct known *known, const char *standing)
 static int ask_cluster(struct join *join, unsigned number, struct known *ret_known)
 {
         char digits[8], runs[8];
-        char *const leader[] = { "--known", "leader", NULL }, *const follower[] = { "--known", "follower", digits, NULL };
+        char *const leader[] = { "--known", "leader", NULL };
+        char *const follower[] = { "--known", "follower", digits, NULL };
         int code;
 
         (void)snprintf(digits, sizeof(digits), "%u", number);
@@ -72,8 +73,8 @@ static int refuse_credential(unsigned number)
         (void)program_run((char *[]){ (char *)join_systemctl(), "cat", units.service, NULL }, NULL, text, sizeof(text));
         if (!strstr(text, "=dlock.key"))
                 return EXIT_YES;
-        return tool_fail(EXIT_USAGE, "%s is stopped, and gets its key from systemd: run \"systemctl start %s\" if it is in this "
-                                     "cluster, or else remove its credential; then run this command again",
+        return tool_fail(EXIT_USAGE, "%s is stopped, and gets its key from systemd: run \"systemctl start %s\" if it "
+                                     "is in this cluster, or else remove its credential; then run this command again",
                          units.service, units.service);
 }
 

@@ -48,7 +48,8 @@ static unsigned find_number(const char *key)
         char directory[UNITS_PATH_BYTES], found[DIGEST_TEXT_BYTES];
         unsigned number = 0;
 
-        while (number < UNITS_NODES && !(host_read_key(units_directory(number, directory), found) && strcmp(found, key) == 0))
+        while (number < UNITS_NODES &&
+               !(host_read_key(units_directory(number, directory), found) && strcmp(found, key) == 0))
                 number++;
         return number;
 }
@@ -72,7 +73,8 @@ static void tell_commands(const struct trial *trial, bool is_here)
 {
         char command[UNITS_COMMAND_BYTES] = "";
 
-        (void)tool_fail(0, "to end the trial and keep the locks, run these commands%s", is_here ? ":" : ", and \"systemctl disable --now\" for these nodes and their sockets:");
+        (void)tool_fail(0, "to end the trial and keep the locks, run these commands%s",
+                        is_here ? ":" : ", and \"systemctl disable --now\" for these nodes and their sockets:");
         for (size_t i = 0; i < trial->count; i++) {
                 (void)fputs("  dlockctl remove ", stderr);
                 tool_print(stderr, trial->nodes[i].name);

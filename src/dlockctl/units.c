@@ -39,7 +39,8 @@ static bool is_enabled(unsigned number)
         int r;
 
         (void)snprintf(settings, sizeof(settings), "%s", join_config_directory());
-        (void)snprintf(pattern, sizeof(pattern), "%s/systemd/system/*.wants/dlock-follower*@%u.*", dirname(settings), number);
+        (void)snprintf(pattern, sizeof(pattern), "%s/systemd/system/*.wants/dlock-follower*@%u.*",
+                       dirname(settings), number);
         r = glob(pattern, GLOB_NOSORT, NULL, &found);
         globfree(&found);
         return r == 0;

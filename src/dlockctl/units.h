@@ -1,4 +1,4 @@
-/* units.h - the units and directories of the nodes of this host. A node has a number: 0 is the leader, N is follower N. */
+/* units.h - the units and directories of the nodes of this host, by number: 0 is the leader, N is follower N. */
 #pragma once
 
 #include <stdbool.h>
@@ -18,7 +18,7 @@ struct units {
 struct units units_of(unsigned number);
 /* Its state directory, unless its settings name another one. */
 const char *units_directory(unsigned number, char buffer[UNITS_PATH_BYTES]);
-/* Whether the node may run, now or after a boot: it has a directory or settings, or is enabled. The leader always may. */
+/* Whether the node may run now or after a boot: it is the leader, is enabled, or has a directory or settings. */
 bool units_may_run(unsigned number);
 
 /* Adds the node to a command "systemctl disable --now" for people. command is "" at first. */

@@ -88,7 +88,7 @@ static void read_database(struct node *node)
         (void)store_close(store);
 }
 
-/* As the owner of the files, because SQLite creates others beside them. Root's rights end before the network is used. */
+/* As the owner of the files, because SQLite creates more of them. Root's rights end before the network is used. */
 static int read_files(struct node *node)
 {
         const struct passwd *user = getpwnam("dlock");
@@ -131,7 +131,8 @@ static bool is_named_by_code(const struct node *node)
         const struct entered *answer = &node->answer;
         _cleanup_free_ struct raft_configuration *configuration =
                 raft_configuration_get(answer->reply.configuration_index, answer->members.data, answer->members.size);
-        const struct raft_invite *invite = configuration ? raft_configuration_find_invite(configuration, &node->secret) : NULL;
+        const struct raft_invite *invite =
+                configuration ? raft_configuration_find_invite(configuration, &node->secret) : NULL;
 
         return invite && invite->uses > 0 && strcmp(invite->name, answer->reply.name) == 0;
 }

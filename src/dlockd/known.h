@@ -1,6 +1,7 @@
 /* known.h - asks a cluster what it knows of a node of this host: for "dlockctl join", before it uses the code.
  *
- * The question has the key of the node, and not the secret of the code. So it lets nobody in, and the node need not run. */
+ * The question has the key of the node, and not the secret of the code. So it lets nobody in.
+ * The node need not run. */
 #pragma once
 
 #include "dlockd/join.h"

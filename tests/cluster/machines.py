@@ -28,10 +28,11 @@ class Machine:
     def command(self, *words):
         environment = {
             "DLOCK_CONFIG_DIR": self.config, "DLOCK_STATE_DIR": self.state, "XDG_STATE_HOME": self.top / "home",
-            "DLOCK_DLOCKD": DLOCKD.resolve(), "DLOCK_SYSTEMCTL": self.site.directory / "systemctl", "DLOCK_SERVER": "local",
+            "DLOCK_DLOCKD": DLOCKD.resolve(), "DLOCK_SYSTEMCTL": self.site.directory / "systemctl",
+            "DLOCK_SERVER": "local",
         }
-        return [*self.site.network.prefix(self.number), "unshare", "--mount", "--uts", "sh", "-c", ENTER, "-", self.run_directory,
-                self.name, "env", *(f"{key}={value}" for key, value in environment.items()), *words]
+        return [*self.site.network.prefix(self.number), "unshare", "--mount", "--uts", "sh", "-c", ENTER, "-",
+                self.run_directory, self.name, "env", *(f"{key}={value}" for key, value in environment.items()), *words]
 
     def tool(self, *words, check=True):
         done = subprocess.run(self.command(DLOCKCTL, *words), stdin=subprocess.DEVNULL, capture_output=True, text=True,
@@ -42,7 +43,8 @@ class Machine:
     def at_terminal(self, answer, *words):
         """All that dlockctl prints to a person who gives this answer."""
         keyboard, terminal = os.openpty()
-        with subprocess.Popen(self.command(DLOCKCTL, *words), stdin=terminal, stdout=terminal, stderr=terminal) as process:
+        command = self.command(DLOCKCTL, *words)
+        with subprocess.Popen(command, stdin=terminal, stdout=terminal, stderr=terminal) as process:
             os.close(terminal)
             os.write(keyboard, f"{answer}\n".encode())
             status = process.wait(2 * PATIENCE)
@@ -86,17 +88,20 @@ class Machine:
 
     def members(self):
         """{name: all about it}"""
-        return {member["name"]: member for member in map(json.loads, self.tool("--json", "members", check=False).stdout.splitlines())
-                if "name" in member}
+        lines = self.tool("--json", "members", check=False).stdout.splitlines()
+        return {member["name"]: member for member in map(json.loads, lines) if "name" in member}
 
     def wait_for_voters(self, *names):
         """These vote and are connected, and no others vote."""
         def voters():
-            return {name: member["state"] == "connected" for name, member in self.members().items() if member["role"] != "learner"}
-        wait_until(lambda: voters() == dict.fromkeys(names, True), lambda: f"{names} vote, not {voters()}\n{self.logs()}")
+            return {name: member["state"] == "connected" for name, member in self.members().items()
+                    if member["role"] != "learner"}
+        wait_until(lambda: voters() == dict.fromkeys(names, True),
+                   lambda: f"{names} vote, not {voters()}\n{self.logs()}")
 
     def wait_for_leader(self):
-        wait_until(lambda: any((member["role"], member["state"]) == ("leader", "connected") for member in self.members().values()), "a node leads")
+        wait_until(lambda: any((member["role"], member["state"]) == ("leader", "connected")
+                               for member in self.members().values()), "a node leads")
 
     def lead(self, is_trial=False, more=""):
         """Starts the first node of a cluster."""

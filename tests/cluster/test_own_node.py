@@ -47,7 +47,8 @@ def test_a_stopped_node_is_started_and_its_host_gets_no_other():
             assert host.running() == host.enabled() == [unit] and len(host.directories()) == 1
             assert "already" in host.tool(*join).stdout
             c.wait_for_voters(*THREE)
-        assert len(c.members()) == 3 and len(c.tool("--json", "invite", "--list").stdout.splitlines()) == 2, "no code was used"
+        assert len(c.members()) == 3
+        assert len(c.tool("--json", "invite", "--list").stdout.splitlines()) == 2, "no code was used"
 
 
 @takes_long
@@ -95,7 +96,7 @@ def test_a_host_with_another_address_gets_its_node_back():
         copy_disk(b, c)
         c.tool(*a.invite())
         a.wait_for_voters("leader", "follower-1")
-        wait_until(lambda: a.members()["follower-1"]["address"] == f"{address(3)}:7402", "the cluster knows the new address")
+        wait_until(lambda: a.members()["follower-1"]["address"] == f"{address(3)}:7402", "the new address")
         assert len(a.members()) == 2
 
 
@@ -152,7 +153,7 @@ def test_a_removed_node_does_not_come_back_beside_its_successor():
         b.wait_for_voters("follower-1", "follower-2")
         a.tool(*b.invite())
         assert a.enabled() == a.running() == ["dlock-follower@3"] and a.directories() == ["follower-3", "leader.before"]
-        assert address(1) not in (a.config / "leader.ini").read_text(), "it would take the address if somebody starts it"
+        assert address(1) not in (a.config / "leader.ini").read_text(), "a start by hand would take the address"
 
 
 # --- a host that was newly installed ---
@@ -179,7 +180,8 @@ def test_a_new_installation_at_another_address_is_known_by_its_turn_to_reboot():
         c.cut_power()
         d.name = c.name
         screen = d.at_terminal("n", *a.invite())
-        assert "turn to reboot" in screen and 'run "dlockctl remove follower-2"' in screen and len(a.members()) == 4, screen
+        assert "turn to reboot" in screen and 'run "dlockctl remove follower-2"' in screen, screen
+        assert len(a.members()) == 4
 
 
 # --- the trial of the first host ---
@@ -199,7 +201,8 @@ def test_invite_offers_to_end_the_trial_and_keeps_the_locks():
         open_trial(a)
         a.tool("lock", "job")
         done = a.tool("invite", "--quiet")
-        assert len(done.stdout.split()) == 1 and "still runs a trial" in done.stderr and "systemctl disable --now" in done.stderr, done
+        assert len(done.stdout.split()) == 1, done
+        assert "still runs a trial" in done.stderr and "systemctl disable --now" in done.stderr, done
         assert "dlockctl remove follower-2" in a.at_terminal("", "invite") and len(a.members()) == 3
         screen = a.at_terminal("y", "invite")
         assert "End the trial?" in screen and "dlockctl join" in screen, screen

@@ -35,13 +35,14 @@ def members(host):
 
 
 def reboot_all(lab, hosts, token):
-    """Afterwards each of these hosts has one node, and the others none. They are one cluster, which has kept the lock."""
+    """Afterwards only these hosts have a node, one each. They are one cluster, which has kept the lock."""
     lab.each(lambda host: host.reboot())
     for host in hosts:
         wait_for_voters(host, None, len(hosts))
         assert ask(host, "check", "--consistent", "held")[1]["token"] == token
     assert [len(nodes_of(host)) for host in lab.hosts] == [host in hosts for host in lab.hosts], lab.each(nodes_of)
-    wait_until(lambda: [member.get("state") for member in members(hosts[0])] == ["connected"] * len(hosts), "all members to connect")
+    wait_until(lambda: [member.get("state") for member in members(hosts[0])] == ["connected"] * len(hosts),
+               "all members to connect")
 
 
 def stop_only(host, *nodes):
@@ -55,7 +56,8 @@ def start_trial(host):
 
 def move(host, address):
     host.run(f"sed -i s/{host.address}/{address}/ /etc/systemd/network/10-host0.network && networkctl reload")
-    wait_until(lambda: host.out("ip -o -4 address show host0").count("inet ") == 1 and address in host.out("ip -o address"), "the address")
+    wait_until(lambda: host.out("ip -o -4 address show host0").count("inet ") == 1
+               and address in host.out("ip -o address"), "the address")
     host.address = address
 
 
@@ -91,7 +93,8 @@ def test_hosts_move_to_other_addresses(labs):
     lab.each(install)
     three_hosts_as_printed(lab)
     token = preempt(a, "held", client="owner")
-    for host, file, restart, last in ((b, "follower-1.ini", RESTART_FOLLOWER, "12"), (a, "leader.ini", RESTART_LEADER, "11")):
+    moves = (b, "follower-1.ini", RESTART_FOLLOWER, "12"), (a, "leader.ini", RESTART_LEADER, "11")
+    for host, file, restart, last in moves:
         move(host, f"10.77.0.{last}")
         edit(host, file, NEW_ADDRESS.replace(".12:", f".{last}:"))
         type_in(host, restart)
@@ -151,7 +154,9 @@ def test_the_trial_of_the_first_host_and_a_host_that_is_installed_anew(labs):
     assert not any(a.is_active(unit) for unit in (FOLLOWER_1, FOLLOWER_2))
     reboot_all(lab, lab.hosts, token)
 
-    c.run("systemctl kill --signal=KILL 'dlock-follower*.service'; systemctl stop 'dlock-follower*.socket' && systemctl stop 'dlock-follower*'")
-    c.run("rm -r /var/lib/dlock/* /etc/dlock/follower-*.ini /etc/systemd/system/*.wants/dlock-* && dlockctl forget-cluster")
+    c.run("systemctl kill --signal=KILL 'dlock-follower*.service'")
+    c.run("systemctl stop 'dlock-follower*.socket' && systemctl stop 'dlock-follower*'")
+    c.run("rm -r /var/lib/dlock/* /etc/dlock/follower-*.ini /etc/systemd/system/*.wants/dlock-*")
+    c.run("dlockctl forget-cluster")
     assert "is removed from the cluster" in say_yes(c, invite(a, ADD))
     reboot_all(lab, lab.hosts, token)
