@@ -17,10 +17,11 @@
 #include "dlockd/notify.h"
 #include "replica/entry.h"
 
-/* The longest time between two ticks, unless the node rests: deadlines are kept to this. */
+/* The longest time between two ticks: deadlines are kept to this. */
 #define TICK_MS 50
-/* The same while it rests, however long the timeouts are. */
-#define REST_MS 625
+/* The same for a learner without clients, and for one that rests. */
+#define LEARNER_TICK_MS 100
+#define REST_TICK_MS 625
 /* How long a stopping node waits for its answers and for the leader's leave. */
 #define STOP_MS 2000
 /* A node that was up for as long is well: the failures before are past. */
@@ -110,6 +111,13 @@ static void look_at_clock(struct daemon *daemon)
         daemon->now = now;
 }
 
+static bool votes(const struct daemon *daemon)
+{
+        const struct raft *raft = replica_raft(daemon->replica);
+
+        return raft_configuration_votes(raft_configuration(raft), raft_id(raft));
+}
+
 /* The other nodes wait for entries and acknowledgements, so these go out before anything else is done. A leader that only tells them how far is
  * committed answers its clients first. True: this thread is to write the entries, and then takes the turn again. */
 static bool replicate(struct daemon *daemon)
@@ -120,8 +128,7 @@ static bool replicate(struct daemon *daemon)
         replica_turn(daemon->replica);
         they_wait = raft_role(raft) != RAFT_LEADER || replica_effects(daemon->replica)->raft->persist_id != 0;
         /* Nobody waits for the disk of a learner. */
-        writes_here = !daemon->stopping && raft_configuration_votes(raft_configuration(raft), raft_id(raft)) &&
-                      daemon_claim_store(daemon);
+        writes_here = !daemon->stopping && votes(daemon) && daemon_claim_store(daemon);
         carry_out(daemon);
         if (they_wait)
                 peer_hub_send(daemon->hub);
@@ -146,25 +153,45 @@ static void apply(struct daemon *daemon)
 
 static void on_timer(void *context, uint32_t events);
 
+static uint64_t next_tick(const struct daemon *daemon)
+{
+        return daemon->ticked_at + MIN(daemon->config.heartbeat_ms / 4, (uint64_t)TICK_MS);
+}
+
 /* Whatever has woken the node must find the clocks right. */
 static void on_wake(void *context, uint32_t events)
 {
         struct daemon *daemon = context;
 
+        daemon_want_turn(daemon);            /* it decides how long the node sleeps next */
+        if (clock_monotonic_ms() < next_tick(daemon))
+                return;
         on_timer(daemon, events);
         replica_tick(daemon->replica, daemon->now, clock_wall_ms());
 }
 
-/* A learner without clients has no deadline that is near. It sleeps until its next heartbeat, and ticks then (C7). */
-static void rest(struct daemon *daemon)
+/* A node without a vote and without clients has no deadline that is near. While it rests (C7), its heartbeats wake it. */
+static uint64_t sleeps_until(const struct daemon *daemon)
 {
-        uint64_t until = raft_rests_until(replica_raft(daemon->replica));
+        const struct raft *raft = replica_raft(daemon->replica);
+        uint64_t until = daemon->ticked_at + MIN(daemon->config.heartbeat_ms, (uint64_t)LEARNER_TICK_MS);
 
-        if (until <= daemon->now || daemon->stopping || connection_count(daemon->connections) > 0 ||
-            !daemon_members_are_calm(daemon) || !peer_hub_may_rest(daemon->hub))
-                return;
-        loop_timer_set(daemon->timer, MIN(until, daemon->now + REST_MS));
-        loop_on_wake(daemon->loop, on_wake, daemon);
+        if (votes(daemon) || raft_role(raft) != RAFT_FOLLOWER || daemon->join == JOIN_LISTENING || daemon->stopping ||
+            connection_count(daemon->connections) > 0 || !peer_hub_may_rest(daemon->hub))
+                return next_tick(daemon);
+        if (!daemon_members_are_calm(daemon) || raft_rests_until(raft) <= until)
+                return until;
+        return MIN(raft_rests_until(raft), daemon->ticked_at + REST_TICK_MS);
+}
+
+static void sleep_until_tick(struct daemon *daemon)
+{
+        uint64_t until = sleeps_until(daemon);
+
+        if (until > next_tick(daemon) || daemon->sleeps)
+                loop_timer_set(daemon->timer, until);
+        daemon->sleeps = until > next_tick(daemon);
+        loop_on_wake(daemon->loop, daemon->sleeps ? on_wake : NULL, daemon);
 }
 
 static void on_turn(void *context, uint32_t events);
@@ -204,8 +231,7 @@ static void on_turn(void *context, uint32_t events)
                 stop_when_done(daemon);
         if (replica_has_more(daemon->replica))
                 daemon_want_turn(daemon);
-        else
-                rest(daemon);
+        sleep_until_tick(daemon);
 }
 
 static void on_timer(void *context, uint32_t events)
@@ -214,7 +240,8 @@ static void on_timer(void *context, uint32_t events)
 
         (void)events;
         look_at_clock(daemon);
-        loop_timer_set(daemon->timer, daemon->now + MIN(daemon->config.heartbeat_ms / 4, (uint64_t)TICK_MS));
+        daemon->ticked_at = daemon->now;
+        loop_timer_set(daemon->timer, next_tick(daemon));
         connection_tick(daemon->connections, daemon->now);
         backup_tick(daemon);
         peer_hub_tick(daemon->hub, daemon->now);

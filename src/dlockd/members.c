@@ -347,6 +347,7 @@ static void note_changes(struct daemon *daemon)
 void daemon_members_tick(struct daemon *daemon)
 {
         if (daemon->join != JOIN_DONE) {
+                daemon->led_at = daemon->now;        /* only a member waits for a leader */
                 daemon_seek_tick(daemon);
                 return;
         }

@@ -100,7 +100,7 @@ struct peer_hub {
         struct listener listener_contexts[LISTEN_FDS_MAX];
         TAILQ_HEAD(link_list, peer_link) links;
         struct member members[LIMIT_MEMBERS];
-        size_t member_count;
+        size_t member_count, found_at;
         unsigned accepts;                    /* connections that may still be accepted in this turn */
         unsigned handshakes;                 /* TLS handshakes of strangers that may still begin in this turn */
         uint64_t now, cookie_next;

@@ -7,11 +7,15 @@
 /* The links of a node that is no member any more stay up for this time: it may wait for an answer, perhaps to its own removal. */
 #define GONE_MS 700
 
+/* It begins where it found the last one: callers ask for the same member again, or for the next one. */
 struct member *hub_find_member(struct peer_hub *hub, uint64_t node)
 {
-        for (size_t i = 0; i < hub->member_count; i++)
-                if (hub->members[i].node == node)
-                        return &hub->members[i];
+        for (size_t i = 0; i < hub->member_count; i++, hub->found_at++) {
+                if (hub->found_at >= hub->member_count)
+                        hub->found_at = 0;
+                if (hub->members[hub->found_at].node == node)
+                        return &hub->members[hub->found_at];
+        }
         return NULL;
 }
 

@@ -38,12 +38,26 @@ struct raft_configuration *raft_configuration_copy(const struct raft_configurati
         return copy;
 }
 
+const struct raft_member *raft_configuration_next(const struct raft_configuration *configuration, uint64_t after)
+{
+        size_t low = 0, high = configuration->count;
+
+        while (low < high) {
+                size_t middle = low + (high - low) / 2;
+
+                if (configuration->members[middle].id > after)
+                        high = middle;
+                else
+                        low = middle + 1;
+        }
+        return low < configuration->count ? &configuration->members[low] : NULL;
+}
+
 const struct raft_member *raft_configuration_find(const struct raft_configuration *configuration, uint64_t id)
 {
-        for (size_t i = 0; i < configuration->count; i++)
-                if (configuration->members[i].id == id)
-                        return &configuration->members[i];
-        return NULL;
+        const struct raft_member *member = raft_configuration_next(configuration, id - 1);
+
+        return member && member->id == id ? member : NULL;
 }
 
 const struct raft_member *raft_configuration_find_incarnation(const struct raft_configuration *configuration, struct id128 incarnation)

@@ -92,6 +92,8 @@ struct raft_configuration {
 struct raft_configuration *raft_configuration_copy(const struct raft_configuration *source, size_t extra);
 
 const struct raft_member *raft_configuration_find(const struct raft_configuration *configuration, uint64_t id);
+/* The member with the lowest id above this one. */
+const struct raft_member *raft_configuration_next(const struct raft_configuration *configuration, uint64_t after);
 const struct raft_member *raft_configuration_find_incarnation(const struct raft_configuration *configuration, struct id128 incarnation);
 const struct raft_member *raft_configuration_find_name(const struct raft_configuration *configuration, const char *name);
 /* key is not null. */

@@ -111,6 +111,7 @@ struct raft {
         struct progress *progress[LIMIT_MEMBERS];
         size_t progress_count;
         uint64_t term_start;
+        uint64_t urgent_index;               /* of the last entry that is not about members or their addresses (C7) */
         uint64_t cluster_origin_ms, leader_since_ms, heard_cluster_ms;
         uint64_t reads_out, reads_stale;     /* log requests not answered yet; those of an earlier leadership */
         struct {

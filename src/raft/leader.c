@@ -295,11 +295,20 @@ static void send_entries(struct raft *raft, struct progress *progress, uint64_t 
         send_append(raft, progress, progress->next - 1, previous_term, entries, count, bytes);
 }
 
+/* C7: a learner that rests gets changes of members once in a heartbeat. Many nodes that join would wake it for each. */
+static bool may_wait(const struct raft *raft, const struct progress *progress)
+{
+        return !progress->votes && progress->pause_ms != 0 && progress->next > raft->urgent_index &&
+               progress->commit_sent >= raft->urgent_index && raft->now - progress->sent_ms < raft->settings.heartbeat_ms;
+}
+
 static void flush_replicate(struct raft *raft, struct progress *progress)
 {
         uint64_t term;
         bool sent = false;
 
+        if (may_wait(raft, progress))
+                return;
         while (progress->next <= raft->log.last && window_is_open(progress)) {
                 if (!raft_log_term(&raft->log, progress->next - 1, &term)) {
                         progress->state = PROGRESS_FETCH;

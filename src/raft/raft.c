@@ -323,6 +323,8 @@ uint64_t raft_propose(struct raft *raft, enum raft_entry_kind kind, const void *
 
         assert(raft->role == RAFT_LEADER);
         assert(raft_entry_kind_level(kind) <= raft_configuration(raft)->level);      /* every member knows it */
+        if (kind != RAFT_ENTRY_CONFIGURATION && kind != RAFT_ENTRY_ADDRESS)
+                raft->urgent_index = index;
         raft_append_own(raft, raft_entry_new(index, raft->hard.term, kind, raft_cluster_ms(raft), raft->wall, body, size));
         return index;
 }

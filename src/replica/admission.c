@@ -25,21 +25,13 @@ const struct raft_configuration *replica_members(const struct replica *replica)
         return goes_by_hearsay(replica) ? replica->heard_members : raft_configuration(replica->raft);
 }
 
-static const struct raft_member *next_member(const struct raft_configuration *configuration, uint64_t after)
-{
-        for (size_t i = 0; i < configuration->count; i++)
-                if (configuration->members[i].id > after)
-                        return &configuration->members[i];
-        return NULL;
-}
-
 const struct raft_member *replica_next_member(const struct replica *replica, uint64_t after)
 {
-        const struct raft_member *member = next_member(replica_members(replica), after), *leaving;
+        const struct raft_member *member = raft_configuration_next(replica_members(replica), after), *leaving;
 
         if (goes_by_hearsay(replica))
                 return member;
-        leaving = next_member(raft_configuration_at(replica->raft, raft_commit(replica->raft)), after);
+        leaving = raft_configuration_next(raft_configuration_at(replica->raft, raft_commit(replica->raft)), after);
         return !member || (leaving && leaving->id < member->id) ? leaving : member;
 }
 

@@ -1,4 +1,5 @@
 """Clusters in which most nodes do not vote: their links, their heartbeats, and what they cost."""
+import ctypes
 import json
 import os
 import pathlib
@@ -137,9 +138,12 @@ IDLE_SECONDS = 10
 
 
 def processor_seconds(nodes):
-    """Of all threads. /proc/PID/stat counts in ticks, of which an idle node uses few."""
-    files = [file for node in nodes for file in pathlib.Path(f"/proc/{node.process.pid}/task").glob("*/schedstat")]
-    return sum(int(file.read_text().split()[0]) for file in files) / 1e9
+    """/proc/PID/stat counts in ticks, of which an idle node uses few."""
+    clock, seconds = ctypes.c_int(), 0
+    for node in nodes:
+        assert ctypes.CDLL(None).clock_getcpuclockid(node.process.pid, ctypes.byref(clock)) == 0
+        seconds += time.clock_gettime(clock.value)
+    return seconds
 
 
 def packets(node):

@@ -152,6 +152,12 @@ static bool follows(struct sim *sim, const struct words *words)
         return words->n->replica && !leads(sim, words) && raft_leader(raft_of(words->n)) == words->m->disk.node;
 }
 
+static bool rests(struct sim *sim, const struct words *words)
+{
+        return words->n->replica && !leads(sim, words) && raft_has_quorum(raft_of(words->n)) &&
+               replica_leader_age_ms(words->n->replica) > 3 * (int64_t)HEARTBEAT_MS;
+}
+
 static bool is_down(struct sim *sim, const struct words *words)
 {
         (void)sim;
@@ -354,6 +360,7 @@ const struct sentence sentences_node[] = {
         { "no term is above #", NOW, term_is_low },
         { "node N is not ready", NOW, is_not_ready },
         { "node N follows node M", UNTIL, follows },
+        { "node N has got no heartbeat for a while", UNTIL, rests },
         { "node N is down", UNTIL, is_down },
         { "node N has the log of node M", UNTIL, has_the_log_of },
         { "node N has caught up", UNTIL, has_caught_up },
