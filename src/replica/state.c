@@ -130,6 +130,10 @@ void replica_apply_committed(struct replica *replica)
                 if (lock_table_dirty_count(replica->table) >= LIMIT_DIRTY_RECORDS)
                         break;               /* first hand these to the writer */
         }
+        /* A follower of an idle cluster may have had everything when it started. */
+        if (replica->heard_commit != 0 && replica->applied >= replica->heard_commit &&
+            replica->applied_term == raft_term(replica->raft))
+                replica->settled = true;
         raft_applied(replica->raft, replica->applied);
 }
 
