@@ -134,7 +134,7 @@ static int look_at_neighbour(const struct enter *wish, const struct entered *ent
         if (answer.reply.join == JOIN_WELCOME || answer.reply.join == JOIN_COPY)
                 return print_neighbour(&answer, &answer.reply);
         if (answer.reply.join == JOIN_REVOKED)
-                return fail("%s of this host was removed from the cluster: run \"%s\", and this command again", answer.neighbour.name, daemon_stop_command(&answer.neighbour, command));
+                return fail("%s of this host was removed from the cluster: run \"%s\", and this command again", answer.neighbour.name, neighbour_end_command(&answer.neighbour, command));
         return fail("%s", entered->problem);
 }
 

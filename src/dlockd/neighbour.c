@@ -140,6 +140,16 @@ static bool find_config(const char *config_directory, const struct address *addr
         return false;
 }
 
+char *neighbour_end_command(const struct config *config, char text[DAEMON_REOPEN_BYTES])
+{
+        char unit[DAEMON_UNIT_BYTES], peer[DAEMON_UNIT_BYTES];
+
+        (void)daemon_unit(config, "", unit);
+        (void)snprintf(text, DAEMON_REOPEN_BYTES, "systemctl disable --now %s.socket %s.socket %s.service", unit,
+                       daemon_unit(config, "-peer", peer), unit);
+        return text;
+}
+
 bool neighbour_is_there(const char *config_directory, const struct address *address, struct config *ret_config, char problem[512])
 {
         char text[LIMIT_ADDRESS_BYTES + 16], command[DAEMON_REOPEN_BYTES];
@@ -151,7 +161,7 @@ bool neighbour_is_there(const char *config_directory, const struct address *addr
                 return false;
         if (find_config(config_directory, address, ret_config)) {
                 (void)snprintf(problem, 512, "%.64s of this host already listens on %.100s; run \"%s\", or set another [listen] peers in its file in %.60s", ret_config->name,
-                               address_format(address, text), daemon_stop_command(ret_config, command), config_directory);
+                               address_format(address, text), neighbour_end_command(ret_config, command), config_directory);
         } else {
                 ret_config->name[0] = 0;
                 (void)snprintf(problem, 512, "another process of this host already listens on %.200s; \"ss -ltnp\" names it", address_format(address, text));

@@ -4,6 +4,7 @@
 #include <stdbool.h>
 
 #include "config/settings.h"
+#include "dlockd/daemon.h"
 #include "dlockd/join.h"
 #include "replica/message.h"
 
@@ -37,3 +38,5 @@ bool neighbour_listens_at(const struct config *config, const struct address *add
 /* True: something listens at this address already. problem says what, and what to do. ret_config: the settings of the node that does; its name "": it is
  * another process. */
 bool neighbour_is_there(const char *config_directory, const struct address *address, struct config *ret_config, char problem[512]);
+/* What to type to end this node for good. The next boot would start a node that was only stopped. */
+char *neighbour_end_command(const struct config *config, char text[DAEMON_REOPEN_BYTES]);

@@ -63,7 +63,7 @@ int place_check(const struct place *place, struct id128 cluster, const char *nam
 
         if (!place->is_usual && check_directory(path) != EXIT_SUCCESS)
                 return EXIT_FAILURE;
-        (void)daemon_stop_command(&place->config, command);
+        (void)neighbour_end_command(&place->config, command);
         /* A database names its node, and the settings may not have the name yet. */
         if (neighbour_look(&config, &found) == NEIGHBOUR_UNREADABLE)
                 (void)snprintf(config.name, sizeof(config.name), "%s", name);

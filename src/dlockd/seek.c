@@ -262,7 +262,7 @@ static bool may_stand_alone(struct daemon *daemon)
                 return true;
         daemon->join = JOIN_SEEKING;
         (void)snprintf(daemon->seek.complaint, sizeof(daemon->seek.complaint), "this host is in a cluster already, by the node in %.200s", directory);
-        say_how_to_create(daemon, daemon->seek.complaint, ": stop this node, which it does not need");
+        say_how_to_create(daemon, daemon->seek.complaint, ": it does not need this node, so end it with \"systemctl disable --now\"");
         return false;
 }
 
