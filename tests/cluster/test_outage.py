@@ -8,8 +8,8 @@ import threading
 import time
 
 from kinds import takes_long
-from nodes import DLOCKCTL, PATIENCE, Cluster, wait_until
-from test_run import UNKNOWN, UNREACHABLE, Run, environment_of
+from nodes import DLOCKCTL, PATIENCE, Cluster, for_seconds, wait_until
+from test_run import LOST, UNKNOWN, UNREACHABLE, Run, environment_of
 from test_tool import tool
 
 
@@ -62,6 +62,21 @@ def test_a_waiter_whose_lease_expired_queues_again():
             assert wait_for_queue(cluster, 1) > before
             assert tool(cluster, "unlock", "x")[0] == 0
             assert lock.wait(PATIENCE) == 0
+
+
+@for_seconds
+def test_the_next_host_leads_after_an_outage(seconds):
+    """The recipe of dlock-election(7)."""
+    recipe = "--ttl", f"{seconds}s", "--lock-delay", "0", "--wait", "x", "sh", "-c", "echo leads >&2; exec sleep 1000"
+    with Cluster(followers=0) as cluster, Run(cluster, *recipe) as first:
+        expect_line(first.process, "leads")
+        with Run(cluster, *recipe) as second:
+            wait_for_queue(cluster, 1)
+            cluster.leader.kill()
+            assert first.finish(seconds + PATIENCE)[0] == LOST
+            expect_line(second.process, "dlockctl: waiting: no node with a majority answers")
+            cluster.leader.start()
+            expect_line(second.process, "leads")
 
 
 @takes_long
