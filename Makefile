@@ -170,7 +170,11 @@ $(BUILD)/obj/web/page.html: $(DASHBOARD:%=src/web/page/%)
 	@mkdir -p $(@D)
 	$(call say,JOIN,$@)
 	$(Q)sed -e '/^@style@$$/{r $(filter %.css,$^)' -e 'd}' -e '/^@script@$$/{' $(patsubst %,-e 'r %',$(filter %.js,$^)) -e 'd}' $< > $@
-$(BUILD)/obj/web/dashboard.o: $(BUILD)/obj/web/page.html
+# The page's security policy names the SHA-256 of all between the tags of its style and of its script, in base64.
+$(BUILD)/obj/web/%.sha256: $(BUILD)/obj/web/page.html
+	$(Q)sed -n '/^<$*[ >]/,/^<\/$*>/p' $< | sed '1s/.*//; $$d' | sha256sum | cut -c1-64 | tr a-f A-F \
+		| basenc --base16 -d | base64 -w0 > $@.new && test -s $@.new && mv $@.new $@
+$(BUILD)/obj/web/dashboard.o: $(addprefix $(BUILD)/obj/web/,page.html style.sha256 script.sha256)
 $(BUILD)/obj/web/dashboard.o: ALL_CFLAGS += -Wa,-I$(BUILD)/obj
 
 -include tests/tests.mk packaging/packaging.mk

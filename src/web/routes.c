@@ -1,6 +1,5 @@
 #include "web/routes.h"
 
-#include "web/dashboard.h"
 #include "web/embed.h"
 
 EMBED(openapi, "src/web/openapi.json");

@@ -5,6 +5,8 @@
 
 extern const struct server_route routes[];
 
+/* dashboard.c */
+void dashboard_answer(struct server_request *request);
 /* nodes.c */
 void health_answer(struct server_request *request);
 void nodes_answer(struct server_request *request);

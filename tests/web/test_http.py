@@ -14,6 +14,7 @@ from kinds import needs_root
 from network import CLIENTS, Network, address
 from nodes import NETWORK, PATIENCE, ROOT, Cluster, Port, ms, wait_until
 from serving import PROGRAM, Web, connections_to, hold_all
+from stand_in import hash_of
 from test_memory import is_sanitized, most_mib, own_mib
 from test_users import acting_as
 
@@ -107,6 +108,13 @@ def test_pages_of_other_sites_cannot_use_the_browser_of_a_user():
         answer = web.ask("GET", "/v1/locks")
         assert answer.headers["X-Content-Type-Options"] == "nosniff" and "frame-ancestors 'none'" in answer.headers["Content-Security-Policy"]
         assert "Access-Control-Allow-Origin" not in answer.headers
+
+
+def test_policy_of_the_dashboard_names_its_style_and_its_script():
+    with Cluster(followers=0) as cluster, Web(cluster) as web:
+        answer = web.ask("GET", "/")
+        for element in "style", "script":
+            assert f"{element}-src {hash_of(answer.body, element)};" in answer.headers["Content-Security-Policy"]
 
 
 def test_one_user_has_a_limited_number_of_connections():
