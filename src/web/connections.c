@@ -16,30 +16,40 @@ static void forget_port(struct sockaddr_storage *address)
                 ((struct sockaddr_in6 *)address)->sin6_port = 0;
 }
 
-bool connections_are_same(const struct peer *a, const struct peer *b)
+/* The same user of this host, or the same other host. */
+static bool are_same(const struct peer *a, const struct peer *b)
 {
         if (a->kind != b->kind)
                 return false;
         return a->kind == OWNER_LOCAL ? a->uid == b->uid : memcmp(&a->address, &b->address, sizeof(a->address)) == 0;
 }
 
-static bool has_room(const struct server *server, const struct peer *new)
+bool connections_use(const struct server *server, struct peer *new, enum share share, size_t amount)
 {
+        static const struct {
+                size_t all, same, remote;
+        } limits[] = {
+                [SHARE_CONNECTIONS] = { WEB_CONNECTIONS_MAX, WEB_CONNECTIONS_OF_ONE_MAX, WEB_CONNECTIONS_OF_OTHERS_MAX },
+                [SHARE_STREAMS] = { WEB_STREAMS_MAX, WEB_STREAMS_OF_ONE_MAX, WEB_STREAMS_MAX },
+                [SHARE_ANSWER_BYTES] = { WEB_ANSWERS_BYTES_MAX, WEB_ANSWERS_OF_ONE_BYTES_MAX, WEB_ANSWERS_OF_OTHERS_BYTES_MAX },
+        };
+        size_t all = amount, same = amount, remote = amount;
         const struct peer *peer;
-        size_t same = 0, remote = 0;
 
         LIST_FOREACH(peer, &server->peers, link) {
-                same += connections_are_same(peer, new);
-                remote += peer->kind == OWNER_REMOTE;
+                all += peer->uses[share];
+                same += are_same(peer, new) ? peer->uses[share] : 0;
+                remote += peer->kind == OWNER_REMOTE ? peer->uses[share] : 0;
         }
-        return server->peer_count < WEB_CONNECTIONS_MAX && same < WEB_CONNECTIONS_OF_ONE_MAX &&
-               (new->kind != OWNER_REMOTE || remote < WEB_CONNECTIONS_OF_OTHERS_MAX);
+        if (all > limits[share].all || same > limits[share].same || (new->kind == OWNER_REMOTE && remote > limits[share].remote))
+                return false;
+        new->uses[share] = amount;
+        return true;
 }
 
 static void remove_peer(struct server *server, struct peer *peer)
 {
         LIST_REMOVE(peer, link);
-        server->peer_count--;
         server->idle_since = clock_monotonic_ms();
         free(peer);
 }
@@ -71,13 +81,12 @@ static void on_connection(void *context, uint32_t events)
         peer->kind = owner_of_peer(fd, &peer->uid);
         (void)getpeername(fd, (struct sockaddr *)&peer->address, &size);
         forget_port(&peer->address);
-        if (!has_room(server, peer)) {
+        if (!connections_use(server, peer, SHARE_CONNECTIONS, 1)) {
                 free(peer);
                 (void)close(fd);
                 return;
         }
         LIST_INSERT_HEAD(&server->peers, peer, link);
-        server->peer_count++;
         /* It closes the descriptor in any case. */
         if (MHD_add_connection(server->daemon, fd, (const struct sockaddr *)&peer->address, size) != MHD_YES && find_peer(server, fd) == peer)
                 remove_peer(server, peer);

@@ -96,23 +96,6 @@ void server_set_header(struct server_request *request, const char *name, const c
         exchange->headers[exchange->header_count++].value = alloc_text(value, strlen(value));
 }
 
-/* False: clients have too many answers that they have not read. */
-static bool has_room(const struct exchange *new, size_t size)
-{
-        const struct exchange *exchange;
-        size_t all = size, others = size, same = size;
-
-        if (size <= WEB_ANSWER_BYTES_FREE)
-                return true;
-        LIST_FOREACH(exchange, &new->server->exchanges, link) {
-                all += exchange->answer_size;
-                others += exchange->peer->kind == OWNER_REMOTE ? exchange->answer_size : 0;
-                same += connections_are_same(exchange->peer, new->peer) ? exchange->answer_size : 0;
-        }
-        return all <= WEB_ANSWERS_BYTES_MAX && same <= WEB_ANSWERS_OF_ONE_BYTES_MAX &&
-               (new->peer->kind != OWNER_REMOTE || others <= WEB_ANSWERS_OF_OTHERS_BYTES_MAX);
-}
-
 static void answer(struct server_request *request, unsigned status, const char *type, const void *body, size_t size, enum MHD_ResponseMemoryMode mode)
 {
         struct MHD_Response *response = MHD_create_response_from_buffer(size, (void *)body, mode);
@@ -125,12 +108,13 @@ static void answer(struct server_request *request, unsigned status, const char *
 
 void server_answer(struct server_request *request, unsigned status, const char *type, const void *body, size_t size)
 {
-        if (!has_room(exchange_of(request), size)) {
+        struct exchange *exchange = exchange_of(request);
+
+        if (size > WEB_ANSWER_BYTES_FREE && !connections_use(exchange->server, exchange->peer, SHARE_ANSWER_BYTES, size)) {
                 server_set_header(request, "Retry-After", "1");
                 server_problem(request, 503, "busy", "Clients have not read earlier answers. Read them, and send the request again.");
                 return;
         }
-        exchange_of(request)->answer_size = size;
         answer(request, status, type, body, size, MHD_RESPMEM_MUST_COPY);
 }
 
@@ -224,6 +208,8 @@ static void end_exchange(void *context, struct MHD_Connection *connection, void 
         if (!exchange)
                 return;
         LIST_REMOVE(exchange, link);
+        if (exchange->peer)
+                exchange->peer->uses[SHARE_STREAMS] = exchange->peer->uses[SHARE_ANSWER_BYTES] = 0;
         if (exchange->response)
                 MHD_destroy_response(exchange->response);
         for (size_t i = 0; i < exchange->header_count; i++) {
@@ -488,5 +474,5 @@ struct server *server_free(struct server *server)
 
 uint64_t server_get_idle(const struct server *server)
 {
-        return server->peer_count > 0 ? 0 : clock_monotonic_ms() - server->idle_since;
+        return !LIST_EMPTY(&server->peers) ? 0 : clock_monotonic_ms() - server->idle_since;
 }

@@ -16,6 +16,9 @@
 
 #define EXCHANGE_HEADERS_MAX 8
 
+/* What clients share. limits.h has the amounts. */
+enum share { SHARE_CONNECTIONS, SHARE_STREAMS, SHARE_ANSWER_BYTES, SHARE_COUNT };
+
 /* A connection, and who is at its other end. */
 struct peer {
         LIST_ENTRY(peer) link;
@@ -23,6 +26,7 @@ struct peer {
         enum owner_kind kind;
         uid_t uid;                           /* OWNER_LOCAL */
         struct sockaddr_storage address;     /* without the port */
+        size_t uses[SHARE_COUNT];            /* streams and answers count until their exchange ends */
 };
 
 /* A request and its answer. */
@@ -30,7 +34,7 @@ struct exchange {
         struct server_request request;       /* what routes know of it */
         LIST_ENTRY(exchange) link;
         struct server *server;
-        const struct peer *peer;
+        struct peer *peer;
         struct MHD_Connection *connection;
         struct target target;
         bool is_parsed, has_begun, is_handled, is_dead, is_head;
@@ -44,7 +48,6 @@ struct exchange {
         size_t header_count;
         unsigned status;
         struct MHD_Response *response;       /* NULL: it is not answered yet */
-        size_t answer_size;                  /* of what this exchange keeps in memory */
 };
 
 struct listener {
@@ -63,19 +66,17 @@ struct server {
         struct listener listeners[LISTEN_FDS_MAX];
         size_t listener_count;
         LIST_HEAD(, peer) peers;
-        size_t peer_count;
         uint64_t idle_since;
         bool stops;                          /* no request may wait any more */
         LIST_HEAD(, exchange) exchanges;
         LIST_HEAD(, server_stream) streams;
-        size_t stream_count;
 };
 
 /* connections.c: accepts connections, and gives them to libmicrohttpd. */
 int connections_listen(struct server *server, const struct listen_sockets *sockets);
 void connections_stop(struct server *server);
-/* The same user of this host, or the same other host. */
-bool connections_are_same(const struct peer *a, const struct peer *b);
+/* Sets what a connection uses. False: its user or host, all other hosts, or all clients would use too much. */
+bool connections_use(const struct server *server, struct peer *new, enum share share, size_t amount);
 /* For MHD_OPTION_NOTIFY_CONNECTION. */
 void connections_notify(void *context, struct MHD_Connection *connection, void **peer, enum MHD_ConnectionNotificationCode code);
 

@@ -9,7 +9,6 @@
 struct server_stream {
         LIST_ENTRY(server_stream) link;
         struct server *server;
-        const struct peer *peer;
         struct MHD_Connection *connection;
         void (*closed)(void *context);       /* NULL: its owner knows */
         void *context;
@@ -65,21 +64,10 @@ static void free_stream(void *context)
         struct server_stream *stream = context;
 
         LIST_REMOVE(stream, link);
-        stream->server->stream_count--;
         if (stream->closed)
                 stream->closed(stream->context);
         bytes_done(&stream->unsent);
         free(stream);
-}
-
-static bool has_room(const struct server *server, const struct peer *peer)
-{
-        const struct server_stream *stream;
-        size_t same = 0;
-
-        LIST_FOREACH(stream, &server->streams, link)
-                same += connections_are_same(stream->peer, peer);
-        return server->stream_count < WEB_STREAMS_MAX && same < WEB_STREAMS_OF_ONE_MAX;
 }
 
 struct server_stream *server_stream_open(struct server_request *request, void (*closed)(void *context), void *context)
@@ -89,13 +77,12 @@ struct server_stream *server_stream_open(struct server_request *request, void (*
         struct server_stream *stream;
         struct MHD_Response *response;
 
-        if (!has_room(server, exchange->peer)) {
+        if (!connections_use(server, exchange->peer, SHARE_STREAMS, 1)) {
                 server_problem(request, 503, "busy", "Too many clients read events.");
                 return NULL;
         }
         stream = alloc_zeroed(1, sizeof(*stream));
-        *stream = (struct server_stream){ .server = server, .peer = exchange->peer, .connection = exchange->connection, .closed = closed,
-                                             .context = context };
+        *stream = (struct server_stream){ .server = server, .connection = exchange->connection, .closed = closed, .context = context };
         response = MHD_create_response_from_callback(MHD_SIZE_UNKNOWN, 4096, read_stream, stream, free_stream);
         if (!response)
                 abort();
@@ -103,7 +90,6 @@ struct server_stream *server_stream_open(struct server_request *request, void (*
         if (exchange->is_head)
                 (void)MHD_set_response_options(response, MHD_RF_HTTP_1_0_COMPATIBLE_STRICT, MHD_RO_END);
         LIST_INSERT_HEAD(&server->streams, stream, link);
-        server->stream_count++;
         server_set_header(request, "Content-Type", "text/event-stream");
         /* For nginx, which would otherwise keep the events until it has some kilobytes. */
         server_set_header(request, "X-Accel-Buffering", "no");
