@@ -29,7 +29,7 @@ static bool find_other(const struct replaced *replaced, unsigned number, struct 
 /* The words end at the first NULL. */
 static bool systemctl(const char *verb, const char *first, const char *second, const char *third, const char *fourth)
 {
-        const char *program = getenv("DLOCK_SYSTEMCTL") ? getenv("DLOCK_SYSTEMCTL") : "systemctl";
+        const char *given = getenv("DLOCK_SYSTEMCTL"), *program = given ? given : "systemctl";
         const char *words[] = { program, "--quiet", verb, first, second, third, fourth, NULL };
         int status;
         pid_t pid;
@@ -112,7 +112,8 @@ int replaced_begin(struct replaced *replaced)
 /* --- as the user of the nodes --- */
 
 /* Null: it is in none. False: that is not known, or there is no such node. */
-static bool find_cluster(const struct replaced *replaced, unsigned number, struct config *ret_config, struct id128 *ret_cluster)
+static bool find_cluster(const struct replaced *replaced, unsigned number, struct config *ret_config,
+                         struct id128 *ret_cluster)
 {
         return find_other(replaced, number, ret_config) && store_read_cluster(ret_config->directory, ret_cluster) == 0;
 }
@@ -125,7 +126,8 @@ void replaced_tell(const struct replaced *replaced, struct id128 cluster)
 
         for (unsigned number = 0; replaced->child != 0 && number <= CONFIG_INSTANCE_MAX; number++)
                 if (find_cluster(replaced, number, &config, &found) && id128_equal(found, cluster))
-                        (void)printf("Ends:     %s, another node of the old cluster on this host\n", daemon_unit(&config, "", unit));
+                        (void)printf("Ends:     %s, another node of the old cluster on this host\n",
+                                     daemon_unit(&config, "", unit));
 }
 
 /* The cluster of this node was not rescued, so only a person knows whether it is needed. */
@@ -134,7 +136,7 @@ static void warn_of_stranger(const struct config *config)
         char unit[DAEMON_UNIT_BYTES], peer[DAEMON_UNIT_BYTES];
 
         (void)daemon_unit(config, "", unit);
-        (void)printf("Beware:   %s belongs to yet another cluster, which clients of this host may use. Unless you need it:\n"
+        (void)printf("Beware:   %s belongs to yet another cluster, which clients may use. Unless you need it:\n"
                      "          systemctl disable --now %s.socket %s.socket %s.service\n",
                      unit, unit, daemon_unit(config, "-peer", peer), unit);
 }

@@ -1,6 +1,6 @@
-/* replaced.h - ends the other nodes of this host that a rescue has replaced, so that no boot starts their cluster again.
+/* replaced.h - ends the nodes of this host that a rescue has replaced, so that no boot starts their cluster again.
  *
- * A rescue gives up root before it reads a database. So a child keeps root for systemctl and for renaming directories. */
+ * A rescue gives up root before it reads a database. So a child keeps root, for systemctl and for renaming. */
 #pragma once
 
 #include <sys/types.h>

@@ -10,6 +10,6 @@
 /* Appends it to a complete backup. 0 or -errno. */
 int checksum_append(int fd);
 
-/* Compares a copy of a backup with its checksum, and cuts that off. A file that is no backup has none, and stays as it is.
+/* Compares a copy of a backup with its checksum, and cuts that off. A file that is no backup stays as it is.
  * 0; -EBADMSG: it is damaged; or -errno. */
 int checksum_take(int fd, enum store_checksum *ret_checksum);

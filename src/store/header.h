@@ -1,4 +1,4 @@
-/* header.h - where the header of an SQLite file has what (https://sqlite.org/fileformat2.html, 1.3). Internal to store/. */
+/* header.h - offsets in the header of an SQLite file (https://sqlite.org/fileformat2.html, 1.3). Internal to store/. */
 #pragma once
 
 #define HEADER_BYTES 100

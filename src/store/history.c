@@ -116,7 +116,8 @@ static int collect_audit(const struct page *page, uint64_t until)
         return rc == SQLITE_OK ? collect(page, STATEMENT_AUDIT_HISTORY, until) : rc;
 }
 
-static int read_history(struct store *store, const struct read_job *job, struct event *event, char reason[ROW_REASON_BYTES])
+static int read_history(struct store *store, const struct read_job *job, struct event *event,
+                        char reason[ROW_REASON_BYTES])
 {
         const struct page page = { .store = store, .job = job, .event = event, .reason = reason };
         struct row_bounds bounds;

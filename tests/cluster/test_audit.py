@@ -57,7 +57,7 @@ def test_history_names_every_waiter_that_got_a_lock_before_and_after_a_restart()
         told(cluster, "--client=next", "lock", "--wait", "--note=expired", "expired")
 
         def everything():
-            return [[told(cluster, *form, *lock).splitlines()[:lines] for lock, lines in (((), 24), (("closed",), 9))]
+            return [told(cluster, *form, *lock) for lock in ((), ("closed",))
                     for form in (("history",), ("history", "--wide"), ("--json", "history"))], grants(cluster)
         before = everything()
         assert [(kind, lock) for kind, lock, _, _ in before[1]][:6] == [
@@ -70,7 +70,9 @@ def test_history_names_every_waiter_that_got_a_lock_before_and_after_a_restart()
         for end in (node.kill, lambda: (wait_for_base(node), node.stop())):
             end()
             node.start()
-            assert everything() == before
+            texts, granted = everything()
+            # A start adds entries.
+            assert granted == before[1] and all(map(str.startswith, texts, before[0])), (texts, before)
 
 
 def test_a_restarted_follower_tells_who_got_a_lock():
@@ -90,8 +92,8 @@ def flood(node, count=1300):
     """Takes locks until the log no longer has what was before."""
     last = node.status()["log_last"]
     with node.client("busy") as client:
-        frames = [(wire.PREEMPT, wire.request_body(wire.PREEMPT, wire.DEADLINE_MS, f"{last}/{number}", os.urandom(16), 1))
-                  for number in range(count)]
+        frames = [(wire.PREEMPT, wire.request_body(wire.PREEMPT, wire.DEADLINE_MS, f"{last}/{n}", os.urandom(16), 1))
+                  for n in range(count)]
         assert {result.outcome for result in pipelined(client, frames)} == {wire.YES}
     wait_until(lambda: node.sql("SELECT min(idx) FROM log")[0][0] > last, "the log is trimmed")
     return last
@@ -112,7 +114,8 @@ def test_what_operators_did_outlives_the_log_and_a_restart():
         told(cluster, "run", "--once-per=1h", "nightly", "--", "true")
         told(cluster, "reset-period", "--reason=once more", "nightly")
         told(cluster, "evict", "--reason=too greedy", f"uid:{os.getuid()}")
-        done = [entry for entry in history(cluster) if entry["kind"] in ("configuration", "break", "evict", "reset-period")]
+        kinds = ("configuration", "break", "evict", "reset-period")
+        done = [entry for entry in history(cluster) if entry["kind"] in kinds]
         assert len({entry["kind"] for entry in done}) == 4 and any(entry["granted"] for entry in done), done
         last = flood(leader)
         wait_until(lambda: follower.sql("SELECT min(idx) FROM log")[0][0] > last, "the follower's log is trimmed")

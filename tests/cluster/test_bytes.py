@@ -30,7 +30,7 @@ def test_a_user_with_long_notes_is_refused_at_64_mib_and_others_go_on():
             results = pipelined(greedy, [long_locks(number) for number in range(11000)])
             granted = sum(result.outcome == wire.YES for result in results)
             assert 60 << 20 < granted * 8 * (255 + len(HOLDER)) <= 64 << 20, granted
-            assert results[-1].outcome == wire.REJECTED and "at most 64 MiB of lock names and notes" in results[-1].reason
+            assert results[-1].outcome == wire.REJECTED and "64 MiB of lock names and notes" in results[-1].reason
             assert pipelined(modest, [long_locks("modest")])[0].outcome == wire.YES
             assert pipelined(root, [long_locks("root")])[0].outcome == wire.YES
             for part in range(8):

@@ -52,7 +52,8 @@ def test_restore_says_if_no_checksum_protects_a_backup():
 
 
 def undo_of_the_manual(directory):
-    text = (ROOT / "packaging/man/dlock-operations.7.md").read_text(encoding="utf-8").partition("### Undo a recovery")[2]
+    text = (ROOT / "packaging/man/dlock-operations.7.md").read_text(encoding="utf-8")
+    text = text.partition("### Undo a recovery")[2]
     commands = re.search(r"```sh\n(.*?)```", text, re.S)[1].replace("/var/lib/dlock/follower-1", str(directory))
     return [line for line in commands.splitlines() if not line.startswith("systemctl")]
 
@@ -81,8 +82,9 @@ def test_the_kept_database_is_refused_beside_the_new_wal_and_comes_back_as_the_m
 
 
 def one_host(cluster, status=0):
-    """Gives all nodes one directory of settings. Returns the options for dlockd, and the file with the calls of systemctl."""
-    settings, calls, systemctl = cluster.followers[0].config, cluster.directory / "calls", cluster.directory / "systemctl"
+    """Gives all nodes one directory of settings. Returns options for dlockd, and the file with calls of systemctl."""
+    settings = cluster.followers[0].config
+    calls, systemctl = cluster.directory / "calls", cluster.directory / "systemctl"
     shutil.copy(cluster.leader.config / "leader.ini", settings)
     (settings / "follower.ini").write_text(f"[node]\ndirectory = {cluster.directory}/follower-%i\n")
     systemctl.write_text(f'#!/bin/sh\necho "$2 $3 $4 $5 $6" >>{calls}\nexit {status}\n')
@@ -98,9 +100,10 @@ def test_recover_ends_the_other_nodes_of_its_cluster_on_this_host_and_no_others(
         shutil.copytree(stranger.leader.data, cluster.directory / "follower-3")
         options, calls = one_host(cluster)
         status, out, _ = recover(survivor, **options)
-        assert (status, re.findall(r"Ends: +(\S+),", out)) == (2, ["dlock-leader", "dlock-follower@2"]) and not calls.exists(), out
+        assert re.findall(r"Ends: +(\S+),", out) == ["dlock-leader", "dlock-follower@2"], out
+        assert status == 2 and not calls.exists()
         status, out, error = recover(survivor, "--accept-loss", **options)
-        assert (status, error) == (0, "") and "Beware:   dlock-follower@3 belongs to yet another cluster" in out, (out, error)
+        assert (status, error) == (0, "") and "Beware:   dlock-follower@3 belongs to yet another" in out, (out, error)
         assert calls.read_text().splitlines() == [
             "disable --now dlock-leader.socket dlock-leader-peer.socket dlock-leader.service",
             "disable --now dlock-follower@2.socket dlock-follower-peer@2.socket dlock-follower@2.service"]

@@ -1,4 +1,4 @@
-"""The steps of dlock-operations(7) for a disaster, by the letter. Afterwards all hosts reboot, and there is one cluster."""
+"""The steps of dlock-operations(7) for a disaster, by the letter. After a reboot of all hosts there is one cluster."""
 from dlock import AT, FOLLOWER_1, FOLLOWER_2, LEADER, NODES, ask, install, one_host, owner, preempt, wait_for_voters
 from lab import wait_until
 from test_guides import edit, invite, lose, section, three_hosts_as_printed, type_in
@@ -13,8 +13,8 @@ ADD = section("dlock-operations", "ADD A HOST")[0]
 
 
 def running(host):
-    return host.out("systemctl list-units --plain --no-legend --state=active,activating 'dlock-leader*' 'dlock-follower*'"
-                    " | cut -d' ' -f1 | sed 's/-peer//; s/\\..*//' | sort -u").split()
+    return host.out("systemctl list-units --plain --no-legend --state=active,activating"
+                    " 'dlock-leader*' 'dlock-follower*' | cut -d' ' -f1 | sed 's/-peer//; s/\\..*//' | sort -u").split()
 
 
 def reboot_and_expect_one_cluster(lab, hosts, token):

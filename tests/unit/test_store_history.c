@@ -12,7 +12,8 @@
 /* An entry with a body is of an operator. */
 static bool describe_any(const struct raft_entry *entry, struct store_columns *ret_columns)
 {
-        *ret_columns = (struct store_columns){ .kind = raft_entry_kind_name(entry->kind), .by_operator = entry->size > 0 };
+        *ret_columns = (struct store_columns){ .kind = raft_entry_kind_name(entry->kind),
+                                               .by_operator = entry->size > 0 };
         return true;
 }
 
