@@ -5,10 +5,12 @@ import os
 import pathlib
 import time
 
+import wire
 from asking import take
-from kinds import takes_long
+from hosts import Hosts
+from kinds import needs_root, takes_long
 from network import Network
-from nodes import NETWORK, PATIENCE, Cluster, open_files, wait_until
+from nodes import NETWORK, PATIENCE, Cluster, ms, open_files, wait_until
 from test_counts import metrics
 from test_tool import tool
 
@@ -99,16 +101,35 @@ def test_a_learner_gets_fewer_heartbeats_and_its_checks_are_as_fresh_as_before()
 def test_a_learner_serves_through_a_failover_and_then_becomes_a_voter():
     with Many(5, voters=3) as cluster:
         learners = cluster.learners()
-        token = take(cluster, "--ttl", "1h", "a")
+        take(cluster, "--ttl", "1h", "a")
         wait_for_rest(learners[0])
         cluster.leader.kill()
         for node in learners:
-            wait_until(lambda: tool(cluster, "check", "--consistent", "a", server=node.address)[0] == 0, f"{token} is held")
+            wait_until(lambda: tool(cluster, "check", "--consistent", "a", server=node.address)[0] == 0, "the lock is held")
         status, _, error = tool(cluster, "remove", "leader", server=learners[0].address)
         assert status == 0, error
         wait_until(lambda: [cluster.members(learners[0])[node.name]["role"] for node in learners].count("learner") == 1,
                    "one of the learners votes")
         cluster.wait_for_needed_links(cluster.followers)
+
+
+@needs_root
+def test_a_lease_through_a_guest_survives_a_failover_and_guests_see_each_other():
+    with Hosts(followers=0, spare=4, is_open=False) as cluster:
+        cluster.grow()
+        cluster.grow()
+        guest, other = cluster.grow("--guest"), cluster.grow("--guest")
+        cluster.wait_for_voters(3)
+        with guest.client() as client:
+            session = client.open_session(ms(60)).token
+            assert client.preempt("a", session=session).outcome == wire.YES
+            wait_for_rest(guest)
+            cluster.leader.kill()
+            wait_until(lambda: client.renew(session).outcome == wire.YES, "the next leader renews the lease")
+            assert client.check("a", consistent=True).outcome == wire.YES
+        expected = {node.name: int(node is not cluster.leader) for node in cluster.nodes if node is not guest}
+        wait_until(lambda: metrics(cluster, guest)["dlock_peer_connected"] == expected, f"{other.name} is connected")
+        assert cluster.links(guest)[other.name] == "none" and "refused" not in guest.log() + other.log()
 
 
 def test_a_node_that_has_not_joined_is_not_called_another_node():
@@ -119,15 +140,13 @@ def test_a_node_that_has_not_joined_is_not_called_another_node():
             file.unlink()
         emptied.configure([f"127.0.0.1:{emptied.client_port}"])     # it finds nobody to ask
         emptied.start()
-        before = accepted = 0
 
-        def was_dialled_thrice():
-            nonlocal before, accepted
+        def callers():
+            """The kernel remembers closed connections for a minute."""
             rows = [line.split() for line in proc(emptied, "net/tcp").splitlines()[1:]]
-            now = {row[1] for row in rows if row[2].endswith(f":{emptied.peer_port:04X}")}
-            before, accepted = before or now, len(now - (before or now))
-            return accepted >= 3
-        wait_until(was_dialled_thrice, "the others dial it")
+            return {row[1] for row in rows if row[2].endswith(f":{emptied.peer_port:04X}")}
+        before = callers()
+        wait_until(lambda: len(callers() - before) >= 3, "the others dial it again")
         assert not [node.log() for node in cluster.nodes if "belongs to another node" in node.log()]
 
 
