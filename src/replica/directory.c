@@ -53,6 +53,13 @@ uint64_t directory_index(const struct directory *directory, uint64_t node)
         return item ? item->index : 0;
 }
 
+uint64_t directory_moved(const struct directory *directory, uint64_t node)
+{
+        const struct directory_item *item = find(directory, node);
+
+        return item ? item->moved : 0;
+}
+
 /* Who is still a member and loses its place announces itself again. */
 static struct directory_item *give_way(struct directory *directory)
 {
@@ -69,13 +76,16 @@ static struct directory_item *give_way(struct directory *directory)
         return oldest;
 }
 
-void directory_apply(struct directory *directory, uint64_t index, const struct directory_change *change)
+struct directory_item *directory_apply(struct directory *directory, uint64_t index, const struct directory_change *change)
 {
         struct directory_item *item = find(directory, change->node);
+        uint64_t moved = !item ? 0 : strcmp(item->change.address, change->address) == 0 ? item->moved : index;
 
         if (!item && directory->count < LIMIT_MEMBERS)
                 item = &directory->items[directory->count++];
         if (!item)
                 item = give_way(directory);
         *item = (struct directory_item){ .change = *change, .index = index, .dirty = true, .persisted = item->persisted };
+        item->moved = moved;
+        return item;
 }

@@ -20,6 +20,7 @@ struct directory_change {
 struct directory_item {
         struct directory_change change;
         uint64_t index;                              /* of the entry */
+        uint64_t moved;                              /* of the entry that last changed the address; 0: none did */
         bool dirty, persisted;                       /* PERSISTED: the database has a record of the node */
 };
 
@@ -37,5 +38,7 @@ bool directory_change_get(const void *body, size_t size, struct directory_change
 const struct directory_change *directory_find(const struct directory *directory, uint64_t node);
 /* The index of the entry that the change came with; 0: none known. */
 uint64_t directory_index(const struct directory *directory, uint64_t node);
-/* Applies a committed entry. When the directory is full the oldest address gives way. */
-void directory_apply(struct directory *directory, uint64_t index, const struct directory_change *change);
+/* The index of the entry that last gave the node another address; 0: none is known. */
+uint64_t directory_moved(const struct directory *directory, uint64_t node);
+/* Applies a committed entry. When the directory is full the oldest address gives way. Returns the item. */
+struct directory_item *directory_apply(struct directory *directory, uint64_t index, const struct directory_change *change);

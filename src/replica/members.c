@@ -18,7 +18,7 @@ void replica_propose_address(struct replica *replica, uint64_t node, const char 
         memcpy(change.address, address, strlen(address) + 1);
         directory_change_put(&body, &change);
         if (directory_change_get(body.data, body.size, &change))
-                directory_apply(&replica->heard, raft_propose(replica->raft, RAFT_ENTRY_ADDRESS, body.data, body.size), &change);
+                (void)directory_apply(&replica->heard, raft_propose(replica->raft, RAFT_ENTRY_ADDRESS, body.data, body.size), &change);
         bytes_done(&body);
 }
 
@@ -27,7 +27,7 @@ void replica_hear_address(struct replica *replica, const struct raft_entry *entr
         struct directory_change change;
 
         if (entry->kind == RAFT_ENTRY_ADDRESS && directory_change_get(entry->body, entry->size, &change))
-                directory_apply(&replica->heard, entry->index, &change);
+                (void)directory_apply(&replica->heard, entry->index, &change);
 }
 
 /* A snapshot may be newer than what was heard before it. */
@@ -60,6 +60,29 @@ bool replica_is_away(const struct replica *replica, uint64_t node)
         const struct directory_change *known = newest(replica, node);
 
         return known && known->away;
+}
+
+bool replica_is_left_behind(const struct replica *replica, uint64_t node)
+{
+        const struct raft_configuration *members = raft_configuration_at(replica->raft, replica->applied);
+        const struct directory *directory = &replica->directory;
+        uint64_t stopped = newest_index(replica, node), last_move = 0, last_stop = 0;
+
+        for (size_t i = 0; i < members->count; i++) {
+                uint64_t other = members->members[i].id;
+                uint64_t arrived = MAX(other, directory_moved(directory, other));    /* an id is an index, too */
+
+                if (other == node || members->members[i].guest)
+                        continue;
+                if (arrived > stopped)
+                        last_move = MAX(last_move, arrived);
+                else if (replica_is_away(replica, other))
+                        last_stop = MAX(last_stop, newest_index(replica, other));
+                else
+                        return false;
+        }
+        /* A member that has stopped after the last move may only restart. */
+        return last_move > last_stop;
 }
 
 /* Where this node is, which leads: nobody else tells the others. */

@@ -192,6 +192,8 @@ const struct directory *replica_directory(const struct replica *replica);
 const char *replica_address(const struct replica *replica, uint64_t node);
 /* It stopped cleanly, as far as the log says: with socket activation a connection would start it again. */
 bool replica_is_away(const struct replica *replica, uint64_t node);
+/* Of a member that is away: no member runs any more at an address that it knows, so it cannot find the others. */
+bool replica_is_left_behind(const struct replica *replica, uint64_t node);
 /* It said so to this process, and has not come back: it was not linked since, nor is its start in the log. */
 bool replica_said_bye(const struct replica *replica, uint64_t node);
 struct id128 replica_cluster(const struct replica *replica);

@@ -16,8 +16,9 @@
 /* Rows of the log are deleted only when there are at least this many. */
 #define TRIM_ROWS 128
 
-/* First byte of an address record. */
+/* First byte of an address record. From level 4 on, that of a node that has moved says when it did. */
 #define ADDRESS_FORMAT 1
+#define ADDRESS_FORMAT_MOVED 2
 
 /* The session that the change may end; a lease goes with what is given up. */
 static uint64_t session_of(const struct replica *replica, const struct lock_change *change)
@@ -58,6 +59,14 @@ void replica_follow_level(struct replica *replica, uint64_t index)
         lock_table_name_users(replica->table, raft_configuration_at(replica->raft, index)->level >= 2);
 }
 
+static void apply_address(struct replica *replica, uint64_t index, const struct directory_change *change)
+{
+        struct directory_item *item = directory_apply(&replica->directory, index, change);
+
+        if (raft_configuration_at(replica->raft, index)->level < 4)
+                item->moved = 0;             /* older programs cannot read such a record */
+}
+
 static void apply_entry(struct replica *replica, const struct raft_entry *entry)
 {
         struct lock_moment moment = { .index = entry->index, .cluster_ms = entry->cluster_ms, .wall_ms = entry->wall_ms };
@@ -79,7 +88,7 @@ static void apply_entry(struct replica *replica, const struct raft_entry *entry)
         case RAFT_ENTRY_ADDRESS:
                 valid = directory_change_get(entry->body, entry->size, &address);
                 if (valid)
-                        directory_apply(&replica->directory, entry->index, &address);
+                        apply_address(replica, entry->index, &address);
                 break;
         case RAFT_ENTRY_CLIENT:
         case RAFT_ENTRY_PREEMPT:
@@ -142,8 +151,10 @@ void replica_apply_committed(struct replica *replica)
 static void image_address(struct directory_item *item, struct lock_image *image, struct raft_record *record)
 {
         bytes_clear(&image->body);
-        bytes_put_u8(&image->body, ADDRESS_FORMAT);
+        bytes_put_u8(&image->body, item->moved != 0 ? ADDRESS_FORMAT_MOVED : ADDRESS_FORMAT);
         bytes_put_u64(&image->body, item->index);
+        if (item->moved != 0)
+                bytes_put_u64(&image->body, item->moved);
         directory_change_put(&image->body, &item->change);
         (void)snprintf(image->key, sizeof(image->key), "%" PRIu64, item->change.node);
         item->dirty = false;
@@ -307,19 +318,22 @@ static bool load_address(struct directory *directory, const struct raft_record *
 {
         struct bytes_reader reader = bytes_reader_of(record->body, record->body_size);
         uint8_t format = bytes_get_u8(&reader);
-        uint64_t index = bytes_get_u64(&reader);
+        uint64_t index = bytes_get_u64(&reader), moved = format == ADDRESS_FORMAT_MOVED ? bytes_get_u64(&reader) : 0;
         struct directory_change change;
+        struct directory_item *item;
         char key[24];
 
-        if (reader.bad || format != ADDRESS_FORMAT || !directory_change_get(reader.data, reader.left, &change))
+        if (reader.bad || format != (moved != 0 ? ADDRESS_FORMAT_MOVED : ADDRESS_FORMAT) || moved > index ||
+            !directory_change_get(reader.data, reader.left, &change))
                 return false;
         (void)snprintf(key, sizeof(key), "%" PRIu64, change.node);
         if (strcmp(key, record->key) != 0 || strcmp(change.address, record->label) != 0 || index != record->number ||
             directory->count == LIMIT_MEMBERS || directory_find(directory, change.node))
                 return false;
-        directory_apply(directory, index, &change);
-        directory->items[directory->count - 1].dirty = false;
-        directory->items[directory->count - 1].persisted = true;
+        item = directory_apply(directory, index, &change);
+        item->moved = moved;
+        item->dirty = false;
+        item->persisted = true;
         return true;
 }
 

@@ -36,6 +36,24 @@ def test_a_node_that_was_off_while_the_leader_moved_hears_of_it_from_a_follower(
 
 
 @takes_long
+def test_a_node_that_was_stopped_while_all_others_moved_is_found_also_after_their_restarts():
+    with Cluster(followers=3) as cluster:
+        *others, late = cluster.nodes
+        late.stop()
+        for node in others:
+            node.stop()
+            move(node, [other for other in others if other is not node])
+            wait_for_leader(node.start())
+            cluster.wait_until_equal()
+        for node in others:
+            moved = {(other.peer,) for other in others}
+            wait_until(lambda: moved <= set(node.sql("SELECT address FROM address")), "its base has the addresses")
+            node.kill()
+            wait_for_leader(node.start())
+        wait_for_leader(late.start())
+
+
+@takes_long
 def test_a_learner_that_finds_no_voter_asks_another_learner():
     with Many(3, voters=1) as cluster:
         stays, late = cluster.followers

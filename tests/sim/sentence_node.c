@@ -158,6 +158,18 @@ static bool rests(struct sim *sim, const struct words *words)
                replica_leader_age_ms(words->n->replica) > 3 * (int64_t)HEARTBEAT_MS;
 }
 
+static bool is_left_behind(struct sim *sim, const struct words *words)
+{
+        (void)sim;
+        return words->n->replica && replica_is_away(words->n->replica, words->m->disk.node) &&
+               replica_is_left_behind(words->n->replica, words->m->disk.node);
+}
+
+static bool is_left_alone(struct sim *sim, const struct words *words)
+{
+        return words->n->replica && replica_is_away(words->n->replica, words->m->disk.node) && !is_left_behind(sim, words);
+}
+
 static bool is_down(struct sim *sim, const struct words *words)
 {
         (void)sim;
@@ -360,6 +372,8 @@ const struct sentence sentences_node[] = {
         { "no term is above #", NOW, term_is_low },
         { "node N is not ready", NOW, is_not_ready },
         { "node N follows node M", UNTIL, follows },
+        { "node N dials the stopped node M", UNTIL, is_left_behind },
+        { "node N leaves the stopped node M alone", NOW, is_left_alone },
         { "node N has got no heartbeat for a while", UNTIL, rests },
         { "node N is down", UNTIL, is_down },
         { "node N has the log of node M", UNTIL, has_the_log_of },
