@@ -225,10 +225,11 @@ static void propose_grants(struct replica *replica, const struct lock_name *name
         }
 }
 
-/* Of the queues after that of this name, which moves on to the last that was looked at, or to none when that was all. */
-static void grant_after(struct replica *replica, struct lock_name *after)
+/* Looks at the queues after this name. The name moves on to the last one that was looked at, or to none at the end.
+ * True: it stopped because it has proposed enough for one turn. */
+static bool grant_after(struct replica *replica, struct lock_name *after)
 {
-        uint64_t last = raft_last(replica->raft) + END_PER_TURN;
+        uint64_t last = raft_last(replica->raft) + LIMIT_USER_AHEAD;
         struct lock_name name = *after;
         struct lock_waiter_view waiter;
         bool more = lock_table_next_held_up(replica->table, name.size > 0 ? &name : NULL, replica_cluster_ms(replica), &waiter);
@@ -238,9 +239,8 @@ static void grant_after(struct replica *replica, struct lock_name *after)
                 propose_grants(replica, &name, &waiter);
                 more = lock_table_next_held_up(replica->table, &name, replica_cluster_ms(replica), &waiter);
         }
-        if (more && raft_last(replica->raft) >= last)
-                replica->held_up_next = 0;
         *after = more ? name : (struct lock_name){ .size = 0 };
+        return more && raft_last(replica->raft) >= last;
 }
 
 /* Where there is room for more than an entry lets in, or was none for those who wait until a time passed, this says so. */
@@ -249,11 +249,10 @@ static void grant_held_up(struct replica *replica)
         struct lock_name first = { .size = 0 };
 
         if (replica->now >= replica->held_up_next) {
-                replica->held_up_next = replica->now + HELD_UP_MS;
                 /* The next look goes on from there: those before it may have to wait for longer than those behind it. */
-                grant_after(replica, &replica->held_up_after);
+                replica->held_up_next = replica->now + (grant_after(replica, &replica->held_up_after) ? 0 : HELD_UP_MS);
         } else if (lock_table_take_due(replica->table)) {
-                grant_after(replica, &first);
+                (void)grant_after(replica, &first);
         }
 }
 

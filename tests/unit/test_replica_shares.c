@@ -1,4 +1,5 @@
 /* replica: what one user may have of a leader. */
+#include <stdio.h>
 #include <string.h>
 
 #include "base/limits.h"
@@ -76,6 +77,38 @@ START_TEST(sessions_that_end_together_leave_room_for_a_request)
 }
 END_TEST
 
+START_TEST(lock_delays_that_end_together_leave_room_for_a_request)
+{
+        enum { LOCKS = 1000 };
+        const struct lock_table *table = replica_table(nodes[1].replica);
+        struct lock_request request = about_session(LOCK_CHANGE_OPEN, 2, 1, "lost");
+        uint64_t next = open_session(1, 1, 3, "next", 60000), before;
+        char name[32];
+
+        request.ttl_ms = request.delay_ms = 1000;
+        submit(1, 2, &request);
+        hold_many(granted(1, 2), "lost", 2, LOCKS);
+        for (unsigned i = 0; i < LOCKS; i++) {
+                (void)snprintf(name, sizeof(name), "lost/%u", i);
+                request = request_of(LOCK_CHANGE_PREEMPT, 3, i + 2, "next", name);
+                request.session = next;
+                request.wait = true;
+                submit(1, 3, &request);
+                nodes[1].answer_count = 0;
+        }
+        run(1500);
+        ck_assert_uint_eq(lock_table_lock_count(table), 0);
+        before = raft_last(replica_raft(nodes[1].replica));
+        hold_disks(1, 2, true);
+        run(1000);
+        ck_assert_uint_gt(raft_last(replica_raft(nodes[1].replica)), before);
+        ck_assert_uint_le(raft_last(replica_raft(nodes[1].replica)), before + 2 * LIMIT_USER_AHEAD);
+        hold_disks(1, 2, false);
+        run(100);
+        ck_assert_uint_eq(lock_table_lock_count(table), LOCKS);
+}
+END_TEST
+
 static Suite *suite(void)
 {
         Suite *s = suite_create("replica shares");
@@ -84,6 +117,7 @@ static Suite *suite(void)
         tcase_add_checked_fixture(c, replica_setup, replica_teardown);
         tcase_add_test(c, leader_keeps_a_limited_number_of_requests_of_one_user);
         tcase_add_test(c, sessions_that_end_together_leave_room_for_a_request);
+        tcase_add_test(c, lock_delays_that_end_together_leave_room_for_a_request);
         suite_add_tcase(s, c);
         return s;
 }
