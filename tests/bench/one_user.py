@@ -35,7 +35,7 @@ def measure(tool: list[str], client: wire.Connection, seconds: float) -> tuple[d
         name = f"other/{len(took['one request'])}"
         answer = client.preempt(name)
         between = time.monotonic()
-        run = subprocess.run([*tool, "-q", f"{name}/run", "--", "true"], capture_output=True, text=True)
+        run = subprocess.run([*tool, "-q", f"{name}/run", "--", "true"], capture_output=True, text=True, check=False)
         took["one request"].append(1000 * (between - begin))
         took["dlockctl run"].append(1000 * (time.monotonic() - between))
         failures += [repr(answer)] * (answer.outcome != wire.YES) + [run.stderr.strip()] * (run.returncode != 0)
@@ -62,8 +62,10 @@ def main() -> int:
     print(f"{'THE SAME USER' if os.geteuid() else 'ANOTHER USER':<13}  {'COUNT':>5}  {'MEDIAN':>9}  {'WORST':>9}")
     for what, times in took.items():
         print(f"{what:<13}  {len(times):>5}  {statistics.median(times):>6.1f} ms  {max(times):>6.1f} ms")
-    print(f"The nodes let {rate:.0f} of {options.rate} requests a second in. {len(failures)} commands failed.", *failures[:1])
-    print(f"The job {'LOST' if job.returncode else 'kept'} its lease of 5 s. The leader {'stayed' if terms == {term} else 'CHANGED'}.")
+    print(f"The flood could send {rate:.0f} of {options.rate} requests a second.")
+    print(f"{len(failures)} commands failed.", *failures[:1])
+    print(f"The job {'LOST' if job.returncode else 'kept'} its lease of 5 s.")
+    print(f"The leader {'stayed' if terms == {term} else 'CHANGED'}.")
     return 1 if failures or job.returncode or terms != {term} else 0
 
 

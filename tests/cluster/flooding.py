@@ -111,7 +111,7 @@ class Flood:
             self.sent.value += 1
 
     def ask(self, addresses, make, per_second, seconds):
-        sockets = [wire.Connection(addresses[at % len(addresses)], f"flood-{os.getpid()}-{at}").socket for at in range(64)]
+        sockets = [wire.Connection(addresses[at % len(addresses)], f"{os.getpid()}-{at}").socket for at in range(64)]
         unsent, begin = dict.fromkeys(sockets, b""), time.monotonic()
         while (elapsed := time.monotonic() - begin) < seconds:
             readable, writable, _ = select.select(sockets, sockets, [], 0.1)

@@ -16,6 +16,7 @@ from hosts import Hosts
 from kinds import needs_root, takes_long
 from nodes import STEADY, Cluster, ms, open_files, wait_until
 from test_hostile import fill_a_page, memory_mib
+from test_memory import is_sanitized
 
 SHARE = 1024
 REQUESTS = "dlock_requests_total"
@@ -198,7 +199,7 @@ def test_unread_answers_of_every_kind_take_little_memory():
             for each in many:
                 wait_until(lambda each=each: in_kernel(each) > 0, "each connection has an answer")
             taken_in_the_end(other)
-            assert memory_mib(node) - before < 64, requests[4]
+            assert is_sanitized(node) or memory_mib(node) - before < 64, requests[4]
             assert max(map(in_kernel, many)) <= 32768, "the kernel keeps little, too"
 
 
@@ -211,7 +212,7 @@ def test_unread_requests_stay_out_of_the_memory_of_the_node():
         before = memory_mib(node)
         ask_and_read_nothing(many, NEVER * 3000)
         taken_in_the_end(other)
-        assert memory_mib(node) - before < 20
+        assert is_sanitized(node) or memory_mib(node) - before < 20
 
 
 def begin_to_read(connection):
@@ -242,7 +243,7 @@ def test_all_users_together_have_one_limit_for_unread_answers_and_the_largest_sh
             many = stack.enter_context(crowd(node.address, 60, uid))
             ask_and_read_nothing(many, LIST)
             wait_until(lambda many=many: in_kernel(many[-1]) > 0, "the last one has its page")
-        assert memory_mib(node) - before < 80
+        assert is_sanitized(node) or memory_mib(node) - before < 80
         assert other.receive()[0] == wire.ROWS
 
 
