@@ -1,3 +1,5 @@
+/* Debian's inih cuts lines at 200 bytes, and a list of addresses or a comment may be longer. So this file finds
+ * comments, quotes and continued lists itself, and gives inih only short pieces that it cannot misread. */
 #include "config/reader.h"
 
 #include <errno.h>
