@@ -159,7 +159,7 @@ $(BUILD)/libdlock.so.0: $(call rooms,libdlock config wire base) src/libdlock/lib
 	@ln -sf libdlock.so.0 $(BUILD)/libdlock.so
 
 # The static library is one archive of its rooms; of config/ it takes what reads ini files.
-$(BUILD)/libdlock.a: $(libdlock_OBJECTS) $(wire_OBJECTS) $(base_OBJECTS) $(BUILD)/obj/config/reader.o
+$(BUILD)/libdlock.a: $(libdlock_OBJECTS) $(wire_OBJECTS) $(base_OBJECTS) $(BUILD)/obj/config/reader.o $(BUILD)/obj/config/table.o
 	@rm -f $@
 	$(call say,AR,$@)
 	$(Q)$(AR) rcs $@ $^

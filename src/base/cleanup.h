@@ -46,6 +46,9 @@ static inline void cleanup_fclose(FILE **file)
                 _taken;                              \
         })
 
+/* The value of a macro as a string literal. */
+#define TEXT_OF(value) TEXT_OF_(value)
+#define TEXT_OF_(value) #value
 #define ARRAY_SIZE(array) (sizeof(array) / sizeof((array)[0]))
 #define MIN(a, b)                       \
         ({                              \

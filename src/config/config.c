@@ -15,10 +15,10 @@ int config_load(const char *directory, enum config_role role, unsigned instance,
 
 static void print_section(const struct config_key *key, const char **last, FILE *file)
 {
-        if (*last && strcmp(*last, key->section) == 0)
+        if (*last && strcmp(*last, key->value.section) == 0)
                 return;
-        (void)fprintf(file, "%s[%s]\n", *last ? "\n" : "", key->section);
-        *last = key->section;
+        (void)fprintf(file, "%s[%s]\n", *last ? "\n" : "", key->value.section);
+        *last = key->value.section;
 }
 
 static_assert(CONFIG_JOIN_MAX * (LIMIT_ADDRESS_BYTES + 2) + 32 <= READER_TEXT_BYTES_MAX, "the longest list that is printed can be read back");
@@ -35,7 +35,7 @@ void config_print(const struct config *config, FILE *file)
                         continue;
                 print_section(key, &section, file);
                 config_key_format(key, config, text);
-                (void)fprintf(file, "%s = %s\n", key->name, text);
+                (void)fprintf(file, "%s = %s\n", key->value.name, text);
         }
 }
 
@@ -49,7 +49,7 @@ static const char *const defaults_title[] = {
 
 void config_print_defaults(enum config_role role, FILE *file)
 {
-        char accepted[256];
+        char accepted[VALUE_EXPECTED_BYTES];
         const char *section = NULL;
 
         (void)fprintf(file, "%s; See dlock.ini(5).\n\n", defaults_title[role]);
@@ -59,8 +59,8 @@ void config_print_defaults(enum config_role role, FILE *file)
                 if (!key->defaults[role])
                         continue;
                 print_section(key, &section, file);
-                key->kind->describe(key, accepted);
-                (void)fprintf(file, "; %s.\n; Accepted: %s.\n%s = %s\n", key->meaning, accepted, key->name, key->defaults[role]);
+                (void)fprintf(file, "; %s.\n; Accepted: %s.\n%s = %s\n", key->meaning,
+                              value_describe(&key->value, accepted), key->value.name, key->defaults[role]);
         }
 }
 
@@ -79,7 +79,7 @@ size_t config_needs_restart(const struct config *running, const struct config *l
                 config_key_format(key, loaded, after);
                 if (strcmp(before, after) == 0)
                         continue;
-                used += (size_t)snprintf(names + used, 256 - used, "%s%s", count == 0 ? "" : ", ", key->name);
+                used += (size_t)snprintf(names + used, 256 - used, "%s%s", count == 0 ? "" : ", ", key->value.name);
                 count++;
         }
         return count;

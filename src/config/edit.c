@@ -42,11 +42,11 @@ static bool take_value(void *user, unsigned line, const char *section, const cha
 
         if (place->line != 0 && place->next == 0)
                 place->next = line;
-        if (strcasecmp(section, place->key->section) != 0)
+        if (strcasecmp(section, place->key->value.section) != 0)
                 return true;
         if (place->first == 0)
                 place->first = line;
-        if (strcasecmp(name, place->key->name) == 0)
+        if (strcasecmp(name, place->key->value.name) == 0)
                 place->line = line;
         return true;
 }
@@ -85,12 +85,12 @@ static void put(struct file *file, const struct place *place, const char *value)
                 length = strcspn(line, "\r\n");
                 length += strncmp(line + length, "\r\n", 2) == 0 ? 2 : line[length] != 0;
                 if (number == at)
-                        (void)fprintf(out, "%s = %s\n", place->key->name, value);
+                        (void)fprintf(out, "%s = %s\n", place->key->value.name, value);
                 if (!is_old || !is_item(line))
                         (void)fwrite(line, 1, length, out);
         }
         if (at == 0)
-                (void)fprintf(out, "\n[%s]\n%s = %s\n", place->key->section, place->key->name, value);
+                (void)fprintf(out, "\n[%s]\n%s = %s\n", place->key->value.section, place->key->value.name, value);
         if (fclose(out) != 0)
                 abort();
         free(file->text);
@@ -103,9 +103,9 @@ static bool will_do(const struct file *file, const struct config_key *key, const
 {
         struct address wanted;
 
-        if (strcmp(key->name, "peers") == 0 && address_is_any(&file->config.peers))
+        if (strcmp(key->value.name, "peers") == 0 && address_is_any(&file->config.peers))
                 return address_parse(value, 0, &wanted) && wanted.port == file->config.peers.port;
-        return strcmp(key->name, "join") == 0;
+        return strcmp(key->value.name, "join") == 0;
 }
 
 static int set(struct file *file, const char *section, const char *name, const char *value, char error[512])

@@ -3,6 +3,7 @@
  * Reads no file and knows nothing of other keys' values. */
 #pragma once
 
+#include "base/value.h"
 #include "config/config.h"
 
 /* A value as text, with everything escaped and written out. */
@@ -12,26 +13,19 @@
 
 struct config_key;
 
-/* How one kind of value is read, written and described. */
+/* Reads and writes a value that base/value.h does not know. */
 struct config_kind {
-        /* False: wrong has the part of text that is wrong and, if that is not plain from describe, why: "PART: " or "PART: WHY; ". */
+        /* False: wrong has the part of text that is wrong and, if that is not plain from expected, why: "PART: " or "PART: WHY; ". */
         bool (*parse)(const struct config_key *key, const char *text, struct config *config, char wrong[CONFIG_WRONG_BYTES]);
+        /* NULL: value_format writes it. */
         void (*format)(const struct config_key *key, const struct config *config, char text[CONFIG_VALUE_BYTES]);
-        /* Writes the end of the sentence "expected ...", which names the values that parse accepts. */
-        void (*describe)(const struct config_key *key, char text[256]);
 };
 
 struct config_key {
-        const char *section;
-        const char *name;
+        struct value value;                  /* in struct config */
         const char *meaning;
         const char *defaults[2];             /* by enum config_role; NULL: that role has no such key */
-        const struct config_kind *kind;
-        size_t offset;                       /* in struct config */
-        size_t size;
-        uint64_t minimum;                    /* of a number, of a duration in ms */
-        uint64_t maximum;                    /* the same; the count of a list */
-        const char *const *words;            /* of a choice or a level, ending with NULL */
+        const struct config_kind *kind;      /* NULL: value.kind says all */
         uint16_t port;                       /* of an address that names none */
         bool numeric;                        /* an address to listen on */
         bool expands;                        /* %i and %% */
@@ -44,10 +38,6 @@ extern const size_t config_keys_count;
 
 /* Sections and keys are found in any letter case. NULL: the role has no such section, or key in it. */
 const struct config_key *config_key_find(enum config_role role, const char *section, const char *name);
-bool config_section_exists(enum config_role role, const char *section);
-/* "[a], [b]" of the role, and "a, b" of the keys of a section, as the end of the sentence "expected ...". */
-void config_sections_list(enum config_role role, char text[256]);
-void config_names_list(enum config_role role, const char *section, char text[256]);
 
 /* Expands and parses text into config, whose role and instance are set. False: problem says what is wrong and what is expected, and config is
  * as it was. */

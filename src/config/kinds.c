@@ -5,16 +5,14 @@
 #include <strings.h>
 
 #include "base/cleanup.h"
-#include "base/diag.h"
 #include "base/name.h"
 #include "config/reader.h"
 
 /* The member of struct config that a row of keys.c points to. The kind of the row must fit the type of the member. */
-#define MEMBER(type, config, key) ((type *)(void *)((char *)(config) + (key)->offset))
-#define CONST_MEMBER(type, config, key) ((const type *)(const void *)((const char *)(config) + (key)->offset))
+#define MEMBER(type, config, key) ((type *)(void *)((char *)(config) + (key)->value.offset))
+#define CONST_MEMBER(type, config, key) ((const type *)(const void *)((const char *)(config) + (key)->value.offset))
 
-/* Shows the wrong part of a value, and the reason if the accepted values do not make it clear. Returns false. */
-static bool refuse(char wrong[CONFIG_WRONG_BYTES], const char *part, const char *why)
+bool config_refuse(char wrong[CONFIG_WRONG_BYTES], const char *part, const char *why)
 {
         (void)snprintf(wrong, CONFIG_WRONG_BYTES, "%.120s%s: %s%s", part, strlen(part) > 120 ? "..." : "", why, *why ? "; " : "");
         return false;
@@ -25,27 +23,14 @@ static bool refuse(char wrong[CONFIG_WRONG_BYTES], const char *part, const char 
 static bool name_parse(const struct config_key *key, const char *text, struct config *config, char wrong[CONFIG_WRONG_BYTES])
 {
         if (!node_name_is_valid(text, strlen(text)))
-                return refuse(wrong, text, "");
-        (void)snprintf(MEMBER(char, config, key), key->size, "%s", text);
+                return config_refuse(wrong, text, "");
+        (void)snprintf(MEMBER(char, config, key), key->value.size, "%s", text);
         return true;
 }
 
-static void text_format(const struct config_key *key, const struct config *config, char text[CONFIG_VALUE_BYTES])
-{
-        (void)snprintf(text, CONFIG_VALUE_BYTES, "%s", CONST_MEMBER(char, config, key));
-}
-
-static void name_describe(_unused_ const struct config_key *key, char text[256])
-{
-        (void)snprintf(text, 256, "1 to %d letters, digits, '.', '_' and '-'", LIMIT_NODE_NAME_BYTES);
-}
-
-const struct config_kind config_kind_name = { name_parse, text_format, name_describe };
+const struct config_kind config_kind_name = { name_parse, NULL };
 
 /* --- directory ----------------------------------------------------------- */
-
-/* SQLite accepts file names of up to 512 bytes, and appends suffixes to that of the database. */
-#define DIRECTORY_BYTES_MAX 480
 
 /* The state directory that systemd passes, or else the one that it would create for this node. */
 static void directory_find(const struct config *config, char directory[sizeof(config->directory)])
@@ -70,20 +55,15 @@ static bool directory_parse(const struct config_key *key, const char *text, stru
                 directory = found;
                 text = "$STATE_DIRECTORY";
         }
-        if (directory[0] != '/' || strlen(directory) > DIRECTORY_BYTES_MAX)
-                return refuse(wrong, text, "");
+        if (directory[0] != '/' || strlen(directory) > CONFIG_DIRECTORY_BYTES_MAX)
+                return config_refuse(wrong, text, "");
         if (strstr(directory, " ;") || strstr(directory, " #"))
-                return refuse(wrong, text, "a space before ';' or '#' begins a comment");   /* config_print writes no quotes */
+                return config_refuse(wrong, text, "a space before ';' or '#' begins a comment");   /* config_print writes no quotes */
         (void)strcpy(MEMBER(char, config, key), directory);
         return true;
 }
 
-static void directory_describe(_unused_ const struct config_key *key, char text[256])
-{
-        (void)snprintf(text, 256, "auto, or an absolute path of up to %d bytes", DIRECTORY_BYTES_MAX);
-}
-
-const struct config_kind config_kind_directory = { directory_parse, text_format, directory_describe };
+const struct config_kind config_kind_directory = { directory_parse, NULL };
 
 /* --- addresses ----------------------------------------------------------- */
 
@@ -102,15 +82,15 @@ static bool address_take(const struct config_key *key, const char *text, struct 
         const char *why = ini_address(text, key->port, &address);
 
         if (why)
-                return refuse(wrong, text, why);
+                return config_refuse(wrong, text, why);
         if (!key->numeric && address.kind == ADDRESS_UNIX)
-                return refuse(wrong, text, "other hosts cannot reach a socket path");
+                return config_refuse(wrong, text, "other hosts cannot reach a socket path");
         if (!key->numeric && address_is_any(&address))
-                return refuse(wrong, text, "this is not the address of one host");
+                return config_refuse(wrong, text, "this is not the address of one host");
         if (key->numeric && !address_is_numeric(&address))
-                return refuse(wrong, text, "");
+                return config_refuse(wrong, text, "");
         if (address.kind == ADDRESS_UNIX && !path_is_plain(address.host))
-                return refuse(wrong, text, "a socket path here is ASCII without spaces, quotes, backslashes and commas");
+                return config_refuse(wrong, text, "a socket path here is ASCII without spaces, quotes, backslashes and commas");
         *ret_address = address;
         return true;
 }
@@ -132,13 +112,13 @@ static bool addresses_parse(const struct config_key *key, const char *text, stru
                         return false;
                 for (size_t i = 0; i < list.count; i++)
                         if (address_equal(&list.items[i], &address))
-                                return refuse(wrong, item, "this address is there twice");
-                if (list.count == key->maximum)
-                        return refuse(wrong, item, "this is one address too many");
+                                return config_refuse(wrong, item, "this address is there twice");
+                if (list.count == key->value.max)
+                        return config_refuse(wrong, item, "this is one address too many");
                 list.items[list.count++] = address;
         }
         if (!none && list.count == 0)
-                return refuse(wrong, text, "");
+                return config_refuse(wrong, text, "");
         *MEMBER(struct config_addresses, config, key) = list;
         return true;
 }
@@ -154,13 +134,7 @@ static void addresses_format(const struct config_key *key, const struct config *
                 used += (size_t)snprintf(text + used, CONFIG_VALUE_BYTES - used, "%s%s", i == 0 ? "" : ", ", address_format(&list->items[i], item));
 }
 
-static void addresses_describe(const struct config_key *key, char text[256])
-{
-        (void)snprintf(text, 256, "none, or up to %u %s, separated by commas", (unsigned)key->maximum,
-                       key->numeric ? "socket paths and numeric addresses" : "host names or addresses");
-}
-
-const struct config_kind config_kind_addresses = { addresses_parse, addresses_format, addresses_describe };
+const struct config_kind config_kind_addresses = { addresses_parse, addresses_format };
 
 static bool is_list(const char *text)
 {
@@ -172,11 +146,11 @@ static bool one_address_parse(const struct config_key *key, const char *text, st
         struct address address;
 
         if (is_list(text))
-                return refuse(wrong, text, "this key takes one address; 0.0.0.0 or [::] stands for all of this host");
+                return config_refuse(wrong, text, "this key takes one address; 0.0.0.0 or [::] stands for all of this host");
         if (!address_take(key, text, &address, wrong))
                 return false;
         if (address.kind == ADDRESS_UNIX)
-                return refuse(wrong, text, "other hosts cannot reach a socket path");
+                return config_refuse(wrong, text, "other hosts cannot reach a socket path");
         *MEMBER(struct address, config, key) = address;
         return true;
 }
@@ -186,12 +160,7 @@ static void one_address_format(const struct config_key *key, const struct config
         (void)address_format(CONST_MEMBER(struct address, config, key), text);
 }
 
-static void one_address_describe(const struct config_key *key, char text[256])
-{
-        (void)snprintf(text, 256, "a numeric address, such as 127.0.0.1:%u", (unsigned)key->port);
-}
-
-const struct config_kind config_kind_address = { one_address_parse, one_address_format, one_address_describe };
+const struct config_kind config_kind_address = { one_address_parse, one_address_format };
 
 static bool advertise_parse(const struct config_key *key, const char *text, struct config *config, char wrong[CONFIG_WRONG_BYTES])
 {
@@ -199,7 +168,7 @@ static bool advertise_parse(const struct config_key *key, const char *text, stru
         bool none = strcasecmp(text, "none") == 0;
 
         if (is_list(text))
-                return refuse(wrong, text, "this key takes one address");
+                return config_refuse(wrong, text, "this key takes one address");
         if (!none && !address_take(key, text, &address, wrong))
                 return false;
         config->has_advertise = !none;
@@ -215,146 +184,4 @@ static void advertise_format(_unused_ const struct config_key *key, const struct
                 (void)snprintf(text, CONFIG_VALUE_BYTES, "none");
 }
 
-static void advertise_describe(_unused_ const struct config_key *key, char text[256])
-{
-        (void)snprintf(text, 256, "none, or a host name or address");
-}
-
-const struct config_kind config_kind_advertise = { advertise_parse, advertise_format, advertise_describe };
-
-/* --- choices ------------------------------------------------------------- */
-
-static bool word_find(const struct config_key *key, const char *text, unsigned *ret_index)
-{
-        for (unsigned i = 0; key->words[i]; i++)
-                if (strcasecmp(key->words[i], text) == 0) {
-                        *ret_index = i;
-                        return true;
-                }
-        return false;
-}
-
-static void words_describe(const struct config_key *key, char text[256])
-{
-        size_t used = 0;
-
-        for (size_t i = 0; key->words[i]; i++)
-                used += (size_t)snprintf(text + used, 256 - used, "%s%s", i == 0 ? "" : key->words[i + 1] ? ", " : " or ", key->words[i]);
-}
-
-static bool flag_parse(const struct config_key *key, const char *text, struct config *config, char wrong[CONFIG_WRONG_BYTES])
-{
-        return parse_bool(text, MEMBER(bool, config, key)) || refuse(wrong, text, "");
-}
-
-static void flag_format(const struct config_key *key, const struct config *config, char text[CONFIG_VALUE_BYTES])
-{
-        (void)snprintf(text, CONFIG_VALUE_BYTES, "%s", *CONST_MEMBER(bool, config, key) ? "yes" : "no");
-}
-
-static void flag_describe(_unused_ const struct config_key *key, char text[256])
-{
-        (void)snprintf(text, 256, "yes or no");
-}
-
-const struct config_kind config_kind_flag = { flag_parse, flag_format, flag_describe };
-
-static bool choice_parse(const struct config_key *key, const char *text, struct config *config, char wrong[CONFIG_WRONG_BYTES])
-{
-        unsigned index;
-
-        if (!word_find(key, text, &index))
-                return refuse(wrong, text, "");
-        *MEMBER(bool, config, key) = index == 1;
-        return true;
-}
-
-static void choice_format(const struct config_key *key, const struct config *config, char text[CONFIG_VALUE_BYTES])
-{
-        (void)snprintf(text, CONFIG_VALUE_BYTES, "%s", key->words[*CONST_MEMBER(bool, config, key) ? 1 : 0]);
-}
-
-const struct config_kind config_kind_choice = { choice_parse, choice_format, words_describe };
-
-static bool level_parse(const struct config_key *key, const char *text, struct config *config, char wrong[CONFIG_WRONG_BYTES])
-{
-        unsigned index;
-
-        if (!word_find(key, text, &index))
-                return refuse(wrong, text, "");
-        *MEMBER(unsigned, config, key) = DIAG_ERROR + index;
-        return true;
-}
-
-static void level_format(const struct config_key *key, const struct config *config, char text[CONFIG_VALUE_BYTES])
-{
-        (void)snprintf(text, CONFIG_VALUE_BYTES, "%s", key->words[*CONST_MEMBER(unsigned, config, key) - DIAG_ERROR]);
-}
-
-const struct config_kind config_kind_level = { level_parse, level_format, words_describe };
-
-/* --- numbers ------------------------------------------------------------- */
-
-static void number_store(const struct config_key *key, uint64_t value, struct config *config)
-{
-        if (key->size == sizeof(uint64_t))
-                *MEMBER(uint64_t, config, key) = value;
-        else
-                *MEMBER(unsigned, config, key) = (unsigned)value;
-}
-
-static bool number_parse(const struct config_key *key, const char *text, struct config *config, char wrong[CONFIG_WRONG_BYTES])
-{
-        uint64_t value;
-
-        if (!parse_u64(text, &value) || value < key->minimum || value > key->maximum)
-                return refuse(wrong, text, "");
-        number_store(key, value, config);
-        return true;
-}
-
-static void number_format(const struct config_key *key, const struct config *config, char text[CONFIG_VALUE_BYTES])
-{
-        uint64_t value = key->size == sizeof(uint64_t) ? *CONST_MEMBER(uint64_t, config, key) : *CONST_MEMBER(unsigned, config, key);
-
-        (void)snprintf(text, CONFIG_VALUE_BYTES, "%llu", (unsigned long long)value);
-}
-
-static void number_describe(const struct config_key *key, char text[256])
-{
-        (void)snprintf(text, 256, "a number from %llu to %llu", (unsigned long long)key->minimum, (unsigned long long)key->maximum);
-}
-
-const struct config_kind config_kind_number = { number_parse, number_format, number_describe };
-
-static const char *duration_print(uint64_t ms, char text[32])
-{
-        bool seconds = ms > 0 && ms % 1000 == 0;
-
-        (void)snprintf(text, 32, "%llu%s", (unsigned long long)(seconds ? ms / 1000 : ms), seconds ? "s" : "ms");
-        return text;
-}
-
-static bool duration_parse(const struct config_key *key, const char *text, struct config *config, char wrong[CONFIG_WRONG_BYTES])
-{
-        uint64_t ms;
-
-        if (!parse_duration_ms(text, &ms) || ms < key->minimum || ms > key->maximum)
-                return refuse(wrong, text, "");
-        number_store(key, ms, config);
-        return true;
-}
-
-static void duration_format(const struct config_key *key, const struct config *config, char text[CONFIG_VALUE_BYTES])
-{
-        (void)duration_print(*CONST_MEMBER(uint64_t, config, key), text);
-}
-
-static void duration_describe(const struct config_key *key, char text[256])
-{
-        char minimum[32], maximum[32];
-
-        (void)snprintf(text, 256, "a duration from %s to %s", duration_print(key->minimum, minimum), duration_print(key->maximum, maximum));
-}
-
-const struct config_kind config_kind_duration = { duration_parse, duration_format, duration_describe };
+const struct config_kind config_kind_advertise = { advertise_parse, advertise_format };

@@ -180,7 +180,7 @@ static const struct config_setting *deciding(const struct config_settings *setti
 {
         const struct config_key *witness = config_key_find(config->role, "node", "witness");
         const struct config_setting *setting = &settings->items[key - config_keys], *other = witness ? &settings->items[witness - config_keys] : setting;
-        bool of_clients = strcmp(key->name, "clients") == 0;
+        bool of_clients = strcmp(key->value.name, "clients") == 0;
 
         if (!of_clients || other->line == 0)
                 return setting;
@@ -197,7 +197,7 @@ static void make_units(const char *directory, const struct config_settings *sett
                 char unit[128], number[16] = "";
                 static struct text text;
 
-                if (config->witness && strcmp(key->name, "clients") == 0)
+                if (config->witness && strcmp(key->value.name, "clients") == 0)
                         value = "none";
                 if (units[i].role != config->role || by->line == 0 || (instance_only && !is_of_instance(settings->paths[by->file])))
                         continue;

@@ -2,55 +2,27 @@
 
 #include <assert.h>
 #include <errno.h>
-#include <stdarg.h>
 #include <string.h>
 #include <sys/stat.h>
 
-#include "base/cleanup.h"
+#include "config/table.h"
 
 struct loader {
         struct config_settings *settings;
         struct config *config;
 };
 
-static bool _printf_(2, 3) problem_set(char problem[READER_ERROR_BYTES], const char *format, ...)
-{
-        va_list values;
-
-        va_start(values, format);
-        (void)vsnprintf(problem, READER_ERROR_BYTES, format, values);
-        va_end(values);
-        return false;
-}
-
 /* --- one file ------------------------------------------------------------ */
 
-static bool loader_section(void *user, const char *section, char problem[READER_ERROR_BYTES])
-{
-        const struct loader *loader = user;
-        char known[256];
-
-        if (config_section_exists(loader->config->role, section))
-                return true;
-        config_sections_list(loader->config->role, known);
-        return problem_set(problem, "unknown section [%.60s]: expected %s", section, known);
-}
-
-static bool loader_value(void *user, unsigned line, const char *section, const char *name, const char *value, char problem[READER_ERROR_BYTES])
+static bool loader_value(void *user, unsigned line, const struct value *known, const char *value, char problem[READER_ERROR_BYTES])
 {
         struct loader *loader = user;
-        const struct config_key *key = config_key_find(loader->config->role, section, name);
-        struct config_setting *setting;
+        const struct config_key *key = config_key_find(loader->config->role, known->section, known->name);
+        struct config_setting *setting = &loader->settings->items[key - config_keys];
         unsigned file = (unsigned)loader->settings->files;
-        char known[256];
 
-        if (!key) {
-                config_names_list(loader->config->role, section, known);
-                return problem_set(problem, "unknown key %.60s in [%s]: expected %s", name, section, known);
-        }
-        setting = &loader->settings->items[key - config_keys];
         if (setting->line > 0 && setting->file == file)
-                return problem_set(problem, "%s is set again after line %u: expected one value", key->name, setting->line);
+                return ini_refuse(problem, "%s is set again after line %u: expected one value", known->name, setting->line);
         if (!config_key_apply(key, value, loader->config, problem))
                 return false;
         *setting = (struct config_setting){ .file = file, .line = line };
@@ -60,12 +32,15 @@ static bool loader_value(void *user, unsigned line, const char *section, const c
 
 static int loader_read(struct loader *loader, FILE *file, const char *path, char error[512])
 {
-        const struct reader_target target = { loader_section, loader_value, loader };
+        struct value keys[CONFIG_KEYS_MAX + 1] = { 0 }, *next = keys;
         int r;
 
+        for (size_t i = 0; i < config_keys_count; i++)
+                if (config_keys[i].defaults[loader->config->role])
+                        *next++ = config_keys[i].value;
         assert(loader->settings->files < ARRAY_SIZE(loader->settings->paths));
         (void)snprintf(loader->settings->paths[loader->settings->files], CONFIG_PATH_BYTES, "%s", path);
-        r = ini_read(file, path, &target, error);
+        r = ini_read_table(file, path, (struct ini_table){ keys, ", ", loader_value, loader }, error);
         loader->settings->files++;
         return r;
 }
@@ -90,10 +65,10 @@ static int settings_refuse(const struct config_settings *settings, const void *f
         const struct config_setting *setting = NULL;
 
         for (size_t i = 0; i < config_keys_count; i++)
-                if ((const char *)config + config_keys[i].offset == first && settings->items[i].line > 0)
+                if ((const char *)config + config_keys[i].value.offset == first && settings->items[i].line > 0)
                         setting = &settings->items[i];
         for (size_t i = 0; i < config_keys_count && !setting; i++)
-                if ((const char *)config + config_keys[i].offset == second && settings->items[i].line > 0)
+                if ((const char *)config + config_keys[i].value.offset == second && settings->items[i].line > 0)
                         setting = &settings->items[i];
         if (setting)
                 (void)snprintf(error, 512, "%.300s:%u: %s", settings->paths[setting->file], setting->line, what);

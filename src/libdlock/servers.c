@@ -10,7 +10,7 @@
 
 #include "base/cleanup.h"
 #include "base/name.h"
-#include "config/reader.h"
+#include "config/table.h"
 
 static int _printf_(2, 3) refuse(char error[SERVERS_ERROR_BYTES], const char *format, ...)
 {
@@ -88,25 +88,11 @@ struct client_ini {
         bool given;
 };
 
-static bool take_section(void *user, const char *section, char problem[READER_ERROR_BYTES])
-{
-        (void)user;
-        if (strcasecmp(section, "client") == 0)
-                return true;
-        (void)snprintf(problem, READER_ERROR_BYTES, "unknown section [%.60s]: expected [client]", section);
-        return false;
-}
-
-static bool take_value(void *user, unsigned line, const char *section, const char *key, const char *value, char problem[READER_ERROR_BYTES])
+static bool take_value(void *user, _unused_ unsigned line, _unused_ const struct value *key, const char *value,
+                       char problem[READER_ERROR_BYTES])
 {
         struct client_ini *ini = user;
 
-        (void)line;
-        (void)section;
-        if (strcasecmp(key, "servers") != 0) {
-                (void)snprintf(problem, READER_ERROR_BYTES, "unknown key %.60s in [client]: expected servers", key);
-                return false;
-        }
         if (!ini->given)
                 ini->servers->wanted_count = 0;      /* instead of the default */
         ini->given = true;
@@ -115,6 +101,7 @@ static bool take_value(void *user, unsigned line, const char *section, const cha
 
 int servers_load(struct servers *servers, const char *path, char error[SERVERS_ERROR_BYTES])
 {
+        static const struct value keys[] = { { "servers", .section = "client" }, { 0 } };
         struct client_ini ini = { .servers = servers };
         int r;
         _cleanup_fclose_ FILE *file = ini_open(path, &r, error);
@@ -124,7 +111,7 @@ int servers_load(struct servers *servers, const char *path, char error[SERVERS_E
         r = servers_set(servers, "local", error);
         if (r < 0 || !file)
                 return r;
-        return ini_read(file, path, &(struct reader_target){ .section = take_section, .value = take_value, .user = &ini }, error);
+        return ini_read_table(file, path, (struct ini_table){ keys, " or ", take_value, &ini }, error);
 }
 
 /* --- the sockets that are there --- */

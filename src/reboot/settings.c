@@ -5,30 +5,10 @@
 #include <string.h>
 #include <strings.h>
 
-#include "base/cleanup.h"
-#include "base/parse.h"
-#include "config/reader.h"
+#include "config/table.h"
 #include "dlock.h"
 
 #define MINUTES_OF_DAY (24 * 60)
-
-static bool take_lock(struct settings *settings, const char *value)
-{
-        if (!*value || strlen(value) >= sizeof(settings->lock))
-                return false;
-        (void)snprintf(settings->lock, sizeof(settings->lock), "%s", value);
-        return true;
-}
-
-static bool take_hosts(struct settings *settings, const char *value)
-{
-        uint64_t hosts;
-
-        if (!parse_u64(value, &hosts) || hosts < 1 || hosts > DLOCK_SLOTS_MAX)
-                return false;
-        settings->hosts = (uint32_t)hosts;
-        return true;
-}
 
 /* Takes "HH:MM" off the text. */
 static bool take_minute(const char **text, unsigned *ret_minute)
@@ -42,8 +22,9 @@ static bool take_minute(const char **text, unsigned *ret_minute)
         return digits[3] < '6' && *ret_minute < MINUTES_OF_DAY;
 }
 
-static bool take_window(struct settings *settings, const char *value)
+static bool take_window(const char *value, void *target)
 {
+        struct settings *settings = target;
         unsigned begin, end;
 
         settings->has_window = strcasecmp(value, "any") != 0;
@@ -56,45 +37,22 @@ static bool take_window(struct settings *settings, const char *value)
         return true;
 }
 
-static bool take_patience(struct settings *settings, const char *value)
-{
-        return parse_duration_ms(value, &settings->patience_ms) && settings->patience_ms > 0;
-}
+#define IN(member) .section = "reboot", VALUE_IN(struct settings, member)
 
-static const struct {
-        const char *key;
-        bool (*take)(struct settings *settings, const char *value);
-        const char *expected;
-} keys[] = {
-        { "hosts", take_hosts, "a number from 1 to 4096" },
-        { "window", take_window, "a time of the day such as 02:00-05:00, or any" },
-        { "patience", take_patience, "a time such as 30min" },
-        { "lock", take_lock, "the name of a lock" },
+static const struct value keys[] = {
+        { "hosts", VALUE_NUMBER, IN(hosts), 1, DLOCK_SLOTS_MAX },
+        { "window", VALUE_OWN, IN(has_window), .expected = "a time of the day such as 02:00-05:00, or any", .parse = take_window },
+        { "patience", VALUE_DURATION, IN(patience_ms), 1, UINT64_MAX, "a time such as 30min" },
+        { "lock", VALUE_TEXT, IN(lock), 1, DLOCK_NAME_MAX, "the name of a lock" },
+        { 0 },
 };
 
-static bool take_section(void *user, const char *section, char problem[READER_ERROR_BYTES])
+static bool take_value(void *user, _unused_ unsigned line, const struct value *key, const char *text, char problem[READER_ERROR_BYTES])
 {
-        (void)user;
-        if (strcasecmp(section, "reboot") == 0)
-                return true;
-        (void)snprintf(problem, READER_ERROR_BYTES, "unknown section [%.60s]: expected [reboot]", section);
-        return false;
-}
+        char expected[VALUE_EXPECTED_BYTES];
 
-static bool take_value(void *user, unsigned line, const char *section, const char *key, const char *value, char problem[READER_ERROR_BYTES])
-{
-        (void)line;
-        (void)section;
-        for (size_t i = 0; i < ARRAY_SIZE(keys); i++) {
-                if (strcasecmp(key, keys[i].key) != 0)
-                        continue;
-                if (keys[i].take(user, value))
-                        return true;
-                (void)snprintf(problem, READER_ERROR_BYTES, "invalid %s \"%.60s\": expected %s", keys[i].key, value, keys[i].expected);
-                return false;
-        }
-        (void)snprintf(problem, READER_ERROR_BYTES, "unknown key %.60s in [reboot]: expected hosts, window, patience or lock", key);
-        return false;
+        return value_parse(key, text, user) ||
+               ini_refuse(problem, "invalid %s \"%.60s\": expected %s", key->name, text, value_describe(key, expected));
 }
 
 int reboot_settings_load(const char *path, struct settings *ret_settings, char error[SETTINGS_ERROR_BYTES])
@@ -105,7 +63,7 @@ int reboot_settings_load(const char *path, struct settings *ret_settings, char e
 
         if (!file && r != -ENOENT)
                 return r;
-        r = file ? ini_read(file, path, &(struct reader_target){ .section = take_section, .value = take_value, .user = &settings }, error) : 0;
+        r = file ? ini_read_table(file, path, (struct ini_table){ keys, " or ", take_value, &settings }, error) : 0;
         if (r == 0)
                 *ret_settings = settings;
         return r;

@@ -2,8 +2,7 @@
 
 #include <stdio.h>
 
-#define TEXT_OF(value) TEXT_OF_(value)
-#define TEXT_OF_(value) #value
+#include "base/cleanup.h"
 
 #define LOG_TABLE                                                                                                \
         "(idx INTEGER PRIMARY KEY CHECK (idx > 0), term INTEGER NOT NULL CHECK (term > 0), kind TEXT NOT NULL,"  \

@@ -79,8 +79,8 @@ struct holding *holding_new(struct server_request *request, const char *prefix)
         holding->request = request;
         holding->cluster = request->cluster;
         holding->uid = request->uid;
-        holding->lock = holding->locks.names[holding->locks.count++];
-        (void)snprintf(holding->lock, sizeof(holding->locks.names[0]), "%s%s", prefix, request->name);
+        holding->lock = holding->locks[holding->lock_count++];
+        (void)snprintf(holding->lock, sizeof(holding->locks[0]), "%s%s", prefix, request->name);
         request->gone = drop;
         request->context = holding;
         LIST_INSERT_HEAD(&holdings, holding, link);
@@ -138,8 +138,8 @@ static void on_undone(bool is_undone, void *context)
 
 static void list_names(const struct holding *holding, const char *names[DLOCK_LOCKS_MAX + 1])
 {
-        for (size_t i = 0; i <= holding->locks.count; i++)
-                names[i] = i < holding->locks.count ? holding->locks.names[i] : NULL;
+        for (size_t i = 0; i <= holding->lock_count; i++)
+                names[i] = i < holding->lock_count ? holding->locks[i] : NULL;
 }
 
 void holding_undo(struct holding *holding, uint64_t token)
@@ -176,7 +176,7 @@ void holding_acquire(struct holding *holding)
                 .operation = DLOCK_OP_PREEMPT, .lock = holding->lock, .ttl_ms = (uint32_t)holding->ttl_ms,
                 .wait_ms = holding->wait_ms, .lock_delay_ms = (uint32_t)holding->lock_delay_ms, .slots = holding->slots,
                 .note = *holding->note ? holding->note : NULL,
-                .further = names + 1, .further_count = holding->locks.count - 1,
+                .further = names + 1, .further_count = holding->lock_count - 1,
         };
 
         list_names(holding, names);

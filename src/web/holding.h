@@ -7,8 +7,8 @@
 
 #include <sys/queue.h>
 
-#include "web/body.h"
 #include "web/cluster.h"
+#include "web/server.h"
 #include "web/who.h"
 
 struct holding {
@@ -16,9 +16,9 @@ struct holding {
         struct server_request *request;      /* NULL: the client has left, or has its answer */
         struct cluster *cluster;
         struct cluster_call *call;           /* the open question */
-        struct body_names locks;             /* the lock of the path, and the locks that are wanted with it */
+        char locks[DLOCK_LOCKS_MAX][DLOCK_NAME_MAX + 2];     /* that of the path, which may be too long; then others */
         char *lock;                          /* the first of them */
-        size_t checked;                      /* a number of locks */
+        size_t lock_count, checked_count;
         uid_t uid;
         char client[DLOCK_CLIENT_MAX + 1], holder[WHO_HOLDER_MAX + 1], note[DLOCK_NOTE_MAX + 1];
         uint64_t ttl_ms, wait_ms, lock_delay_ms, token;

@@ -6,9 +6,11 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/cleanup.h"
 #include "base/clock.h"
 #include "base/parse.h"
 #include "dlockctl/json.h"
+#include "web/body.h"
 #include "web/holding.h"
 #include "web/limits.h"
 #include "web/routes.h"
@@ -21,11 +23,11 @@ static void answer_held(struct holding *holding, unsigned status, const struct d
         uint64_t now = clock_boottime_ms();
 
         json_object_object_add(object, "lock", json_object_new_string(holding->lock));
-        if (holding->locks.count > 1) {
+        if (holding->lock_count > 1) {
                 struct json_object *locks = json_object_new_array();
 
-                for (size_t i = 0; i < holding->locks.count; i++)
-                        (void)json_object_array_add(locks, json_object_new_string(holding->locks.names[i]));
+                for (size_t i = 0; i < holding->lock_count; i++)
+                        (void)json_object_array_add(locks, json_object_new_string(holding->locks[i]));
                 json_object_object_add(object, "locks", locks);
         }
         json_object_object_add(object, "owner", json_object_new_string(holding->client));
@@ -128,9 +130,9 @@ void holds_renew(struct server_request *request)
 {
         struct holding *holding;
         uint64_t token = 0;
-        const struct body_field fields[] = { { "token", BODY_NUMBER, &token, 1, LIMIT_TOKEN }, { 0 } };
+        static const struct value fields[] = { { "token", VALUE_NUMBER, .size = sizeof(token), 1, LIMIT_TOKEN }, { 0 } };
 
-        if (!body_read(request, fields))
+        if (!body_read(request, fields, &token))
                 return;
         if (token == 0) {
                 server_problem(request, 400, "bad-field", "The body must have the token of the lock.");
@@ -168,7 +170,7 @@ void holds_release(struct server_request *request)
 /* Asks who holds the next of its locks. */
 static void check_next(struct holding *holding, cluster_handler handler)
 {
-        const struct dlock_request question = { .operation = DLOCK_OP_CHECK, .lock = holding->locks.names[holding->checked++],
+        const struct dlock_request question = { .operation = DLOCK_OP_CHECK, .lock = holding->locks[holding->checked_count++],
                                                 .consistent = 1 };
 
         holding_ask(holding, holding->client, &question, handler);
@@ -180,7 +182,7 @@ static void on_suspect(const struct dlock_answer *answer, void *context)
         struct holding *holding = context;
         bool is_free = !answer->owner && answer->free_in_ms == 0;
 
-        if (is_free && answer->outcome == DLOCK_NO && holding->checked < holding->locks.count)
+        if (is_free && answer->outcome == DLOCK_NO && holding->checked_count < holding->lock_count)
                 check_next(holding, on_suspect);
         else if (is_free)
                 holding_refuse(holding, 409, "held", "Another client held one of the locks, or waits for it.");
@@ -194,9 +196,9 @@ static void on_decided(const struct dlock_answer *answer, void *context)
 
         if (answer->outcome == DLOCK_YES) {
                 answer_held(holding, 201, answer, answer->token);
-        } else if (answer->owner && holding->locks.count > 1) {
+        } else if (answer->owner && holding->lock_count > 1) {
                 holding->acquires = false;
-                holding->checked = 0;
+                holding->checked_count = 0;
                 check_next(holding, on_suspect);
         } else {
                 answer_taken(holding, answer, answer->reason);
@@ -213,9 +215,9 @@ static void on_checked(const struct dlock_answer *answer, void *context)
         holding->token = token;
         if (answer->outcome != DLOCK_YES && answer->outcome != DLOCK_NO)
                 holding_fail(holding, answer);
-        else if (holding->checked > 1 && token != before)
+        else if (holding->checked_count > 1 && token != before)
                 holding_refuse(holding, 409, "held", "This holder has some of these locks from another request. Release them first.");
-        else if (holding->checked < holding->locks.count)
+        else if (holding->checked_count < holding->lock_count)
                 check_next(holding, on_checked);
         else if (is_own)
                 find_hold(holding);
@@ -228,33 +230,61 @@ static void check(struct holding *holding)
         check_next(holding, on_checked);
 }
 
+static bool has_lock(const struct holding *holding, const char *name)
+{
+        for (size_t i = 0; i < holding->lock_count; i++)
+                if (strcmp(holding->locks[i], name) == 0)
+                        return true;
+        return false;
+}
+
 /* The same holder wants one of the locks again. */
 static bool is_same(const struct holding *a, const struct holding *b)
 {
         if (!*a->holder || strcmp(a->holder, b->holder) != 0)
                 return false;
-        for (size_t i = 0; i < a->locks.count; i++)
-                if (body_has_name(&b->locks, a->locks.names[i]))
+        for (size_t i = 0; i < a->lock_count; i++)
+                if (has_lock(b, a->locks[i]))
                         return true;
         return false;
 }
 
+static bool take_shared(const char *text, void *target)
+{
+        ((struct holding *)target)->slots = DLOCK_SHARED;
+        return strcmp(text, "shared") == 0;
+}
+
+static bool take_lock(const char *name, void *target)
+{
+        struct holding *holding = target;
+
+        if (holding->lock_count == DLOCK_LOCKS_MAX || !*name || strlen(name) > DLOCK_NAME_MAX || has_lock(holding, name))
+                return false;
+        (void)snprintf(holding->locks[holding->lock_count++], sizeof(holding->locks[0]), "%s", name);
+        return true;
+}
+
+#define IN(member) VALUE_IN(struct holding, member)
+
 void holds_acquire(struct server_request *request)
 {
-        struct holding *holding = holding_new(request, "");
-        const struct body_field fields[] = {
-                { "holder", BODY_TEXT, holding->holder, 0, WHO_HOLDER_MAX },
-                { "ttl_ms", BODY_NUMBER, &holding->ttl_ms, DLOCK_TTL_MIN, DLOCK_TTL_MAX },
-                { "wait_ms", BODY_NUMBER, &holding->wait_ms, 0, WEB_WAIT_MS_MAX },
-                { "lock_delay_ms", BODY_NUMBER, &holding->lock_delay_ms, 0, DLOCK_LOCK_DELAY_MAX },
-                { "slots", BODY_SLOTS, &holding->slots, 0, 0 },
-                { "also", BODY_NAMES, &holding->locks, 0, 0 },
-                { "note", BODY_TEXT, holding->note, 0, DLOCK_NOTE_MAX },
+        static const struct value fields[] = {
+                { "holder", VALUE_TEXT, IN(holder), 0, WHO_HOLDER_MAX },
+                { "ttl_ms", VALUE_NUMBER, IN(ttl_ms), DLOCK_TTL_MIN, DLOCK_TTL_MAX },
+                { "wait_ms", VALUE_NUMBER, IN(wait_ms), 0, WEB_WAIT_MS_MAX },
+                { "lock_delay_ms", VALUE_NUMBER, IN(lock_delay_ms), 0, DLOCK_LOCK_DELAY_MAX },
+                { "slots", VALUE_NUMBER, IN(slots), 1, DLOCK_SLOTS_MAX,
+                  "a number from 1 to " TEXT_OF(DLOCK_SLOTS_MAX) ", or \"shared\"", .parse = take_shared },
+                { "also", VALUE_LIST, .parse = take_lock,
+                  .expected = "a list of up to 7 other locks, each named once with 1 to 255 bytes" },
+                { "note", VALUE_TEXT, IN(note), 0, DLOCK_NOTE_MAX },
                 { 0 },
         };
+        struct holding *holding = holding_new(request, "");
 
         holding->ttl_ms = WEB_TTL_MS;
-        if (!body_read(request, fields)) {
+        if (!body_read(request, fields, holding)) {
                 holding_free(holding);
                 return;
         }
@@ -263,7 +293,7 @@ void holds_acquire(struct server_request *request)
         holding->is_same = is_same;
         if (*holding->holder && !who_is_holder(holding->holder))
                 holding_refuse(holding, 400, "bad-field", "holder must have up to 40 letters, digits, '.', '_' and '-'.");
-        else if (holding->locks.count > 1 && holding->slots > 1)
+        else if (holding->lock_count > 1 && holding->slots > 1)
                 holding_refuse(holding, 400, "bad-field", "slots is for a single lock: leave out slots or also.");
         else
                 holding_take_turn(holding, *holding->holder ? check : holding_acquire);

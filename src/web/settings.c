@@ -4,22 +4,9 @@
 #include <string.h>
 #include <strings.h>
 
-#include "base/cleanup.h"
-#include "base/name.h"
-#include "base/parse.h"
+#include "config/table.h"
 
 #define ITEM_BYTES 256
-
-/* Reads one value. False: problem has "what is wrong: expected ...". */
-typedef bool (*reads_value)(struct web_settings *settings, const char *value, char problem[READER_ERROR_BYTES]);
-
-static bool read_allow_remote(struct web_settings *settings, const char *value, char problem[READER_ERROR_BYTES])
-{
-        if (parse_bool(value, &settings->allow_remote))
-                return true;
-        (void)snprintf(problem, READER_ERROR_BYTES, "allow_remote = %.60s: expected yes or no", value);
-        return false;
-}
 
 static bool is_host_name(const char *text)
 {
@@ -54,62 +41,35 @@ static bool read_list(const char *value, char items[][ITEM_BYTES], size_t max, s
         return count > 0;
 }
 
-static bool read_hosts(struct web_settings *settings, const char *value, char problem[READER_ERROR_BYTES])
+static bool read_hosts(const char *text, void *target)
 {
-        if (read_list(value, settings->hosts, WEB_HOSTS_MAX, &settings->host_count, is_host_name))
-                return true;
-        (void)snprintf(problem, READER_ERROR_BYTES, "hosts = %.60s: expected none, or up to %d host names without ports, separated by commas", value, WEB_HOSTS_MAX);
-        return false;
+        struct web_settings *settings = target;
+
+        return read_list(text, settings->hosts, WEB_HOSTS_MAX, &settings->host_count, is_host_name);
 }
 
-static bool read_prefixes(struct web_settings *settings, const char *value, char problem[READER_ERROR_BYTES])
+static bool read_prefixes(const char *text, void *target)
 {
-        if (read_list(value, settings->prefixes, WEB_PREFIXES_MAX, &settings->prefix_count, is_prefix))
-                return true;
-        (void)snprintf(problem, READER_ERROR_BYTES, "locks = %.60s: expected none, or up to %d prefixes of lock names, separated by commas", value, WEB_PREFIXES_MAX);
-        return false;
+        struct web_settings *settings = target;
+
+        return read_list(text, settings->prefixes, WEB_PREFIXES_MAX, &settings->prefix_count, is_prefix);
 }
 
-static const struct {
-        const char *section, *key;
-        reads_value read;
-} keys[] = {
-        { "web", "allow_remote", read_allow_remote },
-        { "web", "hosts", read_hosts },
-        { "metrics", "locks", read_prefixes },
+#define UP_TO(count, items) .expected = "none, or up to " TEXT_OF(count) " " items ", separated by commas"
+
+static const struct value keys[] = {
+        { "allow_remote", VALUE_FLAG, VALUE_IN(struct web_settings, allow_remote), .section = "web" },
+        { "hosts", UP_TO(WEB_HOSTS_MAX, "host names without ports"), .parse = read_hosts, .section = "web" },
+        { "locks", UP_TO(WEB_PREFIXES_MAX, "prefixes of lock names"), .parse = read_prefixes, .section = "metrics" },
+        { 0 },
 };
 
-static const struct {
-        const char *name, *keys;
-} sections[] = { { "web", "allow_remote or hosts" }, { "metrics", "locks" } };
-
-/* Their number: there is no such section. */
-static size_t find_section(const char *name)
+static bool take_value(void *user, _unused_ unsigned line, const struct value *key, const char *text, char problem[READER_ERROR_BYTES])
 {
-        size_t i = 0;
+        char expected[VALUE_EXPECTED_BYTES];
 
-        while (i < ARRAY_SIZE(sections) && strcasecmp(name, sections[i].name) != 0)
-                i++;
-        return i;
-}
-
-static bool take_section(void *user, const char *section, char problem[READER_ERROR_BYTES])
-{
-        (void)user;
-        if (find_section(section) < ARRAY_SIZE(sections))
-                return true;
-        (void)snprintf(problem, READER_ERROR_BYTES, "unknown section [%.60s]: expected [web] or [metrics]", section);
-        return false;
-}
-
-static bool take_value(void *user, unsigned line, const char *section, const char *key, const char *value, char problem[READER_ERROR_BYTES])
-{
-        (void)line;
-        for (size_t i = 0; i < ARRAY_SIZE(keys); i++)
-                if (strcasecmp(section, keys[i].section) == 0 && strcasecmp(key, keys[i].key) == 0)
-                        return keys[i].read(user, value, problem);
-        (void)snprintf(problem, READER_ERROR_BYTES, "unknown key %.60s in [%.60s]: expected %s", key, section, sections[find_section(section)].keys);
-        return false;
+        return value_parse(key, text, user) ||
+               ini_refuse(problem, "%s = %.60s: expected %s", key->name, text, value_describe(key, expected));
 }
 
 int web_settings_load(struct web_settings *ret_settings, const char *path, bool is_required, char error[READER_ERROR_BYTES])
@@ -120,7 +80,7 @@ int web_settings_load(struct web_settings *ret_settings, const char *path, bool 
         *ret_settings = (struct web_settings){ 0 };
         if (!file)
                 return r == -ENOENT && !is_required ? 0 : r;
-        return ini_read(file, path, &(struct reader_target){ .section = take_section, .value = take_value, .user = ret_settings }, error);
+        return ini_read_table(file, path, (struct ini_table){ keys, " or ", take_value, ret_settings }, error);
 }
 
 static void print_list(FILE *file, const char *key, const char items[][ITEM_BYTES], size_t count)

@@ -23,7 +23,7 @@ static struct holding *begin(struct server_request *request, bool has_info)
 {
         struct holding *holding = holding_new(request, PREFIX);
 
-        server_append_query(request, holding->lock, sizeof(holding->locks.names[0]));
+        server_append_query(request, holding->lock, sizeof(holding->locks[0]));
         (void)who_holds(request->uid, HOLDER, holding->client);
         if (!has_info || lock_info_write(request->body, holding->note))
                 return holding;
