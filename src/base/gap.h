@@ -2,6 +2,11 @@
 #pragma once
 
 #define GAP_TEXT_BYTES 1024
+#define GAP_DANGER "until then, the loss of the leader can stop the cluster"
+/* The link may be on its way, or the other voter may be down. */
+#define GAP_UNKNOWN "not connected to all voters"
+/* A node tells of a gap after three seconds. */
+#define GAP_PATIENCE_MS 6000
 
 /* The addresses are those of the nodes, or "" if they are not known. Returns text. */
 const char *gap_describe(const char *one, const char *one_address, const char *other, const char *other_address,

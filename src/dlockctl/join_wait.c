@@ -2,8 +2,10 @@
 #include <poll.h>
 #include <string.h>
 
+#include "base/gap.h"
 #include "join.h"
 #include "lease.h"
+#include "members.h"
 #include "program.h"
 #include "waiting.h"
 
@@ -106,19 +108,41 @@ static int wait_with(struct join *join, struct dlock *dlock)
         }
 }
 
+/* A witness ends its status with "; " and what it knows of voters that it does not reach. */
+static int wait_for_witness(struct join *join)
+{
+        int code = wait_with(join, NULL);
+        const char *gap = NULL;
+        char status[512];
+
+        for (unsigned i = 0; code == EXIT_YES && join->votes && i < GAP_PATIENCE_MS / LOOK_MS; i++) {
+                join_read_status(join->unit, status, sizeof(status));
+                gap = strstr(status, "; ");
+                if (!gap || strcmp(gap + 2, GAP_UNKNOWN) != 0)
+                        break;
+                gap = NULL;
+                (void)poll(NULL, 0, LOOK_MS);
+        }
+        if (gap)
+                (void)tool_fail(0, "%s; " GAP_DANGER, gap + 2);
+        return code;
+}
+
 int join_wait(struct join *join)
 {
         struct dlock *dlock;
         int code;
 
         if (!join->socket[0])
-                return wait_with(join, NULL);
+                return wait_for_witness(join);
         code = tool_new_handle(join->tool, join->socket, &dlock);
         if (code)
                 return code;
         /* Root's clients on this host belong to this cluster from now on. */
         (void)dlock_forget_cluster(dlock);
         code = wait_with(join, dlock);
+        if (code == EXIT_YES && join->votes)
+                members_warn_of_gaps(dlock);
         (void)dlock_free(dlock);
         return code;
 }

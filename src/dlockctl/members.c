@@ -106,13 +106,11 @@ static bool misses_voter(const struct dlock_answer *members)
         return false;
 }
 
-/* A node tells of a missing link after three seconds. It never does if the other voter is down. */
-#define GAP_LOOKS 25
 #define GAP_LOOK_MS 200
 
 void members_warn_of_gaps(struct dlock *dlock)
 {
-        for (unsigned i = 0; i < GAP_LOOKS; i++) {
+        for (unsigned i = 0; i < GAP_PATIENCE_MS / GAP_LOOK_MS; i++) {
                 _cleanup_free_ char *links = NULL;
                 struct dlock_answer members;
                 char text[GAP_TEXT_BYTES];
@@ -121,7 +119,7 @@ void members_warn_of_gaps(struct dlock *dlock)
                 if (!members_ask(dlock, &members, &links))
                         return;
                 for (size_t at = 0; links_next_gap(&members, links, &at, text); warned = true)
-                        (void)tool_fail(0, "%s; until then, the loss of the leader can stop the cluster", text);
+                        (void)tool_fail(0, "%s; " GAP_DANGER, text);
                 if (warned || !links || !misses_voter(&members))
                         return;
                 (void)poll(NULL, 0, GAP_LOOK_MS);

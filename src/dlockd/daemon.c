@@ -15,6 +15,7 @@
 #include "dlockd/failure.h"
 #include "dlockd/journal.h"
 #include "dlockd/notify.h"
+#include "dlockd/origin.h"
 #include "replica/entry.h"
 
 /* The longest time between two ticks: deadlines are kept to this. */
@@ -54,6 +55,8 @@ static void tell_status(struct daemon *daemon)
 {
         const struct raft *raft = replica_raft(daemon->replica);
         uint64_t leader = raft_leader(raft), term = raft_term(raft), commit = raft_commit(raft);
+        char text[GAP_TEXT_BYTES];
+        const char *gap = daemon->config.witness ? journal_first_gap(daemon, text) : "";     /* no client can ask it */
         const char *follower = raft_configuration_votes(raft_configuration(raft), raft_id(raft)) ? "follower" : "learner";
 
         if (daemon_may_bootstrap(daemon))
@@ -65,7 +68,8 @@ static void tell_status(struct daemon *daemon)
         else if (raft_role(raft) == RAFT_LEADER && raft_has_quorum(raft))
                 notify_status("leader, term %" PRIu64 ", commit %" PRIu64, term, commit);
         else if (raft_role(raft) != RAFT_LEADER && leader != 0 && raft_has_quorum(raft))
-                notify_status("%s, term %" PRIu64 ", commit %" PRIu64 ", leader %s", follower, term, commit, daemon_node_name(daemon, leader));
+                notify_status("%s, term %" PRIu64 ", commit %" PRIu64 ", leader %s%s%s", follower, term, commit, daemon_node_name(daemon, leader),
+                              *gap ? "; " : "", gap);
         else
                 notify_status("%s, term %" PRIu64 ", commit %" PRIu64 ", no majority", raft_role(raft) == RAFT_LEADER ? "leader" : follower, term, commit);
 }
@@ -146,6 +150,7 @@ static void apply(struct daemon *daemon)
         replica_apply(daemon->replica);
         carry_out(daemon);
         journal_turn(daemon);
+        origin_turn(daemon);
         hold_clients(daemon);
         connection_flush(daemon->connections);
         peer_hub_flush(daemon->hub);
@@ -389,6 +394,7 @@ static int start(struct daemon *daemon, struct listen_sockets *clients, struct l
         daemon_load_hosts(daemon);
         metrics_start(daemon);
         journal_start(daemon);
+        origin_start(daemon);
         hold_clients(daemon);
         on_timer(daemon, 0);
         daemon->well_at = daemon->now + WELL_MS;

@@ -85,6 +85,7 @@ struct daemon {
         bool removed;                        /* so said a member, and no leader was heard since */
         bool witness_compared, key_compared, key_shared, recommended, stranded, leaderless;  /* so it was logged */
 
+        bool is_copy, is_set_back;           /* so was the database, as the journal knows (origin.c) */
         bool stopping, host_stops, may_leave, failed;
         uint64_t stop_by, status_next;
         struct {
@@ -96,7 +97,7 @@ struct daemon {
         uint64_t well_at;                            /* 0: it is */
         uint64_t named;                              /* changes up to here were named in the journal */
         struct raft_configuration *named_members;    /* as the journal has them; NULL: not yet */
-        uint64_t logged_term, logged_leader, logged_target;
+        uint64_t logged_term, logged_leader, logged_target, logged_gap_ms;
         struct id128 logged_guests[8];
         unsigned logged_guest_next;
         uint64_t journal_second;

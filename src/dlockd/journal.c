@@ -5,10 +5,13 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/cleanup.h"
 #include "base/diag.h"
+#include "base/gap.h"
 #include "base/message.h"
 #include "dlockd/daemon.h"
 #include "replica/entry.h"
+#include "replica/reach.h"
 
 /* Changes named per second; the log itself has them all. */
 #define JOURNAL_PER_SECOND 50
@@ -139,6 +142,50 @@ static void log_transfer(struct daemon *daemon)
         daemon->logged_target = target;
 }
 
+static const char *describe_gap(const struct daemon *daemon, const struct reach_gap *gap, char text[GAP_TEXT_BYTES])
+{
+        const char *one = replica_address(daemon->replica, gap->one), *other = replica_address(daemon->replica, gap->other);
+
+        return gap_describe(daemon_node_name(daemon, gap->one), one ? one : "",
+                            daemon_node_name(daemon, gap->other), other ? other : "", text);
+}
+
+const char *journal_first_gap(const struct daemon *daemon, char text[GAP_TEXT_BYTES])
+{
+        const struct raft *raft = replica_raft(daemon->replica);
+        const struct raft_configuration *configuration = raft_configuration(raft);
+        struct reach_gap gaps[REACH_GAPS];
+
+        if (reach_gaps(daemon->replica, gaps) > 0)
+                return describe_gap(daemon, &gaps[0], text);
+        for (size_t i = 0; i < configuration->count; i++) {
+                uint64_t node = configuration->members[i].id;
+
+                if (configuration->members[i].standing == RAFT_VOTER && node != raft_id(raft) && !raft_is_linked(raft, node))
+                        return GAP_UNKNOWN;
+        }
+        return "";
+}
+
+/* Each voter names each gap once. */
+static void log_gaps(struct daemon *daemon)
+{
+        const struct raft *raft = replica_raft(daemon->replica);
+        struct reach_gap gaps[REACH_GAPS];
+        size_t count = reach_gaps(daemon->replica, gaps);
+        uint64_t logged_ms = daemon->logged_gap_ms;
+        char text[GAP_TEXT_BYTES];
+
+        if (count == 0 || !raft_configuration_votes(raft_configuration(raft), raft_id(raft)))
+                return;
+        for (size_t i = 0; i < count; i++) {
+                if (gaps[i].from_ms > logged_ms)
+                        diag_explained(DIAG_WARNING, MESSAGE_VOTERS_APART, "%s; " GAP_DANGER,
+                                       describe_gap(daemon, &gaps[i], text));
+                daemon->logged_gap_ms = MAX(daemon->logged_gap_ms, gaps[i].from_ms);
+        }
+}
+
 void journal_start(struct daemon *daemon)
 {
         daemon->named = replica_applied(daemon->replica);
@@ -151,6 +198,7 @@ void journal_turn(struct daemon *daemon)
         log_members(daemon);
         log_transfer(daemon);
         log_leader(daemon);
+        log_gaps(daemon);
 }
 
 void journal_gap(const struct daemon *daemon, uint64_t now)

@@ -3,6 +3,8 @@
 
 #include <stdint.h>
 
+#include "base/gap.h"
+
 struct daemon;
 
 /* At the start: what the log has already is not named again. */
@@ -11,3 +13,5 @@ void journal_start(struct daemon *daemon);
 void journal_turn(struct daemon *daemon);
 /* Before a new look at the clock: a process that did not run has missed what the others did. */
 void journal_gap(const struct daemon *daemon, uint64_t now);
+/* Two voters that cannot reach each other, or GAP_UNKNOWN. "": this node is linked to all voters. */
+const char *journal_first_gap(const struct daemon *daemon, char text[GAP_TEXT_BYTES]);

@@ -25,7 +25,11 @@ static void on_raft(void *context, const struct raft_message *message)
 {
         struct daemon *daemon = context;
 
-        if (!replica_raft_message(daemon->replica, message))
+        if (raft_contradicts(replica_raft(daemon->replica), message) && replica_believes(daemon->replica, message->node))
+                daemon_fail(daemon, MESSAGE_SET_BACK,
+                            "the cluster has lost entries that this node has committed, so locks may have two holders: a voter "
+                            "was set back to a snapshot or an older copy; see \"A host was set back\" in dlock-operations(7)");
+        else if (!replica_raft_message(daemon->replica, message))
                 daemon_fail(daemon, MESSAGE_OUTDATED, "the leader sent data that this version does not support: upgrade dlock-server on this host");
         daemon_want_turn(daemon);
 }

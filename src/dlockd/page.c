@@ -9,11 +9,13 @@
 #include "base/clock.h"
 #include "dlockd/outcome.h"
 #include "replica/entry.h"
-#include "store/history.h"
+#include "replica/reach.h"
 #include "replica/users.h"
+#include "store/history.h"
 
 /* A number of 20 digits, "encrypted", a key and "guest". */
 #define LINK_LINE_BYTES (20 + 9 + DIGEST_TEXT_BYTES + 5 + 5 + 32)
+#define GAP_BYTES (1 + 20 + 1)
 
 const char *page_why_not(const struct daemon *daemon, bool consistent)
 {
@@ -346,17 +348,32 @@ static const char *version_of(const struct daemon *daemon, uint64_t node)
         return version ? version : "-";
 }
 
+/* The voters that run, but are not linked to this one: " 4,7". */
+static size_t write_gaps(char *text, uint64_t node, const struct reach_gap *gaps, size_t count)
+{
+        size_t size = 0;
+
+        for (size_t i = 0; i < count; i++)
+                if (gaps[i].one == node || gaps[i].other == node)
+                        size += (size_t)snprintf(text + size, GAP_BYTES, "%c%" PRIu64, size == 0 ? ' ' : ',',
+                                                 gaps[i].one == node ? gaps[i].other : gaps[i].one);
+        return size;
+}
+
 void page_write_links(const struct daemon *daemon, struct bytes *out, uint64_t tag)
 {
         const struct raft_configuration *configuration = raft_configuration(replica_raft(daemon->replica));
-        char text[LIMIT_MEMBERS * LINK_LINE_BYTES], key[DIGEST_TEXT_BYTES];
-        size_t size = 0;
+        char text[LIMIT_MEMBERS * LINK_LINE_BYTES + 2 * REACH_GAPS * GAP_BYTES], key[DIGEST_TEXT_BYTES];
+        struct reach_gap gaps[REACH_GAPS];
+        size_t size = 0, gap_count = reach_gaps(daemon->replica, gaps);
 
         for (size_t i = 0; i < configuration->count; i++) {
                 const struct raft_member *member = &configuration->members[i];
 
-                size += (size_t)snprintf(text + size, LINK_LINE_BYTES, "%" PRIu64 " %s %s %s %s\n", member->id, link_name(daemon, member->id),
+                size += (size_t)snprintf(text + size, LINK_LINE_BYTES, "%" PRIu64 " %s %s %s %s", member->id, link_name(daemon, member->id),
                                          digest_is_null(&member->key) ? "-" : digest_format(&member->key, key), member->guest ? "guest" : "-", version_of(daemon, member->id));
+                size += write_gaps(text + size, member->id, gaps, gap_count);
+                text[size++] = '\n';
         }
         page_write_text(daemon, out, tag, text, size);
 }

@@ -151,7 +151,7 @@ int place_make(const struct place *place, const struct passwd *user)
 static int keep_earlier_files(const char *directory)
 {
         static const char *const names[] = { "joined", "dlock.db", "dlock.db-wal", "dlock.db-shm", "dlock.db-journal",
-                                             "members", "hosts", "node.id", "node.key" };
+                                             "members", "hosts", "origin", "node.id", "node.key" };
         char kept[PATH_BYTES], from[PATH_BYTES], to[PATH_BYTES + 32];
 
         name_kept(directory, "/", kept);

@@ -198,10 +198,12 @@ void raft_election_tick(struct raft *raft)
                 become_pre_candidate(raft);
 }
 
-static bool log_is_up_to_date(const struct raft *raft, const struct raft_message *message)
+static bool log_is_up_to_date(struct raft *raft, const struct raft_message *message)
 {
         uint64_t last_term = raft_log_last_term(&raft->log);
 
+        if (!raft_may_elect(raft, message->log_term, message->index))
+                return false;                /* P10, P11 */
         return message->log_term > last_term || (message->log_term == last_term && message->index >= raft->log.last);
 }
 
@@ -228,6 +230,7 @@ void raft_vote_request(struct raft *raft, const struct raft_message *message)
 {
         uint64_t deadline = raft->role == RAFT_LEADER ? UINT64_MAX : raft->election_deadline;
 
+        raft_hear_candidate(raft, message);
         /* E7: a campaign that the leader itself asked for deposes nobody against its will. */
         if (message->transfer && !message->pre) {
                 raft->handed_term = MAX(raft->handed_term, message->term);
@@ -335,7 +338,7 @@ void raft_vote_reply(struct raft *raft, const struct raft_message *message)
                 if (raft->role != RAFT_PRE_CANDIDATE || message->term != raft->hard.term + 1)
                         return;
                 count_vote(raft, message->node, message->index);
-                if (is_majority(raft, raft->vote_count))
+                if (is_majority(raft, raft->vote_count) && raft_may_elect(raft, raft_log_last_term(&raft->log), raft->log.last))
                         become_candidate(raft, false);
                 return;
         }

@@ -213,6 +213,7 @@ void raft_append_request(struct raft *raft, const struct raft_message *message)
         raft->verified = MAX(raft->verified, verified);
         assert(raft->verified <= raft->log.last || raft->verified <= raft->commit);
         raft_commit_to(raft, MIN(message->commit, raft->verified));      /* C6; it never moves back */
+        raft_hear_commit(raft, message->commit);
         if (raft->commit >= raft->receiving.index)
                 raft_snapshot_give_up(raft);
 

@@ -3,6 +3,7 @@
 
 #include "base/bytes.h"
 #include "raft/log.h"
+#include "raft/promise.h"
 #include "raft/raft.h"
 
 /* How far a leader has brought one member. */
@@ -42,6 +43,14 @@ struct progress {
         bool caught_up;                      /* the last round took less than T */
         uint64_t learns_until_ms;            /* it was demoted on purpose: not promoted before (M5) */
         uint64_t unsteady_ms;                /* when it was last not linked, or not pipelined to */
+};
+
+/* What this process knows of the log of another voter (promise.c). */
+struct voter_memory {
+        uint64_t node;
+        struct raft_promise promise;         /* what it has acknowledged */
+        struct raft_promise log;             /* what it had when it asked for a vote */
+        bool has_asked;
 };
 
 /* A transaction on its way to the disk. */
@@ -93,6 +102,11 @@ struct raft {
 
         struct raft_configuration **configurations; /* the base's and later ones, by index (M2) */
         size_t configuration_count;
+
+        struct voter_memory memories[LIMIT_VOTERS];
+        struct raft_promise promised;        /* P10: more than this node's log had when it heard of it */
+        uint64_t promised_to;
+        bool doubts_log;                     /* P11 */
 
         /* candidates */
         uint64_t votes[LIMIT_MEMBERS];
@@ -204,6 +218,15 @@ struct progress *raft_progress_of(struct raft *raft, uint64_t node);
 void raft_progress_match_configuration(struct raft *raft);
 void raft_progress_probe(struct progress *progress, uint64_t next);
 void raft_progress_heard(struct raft *raft, struct progress *progress, uint64_t round);
+
+/* promise.c */
+/* Before a leader forgets how far the member is. */
+void raft_remember(struct raft *raft, const struct progress *progress);
+void raft_hear_candidate(struct raft *raft, const struct raft_message *message);
+/* The leader has committed up to this index. */
+void raft_hear_commit(struct raft *raft, uint64_t commit);
+/* A log that ends there has everything that this node may have lost. */
+bool raft_may_elect(struct raft *raft, uint64_t log_term, uint64_t index);
 
 /* snapshot.c */
 void raft_snapshot_flush(struct raft *raft, struct progress *progress);

@@ -82,6 +82,7 @@ void raft_become_leader(struct raft *raft)
         raft->role = RAFT_LEADER;
         raft->leader = raft->id;
         raft->heard_leader = true;
+        raft->doubts_log = false;
         raft->round = raft->round_confirmed = 0;
         raft->cluster_origin_ms = MAX(raft_log_last_cluster_ms(&raft->log), raft->heard_cluster_ms);
         raft->leader_since_ms = raft->now;
@@ -94,8 +95,10 @@ void raft_become_leader(struct raft *raft)
 
 void raft_leader_drop(struct raft *raft)
 {
-        for (size_t i = 0; i < raft->progress_count; i++)
+        for (size_t i = 0; i < raft->progress_count; i++) {
+                raft_remember(raft, raft->progress[i]);
                 (void)progress_free(raft->progress[i]);
+        }
         raft->progress_count = 0;
         raft->holds = false;
         raft_transfer_drop(raft);
@@ -214,6 +217,7 @@ void raft_leader_link(struct raft *raft, uint64_t node, bool up)
 
         if (!progress)
                 return;
+        raft_remember(raft, progress);
         progress->link_up = up;
         if (up)
                 progress->match = 0;         /* C2: its database may be an older copy */

@@ -5,6 +5,7 @@
 #include "lock/flight.h"
 #include "replica/entry.h"
 #include "replica/question.h"
+#include "replica/reach.h"
 
 /* How often a member says again what the leader must hear. */
 #define REPLICA_REPEAT_MS 500
@@ -69,6 +70,12 @@ struct replica {
         bool leader_linked;
         struct member_process processes[LIMIT_MEMBERS];
         uint64_t heard_commit;               /* the highest index that a leader has called committed */
+        struct reach reach;
+        struct {
+                struct bytes body;           /* as the database has it */
+                char cluster[ID128_TEXT_BYTES];
+                bool is_due;                 /* it is written at once */
+        } promises;
         bool settled;                        /* has applied an entry of a leader's term since the start */
 
         struct origin_tree by_origin;
@@ -252,3 +259,12 @@ bool replica_write_born(struct replica *replica, struct raft_record *ret_record)
 
 /* process.c: the last link to the member has ended. */
 void replica_process_gone(struct replica *replica, uint64_t node);
+
+/* promises.c */
+/* The link to a member is new, or has ended. */
+void replica_remind(struct replica *replica, uint64_t node);
+/* Like the record of clock.c, it is no part of the replicated state. */
+bool replica_is_promises(const struct raft_record *record);
+void replica_load_promises(struct replica *replica, const struct raft_record *record);
+/* False: the database has it already. */
+bool replica_write_promises(struct replica *replica, struct raft_record *ret_record);

@@ -247,6 +247,14 @@ static void code_message(struct codec codec, struct node_message *message)
         case NODE_MEMBERS:
                 code_members(codec, false, message);
                 return;
+        case NODE_REACH:
+                for (size_t i = 0; i < LIMIT_VOTERS; i++)
+                        codec_u64(codec, &message->linked[i]);
+                return;
+        case NODE_PROMISED:
+                codec_u64(codec, &message->promise.log_term);
+                codec_u64(codec, &message->promise.index);
+                return;
         }
         assert(codec.in);
         codec_check(codec, false);           /* no such kind */

@@ -13,6 +13,7 @@
 #include "base/voucher.h"
 #include "lock/decide.h"
 #include "raft/configuration.h"
+#include "raft/promise.h"
 
 /* Numbers are on the wire: never reused. */
 enum node_message_kind {
@@ -32,6 +33,9 @@ enum node_message_kind {
         NODE_ENTER_REPLY = 13,
         NODE_KEY = 14,                       /* a member to the leader, while its key is not in the configuration */
         NODE_MEMBERS = 15,                   /* a member to another, when a link is up: the newest committed configuration */
+        /* from level 4 on */
+        NODE_REACH = 16,                     /* a voter to all members: to which voters it is linked */
+        NODE_PROMISED = 17,                  /* to a member that links again: what the sender remembers of it (P10) */
 };
 
 enum join_outcome {
@@ -131,6 +135,8 @@ struct node_message {
         struct digest key;                   /* ENTER, KEY: own; ENTER_REPLY ELSEWHERE: the leader's, WELCOME: the new member's, null for a guest */
         struct voucher voucher;              /* ENTER_REPLY, WELCOME: the leader's for that key; ENTER, with host: a former node's */
         char used_by[LIMIT_NODE_NAME_BYTES + 1];     /* ENTER_REPLY, USED */
+        uint64_t linked[LIMIT_VOTERS];       /* REACH: ids, or 0 */
+        struct raft_promise promise;         /* PROMISED */
         uint64_t configuration_index;        /* MEMBERS, ENTER_REPLY WELCOME */
         const uint8_t *configuration;        /* the same: the body; read: a part of the message */
         size_t configuration_size;

@@ -118,6 +118,7 @@ struct replica *replica_free(struct replica *replica)
         bytes_done(&replica->change_body);
         bytes_done(&replica->join_configuration);
         bytes_done(&replica->heard_body);
+        bytes_done(&replica->promises.body);
         free(replica->heard_members);
         lock_flight_free(replica->flight);
         lock_table_free(replica->table);
@@ -209,6 +210,7 @@ void replica_tick(struct replica *replica, uint64_t now, uint64_t wall)
         questions_sweep(replica);
         replica_members_tick(replica);
         replica_tell_key(replica);
+        reach_tick(replica);
         replica_keep_time(replica);
 }
 
@@ -289,6 +291,12 @@ void replica_node_message(struct replica *replica, uint64_t node, const struct n
         case NODE_MEMBERS:
                 (void)replica_hear_members(replica, message->configuration_index, message->configuration, message->configuration_size);
                 return;
+        case NODE_REACH:
+                reach_message(replica, node, message);
+                return;
+        case NODE_PROMISED:
+                raft_recall(replica->raft, node, &message->promise);
+                return;
         case NODE_JOIN:
         case NODE_JOIN_REPLY:
         case NODE_ENTER:
@@ -303,6 +311,8 @@ void replica_link(struct replica *replica, uint64_t node, unsigned level, bool u
                 raft_node_level(replica->raft, node, level);
         raft_link(replica->raft, node, up);
         replica_count_guest(replica, node, 0);
+        reach_link(replica, node);
+        replica_remind(replica, node);
         if (up) {
                 replica_forget_bye(replica, node);
                 replica_tell_members(replica, node);
@@ -318,6 +328,7 @@ void replica_link(struct replica *replica, uint64_t node, unsigned level, bool u
 
 void replica_lost_messages(struct replica *replica, uint64_t node)
 {
+        reach_link(replica, node);
         if (node == replica->leader)
                 questions_leader_changed(replica, false);
 }

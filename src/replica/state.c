@@ -210,7 +210,7 @@ static size_t take_images(struct replica *replica)
 {
         size_t count = 0;
 
-        reserve_images(replica, lock_table_dirty_count(replica->table) + replica->directory.gone_count + replica->directory.count + 1);
+        reserve_images(replica, lock_table_dirty_count(replica->table) + replica->directory.gone_count + replica->directory.count + 2);
         for (size_t i = 0; i < replica->directory.gone_count; i++, count++)
                 image_gone_address(replica->directory.gone[i], &replica->images[count], &replica->records[count]);
         replica->directory.gone_count = 0;
@@ -220,6 +220,7 @@ static size_t take_images(struct replica *replica)
                         count++;
                 }
         count += replica_write_born(replica, &replica->records[count]);
+        count += replica_write_promises(replica, &replica->records[count]);
         while (count < replica->image_capacity && lock_table_take_image(replica->table, &replica->images[count])) {
                 image_record(&replica->images[count], &replica->records[count]);
                 count++;
@@ -302,8 +303,9 @@ uint64_t replica_apply_log(struct replica *replica, int64_t quiet_ms)
 void replica_flush_base(struct replica *replica)
 {
         bool busy = is_busy(replica);
+        bool is_due = replica->applied != replica->base_index && (busy || replica->now - replica->last_flush_ms >= FLUSH_MS);
 
-        if (replica->applied == replica->base_index || (!busy && replica->now - replica->last_flush_ms < FLUSH_MS) || raft_is_receiving_snapshot(replica->raft))
+        if ((!is_due && !replica->promises.is_due) || raft_is_receiving_snapshot(replica->raft))
                 return;
         replica->last_flush_ms = replica->now;
         take_base(replica);
@@ -359,9 +361,12 @@ static bool load_record(struct lock_table *table, struct directory *directory, c
 
 bool replica_load_record(struct replica *replica, const struct raft_record *record)
 {
-        if (!replica_is_born(record))
+        if (replica_is_born(record))
+                replica_load_born(replica, record);
+        else if (replica_is_promises(record))
+                replica_load_promises(replica, record);
+        else
                 return load_record(replica->table, &replica->directory, record);
-        replica_load_born(replica, record);
         return true;
 }
 
@@ -384,7 +389,8 @@ bool replica_staged_record(struct replica *replica, const struct raft_record *re
 {
         if (!replica->staged_table)
                 return false;
-        return replica_is_born(record) || load_record(replica->staged_table, &replica->staged_directory, record);
+        return replica_is_born(record) || replica_is_promises(record) ||
+               load_record(replica->staged_table, &replica->staged_directory, record);
 }
 
 bool replica_staged_finish(struct replica *replica)
@@ -425,5 +431,6 @@ void replica_staged(struct replica *replica)
         replica->applied_cluster_ms = raft_base_cluster_ms(replica->raft);
         replica->log_first = replica->base_index + 1;
         replica->age.written_ms = 0;         /* the database has what the sender's had */
+        bytes_clear(&replica->promises.body);
         replica_look_at_awaits(replica, 0, UINT64_MAX, false);
 }

@@ -1,7 +1,14 @@
 """What operators are told about how many nodes may fail."""
 import json
+import socket
+import threading
 
-from nodes import STEADY, Cluster
+from hosts import Hosts
+from kinds import needs_root, takes_long
+from machines import Machines
+from network import CUT, address
+from nodes import STEADY, Cluster, wait_until
+from test_own_node import keep_status
 from test_tool import tool
 
 
@@ -28,3 +35,49 @@ def test_remove_tells_before_and_after_what_may_still_fail():
         out, error = remove("follower-2")
         assert "warning: without follower-2, 2 of 2 voters are connected, and none may fail" in error, error
         assert out.startswith("follower-2 is removed") and "Now 2 of 2 voters are connected, and none may fail" in out, out
+
+
+@needs_root
+def test_voters_that_cannot_reach_each_other_are_named():
+    with Hosts(followers=0, spare=2) as cluster:
+        def status(node, *options):
+            return tool(cluster, *options, "status", server=node.address)[1]
+        cluster.network.begin("firewall", cluster.network.between([2], [3]), loss=CUT)
+        for _ in range(2):
+            cluster.grow()
+        cluster.wait_for_voters(3)
+        words = f"follower-1 and follower-2 cannot reach each other: open TCP port 7402 on {address(2)} and port 7402 on {address(3)}"
+        for node in cluster.nodes:
+            wait_until(lambda: words in status(node) and words in node.log(), lambda: status(node) + node.log())
+        assert "may fail" not in status(cluster.leader) and cluster.leader.log().count(words) == 1
+        state = json.loads(status(cluster.leader, "--json"))
+        assert (state["may_fail"], state["voters_connected"], state["warnings"]) == (0, 3, [words]), state
+        cluster.network.end("firewall")
+        wait_until(lambda: "1 more may fail" in status(cluster.leader), lambda: status(cluster.leader))
+        assert "warning" not in status(cluster.leader)
+
+
+def join_behind_firewall(*options):
+    with Machines(3) as (first, second, third), socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as listener:
+        listener.bind(str(third.run_directory / "notify"))
+        keeper = threading.Thread(target=keep_status, args=(third, listener), daemon=True)
+        keeper.start()
+        network = first.site.network
+        network.begin("firewall", network.between([2], [3]), loss=CUT)
+        first.lead()
+        assert "reach" not in second.tool(*first.invite()).stderr
+        said = third.tool(*first.invite(*options)).stderr
+        listener.shutdown(socket.SHUT_RD)
+        keeper.join()
+        assert f"cannot reach each other: open TCP port 7402 on {address(2)} and port 7402 on {address(3)}" in said, said
+
+
+@needs_root
+def test_join_names_a_voter_that_the_new_one_cannot_reach():
+    join_behind_firewall()
+
+
+@needs_root
+@takes_long
+def test_join_names_a_voter_that_a_new_witness_cannot_reach():
+    join_behind_firewall("--witness")

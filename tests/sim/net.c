@@ -287,6 +287,8 @@ static void take(struct sim *sim, struct sim_node *node, const struct sim_event 
                 sim_fail(sim, "node %u got a malformed message", node->number + 1);
         switch (message->kind) {
         case MESSAGE_RAFT:
+                if (raft_contradicts(replica_raft(node->replica), &message->raft))
+                        sim_fail(sim, "node %u has committed an entry that its leader lacks", node->number + 1);
                 if (id_of(node) == message->to_id && (message->epoch == link->epoch || message->held || sim_chance(sim, 50)))
                         if (!replica_raft_message(node->replica, &message->raft))
                                 sim_fail(sim, "node %u does not understand an entry", node->number + 1);

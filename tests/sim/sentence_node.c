@@ -96,6 +96,40 @@ static bool runs_on_a_copy(struct sim *sim, const struct words *words)
         return true;
 }
 
+/* It stays down, and at its address. */
+static bool gets_disk_of(struct sim *sim, const struct words *words)
+{
+        (void)sim;
+        if (words->n->replica)
+                return false;
+        disk_take_copy(words->n, words->m);
+        words->n->moved = false;
+        return true;
+}
+
+static bool starts_on_a_copy(struct sim *sim, const struct words *words)
+{
+        if (words->n->replica)
+                return false;
+        node_start(sim, words->n);
+        raft_doubt_log(raft_of(words->n));
+        return true;
+}
+
+static bool trusts_its_log(struct sim *sim, const struct words *words)
+{
+        (void)sim;
+        return words->n->replica && !raft_doubts_log(raft_of(words->n));
+}
+
+static bool knows_of_set_back(struct sim *sim, const struct words *words)
+{
+        struct raft_promise promise;
+
+        (void)sim;
+        return words->n->replica && raft_set_back(raft_of(words->n), &promise) != 0;
+}
+
 static bool moves(struct sim *sim, const struct words *words)
 {
         (void)sim;
@@ -362,6 +396,10 @@ const struct sentence sentences_node[] = {
         { "node N times out", DO, time_out },
         { "node N loses its disk", DO, be_emptied },
         { "node N runs on a copy of the disk of node M", DO, runs_on_a_copy },
+        { "node N gets the disk of node M", DO, gets_disk_of },
+        { "node N starts and sees that its disk is a copy", DO, starts_on_a_copy },
+        { "node N trusts its log", UNTIL, trusts_its_log },
+        { "node N knows that it was set back", UNTIL, knows_of_set_back },
         { "node N moves", DO, moves },
         { "node N listens on loopback", DO, listen_on_loopback },
         { "node N listens for other hosts", DO, listen_for_hosts },

@@ -1,0 +1,39 @@
+/* reach.h - voters that run, but are not linked to each other.
+ *
+ * The cluster works while its leader reaches them, and so nothing else shows that they could not elect a new one.
+ * Each voter tells all members to which voters it is linked. No decision depends on this. */
+#pragma once
+
+#include <stddef.h>
+#include <stdint.h>
+
+#include "base/limits.h"
+
+#define REACH_GAPS (LIMIT_VOTERS * (LIMIT_VOTERS - 1) / 2)
+
+struct replica;
+struct node_message;
+
+struct reach_gap {
+        uint64_t one, other;
+        uint64_t from_ms;                    /* it counts from then on: before, the link may be on its way */
+};
+
+struct reach {
+        struct reach_report {
+                uint64_t node;               /* 0: none */
+                uint64_t linked[LIMIT_VOTERS];       /* 0: none */
+        } own, others[2 * LIMIT_VOTERS];
+        uint64_t configuration_index;
+        struct reach_gap gaps[REACH_GAPS];
+        size_t gap_count;
+};
+
+/* The gaps that count now. Returns their number. */
+size_t reach_gaps(const struct replica *replica, struct reach_gap ret_gaps[REACH_GAPS]);
+
+/* --- for replica.c --- */
+void reach_tick(struct replica *replica);
+/* The link to this node is new, has ended, or has lost messages. */
+void reach_link(struct replica *replica, uint64_t node);
+void reach_message(struct replica *replica, uint64_t node, const struct node_message *message);

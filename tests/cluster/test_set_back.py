@@ -1,0 +1,73 @@
+"""A voter comes back with an older database."""
+import shutil
+
+from nodes import Cluster, wait_until
+from test_tool import tool
+
+
+def wait_for_words(node, words):
+    wait_until(lambda: words in node.log(), lambda: f"{node.name} says {words!r}\n{node.log()[-2000:]}")
+
+
+def lose_grant(cluster, as_snapshot):
+    """The leader is the only node that still has the grant of "job", and the only one that runs."""
+    leader, second, third = cluster.nodes
+    third.kill()
+    second.kill()
+    shutil.copytree(second.data, cluster.directory / "older")
+    second.start()
+    wait_until(lambda: tool(cluster, "--client", "first", "lock", "job", server=leader.address)[0] == 0, "a grant")
+    second.kill()
+    shutil.rmtree(second.data)
+    (cluster.directory / "older").rename(second.data)
+    if as_snapshot:
+        (second.data / "origin").unlink(missing_ok=True)     # nothing on the disk tells of a snapshot
+
+
+def assert_grant_survives(cluster):
+    leader, second, third = cluster.nodes
+    third.start()
+    status, out, _ = tool(cluster, "--timeout", "2s", "--client", "second", "lock", "job", server=third.address)
+    assert status == 3, (status, out)
+    leader.start()
+    cluster.wait_until_equal()
+    assert "owner first" in tool(cluster, "check", "job", server=second.address)[1]
+
+
+def test_a_voter_that_was_set_back_hears_of_it_and_catches_up():
+    with Cluster() as cluster:
+        second = cluster.nodes[1]
+        lose_grant(cluster, as_snapshot=True)
+        wait_until(lambda: not cluster.leader.status()["leader"], "the leader misses it")
+        cluster.leader.stop()               # it remembers over a restart
+        cluster.leader.start()
+        second.start()
+        wait_for_words(second, "this node was set back to a snapshot or an older copy: leader remembers")
+        cluster.wait_until_equal()
+        assert "owner first" in tool(cluster, "check", "job", server=second.address)[1]
+
+
+def test_a_copy_of_a_voter_waits_for_a_leader_or_for_all_other_voters():
+    with Cluster() as cluster:
+        leader, second, _ = cluster.nodes
+        lose_grant(cluster, as_snapshot=False)
+        leader.kill()
+        second.start()
+        assert_grant_survives(cluster)
+        assert "the database is a copy" in second.log()
+        wait_for_words(second, "the copied database is up to date now")
+        second.kill()
+        assert second.start().log().count("the database is a copy") == 1
+
+
+def test_a_node_stops_if_the_cluster_has_lost_what_it_has_committed():
+    with Cluster() as cluster:
+        leader, second, third = cluster.nodes
+        lose_grant(cluster, as_snapshot=True)
+        wait_until(lambda: leader.sql("SELECT count(*) FROM lock")[0][0] == 1, "the grant is in the leader's base")
+        leader.kill()
+        for node in second, third:
+            node.start()
+        wait_until(second.is_ready, "the others elect a leader")
+        leader.launch()
+        assert leader.wait_for_exit() == 1 and "the cluster has lost entries that this node has committed" in leader.log()
