@@ -52,6 +52,27 @@ START_TEST(a_version_comes_with_the_word_that_a_member_is_accepted)
 }
 END_TEST
 
+START_TEST(news_read_back_and_are_checked)
+{
+        const struct peer_news news = { .leader = 4, .linked_count = 2, .linked = { 4, 9 }, .place_count = 1,
+                                        .places = { { .node = 4, .address = "10.0.0.4:7402" } } };
+        const size_t counts = PEER_HEADER_BYTES + 9;
+        struct peer_news again;
+
+        peer_write_news(&out, &news);
+        parse();
+        ck_assert(peer_read_news(&frame, &again));
+        ck_assert(again.leader == 4 && again.linked_count == 2 && again.linked[1] == 9 && again.places[0].node == 4);
+        ck_assert_str_eq(again.places[0].address, "10.0.0.4:7402");
+        if (_i < 2)
+                out.data[counts + (size_t)_i] = UINT8_MAX;
+        else
+                out.data[out.size - 1] = 'x';
+        ck_assert(!peer_read_news(&frame, &again));
+        ck_assert(!peer_is_address("/run/dlock/leader.sock"));
+}
+END_TEST
+
 START_TEST(hello_reads_back)
 {
         const struct peer_hello hello = hello_of();
@@ -182,6 +203,7 @@ static Suite *suite(void)
         tcase_add_checked_fixture(c, setup, teardown);
         tcase_add_test(c, a_version_comes_with_the_word_that_a_member_is_accepted);
         tcase_add_test(c, process_reads_back_and_has_an_id);
+        tcase_add_loop_test(c, news_read_back_and_are_checked, 0, 3);
         tcase_add_test(c, hello_reads_back);
         tcase_add_test(c, hello_cut_anywhere_is_malformed);
         tcase_add_test(c, frames_come_whole_or_not_at_all);
