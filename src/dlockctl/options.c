@@ -1,11 +1,11 @@
 /* options.c - the command line: options, the command, its options and operands. */
 #include <ctype.h>
 #include <limits.h>
-#include <stdlib.h>
 #include <string.h>
 
-#include "base/limits.h"
+#include "base/cleanup.h"
 #include "base/parse.h"
+#include "base/value.h"
 #include "spelling.h"
 #include "tool.h"
 
@@ -14,79 +14,106 @@
 
 /* getopt(3) returns this for an operand. */
 #define OPERAND 1
-
-enum { OPTION_CLIENTS = 256, OPTION_SECONDS, OPTION_PREFIX, OPTION_SPREAD, OPTION_FORCE, OPTION_CONSISTENT, OPTION_TOKEN, OPTION_INTO, OPTION_MINE, OPTION_WIDE, OPTION_CHECK, OPTION_MAX_AGE,
-       OPTION_NOTE, OPTION_TTL, OPTION_ONCE_PER, OPTION_WAIT, OPTION_REASON, OPTION_NOW, OPTION_KILL_AFTER, OPTION_ON_LOST, OPTION_HOLD_AT_LEAST,
-       OPTION_AFTER, OPTION_COUNT, OPTION_FOR, OPTION_ONCE, OPTION_NOTE_ONLY, OPTION_UNIT, OPTION_FINISH, OPTION_LOCK_DELAY, OPTION_SHARED, OPTION_SLOTS, OPTION_ALSO,
-       OPTION_EXACT_NAME, OPTION_HOLD_FOR, OPTION_USES, OPTION_WITNESS, OPTION_GUEST, OPTION_PRINT, OPTION_KEYS, OPTION_LIST, OPTION_CANCEL, OPTION_EXEC,
-       OPTION_STATE, OPTION_DRY_RUN };
+/* For an option without a letter, it returns this plus the index in known_options. */
+#define FIRST_LONG 256
 
 #define ACQUIRES (COMMAND_LOCK | COMMAND_RUN | COMMAND_HOLD)
 #define FOLLOWS (COMMAND_WATCH | COMMAND_OBSERVE)
 
+#define OPTION(of, ...) .commands = (of), .value = { .name = __VA_ARGS__ }
+#define IN(member) VALUE_IN(struct tool, member)
+
+struct reader;
+struct known_option;
+/* Takes an option, whose value is optarg. Returns -1, or what to exit with. */
+typedef int take_option(const struct reader *reader, const struct known_option *known);
+static take_option take_help, take_version, take_wait, take_sharing, take_role;
+static bool parse_lock(const char *text, void *tool);
+static bool parse_unit(const char *text, void *tool);
+
+/* A flag takes no value. A pointer that says what is expected must not be empty. */
 static const struct known_option {
-        const char *name;                    /* NULL: it has only its letter */
-        int has_value, value;                /* value: its letter, or a number of the enum */
         unsigned commands;                   /* that have it; 0: all, and it may stand before the command */
+        struct value value;                  /* without a name, it has only its letter */
+        char letter;
+        take_option *take;                   /* NULL: take_value */
 } known_options[] = {
-        { "server", required_argument, 's', 0 },
-        { "client", required_argument, 'c', 0 },
-        { "timeout", required_argument, 't', 0 },
-        { "json", no_argument, 'j', 0 },
-        { "help", no_argument, 'h', 0 },
-        { "version", no_argument, 'V', 0 },
-        { "wait", optional_argument, OPTION_WAIT, ACQUIRES },
-        { NULL, required_argument, 'w', ACQUIRES },
-        { "try", no_argument, 'n', ACQUIRES },
-        { "exclusive", no_argument, 'x', ACQUIRES },
-        { "shared", no_argument, OPTION_SHARED, ACQUIRES },
-        { "slots", required_argument, OPTION_SLOTS, ACQUIRES },
-        { "lock-delay", required_argument, OPTION_LOCK_DELAY, ACQUIRES },
-        { "note", required_argument, OPTION_NOTE, ACQUIRES },
-        { "exact-name", no_argument, OPTION_EXACT_NAME, ACQUIRES },
-        { "quiet", no_argument, 'q', ACQUIRES | COMMAND_INVITE | COMMAND_JOIN },
-        { "hold-for", required_argument, OPTION_HOLD_FOR, COMMAND_LOCK },
-        { "ttl", required_argument, OPTION_TTL, ACQUIRES | COMMAND_RENEW },
-        { "once-per", required_argument, OPTION_ONCE_PER, COMMAND_LOCK | COMMAND_RUN },
-        { "also", required_argument, OPTION_ALSO, COMMAND_RUN | COMMAND_HOLD },
-        { "kill-after", required_argument, OPTION_KILL_AFTER, COMMAND_RUN | COMMAND_HOLD },
-        { "hold-at-least", required_argument, OPTION_HOLD_AT_LEAST, COMMAND_RUN },
-        { "on-lost", required_argument, OPTION_ON_LOST, COMMAND_RUN },
-        { "conflict-exit-code", required_argument, 'E', COMMAND_RUN },
-        { "unit", required_argument, OPTION_UNIT, COMMAND_HOLD },
-        { "finish", no_argument, OPTION_FINISH, COMMAND_HOLD },
-        { "token", required_argument, OPTION_TOKEN, COMMAND_UNLOCK | COMMAND_CHECK | COMMAND_FENCE | COMMAND_BREAK },
-        { "consistent", no_argument, OPTION_CONSISTENT, COMMAND_CHECK | COMMAND_SHOW | COMMAND_OBSERVE },
-        { "mine", no_argument, OPTION_MINE, COMMAND_CHECK },
-        { "wide", no_argument, OPTION_WIDE, COMMAND_LIST },
-        { "check", no_argument, OPTION_CHECK, COMMAND_STATUS },
-        { "max-age", required_argument, OPTION_MAX_AGE, COMMAND_CHECK },
-        { "after", required_argument, OPTION_AFTER, FOLLOWS },
-        { "count", required_argument, OPTION_COUNT, FOLLOWS },
-        { "for", required_argument, OPTION_FOR, FOLLOWS | COMMAND_INVITE },
-        { "exec", required_argument, OPTION_EXEC, COMMAND_WATCH },
-        { "state", required_argument, OPTION_STATE, COMMAND_WATCH },
-        { "uses", required_argument, OPTION_USES, COMMAND_INVITE },
-        { "witness", no_argument, OPTION_WITNESS, COMMAND_INVITE },
-        { "guest", no_argument, OPTION_GUEST, COMMAND_INVITE },
-        { "list", no_argument, OPTION_LIST, COMMAND_INVITE },
-        { "cancel", required_argument, OPTION_CANCEL, COMMAND_INVITE },
-        { "print", no_argument, OPTION_PRINT, COMMAND_JOIN },
-        { "dry-run", no_argument, OPTION_DRY_RUN, COMMAND_REMOVE },
-        { "keys", no_argument, OPTION_KEYS, COMMAND_MEMBERS },
-        { "once", no_argument, OPTION_ONCE, COMMAND_OBSERVE | COMMAND_TOP },
-        { "note", no_argument, OPTION_NOTE_ONLY, COMMAND_OBSERVE },
-        { "into", required_argument, OPTION_INTO, COMMAND_FENCE },
-        { "reason", required_argument, OPTION_REASON, COMMAND_BREAK | COMMAND_EVICT | COMMAND_RESET_PERIOD },
-        { "now", no_argument, OPTION_NOW, COMMAND_BREAK },
-        { "force", no_argument, OPTION_FORCE, COMMAND_BACKUP },
-        { "clients", required_argument, OPTION_CLIENTS, COMMAND_BENCH },
-        { "seconds", required_argument, OPTION_SECONDS, COMMAND_BENCH },
-        { "prefix", required_argument, OPTION_PREFIX, COMMAND_BENCH },
-        { "spread", no_argument, OPTION_SPREAD, COMMAND_BENCH },
+        { OPTION(0, "server", VALUE_POINTER, IN(servers),
+                 .expected = "the path of a socket, host:port or local"), .letter = 's' },
+        { OPTION(0, "client", VALUE_POINTER, IN(client)), .letter = 'c' },
+        { OPTION(0, "timeout", VALUE_DURATION, IN(timeout_ms), 1, HOUR_MS,
+                 "a duration such as 500ms, 10s or 2min, up to 1h"), .letter = 't' },
+        { OPTION(0, "json", VALUE_FLAG, IN(json)), .letter = 'j' },
+        { OPTION(0, "help", VALUE_FLAG), .letter = 'h', .take = take_help },
+        { OPTION(0, "version", VALUE_FLAG), .letter = 'V', .take = take_version },
+        { OPTION(ACQUIRES, "wait", VALUE_OWN), .take = take_wait },
+        { OPTION(ACQUIRES, NULL, VALUE_OWN), .letter = 'w', .take = take_wait },
+        { OPTION(ACQUIRES, "try", VALUE_FLAG), .letter = 'n', .take = take_wait },
+        { OPTION(ACQUIRES, "exclusive", VALUE_FLAG), .letter = 'x', .take = take_sharing },
+        { OPTION(ACQUIRES, "shared", VALUE_FLAG), .take = take_sharing },
+        { OPTION(ACQUIRES, "slots", VALUE_NUMBER, IN(slots), 1, DLOCK_SLOTS_MAX), .take = take_sharing },
+        { OPTION(ACQUIRES, "lock-delay", VALUE_DURATION, IN(lock_delay_ms), 0, DLOCK_LOCK_DELAY_MAX,
+                 "a duration up to 10min, such as 2s, or 0 for none") },
+        { OPTION(ACQUIRES, "note", VALUE_POINTER, IN(note)) },
+        { OPTION(ACQUIRES, "exact-name", VALUE_FLAG, IN(exact_name)) },
+        { OPTION(ACQUIRES | COMMAND_INVITE | COMMAND_JOIN, "quiet", VALUE_FLAG, IN(quiet)), .letter = 'q' },
+        { OPTION(COMMAND_LOCK, "hold-for", VALUE_NUMBER, IN(hold_for), 1, INT_MAX,
+                 "the number of a process, such as $$ in a script") },
+        { OPTION(ACQUIRES | COMMAND_RENEW, "ttl", VALUE_DURATION, IN(ttl_ms), DLOCK_TTL_MIN, DLOCK_TTL_MAX,
+                 "a duration from 1s to 24h") },
+        { OPTION(COMMAND_LOCK | COMMAND_RUN, "once-per", VALUE_DURATION, IN(period_ms), DLOCK_PERIOD_MIN, DLOCK_PERIOD_MAX,
+                 "a duration from 1s to 366d, such as 50min or 23h") },
+        { OPTION(COMMAND_RUN | COMMAND_HOLD, "also", VALUE_OWN, .parse = parse_lock) },
+        { OPTION(COMMAND_RUN | COMMAND_HOLD, "kill-after", VALUE_DURATION, IN(kill_after_ms), 0, DLOCK_TTL_MAX,
+                 "a duration such as 500ms, 5s or 1min") },
+        { OPTION(COMMAND_RUN, "hold-at-least", VALUE_DURATION, IN(hold_at_least_ms), 0, DLOCK_TTL_MAX,
+                 "a duration such as 30s or 5min, up to 24h") },
+        { OPTION(COMMAND_RUN, "on-lost", VALUE_POINTER, IN(on_lost), .expected = "term, kill, or a shell command") },
+        { OPTION(COMMAND_RUN, "conflict-exit-code", VALUE_NUMBER, IN(conflict_code), 0, 255), .letter = 'E' },
+        { OPTION(COMMAND_HOLD, "unit", VALUE_OWN, .parse = parse_unit,
+                 .expected = "the name of a systemd service, such as app.service") },
+        { OPTION(COMMAND_HOLD, "finish", VALUE_FLAG, IN(finish)) },
+        { OPTION(COMMAND_UNLOCK | COMMAND_CHECK | COMMAND_FENCE | COMMAND_BREAK, "token", VALUE_NUMBER, IN(token),
+                 1, LIMIT_TOKEN, "a number from 1 to 2^53 - 1, as lock and check print it") },
+        { OPTION(COMMAND_CHECK | COMMAND_SHOW | COMMAND_OBSERVE, "consistent", VALUE_FLAG, IN(consistent)) },
+        { OPTION(COMMAND_CHECK, "mine", VALUE_FLAG, IN(mine)) },
+        { OPTION(COMMAND_LIST, "wide", VALUE_FLAG, IN(wide)) },
+        { OPTION(COMMAND_STATUS, "check", VALUE_FLAG, IN(check)) },
+        { OPTION(COMMAND_CHECK, "max-age", VALUE_DURATION, IN(max_age_ms), 0, HOUR_MS,
+                 "a duration such as 500ms or 10s, up to 1h") },
+        { OPTION(FOLLOWS, "after", VALUE_NUMBER, IN(after_index), 1, LIMIT_TOKEN,
+                 "a number from 1 to 2^53 - 1, as watch prints it") },
+        { OPTION(FOLLOWS, "count", VALUE_NUMBER, IN(count), 1, LIMIT_TOKEN, "a number from 1 on") },
+        { OPTION(FOLLOWS, "for", VALUE_DURATION, IN(for_ms), 0, 366 * DAY_MS,
+                 "a duration such as 500ms, 10s or 1h, up to 366d") },
+        { OPTION(COMMAND_INVITE, "for", VALUE_DURATION, IN(for_ms), 1000, LIMIT_INVITE_MS,
+                 "a duration from 1s to 30d, such as 2h") },
+        { OPTION(COMMAND_WATCH, "exec", VALUE_POINTER, IN(exec), .expected = "a shell command") },
+        { OPTION(COMMAND_WATCH, "state", VALUE_POINTER, IN(state), .expected = "the path of a file") },
+        { OPTION(COMMAND_INVITE, "uses", VALUE_NUMBER, IN(uses), 1, LIMIT_MEMBERS) },
+        { OPTION(COMMAND_INVITE, "witness", VALUE_FLAG), .take = take_role },
+        { OPTION(COMMAND_INVITE, "guest", VALUE_FLAG), .take = take_role },
+        { OPTION(COMMAND_INVITE, "list", VALUE_FLAG, IN(lists)) },
+        { OPTION(COMMAND_INVITE, "cancel", VALUE_POINTER, IN(cancelled),
+                 .expected = "the id of a code, as --list shows it, or all") },
+        { OPTION(COMMAND_JOIN, "print", VALUE_FLAG, IN(print)) },
+        { OPTION(COMMAND_REMOVE, "dry-run", VALUE_FLAG, IN(dry_run)) },
+        { OPTION(COMMAND_MEMBERS, "keys", VALUE_FLAG, IN(keys)) },
+        { OPTION(COMMAND_OBSERVE | COMMAND_TOP, "once", VALUE_FLAG, IN(once)) },
+        { OPTION(COMMAND_OBSERVE, "note", VALUE_FLAG, IN(note_only)) },
+        { OPTION(COMMAND_FENCE, "into", VALUE_POINTER, IN(into)) },
+        { OPTION(COMMAND_BREAK | COMMAND_EVICT | COMMAND_RESET_PERIOD, "reason", VALUE_POINTER, IN(reason),
+                 .expected = "why you take the lock away") },
+        { OPTION(COMMAND_BREAK, "now", VALUE_FLAG, IN(now)) },
+        { OPTION(COMMAND_BACKUP, "force", VALUE_FLAG, IN(force)) },
+        { OPTION(COMMAND_BENCH, "clients", VALUE_POINTER, IN(clients)) },
+        { OPTION(COMMAND_BENCH, "seconds", VALUE_DURATION, IN(seconds_ms), 100, HOUR_MS,
+                 "a duration from 100ms to 1h") },
+        { OPTION(COMMAND_BENCH, "prefix", VALUE_POINTER, IN(prefix)) },
+        { OPTION(COMMAND_BENCH, "spread", VALUE_FLAG, IN(spread)) },
 };
 
-#define KNOWN_COUNT (sizeof(known_options) / sizeof(known_options[0]))
+#define KNOWN_COUNT ARRAY_SIZE(known_options)
 
 /* Reads the words of a command line in their order. */
 struct reader {
@@ -230,7 +257,7 @@ static int unknown_command(const struct command *commands, const char *name)
                 spelling_compare(&guess, command->name);
                 spelling_compare(&guess, command->other_name);
         }
-        for (size_t i = 0; i < sizeof(words_elsewhere) / sizeof(words_elsewhere[0]); i++)
+        for (size_t i = 0; i < ARRAY_SIZE(words_elsewhere); i++)
                 if (strstr(words_elsewhere[i].typed, spaced))
                         guess.word = words_elsewhere[i].meant;
         if (guess.word)
@@ -239,6 +266,19 @@ static int unknown_command(const struct command *commands, const char *name)
 }
 
 /* --- options that are wrong --- */
+
+static int code_of(const struct known_option *known)
+{
+        return known->letter ? known->letter : FIRST_LONG + (int)(known - known_options);
+}
+
+static const struct known_option *find_code(int code)
+{
+        for (size_t i = 0; i < KNOWN_COUNT; i++)
+                if (code_of(&known_options[i]) == code)
+                        return &known_options[i];
+        return NULL;
+}
 
 static bool has_option(const struct command *command, const struct known_option *known)
 {
@@ -263,7 +303,7 @@ static int misplaced_option(const struct reader *reader, const struct known_opti
 
         /* One name may be an option of its own for another command. */
         for (size_t i = 0; i < KNOWN_COUNT; i++)
-                if (known == &known_options[i] || (known->name && known_options[i].name && strcmp(known->name, known_options[i].name) == 0))
+                if (known == &known_options[i] || (known->value.name && known_options[i].value.name && strcmp(known->value.name, known_options[i].value.name) == 0))
                         left |= known_options[i].commands;
         for (const struct command *command = reader->commands; command->name; command++)
                 if (command->kind & left) {
@@ -277,16 +317,12 @@ static int misplaced_option(const struct reader *reader, const struct known_opti
 static int unknown_letter(const struct reader *reader)
 {
         const char typed[] = { '-', (char)optopt, 0 };
+        const struct known_option *known = find_code(optopt);
 
-        for (size_t i = 0; i < KNOWN_COUNT; i++) {
-                const struct known_option *known = &known_options[i];
-
-                if (known->value != optopt)
-                        continue;
-                if (!has_option(reader->tool->command, known))
-                        return misplaced_option(reader, known, typed);
-                return tool_fail(EXIT_USAGE, "option --%s takes no value", known->name);
-        }
+        if (known && !has_option(reader->tool->command, known))
+                return misplaced_option(reader, known, typed);
+        if (known)
+                return tool_fail(EXIT_USAGE, "option --%s takes no value", known->value.name);
         return tool_fail(EXIT_USAGE, "unknown option %s: dlockctl %s lists the options", typed, where_help_is(reader->tool));
 }
 
@@ -302,23 +338,23 @@ static int unknown_name(const struct reader *reader)
         (void)snprintf(typed, sizeof(typed), "%.*s", (int)strcspn(word, "="), word);
         for (size_t i = 0; i < KNOWN_COUNT; i++) {
                 const struct known_option *known = &known_options[i];
-                bool begins = known->name && strncmp(known->name, typed, strlen(typed)) == 0;
+                bool begins = known->value.name && strncmp(known->value.name, typed, strlen(typed)) == 0;
 
                 if (has_option(tool->command, known)) {
                         matches += begins;
-                        spelling_compare(&guess, known->name);
-                } else if (begins && (!elsewhere || strcmp(known->name, typed) == 0)) {
+                        spelling_compare(&guess, known->value.name);
+                } else if (begins && (!elsewhere || strcmp(known->value.name, typed) == 0)) {
                         elsewhere = known;
                 }
         }
         if (matches > 1)
                 return tool_fail(EXIT_USAGE, "ambiguous option --%s: dlockctl %s lists the options", typed, where_help_is(tool));
-        if (elsewhere && elsewhere->value == OPTION_FORCE && tool->command && tool->command->kind == COMMAND_UNLOCK)
+        if (elsewhere && strcmp(elsewhere->value.name, "force") == 0 && tool->command && tool->command->kind == COMMAND_UNLOCK)
                 return tool_fail(EXIT_USAGE, "unlock has no --force: expected dlockctl break --reason TEXT NAME");
-        if (elsewhere && elsewhere->value == OPTION_FORCE && tool->command && tool->command->kind == COMMAND_BREAK)
+        if (elsewhere && strcmp(elsewhere->value.name, "force") == 0 && tool->command && tool->command->kind == COMMAND_BREAK)
                 return tool_fail(EXIT_USAGE, "break has no --force: did you mean --now?");
         if (elsewhere) {
-                (void)snprintf(typed, sizeof(typed), "--%s", elsewhere->name);
+                (void)snprintf(typed, sizeof(typed), "--%s", elsewhere->value.name);
                 return misplaced_option(reader, elsewhere, typed);
         }
         if (guess.word)
@@ -333,269 +369,100 @@ static int lacks_value(const struct reader *reader)
 
 /* --- values: all return -1, or what to exit with --- */
 
-static int invalid(const char *name, const char *expected)
+static int take_value(const struct reader *reader, const struct value *value)
 {
-        return tool_fail(EXIT_USAGE, "invalid --%s %s: expected %s", name, *optarg ? optarg : "''", expected);
-}
-
-static int take_duration(const struct reader *reader, const char *name, uint64_t min_ms, uint64_t max_ms, const char *expected, uint64_t *ret_ms)
-{
-        const char *next = reader->argv[optind];
-        char both[64];
+        const char *next = reader->argv[optind], *text = value->kind == VALUE_FLAG ? "yes" : optarg;
+        char both[64], expected[VALUE_EXPECTED_BYTES];
         uint64_t ms;
 
         /* A shell makes two words of 5 min. The second must not become the name of a lock. */
-        if (next && snprintf(both, sizeof(both), "%s %s", optarg, next) < (int)sizeof(both) && parse_duration_ms(both, &ms))
-                return tool_fail(EXIT_USAGE, "--%s %s: expected quotes around a duration with a space, or -- before a lock name such as %s", name, both, next);
-        if (!parse_duration_ms(optarg, &ms) || ms < min_ms || ms > max_ms)
-                return invalid(name, expected);
-        *ret_ms = ms;
-        return -1;
+        if (value->kind == VALUE_DURATION && next && snprintf(both, sizeof(both), "%s %s", text, next) < (int)sizeof(both) &&
+            parse_duration_ms(both, &ms))
+                return tool_fail(EXIT_USAGE, "--%s %s: expected quotes around a duration with a space, or -- before a lock name such as %s", value->name, both, next);
+        if (value->kind == VALUE_POINTER && value->expected && !*text)
+                return tool_fail(EXIT_USAGE, "option --%s has an empty value: expected %s", value->name, value->expected);
+        if (value_parse(value, text, reader->tool))
+                return -1;
+        return tool_fail(EXIT_USAGE, "invalid --%s %s: expected %s", value->name, *text ? text : "''", value_describe(value, expected));
 }
 
-static int take_number(const char *name, uint64_t max, const char *expected, uint64_t *ret_number)
+static int take_help(const struct reader *reader, _unused_ const struct known_option *known)
 {
-        return tool_parse_token(optarg, ret_number) && *ret_number <= max ? -1 : invalid(name, expected);
+        print_help_of(reader->commands, reader->tool->command ? reader->tool->command : command_among(reader));
+        return EXIT_YES;
+}
+
+static int take_version(_unused_ const struct reader *reader, _unused_ const struct known_option *known)
+{
+        (void)printf("dlockctl %s\n", dlock_version());
+        return EXIT_YES;
 }
 
 /* The last one counts. */
-static int take_wait(const struct reader *reader, int option)
+static int take_wait(const struct reader *reader, const struct known_option *known)
 {
+        static const struct value limit = { "wait", VALUE_DURATION, IN(wait_ms), 0, UINT64_MAX / 2,
+                                            "a duration such as 500ms, 30s or 2h, or --wait alone to wait without a limit" };
         const char *next = reader->argv[optind];
         struct tool *tool = reader->tool;
-        uint64_t ms = option == 'n' ? 0 : DLOCK_WAIT_FOREVER;
+        bool waits = known->letter != 'n';
         int r = -1;
 
-        if (option != 'n' && optarg)
-                r = take_duration(reader, "wait", 0, UINT64_MAX / 2, "a duration such as 500ms, 30s or 2h, or --wait alone to wait without a limit", &ms);
-        else if (option != 'n' && next && (strcmp(next, "forever") == 0 || strcmp(next, "infinity") == 0))
+        tool->wait_ms = waits ? DLOCK_WAIT_FOREVER : 0;
+        if (waits && optarg)
+                r = take_value(reader, &limit);
+        else if (waits && next && (strcmp(next, "forever") == 0 || strcmp(next, "infinity") == 0))
                 r = tool_fail(EXIT_USAGE, "--wait %s: expected --wait alone to wait without a limit, or --wait -- %s for a lock of that name", next, next);
-        else if (option != 'n' && next && parse_duration_ms(next, &ms))
+        else if (waits && next && parse_duration_ms(next, &tool->wait_ms))
                 r = tool_fail(EXIT_USAGE, "--wait %s: expected --wait=%s, or --wait -- %s for a lock of that name", next, next, next);
-        tool->wait_ms = ms;
-        tool->tries = ms == 0;
+        tool->tries = tool->wait_ms == 0;
         return r;
 }
 
 /* Of --slots the last one counts. */
-static int take_sharing(struct tool *tool, int option)
+static int take_sharing(const struct reader *reader, const struct known_option *known)
 {
-        uint64_t slots = option == OPTION_SHARED ? DLOCK_SHARED : 1;
-        int r = option == OPTION_SLOTS ? take_number("slots", DLOCK_SLOTS_MAX, "a number from 1 to 4096", &slots) : -1;
+        struct tool *tool = reader->tool;
+        int option = code_of(known), r;
 
+        tool->slots = known->letter == 'x' ? 1 : DLOCK_SHARED;
+        r = known->value.kind == VALUE_NUMBER ? take_value(reader, &known->value) : -1;
         if (r < 0 && tool->sharing != 0 && tool->sharing != option)
                 return tool_fail(EXIT_USAGE, "contradictory options: expected one of --exclusive, --shared and --slots");
         tool->sharing = option;
-        tool->slots = (uint32_t)slots;
         return r;
 }
 
-static int take_exit_code(struct tool *tool)
+static int take_role(const struct reader *reader, const struct known_option *known)
 {
-        char *end;
-        long code = strtol(optarg, &end, 10);
-
-        if (strspn(optarg, "0123456789") == 0 || *end || strlen(optarg) > 3 || code > 255)
-                return invalid("conflict-exit-code", "a number from 0 to 255");
-        tool->conflict_code = (int)code;
-        return -1;
-}
-
-static int take_unit(struct tool *tool)
-{
-        if (strlen(optarg) < 9 || strcmp(optarg + strlen(optarg) - 8, ".service") != 0 || strchr(optarg, '/'))
-                return invalid("unit", "the name of a systemd service, such as app.service");
-        tool->unit = optarg;
-        return -1;
-}
-
-static int take_text(const char *name, const char *expected, const char **ret_text)
-{
-        if (!*optarg)
-                return tool_fail(EXIT_USAGE, "option --%s has an empty value: expected %s", name, expected);
-        *ret_text = optarg;
-        return -1;
-}
-
-static int take_for(const struct reader *reader)
-{
-        bool invites = reader->tool->command->kind == COMMAND_INVITE;
-        uint64_t ms = 0;
-        int r;
-
-        if (invites)
-                r = take_duration(reader, "for", 1000, LIMIT_INVITE_MS, "a duration from 1s to 30d, such as 2h", &ms);
-        else
-                r = take_duration(reader, "for", 0, 366 * DAY_MS, "a duration such as 500ms, 10s or 1h, up to 366d", &ms);
-        reader->tool->for_ms = (int64_t)ms;
-        return r;
-}
-
-static int take_role(struct tool *tool, const char *role)
-{
-        if (tool->role && strcmp(tool->role, role) != 0)
+        if (reader->tool->role && strcmp(reader->tool->role, known->value.name) != 0)
                 return tool_fail(EXIT_USAGE, "contradictory options: expected one of --witness and --guest");
-        tool->role = role;
+        reader->tool->role = known->value.name;
         return -1;
 }
 
-static int take_option(struct reader *reader, int option)
+static bool parse_lock(const char *text, void *tool)
 {
-        struct tool *tool = reader->tool;
-        uint64_t ms = 0, number = 0;
-        int r = -1;
+        tool_add_lock(tool, text);
+        return true;
+}
 
-        switch (option) {
-        case 's':
-                return take_text("server", "the path of a socket, host:port or local", &tool->servers);
-        case 'c':
-                tool->client = optarg;
-                return -1;
-        case 't':
-                r = take_duration(reader, "timeout", 1, HOUR_MS, "a duration such as 500ms, 10s or 2min, up to 1h", &ms);
-                tool->timeout_ms = (uint32_t)ms;
-                return r;
-        case 'j':
-                tool->json = true;
-                return -1;
-        case 'h':
-                print_help_of(reader->commands, tool->command ? tool->command : command_among(reader));
-                return EXIT_YES;
-        case 'V':
-                (void)printf("dlockctl %s\n", dlock_version());
-                return EXIT_YES;
-        case OPTION_WAIT:
-        case 'w':
-        case 'n':
-                return take_wait(reader, option);
-        case 'x':
-        case OPTION_SHARED:
-        case OPTION_SLOTS:
-                return take_sharing(tool, option);
-        case OPTION_LOCK_DELAY:
-                r = take_duration(reader, "lock-delay", 0, DLOCK_LOCK_DELAY_MAX, "a duration up to 10min, such as 2s, or 0 for none", &ms);
-                tool->lock_delay_ms = (int64_t)ms;
-                return r;
-        case OPTION_NOTE:
-                tool->note = optarg;
-                return -1;
-        case OPTION_EXACT_NAME:
-                tool->exact_name = true;
-                return -1;
-        case 'q':
-                tool->quiet = true;
-                return -1;
-        case OPTION_HOLD_FOR:
-                r = take_number("hold-for", INT_MAX, "the number of a process, such as $$ in a script", &number);
-                tool->hold_for = (pid_t)number;
-                return r;
-        case OPTION_TTL:
-                r = take_duration(reader, "ttl", DLOCK_TTL_MIN, DLOCK_TTL_MAX, "a duration from 1s to 24h", &ms);
-                tool->ttl_ms = (uint32_t)ms;
-                return r;
-        case OPTION_ONCE_PER:
-                return take_duration(reader, "once-per", DLOCK_PERIOD_MIN, DLOCK_PERIOD_MAX, "a duration from 1s to 366d, such as 50min or 23h", &tool->period_ms);
-        case OPTION_ALSO:
-                tool_add_lock(tool, optarg);
-                return -1;
-        case OPTION_KILL_AFTER:
-                r = take_duration(reader, "kill-after", 0, DLOCK_TTL_MAX, "a duration such as 500ms, 5s or 1min", &ms);
-                tool->kill_after_ms = (int64_t)ms;
-                return r;
-        case OPTION_HOLD_AT_LEAST:
-                return take_duration(reader, "hold-at-least", 0, DLOCK_TTL_MAX, "a duration such as 30s or 5min, up to 24h", &tool->hold_at_least_ms);
-        case OPTION_ON_LOST:
-                return take_text("on-lost", "term, kill, or a shell command", &tool->on_lost);
-        case 'E':
-                return take_exit_code(tool);
-        case OPTION_UNIT:
-                return take_unit(tool);
-        case OPTION_FINISH:
-                tool->finish = true;
-                return -1;
-        case OPTION_TOKEN:
-                return take_number("token", UINT64_MAX, "a number from 1 to 2^53 - 1, as lock and check print it", &tool->token);
-        case OPTION_CONSISTENT:
-                tool->consistent = true;
-                return -1;
-        case OPTION_MINE:
-                tool->mine = true;
-                return -1;
-        case OPTION_WIDE:
-                tool->wide = true;
-                return -1;
-        case OPTION_CHECK:
-                tool->check = true;
-                return -1;
-        case OPTION_MAX_AGE:
-                r = take_duration(reader, "max-age", 0, HOUR_MS, "a duration such as 500ms or 10s, up to 1h", &ms);
-                tool->max_age_ms = (int64_t)ms;
-                return r;
-        case OPTION_AFTER:
-                return take_number("after", UINT64_MAX, "a number from 1 to 2^53 - 1, as watch prints it", &tool->after_index);
-        case OPTION_COUNT:
-                return take_number("count", UINT64_MAX, "a number from 1 on", &tool->count);
-        case OPTION_FOR:
-                return take_for(reader);
-        case OPTION_EXEC:
-                return take_text("exec", "a shell command", &tool->exec);
-        case OPTION_STATE:
-                return take_text("state", "the path of a file", &tool->state);
-        case OPTION_USES:
-                r = take_number("uses", LIMIT_MEMBERS, "a number from 1 to 128", &number);
-                tool->uses = (uint32_t)number;
-                return r;
-        case OPTION_WITNESS:
-                return take_role(tool, "witness");
-        case OPTION_GUEST:
-                return take_role(tool, "guest");
-        case OPTION_LIST:
-                tool->lists = true;
-                return -1;
-        case OPTION_CANCEL:
-                return take_text("cancel", "the id of a code, as --list shows it, or all", &tool->cancelled);
-        case OPTION_PRINT:
-                tool->print = true;
-                return -1;
-        case OPTION_DRY_RUN:
-                tool->dry_run = true;
-                return -1;
-        case OPTION_KEYS:
-                tool->keys = true;
-                return -1;
-        case OPTION_ONCE:
-                tool->once = true;
-                return -1;
-        case OPTION_NOTE_ONLY:
-                tool->note_only = true;
-                return -1;
-        case OPTION_INTO:
-                tool->into = optarg;
-                return -1;
-        case OPTION_REASON:
-                return take_text("reason", "why you take the lock away", &tool->reason);
-        case OPTION_NOW:
-                tool->now = true;
-                return -1;
-        case OPTION_FORCE:
-                tool->force = true;
-                return -1;
-        case OPTION_CLIENTS:
-                tool->clients = optarg;
-                return -1;
-        case OPTION_SECONDS:
-                return take_duration(reader, "seconds", 100, HOUR_MS, "a duration from 100ms to 1h", &tool->seconds_ms);
-        case OPTION_PREFIX:
-                tool->prefix = optarg;
-                return -1;
-        case OPTION_SPREAD:
-                tool->spread = true;
-                return -1;
-        case ':':
+static bool parse_unit(const char *text, void *tool)
+{
+        ((struct tool *)tool)->unit = text;
+        return strlen(text) >= 9 && strcmp(text + strlen(text) - 8, ".service") == 0 && !strchr(text, '/');
+}
+
+/* code: what getopt_long has returned. */
+static int take_code(const struct reader *reader, int code)
+{
+        const struct known_option *known = find_code(code);
+
+        if (known)
+                return known->take ? known->take(reader, known) : take_value(reader, &known->value);
+        if (code == ':')
                 return lacks_value(reader);
-        default:
-                return optopt != 0 ? unknown_letter(reader) : unknown_name(reader);
-        }
+        return optopt != 0 ? unknown_letter(reader) : unknown_name(reader);
 }
 
 /* --- words --- */
@@ -608,14 +475,17 @@ static void go_on(struct reader *reader)
 
         for (size_t i = 0; i < KNOWN_COUNT; i++) {
                 const struct known_option *known = &known_options[i];
+                int has_value = known->value.kind == VALUE_FLAG ? no_argument : required_argument;
 
                 if (!has_option(reader->tool->command, known))
                         continue;
-                if (known->name)
-                        *option++ = (struct option){ known->name, known->has_value, NULL, known->value };
-                if (known->value < OPTION_CLIENTS)
-                        *letter++ = (char)known->value;
-                if (known->value < OPTION_CLIENTS && known->has_value == required_argument)
+                if (known->take == take_wait && !known->letter)
+                        has_value = optional_argument;
+                if (known->value.name)
+                        *option++ = (struct option){ known->value.name, has_value, NULL, code_of(known) };
+                if (known->letter)
+                        *letter++ = known->letter;
+                if (known->letter && has_value == required_argument)
                         *letter++ = ':';
         }
         *option = (struct option){ 0 };
@@ -632,7 +502,7 @@ static bool begins_with_dash(const char *word)
 {
         static const char *const dashes[] = { "-", "\u2010", "\u2011", "\u2012", "\u2013", "\u2014", "\u2015", "\u2212" };
 
-        for (size_t i = 0; i < sizeof(dashes) / sizeof(dashes[0]); i++)
+        for (size_t i = 0; i < ARRAY_SIZE(dashes); i++)
                 if (strncmp(word, dashes[i], strlen(dashes[i])) == 0)
                         return true;
         return false;
@@ -652,7 +522,7 @@ static char *next_operand(struct reader *reader, int *ret_code)
                 else if (option == OPERAND)
                         return optarg;
                 else if (option >= 0)
-                        *ret_code = take_option(reader, option);
+                        *ret_code = take_code(reader, option);
                 if (*ret_code >= 0)
                         return NULL;
         }
