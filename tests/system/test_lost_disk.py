@@ -31,3 +31,5 @@ def test_the_first_host_makes_no_second_cluster_and_joins_as_its_journal_says(la
     a.reboot()
     wait_for_voters(a, AT[LEADER], 3)
     assert ask(a, "check", "job")[1]["token"] == token
+    a.run("dpkg --purge dlock-server dlockctl", bound=120)
+    assert not a.ok("test -e /etc/dlock")
