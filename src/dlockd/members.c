@@ -156,7 +156,7 @@ static void take_view(const struct daemon *daemon, struct view *ret_view)
         ret_view->searched = ret_view->in_vain && !has_majority_linked(daemon) ? next_to_search(daemon) : 0;
 }
 
-/* Any voter may lead next, so it is linked with all members before that. Older programs dial all members, and tell no news. */
+/* Any voter may lead next, so it is linked with all members (D1). Older programs dial all members, and tell no news. */
 static enum peer_need need_of(const struct daemon *daemon, const struct view *view, uint64_t node)
 {
         bool votes = votes_or_leads(daemon, &view->hearsay, node);

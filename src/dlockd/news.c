@@ -60,7 +60,8 @@ static bool names_unknown_leader(const struct daemon *daemon, const struct hears
 /* --- telling --- */
 
 /* The log is right while there is a leader. Without one, only the link tells that a member has moved. NULL: unknown. */
-static const char *locate(const struct daemon *daemon, uint64_t node, bool has_leader, char text[LIMIT_ADDRESS_BYTES + 16])
+static const char *locate(const struct daemon *daemon, uint64_t node, bool has_leader,
+                          char text[LIMIT_ADDRESS_BYTES + 16])
 {
         const char *known = replica_address(daemon->replica, node), *said = peer_hub_address(daemon->hub, node);
         struct address address;

@@ -95,8 +95,9 @@ struct peer_hub *peer_hub_free(struct peer_hub *hub);
 /* Who this node is changed: it was let in. Existing links are closed. */
 void peer_hub_set_self(struct peer_hub *hub, const struct peer_hello *self);
 
-/* The members. address NULL: not known, or not to be dialled now. key: what a remote link to it must prove; null: not known. Call for all, often
- * after a change: begin, add each, end. A node that is missing is told so within a second, and its links are closed. */
+/* The members. address NULL: not known, or not to be dialled now. key: what a remote link to it must prove; null: not known.
+ * Call for all, often after a change: begin, add each, end.
+ * A node that is missing is told so within a second, and its links are closed. */
 void peer_hub_members_begin(struct peer_hub *hub);
 void peer_hub_member(struct peer_hub *hub, uint64_t node, const char *name, const char *address, const struct digest *key);
 /* After peer_hub_member. hint: another address, which is dialled in turn with the first one; or NULL. */

@@ -76,7 +76,8 @@ static struct directory_item *give_way(struct directory *directory)
         return oldest;
 }
 
-struct directory_item *directory_apply(struct directory *directory, uint64_t index, const struct directory_change *change)
+struct directory_item *directory_apply(struct directory *directory, uint64_t index,
+                                       const struct directory_change *change)
 {
         struct directory_item *item = find(directory, change->node);
         uint64_t moved = !item ? 0 : strcmp(item->change.address, change->address) == 0 ? item->moved : index;

@@ -41,4 +41,5 @@ uint64_t directory_index(const struct directory *directory, uint64_t node);
 /* The index of the entry that last gave the node another address; 0: none is known. */
 uint64_t directory_moved(const struct directory *directory, uint64_t node);
 /* Applies a committed entry. When the directory is full the oldest address gives way. Returns the item. */
-struct directory_item *directory_apply(struct directory *directory, uint64_t index, const struct directory_change *change);
+struct directory_item *directory_apply(struct directory *directory, uint64_t index,
+                                       const struct directory_change *change);

@@ -219,10 +219,12 @@ static void wake(struct replica *replica, enum waits_for waits, uint64_t reached
  * further below. */
 void questions_wake(struct replica *replica)
 {
+        bool is_fresh = replica->settled && raft_heartbeat_due(replica->raft) == 0;
+
         wake(replica, FOR_INDEX, replica->applied);
         wake(replica, FOR_ROUND, raft_round_confirmed(replica->raft));
         wake(replica, FOR_COMMIT, replica->applied);
-        wake(replica, FOR_START, replica->settled && raft_heartbeat_due(replica->raft) == 0 ? UINT64_MAX : replica->now);
+        wake(replica, FOR_START, is_fresh ? UINT64_MAX : replica->now);
         wake(replica, FOR_INDEX, replica->applied);
 }
 

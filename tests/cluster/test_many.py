@@ -82,7 +82,8 @@ def test_a_learner_tells_the_state_of_learners_without_a_link_to_them():
         assert set(metrics(cluster, asked)["dlock_peer_connected"].values()) == {1}
         killed.kill()
         stopped.stop()
-        expected = {"leader": "connected", asked.name: "connected", killed.name: "not connected", stopped.name: "stopped"}
+        expected = {"leader": "connected", asked.name: "connected", killed.name: "not connected",
+                    stopped.name: "stopped"}
         wait_until(lambda: states(cluster, asked) == expected, lambda: str(states(cluster, asked)))
         assert metrics(cluster, asked)["dlock_peer_connected"] == {"leader": 1, killed.name: 0, stopped.name: 0}
 
@@ -105,7 +106,8 @@ def test_a_learner_serves_through_a_failover_and_then_becomes_a_voter():
         wait_for_rest(learners[0])
         cluster.leader.kill()
         for node in learners:
-            wait_until(lambda: tool(cluster, "check", "--consistent", "a", server=node.address)[0] == 0, "the lock is held")
+            wait_until(lambda node=node: tool(cluster, "check", "--consistent", "a", server=node.address)[0] == 0,
+                       "the lock is held")
         status, _, error = tool(cluster, "remove", "leader", server=learners[0].address)
         assert status == 0, error
         wait_until(lambda: [cluster.members(learners[0])[node.name]["role"] for node in learners].count("learner") == 1,
@@ -152,7 +154,7 @@ def test_a_node_that_has_not_joined_is_not_called_another_node():
 
 # --- the limit of 128 nodes ---
 
-NODES = int(os.environ.get("NODES", 128))
+NODES = int(os.environ.get("NODES", "128"))
 IDLE_SECONDS = 10
 
 
@@ -176,7 +178,7 @@ def start_at_once(cluster):
     for node in cluster.nodes:
         node.launch()
     for node in cluster.nodes:
-        wait_until(node.is_ready, lambda: f"{node.name} has a leader\n{node.log()[-1500:]}", 4 * PATIENCE)
+        wait_until(node.is_ready, lambda node=node: f"{node.name} has a leader\n{node.log()[-1500:]}", 4 * PATIENCE)
     return time.monotonic() - begin
 
 

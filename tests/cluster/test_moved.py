@@ -45,9 +45,9 @@ def test_a_node_that_was_stopped_while_all_others_moved_is_found_also_after_thei
             move(node, [other for other in others if other is not node])
             wait_for_leader(node.start())
             cluster.wait_until_equal()
+        moved = {(node.peer,) for node in others}
         for node in others:
-            moved = {(other.peer,) for other in others}
-            wait_until(lambda: moved <= set(node.sql("SELECT address FROM address")), "its base has the addresses")
+            wait_until(lambda node=node: moved <= set(node.sql("SELECT address FROM address")), "its base has them")
             node.kill()
             wait_for_leader(node.start())
         wait_for_leader(late.start())
