@@ -175,7 +175,7 @@ static void on_wake(void *context, uint32_t events)
         replica_tick(daemon->replica, daemon->now, clock_wall_ms());
 }
 
-/* A node without a vote and without clients has no deadline that is near. While it rests (C7), its heartbeats wake it. */
+/* A node without a vote and without clients has no near deadline. While it rests (C7), its heartbeats wake it. */
 static uint64_t sleeps_until(const struct daemon *daemon)
 {
         const struct raft *raft = replica_raft(daemon->replica);

@@ -183,7 +183,7 @@ void daemon_members_tick(struct daemon *daemon);
 void daemon_members_turn(struct daemon *daemon);
 /* There is a leader, and nothing has changed that daemon_members_tick would have to look at. */
 bool daemon_members_are_calm(const struct daemon *daemon);
-/* For people: the member is this node or is linked with it. If the two need no link, a third member is linked with it. */
+/* For people: the member is this node or is linked with it. If the two need no link, a third one is linked with it. */
 bool daemon_is_connected(const struct daemon *daemon, uint64_t node);
 /* It is no member any more, as far as it knows, and waits for its state directory to be emptied. */
 bool daemon_is_removed(const struct daemon *daemon);

@@ -303,7 +303,8 @@ static void send_entries(struct raft *raft, struct progress *progress, uint64_t 
 static bool may_wait(const struct raft *raft, const struct progress *progress)
 {
         return !progress->votes && progress->pause_ms != 0 && progress->next > raft->urgent_index &&
-               progress->commit_sent >= raft->urgent_index && raft->now - progress->sent_ms < raft->settings.heartbeat_ms;
+               progress->commit_sent >= raft->urgent_index &&
+               raft->now - progress->sent_ms < raft->settings.heartbeat_ms;
 }
 
 static void flush_replicate(struct raft *raft, struct progress *progress)

@@ -201,7 +201,8 @@ static bool is_left_behind(struct sim *sim, const struct words *words)
 
 static bool is_left_alone(struct sim *sim, const struct words *words)
 {
-        return words->n->replica && replica_is_away(words->n->replica, words->m->disk.node) && !is_left_behind(sim, words);
+        return words->n->replica && replica_is_away(words->n->replica, words->m->disk.node) &&
+               !is_left_behind(sim, words);
 }
 
 static bool is_down(struct sim *sim, const struct words *words)
