@@ -313,6 +313,24 @@ static struct waiting *waiting_of(struct watcher *watcher)
         return (struct waiting *)(void *)((char *)watcher - offsetof(struct waiting, watcher));
 }
 
+static void queue_page(struct waiting *waiting)
+{
+        waiting->due = true;
+        TAILQ_INSERT_TAIL(&waiting->connection->pages, waiting, page_link);
+        ask_offer_page(waiting->connection);
+}
+
+/* Otherwise it waits like a page of a list, until the client has read more. */
+static bool watch_has_room(struct watcher *watcher)
+{
+        struct waiting *waiting = waiting_of(watcher);
+
+        if (flow_has_room(waiting->connection))
+                return true;
+        queue_page(waiting);
+        return false;
+}
+
 static struct bytes *out_of_watch(struct watcher *watcher)
 {
         return connection_out(waiting_of(watcher)->connection);
@@ -326,7 +344,7 @@ static void watch_answered(struct watcher *watcher)
         ask_forget(waiting->connection, waiting);
 }
 
-const struct watch_owner ask_watch_owner = { .out = out_of_watch, .answered = watch_answered };
+const struct watch_owner ask_watch_owner = { .has_room = watch_has_room, .out = out_of_watch, .answered = watch_answered };
 
 /* What goes with the node, or stays behind it. */
 static void look_at_removed(const struct daemon *daemon, struct waiting *waiting)
@@ -616,10 +634,8 @@ void connection_answer(struct connection_table *table, const struct replica_answ
                 return;
         }
         if (answer->kind == REPLICA_ANSWER_READ && has_rows(waiting->type)) {
-                waiting->due = true;
                 waiting->fresh = answer->outcome == LOCK_YES;
-                TAILQ_INSERT_TAIL(&connection->pages, waiting, page_link);
-                ask_offer_page(connection);
+                queue_page(waiting);
                 return;
         }
         if (answer->kind == REPLICA_ANSWER_READ && waiting->type == WIRE_WATCH && answer->outcome == LOCK_YES) {
@@ -690,6 +706,10 @@ void ask_write_pages(struct connection_table *table)
                 struct bytes *out = connection_out(waiting->connection);
                 size_t before = out->size;
 
+                if (waiting->parked) {
+                        watch_resume(table->watch, &waiting->watcher);
+                        continue;
+                }
                 page_write_read(table->daemon, out, waiting->request, waiting->fresh);
                 written += MAX(out->size - before, (size_t)PAGE_BYTES_MIN);
                 ask_forget(waiting->connection, waiting);

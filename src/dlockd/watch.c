@@ -141,12 +141,17 @@ static void park(struct watch_table *table, struct watcher *watcher)
         (void)RB_INSERT(deadline_tree, &table->deadlines, watcher);
 }
 
+void watch_resume(struct watch_table *table, struct watcher *watcher)
+{
+        fair_add(&table->looking, watcher->lane, &watcher->turn);
+}
+
 void watch_add(struct watch_table *table, struct fair_lane *lane, struct watcher *watcher,
                const struct wire_request *request, uint64_t deadline)
 {
         *watcher = (struct watcher){ .lane = lane, .request = request, .serial = table->serial++, .deadline = deadline,
                                      .seen = request->after_index };
-        fair_add(&table->looking, lane, &watcher->turn);
+        watch_resume(table, watcher);
 }
 
 void watch_remove(struct watch_table *table, struct watcher *watcher)
@@ -171,7 +176,7 @@ static void wake(struct watch_table *table, struct watcher *watcher, uint64_t in
 {
         watcher->seen = MAX(watcher->seen, index);
         watch_remove(table, watcher);
-        fair_add(&table->looking, watcher->lane, &watcher->turn);
+        watch_resume(table, watcher);
 }
 
 /* The group is freed with its last watcher. */
@@ -362,7 +367,7 @@ static void serve(struct watch_table *table, struct watcher *watcher)
                 page.next_after = watcher->seen;
                 answer(table, watcher, &page, 0);
         } else {
-                fair_add(&table->looking, watcher->lane, &watcher->turn);
+                watch_resume(table, watcher);
         }
 }
 
@@ -390,8 +395,12 @@ bool watch_turn(struct watch_table *table)
         table->events_left = LIMIT_EVENTS_PER_TURN;
         table->bytes_left = LIMIT_PAGES_PER_TURN_BYTES;
         table->answers_left = LIMIT_WATCHES_PER_TURN;
-        while (may_go_on(table) && (item = fair_take(&table->looking)))
-                serve(table, FAIR_OWNER(item, struct watcher, turn));
+        while (may_go_on(table) && (item = fair_take(&table->looking))) {
+                struct watcher *watcher = FAIR_OWNER(item, struct watcher, turn);
+
+                if (table->owner->has_room(watcher))
+                        serve(table, watcher);
+        }
         return !TAILQ_EMPTY(&table->looking);
 }
 

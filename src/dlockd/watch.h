@@ -31,6 +31,8 @@ struct watch_table;
 
 /* From inside watch_turn, about a watcher that is not in the table any more: where its answer is to be written, and that it was. */
 struct watch_owner {
+        /* False: its client has too much to read. The watcher rests until watch_resume. */
+        bool (*has_room)(struct watcher *watcher);
         struct bytes *(*out)(struct watcher *watcher);
         void (*answered)(struct watcher *watcher);
 };
@@ -41,6 +43,7 @@ struct watch_table *watch_table_free(struct watch_table *table);
 /* The node has applied what the request's client has seen. request: as long as the watcher. Answered in watch_turn. */
 void watch_add(struct watch_table *table, struct fair_lane *lane, struct watcher *watcher,
                const struct wire_request *request, uint64_t deadline);
+void watch_resume(struct watch_table *table, struct watcher *watcher);
 void watch_remove(struct watch_table *table, struct watcher *watcher);
 /* Once per turn, after what is committed was applied. True: there is more to do at once. */
 bool watch_turn(struct watch_table *table);

@@ -233,6 +233,18 @@ def test_clients_that_do_not_read_are_disconnected_before_a_slow_reader():
         assert node.log().count("do not read their answers") == 1
 
 
+def test_answers_to_watches_wait_for_a_client_that_reads_later():
+    with lone_node() as (node, other), crowd(node.address, 40) as many:
+        fill_a_page(node)
+        before = memory_mib(node)
+        for each in many:
+            each.socket.sendall(watch("") * 32)
+        taken_in_the_end(other)
+        assert is_sanitized(node) or memory_mib(node) - before < 32
+        for _ in range(32):
+            assert {each.receive()[0] for each in many} == {wire.CHANGES}
+
+
 @needs_root
 def test_all_users_together_have_one_limit_for_unread_answers_and_the_largest_share_is_cut():
     with lone_node() as (node, other), contextlib.ExitStack() as stack:

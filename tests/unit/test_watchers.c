@@ -53,6 +53,12 @@ int64_t replica_leader_age_ms(const struct replica *replica)
 
 /* --- clients --- */
 
+static bool has_room(struct watcher *watcher)
+{
+        (void)watcher;
+        return true;
+}
+
 static struct bytes *out_of(struct watcher *watcher)
 {
         return &((struct asked *)(void *)watcher)->out;
@@ -122,7 +128,7 @@ static uint64_t give_back(const char *client, const char *lock, uint64_t token)
 
 static void setup(void)
 {
-        static const struct watch_owner owner = { .out = out_of, .answered = is_answered };
+        static const struct watch_owner owner = { .has_room = has_room, .out = out_of, .answered = is_answered };
 
         lock_setup();
         events = lock_events_new(0);
