@@ -73,6 +73,7 @@ def join_behind_firewall(*options):
 
 
 @needs_root
+@takes_long
 def test_join_names_a_voter_that_the_new_one_cannot_reach():
     join_behind_firewall()
 
