@@ -79,7 +79,7 @@ static size_t find_former(const struct join *join, const struct tool *tool, stru
 
         find_turn(tool, turn);
         if (turn[0])
-                links = links_ask(tool);
+                links = links_ask(tool->dlock);
         if (!ask(tool, &members, &answer))
                 return 0;
         for (size_t i = 0; i < answer.count && count < FORMER_MAX; i++) {

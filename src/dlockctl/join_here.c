@@ -114,7 +114,7 @@ static enum join_here look(struct join *join, const struct tool *here, const str
         (void)snprintf(join->name, sizeof(join->name), "%s", answer.status->node);
         if (!*answer.status->leader || !ask(here, DLOCK_OP_MEMBERS, &answer) || !links_are_known(&answer))
                 return JOIN_HERE_UNKNOWN;
-        links = links_ask(here);
+        links = links_ask(here->dlock);
         found = links && ask(here, DLOCK_OP_MEMBERS, &answer) ? find_members(join, code, &answer, links) : JOIN_HERE_UNKNOWN;
         /* A node that was removed a moment ago may not know it. */
         return found == JOIN_HERE_MEMBER && !join_has_caught_up(here->dlock) ? JOIN_HERE_UNKNOWN : found;

@@ -1,5 +1,6 @@
 #include "links.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -14,18 +15,13 @@ bool links_are_known(const struct dlock_answer *members)
         return members->count > 0;
 }
 
-char *links_ask_node(struct dlock *dlock)
+char *links_ask(struct dlock *dlock)
 {
         struct dlock_answer answer;
 
         if (dlock_ask(dlock, &(struct dlock_request){ .operation = DLOCK_OP_LINKS }, &answer) < 0 || answer.outcome != DLOCK_YES || !answer.data)
                 return NULL;
         return strdup(answer.data);
-}
-
-char *links_ask(const struct tool *tool)
-{
-        return links_ask_node(tool->dlock);
 }
 
 /* Older nodes end the line before the version. */

@@ -6,7 +6,7 @@
 
 #include "base/gap.h"
 #include "base/limits.h"
-#include "tool.h"
+#include "dlock.h"
 
 struct member_link {
         char kind[16];                       /* "encrypted", "this-host", "plain" or "none"; "": not known */
@@ -19,8 +19,7 @@ struct member_link {
 /* Whether the node that answered with these members can be asked. */
 bool links_are_known(const struct dlock_answer *members);
 /* Returns a text for links_find, which the caller frees. NULL: there is no answer. */
-char *links_ask(const struct tool *tool);
-char *links_ask_node(struct dlock *dlock);
+char *links_ask(struct dlock *dlock);
 /* links may be NULL. */
 void links_find(const char *links, uint64_t member, struct member_link *ret_link);
 /* Both vote and run, but they cannot reach each other. */

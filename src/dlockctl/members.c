@@ -88,7 +88,7 @@ bool members_ask_links(struct dlock *dlock, struct dlock_answer *members, char *
         *ret_links = NULL;
         if (!links_are_known(members) || !links_may_tell(members))
                 return true;
-        *ret_links = links_ask_node(dlock);
+        *ret_links = links_ask(dlock);
         return ask(dlock, members);          /* the other answer took its place */
 }
 
@@ -276,7 +276,7 @@ int command_members(struct tool *tool, char **operands)
         code = ask_members(tool, &answer);
         if (code == EXIT_YES && answer.count > 0) {
                 if (links_are_known(&answer) || is_upgraded(tool))
-                        links = links_ask(tool);
+                        links = links_ask(tool->dlock);
                 code = ask_members(tool, &answer);   /* the other answers took its place */
         }
         if (code == EXIT_YES)
