@@ -48,7 +48,7 @@ endif
 
 # --- rooms: one archive each; a program names the rooms it may use, so a wrong
 # dependency is a link error -------------------------------------------------
-ROOMS := base lock raft replica store wire net peer config dlockd libdlock reboot
+ROOMS := base lock raft replica store wire net peer config dlockd libdlock report reboot
 define ROOM
 $(1)_OBJECTS := $$(patsubst src/%.c,$$(BUILD)/obj/%.o,$$(filter-out src/$(1)/main.c src/$(1)/main_%.c,$$(sort $$(wildcard src/$(1)/*.c))))
 $$(BUILD)/lib/$(1).a: $$($(1)_OBJECTS)
@@ -141,12 +141,12 @@ $(BUILD)/dlock-reboot: $(BUILD)/obj/reboot/main.o $(call rooms,reboot config bas
 	$(Q)$(CC) $(ALL_CFLAGS) $(ALL_LDFLAGS) -o $@ $^ $(SYSTEMD_LIBS) $(INIH_LIBS)
 
 DLOCKCTL_OBJECTS := $(patsubst src/%.c,$(BUILD)/obj/%.o,$(sort $(wildcard src/dlockctl/*.c)))
-$(BUILD)/dlockctl: $(DLOCKCTL_OBJECTS) $(call rooms,libdlock config wire base)
+$(BUILD)/dlockctl: $(DLOCKCTL_OBJECTS) $(call rooms,report libdlock config wire base)
 	$(call say,LD,$@)
 	$(Q)$(CC) $(ALL_CFLAGS) $(ALL_LDFLAGS) -o $@ $^ $(DLOCKCTL_LIBS)
 
 WEB_OBJECTS := $(patsubst src/%.c,$(BUILD)/obj/%.o,$(sort $(wildcard src/web/*.c)))
-$(BUILD)/dlock-web: $(WEB_OBJECTS) $(BUILD)/obj/dlockctl/json.o $(BUILD)/obj/dlockctl/links.o $(call rooms,libdlock config net wire base)
+$(BUILD)/dlock-web: $(WEB_OBJECTS) $(call rooms,report libdlock config net wire base)
 	$(call say,LD,$@)
 	$(Q)$(CC) $(ALL_CFLAGS) $(ALL_LDFLAGS) -o $@ $^ $(WEB_LIBS) $(SYSTEMD_LIBS) $(LIBDLOCK_LIBS)
 # The compiler does not name files that are in the program as they are (web/embed.h).

@@ -11,7 +11,7 @@
 #include "confirm.h"
 #include "fields.h"
 #include "join.h"
-#include "links.h"
+#include "report/links.h"
 
 /* The client id of a host that reboots begins with it. The fingerprint of its node's key follows. */
 #define REBOOT_CLIENT "reboot-"

@@ -6,7 +6,7 @@
 #include "base/cleanup.h"
 #include "join.h"
 #include "lease.h"
-#include "links.h"
+#include "report/links.h"
 
 #define ANSWER_MS 1000
 /* A leader without data answers nobody for 3 s, while it listens for an existing cluster. Then it makes its own, and the

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "base/cleanup.h"
-#include "links.h"
+#include "report/links.h"
 #include "table.h"
 #include "tool.h"
 #include "waiting.h"

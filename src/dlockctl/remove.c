@@ -4,9 +4,9 @@
 #include "base/cleanup.h"
 #include "base/limits.h"
 #include "base/parse.h"
-#include "json.h"
-#include "links.h"
 #include "members.h"
+#include "report/json.h"
+#include "report/links.h"
 #include "tool.h"
 #include "units.h"
 

@@ -3,8 +3,8 @@
 #include <string.h>
 
 #include "base/cleanup.h"
-#include "links.h"
 #include "members.h"
+#include "report/links.h"
 #include "tool.h"
 #include "waiting.h"
 

@@ -8,7 +8,7 @@
 #include <stdio.h>
 
 #include "dlock.h"
-#include "json.h"
+#include "report/json.h"
 
 #define TOOL_PRINTF(text, values) __attribute__((__format__(__printf__, text, values)))
 

@@ -8,7 +8,7 @@
 #include "base/parse.h"
 #include "config/host.h"
 #include "confirm.h"
-#include "links.h"
+#include "report/links.h"
 #include "units.h"
 #include "waiting.h"
 

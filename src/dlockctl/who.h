@@ -4,7 +4,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#include "json.h"
+#include "report/json.h"
 
 #define WHO_SIZE 160
 

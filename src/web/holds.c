@@ -9,7 +9,7 @@
 #include "base/cleanup.h"
 #include "base/clock.h"
 #include "base/parse.h"
-#include "dlockctl/json.h"
+#include "report/json.h"
 #include "web/body.h"
 #include "web/holding.h"
 #include "web/limits.h"

@@ -12,7 +12,7 @@
 #include "base/alloc.h"
 #include "base/cleanup.h"
 #include "base/parse.h"
-#include "dlockctl/json.h"
+#include "report/json.h"
 #include "web/cluster.h"
 #include "web/limits.h"
 #include "web/outcome.h"

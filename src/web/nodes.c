@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "base/parse.h"
-#include "dlockctl/json.h"
-#include "dlockctl/links.h"
+#include "report/json.h"
+#include "report/links.h"
 #include "web/cluster.h"
 #include "web/outcome.h"
 #include "web/routes.h"

@@ -4,7 +4,7 @@
 
 #include "base/alloc.h"
 #include "base/clock.h"
-#include "dlockctl/links.h"
+#include "report/links.h"
 #include "web/cluster_internal.h"
 
 /* Nobody waits longer for a node that is silent. */
