@@ -49,8 +49,9 @@ endif
 # --- rooms: one archive each; a program names the rooms it may use, so a wrong
 # dependency is a link error -------------------------------------------------
 ROOMS := base lock raft replica store wire net peer config dlockd libdlock report reboot
+sources = $(sort $(wildcard src/$(1)/*.c src/$(1)/*/*.c))
 define ROOM
-$(1)_OBJECTS := $$(patsubst src/%.c,$$(BUILD)/obj/%.o,$$(filter-out src/$(1)/main.c src/$(1)/main_%.c,$$(sort $$(wildcard src/$(1)/*.c))))
+$(1)_OBJECTS := $$(patsubst src/%.c,$$(BUILD)/obj/%.o,$$(filter-out src/$(1)/main.c src/$(1)/main_%.c,$$(call sources,$(1))))
 $$(BUILD)/lib/$(1).a: $$($(1)_OBJECTS)
 	@mkdir -p $$(@D)
 	@rm -f $$@
@@ -140,7 +141,7 @@ $(BUILD)/dlock-reboot: $(BUILD)/obj/reboot/main.o $(call rooms,reboot config bas
 	$(call say,LD,$@)
 	$(Q)$(CC) $(ALL_CFLAGS) $(ALL_LDFLAGS) -o $@ $^ $(SYSTEMD_LIBS) $(INIH_LIBS)
 
-DLOCKCTL_OBJECTS := $(patsubst src/%.c,$(BUILD)/obj/%.o,$(sort $(wildcard src/dlockctl/*.c)))
+DLOCKCTL_OBJECTS := $(patsubst src/%.c,$(BUILD)/obj/%.o,$(call sources,dlockctl))
 $(BUILD)/dlockctl: $(DLOCKCTL_OBJECTS) $(call rooms,report libdlock config wire base)
 	$(call say,LD,$@)
 	$(Q)$(CC) $(ALL_CFLAGS) $(ALL_LDFLAGS) -o $@ $^ $(DLOCKCTL_LIBS)

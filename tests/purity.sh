@@ -27,8 +27,8 @@ for symbol in $(for archive in "$build"/lib/*.a; do nm --defined-only -g "$archi
         failed=$((failed + 1))
 done
 
-for file in $(grep -lE '#include "(config|dlockd|libdlock|lock|net|peer|raft|replica|store|wire)/' src/dlockctl/*); do
-        echo "purity: $file uses a room, but dlockctl may use only dlock.h and base/"
+for file in $(grep -rlE '#include "(config|dlockd|libdlock|lock|net|peer|raft|replica|store|wire)/' src/dlockctl src/report); do
+        echo "purity: $file uses a room, but may use only dlock.h, base/ and report/"
         failed=$((failed + 1))
 done
 

@@ -39,9 +39,9 @@ ROOMS_watch := libdlock config wire base
 ROOMS_names := libdlock config wire base
 ROOMS_peer := peer raft base
 ROOMS_tree := base
-OBJECTS_tree := dlockctl/tree
+OBJECTS_tree := dlockctl/lease/tree
 ROOMS_top := base
-OBJECTS_top := dlockctl/top_rank
+OBJECTS_top := dlockctl/top/top_rank
 ROOMS_watchers := wire lock base
 OBJECTS_watchers := dlockd/watch dlockd/fair
 ROOMS_memory := base
@@ -112,7 +112,7 @@ LIBS_watch := $(LIBDLOCK_LIBS)
 LIBS_names := $(LIBDLOCK_LIBS) -Wl,--wrap=getaddrinfo
 # Command lines of dlockctl: all of its objects, with another name for main.
 ROOMS_cli := report libdlock config wire base
-OBJECTS_cli := $(patsubst src/%.c,%,$(filter-out %/main.c,$(wildcard src/dlockctl/*.c)))
+OBJECTS_cli := $(patsubst src/%.c,%,$(filter-out %/main.c,$(call sources,dlockctl)))
 KIT_cli := cli_kit dlockctl_main
 LIBS_cli := $(DLOCKCTL_LIBS) -Wl,--wrap=dlock_new,--wrap=dlock_free
 $(BUILD)/obj/tests/unit/dlockctl_main.o: $(BUILD)/obj/dlockctl/main.o

@@ -14,7 +14,7 @@
 #include "base/diag.h"
 #include "base/journal.h"
 #include "base/plain.h"
-#include "lease.h"
+#include "dlockctl/lease/lease.h"
 
 #define LAST_MS 200
 

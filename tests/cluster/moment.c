@@ -16,7 +16,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "dlockctl/run.h"
+#include "dlockctl/run/run.h"
 #include "preloaded.h"
 
 static bool is_moment(const char *name)

@@ -1,7 +1,7 @@
 /* dlockctl with what a node counts. */
 #include <math.h>
 
-#include "dlockctl/samples.h"
+#include "dlockctl/top/samples.h"
 #include "unit/cli_kit.h"
 
 static const char text[] = "# HELP dlock_term Term of the cluster.\n"

@@ -1,7 +1,7 @@
 /* The rankings of dlockctl top, against all rows sorted. */
 #include <string.h>
 
-#include "dlockctl/top.h"
+#include "dlockctl/top/top.h"
 #include "unit/suite.h"
 
 #define ROWS 500

@@ -19,7 +19,7 @@
 
 #include "base/cleanup.h"
 #include "base/clock.h"
-#include "dlockctl/tree.h"
+#include "dlockctl/lease/tree.h"
 #include "unit/suite.h"
 
 #define PATIENCE_MS 20000

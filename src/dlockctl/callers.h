@@ -1,8 +1,0 @@
-/* callers.h - the runs that this process is below. They release their locks only after it has ended. */
-#pragma once
-
-#include "tool.h"
-
-/* For a request that would wait for lock and the further locks of tool. True: it would wait for one of these runs, and a line
- * on standard error says so. Asks the cluster only about locks that $DLOCK_HELD names. Without an answer it is false. */
-bool callers_block(const struct tool *tool, struct dlock *dlock, const char *lock, uint64_t wait_ms);

@@ -1,0 +1,123 @@
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "dlockctl/locks/target.h"
+#include "dlockctl/tool.h"
+
+/* A node copies its whole database before it answers. */
+#define BACKUP_TIMEOUT_MS 600000
+
+const char backup_details[] =
+        "\n"
+        "Copies the whole database of the node that answers, as of one moment. FILE is an\n"
+        "SQLite database that only you can read, and it appears when it is complete.\n"
+        "With - instead of FILE, the copy goes to standard output:\n"
+        "    dlockctl backup - | gzip >FILE\n"
+        "Only root and the user of the node can make a backup, on the node's host.\n"
+        "dlockd(8), section Disaster, makes a new cluster from it.\n"
+        "\n"
+        "  --force                 replace FILE if it exists\n"
+        "\n"
+        "--json: file, index, bytes, leader_age_ms, server.\n";
+
+static bool is_output(const char *path)
+{
+        return strcmp(path, "-") == 0;
+}
+
+/* A target without a file: it is complete when the last byte is written. */
+static int begin_output(struct target *target, const char *path)
+{
+        if (isatty(STDOUT_FILENO))
+                return tool_fail(EXIT_USAGE, "standard output is a terminal: expected a file or a pipe, as in dlockctl backup - | gzip >FILE");
+        /* A reader that ends early is a failure like any other. */
+        (void)signal(SIGPIPE, SIG_IGN);
+        *target = (struct target){ .path = path, .unfinished = strdup("standard output"), .fd = fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, 0) };
+        return target->unfinished && target->fd >= 0 ? EXIT_YES : tool_fail(EXIT_USAGE, "cannot use standard output: %s", strerror(errno));
+}
+
+/* Reads the copy from the node, piece by piece. *made describes it. */
+static int take_pieces(struct tool *tool, struct target *target, const struct dlock_answer *made)
+{
+        struct dlock_answer answer;
+        int code = EXIT_YES;
+
+        while (code == EXIT_YES && target->written < made->total) {
+                if (dlock_backup(tool->dlock, made->backup, target->written, &answer) < 0)
+                        return tool_call_failed(tool);
+                code = tool_outcome(&answer);
+                if (code == EXIT_YES)
+                        code = target_write(target, answer.data, answer.size);
+        }
+        return code;
+}
+
+static void show(const struct tool *tool, const struct dlock_answer *made, const char *server, const char *path)
+{
+        struct json_object *object;
+        char age[64];
+
+        if (!tool->json) {
+                (void)printf("%s: %" PRIu64 " bytes, up to entry %" PRIu64 " of the log at %s (%s)\n", path, made->total, made->index, server,
+                             tool_age(made->leader_age_ms, age));
+                return;
+        }
+        object = json_object_new_object();
+        json_object_object_add(object, "file", tool_json_text(path));
+        json_object_object_add(object, "index", json_object_new_uint64(made->index));
+        json_object_object_add(object, "bytes", json_object_new_uint64(made->total));
+        json_object_object_add(object, "leader_age_ms", tool_json_age(made->leader_age_ms));
+        json_object_object_add(object, "server", tool_json_text(server));
+        tool_put_json(object);
+}
+
+static int back_up(struct tool *tool, struct target *target)
+{
+        struct dlock_answer made;
+        char *server;
+        int code;
+
+        if (dlock_backup(tool->dlock, 0, 0, &made) < 0)
+                return tool_call_failed(tool);
+        code = tool_outcome(&made);
+        if (code)
+                return code;
+        server = strdup(made.server);
+        if (!server)
+                return tool_fail(EXIT_USAGE, "out of memory");
+        code = take_pieces(tool, target, &made);
+        if (code == EXIT_YES && !is_output(target->path)) {
+                code = target_finish(target);
+                if (code == EXIT_YES)
+                        show(tool, &made, server, target->path);
+        }
+        free(server);
+        return code;
+}
+
+int command_backup(struct tool *tool, char **operands)
+{
+        struct target target = { .fd = -1 };
+        int code;
+
+        if (is_output(operands[0]) && tool->json)
+                return tool_fail(EXIT_USAGE, "--json cannot be used with backup -: standard output is the backup");
+        if (tool->timeout_ms == 0)
+                tool->timeout_ms = BACKUP_TIMEOUT_MS;
+        code = tool_open(tool);
+        if (code)
+                return code;
+        if (is_output(operands[0]))
+                code = begin_output(&target, operands[0]);
+        else
+                code = target_begin(&target, operands[0], tool->force ? TARGET_REPLACE : TARGET_NEW);
+        if (code == EXIT_YES)
+                code = back_up(tool, &target);
+        target_end(&target);
+        return code;
+}

@@ -1,0 +1,263 @@
+#include <inttypes.h>
+#include <poll.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/parse.h"
+#include "dlockctl/lease/waiting.h"
+#include "dlockctl/table.h"
+#include "dlockctl/tool.h"
+#include "dlockctl/who.h"
+#include "fields.h"
+#include "trial.h"
+
+#define HOUR_MS INT64_C(3600000)
+/* Where nodes listen for others if nothing else is set. */
+#define PORT 7402
+#define KEY_TRIES 50
+#define KEY_PAUSE_MS 100
+
+const char invite_details[] =
+        "\n"
+        "Prints the command that lets a host join the cluster. Run it there as root. Each\n"
+        "code works once and for an hour, unless you say otherwise. With NODE, the new\n"
+        "node replaces the member of that name, for a host that has lost its disk.\n"
+        "If the nodes of a trial are still in the cluster, it says so. At a terminal it\n"
+        "offers to remove them, which keeps all locks.\n"
+        "\n"
+        "  --for TIME              how long the code can be used (1s to 30d; default: 1h)\n"
+        "  --uses N                how many hosts can use it (1 to 128; default: 1)\n"
+        "  --witness               the new nodes vote, but serve no clients\n"
+        "  --guest                 the new nodes serve the users of their own hosts only,\n"
+        "                          and never vote or lead\n"
+        "  -q, --quiet             print only the code\n"
+        "  --list                  list the codes that can still be used, by their ids\n"
+        "  --cancel ID             cancel the code with this id, or all codes\n"
+        "\n"
+        "Only root and the user that a node runs as may do this, through the node's\n"
+        "socket in /run/dlock. Keep the code secret: whoever has it can join.\n"
+        "\n"
+        "Other hosts must reach that node. If it listens on this host only, set its\n"
+        "address in its file in /etc/dlock, here leader.ini:\n"
+        "    [listen]\n"
+        "    peers = 10.0.0.1\n"
+        "Then open its sockets again:\n"
+        "    systemctl daemon-reload\n"
+        "    systemctl stop dlock-leader.socket dlock-leader-peer.socket dlock-leader\n"
+        "    systemctl start dlock-leader\n"
+        "\n"
+        "--json: code, address, uses, expires_in_ms, id. With --list: id, role, node,\n"
+        "uses, expires_in_ms, user, in one object per code. With --cancel: cancelled.\n";
+
+/* "one hour", "90 minutes". */
+static const char *in_words(int64_t ms, char buffer[48])
+{
+        static const struct {
+                int64_t ms;
+                const char *name;
+        } units[] = { { 24 * HOUR_MS, "day" }, { HOUR_MS, "hour" }, { 60000, "minute" }, { 1000, "second" } };
+        size_t i = 0;
+
+        while (i < 3 && ms % units[i].ms != 0)
+                i++;
+        if (ms / units[i].ms == 1)
+                (void)snprintf(buffer, 48, "one %s", units[i].name);
+        else
+                (void)snprintf(buffer, 48, "%" PRId64 " %ss", ms / units[i].ms, units[i].name);
+        return buffer;
+}
+
+/* As short as it can be typed: without the usual port, and then without the brackets of IPv6, which some shells expand. */
+static const char *shorten(const char *text, struct address *address)
+{
+        return address_parse(text, PORT, address) && address->port == PORT ? address->host : text;
+}
+
+static void print_invite(const struct tool *tool, uint32_t uses, int64_t for_ms, const char *address, const char *code, const char *id)
+{
+        char words[48];
+
+        if (tool->json) {
+                struct json_object *object = json_object_new_object();
+
+                json_object_object_add(object, "code", json_object_new_string(code));
+                json_object_object_add(object, "address", json_object_new_string(address));
+                json_object_object_add(object, "uses", json_object_new_uint64(uses));
+                json_object_object_add(object, "expires_in_ms", json_object_new_int64(for_ms));
+                json_object_object_add(object, "id", tool_json_text(id));
+                tool_put_json(object);
+        } else if (tool->quiet) {
+                (void)printf("%s\n", code);
+        } else {
+                (void)printf("Run this command as root on %s new host, within %s:\n  dlockctl join %s %s\n", uses > 1 ? "each" : "the", in_words(for_ms, words), address, code);
+        }
+}
+
+/* One that was removed before can come back, but a mistyped name leaves the lost node in the cluster, where it counts for the majority. */
+static void warn_of_new_name(const struct dlock_answer *members, const char *name)
+{
+        for (size_t i = 0; i < members->count; i++)
+                if (strcmp(members->members[i].name, name) == 0)
+                        return;
+        (void)tool_fail(0, "no member is called %s: the new node gets this name, but replaces no other one", name);
+}
+
+static void look_at_members(const struct tool *tool, const char *name)
+{
+        struct dlock_answer answer;
+
+        if (waiting_ask(tool, &(struct dlock_request){ .operation = DLOCK_OP_MEMBERS }, &answer) < 0 || answer.outcome != DLOCK_YES)
+                return;
+        if (name)
+                warn_of_new_name(&answer, name);
+        trial_offer_end(tool, &answer);
+}
+
+/* --- the open codes --- */
+
+struct open_code {
+        char id[16], role[8], node[65], user[65];
+        uint64_t uses, left_ms;
+};
+
+/* Moves on to the next line. False: there is none. */
+static bool read_line(const char **text, struct open_code *ret_code)
+{
+        const char *end = *text ? strchr(*text, '\n') : NULL;
+        char uses[24], left_ms[24];
+
+        if (!end || sscanf(*text, "%15s %7s %23s %23s %64s %64s", ret_code->id, ret_code->role, uses, left_ms, ret_code->node, ret_code->user) != 6 ||
+            !parse_u64(uses, &ret_code->uses) || !parse_u64(left_ms, &ret_code->left_ms))
+                return false;
+        *text = end + 1;
+        return true;
+}
+
+static void put_code(const struct open_code *code)
+{
+        struct json_object *object = json_object_new_object();
+
+        json_object_object_add(object, "id", json_object_new_string(code->id));
+        json_object_object_add(object, "role", json_object_new_string(code->role));
+        json_object_object_add(object, "node", tool_json_text(strcmp(code->node, "-") == 0 ? NULL : code->node));
+        json_object_object_add(object, "uses", json_object_new_uint64(code->uses));
+        json_object_object_add(object, "expires_in_ms", json_object_new_uint64(code->left_ms));
+        json_object_object_add(object, "user", tool_json_text(strcmp(code->user, "-") == 0 ? NULL : code->user));
+        tool_put_json(object);
+}
+
+static void add_code(struct table *table, const struct open_code *code)
+{
+        char uses[24], left[48], user[65], who[WHO_SIZE], *host;
+
+        (void)snprintf(uses, sizeof(uses), "%" PRIu64, code->uses);
+        (void)snprintf(user, sizeof(user), "%s", code->user);
+        host = strchr(user, '@');
+        if (host)
+                *host++ = 0;
+        table_add(table, (const char *const[]){ code->id, code->role, code->node, uses, tool_duration(code->left_ms, left), who_format(user, host ? host : "", who) });
+}
+
+static int list_codes(struct tool *tool)
+{
+        const char *const titles[] = { "ID", "ROLE", "REPLACES", "USES", "EXPIRES IN", "MADE BY", NULL };
+        struct table table = { .titles = titles };
+        struct dlock_answer answer;
+        struct open_code code;
+        const char *text;
+        int r;
+
+        if (waiting_ask(tool, &(struct dlock_request){ .operation = DLOCK_OP_INVITES }, &answer) < 0)
+                return tool_call_failed(tool);
+        r = tool_outcome(&answer);
+        if (r)
+                return r;
+        for (text = answer.data; read_line(&text, &code);)
+                if (tool->json)
+                        put_code(&code);
+                else
+                        add_code(&table, &code);
+        if (!tool->json && table.count == 0)
+                (void)printf("no code is open\n");
+        table_print(&table, table_terminal_columns());
+        return EXIT_YES;
+}
+
+static int cancel_code(struct tool *tool)
+{
+        struct json_object *object;
+        struct dlock_answer answer;
+        int r;
+
+        if (waiting_ask(tool, &(struct dlock_request){ .operation = DLOCK_OP_CANCEL_INVITE, .node = tool->cancelled }, &answer) < 0)
+                return tool_call_failed(tool);
+        r = tool_outcome(&answer);
+        if (r)
+                return r;
+        if (tool->json) {
+                object = json_object_new_object();
+                json_object_object_add(object, "cancelled", json_object_new_string(tool->cancelled));
+                tool_put_json(object);
+        } else if (!tool->quiet) {
+                (void)printf("%s\n", strcmp(tool->cancelled, "all") == 0 ? "all codes are cancelled" : "the code is cancelled");
+        }
+        return EXIT_YES;
+}
+
+static bool has_wishes(const struct tool *tool, char **operands)
+{
+        return operands[0] || tool->role || tool->uses || tool->for_ms >= 0;
+}
+
+/* --- a new code --- */
+
+/* A node that has just made a new cluster tells it its key first. */
+static int ask_for_code(const struct tool *tool, const struct dlock_request *request, struct dlock_answer *ret_answer)
+{
+        int r = waiting_ask(tool, request, ret_answer);
+
+        for (int i = 0; i < KEY_TRIES && r == 0 && ret_answer->outcome != DLOCK_YES && strstr(ret_answer->reason, "in a moment"); i++) {
+                (void)poll(NULL, 0, KEY_PAUSE_MS);
+                r = waiting_ask(tool, request, ret_answer);
+        }
+        return r;
+}
+
+int command_invite(struct tool *tool, char **operands)
+{
+        int64_t for_ms = tool->for_ms >= 0 ? tool->for_ms : HOUR_MS;
+        const struct dlock_request request = {
+                .operation = DLOCK_OP_INVITE,
+                .node = operands[0],
+                .note = tool->role,
+                .limit = tool->uses ? tool->uses : 1,
+                .period_ms = (uint64_t)for_ms,
+        };
+        char code[64], address[LIMIT_ADDRESS_BYTES + 1], id[16] = "";
+        struct address parsed;
+        struct dlock_answer answer;
+        int r;
+
+        if ((tool->lists || tool->cancelled) && (has_wishes(tool, operands) || (tool->lists && tool->cancelled)))
+                return tool_fail(EXIT_USAGE, "contradictory options: expected %s alone", tool->lists ? "--list" : "--cancel");
+        r = tool_open(tool);
+        if (r)
+                return r;
+        if (tool_refuse_old_member(tool, 3))
+                return EXIT_USAGE;
+        if (tool->lists)
+                return list_codes(tool);
+        if (tool->cancelled)
+                return cancel_code(tool);
+        if (ask_for_code(tool, &request, &answer) < 0)
+                return tool_call_failed(tool);
+        r = tool_outcome(&answer);
+        if (r)
+                return r;
+        if (!answer.data || !fields_get(answer.data, "code", code, sizeof(code)) || !fields_get(answer.data, "address", address, sizeof(address)))
+                return tool_fail(EXIT_UNKNOWN, "the node at %s gave no code", answer.server);
+        (void)fields_get(answer.data, "id", id, sizeof(id));
+        look_at_members(tool, request.node);
+        print_invite(tool, request.limit, for_ms, shorten(address, &parsed), code, id);
+        return EXIT_YES;
+}

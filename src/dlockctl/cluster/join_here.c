@@ -1,0 +1,133 @@
+/* join_here.c - a host that has a node of the cluster needs no other one, and one with a trial must end that first. */
+#include <poll.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/cleanup.h"
+#include "dlockctl/lease/lease.h"
+#include "join.h"
+#include "report/links.h"
+
+#define ANSWER_MS 1000
+/* A leader without data answers nobody for 3 s, while it listens for an existing cluster. Then it makes its own, and the
+ * other nodes of a trial join it. On a busy host that takes longer. */
+#define SETTLE_MS 20000
+#define LISTEN_MS 4000
+#define LOOK_MS 200
+
+static bool ask(const struct tool *tool, enum dlock_operation operation, struct dlock_answer *ret_answer)
+{
+        return dlock_ask(tool->dlock, &(struct dlock_request){ .operation = operation, .timeout_ms = ANSWER_MS }, ret_answer) == 0 && ret_answer->outcome == DLOCK_YES;
+}
+
+/* It was started a moment ago: it has no cluster yet, or has just made one and does not lead yet. */
+static bool is_new(const struct dlock_status *status)
+{
+        return strcmp(status->role, "joining") == 0 || (!*status->leader && status->members == 1);
+}
+
+/* A node that has lost its database asks to join for ever, and is no reason to wait. */
+static bool may_settle(const struct dlock_status *status, uint64_t waited_ms)
+{
+        char leader[64];
+
+        if (!is_new(status) || waited_ms >= SETTLE_MS)
+                return false;
+        if (waited_ms < LISTEN_MS || status->members > 0)
+                return true;
+        join_read_status(units_of(0).service, leader, sizeof(leader));
+        return leader[0] && strncmp(leader, "joining", 7) != 0;
+}
+
+static bool ask_status(const struct tool *tool, struct dlock_answer *ret_answer)
+{
+        const struct dlock_request request = { .operation = DLOCK_OP_STATUS, .timeout_ms = SETTLE_MS };
+        uint64_t begin_ms = lease_now_ms();
+
+        while (dlock_ask(tool->dlock, &request, ret_answer) == 0 && ret_answer->outcome == DLOCK_YES) {
+                if (!may_settle(ret_answer->status, lease_now_ms() - begin_ms))
+                        return true;
+                (void)poll(NULL, 0, LOOK_MS);
+        }
+        return false;
+}
+
+/* Root may have used another cluster before. */
+static bool ask_any_cluster(const struct tool *tool, struct dlock_answer *ret_answer)
+{
+        char known[37];
+
+        return ask_status(tool, ret_answer) ||
+               (dlock_get_cluster(tool->dlock, known, sizeof(known)) == 0 && dlock_forget_cluster(tool->dlock) == 0 && ask_status(tool, ret_answer));
+}
+
+/* As the fingerprint of that key begins. */
+static bool made_code(const struct member_link *link, const struct invite_code *code)
+{
+        char hex[2 * INVITE_KEY_BYTES + 1];
+
+        for (size_t i = 0; i < INVITE_KEY_BYTES; i++)
+                (void)snprintf(hex + 2 * i, 3, "%02x", code->key[i]);
+        return strncmp(link->key, hex, strlen(hex)) == 0;
+}
+
+/* Nodes on other hosts cannot be reached there, so the code is not from one of them. The only node of a cluster has not said its address yet. */
+static bool is_on_loopback(const struct dlock_member *member)
+{
+        return !*member->address || strncmp(member->address, "127.", 4) == 0 || strncmp(member->address, "[::1]", 5) == 0;
+}
+
+/* A node that still copies the log is waited for, as after an interruption. */
+static enum join_here find_members(struct join *join, const struct invite_code *code, const struct dlock_answer *answer, const char *links)
+{
+        bool takes_part = false, is_trial = true;
+        struct member_link link;
+
+        for (size_t i = 0; i < answer->count; i++) {
+                const struct dlock_member *member = &answer->members[i];
+
+                is_trial = is_trial && is_on_loopback(member);
+                links_find(links, member->id, &link);
+                if (made_code(&link, code)) {
+                        (void)snprintf(join->member, sizeof(join->member), "%s", member->name);
+                        (void)snprintf(join->join, sizeof(join->join), "%s", member->address);
+                }
+                if (strcmp(member->name, join->name) == 0) {
+                        (void)snprintf(join->address, sizeof(join->address), "%s", member->address);
+                        (void)snprintf(join->role, sizeof(join->role), "%s", link.guest ? "guest" : "voter");
+                        join->votes = member->voter;
+                        takes_part = member->voter || link.guest;
+                }
+        }
+        return takes_part && join->member[0] ? JOIN_HERE_MEMBER : is_trial ? JOIN_HERE_TRIAL : JOIN_HERE_UNKNOWN;
+}
+
+static enum join_here look(struct join *join, const struct tool *here, const struct invite_code *code)
+{
+        _cleanup_free_ char *links = NULL;
+        struct dlock_answer answer;
+        enum join_here found;
+
+        if (!ask_any_cluster(here, &answer))
+                return JOIN_HERE_UNKNOWN;
+        (void)snprintf(join->cluster_here, sizeof(join->cluster_here), "%s", answer.status->cluster);
+        (void)snprintf(join->name, sizeof(join->name), "%s", answer.status->node);
+        if (!*answer.status->leader || !ask(here, DLOCK_OP_MEMBERS, &answer) || !links_are_known(&answer))
+                return JOIN_HERE_UNKNOWN;
+        links = links_ask(here->dlock);
+        found = links && ask(here, DLOCK_OP_MEMBERS, &answer) ? find_members(join, code, &answer, links) : JOIN_HERE_UNKNOWN;
+        /* A node that was removed a moment ago may not know it. */
+        return found == JOIN_HERE_MEMBER && !join_has_caught_up(here->dlock) ? JOIN_HERE_UNKNOWN : found;
+}
+
+enum join_here join_look_here(struct join *join, const struct invite_code *code)
+{
+        struct tool here = *join->tool;
+        enum join_here found;
+
+        if (tool_new_handle(&here, here.servers ? here.servers : "local", &here.dlock) != 0)
+                return JOIN_HERE_UNKNOWN;
+        found = look(join, &here, code);
+        (void)dlock_free(here.dlock);
+        return found;
+}

@@ -1,0 +1,224 @@
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/cleanup.h"
+#include "base/limits.h"
+#include "base/parse.h"
+#include "dlockctl/tool.h"
+#include "members.h"
+#include "report/json.h"
+#include "report/links.h"
+#include "units.h"
+
+const char remove_details[] =
+        "\n"
+        "Removes the node for good, and closes its connections within a second. It no\n"
+        "longer counts for majorities, and cannot come back with its key, or with the\n"
+        "code that it joined with. Codes that were made on it are cancelled. Its process\n"
+        "and its state directory stay: run systemctl disable --now for the node and its\n"
+        "sockets, or the next boot starts it again. To let its host join again,\n"
+        "run dlockctl invite on a member, and dlockctl join there. Only root and the\n"
+        "user that a node runs as may do this, through a node on their own host.\n"
+        "If a guest is removed, the locks that its users still hold without a lease are\n"
+        "listed. Nobody releases them: free them with dlockctl break.\n"
+        "Before and after a voter is removed, you are told how many others may fail.\n"
+        "\n"
+        "  --dry-run               only tell that, and remove nothing\n"
+        "\n"
+        "--json: removed; note, if codes were cancelled; locks, of a guest; may_fail,\n"
+        "with --dry-run.\n";
+
+/* The cluster without the node. */
+struct outlook {
+        bool is_member, votes;
+        int voters, connected, servers;      /* the other voters; those that are connected; those that serve clients */
+        int spare;                           /* how many of them may fail; -1: they have no majority */
+        bool has_successor;                  /* a learner can get the vote */
+};
+
+static void count_other(const struct dlock_member *member, const char *links, struct outlook *outlook)
+{
+        struct member_link link;
+
+        links_find(links, member->id, &link);
+        outlook->voters += member->voter != 0;
+        outlook->connected += member->voter && member->linked;
+        outlook->servers += member->voter && !member->witness;
+        outlook->has_successor = outlook->has_successor || (!member->voter && member->linked && !link.guest);
+}
+
+static int look_ahead(struct tool *tool, const char *name, struct outlook *ret_outlook)
+{
+        const struct dlock_member *removed = NULL;
+        _cleanup_free_ char *links = NULL;
+        struct dlock_answer members;
+        int code = tool_ask_node(tool, DLOCK_OP_MEMBERS, NULL, &members);
+
+        *ret_outlook = (struct outlook){ .spare = -1 };
+        if (code)
+                return code;
+        if (!members_ask_links(tool->dlock, &members, &links))
+                return tool_fail(EXIT_UNKNOWN, "the node has stopped answering; nothing was removed");
+        for (size_t i = 0; i < members.count; i++)
+                if (strcmp(members.members[i].name, name) == 0)
+                        removed = &members.members[i];
+                else
+                        count_other(&members.members[i], links, ret_outlook);
+        ret_outlook->is_member = removed;
+        ret_outlook->votes = removed && removed->voter;
+        ret_outlook->spare = ret_outlook->servers > 0 ? links_spare(&members, links, removed) : -1;
+        return EXIT_YES;
+}
+
+static const char *describe(const struct outlook *outlook, char text[256])
+{
+        int size = snprintf(text, 256, "%d of %d voters %s connected, and ", outlook->connected, outlook->voters,
+                            outlook->connected == 1 ? "is" : "are");
+
+        if (outlook->spare < 0)
+                (void)snprintf(text + size, 256 - (size_t)size, "the cluster cannot work");
+        else if (outlook->spare > 0)
+                (void)snprintf(text + size, 256 - (size_t)size, "%d more may fail without stopping the cluster", outlook->spare);
+        else
+                (void)snprintf(text + size, 256 - (size_t)size, "none may fail: the loss of one stops the cluster until %s",
+                               outlook->has_successor ? "a learner gets the vote" : "more hosts join");
+        return text;
+}
+
+static int print_dry_run(const struct tool *tool, const char *name, const struct outlook *outlook)
+{
+        struct json_object *object;
+        char text[256];
+
+        if (!outlook->is_member)
+                return tool_fail(EXIT_USAGE, "no member has this name; \"dlockctl members\" lists the members");
+        if (!tool->json) {
+                (void)printf("without %s, %s. Nothing was removed.\n", name, describe(outlook, text));
+                return EXIT_YES;
+        }
+        object = json_object_new_object();
+        json_object_object_add(object, "removed", NULL);
+        json_object_object_add(object, "may_fail", outlook->spare >= 0 ? json_object_new_int(outlook->spare) : NULL);
+        tool_put_json(object);
+        return EXIT_YES;
+}
+
+/* How many are left; nothing, when the node that is asked does not know of the removal: it may be the removed one itself. */
+static void print_rest(const struct tool *tool, const char *removed)
+{
+        struct dlock_answer answer;
+        size_t voters = 0;
+
+        if (dlock_members(tool->dlock, &answer) < 0 || answer.outcome != DLOCK_YES)
+                return;
+        for (size_t i = 0; i < answer.count; i++) {
+                if (strcmp(answer.members[i].name, removed) == 0)
+                        return;
+                voters += answer.members[i].voter != 0;
+        }
+        (void)printf("; %zu member%s left, %zu of them voting", answer.count, answer.count == 1 ? "" : "s", voters);
+}
+
+/* Locks without a lease that users of removed guests hold. Nobody else can release them. */
+static struct json_object *find_left_locks(const struct tool *tool)
+{
+        char after[DLOCK_NAME_MAX + 1] = "";
+        struct dlock_request request = { .operation = DLOCK_OP_LIST, .after = after };
+        struct json_object *locks = json_object_new_array();
+        struct dlock_answer answer;
+
+        /* After that, the node that answers knows of the removal. */
+        if (dlock_check_consistent(tool->dlock, "any", &answer) < 0 || answer.outcome > DLOCK_NO)
+                return locks;
+        while (dlock_ask(tool->dlock, &request, &answer) == 0 && answer.outcome == DLOCK_YES) {
+                for (size_t i = 0; i < answer.count; i++)
+                        if (answer.rows[i].host_verified == DLOCK_HOST_REMOVED && answer.rows[i].session == 0)
+                                (void)json_object_array_add(locks, json_object_new_string(answer.rows[i].lock));
+                if (!answer.more)
+                        break;
+                (void)snprintf(after, sizeof(after), "%s", answer.rows[answer.count - 1].lock);
+                request.after_token = answer.rows[answer.count - 1].token;
+        }
+        return locks;
+}
+
+static void print_left_locks(struct json_object *locks)
+{
+        if (json_object_array_length(locks) == 0)
+                return;
+        (void)printf("These locks have no lease, and their hosts were removed, so they stay held:\n");
+        for (size_t i = 0; i < json_object_array_length(locks); i++) {
+                (void)printf("  ");
+                tool_print(stdout, json_object_get_string(json_object_array_get_idx(locks, i)));
+                (void)printf("\n");
+        }
+        (void)printf("When nothing on those hosts needs them any more, free each with \"dlockctl break --reason TEXT NAME\".\n");
+}
+
+/* The units of a node with a name of its own are not known here. */
+static void print_next_steps(const char *name)
+{
+        char command[UNITS_COMMAND_BYTES] = "";
+        uint64_t number = 0;
+
+        if (strcmp(name, "leader") == 0 || (strncmp(name, "follower-", 9) == 0 && parse_u64(name + 9, &number) && number < UNITS_NODES))
+                (void)printf("On its host, run \"%s\"", units_add_to_command((unsigned)number, command));
+        else
+                (void)printf("On its host, run \"systemctl disable --now\" for the node and its sockets");
+        (void)printf(", or the next boot starts it again.\n"
+                     "To let that host join again, run \"dlockctl invite\" on a member, and \"dlockctl join\" there.\n");
+}
+
+static int remove_node(struct tool *tool, char **operands, const struct outlook *outlook)
+{
+        struct dlock_answer answer;
+        int code = tool_ask_node(tool, DLOCK_OP_REMOVE, operands[0], &answer);
+        struct json_object *object, *locks;
+        char note[LIMIT_REASON_BYTES + 1], text[256];
+        bool was_guest;
+
+        if (code != EXIT_YES)
+                return code;
+        was_guest = answer.holders > 0;
+        (void)snprintf(note, sizeof(note), "%s", answer.reason);
+        object = json_object_new_object();
+        json_object_object_add(object, "removed", json_object_new_string(operands[0]));
+        if (*note)
+                json_object_object_add(object, "note", json_object_new_string(note));
+        if (!tool->json) {
+                (void)printf("%s is removed from the cluster", operands[0]);
+                print_rest(tool, operands[0]);
+                (void)printf("%s%s. It is cut off, and cannot come back with its key.\n", *note ? ". " : "", note);
+                print_next_steps(operands[0]);
+                if (outlook->spare >= 0)
+                        (void)printf("Now %s.\n", describe(outlook, text));
+        }
+        if (was_guest) {
+                locks = find_left_locks(tool);
+                json_object_object_add(object, "locks", locks);
+                if (!tool->json)
+                        print_left_locks(locks);
+        }
+        if (tool->json)
+                tool_put_json(object);
+        else
+                (void)json_object_put(object);
+        return EXIT_YES;
+}
+
+/* It asks no question, because scripts run on terminals, too. */
+int command_remove(struct tool *tool, char **operands)
+{
+        struct outlook outlook;
+        char text[256];
+        int code = look_ahead(tool, operands[0], &outlook);
+
+        if (code != EXIT_YES)
+                return code;
+        if (tool->dry_run)
+                return print_dry_run(tool, operands[0], &outlook);
+        /* Without a majority left, the leader refuses and says why. */
+        if (outlook.votes && outlook.spare >= 0 && !tool->quiet)
+                (void)tool_fail(0, "%swithout %s, %s", outlook.spare == 0 ? "warning: " : "", operands[0], describe(&outlook, text));
+        return remove_node(tool, operands, &outlook);
+}

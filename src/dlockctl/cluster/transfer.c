@@ -1,0 +1,26 @@
+#include "dlockctl/tool.h"
+
+const char transfer_details[] =
+        "\n"
+        "The node first gets the whole log. Then it leads until it stops: leadership does\n"
+        "not go back to dlock-leader by itself. Requests wait in the meantime. Only root\n"
+        "and the user that a node runs as may do this, through a node on their own host.\n"
+        "--json: leader.\n";
+
+int command_transfer(struct tool *tool, char **operands)
+{
+        struct json_object *object;
+        struct dlock_answer answer;
+        int code = tool_ask_node(tool, DLOCK_OP_TRANSFER, operands[0], &answer);
+
+        if (code != EXIT_YES)
+                return code;
+        if (!tool->json) {
+                (void)printf("%s is the leader now, until it stops\n", operands[0]);
+                return EXIT_YES;
+        }
+        object = json_object_new_object();
+        json_object_object_add(object, "leader", json_object_new_string(operands[0]));
+        tool_put_json(object);
+        return EXIT_YES;
+}

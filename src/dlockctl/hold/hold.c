@@ -1,0 +1,376 @@
+/* hold.c - holds a lock in the foreground; as a service, with units that are bound to it.
+ *
+ * systemd stops the bound units when this service stops, or says that it does. The lock is renewed, if possible, until all of them have ended. At
+ * deadline - margin this process kills the rest, even if systemd hangs. If this process is killed, systemd calls "dlockctl hold --finish", which does the
+ * same with the data of the record. */
+#include "hold.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <poll.h>
+#include <signal.h>
+#include <string.h>
+#include <sys/signalfd.h>
+#include <unistd.h>
+
+#include "base/message.h"
+#include "dlockctl/lease/notify.h"
+
+#define LOOK_MS 5000                         /* the bound units may change while the lock is held */
+#define LOOK_AT_END_MS 100
+#define PATIENCE_MS_MAX 500                  /* for an answer of systemd */
+#define PING_MS_MAX 2000
+#define GIVE_BACK_MS 5000
+
+const char hold_details[] =
+        "\n"
+        "Waits for the lock, acquires it as a lease, and renews it until a signal comes.\n"
+        "Then it releases the lock. Each hold has a client id of its own, so two holds of\n"
+        "one user exclude each other. dlock-hold@.service(8) uses this command.\n"
+        "\n"
+        "  -n, --try               do not wait for a held lock or for a server\n"
+        "  -w TIME, --wait[=TIME]  wait in the queue of a held lock, for TIME or without\n"
+        "                          a limit (default); first come, first served\n"
+        LEASE_HELP
+        "                          (default: 1s more than it takes to stop the units)\n"
+        "  --kill-after TIME       if the lock is lost, time from SIGTERM to SIGKILL for\n"
+        "                          bound units, up to a quarter of --ttl (default: a\n"
+        "                          fifth of --ttl, at most 10s)\n"
+        "  --note TEXT             tell people what the lock is for (up to 255 bytes)\n"
+        "  --exact-name            accept a NAME that is easily mistaken for another one\n"
+        "  --unit UNIT             the systemd service that runs this command: keep the\n"
+        "                          lock until all units that are bound to it have stopped\n"
+        "  --finish                for ExecStopPost=: stop the bound units and release\n"
+        "                          the lock after this command was killed\n"
+        "  -q, --quiet             do not tell who holds the lock\n"
+        "\n"
+        "With --json it prints an object when it acquires the lock, and another when it\n"
+        "releases or loses it: lock, held, token, deadline_boottime_ms.\n"
+        "\n"
+        "Exit status:\n"
+        "    0  acquired, and released after a signal\n"
+        "  118  not acquired within the time of --wait\n"
+        "  119  held by another client\n"
+        "  120  lost\n"
+        "  121  outcome unknown\n"
+        "  122  no server could be reached\n"
+        "  125  wrong usage, or refused\n"
+        "128+N  signal N came before the lock was acquired\n";
+
+/* --- waiting --- */
+
+static void take_signals(struct hold *hold)
+{
+        struct signalfd_siginfo info;
+
+        while (hold->signals >= 0 && read(hold->signals, &info, sizeof(info)) == (ssize_t)sizeof(info))
+                if (!hold->stopped_by)
+                        hold->stopped_by = (int)info.ssi_signo;
+}
+
+void hold_wait(struct hold *hold, uint64_t at_ms)
+{
+        struct pollfd ready[] = { { .fd = dlock_get_fd(hold->lease.dlock), .events = (short)dlock_get_events(hold->lease.dlock) },
+                                  { .fd = hold->signals, .events = POLLIN },
+                                  { .fd = hold->timer, .events = POLLIN } };
+        uint64_t times;
+
+        lease_set_timer(hold->timer, at_ms == UINT64_MAX ? lease_now_ms() + DLOCK_TTL_MAX : at_ms);
+        (void)poll(ready, 3, dlock_get_timeout(hold->lease.dlock));
+        (void)!read(hold->timer, &times, sizeof(times));
+        take_signals(hold);
+        (void)dlock_process(hold->lease.dlock);
+}
+
+/* The answer to a question about the holder may come after the lock was granted. While it is there, the handle always has something to do. */
+static void wait_as_holder(struct hold *hold, uint64_t at_ms)
+{
+        struct dlock_answer answer;
+
+        hold_wait(hold, at_ms);
+        while (dlock_next(hold->lease.dlock, &answer) > 0) {
+        }
+}
+
+/* --- words --- */
+
+static void tell(const struct hold *hold, bool held)
+{
+        const struct hold_record *record = &hold->record;
+
+        if (hold->tool->json) {
+                struct json_object *object = json_object_new_object();
+
+                json_object_object_add(object, "lock", json_object_new_string(record->lock));
+                tool_json_locks(object, hold->tool, record->lock);
+                json_object_object_add(object, "held", json_object_new_boolean(held));
+                json_object_object_add(object, "token", tool_json_token(record->token));
+                json_object_object_add(object, "deadline_boottime_ms", held ? json_object_new_int64((int64_t)record->deadline_ms) : NULL);
+                tool_put_json(object);
+        } else {
+                tool_print(stdout, hold->label);
+                (void)printf(held ? ": held, token %" PRIu64 "\n" : ": released, token %" PRIu64 "\n", record->token);
+        }
+        (void)fflush(stdout);
+}
+
+static void warn_of_slow(const struct hold *hold, const struct bound_unit *unit)
+{
+        char stop[48], grace[48];
+
+        if (unit->stop_us / 1000 > hold->times.grace_ms)
+                (void)tool_fail_explained(0, MESSAGE_UNIT_SETTINGS, "%s has TimeoutStopSec=%s, but is killed %s after the lock is lost", unit->name,
+                                unit->stop_us == UINT64_MAX ? "infinity" : tool_duration(unit->stop_us / 1000, stop), tool_duration(hold->times.grace_ms, grace));
+}
+
+/* Once for each unit, also for one that starts later. systemd does not stop loose ones when the lock is lost: they would be killed without SIGTERM, or
+ * keep this unit from stopping. */
+static void warn_of_units(struct hold *hold)
+{
+        for (size_t i = 0; i < hold->bound.count; i++) {
+                struct bound_unit *unit = hold->bound.units + i;
+
+                if (unit->told)
+                        continue;
+                unit->told = true;
+                warn_of_slow(hold, unit);
+                if (unit->loose)
+                        (void)tool_fail_explained(0, MESSAGE_UNIT_SETTINGS, "%s does not stop when the lock is lost: add BindsTo=%s to its [Unit] section", unit->name, hold->bound.unit);
+        }
+}
+
+/* --- holding --- */
+
+/* If this process hangs, the watchdog of systemd ends it while --finish can still stop all units in time. So the watchdog waits for half of the time
+ * that is left. */
+static void ping(struct hold *hold)
+{
+        uint64_t now_ms = lease_now_ms(), last_ms = hold->record.deadline_ms - hold->record.margin_ms;
+        uint64_t half_ms = last_ms > now_ms + 2 ? (last_ms - now_ms) / 2 : 1;
+
+        hold->pinged_ms = now_ms;
+        (void)notify(hold->systemd, "WATCHDOG=1\nWATCHDOG_USEC=%" PRIu64 "000", half_ms);
+}
+
+static uint64_t next_ping_ms(const struct hold *hold)
+{
+        uint64_t eighth_ms = (hold->record.deadline_ms - hold->record.margin_ms - hold->pinged_ms) / 8;
+
+        return hold->pinged_ms + (eighth_ms < PING_MS_MAX ? eighth_ms + 1 : PING_MS_MAX);
+}
+
+static void take_state(struct hold *hold, enum dlock_hold_state *state)
+{
+        enum dlock_hold_state now = dlock_hold_get_state(hold->hold);
+
+        if (hold->record.deadline_ms != dlock_hold_get_deadline(hold->hold)) {
+                hold->record.deadline_ms = dlock_hold_get_deadline(hold->hold);
+                (void)hold_write_record(hold);
+        }
+        if (now == *state)
+                return;
+        *state = now;
+        if (now == DLOCK_HELD)
+                (void)notify(hold->systemd, "STATUS=holds %s, token %" PRIu64, hold->label, hold->record.token);
+        else
+                (void)snprintf(hold->reason, sizeof(hold->reason), "%s", dlock_hold_get_reason(hold->hold));
+        if (now == DLOCK_AT_RISK)
+                (void)notify(hold->systemd, "STATUS=holds %s, token %" PRIu64 ", but may lose it: %s", hold->label, hold->record.token, hold->reason);
+        hold->lost = now == DLOCK_LOST;
+}
+
+static void look(struct hold *hold)
+{
+        if (!bound_look(&hold->bound))
+                return;
+        (void)hold_write_record(hold);
+        warn_of_units(hold);
+}
+
+/* Returns when the lock is lost, or after a signal. */
+static void keep(struct hold *hold)
+{
+        enum dlock_hold_state state = DLOCK_HELD;
+        uint64_t look_ms = lease_now_ms() + LOOK_MS / 5;
+
+        for (;;) {
+                uint64_t now_ms = lease_now_ms(), lost_ms = hold->record.deadline_ms - hold->record.margin_ms - hold->times.grace_ms, next_ms;
+
+                take_state(hold, &state);
+                if (hold->lost || hold->stopped_by)
+                        return;
+                if (hold->bound.unit && now_ms >= look_ms) {
+                        look(hold);
+                        look_ms = now_ms + LOOK_MS;
+                }
+                if (hold->systemd >= 0 && now_ms >= next_ping_ms(hold))
+                        ping(hold);
+                next_ms = hold->bound.unit && look_ms < lost_ms ? look_ms : lost_ms;
+                if (hold->systemd >= 0 && next_ping_ms(hold) < next_ms)
+                        next_ms = next_ping_ms(hold);
+                wait_as_holder(hold, next_ms);
+        }
+}
+
+/* --- seeing off what is bound to it --- */
+
+static uint64_t last_moment_ms(const struct hold *hold)
+{
+        uint64_t deadline_ms = hold->hold ? dlock_hold_get_deadline(hold->hold) : hold->record.deadline_ms;
+
+        return deadline_ms - hold->record.margin_ms;
+}
+
+static void wait_at_end(struct hold *hold)
+{
+        if (hold->lease.dlock)
+                wait_as_holder(hold, lease_now_ms() + LOOK_AT_END_MS);
+        else
+                (void)poll(NULL, 0, LOOK_AT_END_MS);
+}
+
+/* True if all bound units have ended and systemd starts no others. If systemd does not answer, only the first part counts. */
+static bool is_over(struct hold *hold, bool looked, const char **ret_who)
+{
+        const struct bound_unit *unit = bound_first_alive(&hold->bound, looked);
+
+        *ret_who = unit ? unit->name : "a unit that is bound to it";
+        return !unit && (!looked || !hold->bound.unit || hold->bound.stopping);
+}
+
+/* While the lease can be renewed, systemd stops the units in its own time. Returns when all of them have ended, and prints a message if that is
+ * after the deadline. */
+static void see_off(struct hold *hold)
+{
+        const char *who;
+        bool told = false;
+
+        for (;;) {
+                bool looked = bound_look(&hold->bound);
+
+                if (hold->hold && !hold->lost)
+                        hold->lost = dlock_hold_get_state(hold->hold) == DLOCK_LOST;
+                bound_kill(&hold->bound, lease_now_ms() >= last_moment_ms(hold));
+                if (is_over(hold, looked, &who))
+                        return;
+                if (!told && lease_now_ms() >= last_moment_ms(hold) + hold->record.margin_ms) {
+                        (void)tool_fail_explained(0, MESSAGE_PROCESSES_LEFT, "%s: the lock has expired, but %s still runs", hold->label, who);
+                        told = true;
+                }
+                /* Again, because systemd may have dropped the first one. */
+                (void)notify(hold->systemd, "STOPPING=1\nEXTEND_TIMEOUT_USEC=10000000\nSTATUS=%s %s until %s is stopped", hold->lost ? "has lost" : "keeps", hold->label, who);
+                wait_at_end(hold);
+        }
+}
+
+static bool return_lock(struct hold *hold)
+{
+        uint64_t now_ms = lease_now_ms(), deadline_ms = hold->hold ? dlock_hold_get_deadline(hold->hold) : hold->record.deadline_ms;
+        uint64_t left_ms = deadline_ms > now_ms ? deadline_ms - now_ms : 0;
+        const char *ignored;
+        bool done;
+
+        hold->hold = dlock_hold_free(hold->hold);
+        /* The lease has expired, and another client may hold the lock. */
+        if (left_ms == 0)
+                return hold->lost;
+        done = lease_release(&hold->lease, hold->record.token, hold->record.session, left_ms < GIVE_BACK_MS ? (uint32_t)left_ms : GIVE_BACK_MS, &ignored);
+        if (!done && !hold->lost)
+                (void)tool_fail(0, "%s could not be released; its lease expires", hold->label);
+        return done || hold->lost;
+}
+
+/* --- the command --- */
+
+static int hold_it(struct hold *hold)
+{
+        int code;
+
+        /* systemd calls --finish before it starts the service again. So a record that still exists belongs to a --finish that was killed. */
+        if (hold->tool->unit)
+                hold_remove_record(hold);
+        code = hold_get(hold);
+        if (code >= 0)
+                return code;
+        tell(hold, true);
+        warn_of_units(hold);
+        (void)notify(hold->systemd, "READY=1\nSTATUS=holds %s, token %" PRIu64, hold->record.lock, hold->record.token);
+        ping(hold);
+        keep(hold);
+        (void)notify(hold->systemd, "STOPPING=1");
+        if (hold->lost)
+                (void)tool_fail_explained(0, MESSAGE_LOCK_LOST, "%s was lost: %s", hold->label, *hold->reason ? hold->reason : "its lease was not renewed in time");
+        see_off(hold);
+        code = return_lock(hold) ? 0 : LEASE_EXIT_UNKNOWN;
+        hold_remove_record(hold);
+        /* Else a message has already said what happened. */
+        if (hold->tool->json || (code == 0 && !hold->lost))
+                tell(hold, false);
+        return hold->lost ? LEASE_EXIT_LOST : code;
+}
+
+/* The process that held the lock was killed. */
+static int finish(struct hold *hold)
+{
+        char text[512];
+
+        if (!hold_read_record(hold))
+                return 0;
+        (void)tool_fail(0, "%s: the process that held the lock was killed: its bound units are stopped, then it is released", hold->record.lock);
+        see_off(hold);
+        if (lease_now_ms() < hold->record.deadline_ms && lease_open(hold->tool, hold->record.client, &hold->lease.dlock, text, sizeof(text)) == 0)
+                (void)return_lock(hold);
+        hold_remove_record(hold);
+        return 0;
+}
+
+static int catch_signals(struct hold *hold)
+{
+        sigset_t set;
+
+        hold->signals = tool_catch_signals(&set);
+        hold->timer = lease_new_timer();
+        return hold->signals < 0 || hold->timer < 0 ? tool_fail(LEASE_EXIT_FAILED, "%s", strerror(errno)) : 0;
+}
+
+static int begin(struct hold *hold, const char *lock)
+{
+        char text[512];
+        int code = lease_plan_times(hold->tool, false, &hold->times);
+
+        if (code)
+                return code;
+        if (strlen(lock) > DLOCK_NAME_MAX)
+                return tool_fail(LEASE_EXIT_FAILED, "invalid lock name: expected up to %d bytes", DLOCK_NAME_MAX);
+        (void)snprintf(hold->record.lock, sizeof(hold->record.lock), "%s", lock);
+        (void)snprintf(hold->label, sizeof(hold->label), "%s", tool_label(hold->tool, lock, (char[TOOL_LABEL_SIZE]){ 0 }));
+        hold->lease = (struct lease){ .tool = hold->tool, .lock = hold->record.lock, .label = hold->label, .times = &hold->times, .pause = hold_pause, .data = hold };
+        if (!lease_make_client(hold->record.client))
+                return tool_fail(LEASE_EXIT_FAILED, "cannot get random numbers: %s", strerror(errno));
+        bound_begin(&hold->bound, hold->tool->unit, hold->times.ttl_ms / 20 < PATIENCE_MS_MAX ? hold->times.ttl_ms / 20 : PATIENCE_MS_MAX);
+        hold->systemd = notify_open();
+        if (hold->tool->finish)
+                return 0;
+        if (hold->tool->unit && hold->systemd < 0)
+                return tool_fail(LEASE_EXIT_FAILED, "invalid --unit: expected only in a systemd service with Type=notify, for its main process");
+        code = catch_signals(hold);
+        if (code)
+                return code;
+        return lease_open(hold->tool, hold->record.client, &hold->lease.dlock, text, sizeof(text)) < 0 ? tool_fail(LEASE_EXIT_FAILED, "%s", text) : 0;
+}
+
+int command_hold(struct tool *tool, char **operands)
+{
+        struct hold hold = { .tool = tool, .systemd = -1, .signals = -1, .timer = -1 };
+        int code;
+
+        if (tool->client)
+                return tool_fail(LEASE_EXIT_FAILED, "hold does not accept --client: each hold has a client id of its own");
+        code = begin(&hold, operands[0]);
+        if (code == 0)
+                code = tool->finish ? finish(&hold) : hold_it(&hold);
+        hold.hold = dlock_hold_free(hold.hold);
+        hold.lease.dlock = dlock_free(hold.lease.dlock);
+        bound_end(&hold.bound);
+        return code;
+}

@@ -1,0 +1,164 @@
+#include "spawn.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/prctl.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "dlockctl/run/cgroup.h"
+
+void spawn_leave_files(int count)
+{
+        int fd = open("/dev/null", O_RDWR | O_CLOEXEC);
+
+        for (int i = 0; i < count && fd >= 0; i++)
+                (void)dup3(fd, i, O_CLOEXEC);
+        if (fd >= count)
+                (void)close(fd);
+}
+
+/* Shells, too, pass over a directory of PATH that this user may not search. */
+static int look_at(const char *path, bool in_path)
+{
+        struct stat status;
+
+        if (stat(path, &status) < 0)
+                return errno == EACCES && !in_path ? -EACCES : -ENOENT;
+        return S_ISREG(status.st_mode) && eaccess(path, X_OK) == 0 ? 0 : -EACCES;
+}
+
+int spawn_look_up(const char *file, char ret_path[PATH_MAX])
+{
+        const char *directories = getenv("PATH"), *end;
+        int result = -ENOENT;
+
+        if (strchr(file, '/')) {
+                (void)snprintf(ret_path, PATH_MAX, "%s", file);
+                return look_at(file, false);
+        }
+        /* Without a PATH it is as in execvp(3). */
+        for (const char *directory = directories ? directories : "/bin:/usr/bin"; *file; directory = end + 1) {
+                end = strchrnul(directory, ':');
+                /* An empty one is this directory. */
+                if (snprintf(ret_path, PATH_MAX, "%.*s%s%s", (int)(end - directory), directory, end > directory ? "/" : "", file) < PATH_MAX) {
+                        int r = look_at(ret_path, true);
+
+                        if (r == 0)
+                                return 0;
+                        if (r == -EACCES)
+                                result = r;
+                }
+                if (!*end)
+                        break;
+        }
+        return result;
+}
+
+/* False: the other process has closed the socket, or is dead. */
+static bool may_begin(int socket)
+{
+        ssize_t size;
+        char word;
+
+        do
+                size = read(socket, &word, 1);
+        while (size < 0 && errno == EINTR);
+        return size == 1;
+}
+
+_Noreturn static void begin(const struct spawn *spawn, int socket)
+{
+        int problem;
+
+        if (spawn->output >= 0) {
+                int input = open("/dev/null", O_RDONLY | O_CLOEXEC);
+
+                (void)dup2(input, STDIN_FILENO);
+                (void)dup2(spawn->output, STDOUT_FILENO);
+        }
+        if (spawn->ignores_child)
+                (void)signal(SIGCHLD, SIG_IGN);
+        (void)prctl(PR_SET_PDEATHSIG, SIGKILL, 0, 0, 0);
+        if (!may_begin(socket))
+                _exit(127);
+        (void)sigprocmask(SIG_SETMASK, spawn->mask, NULL);
+        if (spawn->file)
+                (void)execvp(spawn->file, spawn->argv);
+        /* It may have moved since. */
+        (void)execvp(spawn->argv[0], spawn->argv);
+        problem = errno;
+        (void)!write(socket, &problem, sizeof(problem));
+        _exit(127);
+}
+
+int spawn_prepare(const struct spawn *spawn, struct spawned *ret_spawned)
+{
+        int ends[2], problem;
+        pid_t pid;
+
+        if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) < 0)
+                return -errno;
+        pid = *spawn->cgroup ? cgroup_fork(spawn->cgroup) : fork();
+        if (pid == 0) {
+                (void)close(ends[0]);
+                begin(spawn, ends[1]);
+        }
+        problem = errno;
+        (void)close(ends[1]);
+        if (pid < 0) {
+                (void)close(ends[0]);
+                return -problem;
+        }
+        (void)setpgid(pid, spawn->group);
+        *ret_spawned = (struct spawned){ .pid = pid, .socket = ends[0] };
+        return 0;
+}
+
+void spawn_begin(const struct spawned *spawned)
+{
+        (void)send(spawned->socket, "", 1, MSG_NOSIGNAL);
+}
+
+void spawn_abandon(struct spawned *spawned)
+{
+        if (spawned->pid == 0)
+                return;
+        (void)kill(spawned->pid, SIGKILL);
+        (void)waitpid(spawned->pid, NULL, 0);
+        (void)close(spawned->socket);
+        *spawned = (struct spawned){ .pid = 0 };
+}
+
+int spawn_get_problem(const struct spawned *spawned)
+{
+        int problem = 0;
+        ssize_t size;
+
+        do
+                size = read(spawned->socket, &problem, sizeof(problem));
+        while (size < 0 && errno == EINTR);
+        return size > 0 ? -problem : 0;
+}
+
+int spawn(const struct spawn *spawn, pid_t *ret_pid)
+{
+        struct spawned spawned;
+        int r = spawn_prepare(spawn, &spawned);
+
+        if (r < 0)
+                return r;
+        spawn_begin(&spawned);
+        r = spawn_get_problem(&spawned);
+        (void)close(spawned.socket);
+        if (r < 0)
+                (void)waitpid(spawned.pid, NULL, 0);
+        *ret_pid = spawned.pid;
+        return r;
+}

@@ -1,0 +1,60 @@
+#include <string.h>
+#include <unistd.h>
+
+#include "dlockctl/lease/waiting.h"
+#include "dlockctl/tool.h"
+
+const char evict_details[] =
+        "\n"
+        "Ends everything that the user holds or waits for: locks, leases, sessions and\n"
+        "places in queues, and the times that --once-per remembers. Leases end at once,\n"
+        "even if they are renewed. Their holders continue until they notice. The user can\n"
+        "acquire locks again afterwards, so stop the user's processes first.\n"
+        "USER is as show prints it: uid:1000 on every host, or uid:1000@web1 on one host.\n"
+        "Only root and the user that the node runs as may do this, through the node's\n"
+        "socket in /run/dlock. history shows who did it, and why.\n"
+        "\n"
+        "  --reason TEXT           why you do it (up to 255 bytes); required\n"
+        "\n"
+        "--json: evicted, user. Exit status 1: the user had nothing.\n";
+
+/* "uid:1000", "uid:1000@web1", or "tcp" for all clients that use TCP. */
+static bool is_user(const char *text)
+{
+        size_t digits = strncmp(text, "uid:", 4) == 0 ? strspn(text + 4, "0123456789") : 0;
+
+        return strcmp(text, "tcp") == 0 || (digits > 0 && (text[4 + digits] == '\0' || text[4 + digits] == '@'));
+}
+
+int command_evict(struct tool *tool, char **operands)
+{
+        const struct dlock_request request = { .operation = DLOCK_OP_EVICT, .node = operands[0], .note = tool->reason, .pid = (uint32_t)getppid() };
+        struct json_object *object;
+        struct dlock_answer answer;
+        int code;
+
+        if (!tool->reason)
+                return tool_fail(EXIT_USAGE, "missing --reason: expected dlockctl evict --reason TEXT USER");
+        if (!is_user(operands[0]))
+                return tool_fail(EXIT_USAGE, "invalid user %s: expected uid:1000 or uid:1000@web1", operands[0]);
+        code = tool_open(tool);
+        if (code)
+                return code;
+        /* A node of version 1.0.0 takes the request for malformed, and it would be asked again and again. */
+        if (tool_refuse_old_member(tool, 2))
+                return EXIT_USAGE;
+        if (waiting_ask(tool, &request, &answer) < 0)
+                return tool_call_failed(tool);
+        code = tool_outcome(&answer);
+        if (code != EXIT_YES && code != EXIT_NO)
+                return code;
+        if (!tool->json) {
+                (void)printf(code == EXIT_YES ? "%s holds nothing now\n" : "%s held nothing\n", operands[0]);
+                return code;
+        }
+        object = json_object_new_object();
+        json_object_object_add(object, "evicted", json_object_new_boolean(code == EXIT_YES));
+        json_object_object_add(object, "user", json_object_new_string(operands[0]));
+        tool_put_json(object);
+        return code;
+}

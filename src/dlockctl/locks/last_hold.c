@@ -1,0 +1,77 @@
+#include "last_hold.h"
+
+#include <string.h>
+
+#include "dlockctl/who.h"
+
+/* The search begins with the newest entries, so many, and goes back in steps that grow by this factor. */
+#define NEWEST_ENTRIES 1000
+#define GROWTH 32
+
+/* Reads the last page of entries about the lock, up to index. False: there is none. */
+static bool ask_newest(const struct tool *tool, const char *lock, uint64_t index, struct dlock_answer *ret_answer)
+{
+        for (uint64_t width = NEWEST_ENTRIES;; width *= GROWTH) {
+                uint64_t begin = index > width ? index - width : 0, after = begin, found = UINT64_MAX;
+
+                do {
+                        if (dlock_history(tool->dlock, lock, after, 0, ret_answer) < 0 || ret_answer->outcome != DLOCK_YES)
+                                return false;
+                        found = ret_answer->count > 0 ? after : found;
+                        after = ret_answer->next_after;
+                } while (ret_answer->more);
+                if (found != UINT64_MAX)
+                        return ret_answer->count > 0 || (dlock_history(tool->dlock, lock, found, 0, ret_answer) == 0 && ret_answer->count > 0);
+                if (begin == 0)
+                        return false;
+        }
+}
+
+static bool ends_hold(const struct dlock_event *event)
+{
+        static const char *const kinds[] = { "release", "expire", "break", "evict" };
+
+        for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++)
+                if (strcmp(event->kind, kinds[i]) == 0)
+                        return event->token != 0;
+        return false;
+}
+
+/* Finds the end of the last hold. The end of a session does not name its locks: then this finds the last grant. */
+static bool find_end(const struct dlock_answer *answer, size_t *ret_at)
+{
+        for (size_t i = answer->count; i-- > 0;)
+                if (ends_hold(&answer->events[i]) || strcmp(answer->events[i].kind, "preempt") == 0) {
+                        *ret_at = i;
+                        return true;
+                }
+        return false;
+}
+
+bool last_hold_find(const struct tool *tool, const char *lock, uint64_t index, struct last_hold *ret_hold)
+{
+        const struct dlock_event *end, *begin = NULL;
+        struct dlock_answer answer;
+        struct who who = { .note = "" };
+        const char *client;
+        size_t at;
+
+        if (!ask_newest(tool, lock, index, &answer) || !find_end(&answer, &at))
+                return false;
+        end = &answer.events[at];
+        /* The token is the index of the entry that granted the lock. But an expired lease has the index of its request, which may have waited. */
+        for (size_t i = 0; i <= at; i++)
+                if (answer.events[i].index == end->token)
+                        begin = &answer.events[i];
+        client = strcmp(end->kind, "break") != 0 ? end->client : begin && who_is_request(begin) ? begin->client : "";
+        (void)who_find(&answer, at + 1, client, &who);
+        *ret_hold = (struct last_hold){
+                .token = end->token,
+                .since_wall_ms = begin && (strcmp(begin->kind, "wait") != 0 || strcmp(end->kind, "expire") != 0) ? begin->wall_ms : 0,
+                .until_wall_ms = ends_hold(end) ? end->wall_ms : 0,
+        };
+        (void)snprintf(ret_hold->client, sizeof(ret_hold->client), "%s", client);
+        (void)snprintf(ret_hold->user, sizeof(ret_hold->user), "%s", who.user);
+        (void)snprintf(ret_hold->host, sizeof(ret_hold->host), "%s", who.host);
+        return true;
+}

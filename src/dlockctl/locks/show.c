@@ -1,0 +1,326 @@
+#include <inttypes.h>
+#include <string.h>
+
+#include "break.h"
+#include "dlockctl/lease/waiting.h"
+#include "dlockctl/tool.h"
+#include "dlockctl/who.h"
+#include "last_hold.h"
+
+const char show_details[] =
+        "\n"
+        "For a held lock, shows the client id, token, user, host, unit and process of\n"
+        "each holder, since when it has held the lock, its note, and the rest of its\n"
+        "lease. Then follow the waiters, in their order.\n"
+        "For a free lock, shows the last holder, if the log still has it, and when\n"
+        "--once-per allows the lock again.\n"
+        "A host with a question mark is what the client reported: no node verified it.\n"
+        "\n"
+        "  --consistent            include all earlier changes; needs a majority\n"
+        "\n"
+        "--json: lock, owner, token, held_ms, since_wall_ms, session, ttl_ms,\n"
+        "lock_delay_ms, expires_ms, lease, broken, user, host, host_verified, unit, pid,\n"
+        "note, waiting, slots, holders (an object for each), free_in_ms, last (owner,\n"
+        "user, host, host_verified, token, since_wall_ms and until_wall_ms of the last\n"
+        "hold), once_per_free_in_ms, queue, index, leader_age_ms.\n";
+
+/* The most waiters that a person is shown. */
+#define QUEUE_SHOWN 20
+
+static void print_line(const char *title, const char *text)
+{
+        if (!*text)
+                return;
+        (void)printf("  %-8s", title);
+        tool_print(stdout, text);
+        (void)printf("\n");
+}
+
+/* A lease has the id of its session. */
+static void print_life(const struct dlock_row *row)
+{
+        char ttl[48], left[48], delay[48];
+
+        if (row->session == 0)
+                return;
+        if (row->lease)
+                (void)printf("  %-8s", "lease");
+        else
+                (void)printf("  %-8s%" PRIu64 " ", "session", row->session);
+        (void)printf("of %s", tool_duration(row->ttl_ms, ttl));
+        if (row->expires_ms >= 0)
+                (void)printf(", ends in %s%s", tool_duration((uint64_t)row->expires_ms, left), row->broken ? "" : " unless renewed");
+        if (row->broken)
+                (void)printf("; broken: it cannot be renewed");
+        if (row->lock_delay_ms > 0)
+                (void)printf("; lock-delay %s", tool_duration(row->lock_delay_ms, delay));
+        (void)printf("\n");
+}
+
+static void print_hold(const struct tool *tool, const struct dlock_row *row)
+{
+        char held[48], since[48], host[WHO_SIZE];
+
+        print_line("owner", row->owner);
+        (void)printf("  %-8s%" PRIu64 "\n", "token", row->token);
+        (void)printf("  %-8s%s, for %s\n", "since", tool_time(row->since_wall_ms, since), tool_duration(row->held_ms, held));
+        print_life(row);
+        if (row->broken) {
+                (void)printf("  %-8s", "free");
+                break_print_when(row);
+                (void)printf("\n");
+                break_print_command(tool, row, "          ");
+        }
+        print_line("user", row->user);
+        print_line("host", who_host(row->host, row->host_verified, host));
+        if (row->host_verified == DLOCK_HOST_REMOVED && row->session == 0)
+                (void)printf("  %-8sthe host was removed from the cluster, so only \"dlockctl break\" frees the lock\n", "");
+        print_line("unit", row->unit);
+        if (row->pid != 0)
+                (void)printf("  %-8s%" PRIu32 "\n", "process", row->pid);
+        print_line("note", row->note);
+}
+
+/* Prints how the holders share the lock. */
+static void print_mode(const struct dlock_row *row)
+{
+        if (row->slots == DLOCK_SHARED)
+                (void)printf("  %-8sshared, by %" PRIu32 "\n", "held", row->holders);
+        else
+                (void)printf("  %-8sby %" PRIu32 " of %" PRIu32 "\n", "held", row->holders, row->slots);
+        if (row->waiting > 0)
+                (void)printf("  %-8s%" PRIu32 "\n", "waiting", row->waiting);
+}
+
+static void print_page(const struct tool *tool, const struct dlock_answer *answer, bool first)
+{
+        const struct dlock_row *row = answer->rows;
+
+        if (first && answer->count == 0) {
+                tool_print_check(tool, answer);
+                return;
+        }
+        if (first) {
+                tool_print(stdout, row->lock);
+                (void)printf("\n");
+                if (row->slots != 0)
+                        print_mode(row);
+        }
+        for (size_t i = 0; i < answer->count; i++) {
+                if (row[i].slots != 0)
+                        (void)printf("\n");
+                print_hold(tool, &row[i]);
+                if (row[i].slots == 0 && row[i].waiting > 0)
+                        (void)printf("  %-8s%" PRIu32 "\n", "waiting", row[i].waiting);
+        }
+}
+
+static void print_end(uint64_t index, int64_t leader_age_ms)
+{
+        char age[64];
+
+        (void)printf("as of entry %" PRIu64 ", %s\n", index, tool_age(leader_age_ms, age));
+}
+
+/* The fields of the lock and of its first holder. */
+static struct json_object *begin_json(const struct dlock_answer *answer)
+{
+        static const char *const names[] = { "owner", "token", "held_ms", "since_wall_ms", "session", "ttl_ms", "lock_delay_ms", "expires_ms", "lease", "broken", "user", "host", "host_verified", "unit", "pid", "note",
+                                             "waiting", "slots" };
+        struct json_object *object = json_object_new_object();
+
+        json_object_object_add(object, "lock", json_object_new_string(answer->lock));
+        if (answer->count > 0)
+                tool_json_row(object, answer->rows);
+        for (size_t i = 0; answer->count == 0 && i < sizeof(names) / sizeof(names[0]); i++)
+                json_object_object_add(object, names[i], NULL);
+        json_object_object_add(object, "holders", json_object_new_array());
+        json_object_object_add(object, "free_in_ms", tool_json_token(answer->free_in_ms));
+        json_object_object_add(object, "last", NULL);
+        json_object_object_add(object, "once_per_free_in_ms", NULL);
+        return object;
+}
+
+static void put_page(struct json_object *object, const struct dlock_answer *answer)
+{
+        struct json_object *holders = json_object_object_get(object, "holders"), *hold;
+
+        for (size_t i = 0; i < answer->count; i++) {
+                hold = json_object_new_object();
+                tool_json_hold(hold, &answer->rows[i]);
+                (void)json_object_array_add(holders, hold);
+        }
+}
+
+/* "1.  bob, for 3.2 s, shared; uid:1000 on web1: what for" */
+static void print_waiter(size_t place, const struct dlock_row *row)
+{
+        char since[48], host[WHO_SIZE];
+
+        (void)printf("  %-8s%zu. ", place == 1 ? "queue" : "", place);
+        tool_print(stdout, row->owner);
+        (void)printf(", for %s", tool_duration(row->held_ms, since));
+        if (row->slots == DLOCK_SHARED)
+                (void)printf(", shared");
+        else if (row->slots != 0)
+                (void)printf(", one of %" PRIu32 " slots", row->slots);
+        (void)printf("; ");
+        tool_print(stdout, row->user);
+        if (*row->host) {
+                (void)printf(" on ");
+                tool_print(stdout, who_host(row->host, row->host_verified, host));
+        }
+        if (*row->note) {
+                (void)printf(": ");
+                tool_print(stdout, row->note);
+        }
+        (void)printf("\n");
+}
+
+/* Shows the waiters in order; people see only the first ones. They can be newer than the holders. */
+static void show_queue(struct tool *tool, const char *lock, struct json_object *object)
+{
+        const struct dlock_request request = { .operation = DLOCK_OP_QUEUE, .lock = lock, .consistent = tool->consistent };
+        struct dlock_answer answer;
+        size_t count;
+
+        if (object)
+                json_object_object_add(object, "queue", NULL);
+        if (dlock_ask(tool->dlock, &request, &answer) < 0 || (answer.outcome != DLOCK_YES && answer.outcome != DLOCK_NO))
+                return;
+        if (object) {
+                json_object_object_add(object, "queue", json_object_new_array());
+                /* Without a holder, no row has that number. */
+                if (!json_object_object_get(object, "waiting") && !answer.more)
+                        json_object_object_add(object, "waiting", json_object_new_uint64(answer.count));
+        }
+        count = object || answer.count <= QUEUE_SHOWN ? answer.count : QUEUE_SHOWN;
+        for (size_t i = 0; i < count; i++) {
+                if (object)
+                        (void)json_object_array_add(json_object_object_get(object, "queue"), tool_json_waiter(&answer.rows[i]));
+                else
+                        print_waiter(i + 1, &answer.rows[i]);
+        }
+        if (!object && count < answer.count)
+                (void)printf("  %-8s... and %zu%s more\n", "", answer.count - count, answer.more ? " or" : "");
+}
+
+static void print_last(const struct last_hold *hold)
+{
+        char text[WHO_SIZE], when[48], length[48];
+
+        (void)who_format(hold->user, hold->host, text);
+        (void)printf("  %-8sheld by ", "last");
+        tool_print(stdout, *text ? text : hold->client);
+        if (hold->until_wall_ms != 0)
+                (void)printf(" until %s", tool_time(hold->until_wall_ms, when));
+        if (hold->since_wall_ms != 0 && hold->until_wall_ms >= hold->since_wall_ms)
+                (void)printf(", for %s", tool_duration(hold->until_wall_ms - hold->since_wall_ms, length));
+        else if (hold->since_wall_ms != 0)
+                (void)printf(" from %s", tool_time(hold->since_wall_ms, when));
+        (void)printf("\n");
+}
+
+static struct json_object *describe_last(const struct last_hold *hold)
+{
+        struct json_object *object = json_object_new_object();
+
+        json_object_object_add(object, "owner", tool_json_text(hold->client));
+        json_object_object_add(object, "user", tool_json_text(hold->user));
+        who_put_host(object, hold->host);
+        json_object_object_add(object, "token", tool_json_token(hold->token));
+        json_object_object_add(object, "since_wall_ms", tool_json_token(hold->since_wall_ms));
+        json_object_object_add(object, "until_wall_ms", tool_json_token(hold->until_wall_ms));
+        return object;
+}
+
+/* The cluster remembers a grant for --once-per longer than the log does. */
+static void take_grant(struct last_hold *hold, const struct dlock_row *row)
+{
+        size_t size = strcspn(row->user, "@");
+
+        *hold = (struct last_hold){ .token = row->token, .since_wall_ms = row->since_wall_ms };
+        (void)snprintf(hold->client, sizeof(hold->client), "%s", row->owner);
+        if (*row->user == '?')
+                return;                      /* not known: older nodes did not store it */
+        (void)snprintf(hold->user, sizeof(hold->user), "%.*s", (int)size, row->user);
+        (void)snprintf(hold->host, sizeof(hold->host), "%s", row->user[size] ? row->user + size + 1 : "");
+}
+
+/* Shows the last hold of a free lock. object NULL: for people. */
+static void show_last(const struct tool *tool, const char *lock, uint64_t index, struct json_object *object)
+{
+        const struct dlock_request request = { .operation = DLOCK_OP_LAST_GRANT, .lock = lock, .consistent = tool->consistent };
+        struct last_hold hold;
+        struct dlock_answer answer;
+        bool is_known = last_hold_find(tool, lock, index, &hold), counts = dlock_ask(tool->dlock, &request, &answer) == 0 && answer.outcome == DLOCK_YES;
+        char left[48];
+
+        if (counts && (!is_known || hold.token < answer.token))
+                take_grant(&hold, answer.rows);
+        if (object) {
+                json_object_object_add(object, "last", is_known || counts ? describe_last(&hold) : NULL);
+                json_object_object_add(object, "once_per_free_in_ms", counts ? json_object_new_int64(answer.rows->expires_ms) : NULL);
+                return;
+        }
+        if (is_known || counts)
+                print_last(&hold);
+        if (counts)
+                (void)printf("  %-8s--once-per allows it again in %s\n", "period", tool_duration((uint64_t)answer.rows->expires_ms, left));
+}
+
+static void end_json(struct json_object *object, uint64_t index, int64_t leader_age_ms)
+{
+        json_object_object_add(object, "index", json_object_new_uint64(index));
+        json_object_object_add(object, "leader_age_ms", tool_json_age(leader_age_ms));
+        tool_put_json(json_object_get(object));
+}
+
+/* Shows page after page, each as of its own moment. *object must be NULL; the caller frees it. */
+static int show_all(struct tool *tool, struct dlock_request *request, struct json_object **object)
+{
+        struct dlock_answer answer;
+        uint64_t index;
+        int64_t leader_age_ms;
+        int code, first_code = -1;
+
+        do {
+                if (waiting_ask(tool, request, &answer) < 0)
+                        return tool_call_failed(tool);
+                code = tool_outcome(&answer);
+                if (code > EXIT_NO)
+                        return code;
+                if (tool->json && !*object)
+                        *object = begin_json(&answer);
+                if (tool->json)
+                        put_page(*object, &answer);
+                else
+                        print_page(tool, &answer, first_code < 0);
+                if (first_code < 0)
+                        first_code = code;
+                if (answer.more)
+                        request->after_token = answer.rows[answer.count - 1].token;
+        } while (answer.more && !ferror(stdout));
+        index = answer.index;
+        leader_age_ms = answer.leader_age_ms;
+        show_queue(tool, request->lock, *object);
+        if (first_code == EXIT_NO)
+                show_last(tool, request->lock, index, *object);
+        if (tool->json)
+                end_json(*object, index, leader_age_ms);
+        else if (first_code == EXIT_YES)
+                print_end(index, leader_age_ms);
+        return first_code;
+}
+
+int command_show(struct tool *tool, char **operands)
+{
+        struct dlock_request request = { .operation = DLOCK_OP_SHOW, .lock = operands[0], .consistent = tool->consistent };
+        struct json_object *object = NULL;
+        int code = tool_open(tool);
+
+        if (code == 0)
+                code = show_all(tool, &request, &object);
+        (void)json_object_put(object);
+        return code;
+}

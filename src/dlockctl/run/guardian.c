@@ -1,0 +1,612 @@
+/* guardian.c - renews the lock, and runs the command as its child. */
+#include <errno.h>
+#include <inttypes.h>
+#include <poll.h>
+#include <stdarg.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/resource.h>
+#include <sys/signalfd.h>
+#include <sys/socket.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "dlockctl/lease/spawn.h"
+#include "dlockctl/lease/tree.h"
+#include "run.h"
+#include "signals.h"
+
+#define KILL_PAUSE_MS_MAX 200
+/* Processor time that nobody misses. */
+#define BRIEF_US 5000
+/* For a release after a signal to end. */
+#define HURRY_MS 1000
+
+enum stage {
+        STAGE_RUNNING,
+        STAGE_STOPPING,                      /* all processes got SIGTERM, or the command of --on-lost runs */
+        STAGE_KILLING,
+        STAGE_KEEPING,                       /* all processes have ended; --hold-at-least is not over */
+};
+
+struct guardian {
+        const struct run_plan *plan;
+        struct tree tree;
+        struct lease lease;
+        struct dlock_hold *hold;
+        int front, signals, timer;
+        bool alone;                          /* the front has ended */
+        bool greeted;                        /* by a node, which then gets the request */
+        bool told_front;                     /* that a node has the request */
+        bool cgroup_known;                   /* the front has looked for one */
+        bool may_start;                      /* the front lets the command start: canary and watcher are there */
+        struct spawned process;              /* that becomes the command */
+        pid_t command;                       /* 0: not begun */
+        bool ended;
+        bool told_to_end;                    /* by a signal, which also ends --hold-at-least */
+        uint64_t keep_until_ms;              /* --hold-at-least */
+        int status;                          /* of wait(2), if ended */
+        enum stage stage;
+        uint64_t kill_at_ms;
+        uint32_t pause_ms;
+        bool in_vain;                        /* the command was not run */
+        bool lost;
+        bool cut_short;                      /* lost while the command ran */
+        char reason[256];                    /* why the lock was lost */
+        struct run_report report;
+};
+
+/* Sets the exit status and message of the front. A later call replaces them. */
+static void conclude(struct guardian *guardian, int code, const char *format, ...) TOOL_PRINTF(3, 4);
+static void conclude(struct guardian *guardian, int code, const char *format, ...)
+{
+        va_list values;
+
+        guardian->report = (struct run_report){ .news = RUN_ENDS, .code = code };
+        va_start(values, format);
+        (void)vsnprintf(guardian->report.text, sizeof(guardian->report.text), format, values);
+        va_end(values);
+}
+
+/* --- the front --- */
+
+static void lose_front(struct guardian *guardian)
+{
+        guardian->alone = true;
+        /* A reader of these files may wait until all writers have closed them. */
+        spawn_leave_files(STDERR_FILENO + 1);
+}
+
+static bool tells_to_end(int number)
+{
+        return number == SIGTERM || number == SIGINT || number == SIGQUIT || number == SIGHUP;
+}
+
+/* All signals are blocked here and stay pending. True: the signal was pending, and is taken. */
+static bool was_signalled(int number)
+{
+        const struct timespec now = { 0 };
+        sigset_t set;
+
+        (void)sigemptyset(&set);
+        (void)sigaddset(&set, number);
+        return sigtimedwait(&set, NULL, &now) == number;
+}
+
+/* The guardian has a process group of its own. So a signal that both it and the canary got went to all processes of a service. A signal to the group of
+ * the front did not reach a command that has left that group. */
+static void forward(struct guardian *guardian, const struct run_order *order)
+{
+        bool of_service = was_signalled(order->number) && order->of_group;
+
+        guardian->told_to_end = guardian->told_to_end || tells_to_end(order->number);
+        if (!guardian->command)
+                return;
+        /* So that these processes do not get SIGTERM a second time when the command has ended. */
+        if (order->of_group && order->number == SIGTERM)
+                tree_note_signal(&guardian->tree, SIGTERM, of_service ? 0 : guardian->plan->group);
+        if (!guardian->ended && !of_service && !(order->of_group && getpgid(guardian->command) == guardian->plan->group))
+                (void)kill(guardian->command, order->number);
+}
+
+/* Reads the orders of the front, and notices its end. */
+static void hear_front(struct guardian *guardian)
+{
+        while (!guardian->alone) {
+                struct run_order order;
+                ssize_t size = run_receive(guardian->front, &order, sizeof(order));
+
+                if (size < 0 && (errno == EAGAIN || errno == EINTR))
+                        return;
+                if (size != (ssize_t)sizeof(order)) {
+                        lose_front(guardian);
+                } else if (order.number < 0) {
+                        guardian->cgroup_known = true;
+                } else if (order.number == 0) {
+                        guardian->may_start = true;
+                } else {
+                        forward(guardian, &order);
+                }
+        }
+}
+
+/* --- the command --- */
+
+/* With these, systemd says which process its sockets and its watchdog are for. */
+static void pass_on_pid_variables(const struct run_plan *plan)
+{
+        static const char *const names[] = { "LISTEN_PID", "WATCHDOG_PID", "SYSTEMD_EXEC_PID" };
+        char front[16];
+
+        (void)snprintf(front, sizeof(front), "%d", plan->front);
+        for (size_t i = 0; i < PID_VARIABLES; i++) {
+                const char *value = getenv(names[i]);
+
+                if (!value || strcmp(value, front) != 0)
+                        continue;
+                (void)snprintf(plan->shared->pid_variables[i], sizeof(plan->shared->pid_variables[i]), "%s=", names[i]);
+                (void)putenv(plan->shared->pid_variables[i]);
+        }
+        /* It names the front, too, and sd_listen_fds(3) does without it. */
+        if (*plan->shared->pid_variables[0])
+                (void)unsetenv("LISTEN_PIDFDID");
+}
+
+/* The process of the command has the texts already, except for its own number and what the grant tells. */
+static void set_environment(const struct run_plan *plan)
+{
+        struct run_shared *shared = plan->shared;
+
+        (void)strcpy(shared->token_variable, "DLOCK_TOKEN=");
+        (void)strcpy(shared->deadline_variable, "DLOCK_DEADLINE_BOOTTIME_NS=");
+        (void)setenv("DLOCK_NAME", plan->lock, 1);
+        (void)putenv(shared->token_variable);
+        (void)putenv(shared->deadline_variable);
+        (void)putenv(shared->held_variable);
+        pass_on_pid_variables(plan);
+}
+
+static void complete_environment(const struct guardian *guardian)
+{
+        struct run_shared *shared = guardian->plan->shared;
+        char *end = strchr(shared->held_variable, 0);
+        uint64_t token = atomic_load(&shared->token);
+        const char *lock;
+
+        (void)snprintf(shared->token_variable, sizeof(shared->token_variable), "DLOCK_TOKEN=%" PRIu64, token);
+        (void)snprintf(shared->deadline_variable, sizeof(shared->deadline_variable), "DLOCK_DEADLINE_BOOTTIME_NS=%" PRIu64 "000000", dlock_hold_get_deadline(guardian->hold));
+        for (size_t i = 0; i < PID_VARIABLES; i++)
+                if (*shared->pid_variables[i])
+                        (void)sprintf(strchr(shared->pid_variables[i], '=') + 1, "%d", guardian->process.pid);
+        /* One pair on each line, the innermost last. Names contain no line ends. */
+        for (size_t i = 0; (lock = tool_lock_of(guardian->plan->tool, guardian->plan->lock, i)); i++)
+                end += sprintf(end, "%s%" PRIu64 " %s", strcmp(shared->held_variable, "DLOCK_HELD=") == 0 ? "" : "\n", token, lock);
+}
+
+/* It did not begin: the -errno of spawn_prepare or spawn_get_problem. */
+static void note_problem(struct guardian *guardian, int r)
+{
+        const struct run_plan *plan = guardian->plan;
+
+        guardian->in_vain = true;
+        if (r == -ECANCELED)
+                conclude(guardian, LEASE_EXIT_UNKNOWN, "%s: the lock was granted too late, and nothing was run", plan->label);
+        else
+                conclude(guardian, (int)run_exit_of(-r), "%s cannot be run: %s", plan->command[0], strerror(-r));
+}
+
+static void run_on_lost(struct guardian *guardian)
+{
+        char shell[] = "/bin/sh", option[] = "-c", number[16], *line = strdup(guardian->plan->on_lost);
+        char *argv[] = { shell, option, line, NULL };
+        pid_t pid;
+
+        (void)snprintf(number, sizeof(number), "%d", guardian->command);
+        (void)setenv("DLOCK_PID", number, 1);
+        if (!line || spawn(&(struct spawn){ .argv = argv, .mask = &guardian->plan->mask, .group = getpgrp(), .cgroup = "", .output = STDERR_FILENO }, &pid) < 0)
+                (void)tree_signal(&guardian->tree, SIGTERM);
+        free(line);
+}
+
+/* --- stopping --- */
+
+/* Processes that start later clean up, and get only SIGKILL. */
+static void begin_stop(struct guardian *guardian, bool of_loss)
+{
+        guardian->kill_at_ms = lease_now_ms() + guardian->plan->times.grace_ms;
+        guardian->stage = of_loss && run_kills_at_once(guardian->plan) ? STAGE_KILLING : STAGE_STOPPING;
+        if (guardian->stage == STAGE_KILLING)
+                return;
+        if (of_loss && strcmp(guardian->plan->on_lost, "term") != 0)
+                run_on_lost(guardian);
+        else
+                (void)tree_signal(&guardian->tree, SIGTERM);
+}
+
+static void look_at_lock(struct guardian *guardian)
+{
+        atomic_store(&guardian->plan->shared->deadline_ms, dlock_hold_get_deadline(guardian->hold));
+        if (guardian->lost || dlock_hold_get_state(guardian->hold) != DLOCK_LOST)
+                return;
+        guardian->lost = true;
+        guardian->cut_short = !guardian->ended;
+        (void)snprintf(guardian->reason, sizeof(guardian->reason), "%s", dlock_hold_get_reason(guardian->hold));
+        if (guardian->stage == STAGE_RUNNING)
+                begin_stop(guardian, true);
+}
+
+/* The deadline limits the time after SIGTERM: at deadline - margin, all processes get SIGKILL. */
+static void decide(struct guardian *guardian)
+{
+        look_at_lock(guardian);
+        if (guardian->stage == STAGE_RUNNING && (guardian->ended || guardian->alone))
+                begin_stop(guardian, false);
+        if (guardian->stage != STAGE_RUNNING) {
+                uint64_t now_ms = lease_now_ms(), deadline_ms = dlock_hold_get_deadline(guardian->hold);
+
+                if (now_ms >= guardian->kill_at_ms || now_ms + guardian->plan->times.margin_ms >= deadline_ms)
+                        guardian->stage = STAGE_KILLING;
+        }
+        if (guardian->stage == STAGE_KILLING) {
+                cgroup_kill(run_cgroup(guardian->plan));
+                tree_kill(&guardian->tree);
+        }
+}
+
+static uint64_t after_pause_ms(struct guardian *guardian)
+{
+        guardian->pause_ms = guardian->pause_ms == 0 ? 1 : guardian->pause_ms < KILL_PAUSE_MS_MAX ? 2 * guardian->pause_ms : KILL_PAUSE_MS_MAX;
+        return lease_now_ms() + guardian->pause_ms;
+}
+
+/* If the lease is not renewed, all processes must be told to stop then. */
+static uint64_t stop_at_ms(const struct guardian *guardian)
+{
+        const struct lease_times *times = &guardian->plan->times;
+
+        return dlock_hold_get_deadline(guardian->hold) - times->margin_ms - (run_kills_at_once(guardian->plan) ? 0 : times->grace_ms);
+}
+
+/* When to look again even if nothing happens. */
+static uint64_t next_look_ms(struct guardian *guardian)
+{
+        uint64_t last_ms = dlock_hold_get_deadline(guardian->hold) - guardian->plan->times.margin_ms;
+
+        /* No event tells that a process in the cgroup has ended if it is no descendant. */
+        if (guardian->stage != STAGE_KEEPING && tree_is_empty(&guardian->tree))
+                return after_pause_ms(guardian);
+        switch (guardian->stage) {
+        case STAGE_RUNNING:
+                return stop_at_ms(guardian);
+        case STAGE_STOPPING:
+                return guardian->kill_at_ms < last_ms ? guardian->kill_at_ms : last_ms;
+        case STAGE_KILLING:
+                return after_pause_ms(guardian);
+        case STAGE_KEEPING:
+                return guardian->keep_until_ms < last_ms ? guardian->keep_until_ms : last_ms;
+        }
+        return last_ms;
+}
+
+static void wait_for_something(struct guardian *guardian)
+{
+        struct pollfd ready[] = { { .fd = dlock_get_fd(guardian->lease.dlock), .events = (short)dlock_get_events(guardian->lease.dlock) },
+                                  { .fd = guardian->alone ? -1 : guardian->front, .events = POLLIN },
+                                  { .fd = guardian->signals, .events = POLLIN },
+                                  { .fd = guardian->timer, .events = POLLIN } };
+        struct signalfd_siginfo info;
+        struct dlock_answer answer;
+
+        lease_set_timer(guardian->timer, next_look_ms(guardian));
+        (void)poll(ready, 4, dlock_get_timeout(guardian->lease.dlock));
+        while (read(guardian->signals, &info, sizeof(info)) > 0) {
+        }
+        (void)dlock_process(guardian->lease.dlock);
+        while (dlock_next(guardian->lease.dlock, &answer) > 0) {
+        }
+        hear_front(guardian);
+}
+
+/* --- the beginning --- */
+
+/* The group of a script without a terminal is orphaned: no member has a parent in another group of its session. The command
+ * would be such a member. At its end, the kernel would send SIGHUP to the whole group if a process in it is stopped.
+ * So the guardian leaves the session, unless the run has the group for itself. */
+static void leave_session(const struct run_plan *plan)
+{
+        /* The leader of a group cannot begin a session. */
+        if (plan->shares_group && setpgid(0, plan->group) == 0 && setsid() < 0)
+                (void)setpgid(0, 0);
+}
+
+/* Makes the process of the command. A signal to its group that came before did not reach it, and ends the run: the front looks for signals when it is asked. */
+static int prepare_command(struct guardian *guardian)
+{
+        const struct run_plan *plan = guardian->plan;
+        const struct spawn command = { .file = plan->program, .argv = plan->command, .mask = &plan->mask, .ignores_child = plan->ignores_child, .group = plan->group, .cgroup = run_cgroup(plan), .output = -1 };
+        int r;
+
+        set_environment(plan);
+        r = spawn_prepare(&command, &guardian->process);
+        if (r < 0)
+                return r;
+        leave_session(plan);
+        (void)send(guardian->front, &(struct run_report){ .news = RUN_ASKS }, sizeof(struct run_report), MSG_NOSIGNAL);
+        spawn_leave_files(STDOUT_FILENO + 1);
+        return 0;
+}
+
+static bool is_wanted(const struct guardian *guardian)
+{
+        return !guardian->alone && dlock_hold_get_state(guardian->hold) != DLOCK_LOST;
+}
+
+/* If ^Z stopped the job while it waited, the front tells nothing until the job continues. */
+static void wait_for_front(struct guardian *guardian, const bool *told)
+{
+        while (!*told && is_wanted(guardian)) {
+                wait_for_something(guardian);
+                atomic_store(&guardian->plan->shared->deadline_ms, dlock_hold_get_deadline(guardian->hold));
+        }
+}
+
+static void start(struct guardian *guardian)
+{
+        const struct run_plan *plan = guardian->plan;
+        enum run_phase asking = RUN_ASKING;
+        int r = 0;
+
+        atomic_store(&plan->shared->deadline_ms, dlock_hold_get_deadline(guardian->hold));
+        wait_for_front(guardian, &guardian->cgroup_known);
+        if (guardian->process.pid == 0 && is_wanted(guardian))
+                r = prepare_command(guardian);
+        if (guardian->process.pid != 0 && atomic_load(&plan->shared->takes_scope))
+                run_confine(plan, guardian->process.pid);
+        if (guardian->process.pid != 0)
+                wait_for_front(guardian, &guardian->may_start);
+        /* A signal may have made the front withdraw the request meanwhile. */
+        if (r == 0 && (!is_wanted(guardian) || !atomic_compare_exchange_strong(&plan->shared->phase, &asking, RUN_HELD)))
+                r = -ECANCELED;
+        if (r < 0) {
+                spawn_abandon(&guardian->process);
+                note_problem(guardian, r);
+                return;
+        }
+        complete_environment(guardian);
+        spawn_begin(&guardian->process);
+        guardian->command = guardian->process.pid;
+        /* The other two look at the deadline from now on. */
+        (void)send(guardian->front, &(struct run_report){ .news = RUN_STARTS }, sizeof(struct run_report), MSG_NOSIGNAL);
+        if (!atomic_load(&plan->shared->takes_scope))
+                run_confine(plan, guardian->process.pid);
+}
+
+/* --- the command runs --- */
+
+/* The signal that killed the command may have gone to all the others, too. It must not count as a second one that shortens the release. */
+static void note_end(struct guardian *guardian)
+{
+        int r = spawn_get_problem(&guardian->process);
+
+        /* The watcher kills the command at the deadline if this process stands still. */
+        if (WIFSIGNALED(guardian->status) && WTERMSIG(guardian->status) == SIGKILL)
+                look_at_lock(guardian);
+        guardian->ended = true;
+        if (r < 0)
+                note_problem(guardian, r);
+        if (guardian->stage != STAGE_RUNNING || guardian->alone)
+                return;
+        signals_wait_for_front(guardian->plan, stop_at_ms(guardian));
+        hear_front(guardian);
+}
+
+/* Returns when all processes have ended. */
+static void watch(struct guardian *guardian)
+{
+        for (;;) {
+                if (tree_reap(&guardian->tree, guardian->command, &guardian->status))
+                        note_end(guardian);
+                if (tree_is_empty(&guardian->tree) && cgroup_is_empty(run_cgroup(guardian->plan)))
+                        return;
+                decide(guardian);
+                wait_for_something(guardian);
+        }
+}
+
+static int status_of(const struct guardian *guardian)
+{
+        return WIFSIGNALED(guardian->status) ? 128 + WTERMSIG(guardian->status) : WEXITSTATUS(guardian->status);
+}
+
+/* --hold-at-least: hosts whose clocks are late must not find the lock free. The lease is renewed meanwhile. */
+static void keep(struct guardian *guardian)
+{
+        guardian->stage = STAGE_KEEPING;
+        atomic_store(&guardian->plan->shared->code, status_of(guardian));
+        atomic_store(&guardian->plan->shared->phase, RUN_KEPT);
+        while (!guardian->lost && !guardian->alone && !guardian->told_to_end && lease_now_ms() < guardian->keep_until_ms) {
+                wait_for_something(guardian);
+                look_at_lock(guardian);
+        }
+}
+
+/* --- the end --- */
+
+static void judge(struct guardian *guardian)
+{
+        if (guardian->report.news == RUN_ENDS)
+                return;
+        if (guardian->cut_short)
+                conclude(guardian, LEASE_EXIT_LOST, "%s: the lock was lost; %s and everything it started were stopped%s%s", guardian->plan->label,
+                                  guardian->plan->command[0], *guardian->reason ? ": " : "", guardian->reason);
+        else if (guardian->lost && guardian->stage == STAGE_KEEPING)
+                conclude(guardian, status_of(guardian), "%s: the lock was lost before --hold-at-least was over: %s", guardian->plan->label, guardian->reason);
+        else
+                conclude(guardian, status_of(guardian), "%s", "");
+}
+
+/* The node usually decides in a moment, and the process of the command can be made meanwhile. But a waiter may wait for days, and a scope is seen by others. */
+static bool can_prepare_command(const struct guardian *guardian)
+{
+        const struct lease *lease = &guardian->lease;
+        bool is_asking = lease->waiting.acquires && !lease->unwanted;
+
+        return is_asking && guardian->greeted && guardian->cgroup_known && guardian->process.pid == 0 && guardian->plan->tool->wait_ms == 0 && !atomic_load(&guardian->plan->shared->takes_scope);
+}
+
+static void use_time(struct guardian *guardian)
+{
+        if (guardian->greeted && !guardian->told_front) {
+                guardian->told_front = true;
+                (void)send(guardian->front, &(struct run_report){ .news = RUN_WAITS }, sizeof(struct run_report), MSG_NOSIGNAL);
+        }
+        if (guardian->alone && !guardian->command)
+                spawn_abandon(&guardian->process);
+        else if (can_prepare_command(guardian))
+                (void)prepare_command(guardian);
+        /* The guardian removes the cgroup here, so that the front need not do it when the lock is released. */
+        if (atomic_load(&guardian->plan->shared->phase) == RUN_OVER)
+                cgroup_remove(run_cgroup(guardian->plan));
+}
+
+/* While the lock is asked for or released. */
+static void pause_request(struct lease *lease, int timeout_ms)
+{
+        struct guardian *guardian = lease->data;
+        struct pollfd ready[] = { { .fd = dlock_get_fd(lease->dlock), .events = (short)dlock_get_events(lease->dlock) },
+                                  { .fd = guardian->alone ? -1 : guardian->front, .events = POLLIN } };
+
+        use_time(guardian);
+        (void)poll(ready, 2, timeout_ms);
+        guardian->greeted = guardian->greeted || ready[0].revents != 0;
+        hear_front(guardian);
+        /* A signal shortens the release. */
+        if (lease->unwanted && guardian->told_to_end && lease->end_ms == UINT64_MAX)
+                lease->end_ms = lease_now_ms() + HURRY_MS;
+        /* Nobody needs the lock: leave the queue at once. */
+        lease->unwanted = lease->unwanted || guardian->alone;
+}
+
+static void return_lock(struct guardian *guardian, uint64_t token)
+{
+        uint64_t now_ms = lease_now_ms(), deadline_ms = dlock_hold_get_deadline(guardian->hold), left_ms = deadline_ms > now_ms ? deadline_ms - now_ms : 0;
+        uint32_t timeout_ms = guardian->plan->tool->timeout_ms ? guardian->plan->tool->timeout_ms : DLOCK_TIMEOUT_DEFAULT;
+        const char *reason;
+        char duration[48];
+
+        guardian->hold = dlock_hold_free(guardian->hold);
+        guardian->lease.in_vain = guardian->in_vain;
+        guardian->told_to_end = false;
+        /* A release need not take longer than the rest of the lease, which may have expired. */
+        if (guardian->lost && left_ms == 0)
+                return;
+        if (left_ms < timeout_ms)
+                timeout_ms = left_ms > 0 ? (uint32_t)left_ms : 1;
+        if (lease_release(&guardian->lease, token, atomic_load(&guardian->plan->shared->session), timeout_ms, &reason) || guardian->lost || *guardian->report.text)
+                return;
+        conclude(guardian, guardian->report.code, "%s: the lock could not be released: %s; its lease expires within %s", guardian->plan->label, reason,
+                 tool_duration(guardian->plan->times.ttl_ms, duration));
+}
+
+static void return_period(struct guardian *guardian, uint64_t token)
+{
+        const struct run_plan *plan = guardian->plan;
+        const struct run_report before = guardian->report;
+        char duration[48];
+        const char *reason;
+
+        if (!guardian->in_vain || plan->tool->period_ms == 0 || guardian->lease.at_begin || lease_reset_period(&guardian->lease, token, &reason))
+                return;
+        conclude(guardian, before.code, "%s; its --once-per period could not be reset, so no host runs it for %s: %s", before.text, tool_duration(plan->tool->period_ms, duration), reason);
+}
+
+static bool was_brief(void)
+{
+        struct rusage used;
+
+        return getrusage(RUSAGE_CHILDREN, &used) == 0 && used.ru_utime.tv_sec + used.ru_stime.tv_sec == 0 && used.ru_utime.tv_usec + used.ru_stime.tv_usec < BRIEF_US;
+}
+
+static void serve(struct guardian *guardian)
+{
+        const struct run_plan *plan = guardian->plan;
+        struct dlock_answer answer;
+        uint64_t token;
+
+        if (lease_get(&guardian->lease, plan->tool->wait_ms, &answer) <= 0) {
+                spawn_abandon(&guardian->process);
+                conclude(guardian, guardian->lease.code, "%s", guardian->lease.text);
+                return;
+        }
+        token = answer.token;
+        guardian->keep_until_ms = lease_now_ms() + plan->tool->hold_at_least_ms;
+        atomic_store(&plan->shared->session, plan->tool->further_count > 0 ? answer.session : 0);
+        atomic_store(&plan->shared->token, token);
+        if (dlock_hold_new(&guardian->hold, guardian->lease.dlock, &answer, plan->times.margin_ms + (run_kills_at_once(plan) ? 0 : plan->times.grace_ms), NULL, NULL) < 0) {
+                const char *ignored;
+
+                conclude(guardian, LEASE_EXIT_FAILED, "%s", dlock_get_error(guardian->lease.dlock));
+                (void)lease_release(&guardian->lease, token, atomic_load(&plan->shared->session), 0, &ignored);
+                return;
+        }
+        if (lease_begin(&guardian->lease, token)) {
+                start(guardian);
+        } else {
+                spawn_abandon(&guardian->process);
+                guardian->in_vain = true;
+                conclude(guardian, guardian->lease.code, "%s", guardian->lease.text);
+        }
+        if (guardian->command)
+                watch(guardian);
+        if (!guardian->in_vain && !guardian->cut_short)
+                keep(guardian);
+        /* All processes have ended, so the deadline no longer matters. */
+        atomic_store(&plan->shared->phase, RUN_OVER);
+        judge(guardian);
+        return_lock(guardian, token);
+        atomic_store(&plan->shared->phase, RUN_RELEASED);
+        return_period(guardian, token);
+}
+
+static int open_all(struct guardian *guardian, const struct tree *tree)
+{
+        char text[512] = "";
+        sigset_t child;
+        int r;
+
+        (void)sigemptyset(&child);
+        (void)sigaddset(&child, SIGCHLD);
+        r = tree_begin_below(&guardian->tree, tree);
+        if (r < 0) {
+                conclude(guardian, LEASE_EXIT_FAILED, "cannot watch processes: %s", strerror(-r));
+                return r;
+        }
+        guardian->signals = signalfd(-1, &child, SFD_CLOEXEC | SFD_NONBLOCK);
+        guardian->timer = lease_new_timer();
+        if (guardian->signals < 0 || guardian->timer < 0) {
+                conclude(guardian, LEASE_EXIT_FAILED, "%s", strerror(errno));
+                return -errno;
+        }
+        r = lease_open(guardian->plan->tool, guardian->plan->client, &guardian->lease.dlock, text, sizeof(text));
+        if (r < 0)
+                conclude(guardian, LEASE_EXIT_FAILED, "%s", text);
+        return r;
+}
+
+int run_guard(const struct run_plan *plan, const struct tree *tree, int front)
+{
+        struct guardian guardian = {
+                .plan = plan, .front = front, .signals = -1, .timer = -1,
+                .lease = { .tool = plan->tool, .lock = plan->lock, .label = plan->label, .times = &plan->times, .pid = (uint32_t)plan->front, .runs = true, .pause = pause_request, .data = &guardian },
+        };
+
+        /* So "kill -9 %1" reaches the group of the command, but not the guardian, which renews the lock. */
+        (void)setpgid(0, 0);
+        if (open_all(&guardian, tree) >= 0)
+                serve(&guardian);
+        guardian.report.is_brief = was_brief();
+        /* Somebody waits for this report. The end of the process frees everything else. */
+        if (!guardian.alone)
+                (void)send(guardian.front, &guardian.report, sizeof(guardian.report), MSG_NOSIGNAL);
+        return 0;
+}

@@ -1,0 +1,371 @@
+/* run.c - the front of dlockctl run: the process that the user started. */
+#include "run.h"
+
+#include <errno.h>
+#include <poll.h>
+#include <string.h>
+#include <sys/pidfd.h>
+#include <sys/socket.h>
+#include <sys/wait.h>
+#include <syslog.h>
+#include <unistd.h>
+
+#include "base/journal.h"
+#include "base/message.h"
+#include "dlockctl/lease/spawn.h"
+#include "dlockctl/lease/tree.h"
+#include "relay.h"
+#include "signals.h"
+
+#define KILL_PAUSE_MS_MAX 200
+/* A process that has not ended so long after SIGKILL cannot be killed. */
+#define DIES_MS 2000
+/* A local node gets a request sooner. */
+#define ASK_MS 10
+/* Servers that are up answer sooner. */
+#define LEAVES_MS 1000
+/* Messages for systemd that are passed on after the command has ended. */
+#define LAST_MESSAGES 512
+
+struct front {
+        struct run_plan plan;
+        struct tree tree;
+        pid_t guardian;
+        struct signals signals;
+        struct relay relay;
+        int timer;
+        bool held;                           /* the command runs */
+};
+
+/* --- in place of the guardian --- */
+
+/* Returns when all processes have ended. Prints a message if that is after the deadline. */
+static void stop_all(struct front *front, uint64_t kill_at_ms)
+{
+        uint64_t granted_ms = atomic_load(&front->plan.shared->deadline_ms), deadline_ms = granted_ms > 0 ? granted_ms : UINT64_MAX;
+        uint64_t last_ms = deadline_ms - front->plan.times.margin_ms, killed_ms = 0, pause_ms = 1;
+        bool told = false;
+        int status;
+
+        if (kill_at_ms > lease_now_ms())
+                (void)tree_signal(&front->tree, SIGTERM);
+        for (;;) {
+                struct pollfd ready = { .fd = front->signals.fd, .events = POLLIN };
+                uint64_t now_ms = lease_now_ms();
+
+                (void)tree_reap(&front->tree, front->guardian, &status);
+                if (tree_is_empty(&front->tree) && cgroup_is_empty(run_cgroup(&front->plan)))
+                        return;
+                if (now_ms >= kill_at_ms || now_ms >= last_ms) {
+                        cgroup_kill(run_cgroup(&front->plan));
+                        tree_kill(&front->tree);
+                        killed_ms = killed_ms > 0 ? killed_ms : now_ms;
+                }
+                if (!told && now_ms >= deadline_ms && killed_ms > 0 && now_ms - killed_ms >= DIES_MS) {
+                        (void)tool_fail_explained(0, MESSAGE_PROCESSES_LEFT, "%s: the lock has expired, but some processes that %s started cannot be killed", front->plan.label, front->plan.command[0]);
+                        told = true;
+                }
+                (void)poll(&ready, 1, (int)pause_ms);
+                (void)signals_take(&front->signals);
+                pause_ms = pause_ms < KILL_PAUSE_MS_MAX ? 2 * pause_ms : KILL_PAUSE_MS_MAX;
+        }
+}
+
+/* Finds the session with which the dead guardian waits in the queue. *ret_session 0: none. False: unknown, and *ret_reason says why. */
+static bool find_place(const struct run_plan *plan, struct dlock *dlock, uint64_t *ret_session, const char **ret_reason)
+{
+        struct dlock_request request = { .operation = DLOCK_OP_QUEUE, .lock = plan->lock, .consistent = 1 };
+        struct dlock_answer answer;
+
+        *ret_session = 0;
+        do {
+                int r = dlock_ask(dlock, &request, &answer);
+
+                *ret_reason = r < 0 ? dlock_get_error(dlock) : answer.reason;
+                if (r < 0 || (answer.outcome != DLOCK_YES && answer.outcome != DLOCK_NO))
+                        return false;
+                for (size_t i = 0; i < answer.count; i++)
+                        if (strcmp(answer.rows[i].owner, plan->client) == 0)
+                                *ret_session = answer.rows[i].session;
+                if (answer.count > 0)
+                        request.after_token = answer.rows[answer.count - 1].token;
+        } while (*ret_session == 0 && answer.more);
+        return true;
+}
+
+bool run_give_back(const struct run_plan *plan, char *text, size_t size)
+{
+        struct lease lease = { .tool = plan->tool, .lock = plan->lock, .label = plan->label, .times = &plan->times };
+        uint64_t token = atomic_load(&plan->shared->token), session = atomic_load(&plan->shared->session);
+        const char *reason = "";
+        bool done;
+
+        if (lease_open(plan->tool, plan->client, &lease.dlock, text, size) < 0)
+                return false;
+        /* Without this, the dead guardian could still be granted the lock. Closing its session also releases a lock that it got meanwhile. */
+        done = (token != 0 || plan->tool->wait_ms == 0 || find_place(plan, lease.dlock, &session, &reason)) && lease_release(&lease, token, session, 0, &reason);
+        /* Nodes may not have decided about the request of the guardian. */
+        if (done && token == 0 && !lease.was_held) {
+                reason = "the lock may still be granted";
+                done = false;
+        }
+        (void)snprintf(text, size, "%s", reason);
+        (void)dlock_free(lease.dlock);
+        return done;
+}
+
+/* The guardian was killed (died), or hangs as the deadline comes. */
+static int take_over(struct front *front, bool died)
+{
+        const struct run_plan *plan = &front->plan;
+        char reason[512], duration[48];
+        enum run_phase phase = atomic_load(&plan->shared->phase);
+        bool kept = phase == RUN_KEPT, stopped = (front->held || phase == RUN_HELD) && !kept;
+        int code = kept ? atomic_load(&plan->shared->code) : stopped ? LEASE_EXIT_LOST : LEASE_EXIT_UNKNOWN;
+        const char *what = kept ? "--hold-at-least was not over" : stopped ? plan->command[0] : "nothing was run";
+        bool released;
+
+        /* The tree is empty when this process has no children, so the canary must end first. */
+        signals_end_canary(&front->plan);
+        front->signals.guardian = -1;
+        stop_all(front, died ? lease_now_ms() + plan->times.grace_ms : 0);
+        atomic_store(&plan->shared->phase, RUN_OVER);
+        cgroup_remove(run_cgroup(plan));
+        if (!died) {
+                atomic_store(&plan->shared->phase, RUN_RELEASED);
+                return tool_fail_explained(LEASE_EXIT_LOST, MESSAGE_LOCK_LOST, "%s: the lock was lost because dlockctl's guardian process hung; %s and everything it started were stopped", plan->label, plan->command[0]);
+        }
+        released = run_give_back(plan, reason, sizeof(reason));
+        atomic_store(&plan->shared->phase, RUN_RELEASED);
+        if (released)
+                return tool_fail(code, "%s: dlockctl's guardian process was killed: %s%s, and the lock was released", plan->label, what, stopped ? " and everything it started were stopped" : "");
+        return tool_fail(code, "%s: dlockctl's guardian process was killed: %s%s; the lease expires within %s: %s", plan->label, what, stopped ? " and everything it started were stopped" : "",
+                         tool_duration(plan->times.ttl_ms, duration), reason);
+}
+
+/* --- with the guardian --- */
+
+/* That another host did the job is no news, and cron mails all that a job prints. */
+static void tell_skip(const struct tool *tool, const char *text)
+{
+        if (!tool->quiet && (isatty(STDERR_FILENO) || journal_has_stderr()))
+                (void)tool_fail(0, "%s", text);
+        else
+                syslog(LOG_USER | LOG_INFO, "%s", text);
+}
+
+static int end(struct front *front, const struct run_report *report)
+{
+        bool refused = (report->code == LEASE_EXIT_HELD || report->code == LEASE_EXIT_TIMED_OUT) && !front->held;
+        int code = refused && front->plan.tool->conflict_code >= 0 ? front->plan.tool->conflict_code : report->code;
+
+        if (*report->text && report->code == LEASE_EXIT_LOST)
+                (void)tool_fail_explained(LEASE_EXIT_LOST, MESSAGE_LOCK_LOST, "%s", report->text);
+        else if (*report->text && report->code == EXIT_SUCCESS && !front->held)
+                tell_skip(front->plan.tool, report->text);
+        else if (*report->text && !(refused && front->plan.tool->quiet))
+                (void)tool_fail(0, "%s", report->text);
+        /* It has nothing left to do. */
+        (void)kill(front->guardian, SIGKILL);
+        cgroup_remove(run_cgroup(&front->plan));
+        /* This adds the times of the command to those of this process, for time(1). Its end takes longer than the rest of a short run. */
+        if (!report->is_brief)
+                (void)waitpid(front->guardian, NULL, 0);
+        return code;
+}
+
+/* The command will not run. The guardian needs time to leave the queue, or to release a lock that it was just granted. If this is process 1 of a
+ * container, the kernel kills the guardian when this process ends. "docker run --init" does so, too. */
+static void let_guardian_leave(struct front *front)
+{
+        struct pollfd ended = { .fd = pidfd_open(front->guardian, 0), .events = POLLIN };
+
+        (void)close(front->signals.guardian);
+        if (ended.fd >= 0)
+                (void)poll(&ended, 1, getpid() == 1 ? -1 : LEAVES_MS);
+}
+
+/* 0, or what to exit with: nothing was run. */
+static int take_signals(struct front *front)
+{
+        int code = signals_take(&front->signals);
+
+        if (code)
+                let_guardian_leave(front);
+        return code;
+}
+
+/* True: *ret_code is what to exit with. */
+static bool hear_guardian(struct front *front, int *ret_code)
+{
+        for (;;) {
+                struct run_report report;
+                ssize_t size = run_receive(front->signals.guardian, &report, sizeof(report));
+
+                if (size < 0 && (errno == EAGAIN || errno == EINTR))
+                        return false;
+                if (size != (ssize_t)sizeof(report)) {
+                        *ret_code = take_over(front, true);
+                        return true;
+                }
+                switch (report.news) {
+                case RUN_WAITS:
+                        break;
+                case RUN_ASKS:
+                        /* Signals that came before did not reach the command. */
+                        *ret_code = take_signals(front);
+                        if (*ret_code)
+                                return true;
+                        (void)send(front->signals.guardian, &(struct run_order){ 0 }, sizeof(struct run_order), MSG_NOSIGNAL);
+                        break;
+                case RUN_STARTS:
+                        front->held = true;
+                        break;
+                case RUN_ENDS:
+                        *ret_code = end(front, &report);
+                        return true;
+                }
+        }
+}
+
+/* When the front must act. While the guardian works, each renewal moves this moment. */
+static uint64_t own_turn_ms(const struct front *front)
+{
+        return atomic_load(&front->plan.shared->deadline_ms) - front->plan.times.margin_ms / 2;
+}
+
+static bool is_at_work(const struct front *front)
+{
+        return front->held && atomic_load(&front->plan.shared->phase) == RUN_HELD;
+}
+
+/* Process 1 of a container gets orphans that are not of the command, such as those of docker exec. */
+static void reap_orphans(struct front *front)
+{
+        pid_t pid;
+
+        while ((pid = tree_reap_one(&front->tree, front->guardian)) > 0)
+                if (pid == front->plan.canary)
+                        front->plan.canary = 0;
+}
+
+static int watch(struct front *front)
+{
+        uint64_t times;
+        int code;
+
+        for (;;) {
+                struct pollfd ready[] = { { .fd = front->signals.fd, .events = POLLIN }, { .fd = front->signals.guardian, .events = POLLIN }, { .fd = front->timer, .events = POLLIN },
+                                          { .fd = front->relay.command, .events = POLLIN } };
+
+                if (is_at_work(front))
+                        lease_set_timer(front->timer, own_turn_ms(front));
+                (void)poll(ready, 4, -1);
+                (void)relay_pass_on(&front->relay);
+                (void)!read(front->timer, &times, sizeof(times));
+                code = take_signals(front);
+                if (code)
+                        return code;
+                reap_orphans(front);
+                if (hear_guardian(front, &code))
+                        return code;
+                if (is_at_work(front) && lease_now_ms() >= own_turn_ms(front))
+                        return take_over(front, false);
+        }
+}
+
+/* Returns in the front. */
+static int start_guardian(struct front *front, int watcher)
+{
+        int ends[2];
+
+        if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) < 0)
+                return -errno;
+        front->guardian = fork();
+        if (front->guardian == 0) {
+                (void)close(ends[0]);
+                (void)close(watcher);
+                relay_close(&front->relay);
+                _exit(run_guard(&front->plan, &front->tree, ends[1]));
+        }
+        (void)close(ends[1]);
+        front->signals.guardian = ends[0];
+        return front->guardian < 0 ? -errno : 0;
+}
+
+/* The node decides meanwhile. The guardian starts no command before this is done. */
+static int prepare(struct front *front, int watcher)
+{
+        struct pollfd news = { .fd = front->signals.guardian, .events = POLLIN };
+        bool is_confined;
+        int r;
+
+        /* Else the guardian and the node would wait for a processor. */
+        (void)poll(&news, 1, ASK_MS);
+        is_confined = run_plan_cgroup(&front->plan);
+        (void)send(front->signals.guardian, &(struct run_order){ .number = -1 }, sizeof(struct run_order), MSG_NOSIGNAL);
+        signals_start_canary(&front->plan);
+        if (is_confined)
+                run_start_watcher(&front->plan, watcher);
+        r = tree_adopt();
+        if (r < 0)
+                return tool_fail(LEASE_EXIT_FAILED, "cannot watch processes: %s", strerror(-r));
+        front->signals.fd = signals_open(&front->plan);
+        front->timer = lease_new_timer();
+        if (front->signals.fd < 0 || front->timer < 0)
+                return tool_fail(LEASE_EXIT_FAILED, "%s", strerror(errno));
+        return 0;
+}
+
+static int open_front(struct front *front)
+{
+        int ends[2], code, r = tree_look(&front->tree);
+
+        if (r < 0)
+                return tool_fail(LEASE_EXIT_FAILED, "cannot watch processes: %s", r == -ENOSYS ? "/proc is not mounted" : strerror(-r));
+        if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) < 0)
+                return tool_fail(LEASE_EXIT_FAILED, "%s", strerror(errno));
+        front->plan.watcher = ends[0];
+        front->plan.shares_group = front->plan.group != front->plan.front || front->tree.spared.count > 0;
+        relay_open(&front->relay);
+        signals_block(&front->plan);
+        r = start_guardian(front, ends[1]);
+        if (r < 0)
+                return tool_fail(LEASE_EXIT_FAILED, "%s", strerror(-r));
+        code = prepare(front, ends[1]);
+        (void)close(ends[1]);
+        if (code)
+                let_guardian_leave(front);
+        return code;
+}
+
+/* So that ^C ends a loop of a shell: the shell checks whether a signal killed the process, and not its exit status. */
+static void die_of_interrupt(const struct run_plan *plan)
+{
+        sigset_t set = plan->mask;
+
+        (void)sigdelset(&set, SIGINT);
+        (void)signal(SIGINT, SIG_DFL);
+        (void)kill(getpid(), SIGINT);
+        (void)sigprocmask(SIG_SETMASK, &set, NULL);
+}
+
+int command_run(struct tool *tool, char **operands)
+{
+        struct front front = { .signals = { .plan = &front.plan, .fd = -1, .guardian = -1 }, .timer = -1 };
+        int code = run_make_plan(&front.plan, tool, operands);
+
+        if (code == 0)
+                code = open_front(&front);
+        if (code)
+                return code;
+        /* From now on the files belong to the command. */
+        spawn_leave_files(STDOUT_FILENO + 1);
+        code = watch(&front);
+        for (int i = 0; i < LAST_MESSAGES && relay_pass_on(&front.relay); i++) {
+        }
+        tree_end(&front.tree);
+        if (front.signals.interrupted && code == 128 + SIGINT)
+                die_of_interrupt(&front.plan);
+        return code;
+}

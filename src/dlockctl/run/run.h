@@ -1,0 +1,138 @@
+/* run.h - what the processes of dlockctl run share.
+ *
+ * The front is the process that the user started. It passes signals on, and reports the result. Its child, the guardian, renews the lock and has the
+ * command as a child. Each of the two can stop the command alone. The guardian does so if the front dies or the lock is lost; the front does so if
+ * the guardian dies or hangs. The watcher is a child of neither, and stops the command if both are dead or hang. For that it needs the
+ * cgroup of the command, if the system allows one. */
+#pragma once
+
+#include <errno.h>
+#include <signal.h>
+#include <stdatomic.h>
+#include <string.h>
+#include <sys/socket.h>
+
+#include "cgroup.h"
+#include "dlockctl/lease/lease.h"
+#include "dlockctl/lease/tree.h"
+
+#define SIGNALS_COUNT 65                     /* by number, from 1 on */
+#define PID_VARIABLES 3                      /* of systemd, such as LISTEN_PID */
+
+/* In addition to the statuses of a lease and of the command. */
+enum run_exit {
+        RUN_EXIT_NOT_RUN = 126,
+        RUN_EXIT_NOT_FOUND = 127,
+};
+
+enum run_phase {
+        RUN_ASKING,
+        RUN_WITHDRAWN,                       /* by the front: the command must not start */
+        RUN_HELD,                            /* by the guardian: the command runs */
+        RUN_KEPT,                            /* the command has ended, and --hold-at-least is not over */
+        RUN_OVER,                            /* the command has ended, and the lock is being released */
+        RUN_RELEASED,
+};
+
+/* In shared memory, so that each process can read it while the other one hangs. */
+struct run_shared {
+        _Atomic enum run_phase phase;        /* the first process that changes RUN_ASKING decides */
+        _Atomic uint64_t token;              /* 0: not granted yet */
+        _Atomic uint64_t session;            /* of a lease of several locks; else 0 */
+        _Atomic uint64_t deadline_ms;        /* CLOCK_BOOTTIME; each renewal moves it */
+        _Atomic int code;                    /* exit status of the command, from RUN_KEPT on */
+        _Atomic uint64_t canary_ms[SIGNALS_COUNT]; /* when the canary got the signal of this number; 0: never, or the front has seen it */
+        _Atomic bool passing_on;             /* the front has signals that it has not sent to the guardian yet */
+        _Atomic bool has_cgroup;             /* cgroup is valid */
+        _Atomic bool takes_scope;            /* systemd makes the cgroup, for a process that exists */
+        char cgroup[CGROUP_PATH_SIZE];       /* that the command runs in */
+        /* Variables for the environment of the command. They have room here because its process exists before the lock is granted. */
+        char token_variable[48], deadline_variable[64];
+        char pid_variables[PID_VARIABLES][40]; /* "": systemd did not set it for the front */
+        char held_variable[];
+};
+
+struct run_plan {
+        const struct tool *tool;
+        const char *lock;                    /* the first, of several */
+        const char *label;                   /* all of them, for people */
+        char **command;
+        const char *program;                 /* the file of the command */
+        const char *on_lost;                 /* "term", "kill", or a command line */
+        struct lease_times times;            /* the front acts after half of the margin */
+        char client[LEASE_CLIENT_SIZE];
+        pid_t front, group;
+        bool shares_group;                   /* with the script that started the front, or with its children */
+        pid_t canary;                        /* tells which signals reach the command directly (signals.c) */
+        sigset_t mask;                       /* signal mask for the command */
+        bool ignores_child;
+        struct run_shared *shared;
+        int watcher;                         /* socket to the watcher, which notices when front and guardian are dead. There may be no watcher */
+};
+
+/* From the guardian to the front, in this order. */
+enum run_news {
+        RUN_WAITS,                           /* a node has the request */
+        RUN_ASKS,                            /* whether the command may start when the lock is held */
+        RUN_STARTS,                          /* the command */
+        RUN_ENDS,
+};
+
+struct run_report {
+        enum run_news news;
+        bool is_brief;                       /* RUN_ENDS: the command and its children used hardly any processor time */
+        int code;                            /* to exit with in the end */
+        char text[1024];                     /* for standard error in the end; "": nothing */
+};
+
+/* From the front to the guardian: that it is known whether there is a cgroup, then that the command may start when the lock is held, and then each
+ * signal for it. */
+struct run_order {
+        int number;                          /* 0: may start; -1: the cgroup is known */
+        bool of_group;                       /* the whole process group got it, too */
+};
+
+/* For front and guardian: recv(2) that does not wait. If the other process ended with unread messages, the first call fails with ECONNRESET, even if
+ * that process has sent something before. */
+static inline ssize_t run_receive(int socket, void *message, size_t size)
+{
+        ssize_t received;
+
+        do
+                received = recv(socket, message, size, MSG_DONTWAIT);
+        while (received < 0 && errno == ECONNRESET);
+        return received;
+}
+
+/* With --on-lost kill, no time is needed between SIGTERM and SIGKILL. */
+static inline bool run_kills_at_once(const struct run_plan *plan)
+{
+        return strcmp(plan->on_lost, "kill") == 0;
+}
+
+/* "": no cgroup, or not yet. */
+static inline const char *run_cgroup(const struct run_plan *plan)
+{
+        return atomic_load(&plan->shared->has_cgroup) ? plan->shared->cgroup : "";
+}
+
+/* The exit status if the command cannot be run. problem: errno of execve(2). */
+static inline enum run_exit run_exit_of(int problem)
+{
+        return problem == ENOENT ? RUN_EXIT_NOT_FOUND : RUN_EXIT_NOT_RUN;
+}
+
+/* Fills plan from the options. 0, or the exit status after a line on standard error. */
+int run_make_plan(struct run_plan *plan, const struct tool *tool, char **operands);
+
+/* The main function of the guardian. tree: as the front looked at it. front: its end of a SOCK_SEQPACKET. Nobody reads the exit status. */
+int run_guard(const struct run_plan *plan, const struct tree *tree, int front);
+
+/* Finds a place for the cgroup of the command. False: there cannot be one, and the run works without it. */
+bool run_plan_cgroup(const struct run_plan *plan);
+/* For a run with a cgroup. socket: the other end of plan->watcher. Call it before this process adopts orphans, so that it does not adopt the watcher. */
+void run_start_watcher(const struct run_plan *plan, int socket);
+/* The command is about to begin as this process. Unless it is in its cgroup, the watcher moves it there, if that is possible soon. */
+void run_confine(const struct run_plan *plan, pid_t pid);
+/* Releases the locks for a guardian that is dead, under its client id. If no token is known yet, releases whatever the client holds. False: text says why not. */
+bool run_give_back(const struct run_plan *plan, char *text, size_t size);

@@ -1,0 +1,151 @@
+/* run_plan.c - the help of dlockctl run, and its options before anything starts. */
+#include <errno.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+#include "dlockctl/lease/spawn.h"
+#include "run.h"
+
+const char run_details[] =
+        "\n"
+        "Acquires the lock as a lease, and renews it while the command runs. Releases it\n"
+        "when the command and everything it started have ended: what the command leaves\n"
+        "behind gets SIGTERM, and later SIGKILL. If the lease is lost, all of it is\n"
+        "stopped in the same way, before another client can acquire the lock.\n"
+        "If the lock is held, dlockctl names the holder and does not run the command.\n"
+        "\n"
+        "  -n, --try               do not wait for a held lock (default)\n"
+        "  -w TIME, --wait[=TIME]  wait in the queue of a held lock, for TIME or without\n"
+        "                          a limit; first come, first served\n"
+        LEASE_HELP
+        "                          (default: 1s more than it takes to stop the command)\n"
+        "  --kill-after TIME       time from SIGTERM to SIGKILL, up to a quarter of --ttl\n"
+        "                          (default: a fifth of --ttl, at most 10s)\n"
+        "  --hold-at-least TIME    keep the lock for TIME, even if the command\n"
+        "                          ends sooner\n"
+        "  --once-per TIME         skip the command and exit 0 if a run with --once-per\n"
+        "                          began within TIME (1s to 366d)\n"
+        "  --on-lost ACTION        if the lock is lost, send SIGTERM first (TERM, the\n"
+        "                          default), send SIGKILL at once (KILL), or run ACTION\n"
+        "                          in a shell first; $DLOCK_PID is the command's process\n"
+        "  --note TEXT             tell people what the lock is for (up to 255 bytes)\n"
+        "  --exact-name            accept a NAME that is easily mistaken for another one\n"
+        "  -E, --conflict-exit-code N\n"
+        "                          exit with N if the lock is held, or --wait times out\n"
+        "  -q, --quiet             do not tell who holds the lock\n"
+        "\n"
+        "The command has DLOCK_NAME, DLOCK_TOKEN, DLOCK_DEADLINE_BOOTTIME_NS and\n"
+        "DLOCK_HELD in its environment. dlockctl passes signals on to it.\n"
+        "\n"
+        "Exit status: that of the command, 128+N if signal N ended it, or\n"
+        "  118  not acquired within the time of --wait\n"
+        "  119  held by another client\n"
+        "  120  lost: the command was stopped\n"
+        "  121  outcome unknown: the command was not run\n"
+        "  122  no server could be reached\n"
+        "  125  wrong usage, or refused\n"
+        "  126  the command cannot be run\n"
+        "  127  the command was not found\n";
+
+/* Signals have the names of kill(1), in any case; all else is a command line. */
+static const char *plan_on_lost(const char *text)
+{
+        const char *name = text && strncasecmp(text, "sig", 3) == 0 ? text + 3 : text;
+
+        if (!text || strcasecmp(name, "term") == 0)
+                return "term";
+        return strcasecmp(name, "kill") == 0 ? "kill" : text;
+}
+
+/* HUP, SIGUSR1 or 9: as a command it would fail when the lock is lost, and nobody would tell the job to stop. */
+static bool names_signal(const char *text)
+{
+        const char *name = strncasecmp(text, "sig", 3) == 0 ? text + 3 : text;
+
+        for (int number = 1; number < NSIG; number++) {
+                const char *known = sigabbrev_np(number);
+
+                if (known && (name == text ? strcmp : strcasecmp)(name, known) == 0)
+                        return true;
+        }
+        return text[strspn(text, "0123456789")] == 0;
+}
+
+/* DLOCK_HELD has a line for each lock. Returns how many bytes it can have. */
+static size_t measure_held(const struct run_plan *plan, const char *outer)
+{
+        size_t size = sizeof("DLOCK_HELD=") + strlen(outer);
+        const char *lock;
+
+        for (size_t i = 0; (lock = tool_lock_of(plan->tool, plan->lock, i)); i++)
+                size += strlen("\n18446744073709551615 ") + strlen(lock);
+        return size;
+}
+
+/* False: no memory. */
+static bool make_shared(struct run_plan *plan)
+{
+        const char *held = getenv("DLOCK_HELD"), *outer = held ? held : "";
+
+        plan->shared = mmap(NULL, sizeof(*plan->shared) + measure_held(plan, outer), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+        if (plan->shared == MAP_FAILED)
+                return false;
+        (void)sprintf(plan->shared->held_variable, "DLOCK_HELD=%s", outer);
+        return true;
+}
+
+/* "run my backup -- backup.sh" takes backup for the command. Returns where "--" is, if words of a name may stand before it; else 0. */
+static size_t count_name_words(char **operands)
+{
+        for (size_t i = 1; operands[i] && !strpbrk(operands[i], "/'"); i++)
+                if (operands[i][0] == '-')
+                        return strcmp(operands[i], "--") == 0 && i > 1 && operands[i + 1] ? i : 0;
+        return 0;
+}
+
+/* problem: of spawn_look_up. */
+static int refuse_command(char **operands, int problem)
+{
+        size_t words = count_name_words(operands), used = 0;
+        const char *command = operands[1];
+        char name[2 * DLOCK_NAME_MAX] = "";
+
+        for (size_t i = 0; i < words && used < sizeof(name); i++)
+                used += (size_t)snprintf(name + used, sizeof(name) - used, "%s%s", i > 0 ? " " : "", operands[i]);
+        if (words > 0)
+                return tool_fail((int)run_exit_of(problem), "%s cannot be run: %s; expected quotes around a lock name with spaces: '%s'",
+                                 command, strerror(problem), name);
+        return tool_fail((int)run_exit_of(problem), "%s cannot be run: %s%s", command, strerror(problem),
+                         problem == ENOENT && strchr(command, ' ') ? "; expected the command without quotes, or after sh -c" : "");
+}
+
+int run_make_plan(struct run_plan *plan, const struct tool *tool, char **operands)
+{
+        struct sigaction child;
+        static char label[TOOL_LABEL_SIZE], program[PATH_MAX];
+        int code;
+
+        *plan = (struct run_plan){ .tool = tool, .lock = operands[0], .label = tool_label(tool, operands[0], label), .command = operands + 1, .program = program, .on_lost = plan_on_lost(tool->on_lost), .front = getpid(), .group = getpgrp() };
+        if (tool->json)
+                return tool_fail(LEASE_EXIT_FAILED, "run does not accept --json: standard output is that of the command");
+        if (plan->on_lost == tool->on_lost && names_signal(plan->on_lost))
+                return tool_fail(LEASE_EXIT_FAILED, "invalid --on-lost %s: expected TERM, KILL or a shell command, such as 'kill -HUP $DLOCK_PID'", plan->on_lost);
+        code = lease_plan_times(tool, run_kills_at_once(plan), &plan->times);
+        if (code)
+                return code;
+        if (!lease_make_client(plan->client))
+                return tool_fail(LEASE_EXIT_FAILED, "cannot get random numbers: %s", strerror(errno));
+        /* After the lock was granted, this would use up the period of --once-per for all hosts. */
+        code = spawn_look_up(plan->command[0], program);
+        if (code < 0)
+                return refuse_command(operands, -code);
+        if (!make_shared(plan))
+                return tool_fail(LEASE_EXIT_FAILED, "%s", strerror(errno));
+        (void)sigaction(SIGCHLD, NULL, &child);
+        plan->ignores_child = child.sa_handler == SIG_IGN;
+        return 0;
+}

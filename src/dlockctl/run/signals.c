@@ -1,0 +1,204 @@
+/* signals.c - signals from outside: one that is sent once reaches the command once.
+ *
+ * timeout(1) and shells signal a process group, systemd all processes of a service. Then the command has the signal already, and must not get it from
+ * the front, too: terraform, say, cleans up at the first SIGTERM and abandons everything at the second. The kernel does not tell the front who else
+ * got a signal. So there is a canary, a process that does nothing else, in the command's group and in its scope or service: what has reached
+ * the canary has reached the command. */
+#include <errno.h>
+#include <poll.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/prctl.h>
+#include <sys/signalfd.h>
+#include <sys/socket.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "dlockctl/lease/tree.h"
+#include "run.h"
+#include "signals.h"
+
+#define NAME "dlock-canary"
+/* For the sender to go on to the next process, and for the canary to wake up. */
+#define SETTLE_MS 5
+#define SETTLE_HIDDEN_MS 100
+#define SETTLE_MS_MAX 500
+/* A signal that the canary got so long ago was another one. */
+#define FRESH_MS 2000
+
+/* The guardian leaves them blocked. ^Z must not stop it, not even while it leaves the group: "fg" would not continue it. Nor must its messages on a
+ * terminal with "stty tostop". */
+void signals_block(struct run_plan *plan)
+{
+        sigset_t all;
+
+        (void)sigfillset(&all);
+        (void)sigprocmask(SIG_BLOCK, &all, &plan->mask);
+        (void)signal(SIGCHLD, SIG_DFL);
+}
+
+/* All that can be caught are passed on, but for those of job control, which stop and continue this process like any other. */
+int signals_open(const struct run_plan *plan)
+{
+        static const int left_alone[] = { SIGTSTP, SIGTTIN, SIGTTOU, SIGCONT };
+        sigset_t set, blocked;
+
+        (void)sigfillset(&set);
+        for (size_t i = 0; i < sizeof(left_alone) / sizeof(left_alone[0]); i++)
+                (void)sigdelset(&set, left_alone[i]);
+        (void)sigorset(&blocked, &set, &plan->mask);
+        (void)sigprocmask(SIG_SETMASK, &blocked, NULL);
+        return signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
+}
+
+/* --- the canary --- */
+
+/* So that pkill(1), also with -f, does not find it: that is for dlockctl, and does not reach the command. */
+static void change_name(const struct run_plan *plan)
+{
+        char *begin = program_invocation_name, *end = begin;
+        size_t size;
+
+        (void)prctl(PR_SET_NAME, NAME, 0, 0, 0);
+        for (char **word = plan->command; *word; word++)
+                end = *word + strlen(*word);
+        if (end <= begin)
+                return;
+        size = (size_t)(end - begin);
+        (void)memset(begin, 0, size);
+        (void)memcpy(begin, NAME, (size < sizeof(NAME) ? size : sizeof(NAME)) - 1);
+}
+
+_Noreturn static void be_canary(const struct run_plan *plan)
+{
+        struct run_shared *shared = plan->shared;
+        sigset_t all;
+
+        (void)sigfillset(&all);
+        (void)sigprocmask(SIG_SETMASK, &all, NULL);
+        (void)prctl(PR_SET_PDEATHSIG, SIGKILL, 0, 0, 0);
+        if (getppid() != plan->front)
+                _exit(0);
+        change_name(plan);
+        (void)close_range(0, ~0U, 0);
+        (void)!chdir("/");
+        for (;;) {
+                int number = sigwaitinfo(&all, NULL);
+
+                if (number > 0)
+                        atomic_store(&shared->canary_ms[number], lease_now_ms());
+        }
+}
+
+void signals_start_canary(struct run_plan *plan)
+{
+        plan->canary = fork();
+        if (plan->canary == 0)
+                be_canary(plan);
+}
+
+void signals_end_canary(struct run_plan *plan)
+{
+        if (plan->canary <= 0)
+                return;
+        (void)kill(plan->canary, SIGKILL);
+        (void)waitpid(plan->canary, NULL, 0);
+        plan->canary = 0;
+}
+
+/* --- passing on --- */
+
+/* A service with ProtectProc= does not see what others do. */
+static bool is_hidden(pid_t pid)
+{
+        char path[32];
+
+        (void)snprintf(path, sizeof(path), "/proc/%d", pid);
+        return pid > 0 && access(path, F_OK) < 0 && (kill(pid, 0) == 0 || errno == EPERM);
+}
+
+/* Until the sender has signalled all that it wants to, and the canary knows: neither has anything left to do. */
+static void settle(const struct run_plan *plan, pid_t sender, uint64_t end_ms)
+{
+        if (is_hidden(sender))
+                (void)poll(NULL, 0, SETTLE_HIDDEN_MS);
+        do
+                (void)poll(NULL, 0, SETTLE_MS);
+        while ((tree_is_busy(sender) || tree_is_busy(plan->canary)) && lease_now_ms() < end_ms);
+}
+
+static void pass_on(const struct signals *signals, int number, uint32_t count)
+{
+        uint64_t canary_ms = atomic_exchange(&signals->plan->shared->canary_ms[number], 0);
+        const struct run_order order = { .number = number, .of_group = canary_ms > 0 && canary_ms + FRESH_MS >= lease_now_ms() };
+
+        /* In the kernel, too, those of one number become one when they come at once, but for real-time signals. */
+        for (uint32_t i = 0; i < (number < SIGRTMIN ? 1 : count); i++)
+                (void)send(signals->guardian, &order, sizeof(order), MSG_NOSIGNAL | MSG_DONTWAIT);
+}
+
+/* The command ignores those that were ignored when this process began, too. */
+static bool is_ignored(int number)
+{
+        struct sigaction action;
+
+        return sigaction(number, NULL, &action) == 0 && action.sa_handler == SIG_IGN;
+}
+
+static bool ends_by_default(int number)
+{
+        return number != SIGURG && number != SIGWINCH;
+}
+
+/* 0: it is for the command; else what to exit with. */
+static int take(struct signals *signals, const struct signalfd_siginfo *info)
+{
+        enum run_phase asking = RUN_ASKING;
+        int number = (int)info->ssi_signo;
+
+        if (number == SIGINT && info->ssi_code == SI_KERNEL)
+                signals->interrupted = true;
+        if (number != SIGCHLD && ends_by_default(number) && atomic_compare_exchange_strong(&signals->plan->shared->phase, &asking, RUN_WITHDRAWN))
+                return 128 + number;
+        return 0;
+}
+
+int signals_take(struct signals *signals)
+{
+        struct run_shared *shared = signals->plan->shared;
+        uint32_t counts[SIGNALS_COUNT] = { 0 };
+        uint64_t end_ms = lease_now_ms() + SETTLE_MS_MAX;
+        struct signalfd_siginfo info;
+        bool passes_on = false;
+
+        while (read(signals->fd, &info, sizeof(info)) == (ssize_t)sizeof(info)) {
+                int code;
+
+                if (is_ignored((int)info.ssi_signo))
+                        continue;
+                code = take(signals, &info);
+                if (code)
+                        return code;
+                if (info.ssi_signo == SIGCHLD || signals->guardian < 0 || atomic_load(&shared->phase) < RUN_HELD)
+                        continue;
+                atomic_store(&shared->passing_on, true);
+                passes_on = true;
+                counts[info.ssi_signo]++;
+                if (lease_now_ms() < end_ms)
+                        settle(signals->plan, (pid_t)info.ssi_pid, end_ms);
+        }
+        for (int number = 1; passes_on && number < SIGNALS_COUNT; number++)
+                if (counts[number] > 0)
+                        pass_on(signals, number, counts[number]);
+        atomic_store(&shared->passing_on, false);
+        return 0;
+}
+
+void signals_wait_for_front(const struct run_plan *plan, uint64_t end_ms)
+{
+        uint64_t settled_ms = lease_now_ms() + SETTLE_MS_MAX;
+
+        end_ms = end_ms < settled_ms ? end_ms : settled_ms;
+        while ((atomic_load(&plan->shared->passing_on) || tree_is_busy(plan->front)) && lease_now_ms() < end_ms)
+                (void)poll(NULL, 0, 1);
+}

@@ -1,0 +1,142 @@
+#include <math.h>
+#include <string.h>
+
+#include "dlockctl/lease/waiting.h"
+#include "dlockctl/table.h"
+#include "dlockctl/tool.h"
+#include "samples.h"
+
+const char metrics_details[] =
+        "\n"
+        "Each line has a metric, its value and its meaning. Kinds with a count of 0, such\n"
+        "as reasons of refusals, are left out. Times are given as the median and the 99th\n"
+        "percentile.\n"
+        "\n"
+        "--json: node, server, and a field for each metric. If a metric has kinds, its\n"
+        "field is an object with a number for each of them.\n";
+
+static bool ends_with(const char *text, const char *end)
+{
+        size_t size = strlen(text), end_size = strlen(end);
+
+        return size >= end_size && strcmp(text + size - end_size, end) == 0;
+}
+
+/* "0.25 ms", "2.5 s", "more than 10 s". */
+static void format_limit(double seconds, char *buffer, size_t size)
+{
+        if (isinf(seconds))
+                (void)snprintf(buffer, size, "more than 10 s");
+        else if (seconds < 1)
+                (void)snprintf(buffer, size, "%g ms", seconds * 1e3);
+        else
+                (void)snprintf(buffer, size, "%g s", seconds);
+}
+
+static void add_row(struct table *table, const char *text, const char *metric, const char *kind, const char *value)
+{
+        char name[256], help[256];
+
+        samples_help(text, metric, help, sizeof(help));
+        (void)snprintf(name, sizeof(name), "%s%s%s", metric, *kind ? " " : "", kind);
+        table_add(table, (const char *const[]){ name, value, help });
+}
+
+/* Shows a histogram in one row: its name is what precedes "_count". */
+static void add_histogram(struct table *table, const char *text, const char *count)
+{
+        char name[64], half[32], most[32], value[80];
+        struct samples_histogram histogram;
+
+        (void)snprintf(name, sizeof(name), "%.*s", (int)(strlen(count) - strlen("_count")), count);
+        samples_read_histogram(text, name, &histogram);
+        format_limit(samples_percentile(&histogram, 50), half, sizeof(half));
+        format_limit(samples_percentile(&histogram, 99), most, sizeof(most));
+        (void)snprintf(value, sizeof(value), "%s, 99%%: %s", half, most);
+        add_row(table, text, name, "", value);
+}
+
+/* Parts of a histogram have a row together, and what status shows has none. */
+static bool has_row(const struct sample *sample)
+{
+        static const char *const others[] = { "_bucket", "_sum", "_count", "_info" };
+
+        for (size_t i = 0; i < sizeof(others) / sizeof(others[0]); i++)
+                if (ends_with(sample->name, others[i]))
+                        return false;
+        return !*sample->kind || sample->value != 0;
+}
+
+static void print_metrics(const char *text)
+{
+        static const char *const titles[] = { "METRIC", "VALUE", "MEANING", NULL };
+        struct table table = { .titles = titles, .whole = 1 };
+        const char *rest = text;
+        struct sample sample;
+        char value[32];
+
+        while (samples_next(&rest, &sample)) {
+                (void)snprintf(value, sizeof(value), "%.15g", sample.value);
+                if (has_row(&sample))
+                        add_row(&table, text, sample.name, sample.kind, value);
+                else if (ends_with(sample.name, "_count") && sample.value > 0)
+                        add_histogram(&table, text, sample.name);
+        }
+        table_print(&table, table_terminal_columns());
+}
+
+/* Whole numbers stay so. */
+static struct json_object *describe_value(double value)
+{
+        return fabs(value) < 1e15 && value == (double)(int64_t)value ? json_object_new_int64((int64_t)value) : json_object_new_double(value);
+}
+
+static void put_metrics(const char *text, const char *server)
+{
+        struct json_object *object = json_object_new_object(), *kinds;
+        struct sample sample;
+        char node[80];
+
+        samples_node(text, node, sizeof(node));
+        json_object_object_add(object, "node", tool_json_text(node));
+        json_object_object_add(object, "server", tool_json_text(server));
+        while (samples_next(&text, &sample)) {
+                if (!*sample.kind) {
+                        json_object_object_add(object, sample.name, describe_value(sample.value));
+                        continue;
+                }
+                kinds = json_object_object_get(object, sample.name);
+                if (!kinds) {
+                        kinds = json_object_new_object();
+                        json_object_object_add(object, sample.name, kinds);
+                }
+                json_object_object_add(kinds, sample.kind, describe_value(sample.value));
+        }
+        /* Scripts that were written for 1.0.0 read this field. Like every kind, it is 0 if it does not apply. */
+        kinds = json_object_object_get(object, "dlock_version_info");
+        if (kinds && !json_object_object_get(kinds, "1.0.0"))
+                json_object_object_add(kinds, "1.0.0", json_object_new_int(0));
+        tool_put_json(object);
+}
+
+int command_metrics(struct tool *tool, char **operands)
+{
+        struct dlock_answer answer;
+        const char *text;
+        int code = tool_open(tool);
+
+        (void)operands;
+        if (code)
+                return code;
+        if (waiting_ask(tool, &(struct dlock_request){ .operation = DLOCK_OP_METRICS }, &answer) < 0)
+                return tool_call_failed(tool);
+        code = tool_outcome(&answer);
+        if (code)
+                return code;
+        text = answer.data ? answer.data : "";
+        if (tool->json)
+                put_metrics(text, answer.server);
+        else
+                print_metrics(text);
+        return EXIT_YES;
+}

@@ -1,0 +1,178 @@
+/* top.c - a picture of the cluster, each second. */
+#include "top.h"
+
+#include <errno.h>
+#include <poll.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "dlockctl/lease/lease.h"
+#include "dlockctl/lease/waiting.h"
+#include "dlockctl/table.h"
+
+#define ROUND_MS 1000
+#define PICTURE_BYTES 65536
+
+const char top_details[] =
+        "\n"
+        "Shows the nodes, the locks that most clients wait for, and the locks that were\n"
+        "held for the longest time, and refreshes this every second. q ends it.\n"
+        "  BEHIND     number of log entries that a node lacks; only the leader knows it\n"
+        "  ANSWER MS  how long the node took to answer\n"
+        "  REQ/S      requests of clients per second\n"
+        "  SYNC MS    time to write to the disk: median/99th percentile\n"
+        "  COMMIT MS  the same from a change to its answer; only the leader knows it\n"
+        "The last four are about the last second, and known for nodes on this host and\n"
+        "for those of --server. With many locks, each second reads a part of them.\n"
+        "\n"
+        "  --once                  print this once, of all locks, and exit\n"
+        "\n"
+        "--json, with --once: leader, term, locks, changes_per_second, nodes (name, host,\n"
+        "state, behind, answer_ms, requests_per_second, sync_median_ms, sync_p99_ms,\n"
+        "commit_median_ms, commit_p99_ms), most_waited and longest_held (as of list).\n";
+
+/* The server of all other questions has answered them. */
+static bool has_answered(const struct top *top)
+{
+        return top->pending == 0 && top->servers[0].asked_ns == 0 && top->servers[0].counted == 0;
+}
+
+static bool all_have_answered(const struct top *top)
+{
+        size_t i = 0;
+
+        while (i < top->server_count && top->servers[i].asked_ns == 0 && top->servers[i].counted == 0)
+                i++;
+        return has_answered(top) && i == top->server_count;
+}
+
+/* Returns when something has come, or at that time. screen: -1: there is none. */
+static void wait_for_something(struct top *top, int screen, uint64_t until_ms)
+{
+        struct pollfd ready[TOP_SERVERS_MAX + 1];
+        uint64_t now_ms = lease_now_ms();
+        int timeout = until_ms > now_ms ? (int)(until_ms - now_ms) : 0;
+
+        for (size_t i = 0; i < top->server_count; i++) {
+                int left = dlock_get_timeout(top->servers[i].dlock);
+
+                ready[i] = (struct pollfd){ .fd = dlock_get_fd(top->servers[i].dlock), .events = POLLIN };
+                if (left >= 0 && left < timeout)
+                        timeout = left;
+        }
+        ready[top->server_count] = (struct pollfd){ .fd = screen, .events = POLLIN };
+        (void)poll(ready, (nfds_t)top->server_count + 1, timeout);
+        top_hear(top);
+}
+
+static void run_round(struct top *top)
+{
+        top_ask(top);
+        while (!all_have_answered(top))
+                wait_for_something(top, -1, lease_now_ms() + ROUND_MS);
+}
+
+static int show_once(struct top *top)
+{
+        uint64_t next_ms;
+
+        /* Which nodes there are, and which server reaches which of them. */
+        run_round(top);
+        run_round(top);
+        /* Rates need two rounds. */
+        next_ms = lease_now_ms() + ROUND_MS;
+        run_round(top);
+        while (lease_now_ms() < next_ms)
+                wait_for_something(top, -1, next_ms);
+        run_round(top);
+        if (*top->trouble)
+                return tool_fail(EXIT_UNKNOWN, "%s", top->trouble);
+        if (top->tool->json)
+                top_put_json(top);
+        else
+                top_show(top, table_terminal_columns(), 0);
+        return EXIT_YES;
+}
+
+static bool draw(const struct top *top)
+{
+        top_screen_clear();
+        top_show(top, table_terminal_columns(), top_screen_lines());
+        return fflush(stdout) == 0;
+}
+
+static void show_on(struct top *top, int screen)
+{
+        uint64_t next_ms = 0;
+        bool drawn = true;
+
+        for (;;) {
+                uint64_t now_ms = lease_now_ms();
+                enum top_event event;
+
+                if (now_ms >= next_ms && has_answered(top)) {
+                        next_ms = now_ms + ROUND_MS;
+                        top_ask(top);
+                        drawn = false;
+                }
+                wait_for_something(top, screen, next_ms > now_ms ? next_ms : now_ms + ROUND_MS);
+                event = top_screen_hear();
+                if (event == TOP_END)
+                        return;
+                if (event == TOP_NOTHING && (drawn || !has_answered(top)))
+                        continue;
+                drawn = drawn || has_answered(top);
+                if (!draw(top))
+                        return;
+        }
+}
+
+static int show_always(struct top *top)
+{
+        int screen;
+
+        /* One write for each picture. */
+        (void)setvbuf(stdout, NULL, _IOFBF, PICTURE_BYTES);
+        screen = top_screen_begin();
+        if (screen >= 0)
+                show_on(top, screen);
+        top_screen_end();
+        /* The terminal may be gone. */
+        top->tool->reader_gone = ferror(stdout) != 0;
+        return screen >= 0 ? EXIT_YES : tool_fail(EXIT_USAGE, "cannot use the terminal: %s", strerror(-screen));
+}
+
+/* 0: a server answers. Else what to exit with. */
+static int try_servers(struct top *top)
+{
+        struct dlock_answer answer;
+
+        if (waiting_ask(top->tool, &(struct dlock_request){ .operation = DLOCK_OP_STATUS }, &answer) < 0)
+                return tool_call_failed(top->tool);
+        return tool_outcome(&answer);
+}
+
+static bool has_screen(void)
+{
+        const char *terminal = getenv("TERM");
+
+        return isatty(STDOUT_FILENO) && terminal && *terminal && strcmp(terminal, "dumb") != 0;
+}
+
+int command_top(struct tool *tool, char **operands)
+{
+        struct top top = { .tool = tool };
+        int code;
+
+        (void)operands;
+        if (!tool->once && (tool->json || !has_screen()))
+                return tool_fail(EXIT_USAGE, "%s: expected --once", tool->json ? "--json prints one object" : "standard output is not a terminal with a screen");
+        code = top_open(&top);
+        if (code == 0)
+                code = try_servers(&top);
+        if (code == 0)
+                code = tool->once ? show_once(&top) : show_always(&top);
+        top_close(&top);
+        return code;
+}

@@ -1,0 +1,133 @@
+/* top.h - the parts of "dlockctl top". */
+#pragma once
+
+#include "dlockctl/cluster/members.h"
+#include "dlockctl/tool.h"
+#include "samples.h"
+
+#define TOP_HOLDS_MAX 20
+#define TOP_SERVERS_MAX 16
+#define TOP_TEXT_BYTES 256
+/* With --once, the last round reads all locks. The others are there for the nodes and the rates. */
+#define TOP_ROUNDS_ONCE 4
+
+/* --- top_rank.c: the first holds by some order, out of any number --- */
+
+/* A copy of a row and its texts. */
+struct top_hold {
+        struct dlock_row row;
+        unsigned round;                      /* in which it was seen last */
+        char texts[6][TOP_TEXT_BYTES];
+};
+
+struct top_ranking {
+        bool by_waiters;                     /* a lock with waiters stands here once, the one with the most first. Else each hold does, the oldest first */
+        struct top_hold *holds[TOP_HOLDS_MAX];
+        size_t count;
+};
+
+/* The row is as of this round. */
+void top_rank(struct top_ranking *ranking, const struct dlock_row *row, unsigned round);
+/* Drops the holds of this lock, or of all locks (NULL), that were not seen since that round. */
+void top_rank_forget(struct top_ranking *ranking, const char *lock, unsigned round);
+void top_rank_free(struct top_ranking *ranking);
+
+/* --- top_load.c: what a node has done since it was asked before --- */
+
+struct top_times {
+        double median_ms, p99_ms;
+};
+
+struct top_load {                            /* -1: not known */
+        double answer_ms;
+        double requests;                     /* per second */
+        struct top_times sync, commit;
+        struct top_counts {                  /* when it was asked last */
+                char node[TOP_TEXT_BYTES];   /* "": it did not tell */
+                double uptime, requests;
+                struct samples_histogram sync, commit;
+        } counts;
+};
+
+extern const struct top_load top_load_unknown;
+
+/* text: what the node counts; "": it did not tell. own: how many of its requests are of this program. */
+void top_load_take(struct top_load *load, const char *text, uint64_t own);
+
+/* --- top_ask.c: what the nodes say --- */
+
+/* A server that is asked in each round. The first one is the server of all other questions, too. */
+struct top_server {
+        struct dlock *dlock;
+        char node[TOP_TEXT_BYTES];           /* which node answered last; "": none yet */
+        uint64_t asked_ns;                   /* 0: it has nothing to answer */
+        uint64_t requests;                   /* that it was sent */
+        uint64_t counted;                    /* of these, up to the one for its counts; 0: that has been answered */
+        unsigned too_old;                    /* in this round it said that its version has no counts; 0: it did not */
+        struct top_load load;
+};
+
+struct top_node {
+        char name[TOP_TEXT_BYTES], host[MEMBERS_HOST_SIZE];
+        const char *state;                   /* "leads", "votes", "learns", "stopped" or "not connected" */
+        bool linked, away;
+        bool behind_known;                   /* the leader told it in this round or the last one */
+        uint64_t behind;                     /* log entries */
+        unsigned behind_round;               /* in which the leader told it; 0: it did not */
+        const struct top_load *load;
+};
+
+struct top {
+        struct tool *tool;
+        struct top_server servers[TOP_SERVERS_MAX];
+        size_t server_count;
+
+        unsigned round;                      /* one each second */
+        unsigned pending;                    /* number of questions of this round without an answer */
+        char trouble[512];                   /* why there are no answers; "": there are */
+
+        char leader[TOP_TEXT_BYTES];         /* "": there is no majority */
+        uint64_t term, locks, commit, commit_ns;
+        double changes;                      /* log entries per second; -1: not known yet */
+        struct top_node *nodes;
+        size_t node_count;
+
+        struct top_ranking waited, oldest;
+        char after[DLOCK_NAME_MAX + 1];      /* the list goes on behind this hold */
+        uint64_t after_token;
+        unsigned pages;                      /* that may still be read in this round */
+        unsigned pass;                       /* the round in which this pass through the list began */
+        uint64_t read;                       /* number of holds that it has read */
+        bool passed;                         /* all locks were read at least once */
+};
+
+/* Opens the servers. 0, or what to exit with. */
+int top_open(struct top *top);
+/* Begins a round. */
+void top_ask(struct top *top);
+/* Takes the answers that are there. */
+void top_hear(struct top *top);
+void top_close(struct top *top);
+
+/* --- top_show.c --- */
+
+/* columns, lines: of the terminal; 0: no limit. */
+void top_show(const struct top *top, int columns, int lines);
+void top_put_json(const struct top *top);
+
+/* --- top_screen.c: the terminal, and how it was before --- */
+
+enum top_event {
+        TOP_NOTHING,
+        TOP_REDRAW,                          /* the size may have changed */
+        TOP_END,
+};
+
+/* Takes the whole terminal. Returns a descriptor that is ready when something happened there, or -errno. */
+int top_screen_begin(void);
+/* Returns the next event: a key, a signal, or the loss of the terminal. */
+enum top_event top_screen_hear(void);
+void top_screen_end(void);
+/* Clears the screen for the next picture. */
+void top_screen_clear(void);
+int top_screen_lines(void);

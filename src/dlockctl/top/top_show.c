@@ -1,0 +1,188 @@
+#include <inttypes.h>
+
+#include "dlockctl/table.h"
+#include "dlockctl/who.h"
+#include "top.h"
+
+#define TABLES 3
+/* A narrower terminal shows only the first columns of a table. */
+#define COLUMNS_OF_ALL 76
+#define COLUMNS_OF_MOST 48
+
+/* "-": not known. */
+static const char *format_number(double value, char buffer[32])
+{
+        if (value < 0)
+                (void)snprintf(buffer, 32, "-");
+        else
+                (void)snprintf(buffer, 32, "%.*f", value < 10 ? 1 : 0, value);
+        return buffer;
+}
+
+static void print_summary(const struct top *top)
+{
+        char changes[32];
+
+        if (*top->trouble) {
+                (void)printf("no answer: ");
+                tool_print(stdout, top->trouble);
+        } else if (!*top->leader) {
+                (void)printf("no majority: no lock can be acquired or released now");
+        } else {
+                tool_print(stdout, top->leader);
+                (void)printf(" leads in term %" PRIu64 ", %" PRIu64 " lock%s, %s changes/s", top->term, top->locks, top->locks == 1 ? "" : "s", format_number(top->changes, changes));
+        }
+        if (!top->passed && top->read > 0)
+                (void)printf(", %" PRIu64 " read so far", top->read);
+        (void)printf("\n\n");
+}
+
+/* "0.25/2.5": the median and 99 %. */
+static const char *format_times(const struct top_times *times, char buffer[32])
+{
+        (void)snprintf(buffer, 32, "-");
+        if (times->median_ms >= 0)
+                (void)snprintf(buffer, 32, "%g/%g", times->median_ms, times->p99_ms);
+        return buffer;
+}
+
+static void print_hidden(const struct top *top, int columns, size_t shown)
+{
+        char line[96];
+        size_t lost = 0;
+        int size = snprintf(line, sizeof(line), "%zu more nodes are not shown", top->node_count - shown);
+
+        for (size_t i = shown; i < top->node_count; i++)
+                lost += !top->nodes[i].linked && !top->nodes[i].away;
+        if (lost > 0 && !*top->trouble)
+                (void)snprintf(line + size, sizeof(line) - (size_t)size, ", %zu of them without a link", lost);
+        (void)printf("%.*s\n", columns > 0 ? columns : (int)sizeof(line), line);
+}
+
+/* If not all nodes fit, the last of the rows says so. */
+static void print_nodes(const struct top *top, int columns, size_t most)
+{
+        const char *titles[] = { "NODE", "HOST", "STATE", "BEHIND", "ANSWER MS", "REQ/S", "SYNC MS", "COMMIT MS", NULL };
+        struct table table = { .titles = titles, .whole = 1 };
+        size_t shown = top->node_count <= most ? top->node_count : most - 1;
+
+        if (columns > 0 && columns < COLUMNS_OF_ALL)
+                titles[columns < COLUMNS_OF_MOST ? 3 : 5] = NULL;
+        for (size_t i = 0; i < shown; i++) {
+                const struct top_node *node = &top->nodes[i];
+                const char *state = *top->trouble ? "-" : node->linked || node->away ? node->state : "no link";
+                char behind[32], answer[32], requests[32], sync[32], commit[32];
+
+                (void)snprintf(behind, sizeof(behind), "-");
+                if (node->behind_known && !*top->trouble)
+                        (void)snprintf(behind, sizeof(behind), "%" PRIu64, node->behind);
+                table_add(&table, (const char *const[]){ node->name, *node->host ? node->host : "-", state, behind, format_number(node->load->answer_ms, answer),
+                                                         format_number(node->load->requests, requests), format_times(&node->load->sync, sync), format_times(&node->load->commit, commit) });
+        }
+        table_print(&table, columns);
+        if (shown < top->node_count)
+                print_hidden(top, columns, shown);
+}
+
+/* The holds of a ranking, with the number that they are ranked by in front. */
+static void print_holds(const struct top_ranking *ranking, int columns, size_t most)
+{
+        const char *titles[] = { ranking->by_waiters ? "WAITING" : "HELD FOR", "LOCK", "HOLDER", ranking->by_waiters ? "HELD FOR" : "WAITING", "NOTE", NULL };
+        struct table table = { .titles = titles, .whole = 1 };
+
+        if (columns > 0 && columns < COLUMNS_OF_MOST)
+                titles[3] = NULL;
+        for (size_t i = 0; i < ranking->count && i < most; i++) {
+                const struct dlock_row *row = &ranking->holds[i]->row;
+                char waiting[16], held[48], who[WHO_SIZE], host[WHO_SIZE];
+
+                (void)snprintf(waiting, sizeof(waiting), "%" PRIu32, row->waiting);
+                (void)tool_duration(row->held_ms, held);
+                (void)who_format(row->user, who_host(row->host, row->host_verified, host), who);
+                table_add(&table, (const char *const[]){ ranking->by_waiters ? waiting : held, row->lock, who, ranking->by_waiters ? held : waiting, row->note });
+        }
+        if (ranking->count == 0)
+                (void)printf(ranking->by_waiters ? "No client waits for a lock.\n" : "No locks are held.\n");
+        table_print(&table, columns);
+}
+
+static size_t least(size_t a, size_t b)
+{
+        return a < b ? a : b;
+}
+
+/* Two lines are around all tables, and each has a title and a line behind it. A lower terminal shows only the first tables, so that each has two rows. */
+void top_show(const struct top *top, int columns, int lines)
+{
+        size_t tables = lines == 0 ? TABLES : lines < 10 ? 1 : least(TABLES, ((size_t)lines - 2) / 4);
+        size_t rows = lines == 0 ? SIZE_MAX / 2 : lines > 5 ? (size_t)lines - 2 - 2 * tables : 1;
+        size_t nodes = least(top->node_count, tables > 1 ? rows / 2 : rows), waited = tables < TABLES ? rows - nodes : least(top->waited.count, (rows - nodes) / 2);
+
+        print_summary(top);
+        print_nodes(top, columns, nodes);
+        if (tables > 1) {
+                (void)printf("\n");
+                print_holds(&top->waited, columns, waited);
+        }
+        if (tables == TABLES) {
+                (void)printf("\n");
+                print_holds(&top->oldest, columns, rows - nodes - waited);
+        }
+}
+
+/* --- for programs --- */
+
+static struct json_object *describe_number(double value)
+{
+        return value < 0 ? NULL : json_object_new_double(value);
+}
+
+static struct json_object *describe_nodes(const struct top *top)
+{
+        struct json_object *array = json_object_new_array();
+
+        for (size_t i = 0; i < top->node_count; i++) {
+                const struct top_node *node = &top->nodes[i];
+                struct json_object *object = json_object_new_object();
+
+                json_object_object_add(object, "name", json_object_new_string(node->name));
+                json_object_object_add(object, "host", tool_json_text(node->host));
+                json_object_object_add(object, "state", json_object_new_string(node->state));
+                json_object_object_add(object, "behind", node->behind_known ? json_object_new_uint64(node->behind) : NULL);
+                json_object_object_add(object, "answer_ms", describe_number(node->load->answer_ms));
+                json_object_object_add(object, "requests_per_second", describe_number(node->load->requests));
+                json_object_object_add(object, "sync_median_ms", describe_number(node->load->sync.median_ms));
+                json_object_object_add(object, "sync_p99_ms", describe_number(node->load->sync.p99_ms));
+                json_object_object_add(object, "commit_median_ms", describe_number(node->load->commit.median_ms));
+                json_object_object_add(object, "commit_p99_ms", describe_number(node->load->commit.p99_ms));
+                (void)json_object_array_add(array, object);
+        }
+        return array;
+}
+
+static struct json_object *describe_holds(const struct top_ranking *ranking)
+{
+        struct json_object *array = json_object_new_array();
+
+        for (size_t i = 0; i < ranking->count; i++) {
+                struct json_object *object = json_object_new_object();
+
+                tool_json_row(object, &ranking->holds[i]->row);
+                (void)json_object_array_add(array, object);
+        }
+        return array;
+}
+
+void top_put_json(const struct top *top)
+{
+        struct json_object *object = json_object_new_object();
+
+        json_object_object_add(object, "leader", tool_json_text(top->leader));
+        json_object_object_add(object, "term", json_object_new_uint64(top->term));
+        json_object_object_add(object, "locks", json_object_new_uint64(top->locks));
+        json_object_object_add(object, "changes_per_second", describe_number(top->changes));
+        json_object_object_add(object, "nodes", describe_nodes(top));
+        json_object_object_add(object, "most_waited", describe_holds(&top->waited));
+        json_object_object_add(object, "longest_held", describe_holds(&top->oldest));
+        tool_put_json(object);
+}

@@ -1,0 +1,201 @@
+/* observe.c - the leader among the clients of a lock: its holder, whose note tells its address. */
+#include <inttypes.h>
+#include <string.h>
+#include <time.h>
+
+#include "dlockctl/lease/waiting.h"
+#include "dlockctl/who.h"
+#include "follow.h"
+
+/* The longest wait of one call of the library. */
+#define PIECE_MS 3600000
+/* After this time, a person is told that there is no leader yet. */
+#define SILENT_MS 1000
+
+const char observe_details[] =
+        "\n"
+        "The holder of lock NAME is the leader. Prints the current leader, then every\n"
+        "change. Output can lag: guard work done for a leader with its fencing token.\n"
+        "While several clients share the lock (--shared, --slots), there is no leader.\n"
+        "\n"
+        "  --once                  print the current leader and exit; if there is none,\n"
+        "                          wait for one, up to --for, or else up to --timeout if\n"
+        "                          that is given\n"
+        "  --note                  print only the note of the leader, such as an address,\n"
+        "                          or an empty line if there is no leader\n"
+        "  --consistent            with --once: include all earlier changes; needs a\n"
+        "                          majority\n"
+        "  --count N               exit after N lines\n"
+        "  --for TIME              exit after TIME (up to 366d)\n"
+        "  --after INDEX           print only changes after this index, as for watch\n"
+        "\n"
+        "Exit status of --once: 0 for a leader; 1 if there was none in that time, or if\n"
+        "it has no note for --note; 3 or 4 if no server could tell.\n"
+        "--json: as for watch. The kind \"complete\" means that there is no leader.\n";
+
+struct observer {
+        uint64_t token;                      /* of the leader that was printed; 0: none */
+        bool known;                          /* something was printed */
+        bool listed;                         /* the last change was a leader in a list */
+};
+
+static void print_leader(const char *lock, const char *owner, const char *host, const char *note, uint64_t token)
+{
+        tool_print(stdout, lock);
+        (void)printf(" is led by ");
+        tool_print(stdout, owner);
+        if (*host) {
+                (void)printf(" on ");
+                tool_print(stdout, host);
+        }
+        (void)printf(", token %" PRIu64, token);
+        if (*note) {
+                (void)printf(": ");
+                tool_print(stdout, note);
+        }
+        (void)printf("\n");
+}
+
+static void print_note(const char *note)
+{
+        tool_print(stdout, note);
+        (void)printf("\n");
+}
+
+static void print_nobody(const struct tool *tool, const struct dlock_change *change)
+{
+        if (tool->note_only) {
+                print_note("");
+                return;
+        }
+        tool_print(stdout, tool->observed);
+        (void)printf(" has no leader%s%s\n", change->kind < DLOCK_CHANGE_LISTED ? ": " : "", change->kind < DLOCK_CHANGE_LISTED ? dlock_change_name(change->kind) : "");
+}
+
+static void put_json(const struct tool *tool, const struct dlock_change *change)
+{
+        struct dlock_change named = *change;
+
+        named.lock = tool->observed;
+        tool_put_json(tool_json_change(&named));
+}
+
+/* A list may repeat the known leader. Its end is news only if the list was empty. */
+static bool is_news(struct observer *observer, const struct dlock_change *change)
+{
+        struct observer before = *observer;
+
+        /* Clients that share the lock do not lead. */
+        if (change->slots != 0)
+                return false;
+        observer->listed = change->kind == DLOCK_CHANGE_LISTED;
+        if (change->kind == DLOCK_CHANGE_ANEW || (change->kind == DLOCK_CHANGE_COMPLETE && before.listed))
+                return false;
+        observer->token = observer->listed || change->kind == DLOCK_CHANGE_GRANTED ? change->token : 0;
+        observer->known = true;
+        return !before.known || observer->token != before.token;
+}
+
+static bool tell(const struct tool *tool, const struct dlock_change *change, void *state)
+{
+        struct observer *observer = state;
+        char host[WHO_SIZE];
+        bool leads = change->kind == DLOCK_CHANGE_GRANTED || change->kind == DLOCK_CHANGE_LISTED;
+
+        if (!is_news(observer, change))
+                return false;
+        if (tool->json)
+                put_json(tool, change);
+        else if (!leads)
+                print_nobody(tool, change);
+        else if (tool->note_only)
+                print_note(change->note);
+        else
+                print_leader(change->lock, change->owner, who_host(change->host, change->host_verified, host), change->note, change->token);
+        return true;
+}
+
+/* --- once --- */
+
+static uint64_t now_ms(void)
+{
+        struct timespec now;
+
+        (void)clock_gettime(CLOCK_BOOTTIME, &now);
+        return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
+}
+
+/* How long to wait for a leader: --for, else --timeout. Without both it waits until there is one. */
+static uint64_t end_of_wait(const struct tool *tool)
+{
+        if (tool->for_ms >= 0)
+                return now_ms() + (uint64_t)tool->for_ms;
+        return tool->timeout_ms > 0 ? now_ms() + tool->timeout_ms : UINT64_MAX;
+}
+
+/* Waits in pieces that the library allows. Without an end, servers may be silent for the default timeout. */
+static int wait_for_leader(struct tool *tool, struct dlock_answer *ret_answer)
+{
+        uint32_t patience = DLOCK_TIMEOUT_DEFAULT;
+        uint64_t until = end_of_wait(tool), now = now_ms();
+
+        if (waiting_is_watched(tool) && until > now + SILENT_MS) {
+                if (dlock_observe(tool->dlock, tool->observed, tool->consistent, SILENT_MS, ret_answer) < 0)
+                        return tool_call_failed(tool);
+                if (ret_answer->outcome == DLOCK_YES || ret_answer->outcome == DLOCK_REJECTED)
+                        return tool_outcome(ret_answer);
+                (void)tool_fail(0, "waiting: %s%s", ret_answer->outcome == DLOCK_NO ? tool->observed : ret_answer->reason, ret_answer->outcome == DLOCK_NO ? " has no leader" : "");
+        }
+        do {
+                now = now_ms();
+                if (until != UINT64_MAX)
+                        patience = until <= now ? 1 : until - now < PIECE_MS ? (uint32_t)(until - now) : PIECE_MS;
+                if (dlock_observe(tool->dlock, tool->observed, tool->consistent, patience, ret_answer) < 0)
+                        return tool_call_failed(tool);
+        } while (ret_answer->outcome == DLOCK_NO && now_ms() + 200 < until);
+        return tool_outcome(ret_answer);
+}
+
+static int print_once(const struct tool *tool, const struct dlock_row *row)
+{
+        struct json_object *object;
+        char host[WHO_SIZE];
+
+        if (tool->note_only && !*row->note)
+                return tool_fail(EXIT_NO, "%s has a leader without a note: start it with run --note TEXT", row->lock);
+        if (tool->json) {
+                object = json_object_new_object();
+                tool_json_row(object, row);
+                tool_put_json(object);
+        } else if (tool->note_only) {
+                print_note(row->note);
+        } else {
+                print_leader(row->lock, row->owner, who_host(row->host, row->host_verified, host), row->note, row->token);
+        }
+        return EXIT_YES;
+}
+
+static int observe_once(struct tool *tool)
+{
+        struct dlock_answer answer;
+        int code = tool_open(tool);
+
+        if (code)
+                return code;
+        code = wait_for_leader(tool, &answer);
+        if (code == EXIT_NO)
+                return tool_fail(EXIT_NO, "%s has no leader", tool->observed);
+        return code ? code : print_once(tool, answer.rows);
+}
+
+int command_observe(struct tool *tool, char **operands)
+{
+        struct observer observer = { .token = 0 };
+
+        tool->observed = operands[0];
+        if (tool->once && (tool->count > 0 || tool->after_index > 0))
+                return tool_fail(EXIT_USAGE, "--once prints one line: expected no --count and no --after");
+        if (!tool->once && tool->consistent)
+                return tool_fail(EXIT_USAGE, "--consistent works only with --once");
+        return tool->once ? observe_once(tool) : follow(tool, &(struct follow){ .lock = operands[0], .exact = true, .tell = tell, .state = &observer });
+}

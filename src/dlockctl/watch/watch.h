@@ -1,0 +1,27 @@
+/* watch.h - the parts of "dlockctl watch --exec". */
+#pragma once
+
+#include "dlockctl/tool.h"
+
+/* Runs the command of --exec for each change of the locks with this prefix. Returns the exit status. */
+int watch_exec(struct tool *tool, const char *prefix);
+
+/* How far a watch has come, in the file of --state. The next watch with that file goes on there. */
+struct watch_state {
+        int fd;
+        const char *path, *prefix;
+        struct dlock *dlock;                 /* knows the cluster */
+        uint64_t after;                      /* everything up to this log entry is done; 0: the list of held locks is not */
+        uint64_t done;                       /* number of changes behind that entry that are done, too. Without an entry: not 0 if a command has run */
+        bool named;                          /* the directory has the file on the disk, too */
+        bool fails;                          /* the last write failed, and the user was told */
+};
+
+/* Opens or creates the file. *ret_anew: it is of an earlier watch that this one cannot continue. Returns 0, or what to exit with. */
+int watch_state_begin(struct watch_state *state, bool *ret_anew);
+/* False: the disk does not have what is done, so no command may run. */
+bool watch_state_is_written(struct watch_state *state);
+/* The work for this change is done. */
+void watch_state_done(struct watch_state *state, const struct dlock_change *change);
+/* The work for all changes up to this log entry is done. */
+void watch_state_passed(struct watch_state *state, uint64_t index);

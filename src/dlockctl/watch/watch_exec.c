@@ -1,0 +1,175 @@
+/* watch_exec.c - runs a command for each change, one after the other.
+ *
+ * The command gets the change only in its environment, never in its text, because clients choose the names and notes of locks. While a command runs, the
+ * watch asks the cluster nothing. If the command is so slow that the cluster has forgotten changes meanwhile, the watch begins anew and says so. */
+#include <errno.h>
+#include <inttypes.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "base/message.h"
+#include "dlockctl/lease/spawn.h"
+#include "follow.h"
+#include "watch.h"
+
+#define PAUSE_MS 1000
+
+struct hook {
+        const struct tool *tool;
+        sigset_t mask;                       /* for the command */
+        struct watch_state state;
+        uint64_t skipped;                    /* number of changes that an earlier watch has done */
+        bool anew;                           /* the command must be told first that changes are lost */
+        bool failed;                         /* for at least one change */
+};
+
+/* --- the environment --- */
+
+static void set_text(const char *name, const char *value)
+{
+        if (setenv(name, value, 1) < 0)
+                abort();
+}
+
+/* 0 becomes empty. */
+static void set_number(const char *name, uint64_t value)
+{
+        char text[24] = "";
+
+        if (value > 0)
+                (void)snprintf(text, sizeof(text), "%" PRIu64, value);
+        set_text(name, text);
+}
+
+static void set_environment(const struct dlock_change *change)
+{
+        set_text("DLOCK_CHANGE", dlock_change_name(change->kind));
+        set_text("DLOCK_NAME", change->lock);
+        set_text("DLOCK_OWNER", change->owner);
+        set_number("DLOCK_TOKEN", change->token);
+        if (change->slots == DLOCK_SHARED)
+                set_text("DLOCK_SLOTS", "shared");
+        else
+                set_number("DLOCK_SLOTS", change->token == 0 ? 0 : change->slots > 1 ? change->slots : 1);
+        set_text("DLOCK_HOST", change->host);
+        set_text("DLOCK_UNIT", change->unit);
+        set_number("DLOCK_PID", change->pid);
+        set_text("DLOCK_NOTE", change->note);
+        set_number("DLOCK_INDEX", change->index);
+        set_number("DLOCK_WALL_MS", change->wall_ms);
+}
+
+/* --- the command --- */
+
+static int run_shell(const struct hook *hook, int *ret_status)
+{
+        char shell[] = "/bin/sh", option[] = "-c", *line = strdup(hook->tool->exec);
+        char *argv[] = { shell, option, line, NULL };
+        pid_t pid;
+        int r = line ? spawn(&(struct spawn){ .argv = argv, .mask = &hook->mask, .group = getpgrp(), .cgroup = "", .output = STDOUT_FILENO }, &pid) : -ENOMEM;
+
+        free(line);
+        while (r == 0 && waitpid(pid, ret_status, 0) < 0)
+                r = errno == EINTR ? 0 : -errno;
+        return r;
+}
+
+/* The host can lack memory or processes for a while. False: a signal ended this program first. */
+static bool run_at_last(const struct hook *hook, int *ret_status)
+{
+        bool told = false;
+        int r;
+
+        while ((r = run_shell(hook, ret_status)) < 0 && !follow_must_end()) {
+                if (!told)
+                        (void)tool_fail(0, "cannot run the command: %s; trying again", strerror(-r));
+                told = true;
+                (void)poll(NULL, 0, PAUSE_MS);
+        }
+        return r == 0;
+}
+
+/* False: the change is not done. A signal can end both the command and this program, and then the command may also exit by itself. */
+static bool run(struct hook *hook, const struct dlock_change *change)
+{
+        char end[64];
+        int status = 0;
+
+        set_environment(change);
+        if (!run_at_last(hook, &status))
+                return false;
+        if (WIFEXITED(status) && WEXITSTATUS(status) == 0)
+                return true;
+        if (WIFSIGNALED(status))
+                (void)snprintf(end, sizeof(end), "was ended by signal %d", WTERMSIG(status));
+        else
+                (void)snprintf(end, sizeof(end), "exited with %d", WEXITSTATUS(status));
+        (void)tool_fail_explained(0, MESSAGE_COMMAND_FAILED, "the command %s for: %s%s%s", end, dlock_change_name(change->kind), *change->lock ? " " : "", change->lock);
+        hook->failed = true;
+        return !follow_must_end();
+}
+
+static bool tell(const struct tool *tool, const struct dlock_change *change, void *data)
+{
+        struct hook *hook = data;
+
+        if (hook->anew && change->kind != DLOCK_CHANGE_ANEW &&
+            !run(hook, &(struct dlock_change){ .kind = DLOCK_CHANGE_ANEW, .lock = "", .owner = "", .host = "", .unit = "", .note = "" }))
+                return false;
+        hook->anew = false;
+        if (hook->skipped > 0 && change->kind < DLOCK_CHANGE_LISTED) {
+                hook->skipped--;
+                /* The node may tell of an entry in between. */
+                hook->state.after = change->after;
+                return false;
+        }
+        hook->skipped = 0;
+        if (run(hook, change) && tool->state)
+                watch_state_done(&hook->state, change);
+        return change->kind < DLOCK_CHANGE_LISTED;
+}
+
+static bool ready(void *data)
+{
+        struct hook *hook = data;
+
+        return !hook->tool->state || watch_state_is_written(&hook->state);
+}
+
+static void passed(uint64_t index, void *data)
+{
+        struct hook *hook = data;
+
+        if (hook->tool->state && hook->skipped == 0)
+                watch_state_passed(&hook->state, index);
+}
+
+int watch_exec(struct tool *tool, const char *prefix)
+{
+        struct hook hook = { .tool = tool };
+        int code;
+
+        if (tool->json)
+                return tool_fail(EXIT_USAGE, "contradictory options: with --exec, watch prints nothing; expected no --json");
+        if (tool->state && tool->after_index > 0)
+                return tool_fail(EXIT_USAGE, "contradictory options: expected one of --after and --state");
+        code = tool_open(tool);
+        if (code == 0 && tool->state) {
+                hook.state = (struct watch_state){ .path = tool->state, .prefix = prefix, .dlock = tool->dlock };
+                code = watch_state_begin(&hook.state, &hook.anew);
+        }
+        if (code)
+                return code;
+        hook.skipped = hook.state.after > 0 ? hook.state.done : 0;
+        if (tool->state)
+                tool->after_index = hook.state.after;
+        /* If the parent of this program ignores SIGCHLD, so does this program, and the exit status of a command would be lost. */
+        (void)signal(SIGCHLD, SIG_DFL);
+        (void)sigprocmask(SIG_SETMASK, NULL, &hook.mask);
+        code = follow(tool, &(struct follow){ .lock = prefix, .silent = true, .ready = ready, .tell = tell, .passed = passed, .state = &hook });
+        return code == EXIT_YES && hook.failed ? EXIT_NO : code;
+}

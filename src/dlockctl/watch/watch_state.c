@@ -1,0 +1,153 @@
+/* watch_state.c - a watch remembers which changes are done.
+ *
+ * The rule: before a command runs, the disk has that all earlier changes are done. So whatever ends a watch, the next one misses no change, and repeats at most
+ * the last one. While the file cannot be written, no command runs.
+ *
+ * One log entry can change many locks, such as the end of a session, and a watch can only begin behind a whole entry. So the file also has the number of
+ * changes that are done behind that entry. They come again in the same order, and are left out.
+ *
+ * The file has one line, which is written over the old one: this needs no space on the disk. If a crash of the host leaves a part of the new line and a part
+ * of the old one, their numbers differ, and the next watch begins anew. */
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <poll.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "dlockctl/locks/target.h"
+#include "watch.h"
+
+#define LINE_BYTES 512
+/* Both numbers twice, each with a space behind it. */
+#define PAIR_BYTES 42
+#define NUMBERS_BYTES (2 * PAIR_BYTES)
+#define PAUSE_MS 1000
+
+/* Returns the size. Behind the numbers stands what must be the same for the next watch. */
+static size_t format(const struct watch_state *state, char line[LINE_BYTES])
+{
+        char cluster[37], pair[PAIR_BYTES + 1];
+
+        if (dlock_get_cluster(state->dlock, cluster, sizeof(cluster)) < 0)
+                (void)strcpy(cluster, "-");
+        (void)snprintf(pair, sizeof(pair), "%020" PRIu64 " %020" PRIu64 " ", state->after, state->done);
+        return (size_t)snprintf(line, LINE_BYTES, "%s%s%s %.*s\n", pair, pair, cluster, DLOCK_NAME_MAX, state->prefix ? state->prefix : "");
+}
+
+static void explain(struct watch_state *state)
+{
+        if (!state->fails)
+                (void)tool_fail(0, "cannot write %s: %s; no command runs until this works", state->path, strerror(errno));
+        state->fails = true;
+}
+
+static void write_state(struct watch_state *state)
+{
+        char line[LINE_BYTES];
+        size_t size = format(state, line);
+        bool done;
+
+        /* A full disk can take a part of the line, which is no error of the call. */
+        errno = ENOSPC;
+        done = pwrite(state->fd, line, size, 0) == (ssize_t)size && ftruncate(state->fd, (off_t)size) == 0 && fdatasync(state->fd) == 0;
+
+        /* A power cut could remove a new file. */
+        if (done && !state->named)
+                done = state->named = target_sync_directory(state->path) == 0;
+        if (!done)
+                explain(state);
+        else if (state->fails)
+                (void)tool_fail(0, "%s can be written again", state->path);
+        state->fails = !done;
+}
+
+/* Also a part of a line, or zeros, as a crash of the host can leave them. They tell nothing, so the watch begins anew. */
+static bool is_state(const char *line, size_t size)
+{
+        return *line == 0 || strspn(line, "0123456789 ") >= (size < NUMBERS_BYTES ? size : NUMBERS_BYTES);
+}
+
+static bool is_whole(const char *line, const char *own)
+{
+        return strlen(line) > NUMBERS_BYTES && memcmp(line, line + PAIR_BYTES, PAIR_BYTES) == 0 && strcmp(line + NUMBERS_BYTES, own + NUMBERS_BYTES) == 0;
+}
+
+/* No command has run yet, of any watch. */
+static bool is_unused(const char *line)
+{
+        return strspn(line, "0 ") >= NUMBERS_BYTES;
+}
+
+/* Also a new file needs space. */
+static int open_file(struct watch_state *state)
+{
+        struct stat status;
+
+        while ((state->fd = open(state->path, O_RDWR | O_CREAT | O_CLOEXEC, 0600)) < 0 && (errno == ENOSPC || errno == EDQUOT)) {
+                explain(state);
+                (void)poll(NULL, 0, PAUSE_MS);
+        }
+        if (state->fd < 0)
+                return tool_fail(EXIT_USAGE, "cannot open %s: %s", state->path, strerror(errno));
+        if (fstat(state->fd, &status) < 0 || !S_ISREG(status.st_mode))
+                return tool_fail(EXIT_USAGE, "%s is not a regular file: expected another path", state->path);
+        return 0;
+}
+
+int watch_state_begin(struct watch_state *state, bool *ret_anew)
+{
+        char line[LINE_BYTES] = "", own[LINE_BYTES], *rest;
+        ssize_t size;
+        int code = open_file(state);
+
+        if (code)
+                return code;
+        if (flock(state->fd, LOCK_EX | LOCK_NB) < 0)
+                return tool_fail(EXIT_USAGE, "%s is used by another watch: expected a file of its own for each", state->path);
+        size = pread(state->fd, line, sizeof(line) - 1, 0);
+        if (size < 0)
+                return tool_fail(EXIT_USAGE, "cannot read %s: %s", state->path, strerror(errno));
+        if (!is_state(line, (size_t)size))
+                return tool_fail(EXIT_USAGE, "%s is not a state of dlockctl watch: expected another file", state->path);
+        (void)format(state, own);
+        if (is_whole(line, own)) {
+                state->after = strtoull(line, &rest, 10);
+                state->done = strtoull(rest, NULL, 10);
+        }
+        *ret_anew = size > 0 && state->after == 0 && !is_unused(line);
+        if (state->after == 0)
+                state->done = *ret_anew;
+        write_state(state);
+        return 0;
+}
+
+bool watch_state_is_written(struct watch_state *state)
+{
+        if (state->fails)
+                write_state(state);
+        return !state->fails;
+}
+
+void watch_state_done(struct watch_state *state, const struct dlock_change *change)
+{
+        bool is_covered = change->index <= change->after;
+
+        if (is_covered || change->after != state->after)
+                state->done = 0;
+        state->after = change->after;
+        state->done += !is_covered || change->after == 0;
+        write_state(state);
+}
+
+void watch_state_passed(struct watch_state *state, uint64_t index)
+{
+        if (index <= state->after)
+                return;
+        state->after = index;
+        state->done = 0;
+        write_state(state);
+}
