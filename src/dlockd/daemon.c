@@ -10,12 +10,12 @@
 
 #include "base/clock.h"
 #include "base/diag.h"
-#include "dlockd/backup.h"
-#include "dlockd/connection.h"
+#include "dlockd/clients/backup.h"
+#include "dlockd/clients/connection.h"
 #include "dlockd/failure.h"
+#include "dlockd/join/origin.h"
 #include "dlockd/journal.h"
 #include "dlockd/notify.h"
-#include "dlockd/origin.h"
 #include "replica/entry.h"
 
 /* The longest time between two ticks: deadlines are kept to this. */

@@ -4,8 +4,8 @@
 #include <sys/queue.h>
 
 #include "config/config.h"
-#include "dlockd/former.h"
-#include "dlockd/joining.h"
+#include "dlockd/join/former.h"
+#include "dlockd/join/joining.h"
 #include "dlockd/metrics.h"
 #include "net/listen.h"
 #include "net/loop.h"

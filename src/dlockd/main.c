@@ -17,8 +17,8 @@
 #include "config/reader.h"
 #include "dlockd/daemon.h"
 #include "dlockd/failure.h"
-#include "dlockd/join.h"
-#include "dlockd/known.h"
+#include "dlockd/join/join.h"
+#include "dlockd/join/known.h"
 #include "dlockd/notify.h"
 #include "dlockd/rescue.h"
 

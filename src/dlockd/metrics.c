@@ -5,8 +5,8 @@
 
 #include "base/cleanup.h"
 #include "base/clock.h"
-#include "dlockd/connection.h"
-#include "dlockd/page.h"
+#include "dlockd/clients/connection.h"
+#include "dlockd/clients/page.h"
 
 /* --- while the node works --- */
 

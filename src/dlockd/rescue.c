@@ -16,8 +16,8 @@
 #include "base/cleanup.h"
 #include "base/clock.h"
 #include "base/random.h"
+#include "dlockd/clients/host.h"
 #include "dlockd/daemon.h"
-#include "dlockd/host.h"
 #include "dlockd/replaced.h"
 #include "store/backup.h"
 

@@ -13,10 +13,10 @@
 #include "base/diag.h"
 #include "base/message.h"
 #include "base/random.h"
-#include "dlockd/connection.h"
+#include "dlockd/clients/connection.h"
+#include "dlockd/clients/host.h"
 #include "dlockd/daemon.h"
 #include "dlockd/failure.h"
-#include "dlockd/host.h"
 #include "replica/entry.h"
 #include "store/history.h"
 

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "base/cleanup.h"
-#include "dlockd/joined.h"
+#include "dlockd/join/joined.h"
 #include "unit/suite.h"
 
 #define CLUSTER "cluster=00000000-0000-0000-0000-000000000000\n"

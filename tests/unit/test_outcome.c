@@ -1,5 +1,5 @@
 /* dlockd/outcome: in which words a node tells clients how a request came out. */
-#include "dlockd/outcome.h"
+#include "dlockd/clients/outcome.h"
 
 #include <string.h>
 

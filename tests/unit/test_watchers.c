@@ -1,5 +1,5 @@
 /* dlockd/watch: what a node answers clients that watch locks. Time and the replica are the test's. */
-#include "dlockd/watch.h"
+#include "dlockd/clients/watch.h"
 
 #include <string.h>
 

@@ -1,4 +1,4 @@
-#include "dlockd/page.h"
+#include "dlockd/clients/page.h"
 
 #include <assert.h>
 #include <inttypes.h>
@@ -7,7 +7,7 @@
 
 #include "base/cleanup.h"
 #include "base/clock.h"
-#include "dlockd/outcome.h"
+#include "dlockd/clients/outcome.h"
 #include "replica/entry.h"
 #include "replica/reach.h"
 #include "replica/users.h"

@@ -7,7 +7,7 @@
 #include <sys/epoll.h>
 
 #include "base/diag.h"
-#include "dlockd/connection_internal.h"
+#include "dlockd/clients/connection_internal.h"
 
 /* One read, unless a request is longer. A connection keeps no more than that in memory. */
 #define READ_BYTES 2048

@@ -1,4 +1,4 @@
-#include "dlockd/enter.h"
+#include "dlockd/join/enter.h"
 
 #include <err.h>
 #include <errno.h>
@@ -9,9 +9,9 @@
 #include "base/cleanup.h"
 #include "base/clock.h"
 #include "config/reader.h"
-#include "dlockd/host.h"
-#include "dlockd/joining.h"
-#include "dlockd/neighbour.h"
+#include "dlockd/clients/host.h"
+#include "dlockd/join/joining.h"
+#include "dlockd/join/neighbour.h"
 #include "net/loop.h"
 
 /* Patience with a cluster that has no leader, or whose leader dies while it answers; and with a host from which nothing has come yet. */

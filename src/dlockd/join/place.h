@@ -6,7 +6,7 @@
 #include <pwd.h>
 
 #include "config/config.h"
-#include "dlockd/join.h"
+#include "dlockd/join/join.h"
 #include "replica/message.h"
 
 struct place {

@@ -1,4 +1,4 @@
-#include "dlockd/departed.h"
+#include "dlockd/clients/departed.h"
 
 #include <errno.h>
 #include <inttypes.h>

@@ -1,4 +1,4 @@
-#include "dlockd/joined.h"
+#include "dlockd/join/joined.h"
 
 #include <errno.h>
 #include <glob.h>

@@ -1,4 +1,4 @@
-#include "dlockd/joining.h"
+#include "dlockd/join/joining.h"
 
 #include <stdio.h>
 #include <stdlib.h>

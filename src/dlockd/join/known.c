@@ -1,4 +1,4 @@
-#include "dlockd/known.h"
+#include "dlockd/join/known.h"
 
 #include <err.h>
 #include <errno.h>
@@ -15,9 +15,9 @@
 #include "config/reader.h"
 #include "config/settings.h"
 #include "dlockd/daemon.h"
-#include "dlockd/enter.h"
-#include "dlockd/joined.h"
-#include "dlockd/neighbour.h"
+#include "dlockd/join/enter.h"
+#include "dlockd/join/joined.h"
+#include "dlockd/join/neighbour.h"
 
 #define fail(...) (warnx(__VA_ARGS__), EXIT_FAILURE)
 

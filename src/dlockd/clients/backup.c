@@ -1,4 +1,4 @@
-#include "dlockd/backup.h"
+#include "dlockd/clients/backup.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,4 +1,4 @@
-#include "dlockd/invite.h"
+#include "dlockd/clients/invite.h"
 
 #include <arpa/inet.h>
 #include <assert.h>
@@ -10,7 +10,7 @@
 
 #include "base/cleanup.h"
 #include "base/random.h"
-#include "dlockd/page.h"
+#include "dlockd/clients/page.h"
 #include "net/tls.h"
 
 static const struct raft_member *own_member(const struct daemon *daemon)

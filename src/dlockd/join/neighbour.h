@@ -5,7 +5,7 @@
 
 #include "config/settings.h"
 #include "dlockd/daemon.h"
-#include "dlockd/join.h"
+#include "dlockd/join/join.h"
 #include "replica/message.h"
 
 enum neighbour_kind {

@@ -1,4 +1,4 @@
-#include "dlockd/join.h"
+#include "dlockd/join/join.h"
 
 #include <err.h>
 #include <errno.h>
@@ -16,10 +16,10 @@
 #include "base/cleanup.h"
 #include "config/edit.h"
 #include "dlockd/daemon.h"
-#include "dlockd/enter.h"
-#include "dlockd/joined.h"
-#include "dlockd/neighbour.h"
-#include "dlockd/place.h"
+#include "dlockd/join/enter.h"
+#include "dlockd/join/joined.h"
+#include "dlockd/join/neighbour.h"
+#include "dlockd/join/place.h"
 
 #define UNFINISHED "joining"
 /* Not an error: a node of this host is a member already, and the answer says so. */

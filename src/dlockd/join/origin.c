@@ -1,6 +1,6 @@
 /* The file "origin" has the time at which the file of the database was created. A copy of that file has another time,
  * whatever program made it. A snapshot of a disk has the same time, so only other nodes can notice it. */
-#include "dlockd/origin.h"
+#include "dlockd/join/origin.h"
 
 #include <fcntl.h>
 #include <inttypes.h>

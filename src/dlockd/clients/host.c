@@ -1,6 +1,6 @@
 /* host.c - who uses this node, and from which host. The kernel tells the user. The node tells the host, because a local user could pass for one of
  * another host otherwise. */
-#include "dlockd/host.h"
+#include "dlockd/clients/host.h"
 
 #include <assert.h>
 #include <inttypes.h>
@@ -9,7 +9,7 @@
 #include <systemd/sd-id128.h>
 #include <unistd.h>
 
-#include "dlockd/connection_internal.h"
+#include "dlockd/clients/connection_internal.h"
 #include "net/owner.h"
 
 uint32_t host_machine(void)

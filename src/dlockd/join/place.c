@@ -1,4 +1,4 @@
-#include "dlockd/place.h"
+#include "dlockd/join/place.h"
 
 #include <err.h>
 #include <errno.h>
@@ -15,7 +15,7 @@
 #include "base/cleanup.h"
 #include "base/file.h"
 #include "dlockd/daemon.h"
-#include "dlockd/neighbour.h"
+#include "dlockd/join/neighbour.h"
 
 #define KEPT "before-join-"
 #define PATH_BYTES (CONFIG_PATH_BYTES + 64)

@@ -1,4 +1,4 @@
-#include "dlockd/neighbour.h"
+#include "dlockd/join/neighbour.h"
 
 #include <errno.h>
 #include <stdio.h>

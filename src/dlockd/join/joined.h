@@ -8,7 +8,7 @@
 #include <stdio.h>
 
 #include "base/digest.h"
-#include "dlockd/enter.h"
+#include "dlockd/join/enter.h"
 
 #define JOINED_LINE_BYTES 512
 

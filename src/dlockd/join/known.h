@@ -4,7 +4,7 @@
  * The node need not run. */
 #pragma once
 
-#include "dlockd/join.h"
+#include "dlockd/join/join.h"
 
 /* Reads the code from standard input, and prints the lines that dlockd(8) describes under --known. number: of the
  * follower; 0: the leader. Returns the exit status. */

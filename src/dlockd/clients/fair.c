@@ -1,4 +1,4 @@
-#include "dlockd/fair.h"
+#include "dlockd/clients/fair.h"
 
 void fair_add(struct fair_queue *queue, struct fair_lane *lane, struct fair_item *item)
 {

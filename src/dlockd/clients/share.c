@@ -4,7 +4,7 @@
 
 #include "base/alloc.h"
 #include "base/cleanup.h"
-#include "dlockd/connection_internal.h"
+#include "dlockd/clients/connection_internal.h"
 
 static int compare_users(const struct user *a, const struct user *b)
 {

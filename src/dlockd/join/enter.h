@@ -8,7 +8,7 @@
 #include "base/invite_code.h"
 #include "base/parse.h"
 #include "config/config.h"
-#include "dlockd/join.h"
+#include "dlockd/join/join.h"
 #include "net/tls.h"
 #include "replica/message.h"
 

@@ -4,10 +4,10 @@
 #include <sys/queue.h>
 
 #include "base/invite_code.h"
-#include "dlockd/connection.h"
-#include "dlockd/departed.h"
-#include "dlockd/fair.h"
-#include "dlockd/watch.h"
+#include "dlockd/clients/connection.h"
+#include "dlockd/clients/departed.h"
+#include "dlockd/clients/fair.h"
+#include "dlockd/clients/watch.h"
 #include "net/stream.h"
 #include "wire/wire.h"
 

@@ -1,4 +1,4 @@
-#include "dlockd/watch.h"
+#include "dlockd/clients/watch.h"
 
 #include <assert.h>
 #include <inttypes.h>

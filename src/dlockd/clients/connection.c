@@ -1,4 +1,4 @@
-#include "dlockd/connection_internal.h"
+#include "dlockd/clients/connection_internal.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -16,7 +16,7 @@
 #include "base/diag.h"
 #include "base/message.h"
 #include "base/random.h"
-#include "dlockd/backup.h"
+#include "dlockd/clients/backup.h"
 
 /* Sockets drained per wakeup. */
 #define DRAIN_EVENTS 256

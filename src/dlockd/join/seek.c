@@ -8,7 +8,7 @@
 #include "base/diag.h"
 #include "base/message.h"
 #include "dlockd/daemon.h"
-#include "dlockd/joined.h"
+#include "dlockd/join/joined.h"
 
 /* How long a leader with an empty disk listens for an existing cluster. A member that misses it dials it twice in that time. */
 #define LISTEN_MS 3000

@@ -1,4 +1,4 @@
-#include "dlockd/former.h"
+#include "dlockd/join/former.h"
 
 #include <errno.h>
 #include <stdio.h>

@@ -9,8 +9,8 @@
 #include <bsd/sys/tree.h>
 #include <sys/queue.h>
 
+#include "dlockd/clients/fair.h"
 #include "dlockd/daemon.h"
-#include "dlockd/fair.h"
 #include "wire/wire.h"
 
 struct watch_group;

@@ -1,4 +1,4 @@
-#include "dlockd/outcome.h"
+#include "dlockd/clients/outcome.h"
 
 #include <inttypes.h>
 #include <stdio.h>
