@@ -61,7 +61,8 @@ static const char *format_number(const struct value *value, uint64_t number, cha
                 return number ? "yes" : "no";
         if (value->kind == VALUE_WORD)
                 return value->words[number - value->min];
-        (void)snprintf(text, 32, "%" PRIu64 "%s", seconds ? number / 1000 : number, seconds ? "s" : is_duration ? "ms" : "");
+        (void)snprintf(text, 32, "%" PRIu64 "%s", seconds ? number / 1000 : number,
+                       seconds ? "s" : is_duration ? "ms" : "");
         return text;
 }
 
@@ -77,8 +78,9 @@ void value_format(const struct value *value, const void *target, char *text, siz
         const char *member = (const char *)target + value->offset;
         char number[32];
 
-        (void)snprintf(text, size, "%s",
-                       value->kind == VALUE_TEXT ? member : format_number(value, get_number(member, value->size), number));
+        if (value->kind != VALUE_TEXT)
+                member = format_number(value, get_number(member, value->size), number);
+        (void)snprintf(text, size, "%s", member);
 }
 
 const char *value_describe(const struct value *value, char buffer[VALUE_EXPECTED_BYTES])

@@ -30,7 +30,8 @@ const struct config_key config_keys[] = {
           "A witness votes and stores all locks, but serves no clients. This is fixed when the node joins",
           { NULL, "no" }, .needs_restart = true },
 
-        { KEY("listen", "clients", VALUE_OWN, clients, LIST_OF(CONFIG_LISTEN_MAX, "socket paths and numeric addresses")),
+        { KEY("listen", "clients", VALUE_OWN, clients,
+              LIST_OF(CONFIG_LISTEN_MAX, "socket paths and numeric addresses")),
           "Addresses where clients connect",
           { "/run/dlock/leader.sock, 127.0.0.1:7401", "/run/dlock/follower-%i.sock, 127.77.0.%i:7401" },
           &config_kind_addresses, .port = INI_PORT_CLIENTS, .numeric = true, .expands = true, .needs_restart = true },
@@ -74,7 +75,8 @@ static_assert(ARRAY_SIZE(config_keys) <= CONFIG_KEYS_MAX, "struct config_setting
 const struct config_key *config_key_find(enum config_role role, const char *section, const char *name)
 {
         for (size_t i = 0; i < config_keys_count; i++)
-                if (config_keys[i].defaults[role] && strcasecmp(config_keys[i].value.section, section) == 0 && strcasecmp(config_keys[i].value.name, name) == 0)
+                if (config_keys[i].defaults[role] && strcasecmp(config_keys[i].value.section, section) == 0 &&
+                    strcasecmp(config_keys[i].value.name, name) == 0)
                         return &config_keys[i];
         return NULL;
 }
@@ -111,9 +113,11 @@ bool config_key_apply(const struct config_key *key, const char *text, struct con
                 return ini_refuse(problem, "invalid %s %.200s: %s", key->value.name, text, why);
         if (key->expands)
                 text = expanded;
-        if (key->kind ? key->kind->parse(key, text, config, wrong) : value_parse(&key->value, text, config) || config_refuse(wrong, text, ""))
+        (void)config_refuse(wrong, text, "");        /* a kind may say more */
+        if (key->kind ? key->kind->parse(key, text, config, wrong) : value_parse(&key->value, text, config))
                 return true;
-        return ini_refuse(problem, "invalid %s %sexpected %s", key->value.name, wrong, value_describe(&key->value, accepted));
+        return ini_refuse(problem, "invalid %s %sexpected %s", key->value.name, wrong,
+                          value_describe(&key->value, accepted));
 }
 
 /* Doubles each '%', so that config_expand gives the same text again. */

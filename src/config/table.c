@@ -33,7 +33,8 @@ static bool take_section(void *user, const char *section, char problem[READER_ER
         (void)ini_refuse(problem, "unknown section [%.60s]: expected [%s]", section, table->keys->section);
         for (key = table->keys + 1; key <= last; key++)
                 if (strcmp(key->section, key[-1].section) != 0)
-                        list(problem, strcmp(key->section, last->section) == 0 ? table->before_last : ", ", key->section, true);
+                        list(problem, strcmp(key->section, last->section) == 0 ? table->before_last : ", ",
+                             key->section, true);
         return false;
 }
 

@@ -41,13 +41,15 @@ static bool take_window(const char *value, void *target)
 
 static const struct value keys[] = {
         { "hosts", VALUE_NUMBER, IN(hosts), 1, DLOCK_SLOTS_MAX },
-        { "window", VALUE_OWN, IN(has_window), .expected = "a time of the day such as 02:00-05:00, or any", .parse = take_window },
+        { "window", VALUE_OWN, IN(has_window), .expected = "a time of the day such as 02:00-05:00, or any",
+          .parse = take_window },
         { "patience", VALUE_DURATION, IN(patience_ms), 1, UINT64_MAX, "a time such as 30min" },
         { "lock", VALUE_TEXT, IN(lock), 1, DLOCK_NAME_MAX, "the name of a lock" },
         { 0 },
 };
 
-static bool take_value(void *user, _unused_ unsigned line, const struct value *key, const char *text, char problem[READER_ERROR_BYTES])
+static bool take_value(void *user, _unused_ unsigned line, const struct value *key, const char *text,
+                       char problem[READER_ERROR_BYTES])
 {
         char expected[VALUE_EXPECTED_BYTES];
 

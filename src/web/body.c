@@ -68,20 +68,23 @@ static bool read_field(const struct value *field, struct json_object *value, voi
 }
 
 /* False: the request is answered. */
-static bool read_members(struct server_request *request, const struct value *fields, struct json_object *object, void *target)
+static bool read_members(struct server_request *request, const struct value *fields, struct json_object *object,
+                         void *target)
 {
         char expected[VALUE_EXPECTED_BYTES], detail[2 * VALUE_EXPECTED_BYTES];
 
         json_object_object_foreach(object, name, value) {
                 const struct value *field = fields;
+                bool is_plain = strlen(name) <= 60 && name_is_clean_utf8(name, strlen(name));
 
                 while (field->name && strcmp(field->name, name) != 0)
                         field++;
                 if (!field->name)
                         (void)snprintf(detail, sizeof(detail), "This request has no field %s.",
-                                       strlen(name) <= 60 && name_is_clean_utf8(name, strlen(name)) ? name : "with such a name");
+                                       is_plain ? name : "with such a name");
                 else if (!read_field(field, value, target))
-                        (void)snprintf(detail, sizeof(detail), "%s must be %s%s.", field->name, value_describe(field, expected),
+                        (void)snprintf(detail, sizeof(detail), "%s must be %s%s.", field->name,
+                                       value_describe(field, expected),
                                        field->kind == VALUE_TEXT ? " without control characters" : "");
                 else
                         continue;

@@ -29,9 +29,11 @@ bool connections_use(const struct server *server, struct peer *new, enum share s
         static const struct {
                 size_t all, same, remote;
         } limits[] = {
-                [SHARE_CONNECTIONS] = { WEB_CONNECTIONS_MAX, WEB_CONNECTIONS_OF_ONE_MAX, WEB_CONNECTIONS_OF_OTHERS_MAX },
+                [SHARE_CONNECTIONS] = { WEB_CONNECTIONS_MAX, WEB_CONNECTIONS_OF_ONE_MAX,
+                                        WEB_CONNECTIONS_OF_OTHERS_MAX },
                 [SHARE_STREAMS] = { WEB_STREAMS_MAX, WEB_STREAMS_OF_ONE_MAX, WEB_STREAMS_MAX },
-                [SHARE_ANSWER_BYTES] = { WEB_ANSWERS_BYTES_MAX, WEB_ANSWERS_OF_ONE_BYTES_MAX, WEB_ANSWERS_OF_OTHERS_BYTES_MAX },
+                [SHARE_ANSWER_BYTES] = { WEB_ANSWERS_BYTES_MAX, WEB_ANSWERS_OF_ONE_BYTES_MAX,
+                                         WEB_ANSWERS_OF_OTHERS_BYTES_MAX },
         };
         size_t all = amount, same = amount, remote = amount;
         const struct peer *peer;
@@ -41,7 +43,8 @@ bool connections_use(const struct server *server, struct peer *new, enum share s
                 same += are_same(peer, new) ? peer->uses[share] : 0;
                 remote += peer->kind == OWNER_REMOTE ? peer->uses[share] : 0;
         }
-        if (all > limits[share].all || same > limits[share].same || (new->kind == OWNER_REMOTE && remote > limits[share].remote))
+        if (all > limits[share].all || same > limits[share].same ||
+            (new->kind == OWNER_REMOTE && remote > limits[share].remote))
                 return false;
         new->uses[share] = amount;
         return true;

@@ -96,13 +96,16 @@ static void use_hold(struct holding *holding, const struct dlock_row *row)
 
         (void)snprintf(holding->client, sizeof(holding->client), "%s", row->owner);
         if (!who_owns(holding->uid, row->owner))
-                holding_refuse(holding, 403, "not-yours", "This user does not hold the lock through dlock-web on this host.");
+                holding_refuse(holding, 403, "not-yours",
+                               "This user does not hold the lock through dlock-web on this host.");
         else if (holding->releases)
-                holding_ask(holding, holding->client, holding->releases_all && row->lease ? &close : &release, on_released);
+                holding_ask(holding, holding->client, holding->releases_all && row->lease ? &close : &release,
+                            on_released);
         else if (row->session == 0 && holding->ttl_ms > 0)
                 holding_acquire(holding);    /* in vain: it is held, but not by this holder, who always has a lease */
         else if (row->session == 0)
-                holding_refuse(holding, 409, "no-lease", "The lock is held until it is released, so there is nothing to renew.");
+                holding_refuse(holding, 409, "no-lease",
+                               "The lock is held until it is released, so there is nothing to renew.");
         else
                 holding_ask(holding, holding->client, &renewal, on_renewed);
 }
@@ -130,7 +133,10 @@ void holds_renew(struct server_request *request)
 {
         struct holding *holding;
         uint64_t token = 0;
-        static const struct value fields[] = { { "token", VALUE_NUMBER, .size = sizeof(token), 1, LIMIT_TOKEN }, { 0 } };
+        static const struct value fields[] = {
+                { "token", VALUE_NUMBER, .size = sizeof(token), 1, LIMIT_TOKEN },
+                { 0 },
+        };
 
         if (!body_read(request, fields, &token))
                 return;
@@ -170,7 +176,8 @@ void holds_release(struct server_request *request)
 /* Asks who holds the next of its locks. */
 static void check_next(struct holding *holding, cluster_handler handler)
 {
-        const struct dlock_request question = { .operation = DLOCK_OP_CHECK, .lock = holding->locks[holding->checked_count++],
+        const struct dlock_request question = { .operation = DLOCK_OP_CHECK,
+                                                .lock = holding->locks[holding->checked_count++],
                                                 .consistent = 1 };
 
         holding_ask(holding, holding->client, &question, handler);
@@ -216,7 +223,8 @@ static void on_checked(const struct dlock_answer *answer, void *context)
         if (answer->outcome != DLOCK_YES && answer->outcome != DLOCK_NO)
                 holding_fail(holding, answer);
         else if (holding->checked_count > 1 && token != before)
-                holding_refuse(holding, 409, "held", "This holder has some of these locks from another request. Release them first.");
+                holding_refuse(holding, 409, "held",
+                               "This holder has some of these locks from another request. Release them first.");
         else if (holding->checked_count < holding->lock_count)
                 check_next(holding, on_checked);
         else if (is_own)
@@ -259,7 +267,8 @@ static bool take_lock(const char *name, void *target)
 {
         struct holding *holding = target;
 
-        if (holding->lock_count == DLOCK_LOCKS_MAX || !*name || strlen(name) > DLOCK_NAME_MAX || has_lock(holding, name))
+        if (holding->lock_count == DLOCK_LOCKS_MAX || !*name || strlen(name) > DLOCK_NAME_MAX ||
+            has_lock(holding, name))
                 return false;
         (void)snprintf(holding->locks[holding->lock_count++], sizeof(holding->locks[0]), "%s", name);
         return true;
@@ -292,7 +301,8 @@ void holds_acquire(struct server_request *request)
         holding->decided = on_decided;
         holding->is_same = is_same;
         if (*holding->holder && !who_is_holder(holding->holder))
-                holding_refuse(holding, 400, "bad-field", "holder must have up to 40 letters, digits, '.', '_' and '-'.");
+                holding_refuse(holding, 400, "bad-field",
+                               "holder must have up to 40 letters, digits, '.', '_' and '-'.");
         else if (holding->lock_count > 1 && holding->slots > 1)
                 holding_refuse(holding, 400, "bad-field", "slots is for a single lock: leave out slots or also.");
         else

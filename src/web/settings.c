@@ -64,7 +64,8 @@ static const struct value keys[] = {
         { 0 },
 };
 
-static bool take_value(void *user, _unused_ unsigned line, const struct value *key, const char *text, char problem[READER_ERROR_BYTES])
+static bool take_value(void *user, _unused_ unsigned line, const struct value *key, const char *text,
+                       char problem[READER_ERROR_BYTES])
 {
         char expected[VALUE_EXPECTED_BYTES];
 

@@ -59,12 +59,14 @@ static void on_unlocked(const struct dlock_answer *unlocked, void *context)
 /* "terraform force-unlock" sends no lock info, and means any lock of its user. */
 static void unlock(struct holding *holding, const struct dlock_row *row)
 {
-        const struct dlock_request release = { .operation = DLOCK_OP_RELEASE, .lock = holding->lock, .token = row->token };
+        const struct dlock_request release = { .operation = DLOCK_OP_RELEASE, .lock = holding->lock,
+                                               .token = row->token };
 
         if (*holding->note && !lock_info_is_same(holding->note, row->note))
                 answer(holding, 409, row);
         else if (!who_owns(holding->uid, row->owner))
-                holding_refuse(holding, 403, "not-yours", "Another user, or a user of another host, has locked this state.");
+                holding_refuse(holding, 403, "not-yours",
+                               "Another user, or a user of another host, has locked this state.");
         else
                 holding_ask(holding, row->owner, &release, on_unlocked);
 }
@@ -116,7 +118,8 @@ static void on_kept(const struct dlock_answer *kept, void *context)
         } else if (kept->outcome == DLOCK_YES) {
                 answer(holding, 200, NULL);
         } else {
-                outcome_answer_later(holding->request, "unknown", *kept->reason ? kept->reason : "The lock was lost again.");
+                outcome_answer_later(holding->request, "unknown",
+                                     *kept->reason ? kept->reason : "The lock was lost again.");
                 holding_undo(holding, holding->token);
         }
 }
@@ -147,7 +150,8 @@ static void on_holder(const struct dlock_answer *holder, void *context)
         } else if (row) {
                 answer(holding, 423, row);
         } else if (holder->outcome == DLOCK_NO) {
-                outcome_answer_later(holding->request, "busy", "The lock has just changed hands. Send the request again.");
+                outcome_answer_later(holding->request, "busy",
+                                     "The lock has just changed hands. Send the request again.");
                 holding_free(holding);
         } else {
                 holding_fail(holding, holder);
