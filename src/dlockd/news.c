@@ -94,6 +94,7 @@ bool daemon_tell_news(struct daemon *daemon, const struct hearsay *hearsay)
         const struct raft *raft = replica_raft(daemon->replica);
         const struct raft_configuration *members = replica_members(daemon->replica);
         struct peer_news news = { .leader = raft_has_quorum(raft) ? raft_leader(raft) : 0 };
+        bool is_wanted = news.leader == 0 || raft_configuration_votes(members, raft_id(raft));
 
         news.lacks_members = news.leader == 0 && names_unknown_leader(daemon, hearsay);
         for (size_t i = 0; i < members->count; i++) {
@@ -106,8 +107,10 @@ bool daemon_tell_news(struct daemon *daemon, const struct hearsay *hearsay)
                 if (member->standing == RAFT_VOTER || member->id == news.leader)
                         add_place(daemon, member->id, &news);
                 theirs = peer_hub_news(daemon->hub, member->id);
+                is_wanted = is_wanted || (theirs && theirs->leader == 0 && theirs->linked_count > 0);
                 if (theirs && theirs->lacks_members && news.leader != 0)
                         replica_tell_members(daemon->replica, member->id);
         }
-        return peer_hub_tell(daemon->hub, &news);
+        /* The news of learners would only repeat those of the voters, unless somebody has no leader. */
+        return peer_hub_tell(daemon->hub, is_wanted ? &news : &(struct peer_news){ .leader = 0 });
 }

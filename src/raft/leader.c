@@ -299,12 +299,16 @@ static void send_entries(struct raft *raft, struct progress *progress, uint64_t 
         send_append(raft, progress, progress->next - 1, previous_term, entries, count, bytes);
 }
 
-/* C7: a learner that rests gets changes of members once in a heartbeat. Many nodes that join would wake it for each. */
+/* C7: many nodes that join would wake each learner for each of them. So a learner that rests gets changes of members
+ * together: it waits for the time of one heartbeat for each so many members. */
+#define MEMBERS_PER_WAIT 25
+
 static bool may_wait(const struct raft *raft, const struct progress *progress)
 {
-        return !progress->votes && progress->pause_ms != 0 && progress->next > raft->urgent_index &&
-               progress->commit_sent >= raft->urgent_index &&
-               raft->now - progress->sent_ms < raft->settings.heartbeat_ms;
+        uint64_t wait_ms = raft->progress_count / MEMBERS_PER_WAIT * raft->settings.heartbeat_ms;
+
+        return !progress->votes && progress->next > raft->urgent_index && progress->commit_sent >= raft->urgent_index &&
+               raft->now - progress->sent_ms < MIN(wait_ms, progress->pause_ms);
 }
 
 static void flush_replicate(struct raft *raft, struct progress *progress)
