@@ -106,7 +106,10 @@ int join_start(struct join *join)
                 return code;
         if (program_run((char *[]){ systemctl, "--quiet", "is-active", join->unit, NULL }, NULL, NULL, 0) != 0)
                 code = units_stop(join_number(join));
-        return code == EXIT_YES ? run_systemctl(join, (char *[]){ systemctl, "--quiet", "enable", "--now", join->unit, NULL }) : code;
+        if (code == EXIT_YES)
+                code = run_systemctl(join, (char *[]){ systemctl, "--quiet", "enable", "--now", join->unit, NULL });
+        units_sync();
+        return code;
 }
 
 static void name_unit(struct join *join)

@@ -1,12 +1,14 @@
 #include "units.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <glob.h>
 #include <libgen.h>
 #include <string.h>
 #include <time.h>
 #include <unistd.h>
 
+#include "base/cleanup.h"
 #include "join.h"
 #include "program.h"
 
@@ -31,19 +33,48 @@ const char *units_directory(unsigned number, char buffer[UNITS_PATH_BYTES])
         return buffer;
 }
 
-/* By the links in /etc/systemd, which is beside /etc/dlock. To ask systemctl about every number would take seconds. */
-static bool is_enabled(unsigned number)
+/* Finds files in /etc/systemd/system, which is beside /etc/dlock. The caller runs globfree. */
+static void find_links(const char *names, glob_t *ret_found)
 {
         char settings[UNITS_PATH_BYTES], pattern[2 * UNITS_PATH_BYTES];
-        glob_t found = { 0 };
-        int r;
 
         (void)snprintf(settings, sizeof(settings), "%s", join_config_directory());
-        (void)snprintf(pattern, sizeof(pattern), "%s/systemd/system/*.wants/dlock-follower*@%u.*",
-                       dirname(settings), number);
-        r = glob(pattern, GLOB_NOSORT, NULL, &found);
+        (void)snprintf(pattern, sizeof(pattern), "%s/systemd/system/%s", dirname(settings), names);
+        *ret_found = (glob_t){ 0 };
+        (void)glob(pattern, GLOB_NOSORT | GLOB_BRACE, NULL, ret_found);
+}
+
+/* To ask systemctl about every number would take seconds. */
+static bool is_enabled(unsigned number)
+{
+        char names[64];
+        glob_t found;
+        bool has_link;
+
+        (void)snprintf(names, sizeof(names), "*.wants/dlock-follower*@%u.*", number);
+        find_links(names, &found);
+        has_link = found.gl_pathc > 0;
         globfree(&found);
-        return r == 0;
+        return has_link;
+}
+
+static void sync_directory(const char *path)
+{
+        _cleanup_close_ int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+
+        if (fd >= 0)
+                (void)fsync(fd);
+}
+
+void units_sync(void)
+{
+        glob_t found;
+
+        find_links("{multi-user.target.wants,sockets.target.wants,.}", &found);
+        for (size_t i = 0; i < found.gl_pathc; i++)
+                sync_directory(found.gl_pathv[i]);
+        globfree(&found);
+        sync_directory(join_state_directory());
 }
 
 bool units_may_run(unsigned number)
@@ -108,5 +139,6 @@ int units_end(unsigned number, const char *directory)
 
         if (code == EXIT_YES && directory)
                 move_away(number, directory);
+        units_sync();
         return code;
 }

@@ -21,6 +21,9 @@ const char *units_directory(unsigned number, char buffer[UNITS_PATH_BYTES]);
 /* Whether the node may run now or after a boot: it is the leader, is enabled, or has a directory or settings. */
 bool units_may_run(unsigned number);
 
+/* Writes to disk which units are enabled. systemctl does not, so a power cut would bring the old nodes back. */
+void units_sync(void);
+
 /* Adds the node to a command "systemctl disable --now" for people. command is "" at first. */
 const char *units_add_to_command(unsigned number, char command[UNITS_COMMAND_BYTES]);
 
