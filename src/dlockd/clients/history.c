@@ -1,0 +1,75 @@
+/* history.c - pages of the log, as the store has read them. */
+#include "store/history.h"
+
+#include <assert.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/cleanup.h"
+#include "base/clock.h"
+#include "dlockd/clients/page.h"
+#include "replica/entry.h"
+
+static void write_exact_history(struct bytes *out, const struct store_event *event)
+{
+        struct bytes_reader grants = bytes_reader_of(event->data, event->size);
+        struct store_grant grant;
+
+        bytes_put_u64(out, event->audit_since_wall_ms != 0 ? event->audit_since_wall_ms : clock_wall_ms());
+        for (size_t at = 0; store_next_grant(&grants, &grant);) {
+                while (event->entries[at]->index < grant.index)
+                        at++;
+                wire_write_change(out, &(struct wire_change){
+                        .kind = WIRE_CHANGE_GRANTED,
+                        .index = grant.index,
+                        .wall_ms = event->entries[at]->wall_ms,
+                        .lock = grant.lock,
+                        .client = grant.client,
+                        .token = grant.index,
+                        .holder = grant.holder,
+                });
+        }
+}
+
+void page_write_history(const struct daemon *daemon, struct bytes *out, const struct wire_request *request, const struct store_event *event)
+{
+        struct wire_page page = {
+                .tag = request->tag,
+                .outcome = event ? WIRE_YES : WIRE_UNKNOWN,
+                .index = replica_applied(daemon->replica),
+                .leader_age_ms = replica_leader_age_ms(daemon->replica),
+                .log_first = event ? event->log_first : 0,
+                .next_after = event ? event->looked_until : 0,
+                .more = event && event->more,
+        };
+        size_t shown = 0, frame;
+
+        /* History is what is decided: entries that are not committed may still be taken back. */
+        while (event && shown < event->entry_count && event->entries[shown]->index <= page.index)
+                shown++;
+        if (event && shown < event->entry_count) {
+                page.more = false;
+                page.next_after = page.index;
+        }
+        page.count = (uint16_t)shown;
+        if (!event)
+                (void)snprintf(page.reason, sizeof(page.reason), "this node cannot read its log; see its journal");
+        frame = wire_write_page_begin(out, WIRE_EVENTS, &page);
+        for (size_t i = 0; i < shown; i++) {
+                const struct raft_entry *entry = event->entries[i];
+                struct entry_columns columns;
+                struct wire_event row = { .index = entry->index, .term = entry->term, .cluster_ms = entry->cluster_ms, .wall_ms = entry->wall_ms };
+                bool valid = entry_describe(entry, &columns);
+
+                assert(valid);
+                (void)snprintf(row.kind, sizeof(row.kind), "%s", columns.kind);
+                row.lock = columns.further.count > 0 && request->name.size > 0 ? request->name : columns.lock;
+                row.client = columns.client;
+                row.token = columns.token;
+                entry_detail(entry, raft_configuration(replica_raft(daemon->replica)), &row.lock, request->version >= 2, row.detail);
+                wire_write_event(out, &row);
+        }
+        if (event && request->exact)
+                write_exact_history(out, event);
+        wire_write_page_end(out, frame);
+}
