@@ -1,34 +1,17 @@
 /* holder.c - what a client says of itself when it asks for a lock: for people, and only what costs nothing to find out. */
 #include <errno.h>
-#include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "base/name.h"
-#include "base/unit.h"
 #include "libdlock/internal.h"
+#include "libdlock/system.h"
 
-/* What does not fit, or is not clean, is not known. */
-static void set_text(char *place, size_t size_max, const char *text)
-{
-        size_t size = strlen(text);
-
-        if (size <= size_max && name_is_clean_utf8(text, size))
-                (void)memcpy(place, text, size + 1);
-}
-
-/* Usually it is the same one each time. */
+/* Usually it is the same process each time. */
 static const struct holder *find_process(struct dlock *dlock, uint32_t pid)
 {
-        char host[LIMIT_HOST_BYTES + 1] = "", unit[LIMIT_UNIT_BYTES + 1];
-
-        if (dlock->holder.pid == pid)
-                return &dlock->holder;
-        dlock->holder = (struct holder){ .pid = pid };
-        if (gethostname(host, sizeof(host)) == 0)
-                set_text(dlock->holder.host, LIMIT_HOST_BYTES, host);
-        if (unit_find((pid_t)pid, unit))
-                set_text(dlock->holder.unit, LIMIT_UNIT_BYTES, unit);
+        if (dlock->holder.pid != pid)
+                process_describe(pid, &dlock->holder);
         return &dlock->holder;
 }
 

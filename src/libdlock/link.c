@@ -1,9 +1,5 @@
 /* link.c - the connection to whichever server answers. */
 #include <errno.h>
-#include <fcntl.h>
-#include <netinet/in.h>
-#include <netinet/tcp.h>
-#include <poll.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
@@ -15,6 +11,7 @@
 #include "base/clock.h"
 #include "base/random.h"
 #include "libdlock/internal.h"
+#include "libdlock/system.h"
 
 #define RECEIVE_BYTES 16384
 /* Reads of one turn: a server that talks without end does not keep the caller. */
@@ -51,8 +48,8 @@ void link_close(struct dlock *dlock)
         if (link->fd >= 0) {
                 /* A child of fork(2) shares the descriptors, not the conversation: its parent goes on listening. */
                 if (!is_forked(dlock))
-                        (void)epoll_ctl(dlock->epoll, EPOLL_CTL_DEL, link->fd, NULL);
-                (void)close(link->fd);
+                        (void)socket_watch(dlock->epoll, link->fd, link->events, 0);
+                socket_close(link->fd);
         }
         bytes_done(&link->in);
         bytes_done(&link->out);
@@ -130,12 +127,13 @@ static void set_events(struct dlock *dlock)
         struct link *link = &dlock->link;
         uint32_t events = link->state == LINK_CONNECTING ? (uint32_t)EPOLLOUT
                                                          : (uint32_t)EPOLLIN | (link->out.size > link->out_sent ? (uint32_t)EPOLLOUT : 0);
-        struct epoll_event event = { .events = events };
+        int r;
 
         if (events == link->events)
                 return;
-        if (epoll_ctl(dlock->epoll, link->events ? EPOLL_CTL_MOD : EPOLL_CTL_ADD, link->fd, &event) < 0)
-                link_fail(dlock, LINK_DOWN, "%s", strerror(errno));
+        r = socket_watch(dlock->epoll, link->fd, link->events, events);
+        if (r < 0)
+                link_fail(dlock, LINK_DOWN, "%s", strerror(-r));
         else
                 link->events = events;
 }
@@ -158,41 +156,13 @@ static void say_hello(struct dlock *dlock, uint64_t now)
         link->heard = now;
 }
 
-static void tune(int fd)
-{
-        static const int one = 1, idle_s = 15, interval_s = 5, count = 3;
-
-        (void)setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &one, sizeof(one));
-        (void)setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &one, sizeof(one));
-        (void)setsockopt(fd, IPPROTO_TCP, TCP_KEEPIDLE, &idle_s, sizeof(idle_s));
-        (void)setsockopt(fd, IPPROTO_TCP, TCP_KEEPINTVL, &interval_s, sizeof(interval_s));
-        (void)setsockopt(fd, IPPROTO_TCP, TCP_KEEPCNT, &count, sizeof(count));
-}
-
-/* 0: connected; 1: it will be told; -errno. */
-static int open_socket(struct link *link, const struct sockaddr *address, socklen_t size)
-{
-        _cleanup_close_ int fd = socket(address->sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-        int r;
-
-        if (fd < 0)
-                return -errno;
-        if (address->sa_family != AF_UNIX)
-                tune(fd);
-        r = connect(fd, address, size) < 0 ? -errno : 0;
-        if (r < 0 && r != -EINPROGRESS)
-                return r;
-        link->fd = TAKE_FD(fd);
-        return r == 0 ? 0 : 1;
-}
-
 static int open_unix(struct link *link)
 {
         struct sockaddr_un address = { .sun_family = AF_UNIX };
 
         /* That it fits was seen when it was parsed. */
         (void)memcpy(address.sun_path, link->address.host, sizeof(address.sun_path) - 1);
-        return open_socket(link, (const struct sockaddr *)&address, sizeof(address));
+        return socket_connect((const struct sockaddr *)&address, sizeof(address), &link->fd);
 }
 
 /* From link->trying on, the first address that can be tried at all. */
@@ -203,7 +173,7 @@ static int open_tcp(struct link *link)
         for (; link->trying < link->found.count; link->trying++) {
                 const struct sockaddr_storage *address = &link->found.items[link->trying];
 
-                r = open_socket(link, (const struct sockaddr *)address, resolved_size(address));
+                r = socket_connect((const struct sockaddr *)address, resolved_size(address), &link->fd);
                 if (r >= 0)
                         return r;
         }
@@ -332,8 +302,8 @@ static void try_next_address(struct dlock *dlock, int error, uint64_t now)
                 link_fail(dlock, LINK_DOWN, "%s", strerror(-error));
                 return;
         }
-        (void)epoll_ctl(dlock->epoll, EPOLL_CTL_DEL, link->fd, NULL);
-        (void)close(link->fd);
+        (void)socket_watch(dlock->epoll, link->fd, link->events, 0);
+        socket_close(link->fd);
         link->fd = -1;
         link->events = 0;
         link->give_up = now + attempt_ms(dlock, 0);
@@ -342,20 +312,14 @@ static void try_next_address(struct dlock *dlock, int error, uint64_t now)
 
 static void advance_connect(struct dlock *dlock, uint64_t now)
 {
-        struct pollfd ready = { .fd = dlock->link.fd, .events = POLLOUT };
-        socklen_t size = sizeof(int);
-        int error = 0;
+        int r = socket_connected(dlock->link.fd);
 
-        if (poll(&ready, 1, 0) == 1) {
-                if (getsockopt(dlock->link.fd, SOL_SOCKET, SO_ERROR, &error, &size) < 0)
-                        error = errno;
-                if (error)
-                        try_next_address(dlock, -error, now);
-                else
-                        say_hello(dlock, now);
-        } else if (dlock->link.give_up && now >= dlock->link.give_up) {
+        if (r == 0)
+                say_hello(dlock, now);
+        else if (r < 0)
+                try_next_address(dlock, r, now);
+        else if (dlock->link.give_up && now >= dlock->link.give_up)
                 try_next_address(dlock, -ETIMEDOUT, now);
-        }
 }
 
 /* --- receiving --- */
@@ -500,14 +464,14 @@ static void receive(struct dlock *dlock, uint64_t now)
 
                 (void)bytes_reserve(&link->in, RECEIVE_BYTES);
                 room = link->in.capacity - link->in.size;
-                n = recv(link->fd, link->in.data + link->in.size, room, MSG_DONTWAIT);
-                if (n < 0 && (errno == EINTR || errno == EAGAIN))
+                n = socket_receive(link->fd, link->in.data + link->in.size, room);
+                if (n == -EAGAIN)
                         return;
                 if (n <= 0) {
                         /* So does a node of version 1.0.0 at its port for nodes, but also a proxy whose node restarts. */
                         bool greets = link->state == LINK_GREETING && link->address.kind != ADDRESS_UNIX;
 
-                        lose(dlock, n < 0 ? strerror(errno) : greets ? wrong_port : "closed the connection");
+                        lose(dlock, n < 0 ? strerror((int)-n) : greets ? wrong_port : "closed the connection");
                         return;
                 }
                 link->in.size += (size_t)n;
@@ -618,41 +582,19 @@ static void send_queued(struct dlock *dlock, uint64_t now)
         }
 }
 
-/* A descriptor with the hello: a relay, such as of ssh -L, does not pass it on. So the node knows that the process at the other end is this one, also when that
- * has another number there, as in a container, and gives up what it waits for when it ends. */
-static ssize_t send_first(struct link *link)
-{
-        union {
-                struct cmsghdr header;
-                char room[CMSG_SPACE(sizeof(int))];
-        } control = { .header = { .cmsg_len = CMSG_LEN(sizeof(int)), .cmsg_level = SOL_SOCKET, .cmsg_type = SCM_RIGHTS } };
-        struct iovec part = { .iov_base = link->out.data, .iov_len = link->out.size };
-        const struct msghdr message = { .msg_iov = &part, .msg_iovlen = 1, .msg_control = &control, .msg_controllen = sizeof(control) };
-        _cleanup_close_ int fd = open("/dev/null", O_RDONLY | O_CLOEXEC);
-
-        link->introduced = true;
-        if (fd < 0)
-                return -1;
-        (void)memcpy(CMSG_DATA(&control.header), &fd, sizeof(fd));
-        return sendmsg(link->fd, &message, MSG_DONTWAIT | MSG_NOSIGNAL);
-}
-
 static void flush(struct dlock *dlock)
 {
         struct link *link = &dlock->link;
 
-        /* What fails here is tried without. */
-        if (link->address.kind == ADDRESS_UNIX && !link->introduced)
-                link->out_sent += (size_t)MAX(send_first(link), (ssize_t)0);
         while (link->out_sent < link->out.size) {
-                ssize_t n = send(link->fd, link->out.data + link->out_sent, link->out.size - link->out_sent, MSG_DONTWAIT | MSG_NOSIGNAL);
+                ssize_t n = socket_send(link->fd, link->out.data + link->out_sent, link->out.size - link->out_sent,
+                                        link->address.kind == ADDRESS_UNIX && !link->introduced);
 
-                if (n < 0 && errno == EINTR)
-                        continue;
-                if (n < 0 && errno == EAGAIN)
+                link->introduced = true;
+                if (n == -EAGAIN)
                         break;
                 if (n < 0) {
-                        lose(dlock, strerror(errno));
+                        lose(dlock, strerror((int)-n));
                         return;
                 }
                 link->out_sent += (size_t)n;

@@ -1,0 +1,116 @@
+#include "libdlock/system.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <poll.h>
+#include <string.h>
+#include <sys/epoll.h>
+#include <unistd.h>
+
+#include "base/cleanup.h"
+#include "base/name.h"
+#include "base/unit.h"
+
+static void tune(int fd)
+{
+        static const int one = 1, idle_s = 15, interval_s = 5, count = 3;
+
+        (void)setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &one, sizeof(one));
+        (void)setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &one, sizeof(one));
+        (void)setsockopt(fd, IPPROTO_TCP, TCP_KEEPIDLE, &idle_s, sizeof(idle_s));
+        (void)setsockopt(fd, IPPROTO_TCP, TCP_KEEPINTVL, &interval_s, sizeof(interval_s));
+        (void)setsockopt(fd, IPPROTO_TCP, TCP_KEEPCNT, &count, sizeof(count));
+}
+
+int socket_connect(const struct sockaddr *address, socklen_t size, int *ret_fd)
+{
+        _cleanup_close_ int fd = socket(address->sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+        int r;
+
+        if (fd < 0)
+                return -errno;
+        if (address->sa_family != AF_UNIX)
+                tune(fd);
+        r = connect(fd, address, size) < 0 ? -errno : 0;
+        if (r < 0 && r != -EINPROGRESS)
+                return r;
+        *ret_fd = TAKE_FD(fd);
+        return r == 0 ? 0 : 1;
+}
+
+int socket_connected(int fd)
+{
+        struct pollfd ready = { .fd = fd, .events = POLLOUT };
+        socklen_t size = sizeof(int);
+        int error = 0;
+
+        if (poll(&ready, 1, 0) != 1)
+                return 1;
+        return getsockopt(fd, SOL_SOCKET, SO_ERROR, &error, &size) < 0 ? -errno : -error;
+}
+
+int socket_watch(int epoll, int fd, uint32_t before, uint32_t events)
+{
+        int operation = events == 0 ? EPOLL_CTL_DEL : before == 0 ? EPOLL_CTL_ADD : EPOLL_CTL_MOD;
+
+        return epoll_ctl(epoll, operation, fd, &(struct epoll_event){ .events = events }) < 0 ? -errno : 0;
+}
+
+ssize_t socket_receive(int fd, void *data, size_t size)
+{
+        ssize_t n = recv(fd, data, size, MSG_DONTWAIT);
+
+        return n < 0 ? -errno : n;
+}
+
+static ssize_t send_with_descriptor(int socket, const void *data, size_t size)
+{
+        union {
+                struct cmsghdr header;
+                char room[CMSG_SPACE(sizeof(int))];
+        } control = { .header = { .cmsg_len = CMSG_LEN(sizeof(int)), .cmsg_level = SOL_SOCKET, .cmsg_type = SCM_RIGHTS } };
+        struct iovec part = { .iov_base = (void *)data, .iov_len = size };
+        const struct msghdr message = { .msg_iov = &part, .msg_iovlen = 1, .msg_control = &control,
+                                        .msg_controllen = sizeof(control) };
+        _cleanup_close_ int fd = open("/dev/null", O_RDONLY | O_CLOEXEC);
+
+        if (fd < 0)
+                return -1;
+        (void)memcpy(CMSG_DATA(&control.header), &fd, sizeof(fd));
+        return sendmsg(socket, &message, MSG_DONTWAIT | MSG_NOSIGNAL);
+}
+
+ssize_t socket_send(int fd, const void *data, size_t size, bool introduces)
+{
+        ssize_t n = introduces ? send_with_descriptor(fd, data, size) : -1;
+
+        if (n < 0)
+                n = send(fd, data, size, MSG_DONTWAIT | MSG_NOSIGNAL);
+        return n < 0 ? -errno : n;
+}
+
+void socket_close(int fd)
+{
+        (void)close(fd);
+}
+
+static void set_text(char *place, size_t size_max, const char *text)
+{
+        size_t size = strlen(text);
+
+        if (size <= size_max && name_is_clean_utf8(text, size))
+                (void)memcpy(place, text, size + 1);
+}
+
+void process_describe(uint32_t pid, struct holder *ret_holder)
+{
+        char host[LIMIT_HOST_BYTES + 1] = "", unit[LIMIT_UNIT_BYTES + 1];
+
+        *ret_holder = (struct holder){ .pid = pid };
+        if (gethostname(host, sizeof(host)) == 0)
+                set_text(ret_holder->host, LIMIT_HOST_BYTES, host);
+        if (unit_find((pid_t)pid, unit))
+                set_text(ret_holder->unit, LIMIT_UNIT_BYTES, unit);
+}
