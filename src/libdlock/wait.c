@@ -145,7 +145,8 @@ static void go_on(struct waiting *waiting, enum wait_state state, uint64_t now)
                 request_drop(waiting->dlock, waiting->request);
         waiting->request = NULL;
         waiting->state = state;
-        waiting->until = now + waiting->asked->timeout_ms;
+        /* A request that does not wait has one timeout for its grant and its keep. */
+        waiting->until = waiting->asked->wait_ms == 0 ? waiting->asked->deadline : now + waiting->asked->timeout_ms;
         waiting->next_try = 0;
         plan(waiting, 0);
 }
