@@ -181,9 +181,10 @@ check: replay
 
 # The simulator: whole clusters of the shipped rooms in one thread. SEED=n replays one with its timeline, in the build that LIMITS names.
 SIM_OBJECTS := $(patsubst tests/%.c,$(BUILD)/obj/tests/%.o,$(wildcard tests/sim/*.c))
-$(BUILD)/tests/sim: $(SIM_OBJECTS) $(call rooms,replica raft lock base)
+SIM_ROOMS := $(patsubst %,$(BUILD)/obj/dlockd/clients/%.o,fair outcome page watch) $(call rooms,libdlock config wire replica raft lock base)
+$(BUILD)/tests/sim: $(SIM_OBJECTS) $(SIM_ROOMS)
 	@mkdir -p $(@D)
-	$(Q)$(CC) $(ALL_CFLAGS) $(ALL_LDFLAGS) -o $@ $^
+	$(Q)$(CC) $(ALL_CFLAGS) $(ALL_LDFLAGS) -o $@ $^ $(INIH_LIBS)
 
 # Another build has limits that random runs reach.
 .PHONY: sim sim-small scenarios sim-long sim-coverage mutations
@@ -231,9 +232,9 @@ $(BUILD)/obj/mutations/%.o: $(BUILD)/mutations/%.c
 	$(Q)$(CC) $(ALL_CPPFLAGS) -iquote $(dir $*) -Itests $(ALL_CFLAGS) -MMD -MP -c $< -o $@
 
 $(BUILD)/tests/mutated_sim: $(MUTATED:%.c=$(BUILD)/obj/mutations/%.o) $(BUILD)/obj/tests/mutations/switch.o \
-		$(filter-out $(MUTATED:%.c=$(BUILD)/obj/%.o),$(SIM_OBJECTS)) $(call rooms,replica raft lock base)
+		$(filter-out $(MUTATED:%.c=$(BUILD)/obj/%.o),$(SIM_OBJECTS)) $(SIM_ROOMS)
 	@mkdir -p $(@D)
-	$(Q)$(CC) $(ALL_CFLAGS) $(ALL_LDFLAGS) -o $@ $^
+	$(Q)$(CC) $(ALL_CFLAGS) $(ALL_LDFLAGS) -o $@ $^ $(INIH_LIBS)
 
 mutations: scenarios $(BUILD)/tests/mutated_sim sim-small
 	@+$(MAKE_SMALL) $(BUILD)/small/tests/mutated_sim

@@ -762,5 +762,7 @@ void history_commit(struct sim *sim, const struct raft_entry *entry)
                 sim_trace(sim, "                                   commit %" PRIu64 ": %s", entry->index,
                           entry->kind == RAFT_ENTRY_NOOP ? "noop" : entry->kind == RAFT_ENTRY_CONFIGURATION ? "configuration" : "address");
         note_users(sim, entry->index);
+        if (sim->programs)
+                promise_commit(sim, entry);
         sim->truth_hash[entry->index] = table_hash(sim->truth);
 }

@@ -45,6 +45,8 @@ void node_crash(struct sim *sim, struct sim_node *node, enum crash crash)
         sim->counts[COUNT_CRASHES]++;
         if (crash == CRASH_CLEAN)
                 net_bye(sim, node->number);
+        if (sim->programs)
+                front_stop(sim, node);
         node->replica = replica_free(node->replica);
         node->life++;
         node->awake = false;
@@ -81,7 +83,10 @@ static void take_answers(struct sim *sim, struct sim_node *node, const struct re
                         operator_answer(sim, &effects->answers[i]);
                         break;
                 case REPLICA_ANSWER_CHANGE: case REPLICA_ANSWER_READ:
-                        client_answer(sim, node, &effects->answers[i]);
+                        if (sim->programs)
+                                front_answer(sim, node, &effects->answers[i]);
+                        else
+                                client_answer(sim, node, &effects->answers[i]);
                         break;
                 }
 }
@@ -123,6 +128,8 @@ void node_turn(struct sim *sim, struct sim_node *node)
         watch_node(sim, node);
         carry_out(sim, node);
         lease_check_told(sim, node);
+        if (sim->programs)
+                front_turn(sim, node);
         if (sim->now % 10 == 0)
                 replica_rest(node->replica);
         if (replica_has_more(node->replica))

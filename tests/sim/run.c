@@ -62,7 +62,7 @@ static void node_event(struct sim *sim, const struct sim_event *event)
                 net_deliver(sim, event);
                 return;
         case EVENT_CLIENT: case EVENT_PATIENCE: case EVENT_FAULT: case EVENT_START: case EVENT_BREAK: case EVENT_TELL_DOWN: case EVENT_CONNECT:
-        case EVENT_UNCUT: case EVENT_OPERATOR: case EVENT_RENEW:
+        case EVENT_UNCUT: case EVENT_OPERATOR: case EVENT_RENEW: case EVENT_PROGRAM: case EVENT_SOCKET:
                 return;
         case EVENT_POWER:
                 node_crash(sim, node, CRASH_POWER);
@@ -106,6 +106,12 @@ static void dispatch(struct sim *sim, const struct sim_event *event)
         case EVENT_RENEW:
                 lease_next(sim, &sim->clients[event->node]);
                 return;
+        case EVENT_PROGRAM:
+                program_event(sim, event);
+                return;
+        case EVENT_SOCKET:
+                socket_event(sim, event);
+                return;
         }
 }
 
@@ -147,12 +153,14 @@ void run_set_up(struct sim *sim, unsigned node_count)
 static void begin(struct sim *sim)
 {
         static const unsigned counts[] = { 1, 2, 3, 3, 3, 4, 5, 5, 6, 7 };
+        bool has_programs = sim->seed % 3 == 0;
 
         run_set_up(sim, counts[sim_random(sim, ARRAY_SIZE(counts))]);
-        sim->ordered = sim_chance(sim, 500);
+        /* Programs ask for so much that a second copy of a message would outlast the small memory of refusals. */
+        sim->ordered = sim_chance(sim, 500) || has_programs;
         sim->faults = true;
         sim->faults_until = sim->now + sim_between(sim, 3000, 25000) * MS;
-        sim->drift_per_1000 = (uint64_t[]){ 0, 10, 140 }[sim_random(sim, 3)];
+        sim->drift_per_1000 = has_programs ? 10 : (uint64_t[]){ 0, 10, 140 }[sim_random(sim, 3)];
         sim->stumbles = sim_chance(sim, 150);
         sim->chunk_bytes = sim_chance(sim, 300) ? 50000 : 600;
         sim->disks_get_lost = sim_chance(sim, 500);
@@ -179,7 +187,10 @@ static void begin(struct sim *sim)
                 else
                         sim_at(sim, sim->now + sim_random(sim, 15000) * MS, EVENT_START, i, 0, 0, NULL);
         }
-        client_begin(sim);
+        if (has_programs)
+                programs_begin(sim);
+        else
+                client_begin(sim);
         fault_begin(sim);
         sim_at(sim, sim->now + sim_random(sim, 4000) * MS, EVENT_OPERATOR, 0, 0, 0, NULL);
 }
@@ -188,6 +199,8 @@ void run_free(struct sim *sim)
 {
         struct sim_event event;
 
+        if (sim->programs)
+                programs_end(sim);
         for (unsigned i = 0; i < sim->node_count * sim->node_count; i++)
                 net_release(sim, i / sim->node_count, i % sim->node_count, NET_LOSE);
         while (sim_next(sim, &event))
@@ -280,7 +293,9 @@ static const char *what_is_wrong(struct sim *sim)
         const struct raft_configuration *configuration;
         unsigned level = UINT32_MAX;
 
-        for (unsigned i = 0; i < SIM_CLIENTS; i++)
+        if (sim->programs && programs_what_is_wrong(sim))
+                return programs_what_is_wrong(sim);
+        for (unsigned i = 0; i < SIM_CLIENTS && !sim->programs; i++)
                 if (sim->clients[i].busy || sim->clients[i].done < 6)
                         return "a client has no answer";
         if (wrong)

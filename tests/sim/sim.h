@@ -181,7 +181,7 @@ struct sim_client {
 
 enum event_kind {
         EVENT_TICK, EVENT_TURN, EVENT_MESSAGE, EVENT_SYNC, EVENT_READ, EVENT_CLIENT, EVENT_PATIENCE, EVENT_FAULT, EVENT_START, EVENT_BREAK,
-        EVENT_TELL_DOWN, EVENT_CONNECT, EVENT_UNCUT, EVENT_OPERATOR, EVENT_POWER, EVENT_RENEW,
+        EVENT_TELL_DOWN, EVENT_CONNECT, EVENT_UNCUT, EVENT_OPERATOR, EVENT_POWER, EVENT_RENEW, EVENT_PROGRAM, EVENT_SOCKET,
 };
 
 struct sim_event {
@@ -230,6 +230,7 @@ struct sim {
         struct disk *lost;                   /* what was on disks that are gone */
 
         struct sim_client clients[SIM_CLIENTS];
+        struct programs *programs;           /* in their place; NULL: there are none */
         struct {
                 bool asked;
                 uint64_t number, until;      /* of the wish, and when it is forgotten */
@@ -399,6 +400,19 @@ void lease_told(struct sim *sim, const struct sim_node *node, struct sim_client 
 void lease_check_told(struct sim *sim, const struct sim_node *node);
 void lease_next(struct sim *sim, struct sim_client *client);
 void lease_answer(struct sim *sim, const struct sim_node *node, struct sim_client *client, const struct replica_answer *answer);
+
+/* program.h - programs with the shipped library, in the place of clients */
+void programs_begin(struct sim *sim);
+/* NULL: all have had their answers since the faults stopped. */
+const char *programs_what_is_wrong(const struct sim *sim);
+void programs_end(struct sim *sim);
+void program_event(struct sim *sim, const struct sim_event *event);
+void socket_event(struct sim *sim, const struct sim_event *event);
+void front_answer(struct sim *sim, const struct sim_node *node, const struct replica_answer *answer);
+void front_turn(struct sim *sim, struct sim_node *node);
+/* The node's process ends. */
+void front_stop(struct sim *sim, const struct sim_node *node);
+void promise_commit(struct sim *sim, const struct raft_entry *entry);
 
 /* operator.c - hands leadership over, takes members out, and puts empty disks in the place of lost ones */
 void operator_next(struct sim *sim);
