@@ -33,6 +33,7 @@ struct outlook {
         bool is_member, votes;
         int voters, connected, servers;      /* the other voters; those that are connected; those that serve clients */
         int spare;                           /* how many of them may fail; -1: they have no majority */
+        bool is_refused;                     /* this user may not remove nodes */
         bool has_successor;                  /* a learner can get the vote */
 };
 
@@ -45,6 +46,16 @@ static void count_other(const struct dlock_member *member, const char *links, st
         outlook->connected += member->voter && member->linked;
         outlook->servers += member->voter && !member->witness;
         outlook->has_successor = outlook->has_successor || (!member->voter && member->linked && !link.guest);
+        outlook->is_refused = outlook->is_refused || (link.guest && strcmp(link.kind, "this-host") == 0);
+}
+
+/* Only operators may list the invites. */
+static bool is_no_operator(const struct tool *tool)
+{
+        struct dlock_answer answer;
+
+        return dlock_ask(tool->dlock, &(struct dlock_request){ .operation = DLOCK_OP_INVITES }, &answer) == 0 &&
+               answer.outcome == DLOCK_REJECTED;
 }
 
 static int look_ahead(struct tool *tool, const char *name, struct outlook *ret_outlook)
@@ -67,6 +78,8 @@ static int look_ahead(struct tool *tool, const char *name, struct outlook *ret_o
         ret_outlook->is_member = removed;
         ret_outlook->votes = removed && removed->voter;
         ret_outlook->spare = ret_outlook->servers > 0 ? links_spare(&members, links, removed) : -1;
+        if (ret_outlook->votes && links_are_known(&members) && is_no_operator(tool))
+                ret_outlook->is_refused = true;
         return EXIT_YES;
 }
 
@@ -217,8 +230,8 @@ int command_remove(struct tool *tool, char **operands)
                 return code;
         if (tool->dry_run)
                 return print_dry_run(tool, operands[0], &outlook);
-        /* Without a majority left, the leader refuses and says why. */
-        if (outlook.votes && outlook.spare >= 0 && !tool->quiet)
+        /* A refusal gets one line, which says why. */
+        if (outlook.votes && outlook.spare >= 0 && !outlook.is_refused && !tool->quiet)
                 (void)tool_fail(0, "%swithout %s, %s", outlook.spare == 0 ? "warning: " : "", operands[0], describe(&outlook, text));
         return remove_node(tool, operands, &outlook);
 }
