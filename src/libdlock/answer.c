@@ -630,6 +630,7 @@ bool answer_take(struct dlock *dlock, const struct wire_frame *frame)
         case DLOCK_OP_RENEW:
         case DLOCK_OP_KEEP:
         case DLOCK_OP_BEGIN:
+        case DLOCK_OP_NOTE:
         case DLOCK_OP_BREAK:
                 return take_result(dlock, request, frame);
         case DLOCK_OP_SHOW:

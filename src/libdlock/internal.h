@@ -196,7 +196,8 @@ struct dlock {
 static inline bool request_changes_lock(const struct request *request)
 {
         return (request->operation == DLOCK_OP_PREEMPT && !request->awaits) || request->operation == DLOCK_OP_RELEASE || request->operation == DLOCK_OP_KEEP ||
-               request->operation == DLOCK_OP_BREAK || request->operation == DLOCK_OP_BEGIN;
+               request->operation == DLOCK_OP_BREAK || request->operation == DLOCK_OP_BEGIN ||
+               request->operation == DLOCK_OP_NOTE;
 }
 
 /* It changes what the log says: it has a request id, and happens once. */

@@ -114,6 +114,7 @@ static int set_names(struct dlock *dlock, const struct dlock_request *asked, str
         case DLOCK_OP_KEEP:
         case DLOCK_OP_BREAK:
         case DLOCK_OP_BEGIN:
+        case DLOCK_OP_NOTE:
         case DLOCK_OP_CHECK:
         case DLOCK_OP_SHOW:
         case DLOCK_OP_QUEUE:
@@ -153,7 +154,8 @@ static int set_names(struct dlock *dlock, const struct dlock_request *asked, str
 
 static bool names_hold(const struct dlock_request *asked)
 {
-        return asked->operation == DLOCK_OP_KEEP || asked->operation == DLOCK_OP_BREAK || asked->operation == DLOCK_OP_BEGIN || asked->operation == DLOCK_OP_RESET_PERIOD;
+        return asked->operation == DLOCK_OP_KEEP || asked->operation == DLOCK_OP_BREAK || asked->operation == DLOCK_OP_BEGIN ||
+               asked->operation == DLOCK_OP_NOTE || asked->operation == DLOCK_OP_RESET_PERIOD;
 }
 
 static int set_period(struct dlock *dlock, const struct dlock_request *asked, struct request *request)
@@ -290,6 +292,7 @@ static int set_request(struct dlock *dlock, const struct dlock_request *asked, s
         if (asked->operation == DLOCK_OP_INVITE && set_invite(dlock, asked, request) < 0)
                 return -EINVAL;
         r = asked->operation == DLOCK_OP_PREEMPT || asked->operation == DLOCK_OP_OPEN || asked->operation == DLOCK_OP_BREAK ||
+                            asked->operation == DLOCK_OP_NOTE ||
                             asked->operation == DLOCK_OP_EVICT || asked->operation == DLOCK_OP_RESET_PERIOD ? holder_describe(dlock, asked, request) : 0;
         if (r == 0)
                 r = identity_load_cluster(dlock);
@@ -426,6 +429,7 @@ static const enum wire_type types[] = {
         [DLOCK_OP_KEEP] = WIRE_KEEP,
         [DLOCK_OP_BREAK] = WIRE_BREAK,
         [DLOCK_OP_BEGIN] = WIRE_BEGIN,
+        [DLOCK_OP_NOTE] = WIRE_NOTE,
         [DLOCK_OP_WATCH] = WIRE_WATCH,
 };
 
@@ -720,6 +724,18 @@ void request_expire(struct dlock *dlock, uint64_t now)
         expire_list(dlock, &dlock->renewals, now);
 }
 
+/* What version 1.0.0 lacks for this request. NULL: nothing. */
+static const char *find_lack(const struct request *request)
+{
+        if (request->operation == DLOCK_OP_METRICS)
+                return "has no metrics";
+        if (request->operation == DLOCK_OP_NOTE)
+                return "cannot change notes";
+        if (request->operation == DLOCK_OP_PREEMPT && (request->period_ms & PERIOD_AT_BEGIN))
+                return "does not know DLOCK_PERIOD_AT_BEGIN";
+        return NULL;
+}
+
 bool request_reject_unknown(struct dlock *dlock)
 {
         struct request *request, *next;
@@ -727,11 +743,11 @@ bool request_reject_unknown(struct dlock *dlock)
 
         for (request = TAILQ_FIRST(&dlock->sent); request; request = next) {
                 next = TAILQ_NEXT(request, link);
-                if (request->operation != DLOCK_OP_METRICS && (request->operation != DLOCK_OP_PREEMPT || !(request->period_ms & PERIOD_AT_BEGIN)))
+                if (!find_lack(request))
                         continue;
                 (void)strcpy(request->server, dlock->link.server);
                 request_finish(dlock, request, DLOCK_REJECTED, "this node runs an older version, which %s: upgrade dlock-server on its host",
-                               request->operation == DLOCK_OP_METRICS ? "has no metrics" : "does not know DLOCK_PERIOD_AT_BEGIN");
+                               find_lack(request));
                 found = true;
         }
         return found;

@@ -145,6 +145,7 @@ static void tell(const struct lock_table *table, const struct lock_record *lock,
                 .client_size = lock->owner->id.size,
                 .slots = lock->crowd ? lock->crowd->slots : 0,
                 .holder = kind == LOCK_EVENT_GRANTED ? lock_record_holder(lock) : (struct holder_view){ .data = NULL },
+                .is_repeated = kind == LOCK_EVENT_GRANTED && lock->token != table->last_index,
         });
 }
 
@@ -694,6 +695,16 @@ static void apply_begin(struct lock_table *table, const struct lock_moment *mome
                 look_after(table, &change->name);
 }
 
+/* Watches report the grant again, because clients take any other kind of change for the end of the hold. */
+static void apply_note(struct lock_table *table, const struct lock_change *change)
+{
+        struct lock_record *lock = lock_table_get_hold(table, &change->name, change->token);
+
+        assert(lock);
+        lock_table_set_holder(table, lock, change->holder);
+        tell(table, lock, LOCK_EVENT_GRANTED, 0);
+}
+
 static void apply_release(struct lock_table *table, const struct lock_moment *moment, const struct lock_change *change, const struct client_record *client)
 {
         struct lock_record *lock = lock_table_get_hold(table, &change->name, change->token);
@@ -762,6 +773,9 @@ void lock_table_apply(struct lock_table *table, const struct lock_moment *moment
                 break;
         case LOCK_CHANGE_BEGIN:
                 apply_begin(table, moment, change);
+                break;
+        case LOCK_CHANGE_NOTE:
+                apply_note(table, change);
                 break;
         case LOCK_CHANGE_BREAK:
                 apply_break(table, moment, change);

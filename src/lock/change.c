@@ -17,6 +17,7 @@ uint64_t lock_change_token(const struct lock_change *change, uint64_t index)
         case LOCK_CHANGE_BREAK:
         case LOCK_CHANGE_RESET_PERIOD:
         case LOCK_CHANGE_BEGIN:
+        case LOCK_CHANGE_NOTE:
                 return change->token;
         case LOCK_CHANGE_CLOSE:
         case LOCK_CHANGE_EXPIRE:
@@ -70,6 +71,8 @@ size_t lock_change_adds_bytes(const struct lock_change *change)
 
         while (names_view_take(&further, &name))
                 bytes += (size_t)name.size + change->holder.size;
+        if (change->kind == LOCK_CHANGE_NOTE)
+                return change->holder.size;
         return lock_change_wants(change->kind) || change->kind == LOCK_CHANGE_OPEN ? bytes : 0;
 }
 
@@ -136,6 +139,7 @@ static void code_change(struct codec codec, struct lock_change *change)
                 codec_holder(codec, &change->holder);
                 codec_check(codec, (change->session != 0) != (change->token != 0) && (change->session == 0 || change->name.size == 0));
                 return;
+        case LOCK_CHANGE_NOTE:
         case LOCK_CHANGE_RESET_PERIOD:
                 codec_lock_name(codec, false, &change->name);
                 codec_u64(codec, &change->token);

@@ -39,8 +39,7 @@ static bool same_request(const struct lock_result_view *result, const struct loc
 {
         bool same_kind = asked_kind(result->kind) == request->kind || (request->kind == LOCK_CHANGE_CANCEL && result->kind != LOCK_CHANGE_CLIENT);
 
-        if ((request->kind == LOCK_CHANGE_RELEASE || request->kind == LOCK_CHANGE_KEEP || request->kind == LOCK_CHANGE_BREAK || request->kind == LOCK_CHANGE_BEGIN) &&
-            result->token != request->token)
+        if (lock_change_names_hold(request->kind) && result->token != request->token)
                 return false;
         if (request->kind == LOCK_CHANGE_CLOSE && result->token != request->session)
                 return false;
@@ -513,6 +512,15 @@ static void decide_begin(const struct lock_table *table, const struct lock_fligh
                 accept_if_there_is_room(table, flight, request, LOCK_CHANGE_BEGIN, view.token, decision);
 }
 
+static void decide_note(const struct lock_table *table, const struct lock_flight *flight,
+                        const struct lock_request *request, struct lock_decision *decision)
+{
+        struct lock_view view;
+
+        if (find_settled(table, flight, request, &view, decision))
+                accept_if_there_is_room(table, flight, request, LOCK_CHANGE_NOTE, view.token, decision);
+}
+
 /* --- any request --- */
 
 /* An entry in flight may answer it, or make its client somebody's. */
@@ -549,6 +557,9 @@ static void decide(const struct lock_table *table, const struct lock_flight *fli
                 return;
         case LOCK_CHANGE_BEGIN:
                 decide_begin(table, flight, request, decision);
+                return;
+        case LOCK_CHANGE_NOTE:
+                decide_note(table, flight, request, decision);
                 return;
         case LOCK_CHANGE_CLOSE:
                 decide_close(table, flight, request, decision);

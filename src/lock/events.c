@@ -148,9 +148,9 @@ void lock_events_add(struct lock_events *events, const struct lock_event *event)
         struct item *item;
 
         count_entry(events, event->index);
-        if (event->kind == LOCK_EVENT_GRANTED && events->listener)
+        if (event->kind == LOCK_EVENT_GRANTED && !event->is_repeated && events->listener)
                 events->listener(events->context, event);
-        events->counts[event->kind]++;
+        events->counts[event->kind] += !event->is_repeated;
         if (event->kind != LOCK_EVENT_GRANTED)
                 count_span(&events->holds, event->lasted_ms);
         else if (event->lasted_ms > 0)

@@ -33,6 +33,7 @@ struct lock_event {
         uint8_t name_size, client_size;
         uint16_t slots;                      /* as which it is held */
         struct holder_view holder;           /* GRANTED */
+        bool is_repeated;                    /* GRANTED: the hold is not new, but its note is */
 };
 
 /* How many holds or waits lasted how long, including time without a leader. */

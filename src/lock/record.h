@@ -82,6 +82,7 @@ struct lock_record {
         uint64_t waiter;                     /* as which its owner waited for it; 0: it did not */
         uint64_t age_ms;                     /* of the cluster at the grant */
         uint64_t wall_ms;
+        uint8_t *new_holder;                 /* replaces the holder behind the name; NULL: it was never changed */
         uint16_t holder_size;
         uint8_t name_size;
         char name[];                         /* with a zero behind it, and then the holder */
@@ -264,6 +265,7 @@ void lock_table_join_session(struct lock_record *lock, struct session_record *se
 int lock_record_compare_grants(const struct lock_record *a, const struct lock_record *b);
 /* A part of its data. */
 struct holder_view lock_record_holder(const struct lock_record *lock);
+void lock_table_set_holder(struct lock_table *table, struct lock_record *lock, struct holder_view holder);
 struct client_record *lock_table_get_client(const struct lock_table *table, const struct client_id *id);
 /* idle: it owns nothing, and was used last of all that own nothing. */
 void lock_table_set_idle(struct lock_table *table, struct client_record *client, bool idle);

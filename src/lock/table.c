@@ -301,7 +301,19 @@ struct client_record *lock_table_get_client(const struct lock_table *table, cons
 
 struct holder_view lock_record_holder(const struct lock_record *lock)
 {
-        return (struct holder_view){ .data = (const uint8_t *)lock->name + lock->name_size + 1, .size = lock->holder_size };
+        const uint8_t *first = (const uint8_t *)lock->name + lock->name_size + 1;
+
+        return (struct holder_view){ .data = lock->new_holder ? lock->new_holder : first, .size = lock->holder_size };
+}
+
+void lock_table_set_holder(struct lock_table *table, struct lock_record *lock, struct holder_view holder)
+{
+        lock_account_add(lock->account, LOCK_LIMIT_BYTES, holder.size);
+        lock_account_take(&table->accounts, lock->account, LOCK_LIMIT_BYTES, lock->holder_size);
+        free(lock->new_holder);
+        lock->new_holder = holder.size > 0 ? memcpy(alloc_zeroed(1, holder.size), holder.data, holder.size) : NULL;
+        lock->holder_size = holder.size;
+        lock_table_mark_dirty(table, &lock->record);
 }
 
 static struct lock_record *new_lock(const struct hold *hold)
@@ -674,6 +686,9 @@ void lock_table_drop_lock(struct lock_table *table, struct lock_record *lock)
         if (lock->crowd && --lock->crowd->count == 0)
                 free(lock->crowd);
         lock_account_take(&table->accounts, lock->account, LOCK_LIMIT_BYTES, (size_t)lock->name_size + lock->holder_size);
+        free(lock->new_holder);
+        lock->new_holder = NULL;
+        lock->holder_size = 0;
         lock_account_take(&table->accounts, lock->account, LOCK_LIMIT_LOCKS, 1);
         table->lock_count--;
 }

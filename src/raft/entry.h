@@ -33,6 +33,7 @@ enum raft_entry_kind {
         RAFT_ENTRY_EVICT = 16,               /* level 2: something that an evicted user had, body by lock/change */
         RAFT_ENTRY_RESET_PERIOD = 17,        /* level 2: a grant that --once-per no longer counts, body by lock/change */
         RAFT_ENTRY_BEGIN = 18,               /* level 4: a holder begins its run, body by lock/change */
+        RAFT_ENTRY_NOTE = 19,                /* level 4: a holder changes its note, body by lock/change */
 #if RAFT_FEATURE_LEVEL > 4
         RAFT_ENTRY_NEXT = 100,               /* stands for what the next level brings, in tests of upgrades; empty body */
 #endif
@@ -84,6 +85,8 @@ static inline const char *raft_entry_kind_name(enum raft_entry_kind kind)
                 return "reset-period";
         case RAFT_ENTRY_BEGIN:
                 return "begin";
+        case RAFT_ENTRY_NOTE:
+                return "note";
 #if RAFT_FEATURE_LEVEL > 4
         case RAFT_ENTRY_NEXT:
                 return "next";

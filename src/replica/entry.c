@@ -26,6 +26,7 @@ static_assert((int)LOCK_CHANGE_BREAK == (int)RAFT_ENTRY_BREAK, "one numbering");
 static_assert((int)LOCK_CHANGE_EVICT == (int)RAFT_ENTRY_EVICT, "one numbering");
 static_assert((int)LOCK_CHANGE_RESET_PERIOD == (int)RAFT_ENTRY_RESET_PERIOD, "one numbering");
 static_assert((int)LOCK_CHANGE_BEGIN == (int)RAFT_ENTRY_BEGIN, "one numbering");
+static_assert((int)LOCK_CHANGE_NOTE == (int)RAFT_ENTRY_NOTE, "one numbering");
 
 static bool describe_change(const struct raft_entry *entry, struct entry_columns *columns)
 {
@@ -76,6 +77,7 @@ bool entry_describe(const struct raft_entry *entry, struct entry_columns *ret_co
         case RAFT_ENTRY_EVICT:
         case RAFT_ENTRY_RESET_PERIOD:
         case RAFT_ENTRY_BEGIN:
+        case RAFT_ENTRY_NOTE:
                 return describe_change(entry, ret_columns);
 #if RAFT_FEATURE_LEVEL > 4
         case RAFT_ENTRY_NEXT:
@@ -189,6 +191,6 @@ void entry_detail(const struct raft_entry *entry, const struct raft_configuratio
                 detail_address(entry, members, detail);
         else if (entry_describe(entry, &columns) && columns.further.count > 0)
                 detail_several(&columns, about, detail);
-        else if (entry->kind == RAFT_ENTRY_PREEMPT || entry->kind == RAFT_ENTRY_WAIT)
+        else if (entry->kind == RAFT_ENTRY_PREEMPT || entry->kind == RAFT_ENTRY_WAIT || entry->kind == RAFT_ENTRY_NOTE)
                 detail_user(entry, marks_hosts, detail);
 }

@@ -4,14 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-static bool names_hold(enum lock_change_kind kind)
-{
-        return kind == LOCK_CHANGE_RELEASE || kind == LOCK_CHANGE_KEEP || kind == LOCK_CHANGE_BREAK || kind == LOCK_CHANGE_BEGIN;
-}
-
 static bool may_be_asked(enum lock_change_kind kind)
 {
-        return kind <= LOCK_CHANGE_CLOSE || kind == LOCK_CHANGE_KEEP || kind == LOCK_CHANGE_BREAK || kind == LOCK_CHANGE_BEGIN || kind == LOCK_RENEW;
+        return kind <= LOCK_CHANGE_CLOSE || lock_change_names_hold(kind) || kind == LOCK_RENEW;
 }
 
 /* A request has what its kind says, and no more. */
@@ -19,7 +14,7 @@ static bool request_agrees(const struct lock_request *request)
 {
         bool opens = request->kind == LOCK_CHANGE_OPEN, breaks = request->kind == LOCK_CHANGE_BREAK, renews = request->kind == LOCK_RENEW;
 
-        if (renews != (request->seq == 0) || names_hold(request->kind) != (request->token != 0))
+        if (renews != (request->seq == 0) || lock_change_names_hold(request->kind) != (request->token != 0))
                 return false;
         if ((request->now && !breaks) || (request->if_waits && request->kind != LOCK_CHANGE_RELEASE))
                 return false;
@@ -32,7 +27,8 @@ static bool request_agrees(const struct lock_request *request)
         if (request->ttl_ms == 0 ? opens : !(opens || renews) || !limit_ttl_is_valid(request->ttl_ms))
                 return false;
         return limit_delay_is_valid(request->ttl_ms, request->delay_ms) && (renews || request->kind == LOCK_CHANGE_CLOSE) == (request->session != 0) &&
-               (opens || breaks || request->holder.size == 0) && (lock_change_names(request->kind) || request->name.size == 0);
+               (opens || breaks || request->kind == LOCK_CHANGE_NOTE || request->holder.size == 0) &&
+               (lock_change_names(request->kind) || request->name.size == 0);
 }
 
 static void code_request(struct codec codec, struct lock_request *request)

@@ -111,7 +111,7 @@ static bool is_too_new(const struct replica *replica, const struct lock_request 
 {
         bool is_new = request->kind == LOCK_CHANGE_BEGIN || (request->kind == LOCK_CHANGE_RELEASE && request->run != 0) || (request->period_ms & PERIOD_AT_BEGIN) != 0;
 
-        return is_new && raft_configuration(replica->raft)->level < 4;
+        return (is_new || request->kind == LOCK_CHANGE_NOTE) && raft_configuration(replica->raft)->level < 4;
 }
 
 /* --- deciding: leader --- */

@@ -105,6 +105,7 @@ static void apply_entry(struct replica *replica, const struct raft_entry *entry)
         case RAFT_ENTRY_EVICT:
         case RAFT_ENTRY_RESET_PERIOD:
         case RAFT_ENTRY_BEGIN:
+        case RAFT_ENTRY_NOTE:
                 valid = lock_change_get((enum lock_change_kind)entry->kind, entry->body, entry->size, &change);
                 if (valid)
                         apply_change(replica, &moment, &change);

@@ -37,7 +37,7 @@ bool wire_read_hello(const struct wire_frame *frame, struct wire_hello *ret_hell
 
 static bool names_hold(enum wire_type type)
 {
-        return type == WIRE_RELEASE || type == WIRE_KEEP || type == WIRE_BREAK || type == WIRE_BEGIN;
+        return type == WIRE_RELEASE || type == WIRE_KEEP || type == WIRE_BREAK || type == WIRE_BEGIN || type == WIRE_NOTE;
 }
 
 static void code_change(struct codec codec, struct wire_request *request)
@@ -55,6 +55,8 @@ static void code_change(struct codec codec, struct wire_request *request)
                 codec_check(codec, lock_fields_agree(&request->fields));
         } else if (request->type == WIRE_BREAK) {
                 codec_bool(codec, &request->now);
+                codec_holder(codec, &request->holder);
+        } else if (request->type == WIRE_NOTE) {
                 codec_holder(codec, &request->holder);
         } else if (request->type == WIRE_BEGIN) {
                 lock_fields_code_begin(codec, &request->fields);
@@ -151,6 +153,7 @@ static void code_request(struct codec codec, struct wire_request *request)
         case WIRE_KEEP:
         case WIRE_BREAK:
         case WIRE_BEGIN:
+        case WIRE_NOTE:
                 code_change(codec, request);
                 return;
         case WIRE_AWAIT:

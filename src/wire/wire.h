@@ -58,6 +58,7 @@ enum wire_type {
         WIRE_CANCEL_INVITE = 27,             /* an operator takes back the invite of that id, or "all" */
         WIRE_METRICS = 28,                   /* what the node counts. Answered by a text in the format 0.0.4 of Prometheus */
         WIRE_BEGIN = 29,                     /* the holder under that token begins its run, which uses up the period. From feature level 4 on */
+        WIRE_NOTE = 30,                      /* the holder under that token changes its note. From feature level 4 on */
         WIRE_WATCH = 20,                     /* what became of locks after an index: as soon as there is something, or nothing at the deadline */
         /* node to client */
         WIRE_WELCOME = 65,
@@ -118,6 +119,7 @@ struct wire_refusal {
  *   slots, further, wait
  *                 PREEMPT
  *   run           BEGIN, RELEASE. A release that has it needs feature level 4, and so does a period with PERIOD_AT_BEGIN
+ *   NOTE has the fields of KEEP, and holder
  *   now           BREAK
  *   holder        PREEMPT, OPEN. BREAK, EVICT, RESET_PERIOD: who does it, with the reason as the note */
 struct wire_request {

@@ -62,7 +62,7 @@ static void set_request(struct sim *sim, struct sim_client *client, enum lock_ch
         (void)lock_name_set(&request->name, text, strlen(text));
         if (kind == LOCK_CHANGE_RELEASE)
                 request->token = MAX(client->tokens[lock], UINT64_C(1));
-        if (kind != LOCK_CHANGE_PREEMPT)
+        if (kind != LOCK_CHANGE_PREEMPT && kind != LOCK_CHANGE_NOTE)
                 return;
         /* A process that no other handle has. */
         holder_put(&bytes, &(struct holder){ .host = "sim", .pid = (uint32_t)sim->handle_next });
@@ -329,7 +329,7 @@ static void believe(struct sim *sim, struct sim_client *client, enum lock_outcom
                 client->holds[lock] = client->unsure[lock] = true;   /* maybe: it will try to give it back */
                 return;
         }
-        if (client->request.kind == LOCK_CHANGE_BEGIN)
+        if (client->request.kind == LOCK_CHANGE_BEGIN || client->request.kind == LOCK_CHANGE_NOTE)
                 return;
         client->unsure[lock] = false;
         client->periods[lock] = granted && client->request.period_ms & PERIOD_AT_BEGIN ? client->request.period_ms & ~PERIOD_AT_BEGIN : 0;
@@ -537,6 +537,8 @@ static const char *word_of(enum lock_change_kind kind)
                 return "break";
         case LOCK_CHANGE_BEGIN:
                 return "begin";
+        case LOCK_CHANGE_NOTE:
+                return "note";
         case LOCK_CHANGE_OPEN:
                 return "open";
         case LOCK_CHANGE_CLOSE:
@@ -627,7 +629,7 @@ static void prepare_request(struct sim *sim, struct sim_client *client, enum loc
 void client_ask(struct sim *sim, struct sim_client *client, struct sim_node *node, enum lock_change_kind kind, unsigned lock)
 {
         prepare_request(sim, client, kind, lock);
-        if (kind == LOCK_CHANGE_KEEP)
+        if (kind == LOCK_CHANGE_KEEP || kind == LOCK_CHANGE_NOTE)
                 client->request.token = client->tokens[lock];
         if (kind == LOCK_CHANGE_RELEASE)
                 lease_let_go(client, lock);

@@ -83,6 +83,9 @@ static void take(struct sim *sim, struct sim_follower *follower, const struct lo
 {
         struct held *held = find(follower, event);
 
+        /* The holder has changed its note. */
+        if (event->kind == LOCK_EVENT_GRANTED && held && event->index > event->token)
+                return;
         if (event->kind == LOCK_EVENT_GRANTED && may_be_granted(follower, event))
                 add(follower, event->name, event->name_size, event->token, event->slots);
         else if (event->kind != LOCK_EVENT_GRANTED && held)

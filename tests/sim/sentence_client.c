@@ -177,6 +177,12 @@ static bool keeps(struct sim *sim, const struct words *words)
         return asked(sim, words->n);
 }
 
+static bool changes_note(struct sim *sim, const struct words *words)
+{
+        client_ask(sim, words->c, words->n, LOCK_CHANGE_NOTE, words->lock);
+        return asked(sim, words->n);
+}
+
 static bool calls_off(struct sim *sim, const struct words *words)
 {
         client_call_off(sim, words->c);
@@ -421,6 +427,7 @@ const struct sentence sentences_client[] = {
         { "the operator hears of an old member", UNTIL, hears_of_old_member },
         { "C calls it off", DO, calls_off },
         { "C keeps L at node N", DO, keeps },
+        { "C changes the note of L at node N", DO, changes_note },
         { "# wait for L", UNTIL, so_many_wait },
         { "# waits for L", UNTIL, so_many_wait },
         { "C opens a session of # ms at node N", DO, opens_session },

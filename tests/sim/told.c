@@ -135,7 +135,7 @@ static void check_refused_at(struct sim *sim, const struct sim_client *client, c
         else if (request->kind == LOCK_CHANGE_BREAK)
                 truth = !meant && names_an_owner(sim, lock, answer);
         else
-                truth = !(meant && strcmp(meant->owner, request->client.text) == 0) && (request->kind == LOCK_CHANGE_RELEASE || request->kind == LOCK_CHANGE_KEEP || request->kind == LOCK_CHANGE_BEGIN) &&
+                truth = !(meant && strcmp(meant->owner, request->client.text) == 0) && lock_change_names_hold(request->kind) &&
                         names_an_owner(sim, lock, answer);
         if (!truth)
                 sim_fail(sim, "client %u was refused with owner '%s' at %" PRIu64 " and token %" PRIu64 ", which is not so", client->number, answer->owner.text, answer->index,

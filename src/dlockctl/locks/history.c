@@ -63,7 +63,8 @@ static void find_grants(const struct tool *tool, const char *lock, uint64_t afte
 
         while (request.after_index < last && dlock_ask(tool->dlock, &request, &answer) == 0 && (answer.outcome == DLOCK_NO || (answer.outcome == DLOCK_YES && answer.count > 0))) {
                 for (size_t i = 0; i < answer.count; i++)
-                        if (answer.changes[i].kind == DLOCK_CHANGE_GRANTED)
+                        if (answer.changes[i].kind == DLOCK_CHANGE_GRANTED &&
+                            answer.changes[i].token == answer.changes[i].index)
                                 add_grant(grants, &answer.changes[i]);
                 request.after_index = answer.outcome == DLOCK_YES ? answer.next_after : answer.log_first;
         }

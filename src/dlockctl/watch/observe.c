@@ -93,7 +93,8 @@ static bool is_news(struct observer *observer, const struct dlock_change *change
                 return false;
         observer->token = observer->listed || change->kind == DLOCK_CHANGE_GRANTED ? change->token : 0;
         observer->known = true;
-        return !before.known || observer->token != before.token;
+        /* The same grant is reported again when its note changes. */
+        return !before.known || observer->token != before.token || change->kind == DLOCK_CHANGE_GRANTED;
 }
 
 static bool tell(const struct tool *tool, const struct dlock_change *change, void *state)

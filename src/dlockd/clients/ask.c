@@ -179,6 +179,7 @@ static const enum lock_change_kind kinds[] = {
         [WIRE_KEEP] = LOCK_CHANGE_KEEP,
         [WIRE_BREAK] = LOCK_CHANGE_BREAK,
         [WIRE_BEGIN] = LOCK_CHANGE_BEGIN,
+        [WIRE_NOTE] = LOCK_CHANGE_NOTE,
         [WIRE_RENEW] = LOCK_RENEW,
 };
 
@@ -211,7 +212,7 @@ static void ask_change(struct connection *connection, const struct wire_request 
                 reply_outcome(connection, request->tag, WIRE_REJECTED, "missing request id: expected a handle and a sequence number from 1");
                 return;
         }
-        if ((request->type == WIRE_RELEASE || request->type == WIRE_KEEP || request->type == WIRE_BREAK || request->type == WIRE_BEGIN) && change.token == 0) {
+        if (lock_change_names_hold(change.kind) && change.token == 0) {
                 reply_outcome(connection, request->tag, WIRE_REJECTED, "missing token: expected the token of the hold, from its grant or from a check");
                 return;
         }
@@ -502,6 +503,7 @@ bool ask_request(struct connection *connection, const struct wire_frame *frame)
         case WIRE_KEEP:
         case WIRE_BREAK:
         case WIRE_BEGIN:
+        case WIRE_NOTE:
         case WIRE_OPEN:
         case WIRE_CLOSE:
         case WIRE_RENEW:

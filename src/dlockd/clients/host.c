@@ -129,7 +129,8 @@ static void name_host(const struct connection *connection, struct holder *holder
 
 static bool has_holder(enum wire_type type)
 {
-        return type == WIRE_PREEMPT || type == WIRE_OPEN || type == WIRE_BREAK || type == WIRE_EVICT || type == WIRE_RESET_PERIOD;
+        return type == WIRE_PREEMPT || type == WIRE_OPEN || type == WIRE_BREAK || type == WIRE_EVICT ||
+               type == WIRE_RESET_PERIOD || type == WIRE_NOTE;
 }
 
 void host_name_holder(struct connection *connection, struct wire_request *request)
