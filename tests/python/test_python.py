@@ -180,11 +180,9 @@ def test_a_decorated_function_has_the_lock_until_it_is_finished():
             def made():
                 print("begun")
                 yield
-            async def later():
-                print("begun")
-            async def schedule():
-                dlock.lock("a")(lambda: asyncio.ensure_future(later()))()
-            for call in (dlock.lock("a")(made), dlock.lock("a")(lambda: (print("begun") for _ in "a")), lambda: asyncio.run(schedule())):
+            async def rows():
+                yield print("begun")
+            for call in (dlock.lock("a")(made), dlock.lock("a")(plain(rows))):
                 try:
                     call()
                 except TypeError as error:
@@ -192,7 +190,7 @@ def test_a_decorated_function_has_the_lock_until_it_is_finished():
             print(dlock.check("a", consistent=True))
         """)
         assert sorted(lines[1:3]) == ["first True", "second True"], lines
-        assert [lines[0], *lines[3:]] == ["made outside True", "finished True", "lambda True", "refused", "refused", "refused", "None"], lines
+        assert [lines[0], *lines[3:]] == ["made outside True", "finished True", "lambda True", "refused", "refused", "None"], lines
 
 
 def test_a_program_names_its_servers():
@@ -260,7 +258,7 @@ def test_wrong_arguments_are_refused_before_anything_happens():
         run(cluster, """
             import dlock, math
             wrong = [dict(ttl=0), dict(ttl=-1), dict(ttl=1e9), dict(ttl=math.inf), dict(ttl=math.nan), dict(wait=math.nan), dict(wait=-1), dict(slots=-1),
-                     dict(slots=1), dict(slots=5000), dict(slots=65535), dict(slots=2**32 + 2), dict(slots=2.5),
+                     dict(slots=5000), dict(slots=65535), dict(slots=2**32 + 2), dict(slots=2.5),
                      dict(shared=True, slots=2), dict(lock_delay=-1), dict(timeout=-1), dict(note="a\\0b"), dict(note="x" * 300)]
             calls = [lambda options=options: dlock.lock("x", **options).acquire() for options in wrong]
             calls += [lambda name=name: dlock.lock(name).acquire() for name in ("", "a\\0b", "x" * 256, "a\\nb")]

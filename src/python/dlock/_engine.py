@@ -17,11 +17,11 @@ from collections.abc import Callable
 from concurrent.futures import CancelledError, Future, InvalidStateError
 from contextlib import suppress
 from functools import partial
-from types import TracebackType
+from types import CodeType, TracebackType
 from typing import Any, NoReturn, TypeVar
 
 from . import _library
-from ._errors import Error, Lost
+from ._errors import Error, Lost, failure
 from ._library import Answer, Request, encode, library, text
 
 T = TypeVar("T")
@@ -29,6 +29,7 @@ T = TypeVar("T")
 # The patience of a release, and of all releases together when the program ends.
 RELEASE_MS = 10000
 END_S = 2
+THREAD_NAME = "dlock"
 
 
 def now_ms() -> int:
@@ -67,12 +68,15 @@ class Engine:
         self.ends = False
         self.left = threading.Event()                       # the end has nothing more to wait for
         self.closed = ""                                    # why the thread does nothing more
-        self.thread = threading.Thread(target=self.run, name="dlock", daemon=True)
+        self.thread = threading.Thread(target=self.run, name=THREAD_NAME, daemon=True)
         self.thread.start()
+
+    def has_descriptors(self) -> bool:
+        return identity(self.bell) == identity(self.button) == self.pipe
 
     def works(self) -> bool:
         """False: the thread does nothing more. Programs that become daemons close all descriptors, and their numbers may be those of other files by now."""
-        if not self.closed and not identity(self.bell) == identity(self.button) == self.pipe:
+        if not self.closed and not self.has_descriptors():
             self.stop("the program closed the descriptors of dlock")
         return not self.closed
 
@@ -257,7 +261,9 @@ class Hold:
         self._loss: Future[None] = Future()                 # cancelled by a release
         self._release: Future[None] = Future()
         self._user: threading.Thread | None = None          # runs the with statement
-        self._block: threading.Thread | None = None         # the same, or the caller of acquire, until the release; not of an async statement
+        self._block: object = None                          # its thread or task, or that of acquire, until the release
+        self._call: tuple[CodeType, int] | None = None      # the function and the instruction that called acquire
+        self._older_threads: list[threading.Thread] = []    # that were there at the end of acquire
         self._names, self._slots = frozenset(names), slots
         if (error := library.dlock_hold_new(ctypes.byref(self._pointer), engine.handle, ctypes.byref(answer), self._stop_ms, None, None)) < 0:
             try:
@@ -283,7 +289,7 @@ class Hold:
         If the lock cannot be renewed, this becomes true a tenth of the `ttl` before another client can get it. It compares the last renewal with the
         clock, so it is right even after the process was stopped.
         """
-        notice_fork()
+        self._notice()
         if not self._why_lost and now_ms() >= self._lost_at:
             self._why_lost = "not renewed in time"
         return self._why_lost != ""
@@ -295,9 +301,30 @@ class Hold:
 
     def wait(self, timeout: float | None = None) -> bool:
         """Waits up to `timeout` seconds for the loss of the lock, and returns `lost`."""
+        self._notice()
         with suppress(TimeoutError, CancelledError):
             self._loss.result(timeout)
         return self.lost
+
+    def set_note(self, note: str) -> None:
+        """Replaces the note. The lock and its token stay. Raises `Lost` if the lock is lost.
+
+        >>> with dlock.lock("leader", note="starting") as held:
+        ...     held.set_note("10.0.0.5:8080")
+        ...     dlock.check("leader").note
+        '10.0.0.5:8080'
+        """
+
+        def read(answer: Answer) -> None:
+            if answer.outcome == _library.NO:
+                raise Lost(f"{self.lock}: {text(answer.reason) or 'not held any more'}")
+            if answer.outcome != _library.YES:
+                raise failure(answer, self.lock)
+
+        for name in self._names:
+            self.check()
+            request = Request(operation=_library.NOTE, lock=encode(name), token=self.token, note=encode(note))
+            result_of(self._engine.ask(request, read, Future()))
 
     def release(self) -> None:
         """Releases the lock. Raises `Lost` if it was lost before.
@@ -321,8 +348,13 @@ class Hold:
                 raise
             error.add_note(f"lock lost: {lost}")
 
-    def _begin_release(self) -> Future[None]:
+    def _notice(self) -> None:
+        """After a fork, or when the program has closed the descriptors, the lock is out of reach."""
         notice_fork()
+        self._engine.works()
+
+    def _begin_release(self) -> Future[None]:
+        self._notice()
         self._block = None
         if not self._release.done():
             self._engine.post(self._give_back)
@@ -378,10 +410,8 @@ SERVERS: list[bytes] = []                                   # that the program h
 def get_engine() -> Engine:
     """It begins at the first use."""
     notice_fork()
-    if ENGINES and not ENGINES[0].works():
-        ENGINES.clear()
-    if not ENGINES:
-        ENGINES.append(Engine(SERVERS[0] if SERVERS else None))
+    if not ENGINES or not ENGINES[0].works():
+        ENGINES.insert(0, Engine(SERVERS[0] if SERVERS else None))
     return ENGINES[0]
 
 
@@ -407,9 +437,10 @@ def begin_child() -> None:
     """After fork(2), what the parent holds stays with it. The child closes its copy of the connection, by which the nodes know that the parent lives."""
     for engine in ENGINES:
         engine.closed = "this watch belongs to the parent process"
-        library.dlock_free(engine.handle)
-        os.close(engine.bell)
-        os.close(engine.button)
+        if engine.has_descriptors():
+            library.dlock_free(engine.handle)
+            os.close(engine.bell)
+            os.close(engine.button)
         for hold in engine.holds:
             # Those of the parent may be locked by a thread that is not here.
             hold._loss, hold._release = Future(), Future()

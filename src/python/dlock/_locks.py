@@ -1,4 +1,5 @@
 """Acquiring locks, and refusing the writes of former holders."""
+import copy
 import ctypes
 import errno
 import functools
@@ -7,16 +8,17 @@ import os
 import sys
 import threading
 import time
-from collections.abc import Awaitable, Callable, Iterator
+from collections.abc import Awaitable, Callable, Generator, Iterator
 from concurrent.futures import Future
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 from types import TracebackType
 from typing import TYPE_CHECKING, Any, TypeVar, cast
 
 from . import _library
 from ._engine import Engine, Hold, abandon, get_engine, result_of
-from ._errors import Held, Lost, failure
+from ._errors import Lost, failure
 from ._library import Answer, Request, encode, milliseconds, slow_library
+from ._own import refuse_own, waiting_for
 
 if TYPE_CHECKING:
     from ._asyncio import Guard
@@ -76,8 +78,8 @@ class Lock:
             raise ValueError("missing name of a lock")
         if shared and slots:
             raise ValueError("conflicting shared and slots: expected only one of them")
-        if slots != 0 and (slots not in range(2, SLOTS_MAX + 1)):
-            raise ValueError(f"invalid slots {slots!r}: expected 0, or a number from 2 to {SLOTS_MAX}")
+        if slots not in range(SLOTS_MAX + 1):
+            raise ValueError(f"invalid slots {slots!r}: expected a number from 0 to {SLOTS_MAX}")
         if not wait >= 0:
             raise ValueError(f"invalid wait {wait!r}: expected True, False, or a number of seconds")
         first, *further = map(encode, names)
@@ -96,26 +98,23 @@ class Lock:
         >>> held = dlock.lock("backup").acquire()
         >>> held.release()
         """
-        self._expect_others(get_engine())
+        self._expect_others()
         future: Future[Hold] = Future()
         try:
-            self._ask(future)
-            hold = future.result()
-            hold._block = threading.current_thread()
+            with waiting_for(self._names):
+                self._ask(future)
+                hold = future.result()
+            hold._block, hold._older_threads = threading.current_thread(), threading.enumerate()
+            caller = sys._getframe().f_back
+            hold._call = (caller.f_code, caller.f_lasti) if caller else None
             return hold
         except BaseException:
             abandon(future)
             raise
 
-    def _expect_others(self, engine: Engine) -> None:
-        """A thread cannot release its own locks while it waits."""
-        if self._request.wait_ms != _library.WAIT_FOREVER:
-            return
-        slots, thread = self._request.slots, threading.current_thread()
-        own = [hold for hold in list(engine.holds) if hold._block is thread and hold._names & set(self._names) and not hold.lost]
-        for hold in own:
-            if hold._slots != slots or len(own) >= slots:
-                raise Held(f"{', '.join(self._names)}: this thread holds {hold.lock}, and would wait for itself")
+    def _expect_others(self) -> None:
+        if self._request.wait_ms > 0:
+            refuse_own(self._names, 0 if self._request.slots == 1 else self._request.slots)
 
     def _ask(self, future: Future[Hold]) -> None:
         engine, slots = get_engine(), self._request.slots
@@ -137,9 +136,10 @@ class Lock:
         claim = Claim(threading.current_thread())
         self._claims.append(claim)
         try:
-            self._expect_others(get_engine())
-            self._ask(claim.future)
-            claim.hold = result_of(claim.future)
+            self._expect_others()
+            with waiting_for(self._names):
+                self._ask(claim.future)
+                claim.hold = result_of(claim.future)
             return claim.hold.__enter__()
         except BaseException:
             self._claims.remove(claim)
@@ -156,6 +156,7 @@ class Lock:
         try:
             self._ask(claim.future)
             claim.hold = await _asyncio.result_of(claim.future)
+            claim.hold._block = claim.block
             claim.hold._user, claim.guard = threading.current_thread(), _asyncio.Guard(claim.hold)
             return claim.hold
         except BaseException:
@@ -186,6 +187,9 @@ class Lock:
         if inspect.isgeneratorfunction(function) or inspect.isasyncgenfunction(function):
             raise TypeError(f"{function.__name__} is a generator: use the lock inside of it")
 
+        # A wrapper of an async function need not be one, which only its result can show.
+        wraps_async = inspect.iscoroutinefunction(inspect.unwrap(function))
+
         async def wait_for(*arguments: Any, **named: Any) -> Any:
             async with self:
                 result = function(*arguments, **named)
@@ -196,17 +200,30 @@ class Lock:
                 return await coroutine
 
         def call(*arguments: Any, **named: Any) -> Any:
+            nonlocal wraps_async
             if wraps_async and in_event_loop():
                 return wait_for(*arguments, **named)
-            with self:
+            with ExitStack() as held:
+                # A result can keep the lock beyond this call, so the statement has a Lock of its own.
+                own = copy.copy(self)
+                own._claims = []
+                hold = held.enter_context(own)
                 result = function(*arguments, **named)
-            if inspect.iscoroutine(result):                 # it has not begun
+                if inspect.isgenerator(result) and not inspect.isawaitable(result):
+                    hold._user = None                       # any thread can finish it
+                    return keep_while(result, held.pop_all())
+                if hasattr(result, "add_done_callback"):
+                    if isinstance(result, Future):          # another thread finishes it
+                        hold._user = hold._block = None
+                    # When the callback is forgotten, so is the claim, which also releases the lock.
+                    result.add_done_callback(functools.partial(release_later, hold, held.pop_all()))
+                    return result
+            if inspect.isawaitable(result):                 # it has not begun
+                wraps_async = True                          # from now on, no call stops the event loop
                 return finish(result)
             refuse_unfinished(function, result)
             return result
 
-        # A wrapper of an async function need not be one, which only its result can show.
-        wraps_async = inspect.iscoroutinefunction(inspect.unwrap(function))
         is_async = inspect.iscoroutinefunction(function) or getattr(function, "_is_coroutine", False)
         return cast(F, functools.wraps(function)(wait_for if is_async else call))
 
@@ -216,15 +233,29 @@ def in_event_loop() -> bool:
     return asyncio is not None and asyncio._get_running_loop() is not None
 
 
+def release_later(hold: Hold, _held: ExitStack, _future: object) -> None:
+    """It does not wait, because an event loop can call it."""
+    hold._begin_release()
+
+
+def keep_while(generator: Generator[Any, Any, Any], held: ExitStack) -> Generator[Any, Any, Any]:
+    """Releases the lock when the generator is finished, closed or forgotten."""
+
+    def run() -> Generator[Any, Any, Any]:
+        with held:
+            yield None
+            return (yield from generator)
+
+    wrapper = run()
+    next(wrapper)                                           # close() does nothing before the first step
+    return wrapper
+
+
 def refuse_unfinished(function: Callable[..., Any], result: Any) -> None:
     """The rest of the function would run without the lock."""
     work = getattr(result, "gen", result)                   # of a context manager that is made of a generator
     if inspect.isgenerator(work) or inspect.isasyncgen(work):
         raise TypeError(f"{function.__name__} returns a generator: use the lock inside of it")
-    if inspect.isawaitable(result):
-        if hasattr(result, "cancel"):
-            result.cancel()                                 # before its first step
-        raise TypeError(f"{function.__name__} returns {type(result).__name__}: make it an async function")
 
 
 @contextmanager
