@@ -7,6 +7,7 @@
 #include <glob.h>
 #include <string.h>
 
+#include "base/cleanup.h"
 #include "tool.h"
 #include "who.h"
 
@@ -263,7 +264,7 @@ static void offer_for(struct line *line, const char *word, size_t size)
                 { "ACTION", offer_signals },
         };
 
-        for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++)
+        for (size_t i = 0; i < ARRAY_SIZE(kinds); i++)
                 if (strlen(kinds[i].word) == size && memcmp(kinds[i].word, word, size) == 0)
                         kinds[i].offer(line);
 }

@@ -11,27 +11,41 @@
 #include <time.h>
 #include <wchar.h>
 
+#include "base/cleanup.h"
+#include "base/clock.h"
 #include "base/diag.h"
 #include "base/journal.h"
+#include "base/parse.h"
 #include "base/plain.h"
-#include "dlockctl/lease/lease.h"
+#include "dlockctl/lease/waiting.h"
 
 #define LAST_MS 200
 
 /* --- handles and outcomes --- */
 
+int tool_make_handle(const struct tool *tool, const char *client, struct dlock **ret_dlock, char *text, size_t size)
+{
+        int r = dlock_new(ret_dlock, tool->servers, text, size);
+
+        if (r < 0)
+                return r;
+        r = dlock_set_timeout(*ret_dlock, tool->timeout_ms ? tool->timeout_ms : DLOCK_TIMEOUT_DEFAULT);
+        if (r >= 0 && client)
+                r = dlock_set_client(*ret_dlock, client);
+        if (r < 0) {
+                (void)snprintf(text, size, "%s", dlock_get_error(*ret_dlock));
+                *ret_dlock = dlock_free(*ret_dlock);
+        }
+        return r;
+}
+
 int tool_new_handle(const struct tool *tool, const char *servers, struct dlock **ret_dlock)
 {
+        const struct tool options = { .servers = servers, .timeout_ms = tool->timeout_ms };
         char error[512] = "";
+        int r = tool_make_handle(&options, tool->client, ret_dlock, error, sizeof(error));
 
-        if (dlock_new(ret_dlock, servers, error, sizeof(error)) < 0)
-                return tool_fail(EXIT_USAGE, "%s", error);
-        if (dlock_set_timeout(*ret_dlock, tool->timeout_ms ? tool->timeout_ms : DLOCK_TIMEOUT_DEFAULT) < 0 || (tool->client && dlock_set_client(*ret_dlock, tool->client) < 0)) {
-                (void)tool_fail(EXIT_USAGE, "%s", dlock_get_error(*ret_dlock));
-                *ret_dlock = dlock_free(*ret_dlock);
-                return EXIT_USAGE;
-        }
-        return 0;
+        return r < 0 ? tool_fail(EXIT_USAGE, "%s", error) : 0;
 }
 
 int tool_open(struct tool *tool)
@@ -46,14 +60,14 @@ int tool_call_failed(const struct tool *tool)
 
 uint32_t tool_time_left(const struct tool *tool, uint64_t begin_ms)
 {
-        uint64_t end_ms = begin_ms + (tool->timeout_ms ? tool->timeout_ms : DLOCK_TIMEOUT_DEFAULT), now_ms = lease_now_ms();
+        uint64_t end_ms = begin_ms + (tool->timeout_ms ? tool->timeout_ms : DLOCK_TIMEOUT_DEFAULT), now_ms = clock_boottime_ms();
 
         return end_ms > now_ms + LAST_MS ? (uint32_t)(end_ms - now_ms) : LAST_MS;
 }
 
 bool tool_refuse_old_member(const struct tool *tool, uint32_t level)
 {
-        uint64_t begin_ms = lease_now_ms();
+        uint64_t begin_ms = clock_boottime_ms();
         struct dlock_answer answer;
         size_t i = 0;
 
@@ -95,7 +109,7 @@ int tool_catch_signals(sigset_t *ret_set)
         int signals;
 
         (void)sigemptyset(ret_set);
-        for (size_t i = 0; i < sizeof(numbers) / sizeof(numbers[0]); i++)
+        for (size_t i = 0; i < ARRAY_SIZE(numbers); i++)
                 if (sigaction(numbers[i], NULL, &action) == 0 && action.sa_handler != SIG_IGN)
                         (void)sigaddset(ret_set, numbers[i]);
         (void)sigprocmask(SIG_BLOCK, ret_set, NULL);
@@ -223,11 +237,7 @@ int tool_fail_explained(int code, const char *id, const char *format, ...)
 
 bool tool_parse_token(const char *text, uint64_t *ret_token)
 {
-        size_t digits = strspn(text, "0123456789");
-
-        errno = 0;
-        *ret_token = strtoull(text, NULL, 10);
-        return digits > 0 && !text[digits] && errno == 0 && *ret_token > 0 && *ret_token <= TOKEN_MAX;
+        return parse_u64(text, ret_token) && *ret_token > 0 && *ret_token <= TOKEN_MAX;
 }
 
 const char *tool_duration(uint64_t ms, char buffer[48])
@@ -272,19 +282,9 @@ const char *tool_age(int64_t leader_age_ms, char buffer[64])
         return buffer;
 }
 
-/* On the clock that a deadline is on. */
-static uint64_t boottime_ms(void)
-{
-        struct timespec now;
-
-        if (clock_gettime(CLOCK_BOOTTIME, &now) < 0)
-                abort();
-        return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
-}
-
 const char *tool_life(const struct dlock_answer *answer, char buffer[96])
 {
-        uint64_t now = boottime_ms();
+        uint64_t now = clock_boottime_ms();
         char left[48];
 
         buffer[0] = 0;

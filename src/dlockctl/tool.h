@@ -184,11 +184,14 @@ int tool_fail(int code, const char *format, ...) TOOL_PRINTF(2, 3);
 /* The same for what somebody must act on. If standard error goes to the journal, it can explain the line by its id, which is one of base/message.h.
  * code 0: the program goes on. */
 int tool_fail_explained(int code, const char *id, const char *format, ...) TOOL_PRINTF(3, 4);
-/* Makes a handle for the servers as the options say. 0, or what to exit with. */
+/* Makes a handle with the servers and the timeout of the options. client NULL: the default client id. Returns 0, or
+ * -errno with the reason in text. */
+int tool_make_handle(const struct tool *tool, const char *client, struct dlock **ret_dlock, char *text, size_t size);
+/* The same for these servers and the client id of the options. 0, or the exit status after a message. */
 int tool_new_handle(const struct tool *tool, const char *servers, struct dlock **ret_dlock);
 /* The same for tool->dlock. */
 int tool_open(struct tool *tool);
-/* After a request without an answer: the time for the next one, so that the timeout limits both. begin_ms: of lease_now_ms.
+/* After a request without an answer: the time for the next one, so that the timeout limits both. begin_ms: of clock_boottime_ms.
  * It is at least a moment, in which a cluster that works answers. */
 uint32_t tool_time_left(const struct tool *tool, uint64_t begin_ms);
 /* True: a member runs a version below this feature level, which does not know what is to be asked, and that was said. */

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/cleanup.h"
-#include "dlockctl/lease/lease.h"
+#include "base/clock.h"
 #include "join.h"
 #include "report/links.h"
 
@@ -42,10 +42,10 @@ static bool may_settle(const struct dlock_status *status, uint64_t waited_ms)
 static bool ask_status(const struct tool *tool, struct dlock_answer *ret_answer)
 {
         const struct dlock_request request = { .operation = DLOCK_OP_STATUS, .timeout_ms = SETTLE_MS };
-        uint64_t begin_ms = lease_now_ms();
+        uint64_t begin_ms = clock_boottime_ms();
 
         while (dlock_ask(tool->dlock, &request, ret_answer) == 0 && ret_answer->outcome == DLOCK_YES) {
-                if (!may_settle(ret_answer->status, lease_now_ms() - begin_ms))
+                if (!may_settle(ret_answer->status, clock_boottime_ms() - begin_ms))
                         return true;
                 (void)poll(NULL, 0, LOOK_MS);
         }

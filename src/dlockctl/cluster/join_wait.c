@@ -2,6 +2,7 @@
 #include <poll.h>
 #include <string.h>
 
+#include "base/clock.h"
 #include "base/gap.h"
 #include "dlockctl/lease/lease.h"
 #include "dlockctl/lease/waiting.h"
@@ -79,7 +80,7 @@ static void tell(const struct join *join, const char *why, char told[512])
 
 static int wait_with(struct join *join, struct dlock *dlock)
 {
-        uint64_t begin_ms = lease_now_ms(), end_ms = begin_ms + (join->tool->timeout_ms ? join->tool->timeout_ms : PATIENCE_MS), caught_up_ms = 0, now_ms;
+        uint64_t begin_ms = clock_boottime_ms(), end_ms = begin_ms + (join->tool->timeout_ms ? join->tool->timeout_ms : PATIENCE_MS), caught_up_ms = 0, now_ms;
         bool is_guest = strcmp(join->role, "guest") == 0;
         char told[512] = "", command[UNITS_COMMAND_BYTES] = "";
         struct look look;
@@ -90,7 +91,7 @@ static int wait_with(struct join *join, struct dlock *dlock)
                         look_at_node(dlock, &look);
                 else
                         look_at_unit(join, &look);
-                now_ms = lease_now_ms();
+                now_ms = clock_boottime_ms();
                 if (look.caught_up && caught_up_ms == 0)
                         caught_up_ms = now_ms;
                 join->votes = look.votes;

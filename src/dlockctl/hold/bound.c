@@ -10,6 +10,7 @@
 #include <sys/pidfd.h>
 #include <unistd.h>
 
+#include "base/cleanup.h"
 #include "dlockctl/lease/bus.h"
 
 #define DEPTH_MAX 16
@@ -33,7 +34,7 @@ static const char *interface_of(const char *name)
 {
         size_t length = strlen(name);
 
-        for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++) {
+        for (size_t i = 0; i < ARRAY_SIZE(kinds); i++) {
                 size_t suffix = strlen(kinds[i].suffix);
 
                 if (length > suffix && strcmp(name + length - suffix, kinds[i].suffix) == 0)
@@ -185,7 +186,7 @@ static int add_found(struct look *look, const char *name)
 /* The first two name units that stop whenever this unit does. The others name units that stop only if a stop job for this unit exists. */
 static const char *const properties[] = { "BoundBy", "PropagatesStopTo", "RequiredBy", "RequisiteOf", "ConsistsOf" };
 #define TIGHT_PROPERTIES 2
-#define PROPERTIES (sizeof(properties) / sizeof(properties[0]))
+#define PROPERTIES ARRAY_SIZE(properties)
 
 /* Adds the units in the properties number first to end - 1 of the unit at path. */
 static int find_bound_to(struct look *look, const char *path, size_t first, size_t end)
@@ -363,7 +364,7 @@ static int open_cgroup(const char *cgroup)
         char path[4096 + 64];
         int fd = -1;
 
-        for (size_t i = 0; fd < 0 && i < sizeof(roots) / sizeof(roots[0]); i++) {
+        for (size_t i = 0; fd < 0 && i < ARRAY_SIZE(roots); i++) {
                 (void)snprintf(path, sizeof(path), "%s%s/cgroup.procs", roots[i], cgroup);
                 if (access(path, F_OK) < 0)
                         continue;
@@ -402,7 +403,7 @@ static size_t list_processes(int directory, pid_t *pids, size_t room)
 static size_t kill_here(int directory)
 {
         pid_t pids[256], again[PROCESSES_MAX];
-        size_t count = list_processes(directory, pids, sizeof(pids) / sizeof(pids[0])), found;
+        size_t count = list_processes(directory, pids, ARRAY_SIZE(pids)), found;
         int fds[256];
 
         for (size_t i = 0; i < count; i++)

@@ -13,7 +13,9 @@
 #include <sys/signalfd.h>
 #include <unistd.h>
 
+#include "base/clock.h"
 #include "base/message.h"
+#include "base/random.h"
 #include "dlockctl/lease/notify.h"
 
 #define LOOK_MS 5000                         /* the bound units may change while the lock is held */
@@ -75,7 +77,7 @@ void hold_wait(struct hold *hold, uint64_t at_ms)
                                   { .fd = hold->timer, .events = POLLIN } };
         uint64_t times;
 
-        lease_set_timer(hold->timer, at_ms == UINT64_MAX ? lease_now_ms() + DLOCK_TTL_MAX : at_ms);
+        lease_set_timer(hold->timer, at_ms == UINT64_MAX ? clock_boottime_ms() + DLOCK_TTL_MAX : at_ms);
         (void)poll(ready, 3, dlock_get_timeout(hold->lease.dlock));
         (void)!read(hold->timer, &times, sizeof(times));
         take_signals(hold);
@@ -145,7 +147,7 @@ static void warn_of_units(struct hold *hold)
  * that is left. */
 static void ping(struct hold *hold)
 {
-        uint64_t now_ms = lease_now_ms(), last_ms = hold->record.deadline_ms - hold->record.margin_ms;
+        uint64_t now_ms = clock_boottime_ms(), last_ms = hold->record.deadline_ms - hold->record.margin_ms;
         uint64_t half_ms = last_ms > now_ms + 2 ? (last_ms - now_ms) / 2 : 1;
 
         hold->pinged_ms = now_ms;
@@ -191,10 +193,10 @@ static void look(struct hold *hold)
 static void keep(struct hold *hold)
 {
         enum dlock_hold_state state = DLOCK_HELD;
-        uint64_t look_ms = lease_now_ms() + LOOK_MS / 5;
+        uint64_t look_ms = clock_boottime_ms() + LOOK_MS / 5;
 
         for (;;) {
-                uint64_t now_ms = lease_now_ms(), lost_ms = hold->record.deadline_ms - hold->record.margin_ms - hold->times.grace_ms, next_ms;
+                uint64_t now_ms = clock_boottime_ms(), lost_ms = hold->record.deadline_ms - hold->record.margin_ms - hold->times.grace_ms, next_ms;
 
                 take_state(hold, &state);
                 if (hold->lost || hold->stopped_by)
@@ -224,7 +226,7 @@ static uint64_t last_moment_ms(const struct hold *hold)
 static void wait_at_end(struct hold *hold)
 {
         if (hold->lease.dlock)
-                wait_as_holder(hold, lease_now_ms() + LOOK_AT_END_MS);
+                wait_as_holder(hold, clock_boottime_ms() + LOOK_AT_END_MS);
         else
                 (void)poll(NULL, 0, LOOK_AT_END_MS);
 }
@@ -250,10 +252,10 @@ static void see_off(struct hold *hold)
 
                 if (hold->hold && !hold->lost)
                         hold->lost = dlock_hold_get_state(hold->hold) == DLOCK_LOST;
-                bound_kill(&hold->bound, lease_now_ms() >= last_moment_ms(hold));
+                bound_kill(&hold->bound, clock_boottime_ms() >= last_moment_ms(hold));
                 if (is_over(hold, looked, &who))
                         return;
-                if (!told && lease_now_ms() >= last_moment_ms(hold) + hold->record.margin_ms) {
+                if (!told && clock_boottime_ms() >= last_moment_ms(hold) + hold->record.margin_ms) {
                         (void)tool_fail_explained(0, MESSAGE_PROCESSES_LEFT, "%s: the lock has expired, but %s still runs", hold->label, who);
                         told = true;
                 }
@@ -265,7 +267,7 @@ static void see_off(struct hold *hold)
 
 static bool return_lock(struct hold *hold)
 {
-        uint64_t now_ms = lease_now_ms(), deadline_ms = hold->hold ? dlock_hold_get_deadline(hold->hold) : hold->record.deadline_ms;
+        uint64_t now_ms = clock_boottime_ms(), deadline_ms = hold->hold ? dlock_hold_get_deadline(hold->hold) : hold->record.deadline_ms;
         uint64_t left_ms = deadline_ms > now_ms ? deadline_ms - now_ms : 0;
         const char *ignored;
         bool done;
@@ -318,7 +320,7 @@ static int finish(struct hold *hold)
                 return 0;
         (void)tool_fail(0, "%s: the process that held the lock was killed: its bound units are stopped, then it is released", hold->record.lock);
         see_off(hold);
-        if (lease_now_ms() < hold->record.deadline_ms && lease_open(hold->tool, hold->record.client, &hold->lease.dlock, text, sizeof(text)) == 0)
+        if (clock_boottime_ms() < hold->record.deadline_ms && tool_make_handle(hold->tool, hold->record.client, &hold->lease.dlock, text, sizeof(text)) == 0)
                 (void)return_lock(hold);
         hold_remove_record(hold);
         return 0;
@@ -345,8 +347,8 @@ static int begin(struct hold *hold, const char *lock)
         (void)snprintf(hold->record.lock, sizeof(hold->record.lock), "%s", lock);
         (void)snprintf(hold->label, sizeof(hold->label), "%s", tool_label(hold->tool, lock, (char[TOOL_LABEL_SIZE]){ 0 }));
         hold->lease = (struct lease){ .tool = hold->tool, .lock = hold->record.lock, .label = hold->label, .times = &hold->times, .pause = hold_pause, .data = hold };
-        if (!lease_make_client(hold->record.client))
-                return tool_fail(LEASE_EXIT_FAILED, "cannot get random numbers: %s", strerror(errno));
+        /* A new client id, so that two jobs of one user exclude each other. */
+        (void)id128_format(id128_random(), hold->record.client);
         bound_begin(&hold->bound, hold->tool->unit, hold->times.ttl_ms / 20 < PATIENCE_MS_MAX ? hold->times.ttl_ms / 20 : PATIENCE_MS_MAX);
         hold->systemd = notify_open();
         if (hold->tool->finish)
@@ -356,7 +358,7 @@ static int begin(struct hold *hold, const char *lock)
         code = catch_signals(hold);
         if (code)
                 return code;
-        return lease_open(hold->tool, hold->record.client, &hold->lease.dlock, text, sizeof(text)) < 0 ? tool_fail(LEASE_EXIT_FAILED, "%s", text) : 0;
+        return tool_make_handle(hold->tool, hold->record.client, &hold->lease.dlock, text, sizeof(text)) < 0 ? tool_fail(LEASE_EXIT_FAILED, "%s", text) : 0;
 }
 
 int command_hold(struct tool *tool, char **operands)

@@ -7,7 +7,7 @@
 /* What --finish needs to know if the holding process was killed. It is a file in $RUNTIME_DIRECTORY. */
 struct hold_record {
         char lock[DLOCK_NAME_MAX + 1];
-        char client[LEASE_CLIENT_SIZE];
+        char client[ID128_TEXT_BYTES];
         uint64_t token;
         uint64_t session;                    /* of a lease of several locks; else 0 */
         uint64_t deadline_ms, margin_ms;

@@ -2,6 +2,7 @@
 #include <errno.h>
 #include <sys/random.h>
 
+#include "base/clock.h"
 #include "dlockctl/lease/notify.h"
 #include "hold.h"
 
@@ -15,7 +16,7 @@ static uint64_t next_try_ms(void)
         uint32_t number = 0;
 
         (void)!getrandom(&number, sizeof(number), GRND_NONBLOCK);
-        return lease_now_ms() + TRY_MS * 4 / 5 + number % (TRY_MS * 2 / 5);
+        return clock_boottime_ms() + TRY_MS * 4 / 5 + number % (TRY_MS * 2 / 5);
 }
 
 static void tell_systemd(const struct hold *hold)
@@ -30,11 +31,11 @@ void hold_pause(struct lease *lease, int timeout_ms)
 
         if (!lease->unwanted)
                 tell_systemd(hold);
-        hold_wait(hold, timeout_ms < 0 ? UINT64_MAX : lease_now_ms() + (uint64_t)timeout_ms);
+        hold_wait(hold, timeout_ms < 0 ? UINT64_MAX : clock_boottime_ms() + (uint64_t)timeout_ms);
         if (!hold->stopped_by || lease->unwanted)
                 return;
         lease->unwanted = true;
-        lease->end_ms = lease_now_ms() + LEAVE_MS;
+        lease->end_ms = clock_boottime_ms() + LEAVE_MS;
 }
 
 /* The last line names the holder, also if it did when the wait began. */
@@ -76,7 +77,7 @@ static int take(struct hold *hold, const struct dlock_answer *answer)
 /* Waits in the queue until end_ms. -1: acquired. Else the exit status. */
 static int try_once(struct hold *hold, uint64_t end_ms)
 {
-        uint64_t now_ms = lease_now_ms(), wait_ms = end_ms == UINT64_MAX ? DLOCK_WAIT_FOREVER : end_ms > now_ms ? end_ms - now_ms : 0;
+        uint64_t now_ms = clock_boottime_ms(), wait_ms = end_ms == UINT64_MAX ? DLOCK_WAIT_FOREVER : end_ms > now_ms ? end_ms - now_ms : 0;
         struct lease *lease = &hold->lease;
         struct dlock_answer answer;
         int r = 0;
@@ -97,7 +98,7 @@ static int try_once(struct hold *hold, uint64_t end_ms)
 int hold_get(struct hold *hold)
 {
         const struct tool *tool = hold->tool;
-        uint64_t end_ms = tool->tries ? 0 : tool->wait_ms == 0 || tool->wait_ms == DLOCK_WAIT_FOREVER ? UINT64_MAX : lease_now_ms() + tool->wait_ms;
+        uint64_t end_ms = tool->tries ? 0 : tool->wait_ms == 0 || tool->wait_ms == DLOCK_WAIT_FOREVER ? UINT64_MAX : clock_boottime_ms() + tool->wait_ms;
         int code;
 
         for (;;) {
@@ -108,11 +109,11 @@ int hold_get(struct hold *hold)
                         return code;
                 if (next_ms >= end_ms)
                         next_ms = end_ms;
-                while (!hold->stopped_by && lease_now_ms() < next_ms)
+                while (!hold->stopped_by && clock_boottime_ms() < next_ms)
                         hold_wait(hold, next_ms);
                 if (hold->stopped_by)
                         return 128 + hold->stopped_by;
-                if (lease_now_ms() >= end_ms)
+                if (clock_boottime_ms() >= end_ms)
                         return code;
         }
 }

@@ -4,7 +4,9 @@
 #include <dlfcn.h>
 #include <errno.h>
 #include <string.h>
-#include <time.h>
+
+#include "base/cleanup.h"
+#include "base/clock.h"
 
 struct libsystemd libsystemd;
 
@@ -13,12 +15,12 @@ static int load(void)
 #define NAME(name) #name,
         static const char *const names[] = { LIBSYSTEMD(NAME) };
 #undef NAME
-        void *functions[sizeof(names) / sizeof(names[0])], *library;
+        void *functions[ARRAY_SIZE(names)], *library;
 
         if (libsystemd.sd_bus_call)
                 return 0;
         library = dlopen("libsystemd.so.0", RTLD_NOW);
-        for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+        for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
                 functions[i] = library ? dlsym(library, names[i]) : NULL;
                 if (!functions[i])
                         return -ELIBACC;
@@ -30,10 +32,7 @@ static int load(void)
 
 uint64_t bus_now_us(void)
 {
-        struct timespec now;
-
-        (void)clock_gettime(CLOCK_MONOTONIC, &now);
-        return (uint64_t)now.tv_sec * 1000000 + (uint64_t)now.tv_nsec / 1000;
+        return clock_monotonic_ns() / 1000;
 }
 
 /* libsystemd.sd_bus_call() alone would wait for as long as the bus does not let anybody in. */

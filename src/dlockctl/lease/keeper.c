@@ -13,6 +13,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/clock.h"
 #include "spawn.h"
 #include "tree.h"
 
@@ -67,7 +68,7 @@ static bool keep(struct keeping *keeping)
                 if (is_released(keeping, 0))
                         return true;
                 if (dlock_hold_get_state(keeping->hold) == DLOCK_LOST) {
-                        uint64_t now_ms = lease_now_ms(), last_ms = dlock_hold_get_deadline(keeping->hold) - keeping->stop_ms;
+                        uint64_t now_ms = clock_boottime_ms(), last_ms = dlock_hold_get_deadline(keeping->hold) - keeping->stop_ms;
                         uint64_t left_ms = last_ms > now_ms ? last_ms - now_ms : 0;
 
                         (void)snprintf(keeping->reason, sizeof(keeping->reason), "%s", dlock_hold_get_reason(keeping->hold));
@@ -104,7 +105,7 @@ static void stop_process(const struct keeping *keeping)
 static bool wait_for_end(uint64_t until_ms)
 {
         struct pollfd ready = { .fd = KEPT_FILE, .events = POLLIN };
-        uint64_t now_ms = lease_now_ms();
+        uint64_t now_ms = clock_boottime_ms();
 
         return poll(&ready, 1, until_ms > now_ms ? (int)(until_ms - now_ms) : 0) > 0;
 }
@@ -115,7 +116,7 @@ static bool begin(struct keeping *keeping, const char *client, const struct dloc
         const struct keeper *keeper = keeping->keeper;
         const char *lock;
 
-        if (lease_open(keeper->tool, client, &keeping->dlock, keeping->reason, sizeof(keeping->reason)) < 0)
+        if (tool_make_handle(keeper->tool, client, &keeping->dlock, keeping->reason, sizeof(keeping->reason)) < 0)
                 return false;
         for (size_t i = 0; (lock = tool_lock_of(keeper->tool, keeper->lock, i)); i++)
                 if (dlock_watch_new(&keeping->watches[i], keeping->dlock, lock, true, granted->token) < 0)

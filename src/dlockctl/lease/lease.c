@@ -2,8 +2,6 @@
 
 #include <errno.h>
 #include <inttypes.h>
-#include <string.h>
-#include <sys/random.h>
 #include <sys/timerfd.h>
 #include <time.h>
 
@@ -51,14 +49,6 @@ int lease_plan_times(const struct tool *tool, bool kills_at_once, struct lease_t
                          tool_duration(ttl_ms, ttl), tool_duration(least_ttl(grace_ms), least));
 }
 
-uint64_t lease_now_ms(void)
-{
-        struct timespec now;
-
-        (void)clock_gettime(CLOCK_BOOTTIME, &now);
-        return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
-}
-
 int lease_new_timer(void)
 {
         int fd = timerfd_create(CLOCK_BOOTTIME, TFD_CLOEXEC | TFD_NONBLOCK);
@@ -71,38 +61,6 @@ void lease_set_timer(int timer, uint64_t at_ms)
         const struct itimerspec at = { .it_value = { .tv_sec = (time_t)(at_ms / 1000), .tv_nsec = (long)(at_ms % 1000) * 1000000 + 1 } };
 
         (void)timerfd_settime(timer, TFD_TIMER_ABSTIME, &at, NULL);
-}
-
-/* --- who asks --- */
-
-/* A UUID of version 4. */
-bool lease_make_client(char client[LEASE_CLIENT_SIZE])
-{
-        unsigned char id[16];
-
-        if (getrandom(id, sizeof(id), 0) != (ssize_t)sizeof(id))
-                return false;
-        id[6] = (unsigned char)((id[6] & 0x0f) | 0x40);
-        id[8] = (unsigned char)((id[8] & 0x3f) | 0x80);
-        for (size_t i = 0, at = 0; i < sizeof(id); i++)
-                at += (size_t)snprintf(client + at, LEASE_CLIENT_SIZE - at, "%02x%s", id[i], i == 3 || i == 5 || i == 7 || i == 9 ? "-" : "");
-        return true;
-}
-
-int lease_open(const struct tool *tool, const char *client, struct dlock **ret_dlock, char *text, size_t size)
-{
-        int r = dlock_new(ret_dlock, tool->servers, text, size);
-
-        if (r < 0)
-                return r;
-        r = dlock_set_timeout(*ret_dlock, tool->timeout_ms ? tool->timeout_ms : DLOCK_TIMEOUT_DEFAULT);
-        if (r >= 0)
-                r = dlock_set_client(*ret_dlock, client);
-        if (r < 0) {
-                (void)snprintf(text, size, "%s", dlock_get_error(*ret_dlock));
-                *ret_dlock = dlock_free(*ret_dlock);
-        }
-        return r;
 }
 
 /* --- who holds it --- */

@@ -1,6 +1,7 @@
 /* lease.h - what the commands share that renew a lease: run, hold and lock --hold-for. */
 #pragma once
 
+#include "base/id128.h"
 #include "waiting.h"
 
 /* The help for the options that run and hold share. */
@@ -13,8 +14,6 @@
         "  --also NAME             acquire this lock too: all of them or none, up to 8\n" \
         "  --ttl TIME              duration of the lease, 1s to 24h (default: 30s)\n" \
         "  --lock-delay TIME       nobody can acquire a lost lock for TIME, up to 10min\n"
-
-#define LEASE_CLIENT_SIZE 37
 
 /* Exit statuses of run and hold. run also has those of its command. */
 enum lease_exit {
@@ -36,11 +35,6 @@ struct lease_times {
 /* Computes the times from the options. kills_at_once: SIGKILL comes without SIGTERM. 0, or the exit status after a line on standard error. */
 int lease_plan_times(const struct tool *tool, bool kills_at_once, struct lease_times *ret_times);
 
-/* Makes a new client id, so that two jobs of one user exclude each other. False: no random numbers. */
-bool lease_make_client(char client[LEASE_CLIENT_SIZE]);
-/* Makes a handle for that client. 0, or -errno with the reason in text. */
-int lease_open(const struct tool *tool, const char *client, struct dlock **ret_dlock, char *text, size_t size);
-
 /* Writes "NAME is held by ..., for 3 min". row: of a SHOW. */
 void lease_tell_holder(const char *lock, const struct dlock_row *row, char *text, size_t size);
 
@@ -60,6 +54,7 @@ struct lease {
         void (*pause)(struct lease *lease, int timeout_ms);
         void *data;
         bool unwanted;                       /* nobody needs the locks any more: a request that waits for them leaves the queue */
+        bool is_queued;                      /* the present request may wait in a queue, and was not given up */
         uint64_t end_ms;                     /* of the wait for the present answer; UINT64_MAX: the timeout of the request ends it */
 
         bool at_begin;                       /* lease_begin uses up the period of --once-per. False: older nodes did so when they granted the lock */
@@ -82,7 +77,6 @@ bool lease_reset_period(struct lease *lease, uint64_t token, const char **ret_re
 
 /* --- lease.c --- */
 
-uint64_t lease_now_ms(void);                 /* CLOCK_BOOTTIME, which includes suspend */
-/* A timer of that clock, which wakes poll(2) at once after a suspend. -errno. */
+/* A timer of clock_boottime_ms, which wakes poll(2) at once after a suspend. -errno. */
 int lease_new_timer(void);
 void lease_set_timer(int timer, uint64_t at_ms);

@@ -4,6 +4,7 @@
 #include <stdarg.h>
 #include <string.h>
 
+#include "base/clock.h"
 #include "callers.h"
 #include "lease.h"
 
@@ -27,42 +28,36 @@ static bool is_too_soon(const struct dlock_answer *answer)
         return answer->outcome == DLOCK_NO && answer->free_in_ms == 0 && !answer->owner && answer->token != 0;
 }
 
-static void pause_for(struct lease *lease, int timeout_ms)
+static int pause_for(struct waiting *waiting, int timeout_ms)
 {
-        struct pollfd ready = { .fd = dlock_get_fd(lease->dlock), .events = (short)dlock_get_events(lease->dlock) };
+        struct pollfd ready = { .fd = dlock_get_fd(waiting->dlock), .events = POLLIN };
+        struct lease *lease = waiting->data;
 
+        if (clock_boottime_ms() >= lease->end_ms)
+                return -ECANCELED;
         if (lease->pause)
-                lease->pause(lease, timeout_ms);
+                lease->pause(lease, lease->end_ms == UINT64_MAX ? timeout_ms : PAUSE_MS);
         else
                 (void)poll(&ready, 1, timeout_ms);
+        if (lease->unwanted && lease->is_queued)
+                lease->is_queued = dlock_give_up(lease->dlock, waiting->id) < 0;
+        return 0;
 }
 
 /* -ECANCELED: there was no answer until end_ms. Else -errno, and the handle has the error. */
 static int ask(struct lease *lease, const struct dlock_request *request, struct dlock_answer *ret_answer)
 {
-        int64_t id = dlock_submit(lease->dlock, request);
-        bool given_up = false;
+        struct waiting *waiting = &lease->waiting;
 
-        if (id < 0)
-                return (int)id;
-        waiting_begin(&lease->waiting, lease->tool, lease->dlock, lease->lock, id, request->operation == DLOCK_OP_PREEMPT);
-        if (!lease->runs && request->wait_ms > 0)
-                lease->waiting.look_ms = 0;
+        lease->is_queued = request->wait_ms > 0;
         lease->end_ms = UINT64_MAX;
-        for (;;) {
-                int timeout_ms;
-
-                (void)dlock_process(lease->dlock);
-                while (dlock_next(lease->dlock, ret_answer) > 0)
-                        if (waiting_take(&lease->waiting, ret_answer))
-                                return 0;
-                timeout_ms = waiting_go_on(&lease->waiting);
-                if (lease_now_ms() >= lease->end_ms)
-                        return -ECANCELED;
-                pause_for(lease, lease->end_ms == UINT64_MAX ? timeout_ms : PAUSE_MS);
-                if (lease->unwanted && request->wait_ms > 0 && !given_up)
-                        given_up = dlock_give_up(lease->dlock, (uint64_t)id) == 0;
-        }
+        waiting->tool = lease->tool;
+        waiting->dlock = lease->dlock;
+        waiting->lock = lease->lock;
+        waiting->tells_at_once = !lease->runs && lease->is_queued;
+        waiting->pause = pause_for;
+        waiting->data = lease;
+        return waiting_for(waiting, request, ret_answer);
 }
 
 static const char *why_no_answer(const struct lease *lease, int r, const struct dlock_answer *answer)
@@ -106,7 +101,7 @@ bool lease_reset_period(struct lease *lease, uint64_t token, const char **ret_re
         const struct tool *tool = lease->tool;
         const struct dlock_request request = { .operation = DLOCK_OP_PREEMPT, .lock = lease->lock, .ttl_ms = PERIOD_TTL_MS, .period_ms = PERIOD_MS, .slots = tool->slots,
                                                .note = "resets --once-per after a command that could not be run", .pid = lease->pid };
-        uint64_t end_ms = lease_now_ms() + (tool->timeout_ms ? tool->timeout_ms : DLOCK_TIMEOUT_DEFAULT);
+        uint64_t end_ms = clock_boottime_ms() + (tool->timeout_ms ? tool->timeout_ms : DLOCK_TIMEOUT_DEFAULT);
         struct dlock_answer answer;
 
         for (;;) {
@@ -120,7 +115,7 @@ bool lease_reset_period(struct lease *lease, uint64_t token, const char **ret_re
                 /* Another client got the lock within its period since then. */
                 if (!answer.owner && answer.free_in_ms == 0 && answer.token > token)
                         return true;
-                if (lease_now_ms() >= end_ms)
+                if (clock_boottime_ms() >= end_ms)
                         return false;
                 (void)poll(NULL, 0, PERIOD_MS / 10);
         }
@@ -244,7 +239,7 @@ int lease_get(struct lease *lease, uint64_t wait_ms, struct dlock_answer *ret_an
         const struct tool *tool = lease->tool;
         struct dlock_request request = { .operation = DLOCK_OP_PREEMPT, .lock = lease->lock, .ttl_ms = lease->times->ttl_ms, .lock_delay_ms = lease->times->lock_delay_ms, .period_ms = tool->period_ms,
                                                .wait_ms = wait_ms, .slots = tool->slots, .further = tool->further, .further_count = tool->further_count, .note = tool->note, .pid = lease->pid };
-        uint64_t begin_ms = lease_now_ms();
+        uint64_t begin_ms = clock_boottime_ms();
         int r;
 
         if (callers_block(tool, lease->dlock, lease->lock, wait_ms)) {

@@ -4,6 +4,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/clock.h"
 #include "lease.h"
 
 #define SILENT_MS 1000
@@ -25,17 +26,6 @@ const char *waiting_find_trouble(const struct dlock_answer *answer)
         if (answer->leader_age_ms < 0 || answer->leader_age_ms > NO_LEADER_MS)
                 return "the cluster has no leader; a majority of its voting nodes must be up";
         return NULL;
-}
-
-void waiting_begin(struct waiting *waiting, const struct tool *tool, struct dlock *dlock, const char *lock, int64_t id, bool acquires)
-{
-        waiting->tool = tool;
-        waiting->dlock = dlock;
-        waiting->lock = lock;
-        waiting->id = (uint64_t)id;
-        waiting->acquires = acquires;
-        waiting->looked_at = 0;
-        waiting->look_ms = waiting_is_watched(tool) ? lease_now_ms() + SILENT_MS : UINT64_MAX;
 }
 
 void waiting_tell_holder(const struct tool *tool, const char *lock)
@@ -95,19 +85,11 @@ static void hear(struct waiting *waiting, const struct dlock_answer *answer)
         }
 }
 
-bool waiting_take(struct waiting *waiting, const struct dlock_answer *answer)
-{
-        if (answer->id == waiting->id)
-                return true;
-        if (waiting->look_ms != UINT64_MAX && answer->operation == DLOCK_OP_SHOW)
-                hear(waiting, answer);
-        return false;
-}
-
-int waiting_go_on(struct waiting *waiting)
+/* Returns the timeout for poll(2). */
+static int go_on(struct waiting *waiting)
 {
         const char *reason = dlock_get_wait_reason(waiting->dlock, waiting->id);
-        uint64_t now_ms = lease_now_ms();
+        uint64_t now_ms = clock_boottime_ms();
         int timeout;
 
         if (*reason)
@@ -121,24 +103,39 @@ int waiting_go_on(struct waiting *waiting)
         return waiting->look_ms == UINT64_MAX || (timeout >= 0 && (uint64_t)timeout < waiting->look_ms - now_ms) ? timeout : (int)(waiting->look_ms - now_ms);
 }
 
+int waiting_for(struct waiting *waiting, const struct dlock_request *request, struct dlock_answer *ret_answer)
+{
+        struct pollfd ready = { .fd = dlock_get_fd(waiting->dlock), .events = POLLIN };
+        int64_t id = dlock_submit(waiting->dlock, request);
+        int r = id < 0 ? (int)id : 0;
+
+        waiting->id = (uint64_t)id;
+        waiting->acquires = request->operation == DLOCK_OP_PREEMPT;
+        waiting->looked_at = 0;
+        waiting->look_ms = waiting_is_watched(waiting->tool) ? clock_boottime_ms() + SILENT_MS : UINT64_MAX;
+        if (waiting->tells_at_once)
+                waiting->look_ms = 0;
+        while (r >= 0 && (r = dlock_process(waiting->dlock)) >= 0) {
+                while (dlock_next(waiting->dlock, ret_answer) > 0) {
+                        if (ret_answer->id == waiting->id)
+                                return 0;
+                        if (waiting->look_ms != UINT64_MAX && ret_answer->operation == DLOCK_OP_SHOW)
+                                hear(waiting, ret_answer);
+                }
+                if (waiting->pause)
+                        r = waiting->pause(waiting, go_on(waiting));
+                else
+                        (void)poll(&ready, 1, go_on(waiting));
+        }
+        return r;
+}
+
 int waiting_ask(const struct tool *tool, const struct dlock_request *request, struct dlock_answer *ret_answer)
 {
-        static struct waiting waiting;       /* a command may ask several times, and tells a reason once */
-        int64_t id = dlock_submit(tool->dlock, request);
+        /* A command may ask several times, and tells a reason once. An answer about any lock shows the reason. */
+        static struct waiting waiting = { .lock = "any" };
 
-        if (id < 0)
-                return (int)id;
-        /* An answer about any lock tells how the cluster is. */
-        waiting_begin(&waiting, tool, tool->dlock, "any", id, false);
-        for (;;) {
-                struct pollfd ready = { .fd = dlock_get_fd(tool->dlock), .events = POLLIN };
-                int r = dlock_process(tool->dlock);
-
-                if (r < 0)
-                        return r;
-                while (dlock_next(tool->dlock, ret_answer) > 0)
-                        if (waiting_take(&waiting, ret_answer))
-                                return 0;
-                (void)poll(&ready, 1, waiting_go_on(&waiting));
-        }
+        waiting.tool = tool;
+        waiting.dlock = tool->dlock;
+        return waiting_for(&waiting, request, ret_answer);
 }

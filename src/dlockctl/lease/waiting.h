@@ -1,4 +1,5 @@
-/* waiting.h - tells people why a request is not answered yet: who holds the lock, or what is wrong with the cluster.
+/* waiting.h - waits for the answer to a request, and tells people why it takes long: who holds the lock, or what is
+ * wrong with the cluster.
  *
  * A person at a terminal is told after a second, and again when the reason changes. Scripts and services are told only of a cluster that grants no
  * locks for a while. */
@@ -6,12 +7,18 @@
 
 #include "dlockctl/tool.h"
 
+/* The caller sets the first group of fields, and zeroes the rest once. A reason is not repeated for later requests. */
 struct waiting {
         const struct tool *tool;
         struct dlock *dlock;
         const char *lock;                    /* the first, of several */
+        bool tells_at_once;                  /* it names the holder without a delay, and also to a service */
+        /* Replaces poll(2) of the handle; timeout_ms -1: no limit. A result below 0 ends the wait. May be NULL. */
+        int (*pause)(struct waiting *waiting, int timeout_ms);
+        void *data;                          /* for pause */
+
         uint64_t id;                         /* of the request */
-        bool acquires;                       /* else its holder is no reason */
+        bool acquires;                       /* else the holder of the lock is no reason */
         size_t looked_at;                    /* which of the locks */
         uint64_t look_ms;                    /* when a node is asked next; UINT64_MAX: never */
         char told[1024];                     /* the last reason */
@@ -28,12 +35,7 @@ void waiting_tell_holder(const struct tool *tool, const char *lock);
 /* Notes the reason. False: it is the last one, which people know. */
 bool waiting_is_news(struct waiting *waiting, const char *text);
 
-/* waiting: all zero before the first request. What was told is not told again for the next one. */
-void waiting_begin(struct waiting *waiting, const struct tool *tool, struct dlock *dlock, const char *lock, int64_t id, bool acquires);
-/* For each answer that the handle has. True: it is that of the request. */
-bool waiting_take(struct waiting *waiting, const struct dlock_answer *answer);
-/* After these. Returns the timeout for poll(2). */
-int waiting_go_on(struct waiting *waiting);
-
-/* As dlock_ask, for requests that wait for no holder, only for the cluster. */
+/* As dlock_ask. Returns 0, the -errno of the library, or the result of pause. */
+int waiting_for(struct waiting *waiting, const struct dlock_request *request, struct dlock_answer *ret_answer);
+/* The same with tool->dlock, for requests that wait for no holder, only for the cluster. */
 int waiting_ask(const struct tool *tool, const struct dlock_request *request, struct dlock_answer *ret_answer);

@@ -6,9 +6,10 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/epoll.h>
-#include <time.h>
 #include <unistd.h>
 
+#include "base/cleanup.h"
+#include "base/clock.h"
 #include "dlockctl/tool.h"
 
 #define CLIENTS_MAX 10000
@@ -57,14 +58,6 @@ struct bench {
         unsigned busy;
         int code;
 };
-
-static uint64_t now_ns(void)
-{
-        struct timespec now;
-
-        (void)clock_gettime(CLOCK_MONOTONIC, &now);
-        return (uint64_t)now.tv_sec * UINT64_C(1000000000) + (uint64_t)now.tv_nsec;
-}
 
 static bool samples_add(struct samples *samples, uint64_t value)
 {
@@ -136,7 +129,7 @@ static int ask(struct bench *bench, struct runner *runner)
         struct dlock_request request = { .operation = runner->holds ? DLOCK_OP_RELEASE : DLOCK_OP_PREEMPT, .lock = runner->lock, .token = runner->holds ? runner->token : 0 };
 
         request.timeout_ms = runner->tried_again ? LAST_MS : 0;
-        runner->began = now_ns();
+        runner->began = clock_monotonic_ns();
         if (dlock_submit(runner->dlock, &request) < 0 || dlock_process(runner->dlock) < 0) {
                 runner->began = 0;
                 return fail_call(bench, runner);
@@ -184,7 +177,7 @@ static void turn(struct bench *bench, struct runner *runner)
         if (dlock_process(runner->dlock) < 0)
                 return;
         while (dlock_next(runner->dlock, &answer) > 0) {
-                now = now_ns();
+                now = clock_monotonic_ns();
                 take(bench, runner, &answer, now);
                 if (now >= bench->until && (!runner->holds || runner->tried_again))
                         continue;
@@ -221,7 +214,7 @@ static int start_runner(struct bench *bench, unsigned i)
                 if (size >= (int)sizeof(runner->lock))
                         return tool_fail(EXIT_USAGE, "invalid --prefix of %zu bytes: expected at most %d with /%u behind it", strlen(bench->tool->prefix), DLOCK_NAME_MAX, i);
         } else {
-                (void)snprintf(runner->lock, sizeof(runner->lock), "bench-%d-%" PRIx64 "/%u", (int)getpid(), now_ns() & 0xffffffff, i);
+                (void)snprintf(runner->lock, sizeof(runner->lock), "bench-%d-%" PRIx64 "/%u", (int)getpid(), clock_monotonic_ns() & 0xffffffff, i);
         }
         if (epoll_ctl(bench->epoll, EPOLL_CTL_ADD, dlock_get_fd(runner->dlock), &event) < 0)
                 return tool_fail(EXIT_USAGE, "client %u: %s", i, strerror(errno));
@@ -262,7 +255,7 @@ static int warm_up(struct bench *bench)
 
 static void run(struct bench *bench)
 {
-        uint64_t look = now_ns() + LOOK_MS * UINT64_C(1000000);
+        uint64_t look = clock_monotonic_ns() + LOOK_MS * UINT64_C(1000000);
         struct epoll_event ready[EVENTS];
 
         for (unsigned i = 0; i < bench->count && bench->until; i++)
@@ -275,9 +268,9 @@ static void run(struct bench *bench)
                                 bench->until = 0;
                         else
                                 turn(bench, &bench->runners[ready[i].data.u32]);
-                if (now_ns() < look)
+                if (clock_monotonic_ns() < look)
                         continue;
-                look = now_ns() + LOOK_MS * UINT64_C(1000000);
+                look = clock_monotonic_ns() + LOOK_MS * UINT64_C(1000000);
                 for (unsigned i = 0; i < bench->count; i++)
                         turn(bench, &bench->runners[i]);
         }
@@ -330,7 +323,7 @@ static void show(const struct bench *bench, double seconds, bool first)
         json_object_object_add(object, "seconds", json_object_new_double(seconds));
         json_object_object_add(object, "operations", json_object_new_uint64(samples->count));
         json_object_object_add(object, "ops_per_second", json_object_new_int64((int64_t)rate));
-        for (size_t i = 0; i < sizeof(columns) / sizeof(columns[0]); i++)
+        for (size_t i = 0; i < ARRAY_SIZE(columns); i++)
                 json_object_object_add(object, columns[i].name, json_object_new_int64((int64_t)percentile_us(samples, columns[i].permille)));
         json_object_object_add(object, "failures", json_object_new_uint64(bench->failures));
         tool_put_json(object);
@@ -346,7 +339,7 @@ static int measure(const struct tool *tool, unsigned clients, bool first)
         if (code == 0)
                 code = warm_up(&bench);
         if (code == 0) {
-                began = now_ns();
+                began = clock_monotonic_ns();
                 bench.until = began + tool->seconds_ms * 1000000;
                 run_and_release(&bench);
                 code = bench.code;

@@ -9,6 +9,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/clock.h"
 #include "dlockctl/tool.h"
 #include "target.h"
 
@@ -66,25 +67,17 @@ static int find_token(const struct tool *tool, uint64_t *ret_token)
         return EXIT_YES;
 }
 
-static uint64_t now_ms(void)
-{
-        struct timespec now;
-
-        (void)clock_gettime(CLOCK_MONOTONIC, &now);
-        return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
-}
-
 /* Waits while another caller that was accepted has the file open. */
 static int try_fence(const struct tool *tool, struct fence *fence)
 {
-        uint64_t until = now_ms() + (tool->timeout_ms ? tool->timeout_ms : TIMEOUT_MS);
+        uint64_t until = clock_monotonic_ms() + (tool->timeout_ms ? tool->timeout_ms : TIMEOUT_MS);
         const struct timespec moment = { .tv_nsec = LOOK_MS * 1000000L };
 
         for (;;) {
                 fence->fd = dlock_fence(fence->file, fence->token, 0, &fence->highest);
                 if (fence->fd != -EWOULDBLOCK)
                         return fence->fd;
-                if (now_ms() >= until)
+                if (clock_monotonic_ms() >= until)
                         return -ETIMEDOUT;
                 (void)nanosleep(&moment, NULL);
         }

@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "base/cleanup.h"
 #include "dlockctl/who.h"
 
 /* The search begins with the newest entries, so many, and goes back in steps that grow by this factor. */
@@ -31,7 +32,7 @@ static bool ends_hold(const struct dlock_event *event)
 {
         static const char *const kinds[] = { "release", "expire", "break", "evict" };
 
-        for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++)
+        for (size_t i = 0; i < ARRAY_SIZE(kinds); i++)
                 if (strcmp(event->kind, kinds[i]) == 0)
                         return event->token != 0;
         return false;

@@ -140,25 +140,6 @@ struct stop {
         int number;                          /* the signal that came; 0: none */
 };
 
-static bool hear_stop(struct stop *stop)
-{
-        struct signalfd_siginfo info;
-
-        if (stop->number != 0 || read(stop->signals, &info, sizeof(info)) != (ssize_t)sizeof(info))
-                return false;
-        stop->number = (int)info.ssi_signo;
-        return true;
-}
-
-/* The process of --hold-for has ended. */
-static bool hear_end(struct stop *stop, const struct pollfd *process)
-{
-        if (!process->revents)
-                return false;
-        stop->process = -1;
-        return true;
-}
-
 /* As if the signal had not been caught. */
 static void die_of(struct stop *stop)
 {
@@ -166,28 +147,24 @@ static void die_of(struct stop *stop)
         (void)sigprocmask(SIG_UNBLOCK, &stop->set, NULL);
 }
 
-static int ask_and_wait(const struct tool *tool, const struct dlock_request *request, struct stop *stop, struct dlock_answer *ret_answer)
+/* The first signal ends the wait, and so does the end of the process of --hold-for. A second signal stays pending. */
+static int pause_for(struct waiting *waiting, int timeout_ms)
 {
-        int64_t id = dlock_submit(tool->dlock, request);
-        struct waiting waiting = { 0 };
+        struct stop *stop = waiting->data;
+        struct pollfd ready[] = { { .fd = dlock_get_fd(waiting->dlock), .events = POLLIN },
+                                  { .fd = stop->number != 0 ? -1 : stop->signals, .events = POLLIN },
+                                  { .fd = stop->process, .events = POLLIN } };
+        struct signalfd_siginfo info;
 
-        if (id < 0)
-                return (int)id;
-        waiting_begin(&waiting, tool, tool->dlock, request->lock, id, true);
-        for (;;) {
-                /* A second signal stays pending. */
-                struct pollfd ready[] = { { .fd = dlock_get_fd(tool->dlock), .events = POLLIN },
-                                          { .fd = stop->number != 0 ? -1 : stop->signals, .events = POLLIN },
-                                          { .fd = stop->process, .events = POLLIN } };
-
-                (void)dlock_process(tool->dlock);
-                while (dlock_next(tool->dlock, ret_answer) > 0)
-                        if (waiting_take(&waiting, ret_answer))
-                                return 0;
-                (void)poll(ready, 3, waiting_go_on(&waiting));
-                if (hear_stop(stop) || hear_end(stop, &ready[2]))
-                        (void)dlock_give_up(tool->dlock, (uint64_t)id);
-        }
+        (void)poll(ready, 3, timeout_ms);
+        if (stop->number == 0 && read(stop->signals, &info, sizeof(info)) == (ssize_t)sizeof(info))
+                stop->number = (int)info.ssi_signo;
+        else if (ready[2].revents)
+                stop->process = -1;
+        else
+                return 0;
+        (void)dlock_give_up(waiting->dlock, waiting->id);
+        return 0;
 }
 
 /* Releases a lock that nobody needs any more. Prints a message if that may have failed, because a lock without a lease never expires. */
@@ -211,12 +188,14 @@ static void leave_nothing(const struct tool *tool, const char *first, const stru
 static int wait_for(const struct tool *tool, const struct dlock_request *request, struct dlock_answer *ret_answer)
 {
         struct stop stop = { .signals = -1, .process = keeper.process };
+        struct waiting waiting = { .tool = tool, .dlock = tool->dlock, .lock = request->lock,
+                                   .pause = pause_for, .data = &stop };
         int r = 0;
 
         if (request->wait_ms > 0)
                 r = stop.signals = tool_catch_signals(&stop.set);
         if (r >= 0)
-                r = ask_and_wait(tool, request, &stop, ret_answer);
+                r = waiting_for(&waiting, request, ret_answer);
         if (r == 0 && stop.number != 0)
                 leave_nothing(tool, request->lock, ret_answer);
         if (stop.number != 0)

@@ -1,6 +1,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "base/cleanup.h"
 #include "break.h"
 #include "dlockctl/lease/waiting.h"
 #include "dlockctl/tool.h"
@@ -132,7 +133,7 @@ static struct json_object *begin_json(const struct dlock_answer *answer)
         json_object_object_add(object, "lock", json_object_new_string(answer->lock));
         if (answer->count > 0)
                 tool_json_row(object, answer->rows);
-        for (size_t i = 0; answer->count == 0 && i < sizeof(names) / sizeof(names[0]); i++)
+        for (size_t i = 0; answer->count == 0 && i < ARRAY_SIZE(names); i++)
                 json_object_object_add(object, names[i], NULL);
         json_object_object_add(object, "holders", json_object_new_array());
         json_object_object_add(object, "free_in_ms", tool_json_token(answer->free_in_ms));

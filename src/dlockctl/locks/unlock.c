@@ -1,6 +1,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "base/clock.h"
 #include "dlockctl/lease/lease.h"
 
 static void print_answer(const struct tool *tool, const struct dlock_answer *answer)
@@ -82,7 +83,7 @@ static int release(struct tool *tool, const char *lock)
 
 int command_release(struct tool *tool, char **operands)
 {
-        uint64_t token = tool->token, begin_ms = lease_now_ms();
+        uint64_t token = tool->token, begin_ms = clock_boottime_ms();
         int worst = EXIT_YES;
 
         for (size_t i = 0; operands[i]; i++) {

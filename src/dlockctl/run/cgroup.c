@@ -16,6 +16,7 @@
 #include <sys/xattr.h>
 #include <unistd.h>
 
+#include "base/cleanup.h"
 #include "base/unit.h"
 #include "dlockctl/lease/bus.h"
 
@@ -67,7 +68,7 @@ static const char *find_root(void)
         static const char *const roots[] = { "/sys/fs/cgroup", "/sys/fs/cgroup/unified" };
         struct statfs info;
 
-        for (size_t i = 0; i < sizeof(roots) / sizeof(roots[0]); i++)
+        for (size_t i = 0; i < ARRAY_SIZE(roots); i++)
                 if (statfs(roots[i], &info) == 0 && info.f_type == CGROUP2_SUPER_MAGIC)
                         return roots[i];
         return NULL;

@@ -11,6 +11,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/clock.h"
 #include "dlockctl/lease/spawn.h"
 #include "dlockctl/lease/tree.h"
 #include "run.h"
@@ -213,7 +214,7 @@ static void run_on_lost(struct guardian *guardian)
 /* Processes that start later clean up, and get only SIGKILL. */
 static void begin_stop(struct guardian *guardian, bool of_loss)
 {
-        guardian->kill_at_ms = lease_now_ms() + guardian->plan->times.grace_ms;
+        guardian->kill_at_ms = clock_boottime_ms() + guardian->plan->times.grace_ms;
         guardian->stage = of_loss && run_kills_at_once(guardian->plan) ? STAGE_KILLING : STAGE_STOPPING;
         if (guardian->stage == STAGE_KILLING)
                 return;
@@ -242,7 +243,7 @@ static void decide(struct guardian *guardian)
         if (guardian->stage == STAGE_RUNNING && (guardian->ended || guardian->alone))
                 begin_stop(guardian, false);
         if (guardian->stage != STAGE_RUNNING) {
-                uint64_t now_ms = lease_now_ms(), deadline_ms = dlock_hold_get_deadline(guardian->hold);
+                uint64_t now_ms = clock_boottime_ms(), deadline_ms = dlock_hold_get_deadline(guardian->hold);
 
                 if (now_ms >= guardian->kill_at_ms || now_ms + guardian->plan->times.margin_ms >= deadline_ms)
                         guardian->stage = STAGE_KILLING;
@@ -256,7 +257,7 @@ static void decide(struct guardian *guardian)
 static uint64_t after_pause_ms(struct guardian *guardian)
 {
         guardian->pause_ms = guardian->pause_ms == 0 ? 1 : guardian->pause_ms < KILL_PAUSE_MS_MAX ? 2 * guardian->pause_ms : KILL_PAUSE_MS_MAX;
-        return lease_now_ms() + guardian->pause_ms;
+        return clock_boottime_ms() + guardian->pause_ms;
 }
 
 /* If the lease is not renewed, all processes must be told to stop then. */
@@ -424,7 +425,7 @@ static void keep(struct guardian *guardian)
         guardian->stage = STAGE_KEEPING;
         atomic_store(&guardian->plan->shared->code, status_of(guardian));
         atomic_store(&guardian->plan->shared->phase, RUN_KEPT);
-        while (!guardian->lost && !guardian->alone && !guardian->told_to_end && lease_now_ms() < guardian->keep_until_ms) {
+        while (!guardian->lost && !guardian->alone && !guardian->told_to_end && clock_boottime_ms() < guardian->keep_until_ms) {
                 wait_for_something(guardian);
                 look_at_lock(guardian);
         }
@@ -482,14 +483,14 @@ static void pause_request(struct lease *lease, int timeout_ms)
         hear_front(guardian);
         /* A signal shortens the release. */
         if (lease->unwanted && guardian->told_to_end && lease->end_ms == UINT64_MAX)
-                lease->end_ms = lease_now_ms() + HURRY_MS;
+                lease->end_ms = clock_boottime_ms() + HURRY_MS;
         /* Nobody needs the lock: leave the queue at once. */
         lease->unwanted = lease->unwanted || guardian->alone;
 }
 
 static void return_lock(struct guardian *guardian, uint64_t token)
 {
-        uint64_t now_ms = lease_now_ms(), deadline_ms = dlock_hold_get_deadline(guardian->hold), left_ms = deadline_ms > now_ms ? deadline_ms - now_ms : 0;
+        uint64_t now_ms = clock_boottime_ms(), deadline_ms = dlock_hold_get_deadline(guardian->hold), left_ms = deadline_ms > now_ms ? deadline_ms - now_ms : 0;
         uint32_t timeout_ms = guardian->plan->tool->timeout_ms ? guardian->plan->tool->timeout_ms : DLOCK_TIMEOUT_DEFAULT;
         const char *reason;
         char duration[48];
@@ -539,7 +540,7 @@ static void serve(struct guardian *guardian)
                 return;
         }
         token = answer.token;
-        guardian->keep_until_ms = lease_now_ms() + plan->tool->hold_at_least_ms;
+        guardian->keep_until_ms = clock_boottime_ms() + plan->tool->hold_at_least_ms;
         atomic_store(&plan->shared->session, plan->tool->further_count > 0 ? answer.session : 0);
         atomic_store(&plan->shared->token, token);
         if (dlock_hold_new(&guardian->hold, guardian->lease.dlock, &answer, plan->times.margin_ms + (run_kills_at_once(plan) ? 0 : plan->times.grace_ms), NULL, NULL) < 0) {
@@ -587,7 +588,7 @@ static int open_all(struct guardian *guardian, const struct tree *tree)
                 conclude(guardian, LEASE_EXIT_FAILED, "%s", strerror(errno));
                 return -errno;
         }
-        r = lease_open(guardian->plan->tool, guardian->plan->client, &guardian->lease.dlock, text, sizeof(text));
+        r = tool_make_handle(guardian->plan->tool, guardian->plan->client, &guardian->lease.dlock, text, sizeof(text));
         if (r < 0)
                 conclude(guardian, LEASE_EXIT_FAILED, "%s", text);
         return r;

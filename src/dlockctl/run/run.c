@@ -10,6 +10,7 @@
 #include <syslog.h>
 #include <unistd.h>
 
+#include "base/clock.h"
 #include "base/journal.h"
 #include "base/message.h"
 #include "dlockctl/lease/spawn.h"
@@ -47,11 +48,11 @@ static void stop_all(struct front *front, uint64_t kill_at_ms)
         bool told = false;
         int status;
 
-        if (kill_at_ms > lease_now_ms())
+        if (kill_at_ms > clock_boottime_ms())
                 (void)tree_signal(&front->tree, SIGTERM);
         for (;;) {
                 struct pollfd ready = { .fd = front->signals.fd, .events = POLLIN };
-                uint64_t now_ms = lease_now_ms();
+                uint64_t now_ms = clock_boottime_ms();
 
                 (void)tree_reap(&front->tree, front->guardian, &status);
                 if (tree_is_empty(&front->tree) && cgroup_is_empty(run_cgroup(&front->plan)))
@@ -100,7 +101,7 @@ bool run_give_back(const struct run_plan *plan, char *text, size_t size)
         const char *reason = "";
         bool done;
 
-        if (lease_open(plan->tool, plan->client, &lease.dlock, text, size) < 0)
+        if (tool_make_handle(plan->tool, plan->client, &lease.dlock, text, size) < 0)
                 return false;
         /* Without this, the dead guardian could still be granted the lock. Closing its session also releases a lock that it got meanwhile. */
         done = (token != 0 || plan->tool->wait_ms == 0 || find_place(plan, lease.dlock, &session, &reason)) && lease_release(&lease, token, session, 0, &reason);
@@ -128,7 +129,7 @@ static int take_over(struct front *front, bool died)
         /* The tree is empty when this process has no children, so the canary must end first. */
         signals_end_canary(&front->plan);
         front->signals.guardian = -1;
-        stop_all(front, died ? lease_now_ms() + plan->times.grace_ms : 0);
+        stop_all(front, died ? clock_boottime_ms() + plan->times.grace_ms : 0);
         atomic_store(&plan->shared->phase, RUN_OVER);
         cgroup_remove(run_cgroup(plan));
         if (!died) {
@@ -269,7 +270,7 @@ static int watch(struct front *front)
                 reap_orphans(front);
                 if (hear_guardian(front, &code))
                         return code;
-                if (is_at_work(front) && lease_now_ms() >= own_turn_ms(front))
+                if (is_at_work(front) && clock_boottime_ms() >= own_turn_ms(front))
                         return take_over(front, false);
         }
 }

@@ -60,7 +60,7 @@ struct run_plan {
         const char *program;                 /* the file of the command */
         const char *on_lost;                 /* "term", "kill", or a command line */
         struct lease_times times;            /* the front acts after half of the margin */
-        char client[LEASE_CLIENT_SIZE];
+        char client[ID128_TEXT_BYTES];
         pid_t front, group;
         bool shares_group;                   /* with the script that started the front, or with its children */
         pid_t canary;                        /* tells which signals reach the command directly (signals.c) */

@@ -7,6 +7,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include "base/random.h"
 #include "dlockctl/lease/spawn.h"
 #include "run.h"
 
@@ -137,8 +138,8 @@ int run_make_plan(struct run_plan *plan, const struct tool *tool, char **operand
         code = lease_plan_times(tool, run_kills_at_once(plan), &plan->times);
         if (code)
                 return code;
-        if (!lease_make_client(plan->client))
-                return tool_fail(LEASE_EXIT_FAILED, "cannot get random numbers: %s", strerror(errno));
+        /* A new client id, so that two jobs of one user exclude each other. */
+        (void)id128_format(id128_random(), plan->client);
         /* After the lock was granted, this would use up the period of --once-per for all hosts. */
         code = spawn_look_up(plan->command[0], program);
         if (code < 0)

@@ -14,6 +14,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/cleanup.h"
+#include "base/clock.h"
 #include "dlockctl/lease/tree.h"
 #include "run.h"
 #include "signals.h"
@@ -44,7 +46,7 @@ int signals_open(const struct run_plan *plan)
         sigset_t set, blocked;
 
         (void)sigfillset(&set);
-        for (size_t i = 0; i < sizeof(left_alone) / sizeof(left_alone[0]); i++)
+        for (size_t i = 0; i < ARRAY_SIZE(left_alone); i++)
                 (void)sigdelset(&set, left_alone[i]);
         (void)sigorset(&blocked, &set, &plan->mask);
         (void)sigprocmask(SIG_SETMASK, &blocked, NULL);
@@ -86,7 +88,7 @@ _Noreturn static void be_canary(const struct run_plan *plan)
                 int number = sigwaitinfo(&all, NULL);
 
                 if (number > 0)
-                        atomic_store(&shared->canary_ms[number], lease_now_ms());
+                        atomic_store(&shared->canary_ms[number], clock_boottime_ms());
         }
 }
 
@@ -124,13 +126,13 @@ static void settle(const struct run_plan *plan, pid_t sender, uint64_t end_ms)
                 (void)poll(NULL, 0, SETTLE_HIDDEN_MS);
         do
                 (void)poll(NULL, 0, SETTLE_MS);
-        while ((tree_is_busy(sender) || tree_is_busy(plan->canary)) && lease_now_ms() < end_ms);
+        while ((tree_is_busy(sender) || tree_is_busy(plan->canary)) && clock_boottime_ms() < end_ms);
 }
 
 static void pass_on(const struct signals *signals, int number, uint32_t count)
 {
         uint64_t canary_ms = atomic_exchange(&signals->plan->shared->canary_ms[number], 0);
-        const struct run_order order = { .number = number, .of_group = canary_ms > 0 && canary_ms + FRESH_MS >= lease_now_ms() };
+        const struct run_order order = { .number = number, .of_group = canary_ms > 0 && canary_ms + FRESH_MS >= clock_boottime_ms() };
 
         /* In the kernel, too, those of one number become one when they come at once, but for real-time signals. */
         for (uint32_t i = 0; i < (number < SIGRTMIN ? 1 : count); i++)
@@ -167,7 +169,7 @@ int signals_take(struct signals *signals)
 {
         struct run_shared *shared = signals->plan->shared;
         uint32_t counts[SIGNALS_COUNT] = { 0 };
-        uint64_t end_ms = lease_now_ms() + SETTLE_MS_MAX;
+        uint64_t end_ms = clock_boottime_ms() + SETTLE_MS_MAX;
         struct signalfd_siginfo info;
         bool passes_on = false;
 
@@ -184,7 +186,7 @@ int signals_take(struct signals *signals)
                 atomic_store(&shared->passing_on, true);
                 passes_on = true;
                 counts[info.ssi_signo]++;
-                if (lease_now_ms() < end_ms)
+                if (clock_boottime_ms() < end_ms)
                         settle(signals->plan, (pid_t)info.ssi_pid, end_ms);
         }
         for (int number = 1; passes_on && number < SIGNALS_COUNT; number++)
@@ -196,9 +198,9 @@ int signals_take(struct signals *signals)
 
 void signals_wait_for_front(const struct run_plan *plan, uint64_t end_ms)
 {
-        uint64_t settled_ms = lease_now_ms() + SETTLE_MS_MAX;
+        uint64_t settled_ms = clock_boottime_ms() + SETTLE_MS_MAX;
 
         end_ms = end_ms < settled_ms ? end_ms : settled_ms;
-        while ((atomic_load(&plan->shared->passing_on) || tree_is_busy(plan->front)) && lease_now_ms() < end_ms)
+        while ((atomic_load(&plan->shared->passing_on) || tree_is_busy(plan->front)) && clock_boottime_ms() < end_ms)
                 (void)poll(NULL, 0, 1);
 }

@@ -12,6 +12,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/clock.h"
 #include "dlockctl/lease/spawn.h"
 #include "run.h"
 
@@ -19,7 +20,7 @@
 #define PATIENCE_MS_MAX 1000
 #define PAUSE_MS_MAX 200
 #define STACK_BYTES (1 << 20)
-#define NAME_SIZE (sizeof("run-dlock-") + LEASE_CLIENT_SIZE)
+#define NAME_SIZE (sizeof("run-dlock-") + ID128_TEXT_BYTES)
 
 /* The lease is running, and not renewed meanwhile: an answer in less than a third of its time would do. */
 static uint32_t patience_ms(const struct run_plan *plan)
@@ -54,7 +55,7 @@ static uint64_t own_turn_ms(const struct run_plan *plan)
 /* Both stand still. */
 static void look_at_deadline(const struct run_plan *plan, int timer)
 {
-        uint64_t now_ms = lease_now_ms(), turn_ms = own_turn_ms(plan);
+        uint64_t now_ms = clock_boottime_ms(), turn_ms = own_turn_ms(plan);
 
         if (atomic_load(&plan->shared->phase) == RUN_HELD && now_ms >= turn_ms)
                 cgroup_kill(run_cgroup(plan));

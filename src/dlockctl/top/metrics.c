@@ -1,6 +1,7 @@
 #include <math.h>
 #include <string.h>
 
+#include "base/cleanup.h"
 #include "dlockctl/lease/waiting.h"
 #include "dlockctl/table.h"
 #include "dlockctl/tool.h"
@@ -61,7 +62,7 @@ static bool has_row(const struct sample *sample)
 {
         static const char *const others[] = { "_bucket", "_sum", "_count", "_info" };
 
-        for (size_t i = 0; i < sizeof(others) / sizeof(others[0]); i++)
+        for (size_t i = 0; i < ARRAY_SIZE(others); i++)
                 if (ends_with(sample->name, others[i]))
                         return false;
         return !*sample->kind || sample->value != 0;

@@ -7,6 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/clock.h"
 #include "dlockctl/lease/lease.h"
 #include "dlockctl/lease/waiting.h"
 #include "dlockctl/table.h"
@@ -51,7 +52,7 @@ static bool all_have_answered(const struct top *top)
 static void wait_for_something(struct top *top, int screen, uint64_t until_ms)
 {
         struct pollfd ready[TOP_SERVERS_MAX + 1];
-        uint64_t now_ms = lease_now_ms();
+        uint64_t now_ms = clock_boottime_ms();
         int timeout = until_ms > now_ms ? (int)(until_ms - now_ms) : 0;
 
         for (size_t i = 0; i < top->server_count; i++) {
@@ -70,7 +71,7 @@ static void run_round(struct top *top)
 {
         top_ask(top);
         while (!all_have_answered(top))
-                wait_for_something(top, -1, lease_now_ms() + ROUND_MS);
+                wait_for_something(top, -1, clock_boottime_ms() + ROUND_MS);
 }
 
 static int show_once(struct top *top)
@@ -81,9 +82,9 @@ static int show_once(struct top *top)
         run_round(top);
         run_round(top);
         /* Rates need two rounds. */
-        next_ms = lease_now_ms() + ROUND_MS;
+        next_ms = clock_boottime_ms() + ROUND_MS;
         run_round(top);
-        while (lease_now_ms() < next_ms)
+        while (clock_boottime_ms() < next_ms)
                 wait_for_something(top, -1, next_ms);
         run_round(top);
         if (*top->trouble)
@@ -108,7 +109,7 @@ static void show_on(struct top *top, int screen)
         bool drawn = true;
 
         for (;;) {
-                uint64_t now_ms = lease_now_ms();
+                uint64_t now_ms = clock_boottime_ms();
                 enum top_event event;
 
                 if (now_ms >= next_ms && has_answered(top)) {

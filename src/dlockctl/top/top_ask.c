@@ -5,9 +5,9 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 #include <unistd.h>
 
+#include "base/clock.h"
 #include "top.h"
 
 /* Pages of the list of locks that one round reads, with DLOCK_PAGE_MAX rows each. */
@@ -19,14 +19,6 @@
 /* A node without counts ends the connection when it is asked for them. It may be upgraded, so it is asked again after so many rounds. */
 #define OLD_ROUNDS 60
 #define CHANGES_PATIENCE_MS 500
-
-static uint64_t now_ns(void)
-{
-        struct timespec now;
-
-        (void)clock_gettime(CLOCK_BOOTTIME, &now);
-        return (uint64_t)now.tv_sec * UINT64_C(1000000000) + (uint64_t)now.tv_nsec;
-}
 
 /* --- questions --- */
 
@@ -59,7 +51,7 @@ static void ask_status(const struct top *top, struct top_server *server)
 {
         if (!send(top, server, (struct dlock_request){ .operation = DLOCK_OP_STATUS }))
                 return;
-        server->asked_ns = now_ns();
+        server->asked_ns = clock_monotonic_ns();
         (void)dlock_process(server->dlock);
 }
 
@@ -137,7 +129,7 @@ static void take_status(struct top *top, const struct dlock_answer *answer)
         top->term = status->term;
         top->locks = status->locks;
         top->commit = status->commit;
-        top->commit_ns = now_ns();
+        top->commit_ns = clock_monotonic_ns();
         /* Another node may be behind the one that answered before. */
         if (before != 0 && status->commit >= before && top->commit_ns > since_ns)
                 top->changes = (double)(status->commit - before) * 1e9 / (double)(top->commit_ns - since_ns);
@@ -257,7 +249,7 @@ static void take_state(struct top *top, struct top_server *server, const struct 
         if (!is_known)
                 server->load = top_load_unknown;
         else
-                server->load.answer_ms = (double)(now_ns() - server->asked_ns) / 1e6;
+                server->load.answer_ms = (double)(clock_monotonic_ns() - server->asked_ns) / 1e6;
         server->asked_ns = 0;
         if (is_known && strcmp(server->node, answer->status->node) != 0) {
                 keep(server->node, sizeof(server->node), answer->status->node);

@@ -1,6 +1,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/cleanup.h"
 #include "top.h"
 
 static bool precedes(const struct top_ranking *ranking, const struct dlock_row *row, const struct dlock_row *other)
@@ -37,7 +38,7 @@ static struct top_hold *copy(const struct dlock_row *row, unsigned round)
                 abort();
         hold->row = *row;
         hold->round = round;
-        for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++) {
+        for (size_t i = 0; i < ARRAY_SIZE(texts); i++) {
                 (void)snprintf(hold->texts[i], sizeof(hold->texts[i]), "%s", *texts[i]);
                 *texts[i] = hold->texts[i];
         }

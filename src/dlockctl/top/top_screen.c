@@ -10,6 +10,7 @@
 #include <termios.h>
 #include <unistd.h>
 
+#include "base/cleanup.h"
 #include "top.h"
 
 /* The other screen, no cursor, and no second line for what is too long. */
@@ -66,7 +67,7 @@ int top_screen_begin(void)
         sigset_t signals;
 
         (void)sigemptyset(&signals);
-        for (size_t i = 0; i < sizeof(numbers) / sizeof(numbers[0]); i++)
+        for (size_t i = 0; i < ARRAY_SIZE(numbers); i++)
                 (void)sigaddset(&signals, numbers[i]);
         (void)sigprocmask(SIG_BLOCK, &signals, &screen.mask);
         screen.has_keys = isatty(STDIN_FILENO) == 1;

@@ -9,7 +9,7 @@
 #include <sys/signalfd.h>
 #include <unistd.h>
 
-#include "dlockctl/lease/lease.h"
+#include "base/clock.h"
 
 /* A ready pipe takes this many bytes without blocking; the second number leaves room for a line. */
 #define OUT_BYTES 4096
@@ -172,7 +172,7 @@ static int follow_all(struct follower *follower)
                         return EXIT_YES;
                 if (follower->plan->passed)
                         follower->plan->passed(dlock_watch_get_index(follower->watch), follower->plan->state);
-                now = lease_now_ms();
+                now = clock_boottime_ms();
                 if (look_at_server(follower, now) || now >= follower->until)
                         return exit_of(follower);
                 (void)poll(ready, 3, time_left(follower, now));
@@ -198,7 +198,7 @@ int follow(struct tool *tool, const struct follow *plan)
         if (dlock_watch_new(&follower.watch, tool->dlock, plan->lock, plan->exact, tool->after_index) < 0)
                 return tool_call_failed(tool);
         /* Counted from here, the first request ends earlier, and its answer has the reason. */
-        follower.begun = lease_now_ms();
+        follower.begun = clock_boottime_ms();
         if (tool->for_ms >= 0)
                 follower.until = follower.begun + (uint64_t)tool->for_ms;
         code = follow_all(&follower);

@@ -1,8 +1,8 @@
 /* observe.c - the leader among the clients of a lock: its holder, whose note tells its address. */
 #include <inttypes.h>
 #include <string.h>
-#include <time.h>
 
+#include "base/clock.h"
 #include "dlockctl/lease/waiting.h"
 #include "dlockctl/who.h"
 #include "follow.h"
@@ -118,27 +118,19 @@ static bool tell(const struct tool *tool, const struct dlock_change *change, voi
 
 /* --- once --- */
 
-static uint64_t now_ms(void)
-{
-        struct timespec now;
-
-        (void)clock_gettime(CLOCK_BOOTTIME, &now);
-        return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
-}
-
 /* How long to wait for a leader: --for, else --timeout. Without both it waits until there is one. */
 static uint64_t end_of_wait(const struct tool *tool)
 {
         if (tool->for_ms >= 0)
-                return now_ms() + (uint64_t)tool->for_ms;
-        return tool->timeout_ms > 0 ? now_ms() + tool->timeout_ms : UINT64_MAX;
+                return clock_boottime_ms() + (uint64_t)tool->for_ms;
+        return tool->timeout_ms > 0 ? clock_boottime_ms() + tool->timeout_ms : UINT64_MAX;
 }
 
 /* Waits in pieces that the library allows. Without an end, servers may be silent for the default timeout. */
 static int wait_for_leader(struct tool *tool, struct dlock_answer *ret_answer)
 {
         uint32_t patience = DLOCK_TIMEOUT_DEFAULT;
-        uint64_t until = end_of_wait(tool), now = now_ms();
+        uint64_t until = end_of_wait(tool), now = clock_boottime_ms();
 
         if (waiting_is_watched(tool) && until > now + SILENT_MS) {
                 if (dlock_observe(tool->dlock, tool->observed, tool->consistent, SILENT_MS, ret_answer) < 0)
@@ -148,12 +140,12 @@ static int wait_for_leader(struct tool *tool, struct dlock_answer *ret_answer)
                 (void)tool_fail(0, "waiting: %s%s", ret_answer->outcome == DLOCK_NO ? tool->observed : ret_answer->reason, ret_answer->outcome == DLOCK_NO ? " has no leader" : "");
         }
         do {
-                now = now_ms();
+                now = clock_boottime_ms();
                 if (until != UINT64_MAX)
                         patience = until <= now ? 1 : until - now < PIECE_MS ? (uint32_t)(until - now) : PIECE_MS;
                 if (dlock_observe(tool->dlock, tool->observed, tool->consistent, patience, ret_answer) < 0)
                         return tool_call_failed(tool);
-        } while (ret_answer->outcome == DLOCK_NO && now_ms() + 200 < until);
+        } while (ret_answer->outcome == DLOCK_NO && clock_boottime_ms() + 200 < until);
         return tool_outcome(ret_answer);
 }
 
