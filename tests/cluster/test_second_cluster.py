@@ -1,6 +1,8 @@
 """A leader that has lost its disk makes no second cluster, and no stranger keeps a new leader from making the first."""
 import contextlib
 import os
+import shutil
+import socket
 
 import wire
 from hosts import Hosts
@@ -112,3 +114,34 @@ def test_a_stranger_with_a_key_does_not_keep_a_new_leader_from_its_cluster():
             return CREATED in leader.log() or "found an existing cluster" in leader.log()
         wait_until(lambda: cluster.outside(call), leader.log)
         assert CREATED in leader.log() and "ignored a call from" in leader.log(), leader.log()
+
+
+@needs_root
+def test_a_first_host_that_has_lost_its_note_too_finds_the_members_that_call_it():
+    with Site() as site:
+        leader = site.leader
+        site.grow()
+        leader.kill()
+        empty(leader)
+        leader.log_path.unlink()
+        shutil.rmtree(leader.config / "cluster")
+        let_it_listen(leader)
+        leader.launch()
+        wait_until(lambda: CREATED in leader.log() or 'run "dlockctl invite leader"' in leader.log(), leader.log)
+        assert CREATED not in leader.log() and leader.status()["role"] == "joining", leader.log()
+
+
+@takes_long
+def test_a_stranger_that_listens_and_says_nothing_only_delays_a_new_leader():
+    with Hosts(followers=0, is_open=False) as cluster:
+        leader, key = cluster.leader, Key(cluster.directory)
+        lose_disk(leader)
+        let_it_listen(leader)
+
+        def call():
+            with contextlib.suppress(OSError, wire.Closed), Link(leader.peer, key):
+                pass
+            return CREATED in leader.log()
+        with cluster.outside(lambda: socket.create_server(("", int(leader.peer.rpartition(":")[2])))):
+            leader.launch()
+            wait_until(lambda: cluster.outside(call), leader.log)

@@ -92,6 +92,26 @@ static bool is_this_host(const struct daemon *daemon, const char *host)
         return address_is_local(&caller) || strcmp(host, daemon->config.peers.host) == 0;
 }
 
+/* A member that expects another key here leaves without a word, and so can anybody. So the call counts for nothing, but
+ * the caller's host is asked like a former member. Later calls are not noted, so nobody can prolong the wait. */
+static void call_back(struct daemon *daemon, const char *host)
+{
+        struct config_addresses *list = &daemon->former.members;
+        struct address address = daemon->config.peers;
+
+        if (daemon->seek.listened_ms >= LISTEN_MS || list->count == CONFIG_JOIN_MAX)
+                return;
+        for (size_t i = 0; i < list->count; i++)
+                if (strcmp(list->items[i].host, host) == 0)
+                        return;
+        (void)snprintf(address.host, sizeof(address.host), "%s", host);
+        list->items[list->count++] = address;
+        /* The round begins again. */
+        daemon->seek.asked = 0;
+        daemon->joining.dialling = false;
+        daemon->joining.next = daemon->now;
+}
+
 /* An empty node knows no keys, so any other caller may be anybody. */
 void daemon_on_met_cluster(void *context, const struct peer_hello *hello, const char *host)
 {
@@ -99,7 +119,11 @@ void daemon_on_met_cluster(void *context, const struct peer_hello *hello, const 
         struct peer_hello guessed;
 
         if (!daemon->config.allow_insecure && !(hello && is_this_host(daemon, host))) {
-                if (daemon_may_bootstrap(daemon))
+                if (!daemon_may_bootstrap(daemon))
+                        return;
+                if (!hello && !is_this_host(daemon, host))
+                        call_back(daemon, host);
+                else
                         peer_hub_complain(daemon->hub, "ignored a call from %s, which [cluster] join does not name",
                                           host);
                 return;
