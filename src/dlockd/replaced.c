@@ -8,9 +8,9 @@
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
-#include <time.h>
 #include <unistd.h>
 
+#include "base/aside.h"
 #include "dlockd/daemon.h"
 #include "store/backup.h"
 
@@ -38,25 +38,21 @@ static bool systemctl(const char *verb, const char *first, const char *second, c
                waitpid(pid, &status, 0) == pid && status == 0;
 }
 
-static void move_away(const struct config *config, const char *unit)
+static void move_away(const struct replaced *replaced, const struct config *config, const char *unit)
 {
-        char kept[sizeof(config->directory) + 64], when[32] = "";
-        time_t now = time(NULL);
-        struct tm parts;
+        char kept[ASIDE_PATH_BYTES];
+        int r = aside_directory(config->directory, replaced->own->directory, "before-recover", kept);
 
-        if (gmtime_r(&now, &parts))
-                (void)strftime(when, sizeof(when), "%Y%m%dT%H%M%SZ", &parts);
-        (void)snprintf(kept, sizeof(kept), "%s.before-recover-%s", config->directory, when);
-        if (rename(config->directory, kept) == 0)
+        if (r == 0)
                 (void)printf("Ended:    %s is disabled, and its state directory is kept as %s\n", unit, kept);
-        else if (errno == ENOENT)
+        else if (r == -ENOENT)
                 (void)printf("Ended:    %s is disabled\n", unit);
         else
-                warn("%s is disabled, but %s cannot be renamed", unit, config->directory);
+                warnx("%s is disabled, but %s cannot be moved away: %s", unit, config->directory, strerror(-r));
 }
 
 /* The sockets come first, because a connection would start the service again. */
-static void end_node(const struct config *config)
+static void end_node(const struct replaced *replaced, const struct config *config)
 {
         char unit[DAEMON_UNIT_BYTES], peer[DAEMON_UNIT_BYTES], units[3][DAEMON_UNIT_BYTES + 16];
         char database[sizeof(config->directory) + 16];
@@ -69,7 +65,7 @@ static void end_node(const struct config *config)
         if (access(database, F_OK) < 0 && !systemctl("is-enabled", units[0], units[1], units[2], NULL))
                 return;
         if (systemctl("disable", "--now", units[0], units[1], units[2]))
-                move_away(config, unit);
+                move_away(replaced, config, unit);
         else
                 warnx("cannot disable %s, which could start another cluster: run \"systemctl disable --now %s %s %s\","
                       " and move %s away", unit, units[0], units[1], units[2], config->directory);
@@ -82,7 +78,7 @@ static int serve(const struct replaced *replaced, int fd)
 
         while (read(fd, &number, 1) == 1)
                 if (number <= CONFIG_INSTANCE_MAX && find_other(replaced, number, &config))
-                        end_node(&config);
+                        end_node(replaced, &config);
         return fflush(stdout) == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
 }
 

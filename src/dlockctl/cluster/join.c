@@ -101,7 +101,7 @@ static int end_trial(struct join *join)
                                              "and run this command again", command_to_end_all(join, command));
         for (unsigned number = 0; number < UNITS_NODES && code == EXIT_YES; number++)
                 if (units_may_run(number))
-                        code = units_end(number, NULL);
+                        code = units_end(number, NULL, NULL);
         join->cluster_here[0] = 0;
         return code;
 }

@@ -139,7 +139,7 @@ int join_make_room(struct join *join)
                 if (node->fate == JOIN_STOP_FIRST) {
                         code = units_stop(number);
                 } else if (node->fate == JOIN_END_FIRST) {
-                        code = units_end(number, node->directory);
+                        code = units_end(number, node->directory, NULL);
                         *node = (struct join_node){ .fate = JOIN_END };      /* its settings are left */
                 }
         }
@@ -153,11 +153,10 @@ int join_end_others(const struct join *join)
 
         for (unsigned number = 0; number < UNITS_NODES && code == EXIT_YES; number++) {
                 const struct join_node *node = &join->nodes[number];
-                bool moves = node->directory[0] && strcmp(node->directory, join->directory) != 0;
 
                 if (node->fate == JOIN_STAYS || number == join_number(join))
                         continue;
-                code = units_end(number, moves ? node->directory : NULL);
+                code = units_end(number, node->directory[0] ? node->directory : NULL, join->directory);
         }
         return code;
 }

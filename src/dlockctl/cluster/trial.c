@@ -95,7 +95,7 @@ static int end(const struct tool *tool, const char *name, unsigned number)
         if (waiting_ask(tool, &(struct dlock_request){ .operation = DLOCK_OP_REMOVE, .node = name }, &answer) < 0)
                 return tool_call_failed(tool);
         code = tool_outcome(&answer);
-        return code == EXIT_YES ? units_end(number, units_directory(number, directory)) : code;
+        return code == EXIT_YES ? units_end(number, units_directory(number, directory), NULL) : code;
 }
 
 void trial_offer_end(const struct tool *tool, const struct dlock_answer *members)

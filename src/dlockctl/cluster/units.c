@@ -5,9 +5,9 @@
 #include <glob.h>
 #include <libgen.h>
 #include <string.h>
-#include <time.h>
 #include <unistd.h>
 
+#include "base/aside.h"
 #include "base/cleanup.h"
 #include "join.h"
 #include "program.h"
@@ -116,29 +116,25 @@ int units_stop(unsigned number)
         return run(number, false);
 }
 
-/* A directory that cannot be renamed, such as a mount point, does no harm while its units are disabled. */
-static void move_away(unsigned number, const char *directory)
+/* A directory that cannot be moved away does no harm while its units are disabled. */
+static void move_away(unsigned number, const char *directory, const char *spared)
 {
-        char kept[UNITS_PATH_BYTES + 64], when[32] = "";
         struct units units = units_of(number);
-        time_t now = time(NULL);
-        struct tm parts;
+        char kept[ASIDE_PATH_BYTES];
+        int r = aside_directory(directory, spared, "before-join", kept);
 
-        if (gmtime_r(&now, &parts))
-                (void)strftime(when, sizeof(when), "%Y%m%dT%H%M%SZ", &parts);
-        (void)snprintf(kept, sizeof(kept), "%s.before-join-%s", directory, when);
-        if (rename(directory, kept) == 0)
+        if (r == 0)
                 (void)tool_fail(0, "disabled %s, and kept its state directory as %s", units.service, kept);
-        else if (errno != ENOENT)
-                (void)tool_fail(0, "disabled %s, but cannot rename %s: %s", units.service, directory, strerror(errno));
+        else if (r != -ENOENT)
+                (void)tool_fail(0, "disabled %s, but cannot move %s away: %s", units.service, directory, strerror(-r));
 }
 
-int units_end(unsigned number, const char *directory)
+int units_end(unsigned number, const char *directory, const char *spared)
 {
         int code = run(number, true);
 
         if (code == EXIT_YES && directory)
-                move_away(number, directory);
+                move_away(number, directory, spared);
         units_sync();
         return code;
 }

@@ -30,5 +30,5 @@ const char *units_add_to_command(unsigned number, char command[UNITS_COMMAND_BYT
 /* These return 0, or what to exit with after a line on standard error. */
 /* Stops the node and its sockets. */
 int units_stop(unsigned number);
-/* Stops and disables the node and its sockets. Then renames its directory, if that is not NULL. */
-int units_end(unsigned number, const char *directory);
+/* Stops and disables the node and its sockets. Then moves its directory away, unless that is NULL or spared. */
+int units_end(unsigned number, const char *directory, const char *spared);

@@ -8,16 +8,16 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
-#include <time.h>
 #include <unistd.h>
 
+#include "base/aside.h"
 #include "base/bytes.h"
 #include "base/cleanup.h"
 #include "base/file.h"
 #include "dlockd/daemon.h"
 #include "dlockd/join/neighbour.h"
 
-#define KEPT "before-join-"
+#define KEPT "before-join"
 #define PATH_BYTES (CONFIG_PATH_BYTES + 64)
 
 #define fail(...) (warnx(__VA_ARGS__), EXIT_FAILURE)
@@ -86,22 +86,6 @@ int place_check(const struct place *place, struct id128 cluster, const char *nam
 
 /* --- afterwards --- */
 
-/* separator: "." for a name beside the directory, "/" for one in it. */
-static void name_kept(const char *directory, const char *separator, char kept[PATH_BYTES])
-{
-        time_t now = time(NULL);
-        char when[32] = "";
-        struct tm parts;
-
-        for (; gmtime_r(&now, &parts); now++) {
-                (void)strftime(when, sizeof(when), "%Y%m%dT%H%M%SZ", &parts);
-                (void)snprintf(kept, PATH_BYTES, "%s%s" KEPT "%s", directory, separator, when);
-                if (access(kept, F_OK) < 0)
-                        return;
-        }
-        abort();
-}
-
 bool place_can_be_renamed(const struct place *place)
 {
         struct statx status;
@@ -115,9 +99,9 @@ bool place_can_be_renamed(const struct place *place)
 int place_rename(const struct place *place, const char *unfinished)
 {
         const char *path = place->config.directory;
-        char kept[PATH_BYTES];
+        char kept[ASIDE_PATH_BYTES];
 
-        name_kept(path, ".", kept);
+        aside_name(path, ".", KEPT, kept);
         if (rename(unfinished, path) == 0)
                 return EXIT_SUCCESS;
         if ((errno != ENOTEMPTY && errno != EEXIST) || rename(path, kept) < 0)
@@ -147,24 +131,15 @@ int place_make(const struct place *place, const struct passwd *user)
         return EXIT_SUCCESS;
 }
 
-/* Other files in the directory may belong to anybody. The first one says that the others are complete. */
 static int keep_earlier_files(const char *directory)
 {
-        static const char *const names[] = { "joined", "dlock.db", "dlock.db-wal", "dlock.db-shm", "dlock.db-journal",
-                                             "members", "hosts", "origin", "node.id", "node.key" };
-        char kept[PATH_BYTES], from[PATH_BYTES], to[PATH_BYTES + 32];
+        char kept[ASIDE_PATH_BYTES];
+        int r = aside_files(directory, KEPT, kept);
 
-        name_kept(directory, "/", kept);
-        if (mkdir(kept, 0700) < 0)
-                return fail("cannot create %s: %s", kept, strerror(errno));
-        for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
-                (void)snprintf(from, sizeof(from), "%s/%s", directory, names[i]);
-                (void)snprintf(to, sizeof(to), "%s/%s", kept, names[i]);
-                if (rename(from, to) < 0 && errno != ENOENT)
-                        return fail("cannot rename %s: %s", from, strerror(errno));
-        }
-        if (rmdir(kept) < 0)
+        if (r == 0)
                 warnx("kept the earlier state directory as %s", kept);
+        else if (r != -ENOENT)
+                return fail("cannot move the earlier files in %s away: %s", directory, strerror(-r));
         return EXIT_SUCCESS;
 }
 
