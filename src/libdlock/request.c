@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/cleanup.h"
 #include "base/clock.h"
 #include "base/random.h"
 #include "libdlock/internal.h"
@@ -770,26 +771,43 @@ void request_give_up(struct dlock *dlock)
         give_up_list(dlock, &dlock->renewals);
 }
 
-void request_free(struct dlock *dlock, struct request *request)
+static void destroy(struct request *request)
 {
-        if (!request)
-                return;
-        free(request->rows);
-        if (!dlock->spare) {
-                dlock->spare = request;
-                return;
-        }
         bytes_done(&request->holder_bytes);
         bytes_done(&request->further_bytes);
         free(request);
 }
 
+void request_free(struct dlock *dlock, struct request *request)
+{
+        if (!request)
+                return;
+        free(request->rows);
+        if (dlock->spare)
+                destroy(request);
+        else
+                dlock->spare = request;
+}
+
 void request_free_spare(struct dlock *dlock)
 {
-        if (dlock->spare) {
-                bytes_done(&dlock->spare->holder_bytes);
-                bytes_done(&dlock->spare->further_bytes);
+        if (dlock->spare)
+                destroy(TAKE_POINTER(dlock->spare));
+}
+
+/* A request owns all that its answer points to. */
+struct dlock_answer *dlock_answer_keep(struct dlock *dlock)
+{
+        return dlock->current ? &TAKE_POINTER(dlock->current)->answer : NULL;
+}
+
+struct dlock_answer *dlock_answer_free(struct dlock_answer *answer)
+{
+        if (answer) {
+                struct request *request = (void *)((char *)answer - offsetof(struct request, answer));
+
+                free(request->rows);
+                destroy(request);
         }
-        free(dlock->spare);
-        dlock->spare = NULL;
+        return NULL;
 }

@@ -87,6 +87,32 @@ static void show_rows(const struct wire_request *request, const char *lock, uint
         show_holds(request, lock, &(struct wire_row){ .holders = 1, .token = 12, .held_ms = 5, .since_wall_ms = 6 }, count, 0, false);
 }
 
+START_TEST(a_kept_answer_outlasts_later_answers_and_the_handle)
+{
+        const char *const locks[] = { "a", "b", "c" };
+        struct dlock_answer *kept[3];
+
+        greeted_handle();
+        for (size_t i = 0; i < 3; i++) {
+                struct wire_request seen;
+
+                (void)ask(DLOCK_OP_SHOW, locks[i]);
+                seen = node_wait_request(0);
+                show_rows(&seen, locks[i], 1);
+                (void)wait_answer();
+                kept[i] = dlock_answer_keep(dlock);
+                ck_assert_ptr_null(dlock_answer_keep(dlock));
+        }
+        dlock = dlock_free(dlock);
+        for (size_t i = 0; i < 3; i++) {
+                ck_assert_str_eq(kept[i]->lock, locks[i]);
+                ck_assert_str_eq(kept[i]->rows[0].lock, locks[i]);
+                ck_assert_ptr_null(dlock_answer_free(kept[i]));
+        }
+        ck_assert_ptr_null(dlock_answer_free(NULL));
+}
+END_TEST
+
 START_TEST(show_tells_who_holds_the_lock)
 {
         struct dlock_request request = { .operation = DLOCK_OP_SHOW, .lock = "a", .consistent = 1 };
@@ -625,6 +651,7 @@ static Suite *suite(void)
         suite_add_tcase(s, c);
         tcase_add_test(c, request_carries_all_that_the_node_needs);
         tcase_add_test(c, preempt_says_who_will_hold_the_lock_and_what_for);
+        tcase_add_test(c, a_kept_answer_outlasts_later_answers_and_the_handle);
         tcase_add_test(c, show_tells_who_holds_the_lock);
         tcase_add_test(c, show_tells_page_by_page_who_holds_a_lock_together);
         tcase_add_loop_test(c, page_of_holds_out_of_order_is_no_answer, 0, 3);
