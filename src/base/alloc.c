@@ -34,6 +34,28 @@ void *alloc_resized(void *old, size_t count, size_t size)
         return memory;
 }
 
+bool alloc_try_reserve(void *pointer, size_t *capacity, size_t count, size_t size)
+{
+        size_t wanted = count > 2 * *capacity ? count : 2 * *capacity, bytes;
+        void *items;
+
+        if (count <= *capacity)
+                return true;
+        memcpy(&items, pointer, sizeof(items));
+        items = __builtin_mul_overflow(wanted, size, &bytes) ? NULL : realloc(items, bytes);
+        if (!items)
+                return false;
+        memcpy(pointer, &items, sizeof(items));
+        *capacity = wanted;
+        return true;
+}
+
+void alloc_reserve(void *pointer, size_t *capacity, size_t count, size_t size)
+{
+        if (!alloc_try_reserve(pointer, capacity, count, size))
+                out_of_memory();
+}
+
 char *alloc_text(const char *text, size_t size)
 {
         char *copy = alloc_zeroed(size + 1, 1);

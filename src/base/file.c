@@ -2,24 +2,34 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <libgen.h>
 #include <limits.h>
 #include <stdio.h>
+#include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/cleanup.h"
 
-static int fill(int fd, const char *data, size_t size)
+int file_write(int fd, const void *data, size_t size)
 {
-        while (size > 0) {
-                ssize_t written = write(fd, data, size);
+        for (size_t done = 0; done < size;) {
+                ssize_t written = write(fd, (const char *)data + done, size - done);
 
-                if (written < 0)
+                if (written < 0 && errno != EINTR)
                         return -errno;
-                data += written;
-                size -= (size_t)written;
+                done += written < 0 ? 0 : (size_t)written;
         }
         return fsync(fd) < 0 ? -errno : 0;
+}
+
+int file_sync_directory_of(const char *path)
+{
+        _cleanup_free_ char *copy = strdup(path);
+        _cleanup_close_ int fd = copy ? open(dirname(copy), O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1;
+
+        /* Some file systems have nothing to sync there. */
+        return fd < 0 || (fsync(fd) < 0 && errno != EINVAL) ? -errno : 0;
 }
 
 int file_replace(const char *directory, const char *name, const void *data, size_t size, mode_t mode)
@@ -42,7 +52,7 @@ int file_replace(const char *directory, const char *name, const void *data, size
         if ((geteuid() == 0 && fchown(fd, old.st_uid, old.st_gid) < 0) || fchmod(fd, old.st_mode & 0777) < 0)
                 r = -errno;
         else
-                r = fill(fd, data, size);
+                r = file_write(fd, data, size);
         if (r == 0 && (renameat(at, unfinished, at, name) < 0 || fsync(at) < 0))
                 r = -errno;
         if (r < 0)

@@ -1,0 +1,16 @@
+#include "base/text.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+char *text_add(char *text, size_t size, const char *format, ...)
+{
+        size_t used = strnlen(text, size);
+        va_list values;
+
+        va_start(values, format);
+        (void)vsnprintf(text + used, size - used, format, values);
+        va_end(values);
+        return text;
+}
