@@ -155,32 +155,52 @@ void database_close_untouched(struct database *database)
         database_close(database);
 }
 
-sqlite3_stmt *database_statement(struct database *database, enum statement which)
+sqlite3_stmt *database_statement(struct database *database, enum statement which, const struct parameter *parameters)
 {
         sqlite3_stmt **statement = &database->statements[which];
+        char text[STATEMENT_BYTES];
 
         if (!*statement)
-                (void)sqlite3_prepare_v3(database->handle, statement_texts[which], -1, SQLITE_PREPARE_PERSISTENT, statement, NULL);
+                (void)sqlite3_prepare_v3(database->handle, statement_text(which, text), -1, SQLITE_PREPARE_PERSISTENT,
+                                         statement, NULL);
+        for (int i = 0; *statement && parameters && parameters[i].type != 0; i++) {
+                const struct parameter *value = &parameters[i];
+
+                if (value->type == SQLITE_INTEGER)
+                        (void)sqlite3_bind_int64(*statement, i + 1, (sqlite3_int64)value->number);
+                else if (value->type == SQLITE_TEXT)
+                        (void)sqlite3_bind_text(*statement, i + 1, value->data, -1, SQLITE_STATIC);
+                else
+                        (void)sqlite3_bind_blob(*statement, i + 1, value->data, (int)value->number, SQLITE_STATIC);
+        }
         return *statement;
+}
+
+int database_step(struct database *database, sqlite3_stmt *statement)
+{
+        return statement ? sqlite3_step(statement) : sqlite3_extended_errcode(database->handle);
 }
 
 int database_prepare_all(struct database *database)
 {
         for (enum statement which = 0; which < STATEMENT_GRANTED_PUT; which++)
-                if (!database_statement(database, which))
+                if (!database_statement(database, which, NULL))
                         return sqlite3_extended_errcode(database->handle);
         return SQLITE_OK;
 }
 
 int database_run(struct database *database, enum statement which)
 {
-        sqlite3_stmt *statement = database_statement(database, which);
+        return database_run_with(database, which, NULL);
+}
+
+int database_run_with(struct database *database, enum statement which, const struct parameter *parameters)
+{
+        sqlite3_stmt *statement = database_statement(database, which, parameters);
         int rc;
 
-        if (!statement)
-                return sqlite3_extended_errcode(database->handle);
         errno = 0;
-        rc = sqlite3_step(statement);
+        rc = database_step(database, statement);
         /* SQLite keeps the system's number of some failures, but not of a failed commit. */
         if (rc != SQLITE_DONE)
                 database->error_number = errno;

@@ -1,7 +1,7 @@
 /* database.h - one SQLite connection and its statements. Internal to store/.
  *
  * A connection belongs to one thread at a time. All SQL that runs on a healthy
- * database is in the one table in statements.c; a statement is prepared at its
+ * database is in statements.c; a statement is prepared at its
  * first use and kept. Functions return SQLite's codes; they become -errno and
  * words where the room ends. */
 #pragma once
@@ -13,6 +13,21 @@
 
 #include "base/cleanup.h"
 #include "raft/entry.h"
+
+/* A table of the replicated state. All have the same shape: these three columns, and the body. */
+struct state_table {
+        enum raft_table table;
+        const char *name, *key, *label, *number;
+};
+
+#define STATE_TABLE_COUNT 10
+extern const struct state_table state_tables[STATE_TABLE_COUNT];
+/* NULL: no such table. */
+const struct state_table *state_table_of(enum raft_table table);
+
+enum state_form { STATE_PUT, STATE_DELETE, STATE_LIST, STATE_STAGE, STATE_STAGE_CLEAR, STATE_FORM_COUNT };
+
+#define STATEMENT_BYTES 256
 
 enum statement {
         STATEMENT_BEGIN_READ,
@@ -35,59 +50,11 @@ enum statement {
         STATEMENT_LOG_READ,
         STATEMENT_LOG_HISTORY,
 
-        STATEMENT_LOCK_PUT,
-        STATEMENT_LOCK_DELETE,
-        STATEMENT_LOCK_LIST,
-        STATEMENT_LOCK_STAGE,
-        STATEMENT_LOCK_STAGE_CLEAR,
-        STATEMENT_CLIENT_PUT,
-        STATEMENT_CLIENT_DELETE,
-        STATEMENT_CLIENT_LIST,
-        STATEMENT_CLIENT_STAGE,
-        STATEMENT_CLIENT_STAGE_CLEAR,
-        STATEMENT_REQUEST_PUT,
-        STATEMENT_REQUEST_DELETE,
-        STATEMENT_REQUEST_LIST,
-        STATEMENT_REQUEST_STAGE,
-        STATEMENT_REQUEST_STAGE_CLEAR,
-        STATEMENT_ADDRESS_PUT,
-        STATEMENT_ADDRESS_DELETE,
-        STATEMENT_ADDRESS_LIST,
-        STATEMENT_ADDRESS_STAGE,
-        STATEMENT_ADDRESS_STAGE_CLEAR,
-        STATEMENT_SESSION_PUT,
-        STATEMENT_SESSION_DELETE,
-        STATEMENT_SESSION_LIST,
-        STATEMENT_SESSION_STAGE,
-        STATEMENT_SESSION_STAGE_CLEAR,
-        STATEMENT_WAITER_PUT,
-        STATEMENT_WAITER_DELETE,
-        STATEMENT_WAITER_LIST,
-        STATEMENT_WAITER_STAGE,
-        STATEMENT_WAITER_STAGE_CLEAR,
-        STATEMENT_SHARE_PUT,
-        STATEMENT_SHARE_DELETE,
-        STATEMENT_SHARE_LIST,
-        STATEMENT_SHARE_STAGE,
-        STATEMENT_SHARE_STAGE_CLEAR,
-        STATEMENT_PERIOD_PUT,
-        STATEMENT_PERIOD_DELETE,
-        STATEMENT_PERIOD_LIST,
-        STATEMENT_PERIOD_STAGE,
-        STATEMENT_PERIOD_STAGE_CLEAR,
-        STATEMENT_DELAY_PUT,
-        STATEMENT_DELAY_DELETE,
-        STATEMENT_DELAY_LIST,
-        STATEMENT_DELAY_STAGE,
-        STATEMENT_DELAY_STAGE_CLEAR,
-        STATEMENT_PROMISE_PUT,
-        STATEMENT_PROMISE_DELETE,
-        STATEMENT_PROMISE_LIST,
-        STATEMENT_PROMISE_STAGE,
-        STATEMENT_PROMISE_STAGE_CLEAR,
+        /* The first of the statements of the state tables: see state_statement. */
+        STATEMENT_STATE,
 
         /* From here on, they need the tables of the history, which the first transaction of a process adds. */
-        STATEMENT_GRANTED_PUT,
+        STATEMENT_GRANTED_PUT = STATEMENT_STATE + STATE_TABLE_COUNT * STATE_FORM_COUNT,
         STATEMENT_GRANTED_READ,
         STATEMENT_GRANTED_TRIM,
         STATEMENT_GRANTED_HISTORY,
@@ -104,18 +71,10 @@ enum statement {
         STATEMENT_COUNT,
 };
 
-extern const char *const statement_texts[STATEMENT_COUNT];
-
-/* The statements of one table of the replicated state. */
-struct state_table {
-        enum raft_table table;
-        enum statement put, delete, list, stage, stage_clear;
-};
-
-#define STATE_TABLE_COUNT 10
-extern const struct state_table state_tables[STATE_TABLE_COUNT];
-/* NULL: no such table. */
-const struct state_table *state_table_of(enum raft_table table);
+/* The statement of this form for one of state_tables. */
+enum statement state_statement(const struct state_table *table, enum state_form form);
+/* The SQL of a statement. It may be in buffer. */
+const char *statement_text(enum statement which, char buffer[STATEMENT_BYTES]);
 
 struct database {
         sqlite3 *handle;                     /* NULL: not open */
@@ -142,11 +101,25 @@ void database_close(struct database *database);
 /* As database_close, but leaves the WAL alone, also as the last connection. */
 void database_close_untouched(struct database *database);
 
-/* The statement, ready for binding; NULL: it could not be prepared, database->handle knows why. */
-sqlite3_stmt *database_statement(struct database *database, enum statement which);
+/* A value for ?1, ?2, ... of a statement. Texts and blobs are borrowed until it is reset; NULL is SQL's NULL. */
+struct parameter {
+        int type;
+        uint64_t number;                     /* of a blob: its size */
+        const void *data;
+};
+#define SQL_NUMBER(number) { SQLITE_INTEGER, number, NULL }
+#define SQL_TEXT(text) { SQLITE_TEXT, 0, text }
+#define SQL_BLOB(data, size) { SQLITE_BLOB, size, data }
+#define SQL_WITH(...) ((const struct parameter[]){ __VA_ARGS__, { 0 } })
+
+/* The statement with its parameters, which are SQL_WITH(...) or NULL. Returns NULL if it cannot be prepared. */
+sqlite3_stmt *database_statement(struct database *database, enum statement which, const struct parameter *parameters);
+/* As sqlite3_step. For the statement NULL it returns why that could not be prepared. */
+int database_step(struct database *database, sqlite3_stmt *statement);
 /* Prepares every statement but those of the history: a table or column that is missing shows here. */
 int database_prepare_all(struct database *database);
-/* Runs a bound statement that returns no row. */
+/* Both run a statement that returns no row. */
+int database_run_with(struct database *database, enum statement which, const struct parameter *parameters);
 int database_run(struct database *database, enum statement which);
 /* Ends a statement whose rows were read; the cleanup attribute's form takes a variable. */
 void database_reset(sqlite3_stmt *statement);
@@ -165,11 +138,6 @@ int database_error_number(struct database *database);
 char *database_explain(struct database *database, char *buffer, size_t size);
 
 /* SQLite knows signed numbers; ours stay below 2^63, and bits are kept if one does not. */
-static inline int bind_u64(sqlite3_stmt *statement, int place, uint64_t value)
-{
-        return sqlite3_bind_int64(statement, place, (sqlite3_int64)value);
-}
-
 static inline uint64_t column_u64(sqlite3_stmt *statement, int column)
 {
         return (uint64_t)sqlite3_column_int64(statement, column);

@@ -22,8 +22,8 @@ struct page {
 
 int history_read_span(struct database *database, struct audit_span *ret_span)
 {
-        _cleanup_reset_ sqlite3_stmt *statement = database_statement(database, STATEMENT_AUDIT_SPAN_READ);
-        int rc = statement ? sqlite3_step(statement) : sqlite3_extended_errcode(database->handle);
+        _cleanup_reset_ sqlite3_stmt *statement = database_statement(database, STATEMENT_AUDIT_SPAN_READ, NULL);
+        int rc = database_step(database, statement);
 
         *ret_span = (struct audit_span){ .exists = rc == SQLITE_ROW };
         if (rc != SQLITE_ROW)
@@ -49,16 +49,12 @@ static bool read_grant(sqlite3_stmt *statement, struct store_grant *grant)
 static int collect_grants(const struct page *page, uint64_t index)
 {
         struct database *database = &page->store->history_database;
-        _cleanup_reset_ sqlite3_stmt *statement = database_statement(database, STATEMENT_GRANTED_READ);
+        _cleanup_reset_ sqlite3_stmt *statement = database_statement(database, STATEMENT_GRANTED_READ,
+                SQL_WITH(SQL_NUMBER(index), SQL_TEXT(page->job->lock), SQL_NUMBER(LIMIT_ENTRY_RECORDS)));
         struct store_grant grant = { .index = index };
         int rc;
 
-        if (!statement)
-                return sqlite3_extended_errcode(database->handle);
-        (void)bind_u64(statement, 1, index);
-        (void)sqlite3_bind_text(statement, 2, page->job->lock, -1, SQLITE_STATIC);
-        (void)bind_u64(statement, 3, LIMIT_ENTRY_RECORDS);
-        while ((rc = sqlite3_step(statement)) == SQLITE_ROW) {
+        while ((rc = database_step(database, statement)) == SQLITE_ROW) {
                 if (!read_grant(statement, &grant)) {
                         (void)snprintf(page->reason, ROW_REASON_BYTES, "a grant of entry %llu is malformed",
                                        (unsigned long long)index);
@@ -81,19 +77,15 @@ static bool has_room(const struct page *page)
 static int collect(const struct page *page, enum statement which, uint64_t until)
 {
         struct database *database = &page->store->history_database;
-        _cleanup_reset_ sqlite3_stmt *statement = database_statement(database, which);
         uint64_t *looked_until = &page->event->event.looked_until;
+        _cleanup_reset_ sqlite3_stmt *statement = database_statement(database, which,
+                SQL_WITH(SQL_NUMBER(*looked_until), SQL_NUMBER(until), SQL_TEXT(page->job->lock)));
         struct raft_entry *entry;
         int rc = SQLITE_OK;
 
-        if (!statement)
-                return sqlite3_extended_errcode(database->handle);
         if (*looked_until >= until)
                 return SQLITE_OK;
-        (void)bind_u64(statement, 1, *looked_until);
-        (void)bind_u64(statement, 2, until);
-        (void)sqlite3_bind_text(statement, 3, page->job->lock, -1, SQLITE_STATIC);
-        while (rc == SQLITE_OK && has_room(page) && (rc = sqlite3_step(statement)) == SQLITE_ROW) {
+        while (rc == SQLITE_OK && has_room(page) && (rc = database_step(database, statement)) == SQLITE_ROW) {
                 entry = row_read_entry(statement, page->store->describe, page->reason);
                 if (!entry)
                         return SQLITE_CORRUPT;

@@ -29,37 +29,16 @@ void store_add_grant(struct store *store, const struct store_grant *grant)
         history_put_grant(&store->grants, grant);
 }
 
-/* Runs a statement whose parameters are these numbers, as far as it has any. */
-static int run_with(struct database *database, enum statement which, uint64_t first, uint64_t second)
-{
-        sqlite3_stmt *statement = database_statement(database, which);
-
-        if (!statement)
-                return sqlite3_extended_errcode(database->handle);
-        if (sqlite3_bind_parameter_count(statement) >= 1)
-                (void)bind_u64(statement, 1, first);
-        if (sqlite3_bind_parameter_count(statement) >= 2)
-                (void)bind_u64(statement, 2, second);
-        return database_run(database, which);
-}
-
 int history_write_grants(struct database *database, const void *data, size_t size)
 {
         struct bytes_reader reader = bytes_reader_of(data, size);
         struct store_grant grant;
         int rc = SQLITE_OK;
 
-        while (rc == SQLITE_OK && store_next_grant(&reader, &grant)) {
-                sqlite3_stmt *statement = database_statement(database, STATEMENT_GRANTED_PUT);
-
-                if (!statement)
-                        return sqlite3_extended_errcode(database->handle);
-                (void)bind_u64(statement, 1, grant.index);
-                (void)sqlite3_bind_text(statement, 2, grant.lock.text, -1, SQLITE_STATIC);
-                (void)sqlite3_bind_text(statement, 3, grant.client.text, -1, SQLITE_STATIC);
-                (void)sqlite3_bind_blob(statement, 4, grant.holder.data, grant.holder.size, SQLITE_STATIC);
-                rc = database_run(database, STATEMENT_GRANTED_PUT);
-        }
+        while (rc == SQLITE_OK && store_next_grant(&reader, &grant))
+                rc = database_run_with(database, STATEMENT_GRANTED_PUT, SQL_WITH(
+                        SQL_NUMBER(grant.index), SQL_TEXT(grant.lock.text), SQL_TEXT(grant.client.text),
+                        SQL_BLOB(grant.holder.data, grant.holder.size)));
         return rc;
 }
 
@@ -68,21 +47,18 @@ static int copy_entries(struct store *store, size_t *ret_count)
 {
         struct writer *writer = &store->writer;
         struct database *database = &writer->database;
-        _cleanup_reset_ sqlite3_stmt *statement = database_statement(database, STATEMENT_AUDIT_CANDIDATES);
+        _cleanup_reset_ sqlite3_stmt *statement = database_statement(database, STATEMENT_AUDIT_CANDIDATES,
+                SQL_WITH(SQL_NUMBER(writer->audited), SQL_NUMBER(writer->base_index)));
         int rc;
 
-        if (!statement)
-                return sqlite3_extended_errcode(database->handle);
-        (void)bind_u64(statement, 1, writer->audited);
-        (void)bind_u64(statement, 2, writer->base_index);
-        while ((rc = sqlite3_step(statement)) == SQLITE_ROW) {
+        while ((rc = database_step(database, statement)) == SQLITE_ROW) {
                 char reason[ROW_REASON_BYTES];
                 _cleanup_free_ struct raft_entry *entry = row_read_entry(statement, store->describe, reason);
                 struct store_columns columns = { .by_operator = false };
 
                 if (!entry || !store->describe(entry, &columns) || !columns.by_operator)
                         continue;
-                rc = run_with(database, STATEMENT_AUDIT_COPY, entry->index, 0);
+                rc = database_run_with(database, STATEMENT_AUDIT_COPY, SQL_WITH(SQL_NUMBER(entry->index)));
                 if (rc != SQLITE_OK)
                         return rc;
                 (*ret_count)++;
@@ -93,12 +69,13 @@ static int copy_entries(struct store *store, size_t *ret_count)
 /* An eviction has an entry for each lock of the user. So these are counted apart, and push out no other entries. */
 static int drop_oldest(struct writer *writer, bool evictions)
 {
-        int rc = run_with(&writer->database, STATEMENT_AUDIT_SPAN_SHORTEN, evictions, LIMIT_AUDIT_ENTRIES);
+        const struct parameter *surplus = SQL_WITH(SQL_NUMBER(evictions), SQL_NUMBER(LIMIT_AUDIT_ENTRIES));
+        int rc = database_run_with(&writer->database, STATEMENT_AUDIT_SPAN_SHORTEN, surplus);
 
         if (rc != SQLITE_OK || sqlite3_changes(writer->database.handle) == 0)
                 return rc;
         writer->grants_trimmed = 0;
-        return run_with(&writer->database, STATEMENT_AUDIT_TRIM, evictions, LIMIT_AUDIT_ENTRIES);
+        return database_run_with(&writer->database, STATEMENT_AUDIT_TRIM, surplus);
 }
 
 /* A grant stays as long as its entry, in the log or in the table audit. */
@@ -109,7 +86,8 @@ static int trim_grants(struct writer *writer)
 
         if (rc != SQLITE_OK)
                 return rc;
-        rc = run_with(&writer->database, STATEMENT_GRANTED_TRIM, writer->grants_trimmed, bounds.first);
+        rc = database_run_with(&writer->database, STATEMENT_GRANTED_TRIM,
+                               SQL_WITH(SQL_NUMBER(writer->grants_trimmed), SQL_NUMBER(bounds.first)));
         writer->grants_trimmed = bounds.first;
         return rc;
 }
@@ -123,7 +101,8 @@ int history_follow_base(struct store *store)
         if (writer->last_by_operator > writer->audited)
                 rc = copy_entries(store, &count);
         if (rc == SQLITE_OK)
-                rc = run_with(&writer->database, STATEMENT_AUDIT_SPAN_EXTEND, writer->base_index, 0);
+                rc = database_run_with(&writer->database, STATEMENT_AUDIT_SPAN_EXTEND,
+                                       SQL_WITH(SQL_NUMBER(writer->base_index)));
         writer->audited = writer->base_index;
         if (rc == SQLITE_OK && count > 0)
                 rc = drop_oldest(writer, false);
@@ -138,7 +117,9 @@ int history_begin_after(struct writer *writer, uint64_t index)
 
         writer->audited = index;
         writer->grants_trimmed = 0;
-        return rc == SQLITE_OK ? run_with(&writer->database, STATEMENT_AUDIT_SPAN_BEGIN, index, 0) : rc;
+        if (rc == SQLITE_OK)
+                rc = database_run_with(&writer->database, STATEMENT_AUDIT_SPAN_BEGIN, SQL_WITH(SQL_NUMBER(index)));
+        return rc;
 }
 
 /* An older dlockd does not fill the tables. The log closes that gap if it still can. */

@@ -166,7 +166,7 @@ int stage_clear(struct database *database);
 int stage_carry_out(struct store *store, const struct write_job *job);
 /* batch.c */
 int batch_set_base(struct writer *writer, const struct raft_base *base);
-int batch_put_record(struct database *database, enum statement which, const struct raft_record *record);
+int batch_put_record(struct database *database, enum state_form form, const struct raft_record *record);
 /* checkpoint.c */
 void checkpoint_consider(struct store *store);
 int checkpoint_note_frames(void *writer, sqlite3 *handle, const char *name, int frames);

@@ -25,14 +25,13 @@ static int corrupt(struct load *load, const char *reason)
 
 static int load_table(struct load *load, const struct state_table *table)
 {
-        _cleanup_reset_ sqlite3_stmt *statement = database_statement(&load->database, table->list);
+        _cleanup_reset_ sqlite3_stmt *statement =
+                database_statement(&load->database, state_statement(table, STATE_LIST), NULL);
         struct raft_record record;
         const char *key, *wrong;
         int rc;
 
-        if (!statement)
-                return sqlite3_extended_errcode(load->database.handle);
-        while ((rc = sqlite3_step(statement)) == SQLITE_ROW) {
+        while ((rc = database_step(&load->database, statement)) == SQLITE_ROW) {
                 wrong = row_read_record(statement, table->table, &record) ? load->loader->record(load->loader->context, &record) : "is not one that dlock wrote";
                 if (!wrong)
                         continue;
@@ -67,17 +66,14 @@ static int load_entry(struct load *load, sqlite3_stmt *statement, uint64_t index
 
 static int load_log(struct load *load)
 {
-        _cleanup_reset_ sqlite3_stmt *statement = database_statement(&load->database, STATEMENT_LOG_READ);
+        _cleanup_reset_ sqlite3_stmt *statement = database_statement(&load->database, STATEMENT_LOG_READ,
+                SQL_WITH(SQL_NUMBER(load->bounds.first), SQL_NUMBER(INT64_MAX)));
         uint64_t index = load->bounds.first;
         int rc;
 
-        if (!statement)
-                return sqlite3_extended_errcode(load->database.handle);
         if (load->bounds.first > load->meta.base.index + 1 || load->bounds.last < load->meta.base.index)
                 return corrupt(load, "the log does not reach the state");
-        (void)bind_u64(statement, 1, index);
-        (void)sqlite3_bind_int64(statement, 2, -1);
-        while ((rc = sqlite3_step(statement)) == SQLITE_ROW) {
+        while ((rc = database_step(&load->database, statement)) == SQLITE_ROW) {
                 rc = load_entry(load, statement, index++);
                 if (rc != SQLITE_OK)
                         return rc;

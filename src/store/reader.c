@@ -61,11 +61,10 @@ static int read_log(struct store *store, const struct read_job *job, struct even
         if (rc != SQLITE_OK)
                 return rc;
         event->event.log_first = bounds.first;
-        statement = database_statement(database, STATEMENT_LOG_READ);
+        statement = database_statement(database, STATEMENT_LOG_READ,
+                                       SQL_WITH(SQL_NUMBER(job->from), SQL_NUMBER(job->count_max)));
         if (!statement)
                 return sqlite3_extended_errcode(database->handle);
-        (void)bind_u64(statement, 1, job->from);
-        (void)sqlite3_bind_int64(statement, 2, (sqlite3_int64)job->count_max);
         rc = collect(store, statement, job, &event->rows, reason);
         return rc == SQLITE_DONE ? SQLITE_OK : rc;
 }

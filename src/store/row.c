@@ -22,7 +22,7 @@ static bool kind_of_text(const char *text, enum raft_entry_kind *ret_kind)
         return false;
 }
 
-static bool describe_entry(const struct raft_entry *entry, store_describe describe, struct store_columns *ret_columns)
+bool row_describe_entry(const struct raft_entry *entry, store_describe describe, struct store_columns *ret_columns)
 {
         const char *kind = raft_entry_kind_name(entry->kind);
 
@@ -30,26 +30,13 @@ static bool describe_entry(const struct raft_entry *entry, store_describe descri
         return kind && describe(entry, ret_columns) && ret_columns->kind && strcmp(ret_columns->kind, kind) == 0;
 }
 
-static int bind_text_or_null(sqlite3_stmt *statement, int place, const char *text)
+int row_append_entry(struct database *database, const struct raft_entry *entry, const struct store_columns *columns)
 {
-        return *text ? sqlite3_bind_text(statement, place, text, -1, SQLITE_STATIC) : sqlite3_bind_null(statement, place);
-}
-
-bool row_bind_entry(sqlite3_stmt *statement, const struct raft_entry *entry, store_describe describe, struct store_columns *columns)
-{
-        if (!describe_entry(entry, describe, columns))
-                return false;
-        (void)bind_u64(statement, 1, entry->index);
-        (void)bind_u64(statement, 2, entry->term);
-        (void)sqlite3_bind_text(statement, 3, raft_entry_kind_name(entry->kind), -1, SQLITE_STATIC);
-        (void)bind_text_or_null(statement, 4, columns->lock);
-        (void)bind_text_or_null(statement, 5, columns->client);
-        if (columns->token)
-                (void)bind_u64(statement, 6, columns->token);
-        (void)bind_u64(statement, 7, entry->cluster_ms);
-        (void)bind_u64(statement, 8, entry->wall_ms);
-        (void)sqlite3_bind_blob(statement, 9, entry->body, (int)entry->size, SQLITE_STATIC);
-        return true;
+        return database_run_with(database, STATEMENT_LOG_APPEND, SQL_WITH(
+                SQL_NUMBER(entry->index), SQL_NUMBER(entry->term), SQL_TEXT(columns->kind),
+                SQL_TEXT(*columns->lock ? columns->lock : NULL), SQL_TEXT(*columns->client ? columns->client : NULL),
+                columns->token ? (struct parameter)SQL_NUMBER(columns->token) : (struct parameter)SQL_TEXT(NULL),
+                SQL_NUMBER(entry->cluster_ms), SQL_NUMBER(entry->wall_ms), SQL_BLOB(entry->body, entry->size)));
 }
 
 static bool column_is(sqlite3_stmt *statement, int column, const char *wanted)
@@ -68,7 +55,7 @@ static bool columns_agree(sqlite3_stmt *statement, const struct raft_entry *entr
         struct store_columns columns;
         const char *wrong = NULL;
 
-        if (!describe_entry(entry, describe, &columns)) {
+        if (!row_describe_entry(entry, describe, &columns)) {
                 (void)snprintf(reason, ROW_REASON_BYTES, "log row %llu: its body is not that of a '%s'",
                                (unsigned long long)entry->index, raft_entry_kind_name(entry->kind));
                 return false;
@@ -85,19 +72,14 @@ static bool columns_agree(sqlite3_stmt *statement, const struct raft_entry *entr
         return !wrong;
 }
 
-/* What was bound with bind_u64 and is less than 2^63, as every number of ours is. */
-static bool column_is_a_number(sqlite3_stmt *statement, int column)
-{
-        return sqlite3_column_int64(statement, column) >= 0;
-}
-
 static const int entry_numbers[] = { 0, 1, 5, 6, 7 };
 static const int meta_numbers[] = { 2, 4, 5, 6, 7, 8, 9 };
 
+/* Every number of ours is less than 2^63, so SQLite never shows it as negative. */
 static bool columns_are_numbers(sqlite3_stmt *statement, const int *columns, size_t count)
 {
         for (size_t i = 0; i < count; i++)
-                if (!column_is_a_number(statement, columns[i]))
+                if (sqlite3_column_int64(statement, columns[i]) < 0)
                         return false;
         return true;
 }
@@ -183,11 +165,10 @@ static bool read_identity(sqlite3_stmt *statement, struct store_identity *ret_id
 
 int row_read_meta(struct database *database, struct row_meta *ret_meta, struct bytes *configuration)
 {
-        _cleanup_reset_ sqlite3_stmt *statement = database_statement(database, STATEMENT_META_READ);
+        _cleanup_reset_ sqlite3_stmt *statement = database_statement(database, STATEMENT_META_READ, NULL);
         struct row_meta meta = {};
-        int rc;
+        int rc = database_step(database, statement);
 
-        rc = statement ? sqlite3_step(statement) : sqlite3_extended_errcode(database->handle);
         if (rc != SQLITE_ROW)
                 return rc == SQLITE_DONE ? SQLITE_CORRUPT : rc;
         if (!read_identity(statement, &meta.identity) || !columns_are_numbers(statement, meta_numbers, ARRAY_SIZE(meta_numbers)))
@@ -208,10 +189,9 @@ int row_read_meta(struct database *database, struct row_meta *ret_meta, struct b
 
 int row_read_bounds(struct database *database, struct row_bounds *ret_bounds)
 {
-        _cleanup_reset_ sqlite3_stmt *statement = database_statement(database, STATEMENT_LOG_BOUNDS);
-        int rc;
+        _cleanup_reset_ sqlite3_stmt *statement = database_statement(database, STATEMENT_LOG_BOUNDS, NULL);
+        int rc = database_step(database, statement);
 
-        rc = statement ? sqlite3_step(statement) : sqlite3_extended_errcode(database->handle);
         if (rc != SQLITE_ROW)
                 return rc == SQLITE_DONE ? SQLITE_CORRUPT : rc;
         *ret_bounds = (struct row_bounds){ .first = column_u64(statement, 0), .last = column_u64(statement, 1), .base = column_u64(statement, 2) };
@@ -220,10 +200,7 @@ int row_read_bounds(struct database *database, struct row_bounds *ret_bounds)
 
 void row_list_add(struct row_list *list, struct raft_entry *entry)
 {
-        if (list->count == list->capacity) {
-                list->capacity = list->capacity ? list->capacity * 2 : 16;
-                list->entries = alloc_resized(list->entries, list->capacity, sizeof(*list->entries));
-        }
+        ARRAY_RESERVE(list->entries, list->capacity, list->count + 1);
         list->entries[list->count++] = entry;
         list->bytes += sizeof(*entry) + entry->size;
 }

@@ -10,27 +10,20 @@
         " body BLOB NOT NULL) STRICT;"
 
 /* Keys are texts without numbers to count rows by, and rows are small: the tables are their own index. */
-#define STATE_TABLES(prefix)                                                                                   \
-        "CREATE TABLE " prefix "client (id TEXT PRIMARY KEY, principal TEXT NOT NULL, last_index INTEGER NOT NULL," \
-        " body BLOB NOT NULL) STRICT, WITHOUT ROWID;"                                                          \
-        "CREATE TABLE " prefix "lock (name TEXT PRIMARY KEY, client TEXT NOT NULL, token INTEGER NOT NULL,"    \
-        " body BLOB NOT NULL) STRICT, WITHOUT ROWID;"                                                          \
-        "CREATE TABLE " prefix "share (id TEXT PRIMARY KEY, lock TEXT NOT NULL, token INTEGER NOT NULL,"       \
-        " body BLOB NOT NULL) STRICT, WITHOUT ROWID;"                                                          \
-        "CREATE TABLE " prefix "session (id TEXT PRIMARY KEY, client TEXT NOT NULL, token INTEGER NOT NULL,"  \
-        " body BLOB NOT NULL) STRICT, WITHOUT ROWID;"                                                          \
-        "CREATE TABLE " prefix "waiter (id TEXT PRIMARY KEY, lock TEXT NOT NULL, number INTEGER NOT NULL,"     \
-        " body BLOB NOT NULL) STRICT, WITHOUT ROWID;"                                                          \
-        "CREATE TABLE " prefix "period (lock TEXT PRIMARY KEY, client TEXT NOT NULL, token INTEGER NOT NULL," \
-        " body BLOB NOT NULL) STRICT, WITHOUT ROWID;"                                                          \
-        "CREATE TABLE " prefix "delay (lock TEXT PRIMARY KEY, client TEXT NOT NULL, token INTEGER NOT NULL,"  \
-        " body BLOB NOT NULL) STRICT, WITHOUT ROWID;"                                                          \
-        "CREATE TABLE " prefix "promise (what TEXT PRIMARY KEY, label TEXT NOT NULL, longest_ms INTEGER NOT NULL," \
-        " body BLOB NOT NULL) STRICT, WITHOUT ROWID;"                                                          \
-        "CREATE TABLE " prefix "request (handle TEXT PRIMARY KEY, lock TEXT NOT NULL, entry_index INTEGER NOT NULL," \
-        " body BLOB NOT NULL) STRICT, WITHOUT ROWID;"                                                          \
-        "CREATE TABLE " prefix "address (node TEXT PRIMARY KEY, address TEXT NOT NULL, entry_index INTEGER NOT NULL," \
+#define STATE_TABLE(name, key, label, number)                                                                   \
+        "CREATE TABLE " name " (" key " TEXT PRIMARY KEY, " label " TEXT NOT NULL, " number " INTEGER NOT NULL," \
         " body BLOB NOT NULL) STRICT, WITHOUT ROWID;"
+#define STATE_TABLES(prefix) \
+        STATE_TABLE(prefix "client", "id", "principal", "last_index") \
+        STATE_TABLE(prefix "lock", "name", "client", "token") \
+        STATE_TABLE(prefix "share", "id", "lock", "token") \
+        STATE_TABLE(prefix "session", "id", "client", "token") \
+        STATE_TABLE(prefix "waiter", "id", "lock", "number") \
+        STATE_TABLE(prefix "period", "lock", "client", "token") \
+        STATE_TABLE(prefix "delay", "lock", "client", "token") \
+        STATE_TABLE(prefix "promise", "what", "label", "longest_ms") \
+        STATE_TABLE(prefix "request", "handle", "lock", "entry_index") \
+        STATE_TABLE(prefix "address", "node", "address", "entry_index")
 
 /* What brings version N to N + 1, at place N. A new file goes through all of
  * them, so that an upgraded one and a new one are the same. */
@@ -93,29 +86,14 @@ int schema_upgrade(struct database *database, int version)
         return rc;
 }
 
-static int create_meta(struct database *database, const struct store_identity *identity)
-{
-        sqlite3_stmt *statement = database_statement(database, STATEMENT_META_CREATE);
-        char incarnation[ID128_TEXT_BYTES];
-        int rc;
-
-        if (!statement)
-                return sqlite3_extended_errcode(database->handle);
-        rc = sqlite3_bind_text(statement, 1, id128_format(identity->incarnation, incarnation), -1, SQLITE_STATIC);
-        if (rc == SQLITE_OK)
-                rc = sqlite3_bind_text(statement, 2, identity->name, -1, SQLITE_STATIC);
-        if (rc == SQLITE_OK)
-                rc = database_run(database, STATEMENT_META_CREATE);
-        return rc;
-}
-
 static int fill(struct database *database, const struct store_identity *identity)
 {
-        int rc;
+        char incarnation[ID128_TEXT_BYTES];
+        int rc = schema_upgrade(database, 0);
 
-        rc = schema_upgrade(database, 0);
         if (rc == SQLITE_OK)
-                rc = create_meta(database, identity);
+                rc = database_run_with(database, STATEMENT_META_CREATE, SQL_WITH(
+                        SQL_TEXT(id128_format(identity->incarnation, incarnation)), SQL_TEXT(identity->name)));
         if (rc == SQLITE_OK)
                 rc = database_empty_wal(database);
         return rc;

@@ -119,13 +119,12 @@ static int flush_copy(struct copy *copy)
 
 static int copy_table(struct copy *copy, const struct state_table *table)
 {
-        _cleanup_reset_ sqlite3_stmt *statement = database_statement(copy->database, table->list);
+        _cleanup_reset_ sqlite3_stmt *statement =
+                database_statement(copy->database, state_statement(table, STATE_LIST), NULL);
         struct raft_record record;
         int rc;
 
-        if (!statement)
-                return sqlite3_extended_errcode(copy->database->handle);
-        while ((rc = sqlite3_step(statement)) == SQLITE_ROW) {
+        while ((rc = database_step(copy->database, statement)) == SQLITE_ROW) {
                 if (!row_read_record(statement, table->table, &record))
                         return SQLITE_CORRUPT;
                 put_record(&copy->bytes, &record);

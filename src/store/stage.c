@@ -11,7 +11,7 @@ int stage_clear(struct database *database)
         int rc = SQLITE_OK;
 
         for (size_t i = 0; rc == SQLITE_OK && i < STATE_TABLE_COUNT; i++)
-                rc = database_run(database, state_tables[i].stage_clear);
+                rc = database_run(database, state_statement(&state_tables[i], STATE_STAGE_CLEAR));
         return rc;
 }
 
@@ -24,7 +24,7 @@ static bool stage_record(void *context, const struct raft_record *record)
 {
         struct staging *staging = context;
 
-        staging->rc = batch_put_record(staging->database, state_table_of(record->table)->stage, record);
+        staging->rc = batch_put_record(staging->database, STATE_STAGE, record);
         return staging->rc == SQLITE_OK;
 }
 
@@ -42,13 +42,10 @@ static int stage_chunk(struct writer *writer, const struct write_job *job)
 /* Whether the log has the entry that the snapshot ends with. */
 static int log_agrees(struct database *database, const struct raft_base *base, bool *ret_agrees)
 {
-        _cleanup_reset_ sqlite3_stmt *statement = database_statement(database, STATEMENT_LOG_TERM);
-        int rc;
+        _cleanup_reset_ sqlite3_stmt *statement = database_statement(database, STATEMENT_LOG_TERM,
+                                                                     SQL_WITH(SQL_NUMBER(base->index)));
+        int rc = database_step(database, statement);
 
-        if (!statement)
-                return sqlite3_extended_errcode(database->handle);
-        (void)bind_u64(statement, 1, base->index);
-        rc = sqlite3_step(statement);
         if (rc != SQLITE_ROW && rc != SQLITE_DONE)
                 return rc;
         *ret_agrees = rc == SQLITE_ROW && column_u64(statement, 0) == base->term;
@@ -59,7 +56,6 @@ static int log_agrees(struct database *database, const struct raft_base *base, b
 static int cut_log(struct writer *writer, const struct raft_base *base)
 {
         struct database *database = &writer->database;
-        sqlite3_stmt *trim;
         bool agrees = false;
         int rc;
 
@@ -70,12 +66,8 @@ static int cut_log(struct writer *writer, const struct raft_base *base)
                 writer->log_last = base->index;
                 return database_run(database, STATEMENT_LOG_CLEAR);
         }
-        trim = database_statement(database, STATEMENT_LOG_TRIM);
-        if (!trim)
-                return sqlite3_extended_errcode(database->handle);
-        (void)bind_u64(trim, 1, base->index + 1);
-        (void)bind_u64(trim, 2, base->index + 1);
-        return database_run(database, STATEMENT_LOG_TRIM);
+        return database_run_with(database, STATEMENT_LOG_TRIM,
+                                 SQL_WITH(SQL_NUMBER(base->index + 1), SQL_NUMBER(base->index + 1)));
 }
 
 static int install(struct writer *writer, const struct raft_base *base)

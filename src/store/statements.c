@@ -1,6 +1,8 @@
 /* All SQL of a running node. What makes the tables is in schema.c. */
 #include "store/database.h"
 
+#include <stdio.h>
+
 #define LOG_COLUMNS "idx, term, kind, lock, client, token, cluster_ms, wall_ms, body"
 
 /* The entries after ?1 and up to ?2 that are about the lock ?3, or all of them. */
@@ -16,7 +18,7 @@
 /* The table begins with the first entry that comes after it was emptied. */
 #define AUDIT_SINCE "coalesce(since_wall_ms, (SELECT wall_ms FROM log WHERE idx = last_index + 1))"
 
-const char *const statement_texts[STATEMENT_COUNT] = {
+static const char *const texts[STATEMENT_COUNT] = {
         [STATEMENT_BEGIN_READ] = "BEGIN",
         [STATEMENT_BEGIN_WRITE] = "BEGIN IMMEDIATE",
         [STATEMENT_COMMIT] = "COMMIT",
@@ -41,65 +43,6 @@ const char *const statement_texts[STATEMENT_COUNT] = {
         [STATEMENT_LOG_READ] = "SELECT " LOG_COLUMNS " FROM log WHERE idx >= ?1 ORDER BY idx LIMIT ?2",
         [STATEMENT_LOG_HISTORY] = HISTORY_OF("log", ""),
 
-        [STATEMENT_LOCK_PUT] = "INSERT OR REPLACE INTO lock (name, client, token, body) VALUES (?1, ?2, ?3, ?4)",
-        [STATEMENT_LOCK_DELETE] = "DELETE FROM lock WHERE name = ?1",
-        [STATEMENT_LOCK_LIST] = "SELECT name, client, token, body FROM lock",
-        [STATEMENT_LOCK_STAGE] = "INSERT OR REPLACE INTO stage_lock (name, client, token, body) VALUES (?1, ?2, ?3, ?4)",
-        [STATEMENT_LOCK_STAGE_CLEAR] = "DELETE FROM stage_lock",
-
-        [STATEMENT_CLIENT_PUT] = "INSERT OR REPLACE INTO client (id, principal, last_index, body) VALUES (?1, ?2, ?3, ?4)",
-        [STATEMENT_CLIENT_DELETE] = "DELETE FROM client WHERE id = ?1",
-        [STATEMENT_CLIENT_LIST] = "SELECT id, principal, last_index, body FROM client",
-        [STATEMENT_CLIENT_STAGE] = "INSERT OR REPLACE INTO stage_client (id, principal, last_index, body) VALUES (?1, ?2, ?3, ?4)",
-        [STATEMENT_CLIENT_STAGE_CLEAR] = "DELETE FROM stage_client",
-
-        [STATEMENT_REQUEST_PUT] = "INSERT OR REPLACE INTO request (handle, lock, entry_index, body) VALUES (?1, ?2, ?3, ?4)",
-        [STATEMENT_REQUEST_DELETE] = "DELETE FROM request WHERE handle = ?1",
-        [STATEMENT_REQUEST_LIST] = "SELECT handle, lock, entry_index, body FROM request",
-        [STATEMENT_REQUEST_STAGE] = "INSERT OR REPLACE INTO stage_request (handle, lock, entry_index, body) VALUES (?1, ?2, ?3, ?4)",
-        [STATEMENT_REQUEST_STAGE_CLEAR] = "DELETE FROM stage_request",
-
-        [STATEMENT_ADDRESS_PUT] = "INSERT OR REPLACE INTO address (node, address, entry_index, body) VALUES (?1, ?2, ?3, ?4)",
-        [STATEMENT_ADDRESS_DELETE] = "DELETE FROM address WHERE node = ?1",
-        [STATEMENT_ADDRESS_LIST] = "SELECT node, address, entry_index, body FROM address",
-        [STATEMENT_ADDRESS_STAGE] = "INSERT OR REPLACE INTO stage_address (node, address, entry_index, body) VALUES (?1, ?2, ?3, ?4)",
-        [STATEMENT_ADDRESS_STAGE_CLEAR] = "DELETE FROM stage_address",
-
-        [STATEMENT_SESSION_PUT] = "INSERT OR REPLACE INTO session (id, client, token, body) VALUES (?1, ?2, ?3, ?4)",
-        [STATEMENT_SESSION_DELETE] = "DELETE FROM session WHERE id = ?1",
-        [STATEMENT_SESSION_LIST] = "SELECT id, client, token, body FROM session",
-        [STATEMENT_SESSION_STAGE] = "INSERT OR REPLACE INTO stage_session (id, client, token, body) VALUES (?1, ?2, ?3, ?4)",
-        [STATEMENT_SESSION_STAGE_CLEAR] = "DELETE FROM stage_session",
-
-        [STATEMENT_WAITER_PUT] = "INSERT OR REPLACE INTO waiter (id, lock, number, body) VALUES (?1, ?2, ?3, ?4)",
-        [STATEMENT_WAITER_DELETE] = "DELETE FROM waiter WHERE id = ?1",
-        [STATEMENT_WAITER_LIST] = "SELECT id, lock, number, body FROM waiter",
-        [STATEMENT_WAITER_STAGE] = "INSERT OR REPLACE INTO stage_waiter (id, lock, number, body) VALUES (?1, ?2, ?3, ?4)",
-        [STATEMENT_WAITER_STAGE_CLEAR] = "DELETE FROM stage_waiter",
-        [STATEMENT_SHARE_PUT] = "INSERT OR REPLACE INTO share (id, lock, token, body) VALUES (?1, ?2, ?3, ?4)",
-        [STATEMENT_SHARE_DELETE] = "DELETE FROM share WHERE id = ?1",
-        [STATEMENT_SHARE_LIST] = "SELECT id, lock, token, body FROM share",
-        [STATEMENT_SHARE_STAGE] = "INSERT OR REPLACE INTO stage_share (id, lock, token, body) VALUES (?1, ?2, ?3, ?4)",
-        [STATEMENT_SHARE_STAGE_CLEAR] = "DELETE FROM stage_share",
-
-        [STATEMENT_PERIOD_PUT] = "INSERT OR REPLACE INTO period (lock, client, token, body) VALUES (?1, ?2, ?3, ?4)",
-        [STATEMENT_PERIOD_DELETE] = "DELETE FROM period WHERE lock = ?1",
-        [STATEMENT_PERIOD_LIST] = "SELECT lock, client, token, body FROM period",
-        [STATEMENT_PERIOD_STAGE] = "INSERT OR REPLACE INTO stage_period (lock, client, token, body) VALUES (?1, ?2, ?3, ?4)",
-        [STATEMENT_PERIOD_STAGE_CLEAR] = "DELETE FROM stage_period",
-
-        [STATEMENT_DELAY_PUT] = "INSERT OR REPLACE INTO delay (lock, client, token, body) VALUES (?1, ?2, ?3, ?4)",
-        [STATEMENT_DELAY_DELETE] = "DELETE FROM delay WHERE lock = ?1",
-        [STATEMENT_DELAY_LIST] = "SELECT lock, client, token, body FROM delay",
-        [STATEMENT_DELAY_STAGE] = "INSERT OR REPLACE INTO stage_delay (lock, client, token, body) VALUES (?1, ?2, ?3, ?4)",
-        [STATEMENT_DELAY_STAGE_CLEAR] = "DELETE FROM stage_delay",
-
-        [STATEMENT_PROMISE_PUT] = "INSERT OR REPLACE INTO promise (what, label, longest_ms, body) VALUES (?1, ?2, ?3, ?4)",
-        [STATEMENT_PROMISE_DELETE] = "DELETE FROM promise WHERE what = ?1",
-        [STATEMENT_PROMISE_LIST] = "SELECT what, label, longest_ms, body FROM promise",
-        [STATEMENT_PROMISE_STAGE] = "INSERT OR REPLACE INTO stage_promise (what, label, longest_ms, body) VALUES (?1, ?2, ?3, ?4)",
-        [STATEMENT_PROMISE_STAGE_CLEAR] = "DELETE FROM stage_promise",
-
         [STATEMENT_GRANTED_PUT] = "INSERT OR REPLACE INTO granted (idx, lock, client, holder) VALUES (?1, ?2, ?3, ?4)",
         [STATEMENT_GRANTED_READ] = "SELECT lock, client, holder FROM granted WHERE idx = ?1 AND (?2 IS NULL OR lock = ?2)"
                                    " ORDER BY lock LIMIT ?3",
@@ -120,29 +63,47 @@ const char *const statement_texts[STATEMENT_COUNT] = {
                                          " FROM " AUDIT_SURPLUS("wall_ms") " AS surplus",
 };
 
-#define STATE_TABLE(name)                                 \
-        {                                                 \
-                .table = RAFT_TABLE_##name,               \
-                .put = STATEMENT_##name##_PUT,            \
-                .delete = STATEMENT_##name##_DELETE,      \
-                .list = STATEMENT_##name##_LIST,          \
-                .stage = STATEMENT_##name##_STAGE,        \
-                .stage_clear = STATEMENT_##name##_STAGE_CLEAR, \
-        }
-
 /* In the order in which they are loaded and streamed. */
 const struct state_table state_tables[STATE_TABLE_COUNT] = {
-        STATE_TABLE(CLIENT),
-        STATE_TABLE(SESSION),
-        STATE_TABLE(WAITER),
-        STATE_TABLE(PERIOD),
-        STATE_TABLE(DELAY),
-        STATE_TABLE(PROMISE),
-        STATE_TABLE(LOCK),
-        STATE_TABLE(SHARE),
-        STATE_TABLE(REQUEST),
-        STATE_TABLE(ADDRESS),
+        { RAFT_TABLE_CLIENT, "client", "id", "principal", "last_index" },
+        { RAFT_TABLE_SESSION, "session", "id", "client", "token" },
+        { RAFT_TABLE_WAITER, "waiter", "id", "lock", "number" },
+        { RAFT_TABLE_PERIOD, "period", "lock", "client", "token" },
+        { RAFT_TABLE_DELAY, "delay", "lock", "client", "token" },
+        { RAFT_TABLE_PROMISE, "promise", "what", "label", "longest_ms" },
+        { RAFT_TABLE_LOCK, "lock", "name", "client", "token" },
+        { RAFT_TABLE_SHARE, "share", "id", "lock", "token" },
+        { RAFT_TABLE_REQUEST, "request", "handle", "lock", "entry_index" },
+        { RAFT_TABLE_ADDRESS, "address", "node", "address", "entry_index" },
 };
+
+enum statement state_statement(const struct state_table *table, enum state_form form)
+{
+        return (enum statement)(STATEMENT_STATE + (table - state_tables) * STATE_FORM_COUNT + form);
+}
+
+const char *statement_text(enum statement which, char buffer[STATEMENT_BYTES])
+{
+        const struct state_table *table;
+        enum state_form form;
+
+        if (texts[which])
+                return texts[which];
+        table = &state_tables[(which - STATEMENT_STATE) / STATE_FORM_COUNT];
+        form = (which - STATEMENT_STATE) % STATE_FORM_COUNT;
+        if (form == STATE_DELETE)
+                (void)snprintf(buffer, STATEMENT_BYTES, "DELETE FROM %s WHERE %s = ?1", table->name, table->key);
+        else if (form == STATE_STAGE_CLEAR)
+                (void)snprintf(buffer, STATEMENT_BYTES, "DELETE FROM stage_%s", table->name);
+        else if (form == STATE_LIST)
+                (void)snprintf(buffer, STATEMENT_BYTES, "SELECT %s, %s, %s, body FROM %s",
+                               table->key, table->label, table->number, table->name);
+        else
+                (void)snprintf(buffer, STATEMENT_BYTES,
+                               "INSERT OR REPLACE INTO %s%s (%s, %s, %s, body) VALUES (?1, ?2, ?3, ?4)",
+                               form == STATE_STAGE ? "stage_" : "", table->name, table->key, table->label, table->number);
+        return buffer;
+}
 
 const struct state_table *state_table_of(enum raft_table table)
 {
