@@ -3,6 +3,7 @@
 #include <assert.h>
 #include <string.h>
 
+#include "base/text.h"
 #include "config/keys.h"
 #include "config/settings.h"
 
@@ -67,7 +68,7 @@ void config_print_defaults(enum config_role role, FILE *file)
 size_t config_needs_restart(const struct config *running, const struct config *loaded, char names[256])
 {
         char before[CONFIG_VALUE_BYTES], after[CONFIG_VALUE_BYTES];
-        size_t count = 0, used = 0;
+        size_t count = 0;
 
         names[0] = '\0';
         for (size_t i = 0; i < config_keys_count; i++) {
@@ -79,7 +80,7 @@ size_t config_needs_restart(const struct config *running, const struct config *l
                 config_key_format(key, loaded, after);
                 if (strcmp(before, after) == 0)
                         continue;
-                used += (size_t)snprintf(names + used, 256 - used, "%s%s", count == 0 ? "" : ", ", key->value.name);
+                text_add(names, 256, "%s%s", count == 0 ? "" : ", ", key->value.name);
                 count++;
         }
         return count;

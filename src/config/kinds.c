@@ -6,6 +6,7 @@
 
 #include "base/cleanup.h"
 #include "base/name.h"
+#include "base/text.h"
 #include "config/reader.h"
 
 /* The member of struct config that a row of keys.c points to. The kind of the row must fit the type of the member. */
@@ -112,7 +113,7 @@ static bool addresses_parse(const struct config_key *key, const char *text, stru
                         return false;
                 for (size_t i = 0; i < list.count; i++)
                         if (address_equal(&list.items[i], &address))
-                                return config_refuse(wrong, item, "this address is there twice");
+                                return config_refuse(wrong, item, "this address is listed twice");
                 if (list.count == key->value.max)
                         return config_refuse(wrong, item, "this is one address too many");
                 list.items[list.count++] = address;
@@ -127,11 +128,10 @@ static void addresses_format(const struct config_key *key, const struct config *
 {
         const struct config_addresses *list = CONST_MEMBER(struct config_addresses, config, key);
         char item[LIMIT_ADDRESS_BYTES + 16];
-        size_t used = 0;
 
-        (void)snprintf(text, CONFIG_VALUE_BYTES, "none");
+        (void)snprintf(text, CONFIG_VALUE_BYTES, "%s", list->count == 0 ? "none" : "");
         for (size_t i = 0; i < list->count; i++)
-                used += (size_t)snprintf(text + used, CONFIG_VALUE_BYTES - used, "%s%s", i == 0 ? "" : ", ", address_format(&list->items[i], item));
+                text_add(text, CONFIG_VALUE_BYTES, "%s%s", i == 0 ? "" : ", ", address_format(&list->items[i], item));
 }
 
 const struct config_kind config_kind_addresses = { addresses_parse, addresses_format };

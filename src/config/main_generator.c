@@ -13,6 +13,7 @@
 #include <sys/stat.h>
 
 #include "base/cleanup.h"
+#include "base/text.h"
 #include "config/settings.h"
 
 /* A unit, or a template and its instances. */
@@ -51,13 +52,12 @@ static void _printf_(1, 2) say(const char *format, ...)
 
 struct listen {
         char lines[CONFIG_VALUE_BYTES];
-        size_t used;
         struct config_addresses tcp;
 };
 
 static void listen_add(struct listen *listen, const char *address)
 {
-        listen->used += (size_t)snprintf(listen->lines + listen->used, sizeof(listen->lines) - listen->used, "ListenStream=%s\n", address);
+        text_add(listen->lines, sizeof(listen->lines), "ListenStream=%s\n", address);
 }
 
 /* systemd expands %i and %% as dlockd does, but needs a port. */
@@ -78,7 +78,7 @@ static void listen_take(struct listen *listen, const struct config *config, cons
 {
         char item[LIMIT_ADDRESS_BYTES];
 
-        *listen = (struct listen){ .used = 0 };
+        *listen = (struct listen){ .lines = "" };
         if (strcasecmp(text, "none") == 0)
                 return;
         for (const char *cursor = text; ini_list_next(&cursor, item, sizeof(item));)
@@ -107,7 +107,7 @@ static void text_of_addresses(struct text *text, const struct config *config, co
         struct listen listen;
 
         listen_take(&listen, config, key, value);
-        if (listen.used == 0)
+        if (!*listen.lines)
                 (void)snprintf(text->bytes, sizeof(text->bytes), "[Unit]\nConditionPathExists=!/\n");
         else
                 (void)snprintf(text->bytes, sizeof(text->bytes), "[Socket]\nListenStream=\n%sFreeBind=yes\nBindIPv6Only=%s\n", listen.lines,

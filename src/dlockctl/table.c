@@ -7,6 +7,7 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
+#include "base/alloc.h"
 #include "tool.h"
 
 #define GAP 2
@@ -80,15 +81,7 @@ void table_add(struct table *table, const char *const texts[])
 {
         size_t columns = column_count(table);
 
-        if (table->count + columns > table->capacity) {
-                size_t capacity = 2 * table->capacity + 64 * columns;
-                char **grown = reallocarray(table->texts, capacity, sizeof(grown[0]));
-
-                if (!grown)
-                        abort();
-                table->texts = grown;
-                table->capacity = capacity;
-        }
+        ARRAY_RESERVE(table->texts, table->capacity, table->count + columns);
         for (size_t i = 0; i < columns; i++) {
                 table->texts[table->count] = strdup(texts[i]);
                 if (!table->texts[table->count++])

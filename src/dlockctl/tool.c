@@ -17,6 +17,7 @@
 #include "base/journal.h"
 #include "base/parse.h"
 #include "base/plain.h"
+#include "base/text.h"
 #include "dlockctl/lease/waiting.h"
 
 #define LAST_MS 200
@@ -346,11 +347,11 @@ const char *tool_lock_of(const struct tool *tool, const char *first, size_t numb
 
 const char *tool_label(const struct tool *tool, const char *first, char buffer[TOOL_LABEL_SIZE])
 {
-        size_t used = 0;
         const char *lock;
 
-        for (size_t i = 0; tool->further_count > 0 && (lock = tool_lock_of(tool, first, i)) && used < TOOL_LABEL_SIZE; i++)
-                used += (size_t)snprintf(buffer + used, TOOL_LABEL_SIZE - used, "%s%s", i > 0 ? ", " : "", lock);
+        *buffer = 0;
+        for (size_t i = 0; tool->further_count > 0 && (lock = tool_lock_of(tool, first, i)); i++)
+                text_add(buffer, TOOL_LABEL_SIZE, "%s%s", i > 0 ? ", " : "", lock);
         return tool->further_count > 0 ? buffer : first;
 }
 

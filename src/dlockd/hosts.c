@@ -2,48 +2,37 @@
  * next start, even if no name server answers. */
 #include <inttypes.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "base/cleanup.h"
+#include "base/file.h"
+#include "base/text.h"
 #include "dlockd/daemon.h"
 
 #define FILE_NAME "hosts"
-#define PATH_BYTES (sizeof(((struct config *)NULL)->directory) + sizeof("/" FILE_NAME ".new"))
-
-static FILE *open_file(const struct daemon *daemon, const char *suffix, const char *mode, char path[PATH_BYTES])
-{
-        (void)snprintf(path, PATH_BYTES, "%s/" FILE_NAME "%s", daemon->config.directory, suffix);
-        return fopen(path, mode);
-}
 
 /* The last thing that the node does: its loop does not wait for the disk. If it fails, the file stays as it was. */
 void daemon_save_hosts(const struct daemon *daemon)
 {
         const struct raft_configuration *members = raft_configuration(replica_raft(daemon->replica));
-        char path[PATH_BYTES], unfinished[PATH_BYTES];
-        FILE *file = open_file(daemon, ".new", "we", unfinished);
-        bool whole;
+        struct bytes lines = {};
+        char line[LIMIT_ADDRESS_BYTES + 24];
 
-        if (!file)
-                return;
         for (size_t i = 0; i < members->count; i++) {
                 const char *host = peer_hub_host(daemon->hub, members->members[i].id);
 
+                (void)snprintf(line, sizeof(line), "%" PRIu64 " %s\n", members->members[i].id, host);
                 if (*host)
-                        (void)fprintf(file, "%" PRIu64 " %s\n", members->members[i].id, host);
+                        bytes_put(&lines, line, strlen(line));
         }
-        whole = !ferror(file);
-        whole = fclose(file) == 0 && whole;
-        (void)snprintf(path, sizeof(path), "%s/" FILE_NAME, daemon->config.directory);
-        if (whole)
-                (void)rename(unfinished, path);
-        else
-                (void)remove(unfinished);
+        (void)file_replace(daemon->config.directory, FILE_NAME, lines.data, lines.size, 0600);
+        bytes_done(&lines);
 }
 
 void daemon_load_hosts(struct daemon *daemon)
 {
-        char path[PATH_BYTES];
-        _cleanup_fclose_ FILE *file = open_file(daemon, "", "re", path);
+        char path[sizeof(daemon->config.directory) + sizeof("/" FILE_NAME)] = "";
+        _cleanup_fclose_ FILE *file = fopen(text_add(path, sizeof(path), "%s/" FILE_NAME, daemon->config.directory), "re");
         struct address address = { .kind = ADDRESS_TCP };
         char number[24];
         uint64_t node;

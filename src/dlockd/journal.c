@@ -9,6 +9,7 @@
 #include "base/diag.h"
 #include "base/gap.h"
 #include "base/message.h"
+#include "base/text.h"
 #include "dlockd/daemon.h"
 #include "replica/entry.h"
 #include "replica/reach.h"
@@ -20,13 +21,13 @@
 static void log_change(uint64_t index, struct entry_columns *columns)
 {
         struct lock_name names[LIMIT_LOCKS_AT_ONCE] = { columns->lock };
-        char number[24], text[LIMIT_LOCKS_AT_ONCE * (LIMIT_LOCK_NAME_BYTES + 2)];
+        char number[24], text[LIMIT_LOCKS_AT_ONCE * (LIMIT_LOCK_NAME_BYTES + 2)] = "";
         struct diag_field fields[LIMIT_LOCKS_AT_ONCE + 2] = { { "DLOCK_CLIENT", columns->client.text }, { "DLOCK_INDEX", number } };
-        size_t count = 0, size = 0;
+        size_t count = 0;
 
         do {
                 fields[2 + count] = (struct diag_field){ "DLOCK_LOCK", names[count].text };
-                size += (size_t)snprintf(text + size, sizeof(text) - size, "%s%s", count > 0 ? ", " : "", names[count].text);
+                text_add(text, sizeof(text), "%s%s", count > 0 ? ", " : "", names[count].text);
                 count++;
         } while (count < LIMIT_LOCKS_AT_ONCE && names_view_take(&columns->further, &names[count]));
         (void)snprintf(number, sizeof(number), "%" PRIu64, index);

@@ -14,6 +14,7 @@
 #include "base/cleanup.h"
 #include "base/diag.h"
 #include "base/message.h"
+#include "base/text.h"
 #include "config/reader.h"
 #include "dlockd/daemon.h"
 #include "dlockd/failure.h"
@@ -242,16 +243,16 @@ static const char *explain(int r)
 static int bind_one(const struct config *config, const struct address *address, const char *key, struct listen_sockets *sockets)
 {
         char text[LIMIT_ADDRESS_BYTES + 16], commands[DAEMON_REOPEN_BYTES], line[LIMIT_ADDRESS_BYTES + 512];
-        int r = listen_bind(address, sockets), size;
+        int r = listen_bind(address, sockets);
 
         if (r >= 0)
                 return 0;
-        size = snprintf(line, sizeof(line), "cannot listen on %s ([listen] %s): ", address_format(address, text), key);
+        (void)snprintf(line, sizeof(line), "cannot listen on %s ([listen] %s): ", address_format(address, text), key);
         if ((r == -EACCES || r == -EROFS) && getenv("NOTIFY_SOCKET"))
-                (void)snprintf(line + size, sizeof(line) - (size_t)size, "its socket unit passed no socket: %s open it again; \"systemctl --failed\" lists units with an error",
-                               daemon_reopen_commands(config, commands));
+                text_add(line, sizeof(line), "its socket unit passed no socket: to open it again, run %s;"
+                         " \"systemctl --failed\" lists units with an error", daemon_reopen_commands(config, commands));
         else
-                (void)snprintf(line + size, sizeof(line) - (size_t)size, "%s", explain(r));
+                text_add(line, sizeof(line), "%s", explain(r));
         failure_say(MESSAGE_START_FAILED, line);
         return r;
 }
@@ -305,7 +306,7 @@ static int open_sockets(const struct config *config, struct listen_sockets *clie
         else
                 r = bind_one(config, &config->peers, "peers", peers);
         if (r >= 0 && passed && (clients->own[0] || peers->own[0]))
-                diag_warning("one of the socket units passed no socket, so connections there cannot start this node: %s open it again",
+                diag_warning("one of the socket units passed no socket, so connections there cannot start this node: to open it again, run %s",
                              daemon_reopen_commands(config, commands));
         return r;
 }

@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "base/cleanup.h"
+#include "base/file.h"
 #include "base/parse.h"
 #include "dlock.h"
 
@@ -74,16 +75,6 @@ static int open_directory(const char *file)
         return fd < 0 ? -errno : fd;
 }
 
-/* Otherwise a power cut could remove a new file. */
-static int sync_directory(const char *file)
-{
-        _cleanup_close_ int fd = open_directory(file);
-
-        if (fd < 0)
-                return fd;
-        return fsync(fd) < 0 && errno != EINVAL ? -errno : 0;
-}
-
 /* A user that can read the file can lock it, and so block all writers. So only writers can read it: the owner, and the group if it can
  * write to the directory. */
 static void share_with_group(const char *file, int fd)
@@ -142,8 +133,9 @@ int dlock_fence(const char *file, uint64_t token, int wait, uint64_t *ret_highes
                 return -ESTALE;
         if (token > highest) {
                 r = write_highest(fd, token);
+                /* Otherwise a power cut could remove a new file. */
                 if (r == 0 && highest == 0)
-                        r = sync_directory(file);
+                        r = file_sync_directory_of(file);
         }
         return r < 0 ? r : TAKE_FD(fd);
 }

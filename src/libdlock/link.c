@@ -10,6 +10,7 @@
 
 #include "base/clock.h"
 #include "base/random.h"
+#include "base/text.h"
 #include "libdlock/internal.h"
 #include "libdlock/system.h"
 
@@ -58,13 +59,11 @@ void link_close(struct dlock *dlock)
 
 static void note_failure(struct dlock *dlock, const char *text)
 {
-        size_t used;
-
         if (dlock->round_over)
                 dlock->why[0] = 0;
         dlock->round_over = false;
-        used = strlen(dlock->why);
-        (void)snprintf(dlock->why + used, sizeof(dlock->why) - used, "%s%s%s%s", used ? "; " : "", dlock->link.server, *dlock->link.server ? ": " : "", text);
+        text_add(dlock->why, sizeof(dlock->why), "%s%s%s%s", *dlock->why ? "; " : "", dlock->link.server,
+                 *dlock->link.server ? ": " : "", text);
 }
 
 static void end_round(struct dlock *dlock, uint64_t now)

@@ -8,8 +8,10 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/alloc.h"
 #include "base/cleanup.h"
 #include "base/name.h"
+#include "base/text.h"
 #include "config/table.h"
 
 static int _printf_(2, 3) refuse(char error[SERVERS_ERROR_BYTES], const char *format, ...)
@@ -143,17 +145,10 @@ static int compare_names(const struct dirent **a, const struct dirent **b)
 
 static int add_found(struct servers *servers, const struct address *address)
 {
-        struct address *found;
-
         if (servers->found_count == SERVERS_MAX)
                 return 0;
-        if (servers->found_count == servers->found_capacity) {
-                found = realloc(servers->found, (servers->found_capacity + 4) * sizeof(found[0]));
-                if (!found)
-                        return -ENOMEM;
-                servers->found = found;
-                servers->found_capacity += 4;
-        }
+        if (!ARRAY_TRY_RESERVE(servers->found, servers->found_capacity, servers->found_count + 1))
+                return -ENOMEM;
         servers->found[servers->found_count++] = *address;
         return 0;
 }
@@ -203,14 +198,14 @@ void servers_advise(const struct servers *servers, char advice[SERVERS_ADVICE_BY
 {
         struct dirent **items = NULL;
         int count = scandir(servers->state_directory ? servers->state_directory : SERVERS_STATE_DIRECTORY, &items, is_node_name, versionsort);
-        size_t used = (size_t)snprintf(advice, SERVERS_ADVICE_BYTES, "%s", count > 0 ? "to start the nodes of this host: systemctl start" :
-                                       "for a new cluster, install dlock-server and run: systemctl start dlock-leader");
 
+        (void)snprintf(advice, SERVERS_ADVICE_BYTES, "%s", count > 0 ? "to start the nodes of this host: systemctl start" :
+                       "for a new cluster, install dlock-server and run: systemctl start dlock-leader");
         for (int i = 0; i < count; i++) {
                 const char *number = strchr(items[i]->d_name, '-');
 
-                if (used + sizeof(" dlock-follower@123456789") <= SERVERS_ADVICE_BYTES)
-                        used += (size_t)snprintf(advice + used, SERVERS_ADVICE_BYTES - used, " dlock-%s%.9s", number ? "follower@" : "leader", number ? number + 1 : "");
+                if (strlen(advice) + sizeof(" dlock-follower@123456789") <= SERVERS_ADVICE_BYTES)
+                        text_add(advice, SERVERS_ADVICE_BYTES, " dlock-%s%.9s", number ? "follower@" : "leader", number ? number + 1 : "");
                 free(items[i]);
         }
         free(items);

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "base/cleanup.h"
+#include "base/file.h"
 #include "base/random.h"
 
 struct place {
@@ -153,17 +154,8 @@ int state_read(enum state_kind kind, struct id128 *ret_id, char error[STATE_ERRO
 
 /* --- writing --- */
 
-static void sync_directory(const char *path)
-{
-        _cleanup_close_ int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-
-        if (fd >= 0)
-                (void)fsync(fd);
-}
-
 static int make_one_directory(const char *path)
 {
-        char parent[PATH_MAX];
         struct stat status;
         int r;
 
@@ -172,8 +164,7 @@ static int make_one_directory(const char *path)
                 /* Read-only file systems say so also of what is there. */
                 return r == -EEXIST || (stat(path, &status) == 0 && S_ISDIR(status.st_mode)) ? 0 : r;
         }
-        (void)snprintf(parent, sizeof(parent), "%.*s", (int)(strrchr(path, '/') - path), path);
-        sync_directory(*parent ? parent : "/");
+        (void)file_sync_directory_of(path);
         return 0;
 }
 
@@ -190,21 +181,6 @@ static int make_directory(const char *directory)
                 *slash = '/';
         }
         return r < 0 ? r : make_one_directory(path);
-}
-
-static int write_whole(int fd, const char *text, size_t size)
-{
-        while (size > 0) {
-                ssize_t n = write(fd, text, size);
-
-                if (n < 0 && errno == EINTR)
-                        continue;
-                if (n < 0)
-                        return -errno;
-                text += n;
-                size -= (size_t)n;
-        }
-        return fsync(fd) < 0 ? -errno : 0;
 }
 
 /* Names the finished file; -EEXIST: somebody else's was there first. */
@@ -233,7 +209,7 @@ static int write_file(const struct place *place, struct id128 id)
         fd = open(temporary, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC | O_NOCTTY, 0600);
         if (fd < 0)
                 return -errno;
-        r = write_whole(fd, text, ID128_TEXT_BYTES);
+        r = file_write(fd, text, ID128_TEXT_BYTES);
         if (r == 0)
                 r = publish(temporary, place->path);
         if (r < 0)
@@ -255,7 +231,7 @@ int state_keep(enum state_kind kind, struct id128 id, struct id128 *ret_id, char
         if (r < 0 && r != -EEXIST)
                 return fail(r, error, "%s cannot be written: %s", place.path, strerror(-r));
         /* Whoever was first: nobody uses an id that a power cut could take away. */
-        sync_directory(place.directory);
+        (void)file_sync_directory_of(place.path);
         return read_file(place.path, ret_id, error);
 }
 
@@ -270,6 +246,6 @@ int state_forget(enum state_kind kind, char error[STATE_ERROR_BYTES])
                 r = -errno;
                 return fail(r, error, "%s cannot be removed: %s", place.path, strerror(-r));
         }
-        sync_directory(place.directory);
+        (void)file_sync_directory_of(place.path);
         return 0;
 }

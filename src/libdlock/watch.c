@@ -18,6 +18,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/alloc.h"
 #include "base/clock.h"
 #include "base/random.h"
 #include "libdlock/internal.h"
@@ -150,15 +151,8 @@ static void begin_list(struct dlock_watch *watch)
 /* last: NULL: the page has none. */
 static bool add_mark(struct dlock_watch *watch, uint64_t index, const struct dlock_row *last)
 {
-        if (watch->mark_count == watch->mark_capacity) {
-                size_t capacity = watch->mark_capacity ? watch->mark_capacity * 2 : 4;
-                struct mark *marks = reallocarray(watch->marks, capacity, sizeof(marks[0]));
-
-                if (!marks)
-                        return false;
-                watch->marks = marks;
-                watch->mark_capacity = capacity;
-        }
+        if (!ARRAY_TRY_RESERVE(watch->marks, watch->mark_capacity, watch->mark_count + 1))
+                return false;
         watch->marks[watch->mark_count] = (struct mark){ .index = index };
         if (last) {
                 (void)lock_name_set(&watch->marks[watch->mark_count].last, last->lock, strlen(last->lock));

@@ -178,10 +178,7 @@ void lock_table_mark_dirty(struct lock_table *table, struct record *record)
 
         if (record->dirty != 0)
                 return;
-        if (dirty->end == dirty->capacity) {
-                dirty->capacity = dirty->capacity ? dirty->capacity * 2 : 64;
-                dirty->records = alloc_resized(dirty->records, dirty->capacity, sizeof(dirty->records[0]));
-        }
+        ARRAY_RESERVE(dirty->records, dirty->capacity, dirty->end + 1);
         dirty->records[dirty->end++] = record;
         dirty->count++;
         record->dirty = (uint32_t)dirty->end;

@@ -13,6 +13,7 @@
 
 #include "base/alloc.h"
 #include "base/cleanup.h"
+#include "base/file.h"
 
 /* The plain text of a TLS record has at most this size (RFC 8446, section 5.1). Encryption adds at most 256 bytes (section 5.2). */
 #define RECORD_BYTES 16384
@@ -186,27 +187,6 @@ int tls_key_load(const char *path, struct tls_key **ret_key)
         return key_new(secret, ret_key);
 }
 
-static int write_key(const char *path, const gnutls_datum_t *text)
-{
-        _cleanup_close_ int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-        ssize_t size;
-
-        if (fd < 0)
-                return -errno;
-        size = write(fd, text->data, text->size);
-        if (size < 0 || fsync(fd) < 0)
-                return -errno;
-        return (size_t)size == text->size ? 0 : -ENOSPC;
-}
-
-static int sync_directory_of(const char *path)
-{
-        _cleanup_free_ char *copy = alloc_text(path, strlen(path));
-        _cleanup_close_ int fd = open(dirname(copy), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-
-        return fd < 0 || fsync(fd) < 0 ? -errno : 0;
-}
-
 static bool make_key(gnutls_x509_privkey_t *ret_secret, gnutls_datum_t *ret_text)
 {
         return gnutls_x509_privkey_init(ret_secret) == 0 && gnutls_x509_privkey_generate(*ret_secret, GNUTLS_PK_EDDSA_ED25519, 0, 0) == 0 &&
@@ -217,23 +197,16 @@ int tls_key_create(const char *path, struct tls_key **ret_key)
 {
         _cleanup_(free_private_key) gnutls_x509_privkey_t secret = NULL;
         _cleanup_(free_secret) gnutls_datum_t text = { 0 };
-        _cleanup_free_ char *unfinished = NULL;
+        _cleanup_free_ char *directory = alloc_text(path, strlen(path));
+        const char *slash = strrchr(path, '/');
         int r;
 
         if (access(path, F_OK) == 0)
                 return -EEXIST;
         start_gnutls();
-        if (!make_key(&secret, &text) || asprintf(&unfinished, "%s.new", path) < 0)
+        if (!make_key(&secret, &text))
                 return -ENOMEM;
-        (void)unlink(unfinished);            /* from a process that was killed */
-        r = write_key(unfinished, &text);
-        if (r == 0 && rename(unfinished, path) < 0)
-                r = -errno;
-        if (r < 0) {
-                (void)unlink(unfinished);
-                return r;
-        }
-        r = sync_directory_of(path);
+        r = file_replace(dirname(directory), slash ? slash + 1 : path, text.data, text.size, 0600);
         return r < 0 ? r : key_new(secret, ret_key);
 }
 

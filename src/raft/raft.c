@@ -87,10 +87,7 @@ uint64_t raft_random(struct raft *raft, uint64_t below)
 
 static void push_message(struct raft_message **messages, size_t *count, size_t *capacity, const struct raft_message *message)
 {
-        if (*count == *capacity) {
-                *capacity = *capacity ? *capacity * 2 : 16;
-                *messages = alloc_resized(*messages, *capacity, sizeof(**messages));
-        }
+        ARRAY_RESERVE(*messages, *capacity, *count + 1);
         (*messages)[(*count)++] = *message;
 }
 
@@ -109,10 +106,7 @@ void raft_send(struct raft *raft, const struct raft_message *message)
 
 void *raft_scratch(struct raft *raft, size_t count, size_t size)
 {
-        if (raft->scratch_count == raft->scratch_capacity) {
-                raft->scratch_capacity = raft->scratch_capacity ? raft->scratch_capacity * 2 : 16;
-                raft->scratch = alloc_resized(raft->scratch, raft->scratch_capacity, sizeof(raft->scratch[0]));
-        }
+        ARRAY_RESERVE(raft->scratch, raft->scratch_capacity, raft->scratch_count + 1);
         raft->scratch[raft->scratch_count] = alloc_zeroed(count, size);
         return raft->scratch[raft->scratch_count++];
 }
@@ -366,10 +360,7 @@ static void take_persist(struct raft *raft)
         assert(effects->persist_id == 0);    /* one flush per turn */
         effects->persist_id = raft->persist_next++;
         effects->hard = raft->hard;
-        if (raft->pending_count == raft->pending_capacity) {
-                raft->pending_capacity = raft->pending_capacity ? raft->pending_capacity * 2 : 16;
-                raft->pending = alloc_resized(raft->pending, raft->pending_capacity, sizeof(raft->pending[0]));
-        }
+        ARRAY_RESERVE(raft->pending, raft->pending_capacity, raft->pending_count + 1);
         raft->pending[raft->pending_count++] = (struct pending_persist){
                 .id = effects->persist_id,
                 .hard = raft->hard,

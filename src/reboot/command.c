@@ -11,6 +11,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/child.h"
 #include "base/cleanup.h"
 #include "base/clock.h"
 
@@ -66,27 +67,6 @@ static bool wait_for_end(int process, int output, int limit_ms, struct tail *tai
         return false;
 }
 
-/* In a process group of its own, so that all of it can be killed. Returns the process, or -errno. */
-static pid_t begin(const char *const *words, int output)
-{
-        posix_spawn_file_actions_t files;
-        posix_spawnattr_t attributes;
-        pid_t pid = 0;
-        int r;
-
-        (void)posix_spawn_file_actions_init(&files);
-        (void)posix_spawnattr_init(&attributes);
-        (void)posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETPGROUP);
-        r = posix_spawn_file_actions_addopen(&files, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
-        for (int fd = STDOUT_FILENO; r == 0 && fd <= STDERR_FILENO; fd++)
-                r = posix_spawn_file_actions_adddup2(&files, output, fd);
-        if (r == 0)
-                r = posix_spawnp(&pid, words[0], &files, &attributes, (char *const *)words, environ);
-        (void)posix_spawnattr_destroy(&attributes);
-        (void)posix_spawn_file_actions_destroy(&files);
-        return r == 0 ? pid : -r;
-}
-
 int reboot_run(const char *const *words, int limit_ms, char last[COMMAND_LINE_BYTES])
 {
         _cleanup_close_ int process = -1, output = -1, input = -1;
@@ -101,7 +81,8 @@ int reboot_run(const char *const *words, int limit_ms, char last[COMMAND_LINE_BY
         output = pipes[0];
         input = pipes[1];
         (void)fcntl(output, F_SETFL, O_NONBLOCK);
-        pid = begin(words, input);
+        /* In a process group of its own, so that all of it can be killed. */
+        pid = child_start(words, (int[]){ -1, input, input }, POSIX_SPAWN_SETPGROUP);
         if (pid < 0)
                 return pid;
         (void)close(TAKE_FD(input));

@@ -20,6 +20,7 @@
 #include "base/clock.h"
 #include "base/diag.h"
 #include "base/plain.h"
+#include "base/text.h"
 #include "config/host.h"
 #include "dlock.h"
 #include "health.h"
@@ -282,14 +283,12 @@ static void release(struct turns *turns, uint64_t token)
 static void describe_need(char note[HEALTH_TEXT_BYTES])
 {
         _cleanup_fclose_ FILE *file = fopen(TURNS_REQUIRED ".pkgs", "re");
-        size_t size = (size_t)snprintf(note, HEALTH_TEXT_BYTES, "reboot");
         char name[128];
 
-        while (file && fscanf(file, "%127s", name) == 1) {
-                if (strstr(note, name) || size + strlen(name) + 6 > HEALTH_TEXT_BYTES)
-                        continue;
-                size += (size_t)snprintf(note + size, HEALTH_TEXT_BYTES - size, "%s%s", size == 6 ? " for " : ", ", name);
-        }
+        (void)strcpy(note, "reboot");
+        while (file && fscanf(file, "%127s", name) == 1)
+                if (!strstr(note, name) && strlen(note) + strlen(name) + 6 <= HEALTH_TEXT_BYTES)
+                        text_add(note, HEALTH_TEXT_BYTES, "%s%s", strchr(note, ' ') ? ", " : " for ", name);
         plain_make(note);
 }
 

@@ -133,10 +133,7 @@ struct replica *replica_free(struct replica *replica)
 
 struct replica_answer *replica_add_answer(struct replica *replica)
 {
-        if (replica->effects.answer_count == replica->answer_capacity) {
-                replica->answer_capacity = replica->answer_capacity ? replica->answer_capacity * 2 : 16;
-                replica->answers = alloc_resized(replica->answers, replica->answer_capacity, sizeof(replica->answers[0]));
-        }
+        ARRAY_RESERVE(replica->answers, replica->answer_capacity, replica->effects.answer_count + 1);
         return &replica->answers[replica->effects.answer_count++];
 }
 

@@ -11,6 +11,7 @@
 #include "base/cleanup.h"
 #include "base/clock.h"
 #include "base/parse.h"
+#include "base/text.h"
 #include "web/guard.h"
 #include "web/server_internal.h"
 
@@ -235,7 +236,6 @@ static bool has_path(const struct server_route *route, const char *path, const c
 static const struct server_route *find_route(struct exchange *exchange, char allowed[ALLOWED_BYTES])
 {
         struct server_request *request = &exchange->request;
-        size_t size = 0;
 
         allowed[0] = 0;
         for (const struct server_route *route = exchange->server->routes; route->method; route++) {
@@ -243,10 +243,10 @@ static const struct server_route *find_route(struct exchange *exchange, char all
                         continue;
                 if (strcmp(route->method, request->method) == 0)
                         return route;
-                size += (size_t)snprintf(allowed + size, ALLOWED_BYTES - size, "%s, ", strcmp(route->method, "GET") == 0 ? "GET, HEAD" : route->method);
+                text_add(allowed, ALLOWED_BYTES, "%s, ", strcmp(route->method, "GET") == 0 ? "GET, HEAD" : route->method);
         }
-        if (size > 0)
-                (void)snprintf(allowed + size, ALLOWED_BYTES - size, "OPTIONS");
+        if (*allowed)
+                text_add(allowed, ALLOWED_BYTES, "OPTIONS");
         return NULL;
 }
 

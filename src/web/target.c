@@ -8,6 +8,7 @@
 
 #include "base/alloc.h"
 #include "base/name.h"
+#include "base/text.h"
 
 static int hex_digit(char c)
 {
@@ -92,10 +93,8 @@ void target_append_query(const struct target *target, char *text, size_t size)
 {
         for (size_t i = 0; i < target->count; i++) {
                 const char *value = target->values[i].value;
-                size_t used = strlen(text);
 
-                (void)snprintf(text + used, size - used, "%c%s%s%s", i == 0 ? '?' : '&', target->values[i].key,
-                               *value ? "=" : "", value);
+                text_add(text, size, "%c%s%s%s", i == 0 ? '?' : '&', target->values[i].key, *value ? "=" : "", value);
         }
 }
 

@@ -2,16 +2,14 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <spawn.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/child.h"
 #include "base/cleanup.h"
 #include "dlockctl/tool.h"
-
-extern char **environ;
 
 /* Without the name of the program before the words: "dlockd: the code has expired". */
 static void tell_lines(int fd, const char *program)
@@ -29,34 +27,20 @@ static void tell_lines(int fd, const char *program)
         }
 }
 
-static int start(char *const argv[], int in, int out, int err, pid_t *ret_pid)
-{
-        posix_spawn_file_actions_t actions;
-        int r;
-
-        (void)posix_spawn_file_actions_init(&actions);
-        (void)posix_spawn_file_actions_adddup2(&actions, in, STDIN_FILENO);
-        (void)posix_spawn_file_actions_adddup2(&actions, out, STDOUT_FILENO);
-        (void)posix_spawn_file_actions_adddup2(&actions, err, STDERR_FILENO);
-        r = posix_spawnp(ret_pid, argv[0], &actions, NULL, argv, environ);
-        (void)posix_spawn_file_actions_destroy(&actions);
-        return -r;
-}
-
 int program_run(char *const argv[], const char *input, char *output, size_t size)
 {
         _cleanup_close_ int in = memfd_create("input", MFD_CLOEXEC), out = memfd_create("output", MFD_CLOEXEC);
-        int ends[2], status, r;
+        int ends[2], status;
         ssize_t got;
         pid_t pid;
 
         if (in < 0 || out < 0 || (input && pwrite(in, input, strlen(input), 0) < 0) || pipe2(ends, O_CLOEXEC) < 0)
                 return -errno;
-        r = start(argv, in, out, ends[1], &pid);
+        pid = child_start((const char *const *)argv, (int[]){ in, out, ends[1] }, 0);
         (void)close(ends[1]);
         tell_lines(ends[0], argv[0]);
-        if (r < 0)
-                return r;
+        if (pid < 0)
+                return pid;
         while (waitpid(pid, &status, 0) < 0)
                 if (errno != EINTR)
                         return -errno;

@@ -4,6 +4,7 @@
 #include "base/cleanup.h"
 #include "base/limits.h"
 #include "base/parse.h"
+#include "base/text.h"
 #include "dlockctl/tool.h"
 #include "members.h"
 #include "report/json.h"
@@ -85,17 +86,14 @@ static int look_ahead(struct tool *tool, const char *name, struct outlook *ret_o
 
 static const char *describe(const struct outlook *outlook, char text[256])
 {
-        int size = snprintf(text, 256, "%d of %d voters %s connected, and ", outlook->connected, outlook->voters,
-                            outlook->connected == 1 ? "is" : "are");
-
+        (void)snprintf(text, 256, "%d of %d voters %s connected, and ", outlook->connected, outlook->voters,
+                       outlook->connected == 1 ? "is" : "are");
         if (outlook->spare < 0)
-                (void)snprintf(text + size, 256 - (size_t)size, "the cluster cannot work");
-        else if (outlook->spare > 0)
-                (void)snprintf(text + size, 256 - (size_t)size, "%d more may fail without stopping the cluster", outlook->spare);
-        else
-                (void)snprintf(text + size, 256 - (size_t)size, "none may fail: the loss of one stops the cluster until %s",
-                               outlook->has_successor ? "a learner gets the vote" : "more hosts join");
-        return text;
+                return text_add(text, 256, "the cluster cannot work");
+        if (outlook->spare > 0)
+                return text_add(text, 256, "%d more may fail without stopping the cluster", outlook->spare);
+        return text_add(text, 256, "none may fail: the loss of one stops the cluster until %s",
+                        outlook->has_successor ? "a learner gets the vote" : "more hosts join");
 }
 
 static int print_dry_run(const struct tool *tool, const char *name, const struct outlook *outlook)

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/clock.h"
+#include "base/text.h"
 #include "callers.h"
 #include "lease.h"
 
@@ -170,14 +171,14 @@ static void tell_skip(struct lease *lease)
 /* Names the holder of each lock that is held. reason: if none is any more. */
 static void tell_holders(struct lease *lease, int code, const char *reason)
 {
-        char all[sizeof(lease->text)], one[sizeof(lease->text)];
+        char all[sizeof(lease->text)] = "", one[sizeof(lease->text)];
         const char *lock;
-        size_t used = 0;
 
-        (void)snprintf(all, sizeof(all), "%s: %s", lease->label, *reason ? reason : "another client held it");
-        for (size_t i = 0; (lock = tool_lock_of(lease->tool, lease->lock, i)) && used < sizeof(all) && look_at(lease, lock, one, sizeof(one)); i++)
+        for (size_t i = 0; (lock = tool_lock_of(lease->tool, lease->lock, i)) && strlen(all) + 1 < sizeof(all) && look_at(lease, lock, one, sizeof(one)); i++)
                 if (*one)
-                        used += (size_t)snprintf(all + used, sizeof(all) - used, "%s%s", used > 0 ? "; " : "", one);
+                        text_add(all, sizeof(all), "%s%s", *all ? "; " : "", one);
+        if (!*all)
+                text_add(all, sizeof(all), "%s: %s", lease->label, *reason ? reason : "another client held it");
         conclude(lease, code, "%s", all);
 }
 

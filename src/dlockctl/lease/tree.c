@@ -15,20 +15,15 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/alloc.h"
+
 /* --- lists --- */
 
 /* False: no memory. */
 static bool list_add(struct tree_list *list, const struct tree_process *process)
 {
-        if (list->count == list->room) {
-                size_t room = list->room ? 2 * list->room : 32;
-                struct tree_process *items = reallocarray(list->items, room, sizeof(*items));
-
-                if (!items)
-                        return false;
-                list->items = items;
-                list->room = room;
-        }
+        if (!ARRAY_TRY_RESERVE(list->items, list->room, list->count + 1))
+                return false;
         list->items[list->count++] = *process;
         return true;
 }

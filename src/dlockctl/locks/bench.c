@@ -8,6 +8,7 @@
 #include <sys/epoll.h>
 #include <unistd.h>
 
+#include "base/alloc.h"
 #include "base/cleanup.h"
 #include "base/clock.h"
 #include "dlockctl/tool.h"
@@ -61,15 +62,8 @@ struct bench {
 
 static bool samples_add(struct samples *samples, uint64_t value)
 {
-        if (samples->count == samples->capacity) {
-                size_t capacity = samples->capacity ? samples->capacity * 2 : 65536;
-                uint64_t *values = reallocarray(samples->values, capacity, sizeof(values[0]));
-
-                if (!values)
-                        return false;
-                samples->values = values;
-                samples->capacity = capacity;
-        }
+        if (!ARRAY_TRY_RESERVE(samples->values, samples->capacity, samples->count + 1))
+                return false;
         samples->values[samples->count++] = value;
         return true;
 }

@@ -2,6 +2,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "base/text.h"
 #include "dlockctl/lease/waiting.h"
 #include "dlockctl/tool.h"
 
@@ -9,13 +10,9 @@
 
 static void add_to_text(struct tool_holds *holds, const struct dlock_row *row, bool with_name)
 {
-        size_t used = strlen(holds->text);
-        const char *at = *row->host ? "@" : "";
-
+        text_add(holds->text, sizeof(holds->text), "%s%" PRIu64, *holds->text ? ", " : "", row->token);
         if (with_name)
-                (void)snprintf(holds->text + used, sizeof(holds->text) - used, "%s%" PRIu64 " of %.40s%s%.40s", used ? ", " : "", row->token, row->user, at, row->host);
-        else
-                (void)snprintf(holds->text + used, sizeof(holds->text) - used, "%s%" PRIu64, used ? ", " : "", row->token);
+                text_add(holds->text, sizeof(holds->text), " of %.40s%s%.40s", row->user, *row->host ? "@" : "", row->host);
 }
 
 static void add_page(struct tool_holds *holds, const struct dlock_answer *answer, const char *client)
@@ -30,7 +27,7 @@ static void add_page(struct tool_holds *holds, const struct dlock_answer *answer
                 if (holds->count < NAMED_MAX / (client ? 1 : 2))
                         add_to_text(holds, row, !client);
                 else if (!strstr(holds->text, " ..."))
-                        (void)strncat(holds->text, " ...", sizeof(holds->text) - strlen(holds->text) - 1);
+                        text_add(holds->text, sizeof(holds->text), " ...");
                 holds->count++;
         }
 }

@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <libgen.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -11,6 +12,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/file.h"
 #include "dlockctl/tool.h"
 
 static int cannot(const char *what, const char *path)
@@ -38,21 +40,14 @@ static int open_alone(struct target *target)
         return 0;
 }
 
-static char *directory_of(const char *path)
-{
-        const char *slash = strrchr(path, '/');
-
-        return !slash ? strdup(".") : slash == path ? strdup("/") : strndup(path, (size_t)(slash - path));
-}
-
 /* Without a name where the file system can do that: who is killed leaves nothing behind. */
 static int open_among_others(struct target *target)
 {
-        char *directory = directory_of(target->path);
+        char *copy = strdup(target->path);
 
-        if (directory)
-                target->fd = open(directory, O_WRONLY | O_TMPFILE | O_CLOEXEC, 0600);
-        free(directory);
+        if (copy)
+                target->fd = open(dirname(copy), O_WRONLY | O_TMPFILE | O_CLOEXEC, 0600);
+        free(copy);
         if (asprintf(&target->unfinished, "%s.XXXXXX", target->path) < 0)
                 return tool_fail(EXIT_USAGE, "out of memory");
         if (target->fd >= 0)
@@ -104,20 +99,6 @@ static int put_in_place(const struct target *target)
                         return -1;
         }
         return rename(target->unfinished, target->path);
-}
-
-int target_sync_directory(const char *path)
-{
-        char *directory = directory_of(path);
-        int fd = directory ? open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1, r = fd < 0 ? -1 : fsync(fd);
-
-        /* Some file systems have nothing to sync there. */
-        if (r < 0 && errno == EINVAL)
-                r = 0;
-        if (fd >= 0)
-                (void)close(fd);
-        free(directory);
-        return r;
 }
 
 /* A name that nobody has, for as long as it takes to rename it. */
@@ -178,7 +159,7 @@ int target_finish(struct target *target)
                 return EXIT_USAGE;
         if (!target->named && give_name(target) < 0)
                 return cannot("replace", target->path);
-        if (put_in_place(target) < 0 || target_sync_directory(target->path) < 0)
+        if (put_in_place(target) < 0 || file_sync_directory_of(target->path) < 0)
                 return cannot("replace", target->path);
         free(target->unfinished);
         target->unfinished = NULL;

@@ -28,7 +28,5 @@ int target_write(struct target *target, const char *data, size_t size);
 int target_sync(struct target *target);
 /* It is there, and on disk, when this returns 0. */
 int target_finish(struct target *target);
-/* Syncs the directory of a file: otherwise a power cut could remove a new one. -1: errno says why. */
-int target_sync_directory(const char *path);
 /* Removes what is not finished. */
 void target_end(struct target *target);

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "base/random.h"
+#include "base/text.h"
 #include "dlockctl/lease/spawn.h"
 #include "run.h"
 
@@ -111,12 +112,12 @@ static size_t count_name_words(char **operands)
 /* problem: of spawn_look_up. */
 static int refuse_command(char **operands, int problem)
 {
-        size_t words = count_name_words(operands), used = 0;
+        size_t words = count_name_words(operands);
         const char *command = operands[1];
         char name[2 * DLOCK_NAME_MAX] = "";
 
-        for (size_t i = 0; i < words && used < sizeof(name); i++)
-                used += (size_t)snprintf(name + used, sizeof(name) - used, "%s%s", i > 0 ? " " : "", operands[i]);
+        for (size_t i = 0; i < words; i++)
+                text_add(name, sizeof(name), "%s%s", i > 0 ? " " : "", operands[i]);
         if (words > 0)
                 return tool_fail((int)run_exit_of(problem), "%s cannot be run: %s; expected quotes around a lock name with spaces: '%s'",
                                  command, strerror(problem), name);

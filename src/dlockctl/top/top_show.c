@@ -1,5 +1,6 @@
 #include <inttypes.h>
 
+#include "base/text.h"
 #include "dlockctl/table.h"
 #include "dlockctl/who.h"
 #include "top.h"
@@ -50,12 +51,12 @@ static void print_hidden(const struct top *top, int columns, size_t shown)
 {
         char line[96];
         size_t lost = 0;
-        int size = snprintf(line, sizeof(line), "%zu more nodes are not shown", top->node_count - shown);
 
+        (void)snprintf(line, sizeof(line), "%zu more nodes are not shown", top->node_count - shown);
         for (size_t i = shown; i < top->node_count; i++)
                 lost += !top->nodes[i].linked && !top->nodes[i].away;
         if (lost > 0 && !*top->trouble)
-                (void)snprintf(line + size, sizeof(line) - (size_t)size, ", %zu of them without a link", lost);
+                text_add(line, sizeof(line), ", %zu of them without a link", lost);
         (void)printf("%.*s\n", columns > 0 ? columns : (int)sizeof(line), line);
 }
 

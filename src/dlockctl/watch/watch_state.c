@@ -18,7 +18,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "dlockctl/locks/target.h"
+#include "base/file.h"
 #include "watch.h"
 
 #define LINE_BYTES 512
@@ -57,7 +57,7 @@ static void write_state(struct watch_state *state)
 
         /* A power cut could remove a new file. */
         if (done && !state->named)
-                done = state->named = target_sync_directory(state->path) == 0;
+                done = state->named = file_sync_directory_of(state->path) == 0;
         if (!done)
                 explain(state);
         else if (state->fails)

@@ -75,10 +75,7 @@ void ask_gone(const struct connection *connection)
 /* Between the word that it waits and its first question how it stands nothing of it is under way. */
 static void remember_waiter(struct connection *connection, uint64_t id)
 {
-        if (connection->waiter_count == connection->waiter_capacity) {
-                connection->waiter_capacity = connection->waiter_capacity ? 2 * connection->waiter_capacity : 1;
-                connection->waiters = alloc_resized(connection->waiters, connection->waiter_capacity, sizeof(connection->waiters[0]));
-        }
+        ARRAY_RESERVE(connection->waiters, connection->waiter_capacity, connection->waiter_count + 1);
         connection->waiters[connection->waiter_count++] = id;
 }
 

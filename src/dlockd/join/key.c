@@ -5,7 +5,9 @@
 #include <string.h>
 
 #include "base/diag.h"
+#include "base/file.h"
 #include "base/message.h"
+#include "base/text.h"
 #include "config/host.h"
 #include "config/settings.h"
 #include "dlockd/daemon.h"
@@ -25,22 +27,13 @@ static bool find_credential(char path[CONFIG_PATH_BYTES])
 /* Other programs know this host by it. Without the file, they go by the machine id. */
 static void write_digest(const struct daemon *daemon)
 {
-        char path[CONFIG_PATH_BYTES + 16], unfinished[CONFIG_PATH_BYTES + 16], text[DIGEST_TEXT_BYTES], known[DIGEST_TEXT_BYTES];
-        bool whole;
-        FILE *file;
+        char text[DIGEST_TEXT_BYTES + 1], known[DIGEST_TEXT_BYTES];
 
         (void)digest_format(tls_key_digest(daemon->key), text);
         if (host_read_key(daemon->config.directory, known) && strcmp(known, text) == 0)
                 return;
-        (void)snprintf(path, sizeof(path), "%s/" HOST_KEY_FILE, daemon->config.directory);
-        (void)snprintf(unfinished, sizeof(unfinished), "%s/" HOST_KEY_FILE ".new", daemon->config.directory);
-        file = fopen(unfinished, "we");
-        if (!file)
-                return;
-        whole = fprintf(file, "%s\n", text) > 0 && fflush(file) == 0 && fsync(fileno(file)) == 0;
-        whole = fclose(file) == 0 && whole;
-        if (!whole || rename(unfinished, path) < 0)
-                (void)remove(unfinished);
+        text_add(text, sizeof(text), "\n");
+        (void)file_replace(daemon->config.directory, HOST_KEY_FILE, text, strlen(text), 0600);
 }
 
 int daemon_take_key(struct daemon *daemon)
