@@ -3,6 +3,9 @@
 #include <stdio.h>
 #include <string.h>
 
+/* A change of leaders takes less, and should not make all members tell their news. */
+#define SEARCH_AFTER_MS 500
+
 /* --- hearing --- */
 
 void hearsay_collect(const struct daemon *daemon, struct hearsay *ret_hearsay)
@@ -89,28 +92,41 @@ static void add_place(const struct daemon *daemon, uint64_t node, struct peer_ne
         news->place_count++;
 }
 
+static bool is_searched_for(const struct daemon *daemon, const struct raft_configuration *members)
+{
+        for (size_t i = 0; i < members->count; i++) {
+                const struct peer_news *theirs = peer_hub_news(daemon->hub, members->members[i].id);
+
+                if (theirs && theirs->searches)
+                        return true;
+        }
+        return false;
+}
+
+/* News go to all links. So they name the leader only while somebody searches, and only voters list links. */
 bool daemon_tell_news(struct daemon *daemon, const struct hearsay *hearsay)
 {
         const struct raft *raft = replica_raft(daemon->replica);
         const struct raft_configuration *members = replica_members(daemon->replica);
-        struct peer_news news = { .leader = raft_has_quorum(raft) ? raft_leader(raft) : 0 };
-        bool is_wanted = news.leader == 0 || raft_configuration_votes(members, raft_id(raft));
+        struct peer_news news = { .searches = daemon->now - daemon->led_at >= SEARCH_AFTER_MS };
+        bool guides = news.searches || is_searched_for(daemon, members);
+        bool votes = raft_configuration_votes(members, raft_id(raft));
 
-        news.lacks_members = news.leader == 0 && names_unknown_leader(daemon, hearsay);
+        news.leader = guides && raft_has_quorum(raft) ? raft_leader(raft) : 0;
+        news.lacks_members = news.searches && names_unknown_leader(daemon, hearsay);
         for (size_t i = 0; i < members->count; i++) {
                 const struct raft_member *member = &members->members[i];
                 const struct peer_news *theirs;
 
                 if (!raft_is_linked(raft, member->id))
                         continue;
-                news.linked[news.linked_count++] = member->id;
-                if (member->standing == RAFT_VOTER || member->id == news.leader)
+                if (votes)
+                        news.linked[news.linked_count++] = member->id;
+                if (guides && (member->standing == RAFT_VOTER || member->id == news.leader))
                         add_place(daemon, member->id, &news);
                 theirs = peer_hub_news(daemon->hub, member->id);
-                is_wanted = is_wanted || (theirs && theirs->leader == 0 && theirs->linked_count > 0);
-                if (theirs && theirs->lacks_members && news.leader != 0)
+                if (theirs && theirs->lacks_members && !news.searches)
                         replica_tell_members(daemon->replica, member->id);
         }
-        /* The news of learners would only repeat those of the voters, unless somebody has no leader. */
-        return peer_hub_tell(daemon->hub, is_wanted ? &news : &(struct peer_news){ .leader = 0 });
+        return peer_hub_tell(daemon->hub, &news);
 }

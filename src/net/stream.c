@@ -273,8 +273,9 @@ void stream_tune(int fd, bool detect_dead_host)
 
 void stream_probe_seldom(int fd, bool seldom)
 {
-        int idle_s = seldom ? 3 : 2;
+        int idle_s = seldom ? 4 : 2, timeout_ms = seldom ? 6000 : 5000;
 
+        (void)setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &timeout_ms, sizeof(timeout_ms));
         (void)setsockopt(fd, IPPROTO_TCP, TCP_KEEPIDLE, &idle_s, sizeof(idle_s));
 }
 

@@ -54,7 +54,7 @@ void stream_peer_host(int fd, char *buffer, size_t size);
 void stream_local_host(int fd, char *buffer, size_t size);
 /* No delay for small frames, and a dead host is noticed within seconds. Harmless on Unix sockets. */
 void stream_tune(int fd, bool detect_dead_host);
-/* After detect_dead_host: the kernel probes an idle connection every 3 s, not 2 s. It still gives up after 5 s. */
+/* After detect_dead_host: the kernel probes an idle connection every 4 s, not 2 s, and gives up after 6 s. */
 void stream_probe_seldom(int fd, bool seldom);
 /* The kernel keeps about 16 KiB for a peer that does not read. By default it keeps 200 KiB, and up to 4 MiB for TCP. */
 void stream_limit_kernel(int fd);

@@ -62,7 +62,8 @@ struct peer_place {
 
 /* What a member sees now. It replaces what the member has said before. */
 struct peer_news {
-        uint64_t leader;                     /* 0: it hears none */
+        uint64_t leader;                     /* 0: it hears none, or nobody searches */
+        bool searches;                       /* it has heard no leader for a while */
         bool lacks_members;                  /* it was told of a leader that it does not know as a member */
         uint8_t linked_count, place_count;
         uint64_t linked[LIMIT_MEMBERS];      /* the members that it is linked with */
