@@ -251,6 +251,14 @@ static struct node_message describe(const struct raft_member *member, enum join_
         return reply;
 }
 
+/* A process with the key of a connected member may be a copy of it, and can look there. */
+static void tell_where(const struct replica *replica, const struct raft_member *member, struct node_message *reply)
+{
+        const char *address = member && is_connected(replica, member) ? replica_address(replica, member->id) : NULL;
+
+        (void)snprintf(reply->address, sizeof(reply->address), "%s", address ? address : "");
+}
+
 static bool may_choose_name(const struct candidate *candidate)
 {
         return candidate->invite && !candidate->invite->name[0] && !candidate->invite->guest && !candidate->replaced;
@@ -291,6 +299,8 @@ void replica_enter(struct replica *replica, const struct replica_origin *origin,
                 if (reply.join == JOIN_WELCOME && id == 0)
                         reply.join = JOIN_LATER;
         }
+        if (reply.join == JOIN_COPY)
+                tell_where(replica, raft_configuration_find_key(configuration, &candidate.member.key), &reply);
         if (id == 0) {
                 answer_join(replica, origin, kind, &reply);
                 return;
@@ -320,6 +330,7 @@ static void welcome(struct replica *replica, struct question *question)
                 bytes_clear(&replica->join_configuration);
                 raft_configuration_put(&replica->join_configuration, configuration);
                 reply = describe(member, JOIN_WELCOME);
+                tell_where(replica, member, &reply);
                 reply.key = member->guest ? (struct digest){ { 0 } } : member->key;
                 reply.configuration_index = configuration->index;
                 reply.configuration = replica->join_configuration.data;

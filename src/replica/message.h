@@ -117,7 +117,8 @@ struct node_message {
         char name[LIMIT_NODE_NAME_BYTES + 1];        /* JOIN */
         bool returns;                        /* LEAVE: with its host, which goes down: whoever wants it may wake it */
         bool witness, preferred;             /* JOIN; PREFERRED: leadership belongs here, unless it does elsewhere already */
-        char address[LIMIT_ADDRESS_BYTES + 1];       /* JOIN, ANNOUNCE: own; JOIN_REPLY ELSEWHERE: the leader's; may be empty */
+        /* JOIN, ANNOUNCE: own. ELSEWHERE: the leader's. WELCOME, COPY: of the connected member. May be empty. */
+        char address[LIMIT_ADDRESS_BYTES + 1];
         enum join_outcome join;              /* JOIN_REPLY */
         uint64_t node;                       /* JOIN_REPLY */
         struct id128 cluster;                /* JOIN_REPLY */

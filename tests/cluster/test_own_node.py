@@ -89,6 +89,24 @@ def test_a_copy_of_a_host_gets_a_node_of_its_own():
 
 
 @takes_long
+def test_a_copy_whose_address_was_corrected_gets_a_node_of_its_own():
+    with Machines(5) as (a, b, c, d, e):
+        make_cluster(a, b, c)
+        for original, copy, unit, file in ((b, d, FOLLOWER_1, "follower-1.ini"), (a, e, "dlock-leader", "leader.ini")):
+            original.systemctl("stop", unit)
+            copy_disk(original, copy)
+            original.systemctl("boot")
+            wait_until(lambda: c.members().get(file[:-4], {}).get("state") == "connected", "the original is back")
+            settings = copy.config / file
+            settings.write_text(settings.read_text().replace(address(original.number), address(copy.number)))
+            if copy is e:
+                copy.systemctl("boot")
+            assert "has joined" in copy.tool(*c.invite(), "--timeout", "30s").stdout
+            assert unit not in copy.enabled() + copy.running()
+        c.wait_for_voters(*THREE, "follower-3", "follower-4")
+
+
+@takes_long
 def test_a_host_with_another_address_gets_its_node_back():
     with Machines(3) as (a, b, c):
         make_cluster(a, b)

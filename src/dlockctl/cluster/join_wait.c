@@ -64,7 +64,8 @@ static void look_at_node(struct dlock *dlock, struct look *ret_look)
         }
         role = answer.status->role;
         ret_look->removed = strcmp(role, "removed") == 0;
-        ret_look->votes = strcmp(role, "follower") == 0 || strcmp(role, "leader") == 0;
+        /* A node that the others refuse calls itself a follower, too. */
+        ret_look->votes = (strcmp(role, "follower") == 0 && *answer.status->leader) || strcmp(role, "leader") == 0;
         (void)snprintf(ret_look->why, sizeof(ret_look->why), "%s",
                        strcmp(role, "learner") != 0 ? "it has no connection to the leader yet" : "it copies the locks of the cluster");
         ret_look->caught_up = strcmp(role, "learner") == 0 && join_has_caught_up(dlock);

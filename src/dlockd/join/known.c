@@ -147,7 +147,7 @@ static bool is_of_this_host(const struct address *address)
 }
 
 /* Another host proves the key of this node at its address. Usually nobody answers there, which is no error. */
-static bool has_original(const struct node *node)
+static bool has_original(const struct node *node, const struct address *address)
 {
         _cleanup_close_ int errors = dup(STDERR_FILENO), nowhere = open("/dev/null", O_WRONLY | O_CLOEXEC);
         struct entered answer = { .address = "" };
@@ -155,7 +155,7 @@ static bool has_original(const struct node *node)
         const struct id128 stranger = { { 1 } };
         bool answers;
 
-        question.address = node->config.peers;
+        question.address = *address;
         question.incarnation = &stranger;    /* it would refuse its own */
         memcpy(question.code.key, tls_key_digest(node->key)->bytes, sizeof(question.code.key));
         (void)dup2(nowhere, STDERR_FILENO);
@@ -163,6 +163,17 @@ static bool has_original(const struct node *node)
         (void)dup2(errors, STDERR_FILENO);
         bytes_done(&answer.members);
         return answers;
+}
+
+/* The settings of a copy may have its own address already, so the cluster says where the member is. A node that runs
+ * would find itself at an address that it advertises. */
+static bool is_copy(const struct node *node)
+{
+        struct address address;
+
+        if ((node->runs && node->config.has_advertise) || !address_parse(node->answer.reply.address, 0, &address))
+                address = node->config.peers;
+        return address.kind == ADDRESS_TCP && !is_of_this_host(&address) && has_original(node, &address);
 }
 
 /* A join was cut off before it wrote them: the node would listen on loopback, and the member is on another host. */
@@ -180,7 +191,7 @@ static const char *judge_member(struct node *node)
 {
         bool is_whole = node->answer.reply.join == JOIN_WELCOME && node->identity.node != 0;
 
-        if (!is_of_this_host(&node->peers) && has_original(node))
+        if (is_copy(node))
                 return "copy";
         if (node->has_used_code && is_whole)
                 return "joined";
