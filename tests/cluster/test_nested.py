@@ -35,6 +35,16 @@ def test_a_wait_for_the_own_caller_is_refused():
         assert status == 1 and not json.loads(out)["granted"]
 
 
+def test_a_caller_is_found_without_its_environment():
+    """As below sudo."""
+    with Cluster(followers=0) as cluster:
+        bare = "env", "-u", "DLOCK_HELD", DLOCKCTL, "run", "--wait=5s"
+        status, _, error = run(cluster, "x", *bare, "x", "true")
+        assert status == HELD and error.startswith(OWN), (status, error)
+        assert run(cluster, "y", *bare, "x", "echo", "ran") == (0, "ran\n", "")
+        assert run(cluster, "--shared", "x", *bare, "--shared", "x", "echo", "ran") == (0, "ran\n", "")
+
+
 def test_a_wait_that_can_be_granted_is_not_refused():
     with Cluster(followers=0) as cluster:
         for outer, inner in (("--shared x", "--shared x"), ("--slots 2 x", "--slots 2 x"), ("xy", "x"), ("x", "xy")):

@@ -36,13 +36,45 @@ static void count_hold(struct dlock *dlock, const char *lock, uint64_t token, st
                 *held = (struct held){ held->count + 1, answer.rows->slots, answer.rows->waiting };
 }
 
+static bool is_of_dlockctl_above(const struct dlock_row *row)
+{
+        char host[HOST_NAME_MAX + 1];
+        pid_t pid = getpid();
+
+        if (gethostname(host, sizeof(host)) < 0 || strcmp(host, row->host) != 0)
+                return false;
+        do
+                pid = tree_find_dlockctl(pid);
+        while (pid != 0 && pid != (pid_t)row->pid);
+        return pid != 0;
+}
+
+/* sudo and "env -i" remove DLOCK_HELD. */
+static void count_holds_above(struct dlock *dlock, const char *lock, struct held *held)
+{
+        struct dlock_request request = { .operation = DLOCK_OP_SHOW, .lock = lock, .consistent = 1 };
+        struct dlock_answer answer;
+
+        while (dlock_ask(dlock, &request, &answer) == 0 && answer.outcome == DLOCK_YES) {
+                for (size_t i = 0; i < answer.count; i++)
+                        if (is_of_dlockctl_above(&answer.rows[i]))
+                                *held = (struct held){ held->count + 1, answer.rows[i].slots, answer.rows[i].waiting };
+                if (!answer.more)
+                        break;
+                request.after_token = answer.rows[answer.count - 1].token;
+        }
+}
+
 /* Each line of DLOCK_HELD is a token, a space and a name. */
 static struct held find_held(struct dlock *dlock, const char *lock)
 {
         struct held held = { 0 };
+        const char *lines = getenv("DLOCK_HELD");
         size_t size = strlen(lock);
 
-        for (const char *line = getenv("DLOCK_HELD"), *end; line && *line; line = *end ? end + 1 : end) {
+        if (!lines)
+                lines = "";
+        for (const char *line = lines, *end; *line; line = *end ? end + 1 : end) {
                 const char *name = line + strspn(line, "0123456789");
                 uint64_t token = strtoull(line, NULL, 10);
 
@@ -50,6 +82,9 @@ static struct held find_held(struct dlock *dlock, const char *lock)
                 if (token != 0 && *name == ' ' && (size_t)(end - name) == size + 1 && memcmp(name + 1, lock, size) == 0)
                         count_hold(dlock, lock, token, &held);
         }
+        /* The search skips the parent: in a run, that is its own front. */
+        if (!*lines && tree_find_dlockctl(getppid()) != 0)
+                count_holds_above(dlock, lock, &held);
         return held;
 }
 

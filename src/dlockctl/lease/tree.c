@@ -101,6 +101,17 @@ bool tree_is_below(pid_t pid, pid_t ancestor)
         return false;
 }
 
+pid_t tree_find_dlockctl(pid_t pid)
+{
+        struct tree_process process;
+        char text[STAT_SIZE];
+
+        for (; pid > 0 && look(pid, &process); pid = process.parent)
+                if (process.parent > 0 && read_stat(process.parent, text) && strstr(text, " (dlockctl) "))
+                        return process.parent;
+        return 0;
+}
+
 /* The children of one thread. The kernel may leave out some while others end. */
 static void list_children_of_thread(pid_t parent, const char *thread, struct tree_list *list)
 {

@@ -35,6 +35,8 @@ struct tree {
 bool tree_is_busy(pid_t pid);
 /* The first process is a descendant of the second. */
 bool tree_is_below(pid_t pid, pid_t ancestor);
+/* The nearest ancestor of this process whose program is dlockctl. 0: there is none. */
+pid_t tree_find_dlockctl(pid_t pid);
 
 /* From now on this process adopts orphans. Its present children do not belong to the tree. 0; -ENOSYS: /proc is not mounted; -errno of prctl(2). */
 int tree_begin(struct tree *tree);
