@@ -7,7 +7,7 @@
 /* Fewer entries, or fewer clients that left, leave little behind. */
 #define LOAD_ENTRIES 1000
 #define LOAD_CONNECTIONS 100
-/* A load is over when so much time has fewer entries. */
+/* A load is over when CALM_MS pass with fewer than CALM_ENTRIES entries. */
 #define CALM_ENTRIES 10
 #define CALM_MS 1000
 /* malloc_trim(3) looks at all that is free, and no thread gets memory meanwhile. With so many locks and results, that takes some 100 ms. */

@@ -23,7 +23,8 @@
 /* Requests in flight of one handle, and of them on the connection: fewer than make a node stop reading. */
 #define REQUESTS_MAX 1024
 #define SENT_MAX 1000
-/* Holds of one handle. Their renewals count for themselves, and some fit on a connection that is full of others. */
+/* The most holds of one handle. Their renewals do not count for REQUESTS_MAX, and a connection that is full of other
+ * requests still takes RENEWALS_MORE renewals. */
 #define HOLDS_MAX 65536
 #define RENEWALS_MORE 20
 /* Of them, those that ask to be told of their end: fewer than a node is ready to remember for one connection. The others hear of it when they renew. */
@@ -302,7 +303,7 @@ void waits_turn(struct dlock *dlock, uint64_t now);
 void wait_take_answer(struct request *told);
 /* The handle is freed. */
 void waits_forget(struct dlock *dlock);
-/* Until when what was asked for certainly lives, that was granted, or entered a queue. */
+/* The session or lease of this granted or queued request certainly lives until the returned time. */
 uint64_t wait_deadline_of(const struct request *request);
 
 /* watch.c */

@@ -12,7 +12,8 @@
 
 #include "base/holder.h"
 
-/* The numbers are those of the wire. All but the first say that the lock is free from here on; clients take those of later versions for such, too. */
+/* The numbers are those of the wire. All kinds but GRANTED mean that a hold has ended.
+ * Clients treat an unknown kind like that, too. */
 enum lock_event_kind {
         LOCK_EVENT_GRANTED = 1,
         LOCK_EVENT_RELEASED = 2,             /* its owner gave it back */

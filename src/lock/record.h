@@ -158,7 +158,7 @@ struct period_record {
         struct client_id client;
         uint64_t token;
         uint64_t age_ms, end_ms;             /* of the cluster at the grant; and when the grant is forgotten */
-        bool names_user;                     /* in its image, too */
+        bool names_user;                     /* the image on disk names the user, too */
 };
 
 /* L1: a lock that was lost: its holder's session expired, or it was broken at once. What that has on its way may still land. */
@@ -272,7 +272,7 @@ void lock_table_set_idle(struct lock_table *table, struct client_record *client,
 /* Clients in the order of their ids; NULL begins, and ends. */
 struct client_record *lock_table_next_client(struct lock_table *table, struct client_record *client);
 
-/* NULL: there is none. Of those who hold it together, the first. */
+/* The first hold of the lock, by token. NULL: the lock is free. */
 struct lock_record *lock_table_get_lock(const struct lock_table *table, const struct lock_name *name);
 /* The hold of that token. */
 struct lock_record *lock_table_get_hold(const struct lock_table *table, const struct lock_name *name, uint64_t token);

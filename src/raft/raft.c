@@ -165,7 +165,7 @@ void raft_become_follower(struct raft *raft, uint64_t term, uint64_t leader)
         raft->vote_asked = false;
         raft->vote_reply_to = 0;
         raft->asked_to_lead = 0;
-        raft_snapshot_give_up(raft);         /* another leader begins its own */
+        raft_snapshot_give_up(raft);         /* the new leader sends a snapshot of its own */
         raft_election_arm(raft);
 }
 

@@ -1,5 +1,5 @@
-/* Everything a node has, once, at its start. Every row of the log is read and
- * compared, the ones before the base too: better refused now than by a reader later. */
+/* Loads the database when the node starts, and checks every row of the log, also those before the base.
+ * So a damaged row stops the start, and not a reader later. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -201,7 +201,7 @@ struct wire_event {
 #define WIRE_CHANGE_GRANTED 1
 
 struct wire_change {
-        uint8_t kind;                        /* enum lock_event_kind of the node's; never 0 */
+        uint8_t kind;                        /* an enum lock_event_kind; never 0 */
         uint64_t index, wall_ms;             /* of the entry */
         struct lock_name lock;
         struct client_id client;             /* whose hold it is, or was */

@@ -28,8 +28,8 @@
 /* A signal that the canary got so long ago was another one. */
 #define FRESH_MS 2000
 
-/* The guardian leaves them blocked. ^Z must not stop it, not even while it leaves the group: "fg" would not continue it. Nor must its messages on a
- * terminal with "stty tostop". */
+/* Blocks all signals before the guardian is forked. It keeps them blocked, because nothing may stop it: neither ^Z
+ * while it leaves the process group ("fg" would not continue it), nor its own messages under "stty tostop". */
 void signals_block(struct run_plan *plan)
 {
         sigset_t all;

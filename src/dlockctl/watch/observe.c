@@ -36,7 +36,7 @@ const char observe_details[] =
 struct observer {
         uint64_t token;                      /* of the leader that was printed; 0: none */
         bool known;                          /* something was printed */
-        bool listed;                         /* the last change was a leader in a list */
+        bool listed;                         /* the last report was of a lock held before the watch began */
 };
 
 static void print_leader(const char *lock, const char *owner, const char *host, const char *note, uint64_t token)
