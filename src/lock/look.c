@@ -8,8 +8,10 @@
 /* Each entry forgets expired records. One that expired this long ago shows that no entry has come. */
 #define FORGOTTEN_MS 1000
 
-static void view_lock(const struct lock_record *lock, struct lock_view *ret_view)
+static bool view_lock(const struct lock_record *lock, struct lock_view *ret_view)
 {
+        if (!lock)
+                return false;
         *ret_view = (struct lock_view){
                 .name = lock->name,
                 .name_size = lock->name_size,
@@ -28,16 +30,12 @@ static void view_lock(const struct lock_record *lock, struct lock_view *ret_view
                 .since_age_ms = lock->age_ms,
                 .since_wall_ms = lock->wall_ms,
         };
+        return true;
 }
 
 bool lock_table_find(const struct lock_table *table, const struct lock_name *name, struct lock_view *ret_view)
 {
-        const struct lock_record *lock = lock_table_get_lock(table, name);
-
-        if (!lock)
-                return false;
-        view_lock(lock, ret_view);
-        return true;
+        return view_lock(lock_table_get_lock(table, name), ret_view);
 }
 
 bool lock_table_next_hold(const struct lock_table *table, const struct lock_name *name, uint64_t after_token, struct lock_view *ret_view)
@@ -46,26 +44,17 @@ bool lock_table_next_hold(const struct lock_table *table, const struct lock_name
 
         if (!lock || lock->name_size != name->size || memcmp(lock->name, name->text, name->size) != 0)
                 return false;
-        view_lock(lock, ret_view);
-        return true;
+        return view_lock(lock, ret_view);
 }
 
 bool lock_table_find_hold(const struct lock_table *table, const struct lock_name *name, uint64_t token, struct lock_view *ret_view)
 {
-        const struct lock_record *lock = lock_table_get_hold(table, name, token);
-
-        if (lock)
-                view_lock(lock, ret_view);
-        return lock;
+        return view_lock(lock_table_get_hold(table, name, token), ret_view);
 }
 
 bool lock_table_find_waited(const struct lock_table *table, const struct lock_name *name, uint64_t waiter, struct lock_view *ret_view)
 {
-        const struct lock_record *lock = lock_table_get_waited(table, name, waiter);
-
-        if (lock)
-                view_lock(lock, ret_view);
-        return lock;
+        return view_lock(lock_table_get_waited(table, name, waiter), ret_view);
 }
 
 bool lock_table_find_of(const struct lock_table *table, const struct lock_name *name, const char *client, uint64_t session, struct lock_view *ret_view)
@@ -73,10 +62,8 @@ bool lock_table_find_of(const struct lock_table *table, const struct lock_name *
         struct lock_record *lock = lock_table_get_lock(table, name);
 
         for (; lock; lock = lock_table_next_holder(lock))
-                if (session != 0 ? lock->session && lock->session->id == session : strcmp(lock->owner->id.text, client) == 0) {
-                        view_lock(lock, ret_view);
-                        return true;
-                }
+                if (session != 0 ? lock->session && lock->session->id == session : strcmp(lock->owner->id.text, client) == 0)
+                        return view_lock(lock, ret_view);
         return false;
 }
 
@@ -138,8 +125,10 @@ static bool view_session(const struct session_record *session, struct lock_sessi
         return true;
 }
 
-static void view_waiter(const struct waiter_record *waiter, struct lock_waiter_view *ret_view)
+static bool view_waiter(const struct waiter_record *waiter, struct lock_waiter_view *ret_view)
 {
+        if (!waiter)
+                return false;
         *ret_view = (struct lock_waiter_view){
                 .id = waiter->id,
                 .name = waiter->first.queue->name.text,
@@ -150,24 +139,17 @@ static void view_waiter(const struct waiter_record *waiter, struct lock_waiter_v
                 .period_ms = waiter->period_ms,
                 .slots = waiter->slots,
         };
+        return true;
 }
 
 bool lock_table_find_waiter(const struct lock_table *table, uint64_t id, struct lock_waiter_view *ret_view)
 {
-        const struct waiter_record *waiter = lock_table_get_waiter(table, id);
-
-        if (waiter)
-                view_waiter(waiter, ret_view);
-        return waiter;
+        return view_waiter(lock_table_get_waiter(table, id), ret_view);
 }
 
 bool lock_table_next_waiter(const struct lock_table *table, uint64_t after, struct lock_waiter_view *ret_view)
 {
-        const struct waiter_record *waiter = lock_table_waiter_after(table, after);
-
-        if (waiter)
-                view_waiter(waiter, ret_view);
-        return waiter;
+        return view_waiter(lock_table_waiter_after(table, after), ret_view);
 }
 
 static const struct place *place_in(const struct waiter_record *waiter, const struct queue_record *queue)
@@ -291,9 +273,7 @@ bool lock_table_find_next(const struct lock_table *table, const struct lock_name
         const struct queue_record *queue = table->waiter_count > 0 ? lock_table_get_queue(table, name) : NULL;
         const struct waiter_record *first = queue ? lock_table_first_in_queue(table, queue, cluster_ms) : NULL;
 
-        if (first)
-                view_waiter(first, ret_view);
-        return first;
+        return view_waiter(first, ret_view);
 }
 
 bool lock_table_waits_in_vain(const struct lock_table *table, const struct lock_waiter_view *waiter, uint64_t cluster_ms)
@@ -379,8 +359,7 @@ bool lock_table_next(const struct lock_table *table, const char *prefix, size_t 
         lock = from_prefix ? lock_table_seek_lock(table, prefix, prefix_size, 0, false) : lock_table_seek_lock(table, after, after_size, after_token, true);
         if (!lock || lock->name_size < prefix_size || memcmp(lock->name, prefix, prefix_size) != 0)
                 return false;
-        view_lock(lock, ret_view);
-        return true;
+        return view_lock(lock, ret_view);
 }
 
 uint64_t lock_table_age_ms(const struct lock_table *table, uint64_t cluster_ms)
