@@ -5,6 +5,7 @@
 
 #include "base/cleanup.h"
 #include "base/parse.h"
+#include "base/text.h"
 #include "base/value.h"
 #include "spelling.h"
 #include "tool.h"
@@ -299,7 +300,6 @@ static int misplaced_option(const struct reader *reader, const struct known_opti
 {
         char text[256] = "";
         unsigned left = 0;
-        size_t used = 0;
 
         /* One name may be an option of its own for another command. */
         for (size_t i = 0; i < KNOWN_COUNT; i++)
@@ -308,7 +308,7 @@ static int misplaced_option(const struct reader *reader, const struct known_opti
         for (const struct command *command = reader->commands; command->name; command++)
                 if (command->kind & left) {
                         left &= ~command->kind;
-                        used += (size_t)snprintf(text + used, sizeof(text) - used, "%s%s", used == 0 ? "" : left != 0 ? ", " : " or ", command->name);
+                        text_add(text, sizeof(text), "%s%s", !*text ? "" : left != 0 ? ", " : " or ", command->name);
                 }
         return tool_fail(EXIT_USAGE, "misplaced option %s: expected after %s", typed, text);
 }

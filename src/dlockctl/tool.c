@@ -139,15 +139,18 @@ int tool_ask(struct tool *tool, const char *lock, const struct tool_question *qu
         return code;
 }
 
+int tool_request(const struct tool *tool, const struct dlock_request *request, struct dlock_answer *ret_answer)
+{
+        return waiting_ask(tool, request, ret_answer) < 0 ? tool_call_failed(tool) : tool_outcome(ret_answer);
+}
+
 int tool_ask_node(struct tool *tool, enum dlock_operation operation, const char *node, struct dlock_answer *ret_answer)
 {
         int code = tool->dlock ? EXIT_YES : tool_open(tool);
 
         if (code)
                 return code;
-        if (waiting_ask(tool, &(struct dlock_request){ .operation = operation, .node = node }, ret_answer) < 0)
-                return tool_call_failed(tool);
-        return tool_outcome(ret_answer);
+        return tool_request(tool, &(struct dlock_request){ .operation = operation, .node = node }, ret_answer);
 }
 
 /* --- text --- */

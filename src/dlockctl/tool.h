@@ -239,6 +239,8 @@ const char *tool_life(const struct dlock_answer *answer, char buffer[96]);
 /* The session, time to live and deadline that an answer tells; null when it tells none. */
 void tool_json_life(struct json_object *object, const struct tool *tool, const struct dlock_answer *answer);
 
+/* Sends the request and waits for the answer. Returns as tool_outcome does; there is an answer up to EXIT_NO. */
+int tool_request(const struct tool *tool, const struct dlock_request *request, struct dlock_answer *ret_answer);
 /* Opens, and asks the cluster for something about a node. Returns what to exit with. */
 int tool_ask_node(struct tool *tool, enum dlock_operation operation, const char *node, struct dlock_answer *ret_answer);
 

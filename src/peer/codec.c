@@ -308,10 +308,7 @@ static void get_entries(struct bytes_reader *reader, struct peer_raft *raft)
                 reader->bad = true;
                 return;
         }
-        if (raft->capacity < count) {
-                raft->entries = alloc_resized(raft->entries, count, sizeof(raft->entries[0]));
-                raft->capacity = count;
-        }
+        ARRAY_RESERVE(raft->entries, raft->capacity, count);
         for (uint32_t i = 0; i < count; i++) {
                 struct raft_entry *entry = get_entry(reader, message->index + 1 + i);
 

@@ -167,9 +167,7 @@ static int list_codes(struct tool *tool)
         const char *text;
         int r;
 
-        if (waiting_ask(tool, &(struct dlock_request){ .operation = DLOCK_OP_INVITES }, &answer) < 0)
-                return tool_call_failed(tool);
-        r = tool_outcome(&answer);
+        r = tool_request(tool, &(struct dlock_request){ .operation = DLOCK_OP_INVITES }, &answer);
         if (r)
                 return r;
         for (text = answer.data; read_line(&text, &code);)
@@ -189,9 +187,7 @@ static int cancel_code(struct tool *tool)
         struct dlock_answer answer;
         int r;
 
-        if (waiting_ask(tool, &(struct dlock_request){ .operation = DLOCK_OP_CANCEL_INVITE, .node = tool->cancelled }, &answer) < 0)
-                return tool_call_failed(tool);
-        r = tool_outcome(&answer);
+        r = tool_request(tool, &(struct dlock_request){ .operation = DLOCK_OP_CANCEL_INVITE, .node = tool->cancelled }, &answer);
         if (r)
                 return r;
         if (tool->json) {

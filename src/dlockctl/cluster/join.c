@@ -7,6 +7,7 @@
 
 #include "base/invite_code.h"
 #include "base/parse.h"
+#include "base/text.h"
 #include "confirm.h"
 #include "fields.h"
 #include "program.h"
@@ -52,7 +53,6 @@ static int read_address(const char *text, char buffer[LIMIT_ADDRESS_BYTES + 16])
 static int read_code(char **words, struct invite_code *ret_code)
 {
         char code[CODE_BYTES] = "";
-        size_t used = 0;
 
         if (strcmp(words[0], "-") == 0 && !words[1]) {
                 if (isatty(STDIN_FILENO))
@@ -61,8 +61,8 @@ static int read_code(char **words, struct invite_code *ret_code)
                         return tool_fail(EXIT_USAGE, "there is no code on standard input");
                 code[strcspn(code, "\r\n")] = 0;
         } else {
-                for (; *words && used < CODE_BYTES; words++)
-                        used += (size_t)snprintf(code + used, CODE_BYTES - used, "%s ", *words);
+                for (; *words; words++)
+                        text_add(code, CODE_BYTES, "%s ", *words);
         }
         if (!invite_code_parse(code, ret_code))
                 return tool_fail(EXIT_USAGE, "the code is mistyped; compare it with the output of \"dlockctl invite\"");

@@ -9,6 +9,7 @@
 
 #include "base/aside.h"
 #include "base/cleanup.h"
+#include "base/text.h"
 #include "join.h"
 #include "program.h"
 
@@ -89,11 +90,9 @@ bool units_may_run(unsigned number)
 const char *units_add_to_command(unsigned number, char command[UNITS_COMMAND_BYTES])
 {
         struct units units = units_of(number);
-        size_t used = strlen(command);
 
-        (void)snprintf(command + used, UNITS_COMMAND_BYTES - used, "%s %s %s %s", used ? "" : "systemctl disable --now",
-                       units.clients, units.peers, units.service);
-        return command;
+        return text_add(command, UNITS_COMMAND_BYTES, "%s %s %s %s", *command ? "" : "systemctl disable --now",
+                        units.clients, units.peers, units.service);
 }
 
 /* The sockets come first, because a connection would start the service again. */

@@ -1,7 +1,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "dlockctl/lease/waiting.h"
 #include "dlockctl/tool.h"
 
 const char evict_details[] =
@@ -43,9 +42,7 @@ int command_evict(struct tool *tool, char **operands)
         /* A node of version 1.0.0 takes the request for malformed, and it would be asked again and again. */
         if (tool_refuse_old_member(tool, 2))
                 return EXIT_USAGE;
-        if (waiting_ask(tool, &request, &answer) < 0)
-                return tool_call_failed(tool);
-        code = tool_outcome(&answer);
+        code = tool_request(tool, &request, &answer);
         if (code != EXIT_YES && code != EXIT_NO)
                 return code;
         if (!tool->json) {

@@ -3,7 +3,6 @@
 #include <string.h>
 
 #include "base/text.h"
-#include "dlockctl/lease/waiting.h"
 #include "dlockctl/tool.h"
 
 #define NAMED_MAX 16
@@ -40,9 +39,7 @@ int tool_find_holds(const struct tool *tool, const char *lock, const char *clien
 
         *ret_holds = (struct tool_holds){ .count = 0 };
         do {
-                if (waiting_ask(tool, &request, &answer) < 0)
-                        return tool_call_failed(tool);
-                code = tool_outcome(&answer);
+                code = tool_request(tool, &request, &answer);
                 if (code > EXIT_NO)
                         return code;
                 add_page(ret_holds, &answer, client);

@@ -1,7 +1,6 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "dlockctl/lease/waiting.h"
 #include "dlockctl/table.h"
 #include "dlockctl/tool.h"
 #include "dlockctl/who.h"
@@ -122,9 +121,7 @@ int command_list(struct tool *tool, char **operands)
         if (code)
                 return code;
         do {
-                if (waiting_ask(tool, &request, &answer) < 0)
-                        return tool_call_failed(tool);
-                code = tool_outcome(&answer);
+                code = tool_request(tool, &request, &answer);
                 if (code)
                         return code;
                 for (size_t i = 0; tool->json && i < answer.count; i++)

@@ -1,7 +1,6 @@
 #include <inttypes.h>
 #include <unistd.h>
 
-#include "dlockctl/lease/waiting.h"
 #include "dlockctl/tool.h"
 
 const char reset_period_details[] =
@@ -46,9 +45,7 @@ int command_reset_period(struct tool *tool, char **operands)
 
         if (code)
                 return code;
-        if (waiting_ask(tool, &request, &answer) < 0)
-                return tool_call_failed(tool);
-        code = tool_outcome(&answer);
+        code = tool_request(tool, &request, &answer);
         /* A node of version 1.0.0 does not report such a grant. */
         if (code == EXIT_NO && tool_refuse_old_member(tool, 2))
                 return EXIT_USAGE;
@@ -56,8 +53,6 @@ int command_reset_period(struct tool *tool, char **operands)
                 return code == EXIT_NO ? tell(tool, operands[0], "", 0) : code;
         (void)snprintf(owner, sizeof(owner), "%s", answer.owner);
         request = (struct dlock_request){ .operation = DLOCK_OP_RESET_PERIOD, .lock = operands[0], .token = answer.token, .note = tool->reason, .pid = (uint32_t)getppid() };
-        if (waiting_ask(tool, &request, &answer) < 0)
-                return tool_call_failed(tool);
-        code = tool_outcome(&answer);
+        code = tool_request(tool, &request, &answer);
         return code ? code : tell(tool, operands[0], owner, request.token);
 }

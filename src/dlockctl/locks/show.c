@@ -3,7 +3,6 @@
 
 #include "base/cleanup.h"
 #include "break.h"
-#include "dlockctl/lease/waiting.h"
 #include "dlockctl/tool.h"
 #include "dlockctl/who.h"
 #include "last_hold.h"
@@ -286,9 +285,7 @@ static int show_all(struct tool *tool, struct dlock_request *request, struct jso
         int code, first_code = -1;
 
         do {
-                if (waiting_ask(tool, request, &answer) < 0)
-                        return tool_call_failed(tool);
-                code = tool_outcome(&answer);
+                code = tool_request(tool, request, &answer);
                 if (code > EXIT_NO)
                         return code;
                 if (tool->json && !*object)

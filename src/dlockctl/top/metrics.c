@@ -2,7 +2,6 @@
 #include <string.h>
 
 #include "base/cleanup.h"
-#include "dlockctl/lease/waiting.h"
 #include "dlockctl/table.h"
 #include "dlockctl/tool.h"
 #include "samples.h"
@@ -129,9 +128,7 @@ int command_metrics(struct tool *tool, char **operands)
         (void)operands;
         if (code)
                 return code;
-        if (waiting_ask(tool, &(struct dlock_request){ .operation = DLOCK_OP_METRICS }, &answer) < 0)
-                return tool_call_failed(tool);
-        code = tool_outcome(&answer);
+        code = tool_request(tool, &(struct dlock_request){ .operation = DLOCK_OP_METRICS }, &answer);
         if (code)
                 return code;
         text = answer.data ? answer.data : "";

@@ -149,9 +149,7 @@ static int try_servers(struct top *top)
 {
         struct dlock_answer answer;
 
-        if (waiting_ask(top->tool, &(struct dlock_request){ .operation = DLOCK_OP_STATUS }, &answer) < 0)
-                return tool_call_failed(top->tool);
-        return tool_outcome(&answer);
+        return tool_request(top->tool, &(struct dlock_request){ .operation = DLOCK_OP_STATUS }, &answer);
 }
 
 static bool has_screen(void)
