@@ -137,7 +137,7 @@ $(BUILD)/dlock-generator: $(BUILD)/obj/config/main_generator.o $(call rooms,conf
 	$(call say,LD,$@)
 	$(Q)$(CC) $(ALL_CFLAGS) $(ALL_LDFLAGS) -o $@ $^ $(INIH_LIBS)
 
-$(BUILD)/dlock-reboot: $(BUILD)/obj/reboot/main.o $(call rooms,reboot config base) $(BUILD)/libdlock.so.0
+$(BUILD)/dlock-reboot: $(BUILD)/obj/reboot/main.o $(call rooms,reboot report config base) $(BUILD)/libdlock.so.0
 	$(call say,LD,$@)
 	$(Q)$(CC) $(ALL_CFLAGS) $(ALL_LDFLAGS) -o $@ $^ $(SYSTEMD_LIBS) $(INIH_LIBS)
 

@@ -10,13 +10,11 @@
 
 #include "base/cleanup.h"
 #include "base/parse.h"
-#include "dlock.h"
+#include "report/members.h"
 
 #define SOCKETS "/run/dlock/*.sock"
 /* A node that has just started gets this time to catch up. */
 #define CATCH_UP_MS 60000
-/* A line for each of 128 members. */
-#define LINKS_BYTES 16384
 
 static void free_handle(struct dlock **dlock)
 {
@@ -24,12 +22,6 @@ static void free_handle(struct dlock **dlock)
 }
 
 /* --- which nodes are of this host --- */
-
-struct nodes {
-        struct dlock *dlock;
-        struct dlock_answer members;
-        char links[LINKS_BYTES];             /* a line for each member (DLOCK_OP_LINKS), from a node of this host. "": another one answered */
-};
 
 /* The kernel sends to an address of its own host from that address, or from 127.0.0.1. Nothing is sent here. */
 static bool is_own_address(const struct addrinfo *address)
@@ -51,12 +43,14 @@ enum place {
         UNKNOWN                              /* the name in its address cannot be resolved */
 };
 
-static enum place find_address(const struct dlock_member *member)
+static enum place find_node(const struct member *member)
 {
         struct addrinfo *found = NULL, hints = { .ai_socktype = SOCK_DGRAM, .ai_flags = AI_NUMERICSERV };
         struct address address;
         bool is_own = false;
 
+        if (strcmp(member->link.kind, "this-host") == 0)
+                return HERE;
         /* 127.0.0.1 is the host of the node that answers. */
         if (!address_parse(member->address, 0, &address) || address_is_local(&address))
                 return ELSEWHERE;
@@ -68,40 +62,35 @@ static enum place find_address(const struct dlock_member *member)
         return is_own ? HERE : ELSEWHERE;
 }
 
-static enum place find_node(const struct nodes *nodes, const struct dlock_member *member)
+/* Asks a node of this host. If none serves clients, such as a witness, asks the servers of client.ini, and the members
+ * have no links. NULL: there is no answer. */
+static struct members *read_nodes(char problem[HEALTH_TEXT_BYTES])
 {
-        char kind[16], *rest;
-
-        for (const char *line = nodes->links; line && *line; line = strchr(line, '\n')) {
-                line += *line == '\n';
-                if (strtoull(line, &rest, 10) == member->id && sscanf(rest, " %15s", kind) == 1 && strcmp(kind, "this-host") == 0)
-                        return HERE;
-        }
-        return find_address(member);
-}
-
-/* Asks a node of this host. If none serves clients, such as a witness, asks the servers of client.ini. */
-static bool read_nodes(struct nodes *nodes, char problem[HEALTH_TEXT_BYTES])
-{
-        struct dlock_answer *answer = &nodes->members;
+        _cleanup_(free_handle) struct dlock *dlock = NULL;
+        _cleanup_answer_ struct dlock_answer *links = NULL;
+        struct dlock_answer answer;
+        struct members *members;
         int r;
 
-        if (dlock_new(&nodes->dlock, "local", problem, HEALTH_TEXT_BYTES) < 0)
-                return false;
-        r = dlock_ask(nodes->dlock, &(struct dlock_request){ .operation = DLOCK_OP_LINKS }, answer);
-        if (r == 0 && answer->outcome == DLOCK_UNREACHABLE) {
-                nodes->dlock = dlock_free(nodes->dlock);
-                if (dlock_new(&nodes->dlock, NULL, problem, HEALTH_TEXT_BYTES) < 0)
-                        return false;
-        } else if (r == 0 && answer->outcome == DLOCK_YES && answer->data) {
-                (void)snprintf(nodes->links, LINKS_BYTES, "%s", (const char *)answer->data);
+        if (dlock_new(&dlock, "local", problem, HEALTH_TEXT_BYTES) < 0)
+                return NULL;
+        r = dlock_ask(dlock, &(struct dlock_request){ .operation = DLOCK_OP_LINKS }, &answer);
+        links = dlock_answer_keep(dlock);
+        if (r == 0 && answer.outcome == DLOCK_UNREACHABLE) {
+                dlock = dlock_free(dlock);
+                if (dlock_new(&dlock, NULL, problem, HEALTH_TEXT_BYTES) < 0)
+                        return NULL;
         }
-        if (r == 0 && (answer->outcome == DLOCK_YES || answer->outcome == DLOCK_UNREACHABLE))
-                r = dlock_members(nodes->dlock, answer);
-        if (r == 0 && answer->outcome == DLOCK_YES)
-                return true;
-        (void)snprintf(problem, HEALTH_TEXT_BYTES, "no dlock node says which others are connected: %.160s", r < 0 ? dlock_get_error(nodes->dlock) : answer->reason);
-        return false;
+        if (r == 0 && (answer.outcome == DLOCK_YES || answer.outcome == DLOCK_UNREACHABLE))
+                r = dlock_members(dlock, &answer);
+        if (r < 0 || answer.outcome != DLOCK_YES) {
+                (void)snprintf(problem, HEALTH_TEXT_BYTES, "no dlock node says which others are connected: %.160s",
+                               r < 0 ? dlock_get_error(dlock) : answer.reason);
+                return NULL;
+        }
+        members = members_take(dlock);
+        members_add_links(members, links->size > 0 ? links->data : NULL);
+        return members;
 }
 
 /* --- after a reboot --- */
@@ -123,19 +112,17 @@ static bool is_up_to_date(const char *socket, const char *lock, char problem[HEA
 
 static bool is_linked(char problem[HEALTH_TEXT_BYTES])
 {
-        struct nodes nodes = { .dlock = NULL };
-        bool is_good = read_nodes(&nodes, problem);
+        _cleanup_members_ struct members *members = read_nodes(problem);
 
-        for (size_t i = 0; is_good && i < nodes.members.count; i++) {
-                const struct dlock_member *member = &nodes.members.members[i];
+        for (size_t i = 0; members && i < members->count; i++) {
+                const struct member *member = &members->all[i];
 
-                if (!member->voter || member->linked || find_node(&nodes, member) != HERE)
+                if (!member->voter || member->linked || find_node(member) != HERE)
                         continue;
                 (void)snprintf(problem, HEALTH_TEXT_BYTES, "the dlock node %.64s of this host is not connected to the others", member->name);
-                is_good = false;
+                return false;
         }
-        free_handle(&nodes.dlock);
-        return is_good;
+        return members != NULL;
 }
 
 bool reboot_has_caught_up(const char *lock, char problem[HEALTH_TEXT_BYTES])
@@ -161,25 +148,23 @@ static bool is_majority(unsigned left, unsigned voters)
 
 bool reboot_is_spared(unsigned others, char problem[HEALTH_TEXT_BYTES])
 {
-        struct nodes nodes = { .dlock = NULL };
+        _cleanup_members_ struct members *members = read_nodes(problem);
         unsigned voters = 0, here = 0, left = 0;
-        bool is_known = read_nodes(&nodes, problem);
 
-        for (size_t i = 0; is_known && i < nodes.members.count; i++) {
-                const struct dlock_member *member = &nodes.members.members[i];
-                enum place place = find_node(&nodes, member);
+        for (size_t i = 0; members && i < members->count; i++) {
+                const struct member *member = &members->all[i];
+                enum place place = find_node(member);
 
                 voters += member->voter != 0;
                 here += member->voter && place == HERE;
                 left += member->voter && member->linked && place != HERE;
                 /* If no node of this host serves clients, this one may be its witness. */
-                if (member->voter && place == UNKNOWN && !*nodes.links) {
+                if (member->voter && place == UNKNOWN && !members->has_links) {
                         (void)snprintf(problem, HEALTH_TEXT_BYTES, "the dlock node %.64s may be on this host: cannot resolve its address %.100s", member->name, member->address);
-                        is_known = false;
+                        return false;
                 }
         }
-        free_handle(&nodes.dlock);
-        if (!is_known)
+        if (!members)
                 return false;
         left -= left < others ? left : others;
         if (here == 0 || is_majority(left, voters))

@@ -26,6 +26,7 @@
 #include "health.h"
 #include "nodes.h"
 #include "record.h"
+#include "report/links.h"
 
 #define CHECKS_DIRECTORY "/etc/dlock/reboot.d"
 /* Present from the grant to the end of this boot: without it, the held lock is from before the reboot. */
@@ -139,21 +140,19 @@ enum node_state {
         NODE_LINKED
 };
 
-/* Finds the node whose key is in this client id. The lines of the answer are described at DLOCK_OP_LINKS. */
+/* Finds the node whose key is in this client id. */
 static enum node_state find_node(struct dlock *dlock, const char *client)
 {
-        const char *digits = client + strlen(CLIENT_NODE), *lines, *key;
-        struct dlock_answer answer;
+        const char *digits = client + strlen(CLIENT_NODE), *links;
+        struct member_link link;
 
         if (strncmp(client, CLIENT_NODE, strlen(CLIENT_NODE)) != 0 || strlen(digits) != CLIENT_DIGITS ||
-            dlock_ask(dlock, &(struct dlock_request){ .operation = DLOCK_OP_LINKS }, &answer) < 0 ||
-            answer.outcome != DLOCK_YES || answer.size == 0)
+            !(links = links_ask(dlock)) || !*links)
                 return NODE_UNKNOWN;
-        lines = answer.data;
-        key = strstr(lines, digits);
-        if (!key)
-                return NODE_REMOVED;
-        return key - lines > 5 && strncmp(key - 5, "none ", 5) == 0 ? NODE_AWAY : NODE_LINKED;
+        while (links_next(&links, &link))
+                if (strncmp(link.key, digits, CLIENT_DIGITS) == 0)
+                        return strcmp(link.kind, "none") == 0 ? NODE_AWAY : NODE_LINKED;
+        return NODE_REMOVED;
 }
 
 /* The turn of another host. */

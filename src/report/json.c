@@ -95,3 +95,60 @@ struct json_object *tool_json_change(const struct dlock_change *change)
         json_object_object_add(object, "after", tool_json_token(change->after));
         return object;
 }
+
+struct json_object *tool_json_member(const struct member *member)
+{
+        struct json_object *object = json_object_new_object();
+
+        json_object_object_add(object, "name", json_object_new_string(member->name));
+        json_object_object_add(object, "id", json_object_new_uint64(member->id));
+        json_object_object_add(object, "role", json_object_new_string(member->role));
+        json_object_object_add(object, "witness", json_object_new_boolean(member->witness));
+        json_object_object_add(object, "preferred", json_object_new_boolean(member->preferred));
+        json_object_object_add(object, "state", json_object_new_string(member->state));
+        json_object_object_add(object, "behind", tool_json_age(member->behind));
+        json_object_object_add(object, "address", tool_json_text(member->address));
+        json_object_object_add(object, "level", tool_json_token(member->level));
+        json_object_object_add(object, "host", tool_json_text(member->host));
+        json_object_object_add(object, "link", tool_json_text(member->link.kind));
+        json_object_object_add(object, "key", tool_json_text(member->link.key));
+        json_object_object_add(object, "guest", json_object_new_boolean(member->link.guest));
+        json_object_object_add(object, "version", tool_json_text(member->version));
+        return object;
+}
+
+struct json_object *tool_json_status(const struct dlock_answer *answer, const struct members *members)
+{
+        const struct dlock_status *status = answer->status;
+        const struct member *node = members_find(members, status->node), *leader = members_find(members, status->leader);
+        struct json_object *object = json_object_new_object(), *warnings = json_object_new_array();
+        int spare = members->connected >= 0 ? MAX(members_spare(members, NULL), 0) : -1;
+        char text[GAP_TEXT_BYTES];
+
+        for (size_t at = 0; members_next_gap(members, &at, text);)
+                (void)json_object_array_add(warnings, json_object_new_string(text));
+        json_object_object_add(object, "node", tool_json_text(status->node));
+        json_object_object_add(object, "role", tool_json_text(status->role));
+        json_object_object_add(object, "term", json_object_new_uint64(status->term));
+        json_object_object_add(object, "commit", json_object_new_uint64(status->commit));
+        json_object_object_add(object, "applied", json_object_new_uint64(status->applied));
+        json_object_object_add(object, "leader", tool_json_text(status->leader));
+        json_object_object_add(object, "leader_age_ms", tool_json_age(status->leader_age_ms));
+        json_object_object_add(object, "cluster", tool_json_text(status->cluster));
+        json_object_object_add(object, "log_first", json_object_new_uint64(status->log_first));
+        json_object_object_add(object, "log_last", json_object_new_uint64(status->log_last));
+        json_object_object_add(object, "locks", json_object_new_uint64(status->locks));
+        json_object_object_add(object, "voters", json_object_new_uint64(status->voters));
+        json_object_object_add(object, "members", json_object_new_uint64(status->members));
+        json_object_object_add(object, "version", tool_json_text(status->version));
+        json_object_object_add(object, "server", tool_json_text(answer->server));
+        json_object_object_add(object, "majority", json_object_new_boolean(*status->leader != 0));
+        json_object_object_add(object, "voters_connected", tool_json_age(members->connected));
+        json_object_object_add(object, "no_grants", tool_json_text(members->no_grants));
+        json_object_object_add(object, "host", tool_json_text(node ? node->host : NULL));
+        json_object_object_add(object, "leader_host", tool_json_text(leader ? leader->host : NULL));
+        json_object_object_add(object, "guest", json_object_new_boolean(node && node->link.guest));
+        json_object_object_add(object, "may_fail", tool_json_age(spare));
+        json_object_object_add(object, "warnings", warnings);
+        return object;
+}

@@ -5,7 +5,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "dlock.h"
+#include "report/members.h"
 
 /* NULL or "" becomes null. */
 struct json_object *tool_json_text(const char *text);
@@ -26,3 +26,6 @@ void tool_json_row(struct json_object *object, const struct dlock_row *row);
 /* Each returns a new object. */
 struct json_object *tool_json_waiter(const struct dlock_row *row);
 struct json_object *tool_json_change(const struct dlock_change *change);
+struct json_object *tool_json_member(const struct member *member);
+/* answer: a yes to DLOCK_OP_STATUS. members: may be &members_none. */
+struct json_object *tool_json_status(const struct dlock_answer *answer, const struct members *members);

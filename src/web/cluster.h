@@ -14,6 +14,7 @@ struct cluster;
 struct cluster_call;
 struct cluster_subscription;
 struct loop;
+struct members;
 
 /* answer is valid until the handler returns. It is never NULL. */
 typedef void (*cluster_handler)(const struct dlock_answer *answer, void *context);
@@ -36,8 +37,7 @@ void cluster_undo(struct cluster *cluster, const char *client, const char *const
 /* What the cluster looked like at most a second ago. Valid until the handler returns. */
 struct cluster_view {
         const struct dlock_answer *status;   /* of DLOCK_OP_STATUS: look at its outcome first */
-        const struct dlock_answer *members;  /* of DLOCK_OP_MEMBERS: the same */
-        const char *links;                   /* data of DLOCK_OP_LINKS; "": not known */
+        const struct members *members;       /* &members_none if the node did not give its status */
 };
 
 typedef void (*cluster_view_handler)(const struct cluster_view *view, void *context);

@@ -30,17 +30,13 @@ struct agent {
         uint64_t used;                       /* counts requests of all agents: the lowest was used longest ago */
 };
 
-/* Copies of what the library owns. */
+/* The last answers about the cluster. */
 struct view {
         uint64_t taken_ms;                   /* 0: never */
         bool asking;
         struct call_list looking;
-        struct dlock_answer status, members;
-        struct dlock_status status_fields;
-        struct dlock_member *rows;
-        const char *links;
-        char **texts;
-        size_t text_count;
+        struct dlock_answer *status;
+        struct members *members;             /* NULL: the node was not asked for them */
 };
 
 /* The watch that all subscriptions share, and its last changes. */

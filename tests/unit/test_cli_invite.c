@@ -102,14 +102,14 @@ END_TEST
 
 START_TEST(members_show_how_they_are_connected)
 {
-        cli_run("members", MEMBERS_OF_LEVEL(3), LINKS, MEMBERS_OF_LEVEL(3));
+        cli_run("members", MEMBERS_OF_LEVEL(3), LINKS);
         cli_printed(0, "NAME                        ID  ROLE     STATE           BEHIND  ADDRESS                NOTE       LINK       VERSION\n"
                        "leader                       1  voter    connected            -  10.0.0.1:7402          preferred  this host  1.1.0\n"
                        "web-2                        4  learner  connected            -  10.0.0.2:7402          guest      encrypted  1.0.0\n");
-        cli_run("--json members", MEMBERS_OF_LEVEL(3), LINKS, MEMBERS_OF_LEVEL(3));
+        cli_run("--json members", MEMBERS_OF_LEVEL(3), LINKS);
         cli_said_json(0, "{'name':'leader','link':'this-host','key':'" KEY "','guest':false,'version':'1.1.0'}\n{'name':'web-2','link':'encrypted','key':null,'guest':true,'version':'1.0.0'}\n");
         on_terminal = true;
-        cli_run("members", MEMBERS_OF_LEVEL(3), TO(LINKS, YES, .text = "1 this-host " KEY " -\n4 plain - -\n"), MEMBERS_OF_LEVEL(3));
+        cli_run("members", MEMBERS_OF_LEVEL(3), TO(LINKS, YES, .text = "1 this-host " KEY " -\n4 plain - -\n"));
         cli_printed(0, "NAME    HOST      ROLE    STATE      BEHIND  NOTE       VERSION  LINK\n"
                        "leader  10.0.0.1  votes   connected  -       preferred  1.0.0    this host\n"
                        "web-2   10.0.0.2  learns  connected  -                  1.0.0    PLAIN\n");
@@ -118,7 +118,7 @@ END_TEST
 
 START_TEST(keys_can_be_compared)
 {
-        cli_run("members --keys", MEMBERS_OF_LEVEL(3), LINKS, MEMBERS_OF_LEVEL(3));
+        cli_run("members --keys", MEMBERS_OF_LEVEL(3), LINKS);
         cli_said(0, "leader                    " KEY "\nweb-2                     -\n");
 }
 END_TEST
@@ -129,12 +129,12 @@ START_TEST(older_nodes_are_not_asked_for_links)
         static const struct wire_state old = { .node = "leader", .role = "leader", .leader = "leader", .version = "1.0.0", .cluster = { { 1 } }, .voters = 1, .members = 2 },
                                        upgraded = { .node = "leader", .role = "leader", .leader = "leader", .version = "1.1.0", .cluster = { { 1 } }, .voters = 1, .members = 2 };
 
-        cli_run("members", MEMBERS_OF_LEVEL(1), TO(STATUS, YES, .state = &old), MEMBERS_OF_LEVEL(1));
+        cli_run("members", MEMBERS_OF_LEVEL(1), TO(STATUS, YES, .state = &old));
         cli_printed(0, "10.0.0.2:7402          -          -          1.0.0\n");
-        cli_asked("members\nstatus\nmembers\n");
-        cli_run("--json members", MEMBERS_OF_LEVEL(1), TO(STATUS, YES, .state = &old), MEMBERS_OF_LEVEL(1));
+        cli_asked("members\nstatus\n");
+        cli_run("--json members", MEMBERS_OF_LEVEL(1), TO(STATUS, YES, .state = &old));
         cli_said_json(0, "{'name':'leader','link':null,'key':null,'version':'1.0.0'}\n{'name':'web-2'}\n");
-        cli_run("--json members", MEMBERS_OF_LEVEL(1), TO(STATUS, YES, .state = &upgraded), LINKS, MEMBERS_OF_LEVEL(1));
+        cli_run("--json members", MEMBERS_OF_LEVEL(1), TO(STATUS, YES, .state = &upgraded), LINKS);
         cli_said_json(0, "{'name':'leader','link':'this-host','version':'1.1.0'}\n{'name':'web-2','version':'1.0.0'}\n");
 }
 END_TEST
@@ -143,9 +143,9 @@ START_TEST(status_tells_a_guest_what_it_is)
 {
         static const struct wire_state guest = { .node = "web-2", .role = "learner", .leader = "leader", .version = "1.0.0", .cluster = { { 1 } }, .voters = 1, .members = 2 };
 
-        cli_run("status", TO(STATUS, YES, .state = &guest), MEMBERS_OF_LEVEL(3), LINKS, MEMBERS_OF_LEVEL(3));
+        cli_run("status", TO(STATUS, YES, .state = &guest), MEMBERS_OF_LEVEL(3), LINKS);
         cli_printed(0, "role     learner (this host is a guest: it uses locks, but never votes or leads)\n");
-        cli_run("--json status", TO(STATUS, YES, .state = &guest), MEMBERS_OF_LEVEL(3), LINKS, MEMBERS_OF_LEVEL(3));
+        cli_run("--json status", TO(STATUS, YES, .state = &guest), MEMBERS_OF_LEVEL(3), LINKS);
         cli_said_json(0, "{'role':'learner','guest':true,'host':'10.0.0.2'}");
 }
 END_TEST

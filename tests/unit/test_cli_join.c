@@ -176,11 +176,11 @@ END_TEST
 START_TEST(host_with_a_node_of_the_cluster_needs_no_other)
 {
         prepare("follower-2", "2", "voter");
-        cli_run("--server \"$DLOCK_SERVER\" join 10.0.0.1 " CODE_OF_KEY, TO(STATUS, YES, .state = &votes), MEMBERS_HERE, LINKS_HERE, MEMBERS_HERE, TO(CHECK, NO));
+        cli_run("--server \"$DLOCK_SERVER\" join 10.0.0.1 " CODE_OF_KEY, TO(STATUS, YES, .state = &votes), MEMBERS_HERE, LINKS_HERE, TO(CHECK, NO));
         cli_said(0, "this host is in the cluster already: follower-1 listens on 10.0.0.2:7402\n");
-        cli_run("--server \"$DLOCK_SERVER\" --json join 10.0.0.1 " CODE_OF_KEY, TO(STATUS, YES, .state = &votes), MEMBERS_HERE, LINKS_HERE, MEMBERS_HERE, TO(CHECK, NO));
+        cli_run("--server \"$DLOCK_SERVER\" --json join 10.0.0.1 " CODE_OF_KEY, TO(STATUS, YES, .state = &votes), MEMBERS_HERE, LINKS_HERE, TO(CHECK, NO));
         cli_said_json(0, "{'name':'follower-1','role':'voter','votes':true,'address':'10.0.0.2:7402','unit':null,'file':null,'member':'leader','join':'10.0.0.1:7402'}");
-        cli_run("--server \"$DLOCK_SERVER\" join --quiet 10.0.0.1 " CODE_OF_KEY, TO(STATUS, YES, .state = &votes), MEMBERS_HERE, LINKS_HERE, MEMBERS_HERE, TO(CHECK, NO));
+        cli_run("--server \"$DLOCK_SERVER\" join --quiet 10.0.0.1 " CODE_OF_KEY, TO(STATUS, YES, .state = &votes), MEMBERS_HERE, LINKS_HERE, TO(CHECK, NO));
         cli_said(0, "");
         ck_assert_int_lt(access("calls", F_OK), 0);
 }
@@ -205,7 +205,7 @@ END_TEST
 START_TEST(host_with_a_trial_does_not_use_up_the_code)
 {
         prepare("follower-1", "1", "voter");
-        cli_run("--server \"$DLOCK_SERVER\" join 10.0.0.1 " CODE, TO(STATUS, YES, .state = &votes), MEMBERS_AT("127.0.0."), LINKS_HERE, MEMBERS_AT("127.0.0."));
+        cli_run("--server \"$DLOCK_SERVER\" join 10.0.0.1 " CODE, TO(STATUS, YES, .state = &votes), MEMBERS_AT("127.0.0."), LINKS_HERE);
         cli_failed(2, "this host runs a cluster of its own, which its clients use: end it first with "
                       "\"systemctl disable --now dlock-leader.socket dlock-leader-peer.socket dlock-leader\", and run this command again");
         ck_assert_int_lt(access("calls", F_OK), 0);
@@ -217,7 +217,7 @@ START_TEST(node_that_was_started_a_moment_ago_is_asked_until_it_has_a_cluster)
 {
         prepare("follower-1", "1", "voter");
         cli_run("--server \"$DLOCK_SERVER\" join 10.0.0.1 " CODE, TO(STATUS, YES, .state = &joins), TO(STATUS, YES, .state = &joins), TO(STATUS, YES, .state = &votes),
-                MEMBERS_AT("127.0.0."), LINKS_HERE, MEMBERS_AT("127.0.0."));
+                MEMBERS_AT("127.0.0."), LINKS_HERE);
         cli_failed(2, "this host runs a cluster of its own, which its clients use: end it first");
         ck_assert_int_lt(access("calls", F_OK), 0);
 }

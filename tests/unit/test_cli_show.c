@@ -290,20 +290,20 @@ START_TEST(history_tells_who_did_what)
                                                   { .entry = "open", .owner = "bob", .token = 9, .index = 9 }));
 
         /* Somebody waited, so the node is asked for grants from the queue. It remembers none. */
-        cli_run("history", entries, TO(WATCH, YES), entries);
+        cli_run("history", entries, TO(WATCH, YES));
         cli_said(0, "(entries before 5 are no longer in the log)\n"
                     "         5  2023-11-14 22:13:25  noop\n"
                     "         6  2023-11-14 22:13:26  preempt        a                                 ann  token 6  with b, c\n"
                     "         7  2023-11-14 22:13:27  wait           a                                 bob  token 7\n"
                     "         8  2023-11-14 22:13:28  break          a                                 ann  token 6  uid:0 on web1: it hangs since noon\n"
                     "         9  2023-11-14 22:13:29  open                                             bob  session 9\n");
-        cli_run("--json history a", entries, TO(WATCH, YES), entries);
+        cli_run("--json history a", entries, TO(WATCH, YES));
         cli_said_json(0, "{'index':5,'term':1,'kind':'noop','lock':null,'client':null,'token':null,'detail':null,'cluster_ms':5000,'wall_ms':1700000005000}\n"
                          "{'index':6,'kind':'preempt','lock':'a','client':'ann','token':6,'detail':'with b, c'}\n"
                          "{'index':7,'kind':'wait','lock':'a','client':'bob','token':7,'detail':null}\n"
                          "{'index':8,'kind':'break','token':6,'detail':'uid:0 on web1: it hangs since noon'}\n"
                          "{'index':9,'kind':'open','lock':null,'client':'bob','token':9}");
-        cli_asked("history a\nwatch a exact\nhistory a\n");
+        cli_asked("history a\nwatch a exact\n");
 }
 END_TEST
 
@@ -337,17 +337,17 @@ START_TEST(history_tells_who_got_a_lock_from_the_queue)
                                                               { .kind = 2, .lock = "a", .owner = "ann", .token = 6, .index = 8 },
                                                               { .kind = 1, .lock = "a", .owner = "bob", .token = 8, .index = 8, .host = "web2", .note = "weekly" }));
 
-        cli_run("history a", entries, forgotten, changes, entries);
+        cli_run("history a", entries, forgotten, changes);
         cli_said(0, "         6  2023-11-14 22:13:26  preempt        a                                 ann  token 6  uid:0 on web1\n"
                     "         7  2023-11-14 22:13:27  wait           a                                 bob  uid:0 on web2\n"
                     "         8  2023-11-14 22:13:28  release        a                                 ann  token 6\n"
                     "         8  2023-11-14 22:13:28  granted        a                                 bob  token 8  on web2: weekly\n");
-        cli_asked("history a\nwatch a exact\nwatch a after-index=5 exact\nhistory a\n");
-        cli_run("--json history a", entries, forgotten, changes, entries);
+        cli_asked("history a\nwatch a exact\nwatch a after-index=5 exact\n");
+        cli_run("--json history a", entries, forgotten, changes);
         cli_said_json(0, "{'kind':'preempt','granted':[]}\n{'kind':'wait','host':'web2'}\n"
                          "{'kind':'release','granted':[{'lock':'a','owner':'bob','token':8,'host':'web2','host_verified':true,'note':'weekly'}]}");
         on_terminal = true;
-        cli_run("history a", entries, forgotten, changes, entries);
+        cli_run("history a", entries, forgotten, changes);
         cli_said(0, "TIME                 EVENT    LOCK  WHO        TOKEN  NOTE\n"
                     "2023-11-14 22:13:26  preempt  a     root@web1  6\n"
                     "2023-11-14 22:13:27  wait     a     root@web2\n"
@@ -409,10 +409,10 @@ START_TEST(members_have_a_host_and_a_role)
         struct wire_state old = follows;
 
         (void)strcpy(old.version, "1.0.0");
-        cli_run("--json members", ROSTER, TO(STATUS, YES, .state = &old), ROSTER);
+        cli_run("--json members", ROSTER, TO(STATUS, YES, .state = &old));
         cli_said_json(0, "{'name':'leader','role':'voter','host':'10.0.0.1'}\n{'name':'follower-1','role':'leader','host':'fd00::2'}\n{'name':'follower-2','role':'learner','host':'db-3'}");
         on_terminal = true;
-        cli_run("members", ROSTER, TO(STATUS, YES, .state = &old), ROSTER);
+        cli_run("members", ROSTER, TO(STATUS, YES, .state = &old));
         cli_said(0, "NAME        HOST      ROLE    STATE      BEHIND  NOTE       VERSION\n"
                     "leader      10.0.0.1  votes   connected  -       preferred  1.0.0\n"
                     "follower-1  fd00::2   leads   connected  -                  1.0.0\n"

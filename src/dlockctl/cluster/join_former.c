@@ -71,19 +71,20 @@ static bool is_missing(const struct join *join, const struct dlock_member *membe
 static size_t find_former(const struct join *join, const struct tool *tool, struct former found[FORMER_MAX])
 {
         const struct dlock_request members = { .operation = DLOCK_OP_MEMBERS };
-        _cleanup_free_ char *links = NULL;
+        _cleanup_answer_ struct dlock_answer *kept = NULL;
+        const char *links;
         char turn[REBOOT_DIGITS + 1];
         struct dlock_answer answer;
         struct member_link link;
         size_t count = 0;
 
         find_turn(tool, turn);
-        if (turn[0])
-                links = links_ask(tool->dlock);
         if (!ask(tool, &members, &answer))
                 return 0;
-        for (size_t i = 0; i < answer.count && count < FORMER_MAX; i++) {
-                const struct dlock_member *member = &answer.members[i];
+        kept = dlock_answer_keep(tool->dlock);
+        links = turn[0] ? links_ask(tool->dlock) : NULL;
+        for (size_t i = 0; i < kept->count && count < FORMER_MAX; i++) {
+                const struct dlock_member *member = &kept->members[i];
 
                 links_find(links, member->id, &link);
                 found[count].has_turn = turn[0] && strncmp(link.key, turn, REBOOT_DIGITS) == 0;

@@ -1,12 +1,9 @@
 /* join_here.c - a host that has a node of the cluster needs no other one, and one with a trial must end that first. */
 #include <poll.h>
-#include <stdlib.h>
 #include <string.h>
 
-#include "base/cleanup.h"
 #include "base/clock.h"
 #include "join.h"
-#include "report/links.h"
 
 #define ANSWER_MS 1000
 /* A leader without data answers nobody for 3 s, while it listens for an existing cluster. Then it makes its own, and the
@@ -14,11 +11,6 @@
 #define SETTLE_MS 20000
 #define LISTEN_MS 4000
 #define LOOK_MS 200
-
-static bool ask(const struct tool *tool, enum dlock_operation operation, struct dlock_answer *ret_answer)
-{
-        return dlock_ask(tool->dlock, &(struct dlock_request){ .operation = operation, .timeout_ms = ANSWER_MS }, ret_answer) == 0 && ret_answer->outcome == DLOCK_YES;
-}
 
 /* It was started a moment ago: it has no cluster yet, or has just made one and does not lead yet. */
 static bool is_new(const struct dlock_status *status)
@@ -72,31 +64,29 @@ static bool made_code(const struct member_link *link, const struct invite_code *
 }
 
 /* Nodes on other hosts cannot be reached there, so the code is not from one of them. The only node of a cluster has not said its address yet. */
-static bool is_on_loopback(const struct dlock_member *member)
+static bool is_on_loopback(const struct member *member)
 {
         return !*member->address || strncmp(member->address, "127.", 4) == 0 || strncmp(member->address, "[::1]", 5) == 0;
 }
 
 /* A node that still copies the log is waited for, as after an interruption. */
-static enum join_here find_members(struct join *join, const struct invite_code *code, const struct dlock_answer *answer, const char *links)
+static enum join_here find_members(struct join *join, const struct invite_code *code, const struct members *members)
 {
         bool takes_part = false, is_trial = true;
-        struct member_link link;
 
-        for (size_t i = 0; i < answer->count; i++) {
-                const struct dlock_member *member = &answer->members[i];
+        for (size_t i = 0; i < members->count; i++) {
+                const struct member *member = &members->all[i];
 
                 is_trial = is_trial && is_on_loopback(member);
-                links_find(links, member->id, &link);
-                if (made_code(&link, code)) {
+                if (made_code(&member->link, code)) {
                         (void)snprintf(join->member, sizeof(join->member), "%s", member->name);
                         (void)snprintf(join->join, sizeof(join->join), "%s", member->address);
                 }
                 if (strcmp(member->name, join->name) == 0) {
                         (void)snprintf(join->address, sizeof(join->address), "%s", member->address);
-                        (void)snprintf(join->role, sizeof(join->role), "%s", link.guest ? "guest" : "voter");
+                        (void)snprintf(join->role, sizeof(join->role), "%s", member->link.guest ? "guest" : "voter");
                         join->votes = member->voter;
-                        takes_part = member->voter || link.guest;
+                        takes_part = member->voter || member->link.guest;
                 }
         }
         return takes_part && join->member[0] ? JOIN_HERE_MEMBER : is_trial ? JOIN_HERE_TRIAL : JOIN_HERE_UNKNOWN;
@@ -104,7 +94,8 @@ static enum join_here find_members(struct join *join, const struct invite_code *
 
 static enum join_here look(struct join *join, const struct tool *here, const struct invite_code *code)
 {
-        _cleanup_free_ char *links = NULL;
+        const struct dlock_request request = { .operation = DLOCK_OP_MEMBERS, .timeout_ms = ANSWER_MS };
+        _cleanup_members_ struct members *members = NULL;
         struct dlock_answer answer;
         enum join_here found;
 
@@ -112,10 +103,11 @@ static enum join_here look(struct join *join, const struct tool *here, const str
                 return JOIN_HERE_UNKNOWN;
         (void)snprintf(join->cluster_here, sizeof(join->cluster_here), "%s", answer.status->cluster);
         (void)snprintf(join->name, sizeof(join->name), "%s", answer.status->node);
-        if (!*answer.status->leader || !ask(here, DLOCK_OP_MEMBERS, &answer) || !links_are_known(&answer))
+        if (!*answer.status->leader || dlock_ask(here->dlock, &request, &answer) < 0)
                 return JOIN_HERE_UNKNOWN;
-        links = links_ask(here->dlock);
-        found = links && ask(here, DLOCK_OP_MEMBERS, &answer) ? find_members(join, code, &answer, links) : JOIN_HERE_UNKNOWN;
+        members = members_take(here->dlock);
+        members_ask_links(members, here->dlock);
+        found = members->has_links ? find_members(join, code, members) : JOIN_HERE_UNKNOWN;
         /* A node that was removed a moment ago may not know it. */
         return found == JOIN_HERE_MEMBER && !join_has_caught_up(here->dlock) ? JOIN_HERE_UNKNOWN : found;
 }

@@ -7,7 +7,6 @@
 #include "dlockctl/lease/lease.h"
 #include "dlockctl/lease/waiting.h"
 #include "join.h"
-#include "members.h"
 #include "program.h"
 
 #define LOOK_MS 200
@@ -130,6 +129,27 @@ static int wait_for_witness(struct join *join)
         return code;
 }
 
+/* For a node that has just got its vote: waits until it is linked to all voters, and warns of those that it cannot
+ * reach. It takes a third voter to see that two others miss each other. */
+static void warn_of_gaps(struct dlock *dlock)
+{
+        for (unsigned look = 0; look < GAP_PATIENCE_MS / LOOK_MS; look++) {
+                _cleanup_members_ struct members *members = members_ask(dlock);
+                bool warned = false, misses_voter = false;
+                char text[GAP_TEXT_BYTES];
+
+                if (!members || !members->has_links || members->count <= 2)
+                        return;
+                for (size_t at = 0; members_next_gap(members, &at, text); warned = true)
+                        (void)tool_fail(0, "%s; " GAP_DANGER, text);
+                for (size_t i = 0; i < members->count; i++)
+                        misses_voter |= members->all[i].voter && !members->all[i].linked && !members->all[i].away;
+                if (warned || !misses_voter)
+                        return;
+                (void)poll(NULL, 0, LOOK_MS);
+        }
+}
+
 int join_wait(struct join *join)
 {
         struct dlock *dlock;
@@ -144,7 +164,7 @@ int join_wait(struct join *join)
         (void)dlock_forget_cluster(dlock);
         code = wait_with(join, dlock);
         if (code == EXIT_YES && join->votes)
-                members_warn_of_gaps(dlock);
+                warn_of_gaps(dlock);
         (void)dlock_free(dlock);
         return code;
 }

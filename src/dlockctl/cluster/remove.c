@@ -6,9 +6,7 @@
 #include "base/parse.h"
 #include "base/text.h"
 #include "dlockctl/tool.h"
-#include "members.h"
 #include "report/json.h"
-#include "report/links.h"
 #include "units.h"
 
 const char remove_details[] =
@@ -38,16 +36,13 @@ struct outlook {
         bool has_successor;                  /* a learner can get the vote */
 };
 
-static void count_other(const struct dlock_member *member, const char *links, struct outlook *outlook)
+static void count_other(const struct member *member, struct outlook *outlook)
 {
-        struct member_link link;
-
-        links_find(links, member->id, &link);
         outlook->voters += member->voter != 0;
         outlook->connected += member->voter && member->linked;
         outlook->servers += member->voter && !member->witness;
-        outlook->has_successor = outlook->has_successor || (!member->voter && member->linked && !link.guest);
-        outlook->is_refused = outlook->is_refused || (link.guest && strcmp(link.kind, "this-host") == 0);
+        outlook->has_successor = outlook->has_successor || (!member->voter && member->linked && !member->link.guest);
+        outlook->is_refused = outlook->is_refused || (member->link.guest && strcmp(member->link.kind, "this-host") == 0);
 }
 
 /* Only operators may list the invites. */
@@ -61,25 +56,24 @@ static bool is_no_operator(const struct tool *tool)
 
 static int look_ahead(struct tool *tool, const char *name, struct outlook *ret_outlook)
 {
-        const struct dlock_member *removed = NULL;
-        _cleanup_free_ char *links = NULL;
-        struct dlock_answer members;
-        int code = tool_ask_node(tool, DLOCK_OP_MEMBERS, NULL, &members);
+        _cleanup_members_ struct members *members = NULL;
+        const struct member *removed;
+        struct dlock_answer answer;
+        int code = tool_ask_node(tool, DLOCK_OP_MEMBERS, NULL, &answer);
 
         *ret_outlook = (struct outlook){ .spare = -1 };
         if (code)
                 return code;
-        if (!members_ask_links(tool->dlock, &members, &links))
-                return tool_fail(EXIT_UNKNOWN, "the node has stopped answering; nothing was removed");
-        for (size_t i = 0; i < members.count; i++)
-                if (strcmp(members.members[i].name, name) == 0)
-                        removed = &members.members[i];
-                else
-                        count_other(&members.members[i], links, ret_outlook);
+        members = members_take(tool->dlock);
+        members_ask_links(members, tool->dlock);
+        removed = members_find(members, name);
+        for (size_t i = 0; i < members->count; i++)
+                if (&members->all[i] != removed)
+                        count_other(&members->all[i], ret_outlook);
         ret_outlook->is_member = removed;
         ret_outlook->votes = removed && removed->voter;
-        ret_outlook->spare = ret_outlook->servers > 0 ? links_spare(&members, links, removed) : -1;
-        if (ret_outlook->votes && links_are_known(&members) && is_no_operator(tool))
+        ret_outlook->spare = ret_outlook->servers > 0 ? members_spare(members, removed) : -1;
+        if (ret_outlook->votes && members->knows_links && is_no_operator(tool))
                 ret_outlook->is_refused = true;
         return EXIT_YES;
 }

@@ -1,12 +1,7 @@
 #include <inttypes.h>
-#include <stdlib.h>
 #include <string.h>
 
-#include "base/cleanup.h"
-#include "dlockctl/lease/waiting.h"
 #include "dlockctl/tool.h"
-#include "members.h"
-#include "report/links.h"
 
 const char status_details[] =
         "\n"
@@ -21,16 +16,6 @@ const char status_details[] =
         "locks, voters, members, version, server, majority, voters_connected, no_grants,\n"
         "host, leader_host, guest, may_fail, warnings.\n";
 
-/* From the list of members. */
-struct surroundings {
-        int connected;                       /* voters that are connected to the leader, itself included; -1: only the leader knows */
-        int spare;                           /* how many of them may fail */
-        struct json_object *warnings;        /* texts about voters that cannot reach each other */
-        char no_grants[512];                 /* why the cluster grants no locks now; "": it does, as far as is known */
-        char host[MEMBERS_HOST_SIZE], leader_host[MEMBERS_HOST_SIZE];
-        bool guest;                          /* the node that answers */
-};
-
 static void print_text(const char *label, const char *text)
 {
         (void)printf("%-9s", label);
@@ -38,8 +23,11 @@ static void print_text(const char *label, const char *text)
         (void)printf("\n");
 }
 
-static void print_node(const char *label, const char *name, const char *host)
+static void print_node(const char *label, const char *name, const struct members *members)
 {
+        const struct member *member = members_find(members, name);
+        const char *host = member ? member->host : "";
+
         (void)printf("%-9s", label);
         tool_print(stdout, name);
         (void)printf("%s", *host ? " on " : "");
@@ -62,34 +50,36 @@ static void print_role(const struct dlock_status *status, bool guest)
 }
 
 /* Scripts read the line of the majority up to "may fail". */
-static void print_health(const struct dlock_status *status, const struct surroundings *around)
+static void print_health(const struct dlock_status *status, const struct members *members)
 {
-        size_t warnings = json_object_array_length(around->warnings);
+        int spare = MAX(members_spare(members, NULL), 0);
+        char text[GAP_TEXT_BYTES];
 
         (void)printf("%-9s%s", "majority", *status->leader ? "yes" : "no: no lock can be acquired or released now");
-        if (*status->leader && around->connected >= 0) {
-                (void)printf(": %d of %" PRIu64 " voters are connected, ", around->connected, status->voters);
-                if (warnings > 0 && around->spare == 0)
+        if (*status->leader && members->connected >= 0) {
+                (void)printf(": %d of %" PRIu64 " voters are connected, ", members->connected, status->voters);
+                if (spare == 0 && members_next_gap(members, &(size_t){ 0 }, text))
                         (void)printf("but the loss of one can stop the cluster");
                 else
-                        (void)printf("and %d more may fail without stopping the cluster", around->spare);
+                        (void)printf("and %d more may fail without stopping the cluster", spare);
         }
         (void)printf("\n");
-        for (size_t i = 0; i < warnings; i++)
-                print_text("warning", json_object_get_string(json_object_array_get_idx(around->warnings, i)));
-        if (*around->no_grants)
-                print_text("grants", around->no_grants);
+        for (size_t at = 0; members_next_gap(members, &at, text);)
+                print_text("warning", text);
+        if (members->no_grants && *members->no_grants)
+                print_text("grants", members->no_grants);
 }
 
-static void print_status(const struct dlock_status *status, const char *server, const struct surroundings *around)
+static void print_status(const struct dlock_status *status, const char *server, const struct members *members)
 {
+        const struct member *node = members_find(members, status->node);
         char age[64];
 
-        print_health(status, around);
-        print_node("node", status->node, around->host);
-        print_role(status, around->guest);
+        print_health(status, members);
+        print_node("node", status->node, members);
+        print_role(status, node && node->link.guest);
         if (*status->leader)
-                print_node("leader", status->leader, around->leader_host);
+                print_node("leader", status->leader, members);
         else
                 print_text("leader", "none known");
         if (status->leader_age_ms != 0)
@@ -105,101 +95,21 @@ static void print_status(const struct dlock_status *status, const char *server, 
         print_text("server", server);
 }
 
-static void put_status(const struct dlock_status *status, const char *server, const struct surroundings *around)
-{
-        struct json_object *object = json_object_new_object();
-
-        json_object_object_add(object, "node", tool_json_text(status->node));
-        json_object_object_add(object, "role", tool_json_text(status->role));
-        json_object_object_add(object, "term", json_object_new_uint64(status->term));
-        json_object_object_add(object, "commit", json_object_new_uint64(status->commit));
-        json_object_object_add(object, "applied", json_object_new_uint64(status->applied));
-        json_object_object_add(object, "leader", tool_json_text(status->leader));
-        json_object_object_add(object, "leader_age_ms", tool_json_age(status->leader_age_ms));
-        json_object_object_add(object, "cluster", tool_json_text(status->cluster));
-        json_object_object_add(object, "log_first", json_object_new_uint64(status->log_first));
-        json_object_object_add(object, "log_last", json_object_new_uint64(status->log_last));
-        json_object_object_add(object, "locks", json_object_new_uint64(status->locks));
-        json_object_object_add(object, "voters", json_object_new_uint64(status->voters));
-        json_object_object_add(object, "members", json_object_new_uint64(status->members));
-        json_object_object_add(object, "version", tool_json_text(status->version));
-        json_object_object_add(object, "server", tool_json_text(server));
-        json_object_object_add(object, "majority", json_object_new_boolean(*status->leader != 0));
-        json_object_object_add(object, "voters_connected", around->connected >= 0 ? json_object_new_int(around->connected) : NULL);
-        json_object_object_add(object, "no_grants", tool_json_text(around->no_grants));
-        json_object_object_add(object, "host", tool_json_text(around->host));
-        json_object_object_add(object, "leader_host", tool_json_text(around->leader_host));
-        json_object_object_add(object, "guest", json_object_new_boolean(around->guest));
-        json_object_object_add(object, "may_fail", around->connected >= 0 ? json_object_new_int(around->spare) : NULL);
-        json_object_object_add(object, "warnings", json_object_get(around->warnings));
-        tool_put_json(object);
-}
-
-static void ask_members(const struct tool *tool, const struct dlock_status *status, struct surroundings *ret_around)
-{
-        _cleanup_free_ char *links = NULL;
-        struct dlock_answer answer;
-        struct member_link link;
-        char text[GAP_TEXT_BYTES];
-        bool leads = false;
-        int count = 0;
-
-        *ret_around = (struct surroundings){ .connected = -1, .warnings = json_object_new_array() };
-        if (!members_ask(tool->dlock, &answer, &links))
-                return;
-        (void)snprintf(ret_around->no_grants, sizeof(ret_around->no_grants), "%s", answer.reason);
-        for (size_t i = 0; i < answer.count; i++) {
-                const struct dlock_member *member = &answer.members[i];
-
-                count += member->voter && member->linked;
-                leads = leads || (member->leader && member->match != 0);
-                if (strcmp(member->name, status->node) == 0) {
-                        members_host(member, ret_around->host);
-                        links_find(links, member->id, &link);
-                        ret_around->guest = link.guest;
-                }
-                if (strcmp(member->name, status->leader) == 0)
-                        members_host(member, ret_around->leader_host);
-        }
-        ret_around->connected = leads ? count : -1;
-        ret_around->spare = MAX(links_spare(&answer, links, NULL), 0);
-        for (size_t at = 0; links_next_gap(&answer, links, &at, text);)
-                (void)json_object_array_add(ret_around->warnings, json_object_new_string(text));
-}
-
-/* The next request overwrites the texts of an answer. */
-static const char *keep(char place[512], const char *text)
-{
-        (void)snprintf(place, 512, "%s", text);
-        return place;
-}
-
 int command_status(struct tool *tool, char **operands)
 {
-        char texts[6][512];
-        struct surroundings around;
-        struct dlock_status status;
+        _cleanup_members_ struct members *members = NULL;
+        _cleanup_answer_ struct dlock_answer *kept = NULL;
         struct dlock_answer answer;
-        const char *server;
-        int code = tool_open(tool);
+        int code = tool_ask_node(tool, DLOCK_OP_STATUS, NULL, &answer);
 
         (void)operands;
         if (code)
                 return code;
-        if (waiting_ask(tool, &(struct dlock_request){ .operation = DLOCK_OP_STATUS }, &answer) < 0)
-                return tool_call_failed(tool);
-        code = tool_outcome(&answer);
-        if (code)
-                return code;
-        status = *answer.status;
-        status.node = keep(texts[0], status.node);
-        status.role = keep(texts[1], status.role);
-        status.leader = keep(texts[2], status.leader);
-        status.cluster = keep(texts[3], status.cluster);
-        status.version = keep(texts[4], status.version);
-        server = keep(texts[5], answer.server);
-        ask_members(tool, &status, &around);
-        (tool->json ? put_status : print_status)(&status, server, &around);
-        (void)json_object_put(around.warnings);
-        return tool->check && !*status.leader ? EXIT_NO : EXIT_YES;
+        kept = dlock_answer_keep(tool->dlock);
+        members = members_ask(tool->dlock);
+        if (tool->json)
+                tool_put_json(tool_json_status(kept, members ? members : &members_none));
+        else
+                print_status(kept->status, kept->server, members ? members : &members_none);
+        return tool->check && !*kept->status->leader ? EXIT_NO : EXIT_YES;
 }

@@ -57,7 +57,7 @@ static unsigned find_number(const char *key)
 /* False: some are not on this host. */
 static bool find_units(const struct tool *tool, struct trial *trial)
 {
-        _cleanup_free_ char *links = links_ask(tool->dlock);
+        const char *links = links_ask(tool->dlock);
         struct member_link link;
         bool has_all = true;
 

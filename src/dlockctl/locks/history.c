@@ -37,6 +37,7 @@ struct grant {
 struct grants {
         struct grant *all;                   /* by index */
         size_t count;
+        struct dlock_answer *page;           /* of the history; it is kept while an older node is asked for grants */
         bool waited;                         /* a client waited, in this page or an earlier one */
 };
 
@@ -265,9 +266,10 @@ static int ask_page(const struct tool *tool, const char *lock, uint64_t after, s
                 grants->waited = grants->waited || strcmp(ret_answer->events[i].kind, "wait") == 0;
         if (!grants->waited || ret_answer->count == 0)
                 return 0;
+        (void)dlock_answer_free(grants->page);
+        grants->page = dlock_answer_keep(tool->dlock);
         find_grants(tool, lock, after, ret_answer->events[ret_answer->count - 1].index, grants);
-        /* The request for the grants has overwritten the page. Committed entries do not change, so this reads the same ones. */
-        return dlock_history(tool->dlock, lock, after, 0, ret_answer);
+        return 0;
 }
 
 static void print_span(const struct dlock_answer *answer)
@@ -305,6 +307,7 @@ int command_history(struct tool *tool, char **operands)
                 after = answer.next_after;
         } while (answer.more && !ferror(stdout));
         free(grants.all);
+        (void)dlock_answer_free(grants.page);
         /* Not on standard output, where scripts count lines. */
         if (code == EXIT_YES && is_empty && operands[0] && !tool->json)
                 (void)tool_fail(0, "%s: the log has no change of this lock; dlockctl history lists those of all locks", operands[0]);

@@ -23,15 +23,8 @@ static bool is_too_soon(const struct dlock_answer *answer)
         return answer->outcome == DLOCK_NO && !answer->owner && answer->token != 0 && answer->free_in_ms == 0;
 }
 
-/* One of several locks that was held, according to a node after the refusal. */
-struct refusal {
-        const char *lock;
-        char owner[DLOCK_CLIENT_MAX + 1];    /* "": the lock is in its lock-delay */
-        uint64_t token;
-        uint32_t slots, holders, free_in_ms;
-};
-
-static struct refusal refusals[DLOCK_LOCKS_MAX];
+/* The refusal of the request; and of several locks, the checks after it that found one held or in its lock-delay. */
+static struct dlock_answer *refused, *refusals[DLOCK_LOCKS_MAX];
 static size_t refusal_count;
 
 static void print_refusals(const struct tool *tool)
@@ -40,14 +33,14 @@ static void print_refusals(const struct tool *tool)
         char mode[24], others[32], words[80];
 
         for (size_t i = 0; i < refusal_count; i++) {
-                const struct refusal *refusal = &refusals[i];
+                const struct dlock_answer *refusal = refusals[i];
 
                 tool_print(stdout, refusal->lock);
-                if (*refusal->owner)
+                if (refusal->owner)
                         (void)printf(": held%s%s, token %" PRIu64 ", owner %s%s\n", tool_mode(refusal->slots, mode), client && strcmp(refusal->owner, client) == 0 ? " by you already" : "",
                                      refusal->token, refusal->owner, tool_others(refusal->holders, others));
                 else
-                        (void)printf(": %s\n", tool_free(&(struct dlock_answer){ .free_in_ms = refusal->free_in_ms }, words));
+                        (void)printf(": %s\n", tool_free(refusal, words));
         }
 }
 
@@ -58,9 +51,9 @@ static void put_refusals(struct json_object *object)
         for (size_t i = 0; i < refusal_count; i++) {
                 struct json_object *one = json_object_new_object();
 
-                json_object_object_add(one, "lock", json_object_new_string(refusals[i].lock));
-                json_object_object_add(one, "owner", tool_json_text(refusals[i].owner));
-                json_object_object_add(one, "free_in_ms", tool_json_token(refusals[i].free_in_ms));
+                json_object_object_add(one, "lock", json_object_new_string(refusals[i]->lock));
+                json_object_object_add(one, "owner", tool_json_text(refusals[i]->owner));
+                json_object_object_add(one, "free_in_ms", tool_json_token(refusals[i]->free_in_ms));
                 json_object_array_add(held, one);
         }
         json_object_object_add(object, "held", held);
@@ -208,14 +201,12 @@ static int wait_for(const struct tool *tool, const struct dlock_request *request
 /* A refusal names one holder. This asks a node how many share the lock. Without an answer, the refusal stands. */
 static void look_at_holders(const struct tool *tool, const char *lock, struct dlock_answer *answer)
 {
-        static char owner[DLOCK_CLIENT_MAX + 1];
         const struct dlock_request request = { .operation = DLOCK_OP_CHECK, .lock = lock, .token = answer->token, .timeout_ms = LOOK_MS };
         struct dlock_answer check;
 
-        if (answer->outcome != DLOCK_NO || !answer->owner)
+        if (!answer->owner)
                 return;
-        (void)snprintf(owner, sizeof(owner), "%s", answer->owner);
-        *answer = (struct dlock_answer){ .operation = DLOCK_OP_PREEMPT, .outcome = DLOCK_NO, .lock = lock, .owner = owner, .token = answer->token, .reason = "", .server = "" };
+        *answer = (struct dlock_answer){ .operation = DLOCK_OP_PREEMPT, .outcome = DLOCK_NO, .lock = lock, .owner = answer->owner, .token = answer->token, .reason = "", .server = "" };
         if (dlock_ask(tool->dlock, &request, &check) < 0 || check.outcome != DLOCK_YES || check.token != answer->token)
                 return;
         answer->slots = check.slots;
@@ -226,47 +217,31 @@ static void look_at_holders(const struct tool *tool, const char *lock, struct dl
 static void look_who_has_it(const struct tool *tool, const char *lock, struct dlock_answer *answer)
 {
         const struct dlock_request request = { .operation = DLOCK_OP_CHECK, .lock = lock, .timeout_ms = LOOK_MS };
-        static char owner[DLOCK_CLIENT_MAX + 1], reason[512];
         struct dlock_answer check;
 
-        (void)snprintf(reason, sizeof(reason), "%s", answer->reason);
-        *answer = (struct dlock_answer){ .operation = DLOCK_OP_PREEMPT, .outcome = DLOCK_NO, .lock = lock, .timed_out = true, .reason = reason, .server = "" };
+        *answer = (struct dlock_answer){ .operation = DLOCK_OP_PREEMPT, .outcome = DLOCK_NO, .lock = lock, .timed_out = true, .reason = answer->reason, .server = "" };
         if (dlock_ask(tool->dlock, &request, &check) < 0)
                 return;
         answer->free_in_ms = check.free_in_ms;
         if (check.outcome != DLOCK_YES)
                 return;
-        (void)snprintf(owner, sizeof(owner), "%s", check.owner);
-        answer->owner = owner;
+        answer->owner = check.owner;
         answer->token = check.token;
         answer->slots = check.slots;
         answer->holders = check.holders;
 }
 
 /* Finds out which of several locks are held. Ends at the first question without an answer. */
-static void look_at_each(const struct tool *tool, const char *first, struct dlock_answer *answer)
+static void look_at_each(const struct tool *tool, const char *first)
 {
         struct dlock_request request = { .operation = DLOCK_OP_CHECK, .timeout_ms = LOOK_MS };
-        static char owner[DLOCK_CLIENT_MAX + 1], reason[512];
-        struct dlock_answer kept = *answer, check;
+        struct dlock_answer check;
 
-        (void)snprintf(owner, sizeof(owner), "%s", answer->owner ? answer->owner : "");
-        (void)snprintf(reason, sizeof(reason), "%s", answer->reason);
-        kept.lock = first;
-        kept.owner = *owner ? owner : NULL;
-        kept.reason = reason;
-        kept.server = "";
-        *answer = kept;
         for (size_t i = 0; (request.lock = tool_lock_of(tool, first, i)); i++) {
-                struct refusal *refusal = &refusals[refusal_count];
-
                 if (dlock_ask(tool->dlock, &request, &check) < 0 || (check.outcome != DLOCK_YES && check.outcome != DLOCK_NO))
                         return;
-                if (check.outcome == DLOCK_NO && check.free_in_ms == 0)
-                        continue;
-                *refusal = (struct refusal){ .lock = request.lock, .token = check.token, .slots = check.slots, .holders = check.holders, .free_in_ms = check.free_in_ms };
-                (void)snprintf(refusal->owner, sizeof(refusal->owner), "%s", check.outcome == DLOCK_YES ? check.owner : "");
-                refusal_count++;
+                if (check.outcome == DLOCK_YES || check.free_in_ms > 0)
+                        refusals[refusal_count++] = dlock_answer_keep(tool->dlock);
         }
 }
 
@@ -278,11 +253,14 @@ static int ask(const struct tool *tool, const char *lock, struct dlock_answer *r
                                                .slots = tool->slots, .further = tool->further, .further_count = tool->further_count, .note = tool->note, .consistent = 1, .pid = (uint32_t)(tool->hold_for ? tool->hold_for : getppid()) };
         int r = wait_for(tool, &request, ret_answer);
 
-        if (r >= 0 && tool->further_count > 0 && ret_answer->outcome == DLOCK_NO)
-                look_at_each(tool, lock, ret_answer);
-        else if (r >= 0 && ret_answer->outcome == DLOCK_NO && ret_answer->timed_out)
+        if (r < 0 || ret_answer->outcome != DLOCK_NO)
+                return r;
+        refused = dlock_answer_keep(tool->dlock);
+        if (tool->further_count > 0)
+                look_at_each(tool, lock);
+        else if (refused->timed_out)
                 look_who_has_it(tool, lock, ret_answer);
-        else if (r >= 0)
+        else
                 look_at_holders(tool, lock, ret_answer);
         return r;
 }
@@ -336,6 +314,9 @@ int command_preempt(struct tool *tool, char **operands)
         if (callers_block(tool, tool->dlock, operands[0], tool->wait_ms))
                 tool->wait_ms = 0;
         code = tool_ask(tool, operands[0], &question);
+        refused = dlock_answer_free(refused);
+        while (refusal_count > 0)
+                (void)dlock_answer_free(refusals[--refusal_count]);
         /* Someone who waited was told already, and several locks can have several holders. */
         if (code == EXIT_NO && !waits && tool->further_count == 0)
                 waiting_tell_holder(tool, operands[0]);

@@ -1,7 +1,6 @@
 /* top.h - the parts of "dlockctl top". */
 #pragma once
 
-#include "dlockctl/cluster/members.h"
 #include "dlockctl/tool.h"
 #include "samples.h"
 
@@ -68,7 +67,7 @@ struct top_server {
 };
 
 struct top_node {
-        char name[TOP_TEXT_BYTES], host[MEMBERS_HOST_SIZE];
+        char name[TOP_TEXT_BYTES], host[LIMIT_ADDRESS_BYTES];
         const char *state;                   /* "leads", "votes", "learns", "stopped" or "not connected" */
         bool linked, away;
         bool behind_known;                   /* the leader told it in this round or the last one */

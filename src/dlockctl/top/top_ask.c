@@ -7,6 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/alloc.h"
 #include "base/clock.h"
 #include "top.h"
 
@@ -150,31 +151,29 @@ static void set_behind(const struct top *top, struct top_node *node, uint64_t be
         node->behind_round = top->round;
 }
 
-static void take_members(struct top *top, const struct dlock_answer *answer)
+static void take_members(struct top *top)
 {
-        struct top_node *nodes = calloc(answer->count + 1, sizeof(nodes[0]));
+        _cleanup_members_ struct members *members = members_take(top->tool->dlock);
+        struct top_node *nodes = alloc_zeroed(members->count + 1, sizeof(nodes[0]));
 
-        if (!nodes)
-                abort();
-        for (size_t i = 0; i < answer->count; i++) {
-                const struct dlock_member *member = &answer->members[i];
+        for (size_t i = 0; i < members->count; i++) {
+                const struct member *member = &members->all[i];
                 const struct top_node *before = find_node(top, member->name);
                 struct top_node *node = &nodes[i];
-                uint64_t behind;
 
                 if (before)
                         *node = *before;
                 keep(node->name, sizeof(node->name), member->name);
-                members_host(member, node->host);
+                keep(node->host, sizeof(node->host), member->host);
                 node->linked = member->linked;
                 node->away = member->away;
-                node->state = member->linked ? members_duty(member) : members_state(member);
-                if (members_behind(answer, member, &behind))
-                        set_behind(top, node, behind);
+                node->state = member->linked ? member->duty : member->state;
+                if (member->behind >= 0)
+                        set_behind(top, node, (uint64_t)member->behind);
         }
         free(top->nodes);
         top->nodes = nodes;
-        top->node_count = answer->count;
+        top->node_count = members->count;
 }
 
 static void take_list(struct top *top, const struct dlock_answer *answer)
@@ -235,7 +234,7 @@ static void take(struct top *top, const struct dlock_answer *answer)
         if (!is_known)
                 return;
         if (answer->operation == DLOCK_OP_MEMBERS)
-                take_members(top, answer);
+                take_members(top);
         else if (answer->operation == DLOCK_OP_LIST)
                 take_list(top, answer);
         else if (answer->operation == DLOCK_OP_SHOW)

@@ -1,0 +1,149 @@
+#include "members.h"
+
+#include <string.h>
+
+#include "base/alloc.h"
+#include "base/parse.h"
+
+/* Nodes of a lower feature level take DLOCK_OP_LINKS for malformed. */
+#define LEVEL_LINKS 3
+/* Programs of a lower one all call themselves 1.0.0. */
+#define LEVEL_VERSION 4
+
+const struct members members_none = { .connected = -1 };
+
+/* Only the leader knows how far the others are behind. */
+static bool leader_answered(const struct dlock_answer *answer)
+{
+        for (size_t i = 0; i < answer->count; i++)
+                if (answer->members[i].leader)
+                        return answer->members[i].match != 0;
+        return false;
+}
+
+struct members *members_take(struct dlock *dlock)
+{
+        struct dlock_answer *answer = dlock_answer_keep(dlock);
+        struct members *members = alloc_zeroed(1, sizeof(*members) + answer->count * sizeof(members->all[0]));
+        bool leads = leader_answered(answer);
+        int connected = 0;
+
+        *members = (struct members){ .answer = answer, .count = answer->count, .knows_links = answer->count > 0 };
+        for (size_t i = 0; i < answer->count; i++) {
+                struct member *member = memcpy(&members->all[i], &answer->members[i], sizeof(answer->members[i]));
+                struct address address;
+
+                member->role = member->leader ? "leader" : member->voter ? "voter" : "learner";
+                member->duty = member->leader ? "leads" : member->voter ? "votes" : "learns";
+                member->state = member->linked ? "connected" : member->away ? "stopped" : "not connected";
+                member->version = member->level != 0 && member->level < LEVEL_VERSION ? "1.0.0" : "";
+                member->behind = leads && member->match ? (int64_t)(answer->index - MIN(answer->index, member->match)) : -1;
+                if (address_parse(member->address, 1, &address))
+                        (void)strcpy(member->host, address.host);
+                if (member->level != 0 && member->level < LEVEL_LINKS)
+                        members->knows_links = false;
+                connected += member->voter && member->linked;
+        }
+        members->no_grants = answer->outcome == DLOCK_YES ? answer->reason : NULL;
+        members->connected = leads ? connected : -1;
+        return members;
+}
+
+void members_add_links(struct members *members, const char *links)
+{
+        members->has_links = links != NULL;
+        for (struct member *member = members->all; member < members->all + members->count; member++) {
+                links_find(links, member->id, &member->link);
+                if (*member->link.version)
+                        member->version = member->link.version;
+        }
+}
+
+void members_ask_links(struct members *members, struct dlock *dlock)
+{
+        if (members->knows_links)
+                members_add_links(members, links_ask(dlock));
+}
+
+struct members *members_ask(struct dlock *dlock)
+{
+        struct dlock_answer answer;
+        struct members *members;
+
+        if (dlock_members(dlock, &answer) < 0 || answer.outcome != DLOCK_YES)
+                return NULL;
+        members = members_take(dlock);
+        members_ask_links(members, dlock);
+        return members;
+}
+
+void members_free(struct members **members)
+{
+        if (*members)
+                (void)dlock_answer_free((*members)->answer);
+        free(TAKE_POINTER(*members));
+}
+
+const struct member *members_find(const struct members *members, const char *name)
+{
+        for (size_t i = 0; i < members->count; i++)
+                if (strcmp(members->all[i].name, name) == 0)
+                        return &members->all[i];
+        return NULL;
+}
+
+static bool are_apart(const struct member *one, const struct member *other)
+{
+        for (size_t i = 0; one->voter && other->voter && i < LIMIT_VOTERS; i++)
+                if (one->link.apart[i] == other->id)
+                        return true;
+        return false;
+}
+
+bool members_next_gap(const struct members *members, size_t *at, char text[GAP_TEXT_BYTES])
+{
+        while (*at < members->count * members->count) {
+                const struct member *one = &members->all[*at / members->count];
+                const struct member *other = &members->all[*at % members->count];
+
+                ++*at;
+                if (one < other && are_apart(one, other)) {
+                        (void)gap_describe(one->name, one->address, other->name, other->address, text);
+                        return true;
+                }
+        }
+        return false;
+}
+
+static bool counts(const struct member *member, const struct member *without)
+{
+        return member != without && member->voter && member->linked;
+}
+
+/* How many voters reach at least so many voters, themselves included. */
+static int count_reaching(const struct members *members, const struct member *without, int least)
+{
+        const struct member *all = members->all;
+        int found = 0;
+
+        for (size_t i = 0; i < members->count; i++) {
+                int reached = 0;
+
+                for (size_t k = 0; k < members->count && counts(&all[i], without); k++)
+                        reached += counts(&all[k], without) && !are_apart(&all[i], &all[k]);
+                found += reached >= least;
+        }
+        return found;
+}
+
+/* After n failures, a voter that reached a majority and n more can lead. If there are n + 1 such voters, one is left. */
+int members_spare(const struct members *members, const struct member *without)
+{
+        int voters = 0, failed = 0;
+
+        for (size_t i = 0; i < members->count; i++)
+                voters += members->all[i].voter && &members->all[i] != without;
+        while (count_reaching(members, without, voters / 2 + 1 + failed) > failed)
+                failed++;
+        return failed - 1;
+}

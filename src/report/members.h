@@ -1,0 +1,50 @@
+/* members.h - the members of a cluster, as the answering node sees them. */
+#pragma once
+
+#include "base/gap.h"
+#include "report/links.h"
+#include "report/report.h"
+
+struct member {
+        struct dlock_member;
+        struct member_link link;             /* empty fields: not known */
+        const char *role;                    /* "leader", "voter" or "learner" */
+        const char *duty;                    /* "leads", "votes" or "learns", because a follower may be named "leader" */
+        const char *state;                   /* "connected", "stopped" or "not connected" */
+        const char *version;                 /* of its program; "": not known */
+        int64_t behind;                      /* committed log entries that it lacks; -1: not known */
+        char host[LIMIT_ADDRESS_BYTES];      /* its address without the port; "": not known */
+};
+
+struct members {
+        struct dlock_answer *answer;         /* of DLOCK_OP_MEMBERS, with any outcome */
+        const char *no_grants;               /* why the cluster grants no locks now; NULL or "": no reason is known */
+        int connected;                       /* voters that are linked to the leader, or lead; -1: no leader answered */
+        bool knows_links;                    /* all members are new enough for DLOCK_OP_LINKS */
+        bool has_links;                      /* members_add_links got a text */
+        size_t count;
+        struct member all[];
+};
+
+/* Stands in for a list that no node gave. */
+extern const struct members members_none;
+
+/* Takes over the answer to DLOCK_OP_MEMBERS that the handle has just returned. Never NULL. */
+struct members *members_take(struct dlock *dlock);
+/* links: the text of DLOCK_OP_LINKS, or NULL. */
+void members_add_links(struct members *members, const char *links);
+/* Asks for the links and adds them, if the members are new enough. */
+void members_ask_links(struct members *members, struct dlock *dlock);
+/* Asks for the members and their links. NULL: no node answered with yes. */
+struct members *members_ask(struct dlock *dlock);
+/* Accepts a pointer to NULL, and leaves NULL there. */
+void members_free(struct members **members);
+#define _cleanup_members_ _cleanup_(members_free)
+
+/* NULL: no member has this name. */
+const struct member *members_find(const struct members *members, const char *name);
+/* Describes the next two voters that run, but cannot reach each other. *at begins with 0. False: there are no more. */
+bool members_next_gap(const struct members *members, size_t *at, char text[GAP_TEXT_BYTES]);
+/* How many connected voters can fail, whichever they are, so that the others still elect a leader. -1: they cannot
+ * even now. without: a member that does not count; or NULL. */
+int members_spare(const struct members *members, const struct member *without);
