@@ -57,8 +57,6 @@ def rolling_upgrade(order):
                 before = recorder.counts["yes"]
                 upgrade(node)
                 wait_until(lambda: recorder.counts["yes"] > before + 50 or any(thread.error for thread in threads), f"the cluster goes on with {node.name} upgraded")
-                expected = {each.name: "1.1.0" if each.program is DLOCKD else "1.0.0" for each in cluster.nodes}
-                wait_until(lambda: {name: member["version"] for name, member in members(cluster, node).items()} == expected, "members tells who is upgraded")
             for node in cluster.nodes:
                 wait_until(lambda: node.configuration()[0] == THEN and next_rows(node), lambda: f"{node.name} has what is new\n{node.log()[-2000:]}")
             # Another leader makes use of it too.
@@ -223,6 +221,8 @@ def upgrade_of_the_released_version(order):
                 node.program = DLOCKD
                 node.start()
                 wait_until(node.is_ready, lambda: f"{node.name} is back\n{node.log()[-2000:]}")
+                expected = {each.name: "1.1.0" if each.program is DLOCKD else "1.0.0" for each in cluster.nodes}
+                wait_until(lambda: {name: member["version"] for name, member in members(cluster, node).items()} == expected, "members tells who is upgraded")
                 wait_until(lambda: recorder.counts["yes"] > before + 50 or any(thread.error for thread in threads), f"the cluster goes on with {node.name} upgraded")
             cluster.wait_until_encrypted()
             before = capture.count
