@@ -358,8 +358,11 @@ int request_enter_again(struct dlock *dlock, struct request *request, uint64_t d
                 return r;
         request->moves = 0;
         request->told[0] = 0;
-        if (request->seq > 1 && clock_boottime_ms() - request->first_sent > HANDLE_KEPT_MS)
-                request_forget_copies(request);
+        if (request->first_sent != 0 && clock_boottime_ms() - request->first_sent > HANDLE_KEPT_MS) {
+                request->is_in_doubt = request->session != 0;
+                if (request->seq > 1)
+                        request_forget_copies(request);
+        }
         slot = &dlock->slots[request->slot];
         if (request->first_sent != 0)
                 *slot = (struct slot){ .request = request, .handle = request->handle, .seq = request->seq };
@@ -585,6 +588,10 @@ void request_detach(struct dlock *dlock, struct request *request)
 
 void request_answer(struct dlock *dlock, struct request *request, enum dlock_outcome outcome)
 {
+        if (request->is_in_doubt && outcome != DLOCK_YES && outcome != DLOCK_REENTERED) {
+                outcome = DLOCK_UNKNOWN;
+                (void)strcpy(request->reason, "not granted, but a copy from before the outage may still wait in the session");
+        }
         fill_answer(request, outcome);
         TAILQ_INSERT_TAIL(&dlock->answered, request, link);
 }

@@ -480,6 +480,24 @@ START_TEST(wait_takes_a_new_request_id_before_the_nodes_forget_its_handle)
 }
 END_TEST
 
+/* The first copy may be granted in the session at any time. */
+START_TEST(refusal_after_a_long_outage_is_not_final_in_a_session)
+{
+        struct wire_request request;
+
+        greeted_handle();
+        wait_id = submit(0, 77, DLOCK_WAIT_FOREVER);
+        (void)hear(0, WIRE_PREEMPT);
+        be_away(HOUR_MS);
+        come_back();
+        request = hear(0, WIRE_PREEMPT);
+        say(0, &request, WIRE_REJECTED, 0, NULL, "limit reached");
+        request = hear(0, WIRE_CANCEL);
+        say(0, &request, WIRE_YES, 0, NULL, NULL);
+        ck_assert_int_eq(wait_answer().outcome, DLOCK_UNKNOWN);
+}
+END_TEST
+
 START_TEST(grant_is_made_permanent_when_the_cluster_is_back)
 {
         struct wire_request await = waiting(0, 0, DLOCK_WAIT_FOREVER);
@@ -746,6 +764,7 @@ static Suite *suite(void)
         tcase_add_loop_test(c, wait_begins_while_no_node_is_there, 0, 4);
         tcase_add_loop_test(c, wait_without_an_answer_is_sent_again_under_its_request_id, 0, 2);
         tcase_add_test(c, wait_takes_a_new_request_id_before_the_nodes_forget_its_handle);
+        tcase_add_test(c, refusal_after_a_long_outage_is_not_final_in_a_session);
         tcase_add_test(c, grant_is_made_permanent_when_the_cluster_is_back);
         tcase_add_loop_test(c, wait_for_a_cluster_ends_at_its_limit_or_when_it_is_given_up, 0, 2);
         tcase_add_loop_test(c, wait_ends_when_the_server_can_never_serve_it, 0, 2);
