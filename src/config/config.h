@@ -10,6 +10,7 @@
 #include <stdint.h>
 #include <stdio.h>
 
+#include "base/host.h"
 #include "base/limits.h"
 #include "base/parse.h"
 
@@ -18,7 +19,6 @@ enum config_role { CONFIG_LEADER, CONFIG_FOLLOWER };
 #define CONFIG_LISTEN_MAX 8
 #define CONFIG_JOIN_MAX 16
 /* Each follower on a host has a loopback address of its own, 127.77.0.N. */
-#define CONFIG_INSTANCE_MAX 250
 
 struct config_addresses {
         size_t count;

@@ -1,17 +1,7 @@
-/* host.h - which host this is.
- *
- * A host is known by the keys of its nodes. They stay when the host gets another name or address, and while a node is stopped. A copy of a host has
- * other keys, because a cluster accepts each key once. */
+/* host.h - the keys of the nodes of this host, by their settings. */
 #pragma once
 
-#include <stdbool.h>
+#include "base/host.h"
 
-#include "base/digest.h"
-
-/* In the directory of a node: the SHA-256 of its public key, in hexadecimal digits. The key itself may be elsewhere, or encrypted. */
-#define HOST_KEY_FILE "node.id"
-
-/* False: there is none in this directory. */
-bool host_read_key(const char *directory, char ret_key[DIGEST_TEXT_BYTES]);
 /* Finds the next node of this host with a key, from *number on: 0 is the leader, and the others are followers. False: there is none. */
 bool host_next_key(const char *config_directory, unsigned *number, char ret_key[DIGEST_TEXT_BYTES]);

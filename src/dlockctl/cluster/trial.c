@@ -6,7 +6,7 @@
 #include "base/cleanup.h"
 #include "base/limits.h"
 #include "base/parse.h"
-#include "config/host.h"
+#include "base/host.h"
 #include "confirm.h"
 #include "dlockctl/lease/waiting.h"
 #include "report/links.h"

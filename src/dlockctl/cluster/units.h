@@ -4,7 +4,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#include "config/config.h"
+#include "base/host.h"
 
 #define UNITS_NODES (CONFIG_INSTANCE_MAX + 1)
 #define UNITS_PATH_BYTES 512
