@@ -259,7 +259,8 @@ static int set_invite(struct dlock *dlock, const struct dlock_request *asked, st
 
 static int set_request(struct dlock *dlock, const struct dlock_request *asked, struct request *request)
 {
-        uint32_t limit = asked->limit ? asked->limit : DLOCK_PAGE_MAX;
+        uint32_t waited = asked->operation == DLOCK_OP_LIST ? asked->limit & DLOCK_LIST_WAITED : 0;
+        uint32_t limit = asked->limit > waited ? asked->limit - waited : DLOCK_PAGE_MAX;
         int r;
 
         r = set_names(dlock, asked, request);
@@ -284,7 +285,7 @@ static int set_request(struct dlock *dlock, const struct dlock_request *asked, s
         request->limit = (uint16_t)limit;
         request->finding = asked->operation == DLOCK_OP_RELEASE && asked->token == 0;
         request->consistent = asked->consistent || request->finding;
-        request->exact = asked->exact;
+        request->exact = asked->operation == DLOCK_OP_LIST ? waited != 0 : asked->exact;
         request->token = asked->operation == DLOCK_OP_RELEASE || asked->operation == DLOCK_OP_CHECK || names_hold(asked) ? asked->token : 0;
         request->now = asked->now;
         request->backup = asked->backup;
@@ -476,7 +477,7 @@ void request_send(struct dlock *dlock, struct request *request, uint64_t now)
         request->handle = slot->handle;
         request->seq = slot->seq;
         request->client = dlock->client;
-        if (request->type == WIRE_HISTORY && dlock->link.version < 2)
+        if ((request->type == WIRE_HISTORY || request->type == WIRE_LIST) && dlock->link.version < 2)
                 request->exact = false;
         wire_write_request(&dlock->link.out, &request->frame);
         if (request->first_sent == 0)

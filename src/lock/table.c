@@ -461,6 +461,21 @@ struct queue_record *lock_table_next_queue(struct lock_table *table, struct queu
         return queue ? RB_NEXT(queue_tree, &table->queues, queue) : RB_MIN(queue_tree, &table->queues);
 }
 
+/* Holds and queues are both sorted by name, so each of them says where the search in the other one continues. */
+bool lock_table_next_waited(const struct lock_table *table, const struct lock_name *prefix, struct lock_view *view)
+{
+        struct queue_record probe, *queue;
+
+        while (lock_table_next(table, prefix->text, prefix->size, view->name, view->name_size, view->token, view)) {
+                (void)lock_name_set(&probe.name, view->name, view->name_size);
+                queue = RB_NFIND(queue_tree, (struct queue_tree *)&table->queues, &probe);
+                if (!queue || compare_queues(queue, &probe) == 0)
+                        return queue != NULL;
+                *view = (struct lock_view){ .name = queue->name.text, .name_size = queue->name.size };
+        }
+        return false;
+}
+
 static struct queue_record *need_queue(struct lock_table *table, const struct lock_name *name)
 {
         struct queue_record *queue = lock_table_get_queue(table, name);

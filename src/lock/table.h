@@ -141,6 +141,8 @@ bool lock_table_find_of(const struct lock_table *table, const struct lock_name *
 /* Lists the holds whose names begin with prefix, by name and then by token. after_size 0: the first. O(log n). */
 bool lock_table_next(const struct lock_table *table, const char *prefix, size_t prefix_size, const char *after,
                      size_t after_size, uint64_t after_token, struct lock_view *ret_view);
+/* As lock_table_next, but only holds of locks with waiters. *view names the hold to begin after, and gets the result. */
+bool lock_table_next_waited(const struct lock_table *table, const struct lock_name *prefix, struct lock_view *view);
 
 /* --- Clients, results, periods, lock-delays and sessions. --- */
 

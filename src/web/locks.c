@@ -24,8 +24,7 @@ struct listing {
         struct server_request *request;
         struct cluster_call *call;
         const char *prefix, *search;         /* "": all */
-        bool only_waiting;                   /* locks that somebody waits for, */
-        bool nobody_waits;                   /* but there are none */
+        bool only_waiting;                   /* locks that somebody waits for */
         uint64_t limit;
         char after[DLOCK_NAME_MAX + 1];      /* the last row that was read, */
         uint64_t after_token;                /* and its token */
@@ -131,16 +130,6 @@ static bool take_rows(struct listing *listing, const struct dlock_answer *answer
         return true;
 }
 
-static void ask(struct listing *listing, const struct dlock_request *question, cluster_handler handler)
-{
-        int r = cluster_ask(listing->request->cluster, NULL, question, handler, listing, &listing->call);
-
-        if (r < 0) {
-                outcome_failed(listing->request, r);
-                listing_free(listing);
-        }
-}
-
 static void ask_for_page(struct listing *listing);
 
 static void on_page(const struct dlock_answer *answer, void *context)
@@ -154,10 +143,6 @@ static void on_page(const struct dlock_answer *answer, void *context)
                 listing_free(listing);
                 return;
         }
-        if (listing->nobody_waits) {
-                finish(listing, answer, false);
-                return;
-        }
         took_all = take_rows(listing, answer);
         found = json_object_array_length(listing->locks);
         is_full = found == listing->limit || found >= WEB_SEARCH_FOUND_MAX || listing->read >= WEB_SEARCH_ROWS_MAX;
@@ -169,26 +154,20 @@ static void on_page(const struct dlock_answer *answer, void *context)
 
 static void ask_for_page(struct listing *listing)
 {
-        bool filters = *listing->search || listing->only_waiting;
-        const struct dlock_request question = { .operation = DLOCK_OP_LIST, .lock = *listing->prefix ? listing->prefix : NULL, .after = listing->after, .after_token = listing->after_token,
-                                                .limit = listing->nobody_waits ? 1 : filters ? DLOCK_PAGE_MAX : (uint32_t)listing->limit };
+        /* An older node lists locks without waiters, too. */
+        uint32_t limit = listing->only_waiting ? DLOCK_LIST_WAITED : *listing->search ? 0 : (uint32_t)listing->limit;
+        const struct dlock_request question = { .operation = DLOCK_OP_LIST, .lock = listing->prefix, .limit = limit,
+                                                .after = listing->after, .after_token = listing->after_token };
+        int r = cluster_ask(listing->request->cluster, NULL, &question, on_page, listing, &listing->call);
 
-        ask(listing, &question, on_page);
-}
-
-/* Most of the time nobody waits. Then there is no need to look at a million locks. A node of an older version does not tell. */
-static void on_metrics(const struct dlock_answer *answer, void *context)
-{
-        const char *waiters = answer->outcome == DLOCK_YES && answer->data ? strstr(answer->data, "\ndlock_waiters{") : NULL;
-        struct listing *listing = context;
-
-        listing->nobody_waits = waiters && strncmp(waiters + 1 + strcspn(waiters + 1, "\n") - 2, " 0", 2) == 0;
-        ask_for_page(listing);
+        if (r < 0) {
+                outcome_failed(listing->request, r);
+                listing_free(listing);
+        }
 }
 
 void locks_list(struct server_request *request)
 {
-        const struct dlock_request question = { .operation = DLOCK_OP_METRICS };
         struct listing *listing = alloc_zeroed(1, sizeof(*listing));
         const char *problem;
 
@@ -202,10 +181,7 @@ void locks_list(struct server_request *request)
         }
         request->gone = on_gone;
         request->context = listing;
-        if (listing->only_waiting && !*listing->after)
-                ask(listing, &question, on_metrics);
-        else
-                ask_for_page(listing);
+        ask_for_page(listing);
 }
 
 /* --- one lock --- */

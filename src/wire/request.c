@@ -127,14 +127,11 @@ static void code_limit(struct codec codec, struct wire_request *request)
         codec_check(codec, request->limit > 0 && request->limit <= LIMIT_PAGE_ROWS);
 }
 
-/* An exact one ends with two more bytes: the version of the protocol that introduced it. */
-static void code_history(struct codec codec, struct wire_request *request)
+/* An exact LIST or HISTORY ends with two more bytes: the version of the protocol that introduced it. */
+static void code_exact(struct codec codec, struct wire_request *request)
 {
         uint16_t version = 2;
 
-        codec_lock_name(codec, true, &request->name);
-        codec_u64(codec, &request->after_index);
-        code_limit(codec, request);
         if (codec.in)
                 request->exact = codec.in->left > 0;
         if (request->exact)
@@ -182,9 +179,13 @@ static void code_request(struct codec codec, struct wire_request *request)
                 codec_lock_name(codec, true, &request->after);
                 codec_u64(codec, &request->after_token);
                 code_limit(codec, request);
+                code_exact(codec, request);
                 return;
         case WIRE_HISTORY:
-                code_history(codec, request);
+                codec_lock_name(codec, true, &request->name);
+                codec_u64(codec, &request->after_index);
+                code_limit(codec, request);
+                code_exact(codec, request);
                 return;
         case WIRE_WATCH:
                 codec_lock_name(codec, true, &request->name);

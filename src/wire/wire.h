@@ -141,7 +141,8 @@ struct wire_request {
         uint64_t after_token;                /* LIST: of those who hold that one together, up to this one. SHOW: the same of the one that is asked about. QUEUE: up
                                               * to this waiter */
         uint64_t after_index;                /* HISTORY, WATCH: everything up to and with this was seen; the node waits to have applied it */
-        bool exact;                          /* WATCH: of the lock of that name only. HISTORY, from version 2 on: see struct wire_page */
+        bool exact;                          /* WATCH: of the lock of that name only. From version 2 on, HISTORY: see struct
+                                              * wire_page; LIST: only locks with waiters */
         uint16_t limit;                      /* LIST, HISTORY, WATCH: 1 to LIMIT_PAGE_ROWS. INVITE: how many nodes may join, 1 to LIMIT_MEMBERS */
         uint64_t backup, offset;             /* BACKUP: a piece of this one from there on; both 0: make one. It ends with the connection */
 };

@@ -10,7 +10,9 @@ import termios
 import time
 
 from asking import Waiter, take, wait_for_queue
+from kinds import takes_long
 from nodes import PATIENCE, STEADY, Cluster, wait_until
+from serving import hold_all
 from test_run import Terminal, is_alive
 from test_tool import tool
 
@@ -67,6 +69,17 @@ def test_top_draws_within_the_window_and_q_ends_it():
             terminal.say("xq")
             terminal.expect(LEAVE)
             assert is_as_before(terminal, modes)
+
+
+@takes_long
+def test_top_finds_a_waiter_before_it_has_read_all_locks():
+    with Cluster(followers=0) as cluster, Terminal(cluster) as terminal:
+        hold_all(cluster, [f"lock-{number:05}" for number in range(40_000)])
+        with Waiter(cluster, "lock", "--wait", "lock-39999", client="second"):
+            wait_for_queue(cluster, "lock-39999", 1)
+            begin(terminal, columns=120)
+            lines = picture(terminal, "lock-39999")
+            assert any("read so far" in line for line in lines), lines
 
 
 def test_the_terminal_is_restored_after_signals_and_while_top_is_stopped():

@@ -227,6 +227,21 @@ START_TEST(list_goes_on_after_a_name_or_after_a_hold_of_it)
 }
 END_TEST
 
+START_TEST(a_node_of_version_1_is_asked_for_all_locks_instead_of_those_with_waiters)
+{
+        struct dlock_request request = { .operation = DLOCK_OP_LIST, .limit = DLOCK_LIST_WAITED + 7 };
+        struct wire_request seen;
+
+        greeted_handle();
+        ck_assert_int_gt(dlock_submit(dlock, &request), 0);
+        seen = node_wait_request(0);
+        ck_assert(!seen.exact);
+        ck_assert_uint_eq(seen.limit, 7);
+        request.operation = DLOCK_OP_HISTORY;
+        ck_assert_int_eq(dlock_submit(dlock, &request), -EINVAL);
+}
+END_TEST
+
 START_TEST(lock_is_asked_for_alone_or_with_others)
 {
         static const struct {
@@ -656,6 +671,7 @@ static Suite *suite(void)
         tcase_add_test(c, show_tells_page_by_page_who_holds_a_lock_together);
         tcase_add_loop_test(c, page_of_holds_out_of_order_is_no_answer, 0, 3);
         tcase_add_loop_test(c, list_goes_on_after_a_name_or_after_a_hold_of_it, 0, 3);
+        tcase_add_test(c, a_node_of_version_1_is_asked_for_all_locks_instead_of_those_with_waiters);
         tcase_add_test(c, lock_is_asked_for_alone_or_with_others);
         tcase_add_test(c, check_says_who_asks_and_about_which_hold);
         tcase_add_loop_test(c, show_of_something_else_is_no_answer, 0, 2);

@@ -288,7 +288,13 @@ def test_lists_are_paged_and_searched_without_reading_all_at_once():
         assert all_pages(web, "waiting=1") == ([], 1)
         Asking(web, "lock-20999", wait_ms=ms(600))
         wait_for_queue(cluster, "lock-20999", 1)
-        assert all_pages(web, "waiting=1") == (["lock-20999"], 2)
+        assert all_pages(web, "waiting=1") == (["lock-20999"], 1)
+        for name in "lock-00007", "lock-shared":
+            Asking(web, name, wait_ms=ms(600))
+            wait_for_queue(cluster, name, 1)
+        assert all_pages(web, "waiting=1&limit=2") == (["lock-00007", "lock-20999", *3 * ["lock-shared"]], 3)
+        assert all_pages(web, "waiting=1&prefix=lock-2") == (["lock-20999"], 1)
+        assert all_pages(web, "waiting=1&prefix=lock-1") == ([], 1)
         assert len(all_pages(web, "prefix=lock-20&limit=300")[0]) == 1000
 
 

@@ -94,6 +94,7 @@ struct top {
         struct top_ranking waited, oldest;
         char after[DLOCK_NAME_MAX + 1];      /* the list goes on behind this hold */
         uint64_t after_token;
+        uint64_t page_id;                    /* of the request for the next page */
         unsigned pages;                      /* that may still be read in this round */
         unsigned pass;                       /* the round in which this pass through the list began */
         uint64_t read;                       /* number of holds that it has read */

@@ -1,7 +1,7 @@
 /* top_ask.c - asks the nodes once a second, and never waits for them.
  *
  * There can be millions of locks, so a round reads only some pages of the list, and the next round goes on there. The holds that are shown are asked for in each
- * round. A contended lock is found at once: one page of the latest changes shows that it went from a holder to a waiter. */
+ * round. So are the locks with waiters, which a node lists by themselves. */
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -13,13 +13,11 @@
 
 /* Pages of the list of locks that one round reads, with DLOCK_PAGE_MAX rows each. */
 #define PAGES_PER_ROUND 4
-#define CONTENDED_PER_ROUND 16
 #define PATIENCE_MS 3000
 /* With --once, all rounds wait for a node that hangs. */
 #define PATIENCE_ONCE_MS 1000
 /* A node without counts ends the connection when it is asked for them. It may be upgraded, so it is asked again after so many rounds. */
 #define OLD_ROUNDS 60
-#define CHANGES_PATIENCE_MS 500
 
 /* --- questions --- */
 
@@ -31,21 +29,23 @@ static uint32_t patience_for(const struct top *top, const struct top_server *ser
         return server == top->servers ? 0 : PATIENCE_ONCE_MS;
 }
 
-static bool send(const struct top *top, struct top_server *server, struct dlock_request request)
+/* Returns the id of the request; 0: it was not sent. */
+static uint64_t send(const struct top *top, struct top_server *server, struct dlock_request request)
 {
-        if (request.timeout_ms == 0)
-                request.timeout_ms = patience_for(top, server);
-        if (dlock_submit(server->dlock, &request) < 0)
-                return false;
-        server->requests++;
-        return true;
+        int64_t id;
+
+        request.timeout_ms = patience_for(top, server);
+        id = dlock_submit(server->dlock, &request);
+        server->requests += id > 0;
+        return id > 0 ? (uint64_t)id : 0;
 }
 
-static void submit(struct top *top, struct dlock_request request)
+static uint64_t submit(struct top *top, struct dlock_request request)
 {
-        /* A question about changes may wait until there are some. */
-        if (send(top, &top->servers[0], request))
-                top->pending += request.operation != DLOCK_OP_WATCH;
+        uint64_t id = send(top, &top->servers[0], request);
+
+        top->pending += id != 0;
+        return id;
 }
 
 static void ask_status(const struct top *top, struct top_server *server)
@@ -73,7 +73,8 @@ static void ask_counts(const struct top *top, struct top_server *server)
 static void ask_page(struct top *top)
 {
         top->pages--;
-        submit(top, (struct dlock_request){ .operation = DLOCK_OP_LIST, .after = top->after, .after_token = top->after_token });
+        top->page_id = submit(top, (struct dlock_request){ .operation = DLOCK_OP_LIST, .after = top->after,
+                                                           .after_token = top->after_token });
 }
 
 static bool has(const struct top_ranking *ranking, const char *lock)
@@ -96,7 +97,7 @@ static void ask_again(struct top *top)
 }
 
 /* After the status, which this would delay. */
-static void ask_rest(struct top *top, uint64_t commit_before)
+static void ask_rest(struct top *top)
 {
         submit(top, (struct dlock_request){ .operation = DLOCK_OP_MEMBERS });
         if (top->tool->once && top->round < TOP_ROUNDS_ONCE)
@@ -110,8 +111,7 @@ static void ask_rest(struct top *top, uint64_t commit_before)
         }
         ask_page(top);
         ask_again(top);
-        if (commit_before != 0 && commit_before < top->commit)
-                submit(top, (struct dlock_request){ .operation = DLOCK_OP_WATCH, .after_index = commit_before, .timeout_ms = CHANGES_PATIENCE_MS });
+        submit(top, (struct dlock_request){ .operation = DLOCK_OP_LIST, .limit = DLOCK_LIST_WAITED });
 }
 
 /* --- answers --- */
@@ -134,7 +134,7 @@ static void take_status(struct top *top, const struct dlock_answer *answer)
         /* Another node may be behind the one that answered before. */
         if (before != 0 && status->commit >= before && top->commit_ns > since_ns)
                 top->changes = (double)(status->commit - before) * 1e9 / (double)(top->commit_ns - since_ns);
-        ask_rest(top, before);
+        ask_rest(top);
 }
 
 static struct top_node *find_node(const struct top *top, const char *name)
@@ -178,10 +178,6 @@ static void take_members(struct top *top)
 
 static void take_list(struct top *top, const struct dlock_answer *answer)
 {
-        for (size_t i = 0; i < answer->count; i++) {
-                top_rank(&top->waited, &answer->rows[i], top->round);
-                top_rank(&top->oldest, &answer->rows[i], top->round);
-        }
         top->read += answer->count;
         if (!answer->more) {
                 top->passed = true;
@@ -197,45 +193,25 @@ static void take_list(struct top *top, const struct dlock_answer *answer)
 
 static void take_lock(struct top *top, const struct dlock_answer *answer)
 {
-        for (size_t i = 0; i < answer->count; i++) {
-                top_rank(&top->waited, &answer->rows[i], top->round);
-                top_rank(&top->oldest, &answer->rows[i], top->round);
-        }
         top_rank_forget(&top->waited, answer->lock, top->round);
         top_rank_forget(&top->oldest, answer->lock, top->round);
-}
-
-/* A grant in the entry that freed the lock is one to a waiter. */
-static void take_changes(struct top *top, const struct dlock_answer *answer)
-{
-        const struct dlock_change *changes = answer->changes;
-        unsigned found = 0;
-
-        for (size_t i = 1; i < answer->count && found < CONTENDED_PER_ROUND; i++) {
-                bool is_contended = changes[i].kind == DLOCK_CHANGE_GRANTED && changes[i].index == changes[i - 1].index && strcmp(changes[i].lock, changes[i - 1].lock) == 0;
-
-                if (!is_contended || has(&top->waited, changes[i].lock))
-                        continue;
-                submit(top, (struct dlock_request){ .operation = DLOCK_OP_SHOW, .lock = changes[i].lock });
-                found++;
-        }
 }
 
 static void take(struct top *top, const struct dlock_answer *answer)
 {
         bool is_known = answer->outcome == DLOCK_YES || answer->outcome == DLOCK_NO;
 
-        if (answer->operation == DLOCK_OP_WATCH) {
-                take_changes(top, answer);
-                return;
-        }
         top->pending--;
         keep(top->trouble, sizeof(top->trouble), is_known ? "" : answer->reason);
         if (!is_known)
                 return;
         if (answer->operation == DLOCK_OP_MEMBERS)
                 take_members(top);
-        else if (answer->operation == DLOCK_OP_LIST)
+        for (size_t i = 0; answer->rows && i < answer->count; i++) {
+                top_rank(&top->waited, &answer->rows[i], top->round);
+                top_rank(&top->oldest, &answer->rows[i], top->round);
+        }
+        if (answer->id == top->page_id)
                 take_list(top, answer);
         else if (answer->operation == DLOCK_OP_SHOW)
                 take_lock(top, answer);

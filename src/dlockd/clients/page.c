@@ -103,6 +103,8 @@ static bool next_row(const struct lock_table *table, const struct wire_request *
                 return lock_table_next_hold(table, &request->name, view->token, view);
         if (request->type == WIRE_QUEUE)
                 return lock_table_next_waiting(table, &request->name, view->token, view);
+        if (request->exact)
+                return lock_table_next_waited(table, &request->name, view);
         return lock_table_next(table, request->name.text, request->name.size, view->name, view->name_size, view->token, view);
 }
 
