@@ -178,27 +178,25 @@ static int remove_node(struct tool *tool, char **operands, const struct outlook 
 {
         struct dlock_answer answer;
         int code = tool_ask_node(tool, DLOCK_OP_REMOVE, operands[0], &answer);
+        _cleanup_answer_ struct dlock_answer *kept = code == EXIT_YES ? dlock_answer_keep(tool->dlock) : NULL;
         struct json_object *object, *locks;
-        char note[LIMIT_REASON_BYTES + 1], text[256];
-        bool was_guest;
+        char text[256];
 
-        if (code != EXIT_YES)
+        if (!kept)
                 return code;
-        was_guest = answer.holders > 0;
-        (void)snprintf(note, sizeof(note), "%s", answer.reason);
         object = json_object_new_object();
         json_object_object_add(object, "removed", json_object_new_string(operands[0]));
-        if (*note)
-                json_object_object_add(object, "note", json_object_new_string(note));
+        if (*kept->reason)
+                json_object_object_add(object, "note", json_object_new_string(kept->reason));
         if (!tool->json) {
                 (void)printf("%s is removed from the cluster", operands[0]);
                 print_rest(tool, operands[0]);
-                (void)printf("%s%s. It is cut off, and cannot come back with its key.\n", *note ? ". " : "", note);
+                (void)printf("%s%s. It is cut off, and cannot come back with its key.\n", *kept->reason ? ". " : "", kept->reason);
                 print_next_steps(operands[0]);
                 if (outlook->spare >= 0)
                         (void)printf("Now %s.\n", describe(outlook, text));
         }
-        if (was_guest) {
+        if (kept->holders > 0) {             /* it was a guest */
                 locks = find_left_locks(tool);
                 json_object_object_add(object, "locks", locks);
                 if (!tool->json)

@@ -207,15 +207,15 @@ static void tell_why_not(struct lease *lease, const struct dlock_answer *answer)
 }
 
 /* A lock that may have been granted is released, in the rest of the timeout. After a signal, nobody waits for that. */
-static void be_unsure(struct lease *lease, const struct dlock_answer *answer, uint64_t begin_ms)
+static void be_unsure(struct lease *lease, uint64_t begin_ms)
 {
-        char reason[512], duration[48];
+        _cleanup_answer_ struct dlock_answer *answer = dlock_answer_keep(lease->dlock);
+        char duration[48];
         const char *ignored;
         bool released;
 
-        (void)snprintf(reason, sizeof(reason), "%s", answer->reason);
         released = lease->unwanted ? release_all(lease) : lease_release(lease, 0, 0, tool_time_left(lease->tool, begin_ms), &ignored);
-        conclude(lease, LEASE_EXIT_UNKNOWN, "%s: outcome unknown%s: %s%s%s", lease->label, lease->runs ? ", nothing was run" : "", reason,
+        conclude(lease, LEASE_EXIT_UNKNOWN, "%s: outcome unknown%s: %s%s%s", lease->label, lease->runs ? ", nothing was run" : "", answer->reason,
                  released ? "" : "; if a lease was granted, it expires within ", released ? "" : tool_duration(lease->times->ttl_ms, duration));
 }
 
@@ -269,7 +269,7 @@ int lease_get(struct lease *lease, uint64_t wait_ms, struct dlock_answer *ret_an
                 tell_why_not(lease, ret_answer);
                 return 0;
         case DLOCK_UNKNOWN:
-                be_unsure(lease, ret_answer, begin_ms);
+                be_unsure(lease, begin_ms);
                 return 0;
         case DLOCK_UNREACHABLE:
                 conclude(lease, LEASE_EXIT_UNREACHABLE, "%s", ret_answer->reason);
