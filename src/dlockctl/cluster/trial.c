@@ -8,6 +8,7 @@
 #include "base/parse.h"
 #include "base/host.h"
 #include "confirm.h"
+#include "base/text.h"
 #include "dlockctl/lease/waiting.h"
 #include "report/links.h"
 #include "units.h"
@@ -28,7 +29,6 @@ struct trial {
 static void find_nodes(const struct dlock_answer *members, struct trial *trial)
 {
         struct address address;
-        size_t used = 0;
 
         for (size_t i = 0; i < members->count && trial->count < NODES_MAX; i++) {
                 const struct dlock_member *member = &members->members[i];
@@ -38,8 +38,8 @@ static void find_nodes(const struct dlock_answer *members, struct trial *trial)
                         continue;
                 trial->nodes[trial->count].id = member->id;
                 (void)snprintf(trial->nodes[trial->count++].name, sizeof(trial->nodes[0].name), "%s", member->name);
-                used += (size_t)snprintf(trial->names + used, sizeof(trial->names) - used, "%s%.*s", used ? ", " : "",
-                                         (int)LIMIT_NODE_NAME_BYTES, member->name);
+                text_add(trial->names, sizeof(trial->names), "%s%.*s", *trial->names ? ", " : "",
+                         (int)LIMIT_NODE_NAME_BYTES, member->name);
         }
 }
 
@@ -92,9 +92,7 @@ static int end(const struct tool *tool, const char *name, unsigned number)
         struct dlock_answer answer;
         int code;
 
-        if (waiting_ask(tool, &(struct dlock_request){ .operation = DLOCK_OP_REMOVE, .node = name }, &answer) < 0)
-                return tool_call_failed(tool);
-        code = tool_outcome(&answer);
+        code = tool_request(tool, &(struct dlock_request){ .operation = DLOCK_OP_REMOVE, .node = name }, &answer);
         return code == EXIT_YES ? units_end(number, units_directory(number, directory), NULL) : code;
 }
 
