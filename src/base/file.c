@@ -5,7 +5,6 @@
 #include <libgen.h>
 #include <limits.h>
 #include <stdio.h>
-#include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -25,9 +24,12 @@ int file_write(int fd, const void *data, size_t size)
 
 int file_sync_directory_of(const char *path)
 {
-        _cleanup_free_ char *copy = strdup(path);
-        _cleanup_close_ int fd = copy ? open(dirname(copy), O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1;
+        _cleanup_close_ int fd = -1;
+        char copy[PATH_MAX];
 
+        if (snprintf(copy, sizeof(copy), "%s", path) >= PATH_MAX)
+                return -(errno = ENAMETOOLONG);
+        fd = open(dirname(copy), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
         /* Some file systems have nothing to sync there. */
         return fd < 0 || (fsync(fd) < 0 && errno != EINVAL) ? -errno : 0;
 }
