@@ -7,7 +7,9 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "cluster/cluster.h"
 #include "complete.h"
+#include "locks/locks.h"
 #include "tool.h"
 
 static const char lock_details[] =

@@ -128,36 +128,14 @@ struct command {
         const char *group;                   /* the title above it in the list of commands; NULL: that of the one before */
 };
 
-int command_preempt(struct tool *tool, char **operands);
-int command_release(struct tool *tool, char **operands);
-int command_renew(struct tool *tool, char **operands);
-int command_check(struct tool *tool, char **operands);
-int command_show(struct tool *tool, char **operands);
-int command_list(struct tool *tool, char **operands);
-int command_status(struct tool *tool, char **operands);
-int command_history(struct tool *tool, char **operands);
 int command_watch(struct tool *tool, char **operands);
 int command_top(struct tool *tool, char **operands);
 int command_observe(struct tool *tool, char **operands);
-int command_whoami(struct tool *tool, char **operands);
-int command_forget_cluster(struct tool *tool, char **operands);
-int command_members(struct tool *tool, char **operands);
 int command_metrics(struct tool *tool, char **operands);
-int command_invite(struct tool *tool, char **operands);
-int command_join(struct tool *tool, char **operands);
-int command_break(struct tool *tool, char **operands);
-int command_evict(struct tool *tool, char **operands);
-int command_reset_period(struct tool *tool, char **operands);
-int command_transfer(struct tool *tool, char **operands);
-int command_remove(struct tool *tool, char **operands);
-int command_backup(struct tool *tool, char **operands);
-int command_fence(struct tool *tool, char **operands);
 int command_run(struct tool *tool, char **operands);
 int command_hold(struct tool *tool, char **operands);
-int command_bench(struct tool *tool, char **operands);
 
-extern const char backup_details[], bench_details[], break_details[], check_details[], evict_details[], fence_details[], history_details[], hold_details[], invite_details[], join_details[], list_details[], members_details[], metrics_details[],
-        observe_details[], remove_details[], reset_period_details[], run_details[], show_details[], status_details[], top_details[], transfer_details[], watch_details[];
+extern const char hold_details[], metrics_details[], observe_details[], run_details[], top_details[], watch_details[];
 
 /* Reads argv into tool. A negative number: run the command with the operands at *ret_operands; else what to exit with. */
 int options_read(struct tool *tool, const struct command *commands, int argc, char **argv, char ***ret_operands);

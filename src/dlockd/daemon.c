@@ -11,7 +11,7 @@
 #include "base/clock.h"
 #include "base/diag.h"
 #include "dlockd/clients/backup.h"
-#include "dlockd/clients/connection.h"
+#include "dlockd/clients/clients.h"
 #include "dlockd/failure.h"
 #include "dlockd/join/origin.h"
 #include "dlockd/journal.h"

@@ -2,7 +2,7 @@
 #include <malloc.h>
 
 #include "base/alloc.h"
-#include "dlockd/clients/connection.h"
+#include "dlockd/clients/clients.h"
 
 /* Fewer entries, or fewer clients that left, leave little behind. */
 #define LOAD_ENTRIES 1000

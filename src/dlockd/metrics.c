@@ -5,7 +5,7 @@
 
 #include "base/cleanup.h"
 #include "base/clock.h"
-#include "dlockd/clients/connection.h"
+#include "dlockd/clients/clients.h"
 #include "dlockd/clients/page.h"
 
 /* --- while the node works --- */

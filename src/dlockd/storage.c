@@ -13,7 +13,7 @@
 #include "base/diag.h"
 #include "base/message.h"
 #include "base/random.h"
-#include "dlockd/clients/connection.h"
+#include "dlockd/clients/clients.h"
 #include "dlockd/clients/host.h"
 #include "dlockd/daemon.h"
 #include "dlockd/failure.h"

@@ -1,7 +1,7 @@
 /* dlockd/memory: when a node gives memory back. Time, the replica and the store are the test's. */
 #include <check.h>
 
-#include "dlockd/clients/connection.h"
+#include "dlockd/clients/clients.h"
 #include "unit/suite.h"
 
 static uint64_t applied;

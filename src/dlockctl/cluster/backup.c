@@ -6,8 +6,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "cluster.h"
 #include "dlockctl/locks/target.h"
-#include "dlockctl/tool.h"
 
 /* A node copies its whole database before it answers. */
 #define BACKUP_TIMEOUT_MS 600000

@@ -1,4 +1,4 @@
-#include "dlockctl/tool.h"
+#include "cluster.h"
 
 int command_forget_cluster(struct tool *tool, char **operands)
 {

@@ -4,9 +4,9 @@
 #include <string.h>
 
 #include "base/parse.h"
+#include "cluster.h"
 #include "dlockctl/lease/waiting.h"
 #include "dlockctl/table.h"
-#include "dlockctl/tool.h"
 #include "dlockctl/who.h"
 #include "fields.h"
 #include "trial.h"

@@ -8,6 +8,7 @@
 #include "base/invite_code.h"
 #include "base/parse.h"
 #include "base/text.h"
+#include "cluster.h"
 #include "confirm.h"
 #include "fields.h"
 #include "program.h"

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "base/cleanup.h"
+#include "cluster.h"
 #include "confirm.h"
 #include "fields.h"
 #include "join.h"

@@ -2,8 +2,8 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "cluster.h"
 #include "dlockctl/table.h"
-#include "dlockctl/tool.h"
 
 const char members_details[] =
         "\n"

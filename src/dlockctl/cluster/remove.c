@@ -5,7 +5,7 @@
 #include "base/limits.h"
 #include "base/parse.h"
 #include "base/text.h"
-#include "dlockctl/tool.h"
+#include "cluster.h"
 #include "report/json.h"
 #include "units.h"
 

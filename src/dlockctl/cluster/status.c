@@ -1,7 +1,7 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "dlockctl/tool.h"
+#include "cluster.h"
 
 const char status_details[] =
         "\n"

@@ -1,4 +1,4 @@
-#include "dlockctl/tool.h"
+#include "cluster.h"
 
 const char transfer_details[] =
         "\n"

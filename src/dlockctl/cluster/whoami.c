@@ -1,4 +1,4 @@
-#include "dlockctl/tool.h"
+#include "cluster.h"
 
 int command_whoami(struct tool *tool, char **operands)
 {

@@ -1,4 +1,7 @@
-/* hold.h - dlockctl hold: acquires the lock, renews it, and stops the units that are bound to it. */
+/* hold.h - dlockctl hold: holds a lock until it is stopped, usually for the units that are bound to dlock-hold@.
+ *
+ * hold_get.c waits for the lock, and hold.c renews it. When the lock is lost, bound.c finds the bound units and ends
+ * their processes in time. hold_record.c keeps a record, from which ExecStopPost= does the same for a killed hold. */
 #pragma once
 
 #include "bound.h"

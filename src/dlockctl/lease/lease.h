@@ -1,4 +1,10 @@
-/* lease.h - what the commands share that renew a lease: run, hold and lock --hold-for. */
+/* lease.h - what run, hold and lock --hold-for share: they renew a lease, and stop processes before it ends.
+ *
+ *   lease.c, lease_get.c   the times of a lease, and how it is acquired and released
+ *   waiting.c, callers.c   why a request waits, and whether it would wait for its own caller
+ *   keeper.c               the process that renews for lock --hold-for
+ *   spawn.c, tree.c        start a program, and stop all of its descendants
+ *   bus.c, notify.c        talk to systemd without waiting for long */
 #pragma once
 
 #include "base/id128.h"

@@ -11,7 +11,7 @@
 #include "base/alloc.h"
 #include "base/cleanup.h"
 #include "base/clock.h"
-#include "dlockctl/tool.h"
+#include "locks.h"
 
 #define CLIENTS_MAX 10000
 #define EVENTS 256

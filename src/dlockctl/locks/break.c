@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "dlockctl/lease/waiting.h"
+#include "locks.h"
 
 const char break_details[] =
         "\n"

@@ -2,7 +2,7 @@
 #include <string.h>
 
 #include "dlockctl/lease/waiting.h"
-#include "dlockctl/tool.h"
+#include "locks.h"
 
 const char check_details[] =
         "\n"

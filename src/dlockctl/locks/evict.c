@@ -1,7 +1,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "dlockctl/tool.h"
+#include "locks.h"
 
 const char evict_details[] =
         "\n"

@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #include "base/clock.h"
-#include "dlockctl/tool.h"
+#include "locks.h"
 #include "target.h"
 
 #define TIMEOUT_MS 10000

@@ -8,8 +8,8 @@
 
 #include "dlockctl/lease/waiting.h"
 #include "dlockctl/table.h"
-#include "dlockctl/tool.h"
 #include "dlockctl/who.h"
+#include "locks.h"
 
 /* A node without any grant to report answers after this time. */
 #define GRANTS_PATIENCE_MS 300

@@ -2,8 +2,8 @@
 #include <string.h>
 
 #include "dlockctl/table.h"
-#include "dlockctl/tool.h"
 #include "dlockctl/who.h"
+#include "locks.h"
 
 const char list_details[] =
         "\n"

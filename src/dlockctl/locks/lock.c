@@ -10,6 +10,7 @@
 #include "dlockctl/lease/keeper.h"
 #include "dlockctl/lease/spawn.h"
 #include "dlockctl/lease/waiting.h"
+#include "locks.h"
 
 /* For questions whose answer is only printed. */
 #define LOOK_MS 2000

@@ -1,7 +1,7 @@
 #include <inttypes.h>
 
 #include "dlockctl/lease/waiting.h"
-#include "dlockctl/tool.h"
+#include "locks.h"
 
 static void print_answer(const struct tool *tool, const struct dlock_answer *answer)
 {

@@ -1,7 +1,7 @@
 #include <inttypes.h>
 #include <unistd.h>
 
-#include "dlockctl/tool.h"
+#include "locks.h"
 
 const char reset_period_details[] =
         "\n"

@@ -3,9 +3,9 @@
 
 #include "base/cleanup.h"
 #include "break.h"
-#include "dlockctl/tool.h"
 #include "dlockctl/who.h"
 #include "last_hold.h"
+#include "locks.h"
 
 const char show_details[] =
         "\n"

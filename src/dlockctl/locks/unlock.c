@@ -3,6 +3,7 @@
 
 #include "base/clock.h"
 #include "dlockctl/lease/lease.h"
+#include "locks.h"
 
 static void print_answer(const struct tool *tool, const struct dlock_answer *answer)
 {

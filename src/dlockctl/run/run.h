@@ -1,9 +1,13 @@
-/* run.h - what the processes of dlockctl run share.
+/* run.h - dlockctl run: runs a command while it holds a lock, and stops the command before the lock is lost.
  *
- * The front is the process that the user started. It passes signals on, and reports the result. Its child, the guardian, renews the lock and has the
- * command as a child. Each of the two can stop the command alone. The guardian does so if the front dies or the lock is lost; the front does so if
- * the guardian dies or hangs. The watcher is a child of neither, and stops the command if both are dead or hang. For that it needs the
- * cgroup of the command, if the system allows one. */
+ *   front (run.c)              The user started it. It passes signals on, and reports the result.
+ *    +- guardian (guardian.c)  Acquires, renews and releases the lock.
+ *    |   +- the command
+ *    +- canary (signals.c)     Tells the front which signals have reached the command directly.
+ *   watcher (watcher.c)        A child of neither. Ends the command's cgroup (cgroup.c) if both are dead or hang.
+ *
+ * The guardian stops the command if the front dies or the lock is lost. The front does so if the guardian dies or
+ * hangs. run_plan.c reads the options, and relay.c passes the command's notifications on to systemd. */
 #pragma once
 
 #include <errno.h>

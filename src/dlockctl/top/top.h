@@ -1,4 +1,7 @@
-/* top.h - the parts of "dlockctl top". */
+/* top.h - dlockctl top and metrics, which show what the nodes count.
+ *
+ * Each second top.c lets top_ask.c ask the nodes. top_load.c computes rates, and top_rank.c picks the locks to show.
+ * top_show.c draws them on the terminal of top_screen.c. samples.c reads a node's metrics, also for metrics.c. */
 #pragma once
 
 #include "dlockctl/tool.h"

@@ -1,4 +1,7 @@
-/* watch.h - the parts of "dlockctl watch --exec". */
+/* watch.h - dlockctl watch and observe, which report changes of locks.
+ *
+ * follow.c has the loop of both. watch.c prints each change, and observe.c the holder of one lock. With --exec,
+ * watch_exec.c runs a command for each change, and watch_state.c remembers which changes are done. */
 #pragma once
 
 #include "dlockctl/tool.h"

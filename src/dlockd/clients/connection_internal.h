@@ -4,7 +4,7 @@
 #include <sys/queue.h>
 
 #include "base/invite_code.h"
-#include "dlockd/clients/connection.h"
+#include "dlockd/clients/clients.h"
 #include "dlockd/clients/departed.h"
 #include "dlockd/clients/fair.h"
 #include "dlockd/clients/watch.h"

@@ -1,7 +1,13 @@
-/* join.h - lets this host join a cluster with a code: for "dlockctl join", which starts the unit afterwards.
+/* join.h - how a node gets into a cluster. joining.c asks the cluster, in both cases:
  *
- * Checks the settings and the directory of the new node before the code is used. Works in the directory "joining"
- * beside those of the nodes, and moves the files to their place at the end. So it can be cut off and run again. */
+ * With a code, before the node runs: "dlockctl join" starts "dlockd --join" (join.c), and the unit afterwards.
+ * known.c and neighbour.c look at the nodes that the host has. place.c checks the new directory before enter.c uses the
+ * code, and joined.c keeps the reply. The work is done in the directory "joining", so it can be cut off and run again.
+ *
+ * Without a code, while the node runs: seek.c asks the addresses of the settings, or makes a new cluster. former.c
+ * keeps a leader that has lost its disk from making a second one.
+ *
+ * key.c has the key by which other nodes know this one. origin.c notices a database that is a copy. */
 #pragma once
 
 struct join {

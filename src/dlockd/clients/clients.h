@@ -1,6 +1,14 @@
-/* connection.h - clients: their connections, requests and answers.
+/* clients.h - the connections of clients, their requests and their answers.
  *
- * All client sockets sit behind one epoll descriptor, drained in batches. */
+ * connection.c accepts clients, whose sockets are all behind one epoll descriptor. host.c names their users and hosts.
+ * flow.c reads the users in turn (fair.c), each within its share (share.c). ask.c gives each request to the replica or
+ * the store, and keeps it until the answer. These files write the answers:
+ *
+ *   outcome.c   to changes                 watch.c    to watches
+ *   page.c      to checks and lists        about.c    about the node and its cluster
+ *   history.c   from the log               backup.c and invite.c, to operators
+ *
+ * departed.c gives up the waits and holds of a process that has died. */
 #pragma once
 
 #include "dlockd/daemon.h"
