@@ -120,7 +120,8 @@ struct json_object *tool_json_member(const struct member *member)
 struct json_object *tool_json_status(const struct dlock_answer *answer, const struct members *members)
 {
         const struct dlock_status *status = answer->status;
-        const struct member *node = members_find(members, status->node), *leader = members_find(members, status->leader);
+        const struct member *node = members_find(members, status->node);
+        const struct member *leader = members_find(members, status->leader);
         struct json_object *object = json_object_new_object(), *warnings = json_object_new_array();
         int spare = members->connected >= 0 ? MAX(members_spare(members, NULL), 0) : -1;
         char text[GAP_TEXT_BYTES];

@@ -31,13 +31,14 @@ struct members *members_take(struct dlock *dlock)
         *members = (struct members){ .answer = answer, .count = answer->count, .knows_links = answer->count > 0 };
         for (size_t i = 0; i < answer->count; i++) {
                 struct member *member = memcpy(&members->all[i], &answer->members[i], sizeof(answer->members[i]));
+                uint64_t lacking = answer->index - MIN(answer->index, member->match);
                 struct address address;
 
                 member->role = member->leader ? "leader" : member->voter ? "voter" : "learner";
                 member->duty = member->leader ? "leads" : member->voter ? "votes" : "learns";
                 member->state = member->linked ? "connected" : member->away ? "stopped" : "not connected";
                 member->version = member->level != 0 && member->level < LEVEL_VERSION ? "1.0.0" : "";
-                member->behind = leads && member->match ? (int64_t)(answer->index - MIN(answer->index, member->match)) : -1;
+                member->behind = leads && member->match != 0 ? (int64_t)lacking : -1;
                 if (address_parse(member->address, 1, &address))
                         (void)strcpy(member->host, address.host);
                 if (member->level != 0 && member->level < LEVEL_LINKS)
@@ -136,7 +137,7 @@ static int count_reaching(const struct members *members, const struct member *wi
         return found;
 }
 
-/* After n failures, a voter that reached a majority and n more can lead. If there are n + 1 such voters, one is left. */
+/* After n failures, a voter that reached a majority and n more can lead. Of n + 1 such voters, one is left. */
 int members_spare(const struct members *members, const struct member *without)
 {
         int voters = 0, failed = 0;

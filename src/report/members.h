@@ -9,7 +9,7 @@ struct member {
         struct dlock_member;
         struct member_link link;             /* empty fields: not known */
         const char *role;                    /* "leader", "voter" or "learner" */
-        const char *duty;                    /* "leads", "votes" or "learns", because a follower may be named "leader" */
+        const char *duty;                    /* "leads", "votes" or "learns": a follower may be named "leader" */
         const char *state;                   /* "connected", "stopped" or "not connected" */
         const char *version;                 /* of its program; "": not known */
         int64_t behind;                      /* committed log entries that it lacks; -1: not known */

@@ -77,8 +77,8 @@ static void print_for_people(const struct members *members)
         char number[24];
 
         for (const struct member *member = members->all; member < members->all + members->count; member++)
-                table_add(&table, (const char *const[]){ member->name, or_dash(member->host), member->duty, member->state,
-                                                         behind_of(member, number), note_of(member),
+                table_add(&table, (const char *const[]){ member->name, or_dash(member->host), member->duty,
+                                                         member->state, behind_of(member, number), note_of(member),
                                                          or_dash(member->version), link_of(&member->link) });
         table_print(&table, table_terminal_columns());
 }
