@@ -20,11 +20,6 @@ void diag_set_level(enum diag_level level)
         the_level = level;
 }
 
-enum diag_level diag_get_level(void)
-{
-        return (enum diag_level)the_level;
-}
-
 void diag_fields(enum diag_level level, const struct diag_field *fields, size_t count, const char *format, ...)
 {
         char text[1024];

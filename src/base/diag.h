@@ -25,7 +25,6 @@ typedef void (*diag_sink)(enum diag_level level, const char *text, const struct 
 void diag_set_sink(diag_sink sink);
 /* Lines less urgent than level are dropped. The default is DIAG_INFO. */
 void diag_set_level(enum diag_level level);
-enum diag_level diag_get_level(void);
 
 void diag_fields(enum diag_level level, const struct diag_field *fields, size_t count, const char *format, ...) _printf_(4, 5);
 

@@ -19,7 +19,7 @@ int file_write(int fd, const void *data, size_t size)
                         return -errno;
                 done += written < 0 ? 0 : (size_t)written;
         }
-        return fsync(fd) < 0 ? -errno : 0;
+        return 0;
 }
 
 int file_sync_directory_of(const char *path)
@@ -55,7 +55,7 @@ int file_replace(const char *directory, const char *name, const void *data, size
                 r = -errno;
         else
                 r = file_write(fd, data, size);
-        if (r == 0 && (renameat(at, unfinished, at, name) < 0 || fsync(at) < 0))
+        if (r == 0 && (fsync(fd) < 0 || renameat(at, unfinished, at, name) < 0 || fsync(at) < 0))
                 r = -errno;
         if (r < 0)
                 (void)unlinkat(at, unfinished, 0);

@@ -8,7 +8,7 @@
  * there keeps its owner and mode, and a new one gets mode. Blocks on the disk. */
 int file_replace(const char *directory, const char *name, const void *data, size_t size, mode_t mode);
 
-/* Writes all of data, and syncs the file. 0 or -errno. */
+/* Writes all of data, but does not sync. 0 or -errno. */
 int file_write(int fd, const void *data, size_t size);
 /* Syncs the directory that contains path, so that a new name survives a crash. 0, or -errno with errno set. */
 int file_sync_directory_of(const char *path);

@@ -6,6 +6,8 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
+#include <libgen.h>
+#include <limits.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/file.h>
@@ -61,28 +63,16 @@ static int write_highest(int fd, uint64_t token)
         return fdatasync(fd) < 0 ? -errno : 0;
 }
 
-static int open_directory(const char *file)
-{
-        _cleanup_free_ char *copy = strdup(file);
-        char *slash = copy ? strrchr(copy, '/') : NULL;
-        int fd;
-
-        if (!copy)
-                return -ENOMEM;
-        if (slash)
-                slash[slash == copy ? 1 : 0] = 0;
-        fd = open(slash ? copy : ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-        return fd < 0 ? -errno : fd;
-}
-
 /* A user that can read the file can lock it, and so block all writers. So only writers can read it: the owner, and the group if it can
  * write to the directory. */
 static void share_with_group(const char *file, int fd)
 {
-        _cleanup_close_ int directory_fd = open_directory(file);
+        char path[PATH_MAX];
         struct stat directory, status;
 
-        if (directory_fd >= 0 && fstat(directory_fd, &directory) == 0 && fstat(fd, &status) == 0 && (directory.st_mode & S_IWGRP) != 0 && directory.st_gid == status.st_gid)
+        (void)snprintf(path, sizeof(path), "%s", file);
+        if (stat(dirname(path), &directory) == 0 && fstat(fd, &status) == 0 &&
+            (directory.st_mode & S_IWGRP) != 0 && directory.st_gid == status.st_gid)
                 (void)fchmod(fd, 0660);
 }
 

@@ -211,7 +211,7 @@ static int write_file(const struct place *place, struct id128 id)
                 return -errno;
         r = file_write(fd, text, ID128_TEXT_BYTES);
         if (r == 0)
-                r = publish(temporary, place->path);
+                r = fsync(fd) < 0 ? -errno : publish(temporary, place->path);
         if (r < 0)
                 (void)unlink(temporary);
         return r;

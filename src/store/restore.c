@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/alloc.h"
+#include "base/file.h"
 #include "store/backup.h"
 #include "store/checksum.h"
 #include "store/internal.h"
@@ -20,19 +21,6 @@ static int say_file(char error[512], int number, const char *path, const char *w
         return number;
 }
 
-static int write_all(int fd, const uint8_t *data, size_t size)
-{
-        for (size_t done = 0; done < size;) {
-                ssize_t n = write(fd, data + done, size - done);
-
-                if (n < 0 && errno != EINTR)
-                        return -errno;
-                if (n > 0)
-                        done += (size_t)n;
-        }
-        return 0;
-}
-
 static int copy_file(int from, const char *from_name, const char *path, char error[512])
 {
         _cleanup_close_ int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600);
@@ -44,7 +32,7 @@ static int copy_file(int from, const char *from_name, const char *path, char err
         if (fd < 0)
                 return say_file(error, -errno, path, "made");
         while ((n = pread(from, data, sizeof(data), at)) > 0) {
-                r = write_all(fd, data, (size_t)n);
+                r = file_write(fd, data, (size_t)n);
                 if (r < 0)
                         return say_file(error, r, path, "written");
                 at += n;

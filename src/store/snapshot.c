@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "base/alloc.h"
+#include "base/file.h"
 #include "store/internal.h"
 
 #define HEAD_BYTES 4
@@ -71,20 +72,6 @@ bool store_snapshot_walk(const void *data, size_t size, void *context, bool (*re
 
 /* --- making one ------------------------------------------------------------------- */
 
-static int write_all(int fd, struct bytes *bytes)
-{
-        for (size_t done = 0; done < bytes->size;) {
-                ssize_t n = write(fd, bytes->data + done, bytes->size - done);
-
-                if (n < 0 && errno != EINTR)
-                        return -errno;
-                if (n > 0)
-                        done += (size_t)n;
-        }
-        bytes_clear(bytes);
-        return 0;
-}
-
 /* In the state directory, which has the room; without a name, so that no crash leaves it behind. */
 static int open_spool(const struct store *store)
 {
@@ -113,7 +100,8 @@ struct copy {
 static int flush_copy(struct copy *copy)
 {
         copy->spool->total += copy->bytes.size;
-        copy->error = write_all(copy->spool->fd, &copy->bytes);
+        copy->error = file_write(copy->spool->fd, copy->bytes.data, copy->bytes.size);
+        bytes_clear(&copy->bytes);
         return copy->error < 0 ? SQLITE_IOERR : SQLITE_OK;
 }
 
