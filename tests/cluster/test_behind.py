@@ -40,7 +40,7 @@ def test_a_node_that_loads_a_snapshot_answers_no_read_before_it_knows_the_locks(
         wait_until(lambda: alice.status()["log_first"] > known + 1, "the log has lost what the node lacks")
 
         disk = Disk(DISK, cluster.directory / "disk", late.data)
-        late.environment.update(disk.environment)
+        late.environment.update({**disk.environment, "ASAN_OPTIONS": "verify_asan_link_order=0"})
         leader.process.send_signal(signal.SIGSTOP)
         late.start()
         disk.stall(10 * PATIENCE)

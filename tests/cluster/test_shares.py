@@ -51,6 +51,7 @@ def taken_in_the_end(other):
 
 def test_a_user_has_a_share_of_the_waiting_requests_and_the_rest_is_answered_later():
     with lone_node() as (node, other), crowd(node.address, 8) as many:
+        wait_until(lambda: any(row[1] == "address" for row in other.history()), "the node has written its own entries")
         index, before = other.preempt("first").index, count_of(other, REQUESTS)
         for each in many:
             each.socket.sendall(check(min_index=index + 1) * SHARE)
@@ -250,7 +251,7 @@ def test_all_users_together_have_one_limit_for_unread_answers_and_the_largest_sh
     with lone_node() as (node, other), contextlib.ExitStack() as stack:
         fill_a_page(node)
         before = memory_mib(node)
-        other.socket.sendall(LIST)
+        other.socket.sendall(LIST[:-2] + struct.pack("<H", 250))  # few enough rows to stay unread for any time
         for uid in range(2000, 2008):
             many = stack.enter_context(crowd(node.address, 60, uid))
             ask_and_read_nothing(many, LIST)
