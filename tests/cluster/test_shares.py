@@ -61,6 +61,17 @@ def test_a_user_has_a_share_of_the_waiting_requests_and_the_rest_is_answered_lat
             assert {each.receive()[2][0] for _ in range(SHARE)} == {wire.NO}
 
 
+def test_a_client_beyond_the_share_of_its_user_learns_that_the_node_is_alive():
+    """The library asks for the status when an answer is late. Without it, it connects again and loses its place."""
+    with lone_node() as (node, other), crowd(node.address, 2) as (greedy, modest):
+        modest.socket.sendall(NEVER)
+        taken_in_the_end(other)
+        greedy.socket.sendall(NEVER * (SHARE - 1))
+        taken_in_the_end(other)
+        for each in (modest, greedy, modest):
+            assert each.status()["role"] == "leader"
+
+
 @needs_root
 def test_a_full_share_of_one_user_takes_nothing_from_the_share_of_another():
     with lone_node() as (node, other), crowd(node.address, 70, NOBODY) as many:

@@ -32,6 +32,22 @@ bool flow_has_room(const struct connection *connection)
         return stream_unsent(&connection->stream) <= (is_tight ? TIGHT_BYTES : LIMIT_CONNECTION_UNSENT_BYTES / 4);
 }
 
+static enum wire_frame_status parse(const struct connection *connection, struct wire_frame *ret_frame)
+{
+        size_t size;
+        const uint8_t *data = stream_unread(&connection->stream, &size);
+
+        return wire_frame_parse(data, size, LIMIT_CLIENT_REQUEST_BYTES, ret_frame);
+}
+
+/* A status takes no place in a share. The library asks for it when an answer is late, and leaves a silent node. */
+static bool next_needs_share(const struct connection *connection)
+{
+        struct wire_frame frame;
+
+        return parse(connection, &frame) == WIRE_FRAME_READY && frame.type != WIRE_STATUS;
+}
+
 /* Beyond its user's share, a connection still has one request, so that every client can renew its lease. */
 static bool may_take(const struct connection *connection)
 {
@@ -40,8 +56,8 @@ static bool may_take(const struct connection *connection)
                          table->waiting_count < LIMIT_REQUESTS_WAITING;
 
         return !connection->closing && !connection->assigning && !table->held &&
-               (has_share || connection->waiting_count == 0) && connection->waiting_rows < LIMIT_PAGE_ROWS &&
-               flow_has_room(connection);
+               (has_share || connection->waiting_count == 0 || !next_needs_share(connection)) &&
+               connection->waiting_rows < LIMIT_PAGE_ROWS && flow_has_room(connection);
 }
 
 /* A dirty connection is written at the end of the turn, and its socket would be ready until then. */
@@ -68,14 +84,6 @@ static void resume(struct connection *connection)
 }
 
 /* --- requests --- */
-
-static enum wire_frame_status parse(const struct connection *connection, struct wire_frame *ret_frame)
-{
-        size_t size;
-        const uint8_t *data = stream_unread(&connection->stream, &size);
-
-        return wire_frame_parse(data, size, LIMIT_CLIENT_REQUEST_BYTES, ret_frame);
-}
 
 /* 1: the kernel may have more. 0: it has not. -errno: the client is gone. */
 static int receive(struct connection *connection)
