@@ -61,9 +61,9 @@ START_TEST(top_leaves_out_the_rates_of_a_node_that_counts_nothing_or_has_started
 {
         /* It is not asked a second time. */
         cli_run("top --once", FIRST_ROUNDS(TO(METRICS, REJECTED, .reason = "too old")), TO(STATUS, YES, .state = &after), NODES_OF_CLUSTER, HOLDS);
-        cli_printed(0, "  0.0        -      -        -\ntwo ");
+        cli_printed(0, "        -      -        -\ntwo ");
         cli_run("top --once", ROUNDS_WITH(COUNTED(1, 5, 9, 9, 0)));
-        cli_printed(0, "  0.0        -      -        -\ntwo ");
+        cli_printed(0, "        -      -        -\ntwo ");
 }
 END_TEST
 
