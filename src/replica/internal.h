@@ -83,6 +83,8 @@ struct replica {
         uint64_t number_next;
         uint64_t lap;                        /* the latest from which the leader has taken a question */
         uint64_t committed_lap;              /* the same, as of the commit index */
+        unsigned last_user;                  /* who asked last; 0: nobody yet */
+        uint64_t company_until;              /* two users have asked lately */
         uint64_t entry_laps[LIMIT_REQUESTS_AHEAD];   /* the same, as of each entry in flight: a ring by index */
         struct replica_user {
                 uint64_t last_lap;           /* of its newest question */

@@ -88,6 +88,9 @@ static unsigned user_of(const struct replica *replica, const struct principal *p
 void question_share_leader(struct replica *replica, struct question *question, const struct principal *principal)
 {
         question->user = user_of(replica, principal);
+        if (replica->last_user != 0 && replica->last_user != question->user)
+                replica->company_until = replica->now + LIMIT_COMPANY_MS;
+        replica->last_user = question->user;
         replica->users[question->user].questions++;
         (void)question_queue(replica, question, FOR_LEADER);
 }
@@ -181,10 +184,11 @@ void questions_done(struct replica *replica)
 static bool has_room(struct replica *replica, const struct question *question)
 {
         uint64_t commit = raft_commit(replica->raft), ahead = raft_last(replica->raft) - commit;
+        uint64_t share = replica->now < replica->company_until ? LIMIT_USER_AHEAD_IN_COMPANY : LIMIT_USER_AHEAD;
 
         replica->committed_lap = MAX(replica->committed_lap, replica->entry_laps[commit % LIMIT_REQUESTS_AHEAD]);
         return replica_may_decide(replica) && ahead < LIMIT_REQUESTS_AHEAD &&
-               (ahead == 0 || question->number <= replica->committed_lap + LIMIT_USER_AHEAD);
+               (ahead == 0 || question->number <= replica->committed_lap + share);
 }
 
 void questions_ask(struct replica *replica)

@@ -47,6 +47,31 @@ START_TEST(leader_keeps_a_limited_number_of_requests_of_one_user)
 }
 END_TEST
 
+START_TEST(user_has_fewer_entries_in_flight_when_another_has_asked)
+{
+        struct raft *raft = replica_raft(nodes[1].replica);
+        char lock[16];
+        uint64_t before;
+
+        if (_i) {
+                ask_through_2(1, 1, "uid:1001", "other");
+                run(100);
+        }
+        before = raft_last(raft);
+        hold_disks(1, 2, true);
+        for (uint64_t tag = 1; tag <= 2 * LIMIT_USER_AHEAD; tag++) {
+                struct lock_request request;
+
+                (void)snprintf(lock, sizeof(lock), "lock-%u", (unsigned)tag);
+                request = request_of(LOCK_CHANGE_PREEMPT, 2, 1, "many", lock);
+                memcpy(request.handle.bytes + 8, &tag, sizeof(tag));
+                submit(1, tag, &request);
+        }
+        ck_assert_uint_ge(raft_last(raft) - before, _i ? LIMIT_USER_AHEAD_IN_COMPANY - 1 : LIMIT_USER_AHEAD - 1);
+        ck_assert_uint_le(raft_last(raft) - before, _i ? LIMIT_USER_AHEAD_IN_COMPANY + 1 : LIMIT_USER_AHEAD + 1);
+}
+END_TEST
+
 START_TEST(sessions_that_end_together_leave_room_for_a_request)
 {
         const struct raft *raft = replica_raft(nodes[1].replica);
@@ -116,6 +141,7 @@ static Suite *suite(void)
 
         tcase_add_checked_fixture(c, replica_setup, replica_teardown);
         tcase_add_test(c, leader_keeps_a_limited_number_of_requests_of_one_user);
+        tcase_add_loop_test(c, user_has_fewer_entries_in_flight_when_another_has_asked, 0, 2);
         tcase_add_test(c, sessions_that_end_together_leave_room_for_a_request);
         tcase_add_test(c, lock_delays_that_end_together_leave_room_for_a_request);
         suite_add_tcase(s, c);
