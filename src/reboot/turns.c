@@ -157,9 +157,9 @@ static enum node_state find_node(struct dlock *dlock, const char *client)
 
 /* The turn of another host. */
 struct other {
+        uint64_t token;
         char client[DLOCK_CLIENT_MAX + 1];
         char host[DLOCK_CLIENT_MAX + 1];
-        uint64_t token;
         bool is_late;
 };
 

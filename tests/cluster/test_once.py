@@ -38,7 +38,7 @@ def test_a_run_that_was_answered_with_unknown_uses_up_no_period():
     with Cluster() as cluster:
         lock, (status, out, error) = find_unknown(cluster, "run", "--timeout", "1s", "--ttl", "2s", "--once-per", "20h", "LOCK", "echo", "done")
         assert (status, out) == (UNKNOWN, "") and one_line(error) and "nothing was run" in error, (status, out, error)
-        wait_until(lambda: cluster.leader.is_ready(), "the majority is back")
+        wait_until(cluster.leader.is_ready, "the majority is back")
         # The lock is granted to the dead process, until the lease expires.
         wait_until(lambda: run(cluster, "--once-per", "20h", lock, "echo", "done") == DONE, "the retry runs")
         assert run(cluster, "--once-per", "20h", lock, "echo", "done") == SKIPPED
@@ -48,7 +48,7 @@ def test_a_lock_that_was_answered_with_unknown_is_not_held_for_good():
     with Cluster() as cluster:
         lock, (status, out, error) = find_unknown(cluster, "--timeout", "1s", "lock", "LOCK")
         assert (status, out) == (3, "") and "outcome unknown" in error, (status, out, error)
-        wait_until(lambda: cluster.leader.is_ready(), "the majority is back")
+        wait_until(cluster.leader.is_ready, "the majority is back")
         wait_until(lambda: tool(cluster, "--client", "other", "lock", lock)[0] == 0, "another client gets the lock")
 
 
@@ -95,10 +95,12 @@ def test_the_journal_tells_of_a_skipped_run_and_cron_has_nothing_to_mail():
         assert run(cluster, *JOB) == SKIPPED
         status = os.fstat(journal.fileno())
         environment = environment_of(cluster, JOURNAL_STREAM=f"{status.st_dev}:{status.st_ino}")
-        done = subprocess.run([DLOCKCTL, "run", *JOB], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=journal, env=environment, timeout=PATIENCE, check=False)
+        done = subprocess.run([DLOCKCTL, "run", *JOB], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=journal,
+                              env=environment, timeout=PATIENCE, check=False)
         journal.seek(0)
         line = journal.read()
-        assert (done.returncode, done.stdout) == (0, b"") and re.fullmatch(r"dlockctl: job: skipped: the last run began .* ago; the next one can begin in (19|20) h.*\n", line), line
+        assert (done.returncode, done.stdout) == (0, b"")
+        assert re.fullmatch(r"dlockctl: job: skipped: the last run began .* ago; the next one can begin in (19|20) h.*\n", line), line
 
 
 @takes_long

@@ -96,7 +96,7 @@ def test_a_copy_whose_address_was_corrected_gets_a_node_of_its_own():
             original.systemctl("stop", unit)
             copy_disk(original, copy)
             original.systemctl("boot")
-            wait_until(lambda: c.members().get(file[:-4], {}).get("state") == "connected", "the original is back")
+            wait_until(lambda file=file: c.members().get(file[:-4], {}).get("state") == "connected", "the original is back")
             settings = copy.config / file
             settings.write_text(settings.read_text().replace(address(original.number), address(copy.number)))
             if copy is e:

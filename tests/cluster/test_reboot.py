@@ -49,7 +49,8 @@ class Host:
     word = "--service"
 
     def __init__(self, cluster, check="true", settings="", node=None, machine=MACHINE, name=HERE, prefix=(), identity=None):
-        """node: the one of this host that serves clients; None: there is none. prefix: of its command. identity: its node, whose key says which host this is."""
+        """node: the one of this host that serves clients; None: there is none. prefix: of its command.
+        identity: its node, whose key says which host this is."""
         self.cluster, self.directory, self.name, self.prefix = cluster, cluster.directory / f"host-{identity.name if identity else machine}", name, prefix
         files = {"etc/machine-id": f"{machine}\n", "etc/dlock/reboot.ini": f"[reboot]\n{settings}\n",
                  "etc/dlock/reboot.d/check": f"#!/bin/sh\n{check}\n", "bin/systemctl": SYSTEMCTL, "bin/busctl": BUSCTL}

@@ -48,7 +48,7 @@ def test_voters_that_cannot_reach_each_other_are_named():
         cluster.wait_for_voters(3)
         words = f"follower-1 and follower-2 cannot reach each other: open TCP port 7402 on {address(2)} and port 7402 on {address(3)}"
         for node in cluster.nodes:
-            wait_until(lambda: words in status(node) and words in node.log(), lambda: status(node) + node.log())
+            wait_until(lambda node=node: words in status(node) and words in node.log(), lambda node=node: status(node) + node.log())
         assert "may fail" not in status(cluster.leader) and cluster.leader.log().count(words) == 1
         state = json.loads(status(cluster.leader, "--json"))
         assert (state["may_fail"], state["voters_connected"], state["warnings"]) == (0, 3, [words]), state

@@ -12,8 +12,8 @@
 struct asked {
         struct watcher watcher;
         struct wire_request request;
-        unsigned user;
         struct bytes out;
+        unsigned user;
         bool answered;
 };
 

@@ -149,7 +149,7 @@ int spawn_get_problem(const struct spawned *spawned)
 
 int spawn(const struct spawn *spawn, pid_t *ret_pid)
 {
-        struct spawned spawned;
+        struct spawned spawned = { .socket = -1 };
         int r = spawn_prepare(spawn, &spawned);
 
         if (r < 0)

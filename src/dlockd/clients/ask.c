@@ -185,7 +185,7 @@ static const char not_an_operator[] = "permission denied: only root and the node
 /* Root, and the user of this node. Over TCP the kernel's answer may be about a proxy, which forwards for anybody. */
 static bool is_operator(const struct connection *connection)
 {
-        struct sockaddr local;
+        struct sockaddr local = { .sa_family = AF_UNSPEC };
         socklen_t size = sizeof(local);
         uid_t uid;
 
