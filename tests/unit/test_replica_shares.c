@@ -53,10 +53,10 @@ START_TEST(user_has_fewer_entries_in_flight_when_another_has_asked)
         char lock[16];
         uint64_t before;
 
-        if (_i) {
+        ask(1, 0, LOCK_CHANGE_PREEMPT, 3, 1, "many", "first");
+        if (_i)
                 ask_through_2(1, 1, "uid:1001", "other");
-                run(100);
-        }
+        run(100);
         before = raft_last(raft);
         hold_disks(1, 2, true);
         for (uint64_t tag = 1; tag <= 2 * LIMIT_USER_AHEAD; tag++) {

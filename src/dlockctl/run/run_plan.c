@@ -134,7 +134,7 @@ int run_make_plan(struct run_plan *plan, const struct tool *tool, char **operand
         *plan = (struct run_plan){ .tool = tool, .lock = operands[0], .label = tool_label(tool, operands[0], label), .command = operands + 1, .program = program, .on_lost = plan_on_lost(tool->on_lost), .front = getpid(), .group = getpgrp() };
         if (tool->json)
                 return tool_fail(LEASE_EXIT_FAILED, "run does not accept --json: standard output is that of the command");
-        if (plan->on_lost == tool->on_lost && names_signal(plan->on_lost))
+        if (tool->on_lost && plan->on_lost == tool->on_lost && names_signal(plan->on_lost))
                 return tool_fail(LEASE_EXIT_FAILED, "invalid --on-lost %s: expected TERM, KILL or a shell command, such as 'kill -HUP $DLOCK_PID'", plan->on_lost);
         code = lease_plan_times(tool, run_kills_at_once(plan), &plan->times);
         if (code)
