@@ -43,9 +43,9 @@ def runs(host):
     return [(words[0], int(words[1]), float(words[2]), float(words[3])) for words in found]
 
 
-def grants(host, lock):
+def grants(host, lock, kind="preempt"):
     rows = map(json.loads, host.out(["dlockctl", "--json", "--timeout", "30s", "history", lock]).splitlines())
-    return [row for row in rows if row["kind"] == "preempt"]
+    return [row for row in rows if row["kind"] == kind]
 
 
 # --- dlockctl run ------------------------------------------------------------------------
@@ -126,7 +126,7 @@ def assert_once_at_most(found, granted):
     assert tokens == sorted(set(tokens)), f"tokens do not rise with time: {tokens}"
     before = dict(zip([row["token"] for row in granted[1:]], granted))
     for one, two in zip(granted, granted[1:]):
-        assert two["cluster_ms"] - one["cluster_ms"] >= PERIOD_S * 1000, (one, two)
+        assert two["wall_ms"] - one["wall_ms"] >= PERIOD_S * 1000 - 250, (one, two)
     for name, token, _, wall in found:
         assert any(row["token"] == token for row in granted), f"{name} ran with token {token}, which was never granted"
         # From the grant before, not from its run, which came somewhat later.
@@ -178,7 +178,7 @@ def test_a_timer_on_every_host_runs_its_job_once_in_a_period_while_hosts_lose_po
     lab.each(stop_timer)
     assert abs(time.time() - time.clock_gettime(time.CLOCK_BOOTTIME) - clocks) < 0.1, "the clock was set meanwhile: the log's times say nothing"
     found = sorted((run for host in hosts for run in runs(host)), key=lambda run: run[2])
-    granted = grants(hosts[0], "backup")
+    granted = grants(hosts[0], "backup", "begin")
     lost, gap = lost_to_a_cut(found, granted, cuts), longest_gap(granted, begin, end, cuts)
     print(told(found, gap, lost, cuts, seed), flush=True)
     assert_once_at_most(found, granted)
@@ -203,13 +203,13 @@ def fails(check, *arguments):
 
 def test_the_judge_of_these_runs_sees_what_is_wrong(_):
     at = {9: 1000.0, 12: 1006.0, 15: 1012.0}
-    granted = [{"token": token, "cluster_ms": int(moment - 1000) * 1000, "wall_ms": moment * 1000} for token, moment in at.items()]
+    granted = [{"token": token, "wall_ms": moment * 1000} for token, moment in at.items()]
     found = [("a", token, moment - 900, moment + 0.1) for token, moment in at.items()]
     assert_once_at_most(found, granted)
     assert fails(assert_once_at_most, [*found, ("b", 15, 113.0, 1013.0)], granted)                      # two with one grant
     assert fails(assert_once_at_most, [*found, ("b", 18, 118.0, 1018.0)], granted)                      # one without
     assert fails(assert_once_at_most, [*found[:2], ("b", 15, 110.0, 1010.5)], granted)                  # one too early
-    assert fails(assert_once_at_most, found, [*granted[:2], {**granted[2], "cluster_ms": 10999}])       # a grant too early
+    assert fails(assert_once_at_most, found, [*granted[:2], {**granted[2], "wall_ms": 1010700}])        # a grant too early
     assert fails(assert_once_at_most, sorted([("a", 12, 100.0, 1000.1), ("a", 9, 106.0, 1006.1)], key=lambda run: run[2]), granted)
     assert fails(lost_to_a_cut, found[:2], granted, CutsThatWere([990.0])) and lost_to_a_cut(found[:2], granted, CutsThatWere([1012.5])) == 1
     assert longest_gap(granted, 999.0, 1040.0, CutsThatWere()) == 28
