@@ -23,12 +23,18 @@ struct session_timer {
         uint32_t ttl_ms;
 };
 
+/* A request that this node has forwarded under this number. */
+struct forwarded {
+        uint64_t node, number;
+};
+
 /* A refusal decided not long ago: every copy of the request gets the same answer, as of the same index. */
 struct refusal {
         RB_ENTRY(refusal) node;
         struct id128 handle;
         uint64_t seq, decided_ms;
         struct lock_answer told;
+        struct forwarded from;               /* the last copy. node 0: it was asked here */
         bool used;
         bool said;                           /* it was proved, and a client was told */
 };
@@ -112,6 +118,8 @@ struct replica {
         size_t guest_count;
         struct refusal *refusals;            /* a ring */
         size_t refusal_next;
+        struct forwarded forgotten[LIMIT_MEMBERS];   /* of each node, the newest refusal that has left the ring */
+        size_t forgotten_count;
         struct refusal_tree refusal_tree;
 
         /* the base */

@@ -69,6 +69,34 @@ static void forget_refusal(struct replica *replica, struct refusal *refusal)
         *refusal = (struct refusal){ 0 };
 }
 
+static struct forwarded *find_forgotten(struct replica *replica, uint64_t node)
+{
+        for (size_t i = 0; i < replica->forgotten_count; i++)
+                if (replica->forgotten[i].node == node)
+                        return &replica->forgotten[i];
+        return NULL;
+}
+
+/* The numbers of a node rise, from a random one at its start. */
+static bool is_up_to(uint64_t number, const struct forwarded *forgotten)
+{
+        return forgotten && forgotten->number - number < UINT32_MAX;
+}
+
+/* F8: an earlier copy of a forwarded request may still come, and only its number tells that now. */
+static void keep_number(struct replica *replica, const struct refusal *refusal)
+{
+        struct forwarded *forgotten = find_forgotten(replica, refusal->from.node);
+
+        if (!refusal->used || refusal->from.node == 0 || is_up_to(refusal->from.number, forgotten))
+                return;
+        if (!forgotten && replica->forgotten_count == LIMIT_MEMBERS)
+                replica->forgotten_count = 0;        /* most of them were removed */
+        if (!forgotten)
+                forgotten = &replica->forgotten[replica->forgotten_count++];
+        *forgotten = refusal->from;
+}
+
 static void remember_refusal(struct replica *replica, const struct pending *pending)
 {
         struct refusal *refusal = find_refusal(replica, &pending->request);
@@ -78,12 +106,14 @@ static void remember_refusal(struct replica *replica, const struct pending *pend
         if (!refusal) {
                 refusal = &replica->refusals[replica->refusal_next];
                 replica->refusal_next = (replica->refusal_next + 1) % LIMIT_REFUSALS;
+                keep_number(replica, refusal);
         }
         forget_refusal(replica, refusal);
         *refusal = (struct refusal){
                 .handle = pending->request.handle,
                 .seq = pending->request.seq,
                 .decided_ms = replica->now,
+                .from = { .node = pending->question.node, .number = pending->question.origin.tag },
                 .told = pending->told,
                 .used = true,
         };
@@ -193,7 +223,7 @@ static void decide_on_table(struct replica *replica, struct lock_request *reques
 static void decide(struct replica *replica, struct pending *pending)
 {
         bool cancels = pending->request.kind == LOCK_CHANGE_CANCEL || pending->request.kind == LOCK_RENEW;
-        const struct refusal *refusal = cancels ? NULL : find_refusal(replica, &pending->request);
+        struct refusal *refusal = cancels ? NULL : find_refusal(replica, &pending->request);
         struct lock_decision decision;
 
         pending->waiter = 0;
@@ -205,8 +235,16 @@ static void decide(struct replica *replica, struct pending *pending)
         /* What happened under another leader since counts for more than what this one refused. A client sends for so long, and a follower
          * that got it at the end for as long again. */
         if (refusal && decision.outcome != LOCK_REPEATED && replica->now - refusal->decided_ms <= 2 * LIMIT_RESEND_MS) {
+                if (pending->question.node != refusal->from.node || !is_up_to(pending->question.origin.tag, &refusal->from))
+                        refusal->from = (struct forwarded){ pending->question.node, pending->question.origin.tag };
                 pending->told = refusal->told;
                 wait_for_round(replica, pending);
+                return;
+        }
+        /* F8: if the other node still waits for this copy, it sends a new one. */
+        if (decision.outcome == LOCK_ACCEPTED &&
+            is_up_to(pending->question.origin.tag, find_forgotten(replica, pending->question.node))) {
+                question_answer(replica, &pending->question, &(struct lock_answer){ .outcome = LOCK_NOT_LEADER });
                 return;
         }
         switch ((int)decision.outcome) {

@@ -698,7 +698,7 @@ void client_break(struct sim *sim, struct sim_client *client, struct sim_node *n
         begin_request(sim, client, node);
 }
 
-void client_hold_many(struct sim *sim, struct sim_client *client, struct sim_node *node, uint64_t count)
+void client_ask_many(struct sim *sim, struct sim_client *client, struct sim_node *node, enum lock_change_kind kind, uint64_t count)
 {
         uint64_t handle_until = client->handle_until;
 
@@ -708,7 +708,7 @@ void client_hold_many(struct sim *sim, struct sim_client *client, struct sim_nod
                 char text[32];
 
                 client->handle_until = 0;    /* each is the first of a handle */
-                set_request(sim, client, LOCK_CHANGE_PREEMPT, 0, client->number);
+                set_request(sim, client, kind, 0, client->number);
                 (void)snprintf(text, sizeof(text), "many/%" PRIu64, i);
                 (void)lock_name_set(&request->name, text, strlen(text));
                 request->session = client->opened.id;

@@ -155,7 +155,7 @@ static void strand(struct sim *sim)
 static void weather(struct sim *sim)
 {
         sim->drop_per_1000 = sim_chance(sim, 500) ? 0 : (unsigned)sim_random(sim, 30);
-        sim->duplicate_per_1000 = sim_chance(sim, 500) || sim->programs ? 0 : (unsigned)sim_random(sim, 100);
+        sim->duplicate_per_1000 = sim_chance(sim, 500) ? 0 : (unsigned)sim_random(sim, 100);
         sim->delay_max = (sim_chance(sim, 300) ? sim_between(sim, 50, 600) : 5) * MS;
 }
 

@@ -156,8 +156,7 @@ static void begin(struct sim *sim)
         bool has_programs = sim->seed % 3 == 0;
 
         run_set_up(sim, counts[sim_random(sim, ARRAY_SIZE(counts))]);
-        /* Programs ask for so much that a second copy of a message would outlast the small memory of refusals. */
-        sim->ordered = sim_chance(sim, 500) || has_programs;
+        sim->ordered = sim_chance(sim, 500);
         sim->faults = true;
         sim->faults_until = sim->now + sim_between(sim, 3000, 25000) * MS;
         sim->drift_per_1000 = has_programs ? 10 : (uint64_t[]){ 0, 10, 140 }[sim_random(sim, 3)];

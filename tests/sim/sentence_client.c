@@ -245,7 +245,13 @@ static bool asks_in_session(struct sim *sim, const struct words *words)
 
 static bool asks_for_many(struct sim *sim, const struct words *words)
 {
-        client_hold_many(sim, words->c, words->n, words->number);
+        client_ask_many(sim, words->c, words->n, LOCK_CHANGE_PREEMPT, words->number);
+        return asked(sim, words->n);
+}
+
+static bool releases_many(struct sim *sim, const struct words *words)
+{
+        client_ask_many(sim, words->c, words->n, LOCK_CHANGE_RELEASE, words->number);
         return asked(sim, words->n);
 }
 
@@ -434,6 +440,7 @@ const struct sentence sentences_client[] = {
         { "C closes it at node N", DO, closes_session },
         { "C asks node N for L in it", DO, asks_in_session },
         { "C asks node N for # others in it", DO, asks_for_many },
+        { "C releases # locks of nobody at node N", DO, releases_many },
         { "# locks are held", UNTIL, so_many_are_held },
         { "fewer than # locks are held", UNTIL, fewer_are_held },
         { "C renews L at node N", DO, renews_lease },

@@ -363,8 +363,8 @@ void client_release_in_vain(struct sim *sim, struct sim_client *client, struct s
 void client_begin_run(struct sim *sim, struct sim_client *client, struct sim_node *node, unsigned lock);
 void client_ask_once(struct sim *sim, struct sim_client *client, struct sim_node *node, unsigned lock, uint64_t period_ms);
 void client_ask_in_session(struct sim *sim, struct sim_client *client, struct sim_node *node, unsigned lock);
-/* Asks for so many locks more in its session, and for no answer. */
-void client_hold_many(struct sim *sim, struct sim_client *client, struct sim_node *node, uint64_t count);
+/* Acquires so many other locks in its session, or releases them, and waits for no answer. */
+void client_ask_many(struct sim *sim, struct sim_client *client, struct sim_node *node, enum lock_change_kind kind, uint64_t count);
 void client_open(struct sim *sim, struct sim_client *client, struct sim_node *node, uint32_t ttl_ms);
 void client_close(struct sim *sim, struct sim_client *client, struct sim_node *node);
 void client_read(struct sim *sim, struct sim_client *client, struct sim_node *node, unsigned lock, bool consistent);
