@@ -66,7 +66,7 @@ struct request {
         bool finding;                        /* RELEASE: it asks for the token first, and has released nothing yet */
         bool awaits;                         /* PREEMPT: it asks how a wait stands; CHECK: of LISTENER */
         bool keeps;                          /* PREEMPT: no lease was asked for: what it waits in is not to be what it holds in */
-        bool is_in_doubt;                    /* PREEMPT: a copy that the nodes have forgotten may wait in the user's session */
+        bool is_in_doubt;                    /* PREEMPT: an earlier request for it got no answer, so a no is not final */
         bool given_up;                       /* PREEMPT: its wait is over, also if it does not know yet that it waits */
         uint64_t wait_ms, wait_until;        /* PREEMPT: its patience in the queue; 0: none */
         uint32_t timeout_ms;

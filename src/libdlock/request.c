@@ -591,7 +591,7 @@ void request_answer(struct dlock *dlock, struct request *request, enum dlock_out
 {
         if (request->is_in_doubt && outcome != DLOCK_YES && outcome != DLOCK_REENTERED) {
                 outcome = DLOCK_UNKNOWN;
-                (void)strcpy(request->reason, "not granted, but a copy from before the outage may still wait in the session");
+                (void)strcpy(request->reason, "not granted now, but a request from before the outage may have taken effect");
         }
         fill_answer(request, outcome);
         TAILQ_INSERT_TAIL(&dlock->answered, request, link);

@@ -256,6 +256,8 @@ static void take_keep(struct waiting *waiting, const struct request *told, uint6
         bool is_answered = told->answer.outcome != DLOCK_UNKNOWN && told->answer.outcome != DLOCK_UNREACHABLE;
 
         if (!is_answered && goes_on(waiting->dlock, waiting->asked, now)) {
+                /* This keep may have taken effect. The next one tells only about the first of several locks. */
+                waiting->asked->is_in_doubt = waiting->asked->further.count > 0;
                 waiting->until = MAX(now, waiting->next_try) + waiting->asked->timeout_ms;
                 plan(waiting, waiting->next_try);
                 return;
@@ -264,7 +266,7 @@ static void take_keep(struct waiting *waiting, const struct request *told, uint6
                 explain(waiting, "granted as %llu, but the hold ended before it could be made permanent", (unsigned long long)waiting->asked->answer.token);
         else
                 explain(waiting, "%s", told->reason);
-        if (told->answer.outcome == DLOCK_NO && queue_again(waiting, now))
+        if (told->answer.outcome == DLOCK_NO && !waiting->asked->is_in_doubt && queue_again(waiting, now))
                 return;
         if (told->answer.outcome == DLOCK_NO)
                 waiting->asked->answer.token = 0;

@@ -498,6 +498,26 @@ START_TEST(refusal_after_a_long_outage_is_not_final_in_a_session)
 }
 END_TEST
 
+/* An operator has broken the first lock during the outage, and the other one may be permanent. */
+START_TEST(refused_keep_of_several_locks_is_not_final_after_an_outage)
+{
+        const struct dlock_request both = { .operation = DLOCK_OP_PREEMPT, .lock = "x", .wait_ms = DLOCK_WAIT_FOREVER,
+                                            .further = (const char *const[]){ "y" }, .further_count = 1 };
+        struct wire_request request;
+
+        greeted_handle();
+        ck_assert_int_gt(dlock_submit(dlock, &both), 0);
+        request = hear(0, WIRE_PREEMPT);
+        say(0, &request, WIRE_YES, GRANT, "me", NULL);
+        (void)hear(0, WIRE_KEEP);
+        be_away(HOUR_MS);
+        come_back();
+        request = hear(0, WIRE_KEEP);
+        say(0, &request, WIRE_NO, 0, NULL, NULL);
+        ck_assert_int_eq(wait_answer().outcome, DLOCK_UNKNOWN);
+}
+END_TEST
+
 START_TEST(grant_is_made_permanent_when_the_cluster_is_back)
 {
         struct wire_request await = waiting(0, 0, DLOCK_WAIT_FOREVER);
@@ -765,6 +785,7 @@ static Suite *suite(void)
         tcase_add_loop_test(c, wait_without_an_answer_is_sent_again_under_its_request_id, 0, 2);
         tcase_add_test(c, wait_takes_a_new_request_id_before_the_nodes_forget_its_handle);
         tcase_add_test(c, refusal_after_a_long_outage_is_not_final_in_a_session);
+        tcase_add_test(c, refused_keep_of_several_locks_is_not_final_after_an_outage);
         tcase_add_test(c, grant_is_made_permanent_when_the_cluster_is_back);
         tcase_add_loop_test(c, wait_for_a_cluster_ends_at_its_limit_or_when_it_is_given_up, 0, 2);
         tcase_add_loop_test(c, wait_ends_when_the_server_can_never_serve_it, 0, 2);
