@@ -178,6 +178,9 @@ static void take_members(struct top *top)
 
 static void take_list(struct top *top, const struct dlock_answer *answer)
 {
+        bool goes_on = answer->more && answer->rows && answer->count > 0;
+        const struct dlock_row *last = goes_on ? &answer->rows[answer->count - 1] : NULL;
+
         top->read += answer->count;
         if (!answer->more) {
                 top->passed = true;
@@ -185,8 +188,8 @@ static void take_list(struct top *top, const struct dlock_answer *answer)
                 top_rank_forget(&top->waited, NULL, top->pass);
                 top_rank_forget(&top->oldest, NULL, top->pass);
         }
-        keep(top->after, sizeof(top->after), answer->more && answer->count > 0 ? answer->rows[answer->count - 1].lock : "");
-        top->after_token = *top->after ? answer->rows[answer->count - 1].token : 0;
+        keep(top->after, sizeof(top->after), last ? last->lock : "");
+        top->after_token = last ? last->token : 0;
         if (*top->after && top->pages > 0)
                 ask_page(top);
 }
