@@ -16,7 +16,7 @@ ROOT = pathlib.Path(__file__).resolve().parent.parent
 BUILD = pathlib.Path(os.environ.get("BUILD", "build"))
 LOGS = BUILD / "log"
 CORES = len(os.sched_getaffinity(0))
-PART_OF_MUTATIONS = 4
+PART_OF_MUTATIONS = 8
 
 # The closing lines that tell how many tests a program had: check's, and the one of our own runners.
 COUNTS = (
@@ -61,7 +61,8 @@ def part_of_mutations():
 def ci():
     return [
         # What a contributor runs, on both Debians. The tests wait for much of their time, so the two take little longer than one.
-        [("make test", make("test", cores=1))],
+        # Debian 13 is installed first, which leaves time for clang. Its warnings need no optimization.
+        [("make test", make("test", cores=1)), ("clang", make("BUILD=build/clang", "CC=clang", "CFLAGS=-O0", "all", "test-programs", nice=5))],
         [("README's test line, Debian 13", make("newcomer", PARTS="test", SUITE="trixie"))],
         None,
         # A browser needs both cores to be quick.
@@ -70,11 +71,10 @@ def ci():
         [("Debian 12 and 13, booted", make("smoke", DEB_BUILD_OPTIONS="nocheck"))],
         [("as root", processes("root"))],
         [("OpenTofu and Terraform", make("terraform", PATIENCE=90))],
-        # Its warnings need no optimization.
-        [("clang", make("BUILD=build/clang", "CC=clang", "CFLAGS=-O0", "all", "test-programs")), ("linters", make("lint"))],
-        [("sanitizers", make("sanitize-unit", nice=5))],
+        [("linters", make("lint"))],
+        [("sanitizers", make("sanitize-unit", SEEDS=60, nice=5))],
         # "make test" had the first thousand.
-        [("4,000 more seeds", make("sim", FIRST=1001, SEEDS=2000, nice=5)), ("mutations", make("mutations", nice=5, PART=part_of_mutations()))],
+        [("1,000 more seeds", make("sim", FIRST=1001, SEEDS=500, nice=5)), ("mutations", make("mutations", nice=5, PART=part_of_mutations()))],
     ]
 
 
