@@ -63,12 +63,21 @@ class Model:
         self.free_since = {}                            # lock: cluster time
         self.delays = {}                                # lock: cluster time before which nobody gets it, since it was lost
         self.lost = {}                                  # of a hold that was lost: that time
+        self.leaderless_ms = 0                          # the age of the cluster, less its cluster time
         self.wrong = []                                 # (rule, text, index)
 
     def accuse(self, rule, text, row):
         self.wrong.append((rule, text, row.index))
 
+    def grow_old(self, row):
+        """Periods count the time without a leader (T8), so they end that much earlier in cluster time."""
+        gain = max(int.from_bytes(row.body, "little") - row.cluster_ms - self.leaderless_ms, 0)
+        self.leaderless_ms += gain
+        self.periods = {lock: (since - gain, until - gain) for lock, (since, until) in self.periods.items()}
+
     def apply(self, row):
+        if row.kind == "noop" and row.body:
+            self.grow_old(row)
         if row.kind in (PREEMPT, RELEASE, OPEN, CLOSE, EXPIRE, WAIT, LEAVE, KEEP, GRANT, CANCEL, BREAK):
             getattr(self, "break_" if row.kind == BREAK else row.kind)(row)
 
