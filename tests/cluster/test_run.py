@@ -326,7 +326,9 @@ def expect_once(job, front, interrupt, stop=True):
     if stop:
         os.kill(guardian, signal.SIGSTOP)
     interrupt(job)
-    assert job.process.stdout.readline() == f"{signal.SIGTERM:d}\n"
+    # The SIGCONT of timeout(1) can interrupt Python's handler for SIGTERM, and is then told first.
+    first = next(line for line in iter(job.process.stdout.readline, None) if line != f"{signal.SIGCONT:d}\n")
+    assert first == f"{signal.SIGTERM:d}\n", first
     os.kill(guardian, signal.SIGCONT)
     # This one comes last: the front passes signals on in order, and the listener tells those that have come in the order of their numbers.
     os.kill(front, signal.SIGRTMAX)
