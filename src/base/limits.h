@@ -144,7 +144,7 @@ static inline uint16_t slots_capacity(uint16_t slots)
 /* The same for requests of all clients, and of one user. A new request waits for these. */
 #define LIMIT_REQUESTS_AHEAD 1024
 #define LIMIT_USER_AHEAD 256
-/* Of one user, if another one has asked within LIMIT_COMPANY_MS. Most commits then wait for no write of the base. */
+/* A user's limit if another user has asked within LIMIT_COMPANY_MS. Few commits then wait for a write of the base. */
 #define LIMIT_USER_AHEAD_IN_COMPANY 64
 #define LIMIT_COMPANY_MS 10000
 /* Requests of one user that a leader keeps: more than that user has waiting at one node. Other nodes ask again. */

@@ -64,7 +64,7 @@ enum join_here join_look_here(struct join *join, const struct invite_code *code)
 unsigned join_number(const struct join *join);
 /* Whether the node has everything that anybody was told before. */
 bool join_has_caught_up(struct dlock *dlock);
-/* What a node tells systemd: "follower, term 3, commit 40, leader web1". "": nothing. */
+/* The status that a node tells systemd: "follower, term 3, commit 40, leader web1". "": nothing. */
 void join_read_status(const char *unit, char *text, size_t size);
 
 /* These return 0, or what to exit with after a line on standard error. */

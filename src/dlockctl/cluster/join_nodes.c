@@ -11,7 +11,7 @@
 #define ANSWER_MS 3000
 #define UNIT_TEXT_BYTES 32768
 
-/* What dlockd --known says. */
+/* The answer of dlockd --known. */
 struct known {
         unsigned number;
         char text[4096];

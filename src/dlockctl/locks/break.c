@@ -74,7 +74,7 @@ void break_print_command(const struct tool *tool, const struct dlock_row *hold, 
         (void)printf("\n");
 }
 
-/* What became of the lock. The answer to a break does not tell. */
+/* The state of the lock after a break. The answer to the break does not tell it. */
 struct result {
         bool is_known;
         struct dlock_answer answer;

@@ -287,7 +287,7 @@ static int become(const struct passwd *user)
         return EXIT_SUCCESS;
 }
 
-/* What comes from the network is read without root's rights, and so are the directories of the nodes. */
+/* Data from the network is read without root's rights, and so are the directories of the nodes. */
 static int as_owner(struct work *work, int (*step)(struct work *work))
 {
         int status = 0;

@@ -38,5 +38,5 @@ bool neighbour_listens_at(const struct config *config, const struct address *add
 /* True: something listens at this address already. problem says what, and what to do. ret_config: the settings of the node that does; its name "": it is
  * another process. */
 bool neighbour_is_there(const char *config_directory, const struct address *address, struct config *ret_config, char problem[512]);
-/* What to type to end this node for good. The next boot would start a node that was only stopped. */
+/* The command that ends this node for good. The next boot would start a node that was only stopped. */
 char *neighbour_end_command(const struct config *config, char text[DAEMON_REOPEN_BYTES]);
