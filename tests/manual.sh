@@ -44,10 +44,17 @@ stops_sockets_first() { ! grep -rnE 'systemctl (stop|disable --now) .*\.service 
 expect 'a node is stopped before its sockets' stops_sockets_first
 
 # --- dlockctl(1) ---
-"$build/dlockctl" --help >"$scratch/help"
-for command in $(sed -n '/^  [a-z]/s/^  \([a-z-]*\) .*/\1/p' "$scratch/help"); do "$build/dlockctl" $command --help; done >>"$scratch/help"
-is_narrow() { ! grep -E '^.{81}' "$1"; }
-expect 'help of dlockctl is wider than 80 columns' is_narrow "$scratch/help"
+"$build/dlockctl" help --all >"$scratch/help"
+for command in $(sed -n '/^  [a-z]/s/^  \([a-z-]*\) .*/\1/p' "$scratch/help"); do "$build/dlockctl" help --all $command; done >>"$scratch/help"
+is_short() { [ "$("$build/dlockctl" "$@" | tee -a "$scratch/screens" | wc -l)" -le 23 ]; }
+for words in help --help 'help run' 'run --help'; do
+        expect "dlockctl $words and the prompt do not fit on 24 lines" is_short $words
+done
+while read -r word; do
+        expect "a short screen shows $word, but help --all does not" grep -qE -- "^  (-.*)?$word\\b" "$scratch/help"
+done < <(grep -oP -- '^  \K[a-z-]{3,}|--[a-z-]+' "$scratch/screens" | grep -vx dlockctl | sort -u)
+is_narrow() { ! grep -E '^.{81}' "$@"; }
+expect 'help of dlockctl is wider than 80 columns' is_narrow "$scratch/help" "$scratch/screens"
 for command in $(sed -n '/^  [a-z]/s/^  \([a-z-]*\) .*/\1/p' "$scratch/help"); do
         expect "dlockctl(1) says nothing of $command" grep -qE "^\.It Cm $command( |\$)" $man/dlockctl.1
 done

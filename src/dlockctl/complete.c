@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "base/cleanup.h"
+#include "help.h"
 #include "tool.h"
 #include "who.h"
 
@@ -71,7 +72,7 @@ static size_t texts_of(const struct line *line, const char *texts[2])
 
         if (line->command)
                 texts[count++] = line->command->details;
-        texts[count++] = options_help;
+        texts[count++] = help_of_options;
         return count;
 }
 

@@ -73,6 +73,10 @@ static const char forget_cluster_details[] =
         "dlockctl remembers the first cluster that answers, and refuses all others. After\n"
         "this command, the next cluster that answers is the first. --json: forgotten.\n";
 
+static const char help_details[] =
+        "\n"
+        "  --all                   list all commands, or all options of COMMAND\n";
+
 static const struct command commands[] = {
         { "run", "NAME COMMAND...", 2, INT_MAX, "Run a command while holding a lock", run_details, command_run, COMMAND_RUN, .group = "Common commands" },
         { "lock", "NAME...", 1, INT_MAX, "Acquire a lock, or several at once", lock_details, command_preempt, COMMAND_LOCK, .changes = true, .other_name = "preempt" },
@@ -104,7 +108,7 @@ static const struct command commands[] = {
 
         { "whoami", "", 0, 0, "Show your client id", whoami_details, command_whoami, .group = "This client" },
         { "forget-cluster", "", 0, 0, "Forget which cluster your locks are in", forget_cluster_details, .run = command_forget_cluster },
-        { "help", "[COMMAND]", 0, 1, "Show this help, or that of a command", "", .kind = COMMAND_HELP },
+        { "help", "[COMMAND]", 0, 1, "Show this help, or that of a command", help_details, .kind = COMMAND_HELP },
         { 0 },
 };
 

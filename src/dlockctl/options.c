@@ -7,6 +7,7 @@
 #include "base/parse.h"
 #include "base/text.h"
 #include "base/value.h"
+#include "help.h"
 #include "spelling.h"
 #include "tool.h"
 
@@ -112,6 +113,7 @@ static const struct known_option {
                  "a duration from 100ms to 1h") },
         { OPTION(COMMAND_BENCH, "prefix", VALUE_POINTER, IN(prefix)) },
         { OPTION(COMMAND_BENCH, "spread", VALUE_FLAG, IN(spread)) },
+        { OPTION(COMMAND_HELP, "all", VALUE_FLAG, IN(all)) },
 };
 
 #define KNOWN_COUNT ARRAY_SIZE(known_options)
@@ -127,64 +129,6 @@ struct reader {
         struct option options[KNOWN_COUNT + 1];
         char letters[2 * KNOWN_COUNT + 3];
 };
-
-/* --- help --- */
-
-const char options_help[] =
-        "Options of all commands:\n"
-        "  -s, --server ADDRESS[,ADDRESS...]\n"
-        "                          servers to try in turn: a socket's path, host:port, or\n"
-        "                          local for the sockets in /run/dlock (default:\n"
-        "                          $DLOCK_SERVER, else /etc/dlock/client.ini, else local)\n"
-        "  -c, --client ID         act as this client; '' gets a new id from the leader\n"
-        "                          (default: $DLOCK_CLIENT, else an id kept for you)\n"
-        "  -t, --timeout TIME      how long to wait for an answer (default: 10s)\n"
-        "  -j, --json              print JSON, one object on a line\n"
-        "  -h, --help              show this help, or that of a command\n"
-        "  -V, --version           show the version\n"
-        "\n"
-        "A TIME is a duration such as 500ms, 10s, 5min, 1h30m or 2d.\n"
-        "Options may stand before or after a NAME. Put -- before a NAME that begins\n"
-        "with a dash.\n";
-
-static const char exit_help[] =
-        "\n"
-        "Exit status:\n"
-        "  0  yes, or done\n"
-        "  1  no: held by another client, not yours, or expired; check and show: free\n"
-        "  2  wrong usage, or refused\n"
-        "  3  unknown: the request may or may not have taken effect\n"
-        "  4  no server could be reached, and nothing has changed\n";
-
-static void print_help(const struct command *commands)
-{
-        (void)printf("Usage: dlockctl [OPTIONS] COMMAND [OPTIONS] [NAME...]\n\n"
-                     "Distributed locks for commands, services and scripts on several hosts.\n"
-                     "Without a command, dlockctl shows the status.\n");
-        for (const struct command *command = commands; command->name; command++) {
-                if (command->group)
-                        (void)printf("\n%s:\n", command->group);
-                (void)printf("  %s %-*s%s\n", command->name, 23 - (int)strlen(command->name), command->operands, command->summary);
-        }
-        (void)printf("\ndlockctl help COMMAND shows the options of a command.\n\n%s%s", options_help, exit_help);
-}
-
-static void print_command_help(const struct command *command)
-{
-        (void)printf("Usage: dlockctl %s [OPTIONS]%s%s\n\n%s.\n", command->name, *command->operands ? " " : "", command->operands, command->summary);
-        if (command->other_name)
-                (void)printf("dlockctl %s does the same.\n", command->other_name);
-        (void)printf("%s\n%s%s", command->details, options_help, command->kind == COMMAND_RUN ? "" : exit_help);
-}
-
-/* command: NULL for the help of dlockctl itself. */
-static void print_help_of(const struct command *commands, const struct command *command)
-{
-        if (command)
-                print_command_help(command);
-        else
-                print_help(commands);
-}
 
 /* --- commands --- */
 
@@ -263,7 +207,7 @@ static int unknown_command(const struct command *commands, const char *name)
                         guess.word = words_elsewhere[i].meant;
         if (guess.word)
                 return tool_fail(EXIT_USAGE, "unknown command %s: did you mean %s?", name, guess.word);
-        return tool_fail(EXIT_USAGE, "unknown command %s: dlockctl --help lists the commands", name);
+        return tool_fail(EXIT_USAGE, "unknown command %s: dlockctl help --all lists the commands", name);
 }
 
 /* --- options that are wrong --- */
@@ -291,6 +235,8 @@ static const char *where_help_is(const struct tool *tool)
 {
         static char text[32];
 
+        if (tool->command && tool->command->kind == COMMAND_RUN)
+                return "help --all run";
         (void)snprintf(text, sizeof(text), "%s%s--help", tool->command ? tool->command->name : "", tool->command ? " " : "");
         return text;
 }
@@ -388,7 +334,12 @@ static int take_value(const struct reader *reader, const struct value *value)
 
 static int take_help(const struct reader *reader, _unused_ const struct known_option *known)
 {
-        print_help_of(reader->commands, reader->tool->command ? reader->tool->command : command_among(reader));
+        const struct command *command = reader->tool->command ? reader->tool->command : command_among(reader);
+        bool all = false;
+
+        for (int i = optind; i < reader->argc; i++)
+                all |= strcmp(reader->argv[i], "--all") == 0;
+        help_print(reader->commands, command, all);
         return EXIT_YES;
 }
 
@@ -577,13 +528,13 @@ static int check_names(const struct tool *tool, char **operands)
         return code;
 }
 
-static int help(const struct command *commands, const char *name)
+static int help(const struct command *commands, const char *name, bool all)
 {
         const struct command *command = name ? options_find_command(commands, name) : NULL;
 
         if (name && !command)
                 return unknown_command(commands, name);
-        print_help_of(commands, command);
+        help_print(commands, command, all);
         return EXIT_YES;
 }
 
@@ -613,7 +564,7 @@ int options_read(struct tool *tool, const struct command *commands, int argc, ch
         if (code < 0)
                 code = check_operands(tool, count);
         if (code < 0 && tool->command->kind == COMMAND_HELP)
-                return help(commands, **ret_operands);
+                return help(commands, **ret_operands, tool->all);
         if (code < 0)
                 code = check_names(tool, *ret_operands);
         return exit_code_of(tool->command, code);

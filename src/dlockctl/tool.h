@@ -82,6 +82,7 @@ struct tool {
         bool print;                          /* join: changes nothing */
         bool dry_run;                        /* remove: changes nothing */
         bool keys;                           /* members */
+        bool all;                            /* help */
 
         /* bench */
         const char *clients, *prefix;
@@ -141,8 +142,6 @@ extern const char hold_details[], metrics_details[], observe_details[], run_deta
 int options_read(struct tool *tool, const struct command *commands, int argc, char **argv, char ***ret_operands);
 /* By either of its names, with that name. NULL: there is none. */
 const struct command *options_find_command(const struct command *commands, const char *name);
-/* The part of the help that describes the options of all commands. */
-extern const char options_help[];
 
 /* One more lock that is wanted, all or nothing. */
 void tool_add_lock(struct tool *tool, const char *lock);

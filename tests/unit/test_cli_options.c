@@ -247,7 +247,13 @@ START_TEST(help_is_shown)
 {
         cli_run("help");
         cli_printed(0, "\n  lock NAME...            Acquire a lock, or several at once\n");
-        cli_run("--help");
+        cli_run("help --all");
+        cli_printed(0, "\n  evict USER ");
+        cli_run("help run --all");
+        cli_printed(0, "\n  --hold-at-least TIME ");
+        cli_run("run --help --all");
+        cli_printed(0, "\n  --hold-at-least TIME ");
+        cli_run("--help --all");
         cli_printed(0, "\n  status                  Show the state of a node and its cluster\n");
         cli_run("help lock");
         cli_printed(0, "Usage: dlockctl lock [OPTIONS] NAME...\n\nAcquire a lock, or several at once.\ndlockctl preempt does the same.\n");
@@ -267,7 +273,7 @@ START_TEST(a_mistyped_word_is_guessed)
                 { "stauts", "unknown command stauts: did you mean status?" },
                 { "renw 7", "did you mean renew?" },
                 { "relaese x", "did you mean release?" },
-                { "nonsense", "unknown command nonsense: dlockctl --help lists the commands" },
+                { "nonsense", "unknown command nonsense: dlockctl help --all lists the commands" },
                 { "preempt --tll 5s db", "unknown option --tll: did you mean --ttl?" },
                 { "preempt --lock-dealy=5s db", "unknown option --lock-dealy: did you mean --lock-delay?" },
                 { "--jsno status", "unknown option --jsno: did you mean --json?" },
@@ -301,7 +307,7 @@ START_TEST(words_of_other_tools_are_understood)
                 { "break --force db", "did you mean --now?" },
                 /* Not evict, nor show. */
                 { "elect x", "did you mean observe?" },
-                { "stop x", "unknown command stop: dlockctl --help lists the commands" });
+                { "stop x", "unknown command stop: dlockctl help --all lists the commands" });
         /* flock(1) runs a shell command with -c. */
         REFUSED(USAGE_BESIDE,
                 { "run /tmp/job -c 'echo hi'", "run does not accept --client: each run has a client id of its own; expected sh -c for a shell command" },
