@@ -5,7 +5,9 @@
 #include <assert.h>
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <systemd/sd-id128.h>
 #include <unistd.h>
 
@@ -127,6 +129,25 @@ static void name_host(const struct connection *connection, struct holder *holder
         holder->is_host_verified = members->level >= 4 && *holder->host;
 }
 
+/* Hosts give their services up to a unit dlock-hold@, and any user can report that name. The sandbox of the node hides
+ * the cgroups of other processes. So it looks at the user: systemd gives this directory to the user of these units. */
+static void check_unit(const struct connection *connection, struct holder *holder)
+{
+        struct stat status;
+        size_t size;
+        uid_t uid;
+
+        if (strncmp(holder->unit, "dlock-hold@", strlen("dlock-hold@")) != 0)
+                return;
+        uid = (uid_t)strtoul(connection->principal.text + strlen("uid:"), NULL, 10);
+        if (uid == 0 || uid == geteuid() || (stat("/run/dlock-hold", &status) == 0 && status.st_uid == uid))
+                return;
+        size = strnlen(holder->unit, LIMIT_UNIT_BYTES - 1);
+        while ((holder->unit[size] & 0xc0) == 0x80)
+                size--;                      /* no half letter remains */
+        (void)strcpy(holder->unit + size, "?");
+}
+
 static bool has_holder(enum wire_type type)
 {
         return type == WIRE_PREEMPT || type == WIRE_OPEN || type == WIRE_BREAK || type == WIRE_EVICT ||
@@ -144,8 +165,10 @@ void host_name_holder(struct connection *connection, struct wire_request *reques
         valid = holder_get(request->holder, &holder);
         assert(valid);                       /* it was read so */
         holder.is_host_verified = false;
-        if (is_local(connection))
+        if (is_local(connection)) {
                 name_host(connection, &holder);
+                check_unit(connection, &holder);
+        }
         bytes_clear(bytes);
         holder_put(bytes, &holder);
         request->holder = (struct holder_view){ .data = bytes->data, .size = (uint16_t)bytes->size };
