@@ -1,0 +1,277 @@
+#include "services.h"
+
+#include <ctype.h>
+#include <glob.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/alloc.h"
+#include "base/name.h"
+
+#define COPY(place, text) (void)snprintf(place, sizeof(place), "%s", text)
+
+/* --- names --- */
+
+/* Finds NAME in "TEMPLATE@NAME.service". */
+static bool find_instance(const char *unit, const char *template, char ret_name[LIMIT_UNIT_BYTES + 1])
+{
+        size_t head = strlen(template), tail = strlen(".service"), size = strlen(unit);
+
+        if (size <= head + tail || strncmp(unit, template, head) != 0 || strcmp(unit + size - tail, ".service") != 0)
+                return false;
+        (void)snprintf(ret_name, LIMIT_UNIT_BYTES + 1, "%.*s", (int)(size - head - tail), unit + head);
+        return true;
+}
+
+bool services_lock_of(const char *name, char ret_lock[DLOCK_NAME_MAX + 1])
+{
+        size_t size = 0;
+
+        for (; *name && size < DLOCK_NAME_MAX; name++) {
+                if (*name != '\\') {
+                        ret_lock[size++] = (char)(*name == '-' ? '/' : *name);
+                        continue;
+                }
+                if (name[1] != 'x' || !isxdigit((unsigned char)name[2]) || !isxdigit((unsigned char)name[3]))
+                        return false;
+                ret_lock[size++] = (char)strtoul((char[]){ name[2], name[3], 0 }, NULL, 16);
+                name += 3;
+        }
+        ret_lock[size] = 0;
+        return !*name && size > 0 && name_is_clean_utf8(ret_lock, size);
+}
+
+/* A node marks the unit of a local user who only claims to be a hold. It cannot check a client on another host.
+ * Below feature level 4 no row is verified. Then only system users count, whom people cannot log in as. */
+bool services_is_hold(const struct dlock_row *row)
+{
+        char name[LIMIT_UNIT_BYTES + 1];
+
+        if (!find_instance(row->unit, "dlock-hold@", name) || strncmp(row->user, "uid:", 4) != 0)
+                return false;
+        return row->host_verified ? row->host_verified != DLOCK_HOST_REMOVED : strtoul(row->user + 4, NULL, 10) < 1000;
+}
+
+static bool is_ill(const struct dlock_row *row)
+{
+        return strncmp(row->owner, SERVICES_ILL, strlen(SERVICES_ILL)) == 0;
+}
+
+bool services_has_successor(const struct dlock_answer *queue, bool healthy)
+{
+        for (size_t i = 0; queue->outcome == DLOCK_YES && i < queue->count && services_is_hold(&queue->rows[i]); i++)
+                if (!healthy || !is_ill(&queue->rows[i]))
+                        return true;
+        return false;
+}
+
+/* --- the list --- */
+
+struct services *services_new(const char *units, unsigned pages)
+{
+        struct services *services = alloc_zeroed(1, sizeof(*services));
+
+        services->units = units;
+        services->pages_left = pages;
+        return services;
+}
+
+void services_free(struct services **services)
+{
+        if (!*services)
+                return;
+        for (size_t i = 0; i < (*services)->count; i++) {
+                free((*services)->all[i].holders.all);
+                free((*services)->all[i].next.all);
+        }
+        free((*services)->all);
+        free((*services)->drained.all);
+        free(*services);
+        *services = NULL;
+}
+
+const struct service *services_find(const struct services *services, const char *name)
+{
+        for (size_t i = 0; i < services->count; i++)
+                if (strcmp(services->all[i].name, name) == 0)
+                        return &services->all[i];
+        return NULL;
+}
+
+/* With --also a service holds several locks. The one of its own name counts, else the first. */
+void services_add(struct services *services, const char *name, const char *lock)
+{
+        struct service *service = (struct service *)services_find(services, name);
+        char own[DLOCK_NAME_MAX + 1];
+
+        if (service && (!services_lock_of(name, own) || strcmp(own, lock) != 0))
+                return;
+        if (!service) {
+                ARRAY_RESERVE(services->all, services->capacity, services->count + 1);
+                service = &services->all[services->count++];
+                *service = (struct service){ .blocked = false };
+                COPY(service->name, name);
+        }
+        COPY(service->lock, lock);
+}
+
+static void add_enabled(struct services *services)
+{
+        char pattern[PATH_MAX], name[LIMIT_UNIT_BYTES + 1], lock[DLOCK_NAME_MAX + 1];
+        glob_t found = { 0 };
+
+        (void)snprintf(pattern, sizeof(pattern), "%s/*.wants/dlock-hold-boot@*.service", services->units);
+        (void)glob(pattern, GLOB_NOSORT, NULL, &found);
+        for (size_t i = 0; i < found.gl_pathc; i++)
+                if (find_instance(strrchr(found.gl_pathv[i], '/') + 1, "dlock-hold-boot@", name) &&
+                    !services_find(services, name) && services_lock_of(name, lock))
+                        services_add(services, name, lock);
+        globfree(&found);
+}
+
+static void add_host(struct service_hosts *hosts, const struct dlock_row *row, bool ill)
+{
+        struct service_host *host;
+
+        ARRAY_RESERVE(hosts->all, hosts->capacity, hosts->count + 1);
+        host = &hosts->all[hosts->count++];
+        *host = (struct service_host){ .verified = row->host_verified, .token = row->token, .held_ms = row->held_ms,
+                                       .since_wall_ms = row->since_wall_ms, .ill = ill };
+        COPY(host->name, row->host);
+        COPY(host->client, row->owner);
+        COPY(host->note, row->note);
+}
+
+/* --- a reading --- */
+
+static int compare_names(const void *one, const void *two)
+{
+        return strcmp(((const struct service *)one)->name, ((const struct service *)two)->name);
+}
+
+void services_again(struct services *services)
+{
+        if (services->count > 0)
+                qsort(services->all, services->count, sizeof(*services->all), compare_names);
+        services->at = 0;
+        services->step = services->count > 0 ? SERVICES_HOLDERS : SERVICES_DRAINS;
+}
+
+bool services_next(struct services *services, struct dlock_request *ret_request)
+{
+        *ret_request = (struct dlock_request){ .operation = DLOCK_OP_SHOW };
+        switch (services->step) {
+        case SERVICES_HELD:
+        case SERVICES_WAITED:
+                ret_request->operation = DLOCK_OP_LIST;
+                ret_request->after = services->after;
+                ret_request->after_token = services->after_token;
+                ret_request->limit = DLOCK_PAGE_MAX | (services->step == SERVICES_WAITED ? DLOCK_LIST_WAITED : 0);
+                return true;
+        case SERVICES_QUEUE:
+                ret_request->operation = DLOCK_OP_QUEUE;
+                ret_request->lock = services->all[services->at].lock;
+                return true;
+        case SERVICES_HOLDERS:
+                ret_request->lock = services->all[services->at].lock;
+                return true;
+        case SERVICES_DRAINS:
+                ret_request->lock = SERVICES_DRAINED;
+                return true;
+        case SERVICES_DONE:
+                break;
+        }
+        return false;
+}
+
+static void take_page(struct services *services, const struct dlock_answer *answer)
+{
+        char name[LIMIT_UNIT_BYTES + 1];
+
+        for (size_t i = 0; i < answer->count; i++)
+                if (find_instance(answer->rows[i].unit, "dlock-hold@", name))
+                        services_add(services, name, answer->rows[i].lock);
+        if (!answer->more || answer->count == 0 || services->step == SERVICES_WAITED) {
+                add_enabled(services);
+                services_again(services);
+                return;
+        }
+        COPY(services->after, answer->rows[answer->count - 1].lock);
+        services->after_token = answer->rows[answer->count - 1].token;
+        if (services->pages_left-- <= 1) {
+                services->step = SERVICES_WAITED;
+                services->after_token = 0;
+                services->incomplete = true;
+        }
+}
+
+/* For people, a hold on a host without a node counts too. Its host is marked as not verified. */
+static bool looks_like_hold(const struct dlock_row *row)
+{
+        return find_instance(row->unit, "dlock-hold@", (char[LIMIT_UNIT_BYTES + 1]){ 0 });
+}
+
+static void take_holders(struct service *service, const struct dlock_answer *answer)
+{
+        service->holders.count = 0;
+        for (size_t i = 0; i < answer->count; i++)
+                if (looks_like_hold(&answer->rows[i]))
+                        add_host(&service->holders, &answer->rows[i], false);
+}
+
+/* An ill host passes the lock on, so all others come before it. */
+static void take_queue(struct service *service, const struct dlock_answer *answer)
+{
+        service->next.count = 0;
+        for (int ill = 0; ill <= 1; ill++)
+                for (size_t i = 0; i < answer->count; i++)
+                        if (looks_like_hold(&answer->rows[i]) && is_ill(&answer->rows[i]) == ill)
+                                add_host(&service->next, &answer->rows[i], ill);
+        service->blocked = answer->count > 0 && !looks_like_hold(&answer->rows[0]);
+        service->movable = services_has_successor(answer, false);
+}
+
+void services_take(struct services *services, const struct dlock_answer *answer)
+{
+        switch (services->step) {
+        case SERVICES_HELD:
+        case SERVICES_WAITED:
+                take_page(services, answer);
+                break;
+        case SERVICES_HOLDERS:
+                take_holders(&services->all[services->at], answer);
+                services->step = SERVICES_QUEUE;
+                break;
+        case SERVICES_QUEUE:
+                take_queue(&services->all[services->at++], answer);
+                services->step = services->at < services->count ? SERVICES_HOLDERS : SERVICES_DRAINS;
+                break;
+        case SERVICES_DRAINS:
+                /* Older nodes let every user acquire this lock. */
+                services->drained.count = 0;
+                for (size_t i = 0; i < answer->count; i++)
+                        if (strcmp(answer->rows[i].user, "uid:0") == 0)
+                                add_host(&services->drained, &answer->rows[i], false);
+                services->step = SERVICES_DONE;
+                break;
+        case SERVICES_DONE:
+                break;
+        }
+}
+
+int services_ask(struct services *services, struct dlock *dlock, struct dlock_answer *ret_answer)
+{
+        struct dlock_request request;
+
+        while (services_next(services, &request)) {
+                int r = dlock_ask(dlock, &request, ret_answer);
+
+                if (r < 0 || (ret_answer->outcome != DLOCK_YES && ret_answer->outcome != DLOCK_NO))
+                        return r;
+                services_take(services, ret_answer);
+        }
+        ret_answer->outcome = DLOCK_YES;
+        return 0;
+}

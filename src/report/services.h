@@ -1,0 +1,86 @@
+/* services.h - where the services run, which hosts come next, and which hosts are drained.
+ *
+ * A service is a lock that a unit dlock-hold@NAME.service holds. The queue of the lock says which hosts are next.
+ * A reading takes several requests. services_ask sends them all. An event loop calls services_next and services_take
+ * in turn. */
+#pragma once
+
+#include <stdbool.h>
+
+#include "base/limits.h"
+#include "report/report.h"
+
+#define SERVICES_UNITS "/etc/systemd/system"
+/* Root of each drained host shares this lock. The note is the reason. */
+#define SERVICES_DRAINED "dlock/drained"
+/* The client id of a waiter begins so if the service was ill on its host. */
+#define SERVICES_ILL "ill-"
+
+/* A holder, a waiter, or a drained host. */
+struct service_host {
+        char name[LIMIT_HOST_BYTES + 1];     /* "": not known */
+        int verified;                        /* as host_verified of struct dlock_row */
+        char client[DLOCK_CLIENT_MAX + 1];
+        char note[DLOCK_NOTE_MAX + 1];
+        uint64_t token, held_ms, since_wall_ms;
+        bool ill;                            /* only of a waiter */
+};
+
+struct service_hosts {
+        struct service_host *all;
+        size_t count, capacity;
+};
+
+struct service {
+        char name[LIMIT_UNIT_BYTES + 1];     /* "my-app" */
+        char lock[DLOCK_NAME_MAX + 1];       /* "my/app" */
+        struct service_hosts holders;        /* none: it runs nowhere. Several with --slots or --shared */
+        struct service_hosts next;           /* the holds that wait, in the order in which they would run it */
+        bool blocked;                        /* a client that is no hold is first in the queue */
+        bool movable;                        /* services_has_successor, for a drained holder */
+};
+
+struct services {
+        struct service *all;                 /* by name */
+        size_t count, capacity;
+        struct service_hosts drained;
+        bool incomplete;                     /* too many locks: a service of other hosts may lack if nobody waits */
+
+        /* Where the reading is. */
+        const char *units;
+        enum { SERVICES_HELD, SERVICES_WAITED, SERVICES_HOLDERS, SERVICES_QUEUE, SERVICES_DRAINS, SERVICES_DONE } step;
+        unsigned pages_left;
+        size_t at;
+        char after[DLOCK_NAME_MAX + 1];
+        uint64_t after_token;
+};
+
+/* Begins a reading. The services that are enabled in the directory units are listed even if they run nowhere.
+ * After that many pages of locks, it looks only at locks that have waiters. Never NULL. */
+struct services *services_new(const char *units, unsigned pages);
+/* Accepts a pointer to NULL, and leaves NULL there. */
+void services_free(struct services **services);
+#define _cleanup_services_ _cleanup_(services_free)
+/* Begins another reading, only of the services that are listed already. */
+void services_again(struct services *services);
+/* The next request, whose texts are valid until services_take. False: the reading is complete. */
+bool services_next(struct services *services, struct dlock_request *ret_request);
+/* Takes the answer to that request, which must be a yes or a no. */
+void services_take(struct services *services, const struct dlock_answer *answer);
+/* Completes the reading. Returns as dlock_ask does. *ret_answer is a yes, or the answer that ended the reading. */
+int services_ask(struct services *services, struct dlock *dlock, struct dlock_answer *ret_answer);
+/* NULL: no service of this name is listed. */
+const struct service *services_find(const struct services *services, const char *name);
+/* Before a reading: lists this service even if it runs nowhere. */
+void services_add(struct services *services, const char *name, const char *lock);
+
+/* The lock of dlock-hold@NAME.service, as systemd-escape(1) translates NAME. False: that is no name of a lock. */
+bool services_lock_of(const char *name, char ret_lock[DLOCK_NAME_MAX + 1]);
+/* The row is of a dlock-hold@ unit, and its node vouches for that. */
+bool services_is_hold(const struct dlock_row *row);
+/* Would a hold get the lock if it were released now? queue: the answer to DLOCK_OP_QUEUE.
+ * healthy: only a host that is not ill counts. Ill hosts before it pass the lock on. */
+bool services_has_successor(const struct dlock_answer *queue, bool healthy);
+
+/* services_json.c: {"services": [...], "drained": [...], "incomplete": false} */
+struct json_object *services_json(const struct services *services);

@@ -1,0 +1,61 @@
+#include "json.h"
+#include "services.h"
+
+/* host NULL: all fields are null. */
+static void add_holder(struct json_object *object, const struct service_host *host)
+{
+        tool_json_host(object, host ? host->name : "", host && host->verified);
+        json_object_object_add(object, "token", host ? json_object_new_uint64(host->token) : NULL);
+        json_object_object_add(object, "held_ms", host ? json_object_new_uint64(host->held_ms) : NULL);
+        json_object_object_add(object, "since_wall_ms", host ? json_object_new_uint64(host->since_wall_ms) : NULL);
+}
+
+static void add_waiter(struct json_object *object, const struct service_host *host)
+{
+        tool_json_host(object, host->name, host->verified);
+        json_object_object_add(object, "ill", json_object_new_boolean(host->ill));
+}
+
+static void add_drained(struct json_object *object, const struct service_host *host)
+{
+        tool_json_host(object, host->name, host->verified);
+        json_object_object_add(object, "held_ms", json_object_new_uint64(host->held_ms));
+        json_object_object_add(object, "since_wall_ms", json_object_new_uint64(host->since_wall_ms));
+        json_object_object_add(object, "reason", tool_json_text(host->note));
+}
+
+static struct json_object *list_hosts(const struct service_hosts *hosts,
+                                      void (*add)(struct json_object *object, const struct service_host *host))
+{
+        struct json_object *list = json_object_new_array();
+
+        for (size_t i = 0; i < hosts->count; i++) {
+                struct json_object *object = json_object_new_object();
+
+                add(object, &hosts->all[i]);
+                (void)json_object_array_add(list, object);
+        }
+        return list;
+}
+
+struct json_object *services_json(const struct services *services)
+{
+        struct json_object *whole = json_object_new_object(), *list = json_object_new_array();
+
+        for (size_t i = 0; i < services->count; i++) {
+                const struct service *service = &services->all[i];
+                struct json_object *object = json_object_new_object();
+
+                json_object_object_add(object, "service", json_object_new_string(service->name));
+                json_object_object_add(object, "lock", json_object_new_string(service->lock));
+                add_holder(object, service->holders.count > 0 ? service->holders.all : NULL);
+                json_object_object_add(object, "holders", list_hosts(&service->holders, add_holder));
+                json_object_object_add(object, "next", list_hosts(&service->next, add_waiter));
+                json_object_object_add(object, "blocked", json_object_new_boolean(service->blocked));
+                (void)json_object_array_add(list, object);
+        }
+        json_object_object_add(whole, "services", list);
+        json_object_object_add(whole, "drained", list_hosts(&services->drained, add_drained));
+        json_object_object_add(whole, "incomplete", json_object_new_boolean(services->incomplete));
+        return whole;
+}
