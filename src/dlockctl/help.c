@@ -45,6 +45,7 @@ static const char first_screen[] =
         "\n"
         "The cluster:\n"
         "  status                  Show whether the cluster works (the default)\n"
+        "  create ADDRESS          Create a cluster on this host\n"
         "  invite [NODE]           Let another host join the cluster\n"
         "  join ADDRESS CODE       Let this host join a cluster\n"
         "\n"

@@ -96,6 +96,8 @@ static const struct command commands[] = {
 
         { "members", "", 0, 0, "List the nodes of the cluster", members_details, command_members, COMMAND_MEMBERS, .group = "Administration" },
         { "metrics", "", 0, 0, "Show what a node counts, for monitoring", metrics_details, .run = command_metrics },
+        { "create", "ADDRESS", 1, 1, "Create a cluster on this host", create_details, command_create, COMMAND_CREATE,
+          .changes = true },
         { "invite", "[NODE]", 0, 1, "Let another host join the cluster", invite_details, command_invite, COMMAND_INVITE, .changes = true },
         { "join", "ADDRESS CODE", 2, INT_MAX, "Let this host join a cluster", join_details, command_join, COMMAND_JOIN, .changes = true },
         { "transfer", "NODE", 1, 1, "Make a node the leader", transfer_details, command_transfer, .changes = true },

@@ -20,6 +20,7 @@
 #define FIRST_LONG 256
 
 #define ACQUIRES (COMMAND_LOCK | COMMAND_RUN | COMMAND_HOLD)
+#define INVITES (COMMAND_CREATE | COMMAND_INVITE)
 #define FOLLOWS (COMMAND_WATCH | COMMAND_OBSERVE)
 
 #define OPTION(of, ...) .commands = (of), .value = { .name = __VA_ARGS__ }
@@ -58,7 +59,7 @@ static const struct known_option {
                  "a duration up to 10min, such as 2s, or 0 for none") },
         { OPTION(ACQUIRES, "note", VALUE_POINTER, IN(note)) },
         { OPTION(ACQUIRES, "exact-name", VALUE_FLAG, IN(exact_name)) },
-        { OPTION(ACQUIRES | COMMAND_INVITE | COMMAND_JOIN, "quiet", VALUE_FLAG, IN(quiet)), .letter = 'q' },
+        { OPTION(ACQUIRES | INVITES | COMMAND_JOIN, "quiet", VALUE_FLAG, IN(quiet)), .letter = 'q' },
         { OPTION(COMMAND_LOCK, "hold-for", VALUE_NUMBER, IN(hold_for), 1, INT_MAX,
                  "the number of a process, such as $$ in a script") },
         { OPTION(ACQUIRES | COMMAND_RENEW, "ttl", VALUE_DURATION, IN(ttl_ms), DLOCK_TTL_MIN, DLOCK_TTL_MAX,
@@ -88,11 +89,11 @@ static const struct known_option {
         { OPTION(FOLLOWS, "count", VALUE_NUMBER, IN(count), 1, LIMIT_TOKEN, "a number from 1 on") },
         { OPTION(FOLLOWS, "for", VALUE_DURATION, IN(for_ms), 0, 366 * DAY_MS,
                  "a duration such as 500ms, 10s or 1h, up to 366d") },
-        { OPTION(COMMAND_INVITE, "for", VALUE_DURATION, IN(for_ms), 1000, LIMIT_INVITE_MS,
+        { OPTION(INVITES, "for", VALUE_DURATION, IN(for_ms), 1000, LIMIT_INVITE_MS,
                  "a duration from 1s to 30d, such as 2h") },
         { OPTION(COMMAND_WATCH, "exec", VALUE_POINTER, IN(exec), .expected = "a shell command") },
         { OPTION(COMMAND_WATCH, "state", VALUE_POINTER, IN(state), .expected = "the path of a file") },
-        { OPTION(COMMAND_INVITE, "uses", VALUE_NUMBER, IN(uses), 1, LIMIT_MEMBERS) },
+        { OPTION(INVITES, "uses", VALUE_NUMBER, IN(uses), 1, LIMIT_MEMBERS) },
         { OPTION(COMMAND_INVITE, "witness", VALUE_FLAG), .take = take_role },
         { OPTION(COMMAND_INVITE, "guest", VALUE_FLAG), .take = take_role },
         { OPTION(COMMAND_INVITE, "list", VALUE_FLAG, IN(lists)) },
@@ -166,6 +167,7 @@ static const struct {
 } words_elsewhere[] = {
         { "backup", " dump export save snapshot " },
         { "break", " force force-release force-unlock forceunlock kill revoke steal " },
+        { "create", " bootstrap init setup " },
         { "history", " audit events log logs " },
         { "invite", " add add-member add-node member-add " },
         { "list", " keys list-locks locks ls ps " },
@@ -185,7 +187,7 @@ static const struct {
         { "--version", " version " },
         { "dlockd --restore", " restore " },
         { "dlockd --recover", " recover " },
-        { "systemctl start dlock-leader", " bootstrap init start " },
+        { "systemctl start dlock-leader", " start " },
         { NULL, " stop " },
 };
 

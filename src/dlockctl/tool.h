@@ -115,6 +115,7 @@ enum command_kind {
         COMMAND_JOIN = 1 << 20,
         COMMAND_TOP = 1 << 21,
         COMMAND_REMOVE = 1 << 22,
+        COMMAND_CREATE = 1 << 23,
 };
 
 struct command {

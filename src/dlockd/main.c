@@ -44,8 +44,8 @@ static const char usage[] =
         "                           /var/lib/dlock)\n"
         "      --known              with --join and a node of this host: print what that\n"
         "                           cluster knows of the node, and change nothing\n"
-        "      --peers=ADDRESS      with --join and a node of this host: only write both\n"
-        "                           addresses into the settings of that node\n"
+        "      --peers=ADDRESS      write this address, and that of --join, into the\n"
+        "                           settings of the node, and exit\n"
         "      --restore=FILE       make a new cluster from a backup, in an empty state\n"
         "                           directory, and exit\n"
         "      --recover            make a new cluster from the database of this node,\n"
@@ -209,9 +209,9 @@ static int read_arguments(int argc, char **argv, struct arguments *arguments)
                 return misused("--state-dir without --join: expected both");
         if (arguments->known && !arguments->join)
                 return misused("--known without --join: expected both");
-        if (arguments->peers && (!arguments->join || arguments->known))
-                return misused("--peers without --join, or with --known: expected --join and --peers");
-        if ((arguments->known || arguments->peers) && check_join(arguments) >= 0)
+        if (arguments->peers && (arguments->known || arguments->check_only || arguments->recover || arguments->restore))
+                return misused("--peers with another task: expected it alone, or with --join");
+        if (arguments->join && (arguments->known || arguments->peers) && check_join(arguments) >= 0)
                 return EXIT_USAGE;
         if (!arguments->join || arguments->known || arguments->peers)
                 return read_operands(argc - optind, argv + optind, arguments);
@@ -418,7 +418,7 @@ int main(int argc, char **argv)
                 return r;
         if (arguments.check_only)
                 return check(&arguments);
-        if (arguments.join)
+        if (arguments.join || arguments.peers)
                 return join(&arguments);
         notify_use_journal();
         (void)signal(SIGPIPE, SIG_IGN);

@@ -281,7 +281,7 @@ START_TEST(a_mistyped_word_is_guessed)
                 { "preempt -y db", "unknown option -y: dlockctl preempt --help lists the options" },
                 { "preempt --s 3 db", "ambiguous option --s" },
                 { "--json=yes status", "option --json takes no value" },
-                { "check --for 1s db", "misplaced option --for: expected after observe, watch or invite" },
+                { "check --for 1s db", "misplaced option --for: expected after observe, watch, create or invite" },
                 { "-s 127.77.011.1:7401 status", "127.77.011.1:7401" });
 }
 END_TEST
@@ -333,7 +333,7 @@ START_TEST(watch_that_makes_no_sense)
                 { "watch --after 0", "invalid --after 0: expected a number from 1 to 2^53 - 1" },
                 { "watch --count x", "invalid --count x: expected a number from 1 on" },
                 { "watch --for soon", "invalid --for soon: expected a duration such as 500ms" },
-                { "list --for 1s", "misplaced option --for: expected after observe, watch or invite" },
+                { "list --for 1s", "misplaced option --for: expected after observe, watch, create or invite" },
                 { "observe --once --count 2 db", "--once" },
                 { "observe --once --after 2 db", "--once" },
                 { "observe --consistent db", "--consistent" });

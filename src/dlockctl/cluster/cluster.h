@@ -1,6 +1,7 @@
 /* cluster.h - the commands about nodes, and about this client.
  *
  *   to look          status.c, members.c
+ *   the first host   create.c
  *   to add a host    invite.c makes a code, and trial.c ends a trial first. join.c uses the code: see join.h
  *   for operators    transfer.c, remove.c, backup.c
  *   this client      whoami.c, forget_cluster.c
@@ -11,6 +12,7 @@
 #include "dlockctl/tool.h"
 
 int command_backup(struct tool *tool, char **operands);
+int command_create(struct tool *tool, char **operands);
 int command_forget_cluster(struct tool *tool, char **operands);
 int command_invite(struct tool *tool, char **operands);
 int command_join(struct tool *tool, char **operands);
@@ -20,5 +22,5 @@ int command_status(struct tool *tool, char **operands);
 int command_transfer(struct tool *tool, char **operands);
 int command_whoami(struct tool *tool, char **operands);
 
-extern const char backup_details[], invite_details[], join_details[], members_details[], remove_details[],
-        status_details[], transfer_details[];
+extern const char backup_details[], create_details[], invite_details[], join_details[], members_details[],
+        remove_details[], status_details[], transfer_details[];

@@ -37,14 +37,21 @@ const char join_details[] =
 /* --- the command line --- */
 
 /* People type IPv6 addresses without brackets, too. */
-static int read_address(const char *text, char buffer[LIMIT_ADDRESS_BYTES + 16])
+bool join_parse_address(const char *text, struct address *ret_address)
 {
         char bracketed[LIMIT_ADDRESS_BYTES + 16];
-        struct address address;
         const char *colon = strchr(text, ':');
 
         (void)snprintf(bracketed, sizeof(bracketed), *text != '[' && colon && strchr(colon + 1, ':') ? "[%s]" : "%s", text);
-        if (!address_parse(bracketed, JOIN_PORT, &address) || address.kind != ADDRESS_TCP || !address_is_plain(&address) || address_is_any(&address))
+        return address_parse(bracketed, JOIN_PORT, ret_address) && ret_address->kind == ADDRESS_TCP &&
+               address_is_plain(ret_address) && !address_is_any(ret_address);
+}
+
+static int read_address(const char *text, char buffer[LIMIT_ADDRESS_BYTES + 16])
+{
+        struct address address;
+
+        if (!join_parse_address(text, &address))
                 return tool_fail(EXIT_USAGE, "invalid address %s: expected a host name or address of a member, such as 10.0.0.1", text);
         (void)address_format(&address, buffer);
         return EXIT_YES;

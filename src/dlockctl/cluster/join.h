@@ -3,6 +3,7 @@
 
 #include "base/invite_code.h"
 #include "base/limits.h"
+#include "base/parse.h"
 #include "dlockctl/tool.h"
 #include "units.h"
 
@@ -51,6 +52,9 @@ const char *join_dlockd(void);               /* $DLOCK_DLOCKD, or the one that i
 const char *join_systemctl(void);            /* $DLOCK_SYSTEMCTL, or systemctl */
 const char *join_config_directory(void);     /* $DLOCK_CONFIG_DIR, or /etc/dlock */
 const char *join_state_directory(void);      /* $DLOCK_STATE_DIR, or /var/lib/dlock */
+
+/* The host of a node as people type it, with JOIN_PORT unless it has a port. */
+bool join_parse_address(const char *text, struct address *ret_address);
 
 enum join_here {
         JOIN_HERE_UNKNOWN,                   /* no node, or none that can tell */

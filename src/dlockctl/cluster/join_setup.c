@@ -85,31 +85,12 @@ static int read_settings(struct join *join, char text[SETTINGS_BYTES])
 
 /* --- the unit --- */
 
-static int run_systemctl(const struct join *join, char *const argv[])
-{
-        int r = program_run(argv, NULL, NULL, 0);
-
-        if (r < 0)
-                return tool_fail(EXIT_USAGE, "%s has joined, but cannot be started: %s: %s", join->name, argv[0], strerror(-r));
-        if (r != 0)
-                return tool_fail(EXIT_USAGE, "%s has joined, but \"systemctl %s\" failed: \"journalctl -u %s\" may say why; then run this command again", join->name, argv[2], join->unit);
-        return EXIT_YES;
-}
-
-/* Sockets that are open keep their old address. A node that runs already has the new one. */
 int join_start(struct join *join)
 {
-        char *systemctl = (char *)join_systemctl();
-        int code = run_systemctl(join, (char *[]){ systemctl, "--quiet", "daemon-reload", NULL });
+        char done[sizeof(join->name) + 16];
 
-        if (code != EXIT_YES)
-                return code;
-        if (program_run((char *[]){ systemctl, "--quiet", "is-active", join->unit, NULL }, NULL, NULL, 0) != 0)
-                code = units_stop(join_number(join));
-        if (code == EXIT_YES)
-                code = run_systemctl(join, (char *[]){ systemctl, "--quiet", "enable", "--now", join->unit, NULL });
-        units_sync();
-        return code;
+        (void)snprintf(done, sizeof(done), "%s has joined", join->name);
+        return units_start(join_number(join), done);
 }
 
 static void name_unit(struct join *join)

@@ -46,7 +46,7 @@ static void find_links(const char *names, glob_t *ret_found)
 }
 
 /* To ask systemctl about every number would take seconds. */
-static bool is_enabled(unsigned number)
+bool units_is_enabled(unsigned number)
 {
         char names[64];
         glob_t found;
@@ -84,7 +84,7 @@ bool units_may_run(unsigned number)
 
         (void)snprintf(settings, sizeof(settings), "%s/follower-%u.ini", join_config_directory(), number);
         return number == 0 || access(units_directory(number, directory), F_OK) == 0 || access(settings, F_OK) == 0 ||
-               is_enabled(number);
+               units_is_enabled(number);
 }
 
 const char *units_add_to_command(unsigned number, char command[UNITS_COMMAND_BYTES])
@@ -113,6 +113,35 @@ static int run(unsigned number, bool disables)
 int units_stop(unsigned number)
 {
         return run(number, false);
+}
+
+static int run_to_start(char *const argv[], const char *unit, const char *done)
+{
+        int r = program_run(argv, NULL, NULL, 0);
+
+        if (r < 0)
+                return tool_fail(EXIT_USAGE, "%s, but the node cannot be started: %s: %s", done, argv[0], strerror(-r));
+        if (r != 0)
+                return tool_fail(EXIT_USAGE, "%s, but \"systemctl %s\" failed: \"journalctl -u %s\" may say why; "
+                                             "then run this command again", done, argv[2], unit);
+        return EXIT_YES;
+}
+
+/* Sockets that are open keep their old address. A node that runs already has the new one. */
+int units_start(unsigned number, const char *done)
+{
+        struct units units = units_of(number);
+        char *systemctl = (char *)join_systemctl(), *unit = units.service;
+        int code = run_to_start((char *[]){ systemctl, "--quiet", "daemon-reload", NULL }, unit, done);
+
+        if (code != EXIT_YES)
+                return code;
+        if (program_run((char *[]){ systemctl, "--quiet", "is-active", unit, NULL }, NULL, NULL, 0) != 0)
+                code = units_stop(number);
+        if (code == EXIT_YES)
+                code = run_to_start((char *[]){ systemctl, "--quiet", "enable", "--now", unit, NULL }, unit, done);
+        units_sync();
+        return code;
 }
 
 /* A directory that cannot be moved away does no harm while its units are disabled. */

@@ -20,6 +20,8 @@ struct units units_of(unsigned number);
 const char *units_directory(unsigned number, char buffer[UNITS_PATH_BYTES]);
 /* Whether the node may run now or after a boot: it is the leader, is enabled, or has a directory or settings. */
 bool units_may_run(unsigned number);
+/* For followers only. */
+bool units_is_enabled(unsigned number);
 
 /* Writes to disk which units are enabled. systemctl does not, so a power cut would bring the old nodes back. */
 void units_sync(void);
@@ -28,6 +30,8 @@ void units_sync(void);
 const char *units_add_to_command(unsigned number, char command[UNITS_COMMAND_BYTES]);
 
 /* These return 0, or what to exit with after a line on standard error. */
+/* Enables and starts the node. done begins the line: "follower-1 has joined". */
+int units_start(unsigned number, const char *done);
 /* Stops the node and its sockets. */
 int units_stop(unsigned number);
 /* Stops and disables the node and its sockets. Then moves its directory away, unless that is NULL or spared. */

@@ -1,0 +1,313 @@
+/* create.c - sets up the first host of a cluster, and invites the others.
+ *
+ * All checks come before the first change. The node itself decides whether it makes a cluster: it listens for an
+ * existing one first, see dlockd/join/seek.c. No file of a node is ever moved or deleted. */
+#include <arpa/inet.h>
+#include <errno.h>
+#include <ifaddrs.h>
+#include <net/if.h>
+#include <netdb.h>
+#include <poll.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/cleanup.h"
+#include "base/clock.h"
+#include "base/parse.h"
+#include "base/text.h"
+#include "cluster.h"
+#include "fields.h"
+#include "join.h"
+#include "program.h"
+
+#define ANSWER_MS 1000
+#define LOOK_MS 200
+#define PATIENCE_MS 60000
+#define ADDRESS_BYTES (LIMIT_ADDRESS_BYTES + 16)
+
+const char create_details[] =
+        "\n"
+        "Run this as root on the first host. ADDRESS is the IP address at which the other\n"
+        "hosts reach it, with a port if that is not 7402. The command writes it to\n"
+        "/etc/dlock/leader.ini, starts dlock-leader, and prints the command for the other\n"
+        "hosts. If you repeat it, it keeps the cluster and prints a new code.\n"
+        "\n"
+        "  --uses N                how many hosts can use the code (default: 2)\n"
+        "  --for TIME              how long the code can be used (default: 1h)\n"
+        "  -q, --quiet             print only the code\n"
+        "  -t, --timeout TIME      how long to wait for the node (default: 1min)\n"
+        "\n"
+        "--json: code, address, uses, expires_in_ms, id.\n";
+
+/* What the settings and the directory of a node of this host say. */
+struct node {
+        char peers[ADDRESS_BYTES], join[ADDRESS_BYTES], socket[JOIN_PATH_BYTES];
+        bool has_database;
+};
+
+/* --- the address --- */
+
+/* The same address in the form of inet_ntop(3), so that texts can be compared. False: it is not numeric. */
+static bool make_canonical(struct address *address)
+{
+        int family = strchr(address->host, ':') ? AF_INET6 : AF_INET;
+        struct in6_addr bytes;
+
+        return address->kind == ADDRESS_TCP && inet_pton(family, address->host, &bytes) == 1 &&
+               inet_ntop(family, &bytes, address->host, sizeof(address->host));
+}
+
+/* Whether other hosts can reach this one at wanted. If not, choices names some addresses at which they can. */
+static bool is_reachable_at(const char *wanted, char *choices, size_t size)
+{
+        struct ifaddrs *all = NULL;
+        bool found = false;
+
+        (void)getifaddrs(&all);
+        for (const struct ifaddrs *each = all; each; each = each->ifa_next) {
+                struct address own = { .kind = ADDRESS_TCP };
+
+                /* A link-local address has the name of its interface behind a percent sign. */
+                if (!each->ifa_addr || (each->ifa_addr->sa_family != AF_INET && each->ifa_addr->sa_family != AF_INET6) ||
+                    getnameinfo(each->ifa_addr, sizeof(struct sockaddr_in6), own.host, sizeof(own.host), NULL, 0,
+                                NI_NUMERICHOST) != 0 || strchr(own.host, '%') || address_is_local(&own))
+                        continue;
+                found |= strcmp(own.host, wanted) == 0;
+                if (strlen(choices) + strlen(own.host) + 4 < size)
+                        text_add(choices, size, "%s%s", *choices ? " or " : "", own.host);
+        }
+        freeifaddrs(all);
+        return found;
+}
+
+static int read_address(const char *text, struct address *ret_address)
+{
+        bool is_numeric = join_parse_address(text, ret_address) && make_canonical(ret_address);
+        char choices[128] = "";
+
+        if (is_reachable_at(is_numeric ? ret_address->host : "", choices, sizeof(choices)))
+                return EXIT_YES;
+        return tool_fail(EXIT_USAGE, "invalid address %s: expected an IP address of this host that others can reach%s%s",
+                         text, *choices ? ", such as " : ", but this host has none", choices);
+}
+
+static int check_port(const struct address *address)
+{
+        const struct addrinfo wish = { .ai_flags = AI_NUMERICHOST | AI_NUMERICSERV, .ai_socktype = SOCK_STREAM };
+        _cleanup_close_ int fd = -1;
+        struct addrinfo *found;
+        char port[8];
+        int error;
+
+        (void)snprintf(port, sizeof(port), "%u", address->port);
+        if (getaddrinfo(address->host, port, &wish, &found) != 0)
+                return tool_fail(EXIT_USAGE, "cannot listen on %s", address->host);
+        fd = socket(found->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
+        error = fd < 0 || setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &(int){ 1 }, sizeof(int)) < 0 ||
+                bind(fd, found->ai_addr, found->ai_addrlen) < 0 ? errno : 0;
+        freeaddrinfo(found);
+        if (error == 0)
+                return EXIT_YES;
+        return tool_fail(EXIT_USAGE, "cannot listen on port %s of %s: %s; free the port, or give ADDRESS another one",
+                         port, address->host, strerror(error));
+}
+
+static bool listens_at(const struct node *node, const struct address *wanted)
+{
+        struct address now;
+
+        return address_parse(node->peers, JOIN_PORT, &now) && make_canonical(&now) && now.port == wanted->port &&
+               (address_is_any(&now) || strcmp(now.host, wanted->host) == 0);
+}
+
+/* --- what this host has already --- */
+
+/* number: 0 for the leader. output may be NULL. */
+static int run_dlockd(const char *option, unsigned number, char *output, size_t size)
+{
+        char directory[JOIN_PATH_BYTES], digits[16];
+        char *argv[] = { (char *)join_dlockd(), directory, (char *)option, number ? "follower" : "leader",
+                         number ? digits : NULL, NULL };
+        int r;
+
+        (void)snprintf(directory, sizeof(directory), "--config-dir=%s", join_config_directory());
+        (void)snprintf(digits, sizeof(digits), "%u", number);
+        r = program_run(argv, NULL, output, size);
+        if (r < 0)
+                return tool_fail(EXIT_USAGE, "cannot run %s: %s; is the package dlock-server installed?", argv[0],
+                                 strerror(-r));
+        return r == 0 ? EXIT_YES : EXIT_USAGE;       /* it has said why */
+}
+
+static bool has_database(const char *directory)
+{
+        char path[JOIN_PATH_BYTES + 16];
+
+        (void)snprintf(path, sizeof(path), "%s/dlock.db", directory);
+        return access(path, F_OK) == 0;
+}
+
+static int read_node(unsigned number, struct node *ret_node)
+{
+        char text[16384], directory[JOIN_PATH_BYTES], usual[UNITS_PATH_BYTES];
+        int code = run_dlockd("--check-config", number, text, sizeof(text));
+
+        if (code != EXIT_YES)
+                return code;
+        (void)fields_get(text, "peers", ret_node->peers, sizeof(ret_node->peers));
+        (void)fields_get(text, "join", ret_node->join, sizeof(ret_node->join));
+        (void)fields_get(text, "clients", ret_node->socket, sizeof(ret_node->socket));
+        ret_node->socket[ret_node->socket[0] == '/' ? strcspn(ret_node->socket, ",") : 0] = 0;
+        (void)fields_get(text, "directory", directory, sizeof(directory));
+        ret_node->has_database = has_database(directory) || has_database(units_directory(number, usual));
+        return EXIT_YES;
+}
+
+static int refuse_node(unsigned number, const struct node *node)
+{
+        struct address address;
+        bool is_trial = address_parse(node->peers, JOIN_PORT, &address) && address_is_local(&address);
+
+        return tool_fail(EXIT_USAGE, "this host has a node already, %s on %s: %s", units_of(number).service, node->peers,
+                         is_trial ? "end this trial first, as man dlock-cluster shows"
+                                  : "run \"dlockctl invite\" to add hosts to its cluster");
+}
+
+static int refuse_followers(void)
+{
+        struct node node;
+        int code = EXIT_YES;
+
+        for (unsigned number = 1; number < UNITS_NODES && code == EXIT_YES; number++) {
+                if (!units_may_run(number))
+                        continue;
+                code = read_node(number, &node);
+                if (code == EXIT_YES && (node.has_database || units_is_enabled(number)))
+                        code = refuse_node(number, &node);
+        }
+        return code;
+}
+
+/* A leader that has lost its database still knows the other members, from its settings or from its own note. */
+static int refuse_former_cluster(const struct node *leader)
+{
+        char path[JOIN_PATH_BYTES], line[ADDRESS_BYTES];
+        _cleanup_fclose_ FILE *file = NULL;
+        struct address member;
+
+        if (strcmp(leader->join, "none") != 0)
+                return tool_fail(EXIT_USAGE, "leader.ini lets this host join %s: run \"dlockctl invite\" there, or set "
+                                             "join = none for a new cluster", leader->join);
+        (void)snprintf(path, sizeof(path), "%s/cluster/members", join_config_directory());
+        file = fopen(path, "re");
+        while (file && fgets(line, sizeof(line), file)) {
+                line[strcspn(line, "\n")] = 0;
+                if (address_parse(line, 0, &member) && address_is_plain(&member) && !address_is_local(&member))
+                        return tool_fail(EXIT_USAGE, "this host was in a cluster with %s: run \"dlockctl invite "
+                                                     "leader\" there, or delete %s for a new cluster", member.host, path);
+        }
+        return EXIT_YES;
+}
+
+/* Clients that use a cluster already would get locks from the new one that are held in the old one. */
+static int refuse_used_cluster(const struct tool *tool)
+{
+        const struct dlock_request request = { .operation = DLOCK_OP_STATUS, .timeout_ms = ANSWER_MS };
+        struct dlock_answer answer;
+        struct dlock *dlock;
+        int code = tool_new_handle(tool, tool->servers, &dlock);
+
+        if (code != EXIT_YES)
+                return code;
+        if (dlock_ask(dlock, &request, &answer) == 0 && answer.outcome == DLOCK_YES)
+                code = tool_fail(EXIT_USAGE, "this host uses the cluster at %s already: run \"dlockctl invite\" on one "
+                                             "of its nodes to add this host", answer.server);
+        (void)dlock_free(dlock);
+        return code;
+}
+
+static int check_host(const struct tool *tool, const struct node *leader, const struct address *address)
+{
+        int code;
+
+        if (!leader->socket[0])
+                return tool_fail(EXIT_USAGE, "leader.ini: expected the path of a socket at the start of clients");
+        if (leader->has_database)
+                return listens_at(leader, address) ? EXIT_YES : refuse_node(0, leader);
+        code = refuse_followers();
+        if (code == EXIT_YES)
+                code = refuse_former_cluster(leader);
+        /* After an interruption, the sockets of the leader may be open already. */
+        if (code != EXIT_YES || listens_at(leader, address))
+                return code;
+        code = check_port(address);
+        return code == EXIT_YES ? refuse_used_cluster(tool) : code;
+}
+
+/* --- the node --- */
+
+static int write_address(const struct address *address)
+{
+        char text[ADDRESS_BYTES], option[ADDRESS_BYTES + 16];
+
+        (void)snprintf(option, sizeof(option), "--peers=%s", address_format(address, text));
+        return run_dlockd(option, 0, NULL, 0);
+}
+
+static int wait_for_leader(const struct tool *tool, const char *socket)
+{
+        const struct dlock_request request = { .operation = DLOCK_OP_STATUS, .timeout_ms = ANSWER_MS };
+        uint64_t end_ms = clock_boottime_ms() + (tool->timeout_ms ? tool->timeout_ms : PATIENCE_MS);
+        struct dlock_answer answer;
+        struct dlock *dlock;
+        int code = tool_new_handle(tool, socket, &dlock);
+
+        if (code != EXIT_YES)
+                return code;
+        /* Root's clients on this host belong to this cluster from now on. */
+        (void)dlock_forget_cluster(dlock);
+        while (dlock_ask(dlock, &request, &answer) < 0 || answer.outcome != DLOCK_YES || !*answer.status->leader) {
+                if (clock_boottime_ms() >= end_ms) {
+                        code = tool_fail(EXIT_UNKNOWN, "dlock-leader is started, but has no working cluster: "
+                                                       "\"journalctl -u dlock-leader\" says why");
+                        break;
+                }
+                (void)poll(NULL, 0, LOOK_MS);
+        }
+        (void)dlock_free(dlock);
+        return code;
+}
+
+int command_create(struct tool *tool, char **operands)
+{
+        char text[ADDRESS_BYTES];
+        struct address address;
+        static struct node leader;           /* tool keeps its socket */
+        int code = read_address(operands[0], &address);
+
+        if (code != EXIT_YES)
+                return code;
+        if (geteuid() != 0 && !getenv("DLOCK_CONFIG_DIR"))
+                return tool_fail(EXIT_USAGE, "only root can create a cluster: run this command with sudo");
+        if (access("/run/systemd/system", F_OK) < 0 && !getenv("DLOCK_SYSTEMCTL"))
+                return tool_fail(EXIT_USAGE, "systemd does not run on this host, but the node needs it");
+        code = read_node(0, &leader);
+        if (code == EXIT_YES)
+                code = check_host(tool, &leader, &address);
+        if (code == EXIT_YES && !listens_at(&leader, &address))
+                code = write_address(&address);
+        if (code == EXIT_YES)
+                code = units_start(0, "the settings are written");
+        if (code == EXIT_YES)
+                code = wait_for_leader(tool, leader.socket);
+        if (code != EXIT_YES)
+                return code;
+        if (!tool->json && !tool->quiet)
+                (void)printf("%s; its node listens on %s.\n",
+                             leader.has_database ? "This host has a cluster already" : "Created a cluster",
+                             address_format(&address, text));
+        tool->servers = leader.socket;
+        tool->uses = tool->uses ? tool->uses : 2;
+        return command_invite(tool, (char *[]){ NULL });
+}
