@@ -1,8 +1,23 @@
 #include "base/child.h"
 
+#include <errno.h>
 #include <fcntl.h>
+#include <poll.h>
+#include <signal.h>
 #include <spawn.h>
+#include <stdbool.h>
+#include <string.h>
+#include <sys/pidfd.h>
+#include <sys/wait.h>
 #include <unistd.h>
+
+#include "base/cleanup.h"
+#include "base/clock.h"
+
+/* A process that waits for a broken disk outlives even SIGKILL. */
+#define KILL_MS 2000
+/* As much as a pipe holds. */
+#define PIPE_BYTES 65536
 
 pid_t child_start(const char *const *words, const int fds[3], short flags)
 {
@@ -22,4 +37,84 @@ pid_t child_start(const char *const *words, const int fds[3], short flags)
         (void)posix_spawnattr_destroy(&attributes);
         (void)posix_spawn_file_actions_destroy(&files);
         return r == 0 ? pid : -r;
+}
+
+/* The last line of what a command prints. */
+struct tail {
+        char line[CHILD_LINE_BYTES];       /* the one that is not complete yet */
+        size_t size;
+        char *last;
+};
+
+static void end_line(struct tail *tail)
+{
+        if (tail->size == 0)
+                return;
+        tail->line[tail->size] = 0;
+        (void)strcpy(tail->last, tail->line);
+        tail->size = 0;
+}
+
+/* Reads what is there. False: nobody can write any more. */
+static bool read_output(struct tail *tail, int output)
+{
+        char data[PIPE_BYTES];
+        ssize_t size = read(output, data, sizeof(data));
+
+        for (ssize_t i = 0; i < size; i++) {
+                if (data[i] == '\n')
+                        end_line(tail);
+                else if (tail->size < CHILD_LINE_BYTES - 1)
+                        tail->line[tail->size++] = data[i];
+        }
+        return size != 0;
+}
+
+/* Returns when the process has ended, or at the limit. False: it has not ended. */
+static bool wait_for_end(int process, int output, int limit_ms, struct tail *tail)
+{
+        struct pollfd fds[] = { { .fd = process, .events = POLLIN }, { .fd = output, .events = POLLIN } };
+        uint64_t end = clock_monotonic_ms() + (uint64_t)limit_ms;
+
+        for (uint64_t now = clock_monotonic_ms(); now < end; now = clock_monotonic_ms()) {
+                (void)poll(fds, ARRAY_SIZE(fds), (int)(end - now));
+                if (fds[1].revents != 0 && !read_output(tail, output))
+                        fds[1].fd = -1;
+                if (fds[0].revents != 0)
+                        return true;
+        }
+        return false;
+}
+
+int child_run(const char *const *words, int limit_ms, char last[CHILD_LINE_BYTES])
+{
+        _cleanup_close_ int process = -1, output = -1, input = -1;
+        struct tail tail = { .last = last };
+        int pipes[2], status = 0;
+        bool in_time;
+        pid_t pid;
+
+        *last = 0;
+        if (pipe2(pipes, O_CLOEXEC) < 0)
+                return -errno;
+        output = pipes[0];
+        input = pipes[1];
+        (void)fcntl(output, F_SETFL, O_NONBLOCK);
+        /* In a process group of its own, so that all of it can be killed. */
+        pid = child_start(words, (int[]){ -1, input, input }, POSIX_SPAWN_SETPGROUP);
+        if (pid < 0)
+                return pid;
+        (void)close(TAKE_FD(input));
+        process = pidfd_open(pid, 0);
+        in_time = process >= 0 && wait_for_end(process, output, limit_ms, &tail);
+        if (!in_time) {
+                (void)kill(-pid, SIGKILL);
+                (void)wait_for_end(process, output, KILL_MS, &tail);
+        }
+        (void)read_output(&tail, output);
+        end_line(&tail);
+        (void)waitpid(pid, &status, WNOHANG);
+        if (!in_time)
+                return -ETIMEDOUT;
+        return WIFEXITED(status) ? WEXITSTATUS(status) : -ECANCELED;
 }

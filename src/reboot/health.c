@@ -8,8 +8,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/child.h"
 #include "base/cleanup.h"
-#include "command.h"
 
 /* For each command, and for the end of the boot. */
 #define LIMIT_MS 60000
@@ -50,10 +50,10 @@ static bool is_installing(char problem[HEALTH_TEXT_BYTES])
 /* Root reboots past an inhibitor if nobody asks, at least with systemd 252. */
 static bool is_inhibited(char problem[HEALTH_TEXT_BYTES])
 {
-        char what[COMMAND_LINE_BYTES];
+        char what[CHILD_LINE_BYTES];
         static const char *const words[] = { "busctl", "get-property", "org.freedesktop.login1", "/org/freedesktop/login1", "org.freedesktop.login1.Manager", "BlockInhibited", NULL };
 
-        if (reboot_run(words, LIMIT_MS, what) != 0 || !strstr(what, "shutdown"))
+        if (child_run(words, LIMIT_MS, what) != 0 || !strstr(what, "shutdown"))
                 return false;
         (void)snprintf(problem, HEALTH_TEXT_BYTES, "waits for a program that inhibits the shutdown: see systemd-inhibit --list");
         return true;
@@ -68,17 +68,17 @@ bool reboot_is_quiet(char problem[HEALTH_TEXT_BYTES])
 
 static bool is_running(char problem[HEALTH_TEXT_BYTES])
 {
-        char state[COMMAND_LINE_BYTES], unit[COMMAND_LINE_BYTES];
-        int r = reboot_run((const char *const[]){ "systemctl", "is-system-running", "--wait", NULL }, LIMIT_MS, state);
+        char state[CHILD_LINE_BYTES], unit[CHILD_LINE_BYTES];
+        int r = child_run((const char *const[]){ "systemctl", "is-system-running", "--wait", NULL }, LIMIT_MS, state);
 
         if (r == 0)
                 return true;
         if (r == -ETIMEDOUT) {
-                (void)reboot_run((const char *const[]){ "sh", "-c", "systemctl list-jobs --no-legend | awk '$4 == \"running\" { print $2 }'", NULL }, LIMIT_MS, unit);
+                (void)child_run((const char *const[]){ "sh", "-c", "systemctl list-jobs --no-legend | awk '$4 == \"running\" { print $2 }'", NULL }, LIMIT_MS, unit);
                 (void)snprintf(problem, HEALTH_TEXT_BYTES, "the boot is not complete%s%.200s", *unit ? ": it waits for " : "", unit);
                 return false;
         }
-        (void)reboot_run((const char *const[]){ "sh", "-c", "systemctl list-units --state=failed --plain --no-legend | awk '{ print $1 }'", NULL }, LIMIT_MS, unit);
+        (void)child_run((const char *const[]){ "sh", "-c", "systemctl list-units --state=failed --plain --no-legend | awk '{ print $1 }'", NULL }, LIMIT_MS, unit);
         (void)snprintf(problem, HEALTH_TEXT_BYTES, "systemd is %.40s%s%.180s", *state ? state : "silent", *unit ? ": failed " : "", unit);
         return false;
 }
@@ -95,13 +95,13 @@ static int is_check(const struct dirent *item)
 
 static bool succeeds(const char *directory, const char *name, char problem[HEALTH_TEXT_BYTES])
 {
-        char path[512], last[COMMAND_LINE_BYTES];
+        char path[512], last[CHILD_LINE_BYTES];
         int r;
 
         (void)snprintf(path, sizeof(path), "%s/%s", directory, name);
         if (access(path, X_OK) < 0 && errno == EACCES)
                 return true;                 /* without the permission to run, it is no check. A link to nowhere is one that fails */
-        r = reboot_run((const char *const[]){ path, NULL }, LIMIT_MS, last);
+        r = child_run((const char *const[]){ path, NULL }, LIMIT_MS, last);
         if (r == -ETIMEDOUT)
                 (void)snprintf(problem, HEALTH_TEXT_BYTES, "the check %.64s did not end within %d s", name, LIMIT_MS / 1000);
         else if (r < 0)

@@ -7,7 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "reboot/command.h"
+#include "base/child.h"
 #include "reboot/record.h"
 #include "reboot/settings.h"
 
@@ -78,28 +78,28 @@ START_TEST(wrong_settings_are_refused)
 }
 END_TEST
 
-static int run(const char *line, int limit_ms, char last[COMMAND_LINE_BYTES])
+static int run(const char *line, int limit_ms, char last[CHILD_LINE_BYTES])
 {
-        return reboot_run((const char *const[]){ "sh", "-c", line, NULL }, limit_ms, last);
+        return child_run((const char *const[]){ "sh", "-c", line, NULL }, limit_ms, last);
 }
 
 START_TEST(command_is_known_by_its_status_and_last_line)
 {
-        char last[COMMAND_LINE_BYTES];
+        char last[CHILD_LINE_BYTES];
 
         ck_assert_int_eq(run("echo one; echo two >&2; echo; exit 3", 60000, last), 3);
         ck_assert_str_eq(last, "two");
         ck_assert_int_eq(run("printf %01000d 7", 60000, last), 0);
-        ck_assert_uint_eq(strlen(last), COMMAND_LINE_BYTES - 1);
+        ck_assert_uint_eq(strlen(last), CHILD_LINE_BYTES - 1);
         ck_assert_int_eq(run("kill -KILL $$", 60000, last), -ECANCELED);
         ck_assert_str_eq(last, "");
-        ck_assert_int_eq(reboot_run((const char *const[]){ "/nonexistent/command", NULL }, 60000, last), -ENOENT);
+        ck_assert_int_eq(child_run((const char *const[]){ "/nonexistent/command", NULL }, 60000, last), -ENOENT);
 }
 END_TEST
 
 START_TEST(command_that_does_not_end_is_killed_with_its_children)
 {
-        char last[COMMAND_LINE_BYTES], line[COMMAND_LINE_BYTES + 64];
+        char last[CHILD_LINE_BYTES], line[CHILD_LINE_BYTES + 64];
 
         ck_assert_int_eq(run("sleep 1000 & echo $!; wait", 500, last), -ETIMEDOUT);
         (void)snprintf(line, sizeof(line), "while kill -0 %s; do sleep 0.01; done 2>/dev/null", last);
@@ -111,7 +111,7 @@ END_TEST
 
 START_TEST(command_does_not_wait_for_what_it_leaves_behind)
 {
-        char last[COMMAND_LINE_BYTES], line[COMMAND_LINE_BYTES + 64];
+        char last[CHILD_LINE_BYTES], line[CHILD_LINE_BYTES + 64];
 
         ck_assert_int_eq(run("sleep 1000 & echo $!", 60000, last), 0);
         (void)snprintf(line, sizeof(line), "kill %s", last);
