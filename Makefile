@@ -6,6 +6,7 @@ VERSION := 1.1.0
 prefix ?= $(or $(PREFIX),/usr)
 bindir ?= $(prefix)/bin
 sbindir ?= $(prefix)/sbin
+libexecdir ?= $(prefix)/libexec
 libdir ?= $(prefix)/lib/$(shell $(CC) -print-multiarch 2>/dev/null)
 includedir ?= $(prefix)/include
 mandir ?= $(prefix)/share/man
@@ -48,7 +49,7 @@ endif
 
 # --- rooms: one archive each; a program names the rooms it may use, so a wrong
 # dependency is a link error -------------------------------------------------
-ROOMS := base lock raft replica store wire net peer config dlockd libdlock report reboot
+ROOMS := base lock raft replica store wire net peer config dlockd libdlock report reboot service
 sources = $(sort $(wildcard src/$(1)/*.c src/$(1)/*/*.c))
 define ROOM
 $(1)_OBJECTS := $$(patsubst src/%.c,$$(BUILD)/obj/%.o,$$(filter-out src/$(1)/main.c src/$(1)/main_%.c,$$(call sources,$(1))))
@@ -78,7 +79,9 @@ DLOCKCTL_LIBS := -l:libjson-c.a -l:libinih.a -l:libunistring.a $(MD_LIBS)
 WEB_LIBS := $(shell $(PKG_CONFIG) --libs libmicrohttpd json-c)
 CHECK_LIBS = $(shell $(PKG_CONFIG) --libs check)
 
-PROGRAMS := $(BUILD)/dlockd $(BUILD)/dlockctl $(BUILD)/dlock-web $(BUILD)/dlock-generator $(BUILD)/dlock-reboot $(BUILD)/libdlock.so.0 $(BUILD)/libdlock.a
+SERVICE_PROGRAMS := $(BUILD)/dlock-address $(BUILD)/dlock-check
+PROGRAMS := $(BUILD)/dlockd $(BUILD)/dlockctl $(BUILD)/dlock-web $(BUILD)/dlock-generator $(BUILD)/dlock-reboot $(BUILD)/libdlock.so.0 $(BUILD)/libdlock.a \
+	$(SERVICE_PROGRAMS)
 
 .PHONY: all help
 all: $(PROGRAMS)
@@ -140,6 +143,10 @@ $(BUILD)/dlock-generator: $(BUILD)/obj/config/main_generator.o $(call rooms,conf
 $(BUILD)/dlock-reboot: $(BUILD)/obj/reboot/main.o $(call rooms,reboot report config base) $(BUILD)/libdlock.so.0
 	$(call say,LD,$@)
 	$(Q)$(CC) $(ALL_CFLAGS) $(ALL_LDFLAGS) -o $@ $^ $(SYSTEMD_LIBS) $(INIH_LIBS)
+
+$(SERVICE_PROGRAMS): $(BUILD)/dlock-%: $(BUILD)/obj/service/main_%.o $(call rooms,service base)
+	$(call say,LD,$@)
+	$(Q)$(CC) $(ALL_CFLAGS) $(ALL_LDFLAGS) -o $@ $^ $(SYSTEMD_LIBS)
 
 DLOCKCTL_OBJECTS := $(patsubst src/%.c,$(BUILD)/obj/%.o,$(call sources,dlockctl))
 $(BUILD)/dlockctl: $(DLOCKCTL_OBJECTS) $(call rooms,report libdlock config wire base)

@@ -30,6 +30,7 @@ install: all $(MANUALS)
 	install -m 755 $(BUILD)/dlockd $(DESTDIR)$(sbindir)/dlockd
 	install -m 755 $(BUILD)/dlock-reboot $(DESTDIR)$(sbindir)/dlock-reboot
 	install -m 755 $(BUILD)/dlock-web $(DESTDIR)$(sbindir)/dlock-web
+	install -D -m 755 -t $(DESTDIR)$(libexecdir) $(SERVICE_PROGRAMS)
 	install -m 755 $(BUILD)/dlock-generator $(DESTDIR)$(generatordir)/dlock-generator
 	install -m 644 $(BUILD)/libdlock.so.0 $(DESTDIR)$(libdir)/libdlock.so.0
 	ln -sf libdlock.so.0 $(DESTDIR)$(libdir)/libdlock.so
@@ -51,6 +52,7 @@ install: all $(MANUALS)
 	install -D -m 644 packaging/completions/dlockctl.fish $(DESTDIR)$(fishdir)/dlockctl.fish
 	install -m 644 packaging/examples/* $(DESTDIR)$(examplesdir)/
 	sed -i -e 's|/usr/bin/dlockctl|$(bindir)/dlockctl|; s|/usr/sbin/dlock|$(sbindir)/dlock|' \
+		-e 's|/usr/libexec/dlock|$(libexecdir)/dlock|' \
 		$(patsubst systemd/%,$(DESTDIR)$(unitdir)/%,$(wildcard systemd/*.service)) $(patsubst packaging/examples/%,$(DESTDIR)$(examplesdir)/%,$(wildcard packaging/examples/*))
 	for manual in $(MANUALS); do \
 		install -D -m 644 $$manual $(DESTDIR)$(mandir)/man$${manual##*.}/$${manual##*/} || exit 1; \

@@ -294,7 +294,7 @@ released-dlockd released-deb released-3-deb:
 	@env -u MAKEFLAGS -u CPPFLAGS -u CFLAGS -u LDFLAGS -u SANITIZE DEB_BUILD_OPTIONS=nocheck \
 		make --no-print-directory -j$$(nproc) -C $(<D) BUILD=build $(if $(filter %-deb,$@),deb,build/dlockd)
 
-cluster: $(BUILD)/dlockd $(BUILD)/dlockctl $(BUILD)/dlock-web $(BUILD)/dlock-reboot $(BUILD)/tests/holder $(BUILD)/tests/client_1 $(BUILD)/tests/filtered $(FAULTS) next
+cluster: $(BUILD)/dlockd $(BUILD)/dlockctl $(BUILD)/dlock-web $(BUILD)/dlock-reboot $(SERVICE_PROGRAMS) $(BUILD)/tests/holder $(BUILD)/tests/client_1 $(BUILD)/tests/filtered $(FAULTS) next
 	BUILD=$(BUILD) python3 tests/cluster/run.py $(WORDS)
 
 # With a loopback of their own, so that the browser or Terraform reaches nothing else.

@@ -11,7 +11,8 @@ FILES = (
     "-o -path /run/log -o -path /run/dbus -o -path /run/user -o -path /var/lib/apt -o -path /var/lib/dpkg -o -path /root -o -path /var/lib/systemd \\) -prune -o -print; "
     "ls /run /var/lib/dpkg/info /var/lib/systemd; find /var/lib/systemd -path '*deb-systemd-helper*'"
 )
-HOLDS = ("dlock-hold@a-b.service", "dlock-hold-boot@a-b.service", "dlock-watch@a-b.service")
+HOLDS = ("dlock-hold@a-b.service", "dlock-hold-boot@a-b.service", "dlock-watch@a-b.service",
+         "dlock-address@a-b.service", "dlock-check@a-b.service")
 
 
 def installed_units(host):
@@ -41,8 +42,10 @@ def test_installing_enables_and_starts_nothing(labs):
         "dlock-leader.service", "dlock-leader.socket", "dlock-leader-peer.socket",
         "dlock-follower@.service", "dlock-follower@.socket", "dlock-follower-peer@.socket",
         "dlock-hold@.service", "dlock-hold-boot@.service", "dlock-watch@.service", "dlock-nodes.target",
+        "dlock-address@.service", "dlock-check@.service",
     }, units
     others = {"dlock-nodes.target": "static", "dlock-hold@.service": "indirect"}  # that one by its [Install], which names another
+    others |= {"dlock-address@.service": "static", "dlock-check@.service": "static"}
     assert all(state == others.get(unit, "disabled") for unit, state in units.items()), units
     assert a.out("systemctl list-units --plain --no-legend 'dlock*'") == ""
     assert not a.ok("pidof dlockd")

@@ -1,0 +1,158 @@
+#include "interface.h"
+
+#include <errno.h>
+#include <linux/rtnetlink.h>
+#include <net/if.h>
+#include <netinet/icmp6.h>
+#include <netinet/if_ether.h>
+#include <netpacket/packet.h>
+#include <string.h>
+#include <sys/ioctl.h>
+
+#include "base/cleanup.h"
+
+/* --- addresses --- */
+
+struct request {
+        struct nlmsghdr header;
+        struct ifaddrmsg address;
+        unsigned char attributes[128];
+};
+
+static void append(struct request *request, unsigned short type, const void *data, size_t size)
+{
+        struct rtattr attribute = { .rta_len = (unsigned short)RTA_LENGTH(size), .rta_type = type };
+        unsigned char *end = (unsigned char *)request + request->header.nlmsg_len;
+
+        memcpy(end, &attribute, sizeof(attribute));
+        memcpy(end + sizeof(attribute), data, size);
+        request->header.nlmsg_len += attribute.rta_len;
+}
+
+static struct request request_about(const struct floating *floating, unsigned short type)
+{
+        struct request request = {
+                .header = { .nlmsg_len = NLMSG_LENGTH(sizeof(struct ifaddrmsg)), .nlmsg_type = type,
+                            .nlmsg_flags = NLM_F_REQUEST | NLM_F_ACK },
+                .address = { .ifa_family = (unsigned char)floating->family, .ifa_index = floating->interface,
+                             .ifa_prefixlen = (unsigned char)(floating->size * 8) },
+        };
+
+        append(&request, IFA_LOCAL, floating->bytes, floating->size);
+        append(&request, IFA_ADDRESS, floating->bytes, floating->size);
+        return request;
+}
+
+static int ask_kernel(const struct request *request)
+{
+        _cleanup_close_ int fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_ROUTE);
+        struct {
+                struct nlmsghdr header;
+                struct nlmsgerr result;
+        } answer;
+
+        if (fd < 0 || send(fd, request, request->header.nlmsg_len, 0) < 0 || recv(fd, &answer, sizeof(answer), 0) < 0)
+                return -errno;
+        return answer.result.error;
+}
+
+int interface_add(const struct floating *floating, uint32_t seconds)
+{
+        struct request request = request_about(floating, RTM_NEWADDR);
+        struct ifa_cacheinfo times = { .ifa_prefered = seconds, .ifa_valid = seconds };
+        uint32_t flags = IFA_F_NODAD | IFA_F_NOPREFIXROUTE;
+
+        request.header.nlmsg_flags |= NLM_F_CREATE | NLM_F_REPLACE;
+        if (floating->family == AF_INET6) {
+                append(&request, IFA_FLAGS, &flags, sizeof(flags));
+                /* Else outgoing connections, also those of dlock, would use it and break when it moves. */
+                times.ifa_prefered = 0;
+        }
+        append(&request, IFA_CACHEINFO, &times, sizeof(times));
+        return ask_kernel(&request);
+}
+
+int interface_delete(const struct floating *floating)
+{
+        struct request request = request_about(floating, RTM_DELADDR);
+        int r = ask_kernel(&request);
+
+        return r == -EADDRNOTAVAIL ? 0 : r;
+}
+
+int interface_watch(void)
+{
+        _cleanup_close_ int fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC | SOCK_NONBLOCK, NETLINK_ROUTE);
+        struct sockaddr_nl groups = { .nl_family = AF_NETLINK, .nl_groups = RTMGRP_IPV4_IFADDR | RTMGRP_IPV6_IFADDR };
+
+        return fd < 0 || bind(fd, (struct sockaddr *)&groups, sizeof(groups)) < 0 ? -errno : TAKE_FD(fd);
+}
+
+bool interface_lost_address(int watch)
+{
+        struct nlmsghdr header;
+        bool lost = false;
+
+        while (recv(watch, &header, sizeof(header), 0) > 0)
+                lost = lost || header.nlmsg_type == RTM_DELADDR;
+        /* ENOBUFS: the kernel dropped messages. */
+        return lost || errno == ENOBUFS;
+}
+
+/* --- announcements --- */
+
+/* RFC 5227, section 2.3. */
+static int announce_by_arp(int fd, const struct floating *floating, const void *mac)
+{
+        struct sockaddr_ll all = { .sll_family = AF_PACKET, .sll_protocol = htons(ETH_P_ARP),
+                                   .sll_ifindex = (int)floating->interface, .sll_halen = ETH_ALEN };
+        struct ether_arp arp = { .ea_hdr = { .ar_hrd = htons(ARPHRD_ETHER), .ar_pro = htons(ETH_P_IP),
+                                             .ar_hln = ETH_ALEN, .ar_pln = 4, .ar_op = htons(ARPOP_REQUEST) } };
+
+        memset(all.sll_addr, 0xff, ETH_ALEN);
+        memcpy(arp.arp_sha, mac, ETH_ALEN);
+        memcpy(arp.arp_spa, floating->bytes, sizeof(arp.arp_spa));
+        memcpy(arp.arp_tpa, floating->bytes, sizeof(arp.arp_tpa));
+        return sendto(fd, &arp, sizeof(arp), 0, (struct sockaddr *)&all, sizeof(all)) < 0 ? -errno : 0;
+}
+
+/* RFC 4861, section 7.2.6. */
+static int announce_by_advertisement(int fd, const struct floating *floating, const void *mac)
+{
+        struct sockaddr_in6 all = { .sin6_family = AF_INET6, .sin6_scope_id = floating->interface,
+                                    .sin6_addr.s6_addr = { 0xff, 0x02, [15] = 1 } };
+        struct sockaddr_in6 source = { .sin6_family = AF_INET6 };
+        struct {
+                struct nd_neighbor_advert advert;
+                struct nd_opt_hdr option;
+                unsigned char mac[ETH_ALEN];
+        } packet = {
+                .advert = { .nd_na_hdr = { .icmp6_type = ND_NEIGHBOR_ADVERT } },
+                .option = { .nd_opt_type = ND_OPT_TARGET_LINKADDR, .nd_opt_len = 1 },
+        };
+        int hops = 255;
+
+        packet.advert.nd_na_flags_reserved = ND_NA_FLAG_OVERRIDE;
+        memcpy(&packet.advert.nd_na_target, floating->bytes, floating->size);
+        memcpy(packet.mac, mac, ETH_ALEN);
+        source.sin6_addr = packet.advert.nd_na_target;
+        if (setsockopt(fd, IPPROTO_IPV6, IPV6_MULTICAST_HOPS, &hops, sizeof(hops)) < 0 ||
+            bind(fd, (struct sockaddr *)&source, sizeof(source)) < 0)
+                return -errno;
+        return sendto(fd, &packet, sizeof(packet), 0, (struct sockaddr *)&all, sizeof(all)) < 0 ? -errno : 0;
+}
+
+int interface_announce(const struct floating *floating)
+{
+        bool is_six = floating->family == AF_INET6;
+        _cleanup_close_ int fd = is_six ? socket(AF_INET6, SOCK_RAW | SOCK_CLOEXEC | SOCK_NONBLOCK, IPPROTO_ICMPV6) :
+                                          socket(AF_PACKET, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+        struct ifreq link = { 0 };
+
+        if (fd < 0 || !if_indextoname(floating->interface, link.ifr_name) || ioctl(fd, SIOCGIFHWADDR, &link) < 0)
+                return -errno;
+        /* A tunnel has no neighbours to tell. */
+        if (link.ifr_hwaddr.sa_family != ARPHRD_ETHER)
+                return 0;
+        return (is_six ? announce_by_advertisement : announce_by_arp)(fd, floating, link.ifr_hwaddr.sa_data);
+}

@@ -1,0 +1,138 @@
+/* dlock-address - keeps IP addresses on this host while dlock-hold@ holds its lock.
+ *
+ * The record of the hold has the deadline of the lease. Each address gets a lifetime that ends before the deadline.
+ * So the kernel deletes it in time, even if all processes hang. With a lease of 10 s:
+ *
+ *    0.0 s   the hold sends a renewal, which moves the deadline to 9.9 s
+ *    0.2 s   this program reads the record, and sets a lifetime of 8 s
+ *    8.2 s   without another renewal, the kernel deletes the address, at 9.2 s at the latest
+ *   13.0 s   after the lock-delay, another host gets the lock */
+#include <errno.h>
+#include <inttypes.h>
+#include <signal.h>
+#include <string.h>
+#include <systemd/sd-daemon.h>
+
+#include "base/cleanup.h"
+#include "base/clock.h"
+#include "base/diag.h"
+#include "interface.h"
+
+#define LOOK_MS 200                          /* between two looks at the record and for deleted addresses */
+#define KERNEL_MS 1000                       /* the kernel can delete an address this much too late */
+#define EXIT_USAGE 2
+
+struct addresses {
+        struct floating all[FLOATING_MAX];
+        size_t count;
+};
+
+/* Reads what dlockctl/hold/hold_record.c writes. 0: the lock is not held. */
+static uint64_t read_deadline_ms(const char *record)
+{
+        _cleanup_fclose_ FILE *file = fopen(record, "re");
+        uint64_t deadline_ms;
+
+        return file && fscanf(file, "%*[^\n] %*s %*s %" SCNu64, &deadline_ms) == 1 ? deadline_ms : 0;
+}
+
+/* The longest lifetime, in seconds, that an address can get now. */
+static uint32_t lifetime_until(uint64_t deadline_ms)
+{
+        uint64_t begin_ms = clock_boottime_ms() + KERNEL_MS;
+
+        return deadline_ms > begin_ms ? (uint32_t)((deadline_ms - begin_ms) / 1000) : 0;
+}
+
+static int follow_deadline(const struct floating *floating, uint64_t deadline_ms)
+{
+        uint32_t seconds;
+        int r;
+
+        /* If this process stood still before the call, the lifetime is too long. */
+        do {
+                seconds = lifetime_until(deadline_ms);
+                r = seconds > 0 ? interface_add(floating, seconds) : interface_delete(floating);
+        } while (r == 0 && lifetime_until(deadline_ms) < seconds);
+        if (r < 0 || seconds == 0)
+                return r;
+        /* At each renewal, because a packet can get lost, and a host that was paused can mislead the neighbours. */
+        r = interface_announce(floating);
+        if (r < 0)
+                diag_warning("cannot announce %s: %s", floating->text, strerror(-r));
+        return 0;
+}
+
+static bool follow_all(const struct addresses *addresses, uint64_t deadline_ms)
+{
+        bool done = true;
+
+        for (size_t i = 0; i < addresses->count; i++) {
+                int r = follow_deadline(addresses->all + i, deadline_ms);
+
+                if (r < 0)
+                        diag_error("cannot change the address %s: %s", addresses->all[i].text, strerror(-r));
+                done = done && r == 0;
+        }
+        return done;
+}
+
+/* True: a signal ended it. False: it failed, after a message. */
+static bool keep(const struct addresses *addresses, const char *record)
+{
+        const struct timespec pause = { .tv_nsec = LOOK_MS * 1000000L };
+        _cleanup_close_ int watch = interface_watch();
+        uint64_t followed_ms = UINT64_MAX;
+        sigset_t stop;
+
+        if (watch < 0) {
+                diag_error("cannot watch the addresses of this host: %s", strerror(-watch));
+                return false;
+        }
+        (void)sigemptyset(&stop);
+        (void)sigaddset(&stop, SIGTERM);
+        (void)sigaddset(&stop, SIGINT);
+        (void)sigprocmask(SIG_BLOCK, &stop, NULL);
+        do {
+                uint64_t deadline_ms = read_deadline_ms(record);
+
+                /* Lifetimes stand still while the host is suspended, but the deadline does not. */
+                if (deadline_ms <= clock_boottime_ms())
+                        deadline_ms = 0;
+                if (!interface_lost_address(watch) && deadline_ms == followed_ms)
+                        continue;
+                if (!follow_all(addresses, deadline_ms))
+                        return false;
+                if (followed_ms == UINT64_MAX)
+                        (void)sd_notify(0, "READY=1");
+                followed_ms = deadline_ms;
+        } while (sigtimedwait(&stop, NULL, &pause) < 0);
+        return true;
+}
+
+int main(int argc, char **argv)
+{
+        bool only_deletes = argc > 1 && strcmp(argv[1], "--delete") == 0, done = true;
+        struct addresses addresses = { 0 };
+
+        if (argc < 3 || argc > 2 + FLOATING_MAX) {
+                diag_error("expected the record of a hold, or --delete, and 1 to %d addresses", FLOATING_MAX);
+                return EXIT_USAGE;
+        }
+        for (int i = 2; i < argc; i++) {
+                struct floating *floating = addresses.all + addresses.count;
+                const char *problem = floating_parse(argv[i], floating);
+
+                if (!problem)
+                        problem = floating_find(floating);
+                if (!problem) {
+                        addresses.count++;
+                } else if (!only_deletes) {
+                        diag_error("cannot add the address %s: %s", argv[i], problem);
+                        return EXIT_FAILURE;
+                }
+        }
+        if (!only_deletes)
+                done = keep(&addresses, argv[1]);
+        return follow_all(&addresses, 0) && done ? EXIT_SUCCESS : EXIT_FAILURE;
+}
