@@ -2,27 +2,36 @@
 
 #include <assert.h>
 #include <errno.h>
+#include <limits.h>
 #include <signal.h>
 #include <stdlib.h>
-#include <systemd/sd-event.h>
+#include <sys/epoll.h>
+#include <sys/queue.h>
+#include <sys/signalfd.h>
 #include <unistd.h>
 
 #include "base/alloc.h"
+#include "base/cleanup.h"
+#include "base/clock.h"
 #include "net/stand_in.h"
 
-/* After the sockets, before nothing ... */
-#define TURN_PRIORITY 10
-/* ... unless it was wanted so many times, or for so long: busy sockets must not keep it from coming. */
-#define TURN_PATIENCE 64
-#define TURN_LATE_USEC 50000
-#define TURN_PRIORITY_OVERDUE (-10)
+/* The descriptors of one round. If more are ready, the kernel reports the others first in the next round. */
+#define ROUND_EVENTS 4096
 /* For so long the stand-in waits for something to do. */
-#define STAND_IN_USEC 5000
+#define STAND_IN_MS 5
+
+TAILQ_HEAD(source_list, loop_source);
 
 struct loop {
-        sd_event *event;
+        int epoll;
+        struct epoll_event *events;          /* ROUND_EVENTS */
+        struct source_list ready;            /* their handlers are called in this round */
+        struct source_list timers;           /* that are set, the earliest first */
+        struct source_list turns;            /* that are wanted */
+        bool is_over;
+        int code;
         struct stand_in *stand_in;           /* NULL: not needed so far */
-        void (*work)(void *context);         /* after the handler; NULL: there is none */
+        void (*work)(void *context);         /* after the round; NULL: there is none */
         void (*done)(void *context);
         void *context;
         loop_handler wake;                   /* NULL: none */
@@ -30,22 +39,30 @@ struct loop {
 };
 
 struct loop_source {
-        sd_event_source *source;
+        struct loop *loop;
+        struct source_list *list;            /* NULL: it is in none */
+        TAILQ_ENTRY(loop_source) link;
         loop_handler handler;
         void *context;
-        unsigned wanted;                     /* turns: since the last one, */
-        uint64_t wanted_usec;                /* and when first */
+        int fd;                              /* -1: a timer or a turn */
+        bool is_signal;                      /* fd is its own signalfd(2) */
+        uint32_t events, ready_events;
+        uint64_t at_ms;
 };
 
 int loop_new(struct loop **ret_loop)
 {
-        struct loop *loop = alloc_zeroed(1, sizeof(*loop));
-        int r = sd_event_new(&loop->event);
+        int epoll = epoll_create1(EPOLL_CLOEXEC);
+        struct loop *loop;
 
-        if (r < 0) {
-                free(loop);
-                return r;
-        }
+        if (epoll < 0)
+                return -errno;
+        loop = alloc_zeroed(1, sizeof(*loop));
+        loop->epoll = epoll;
+        loop->events = alloc_resized(NULL, ROUND_EVENTS, sizeof(loop->events[0]));
+        TAILQ_INIT(&loop->ready);
+        TAILQ_INIT(&loop->timers);
+        TAILQ_INIT(&loop->turns);
         *ret_loop = loop;
         return 0;
 }
@@ -54,151 +71,122 @@ struct loop *loop_free(struct loop *loop)
 {
         if (loop) {
                 stand_in_free(loop->stand_in);
-                sd_event_unref(loop->event);
+                (void)close(loop->epoll);
+                free(loop->events);
                 free(loop);
         }
         return NULL;
 }
 
-static struct loop_source *source_new(loop_handler handler, void *context)
+/* --- sources --- */
+
+static struct loop_source *source_new(struct loop *loop, int fd, loop_handler handler, void *context)
 {
         struct loop_source *source = alloc_zeroed(1, sizeof(*source));
 
-        source->handler = handler;
-        source->context = context;
+        *source = (struct loop_source){ .loop = loop, .fd = fd, .handler = handler, .context = context };
         return source;
 }
 
-/* Hands the source over, or frees it when r says that sd-event refused it. */
-static int source_made(int r, struct loop_source *source, struct loop_source **ret_source)
+/* To the end of a list. NULL: into none. */
+static void move(struct loop_source *source, struct source_list *list)
 {
-        if (r < 0) {
-                free(source);
-                return r;
-        }
-        *ret_source = source;
-        return 0;
+        if (source->list)
+                TAILQ_REMOVE(source->list, source, link);
+        source->list = list;
+        if (list)
+                TAILQ_INSERT_TAIL(list, source, link);
 }
 
-static int on_io(sd_event_source *event_source, int fd, uint32_t events, void *data)
+static int tell_epoll(struct loop_source *source, int operation, uint32_t events)
 {
-        const struct loop_source *source = data;
+        struct epoll_event event = { .events = events, .data.ptr = source };
 
-        (void)event_source;
-        (void)fd;
-        source->handler(source->context, events);
-        return 0;
+        source->events = events;
+        return epoll_ctl(source->loop->epoll, operation, source->fd, &event) < 0 ? -errno : 0;
 }
 
-int loop_add_io(struct loop *loop, int fd, uint32_t events, loop_handler handler, void *context, struct loop_source **ret_source)
+int loop_add_io(struct loop *loop, int fd, uint32_t events, loop_handler handler, void *context,
+                struct loop_source **ret_source)
 {
-        struct loop_source *source = source_new(handler, context);
+        _cleanup_free_ struct loop_source *source = source_new(loop, fd, handler, context);
+        int r = tell_epoll(source, EPOLL_CTL_ADD, events);
 
-        return source_made(sd_event_add_io(loop->event, &source->source, fd, events, on_io, source), source, ret_source);
+        if (r == 0)
+                *ret_source = TAKE_POINTER(source);
+        return r;
 }
 
 void loop_io_set_events(struct loop_source *source, uint32_t events)
 {
-        (void)sd_event_source_set_io_events(source->source, events);
+        if (events == source->events)
+                return;
+        move(source, NULL);                  /* the next round finds what is ready of the new events */
+        (void)tell_epoll(source, EPOLL_CTL_MOD, events);
 }
 
-static int on_time(sd_event_source *event_source, uint64_t usec, void *data)
+int loop_add_signal(struct loop *loop, int signal, loop_handler handler, void *context, struct loop_source **ret_source)
 {
-        const struct loop_source *source = data;
+        _cleanup_close_ int fd = -1;
+        sigset_t set;
+        int r;
 
-        (void)event_source;
-        (void)usec;
-        source->handler(source->context, 0);
+        (void)sigemptyset(&set);
+        (void)sigaddset(&set, signal);
+        (void)pthread_sigmask(SIG_BLOCK, &set, NULL);
+        fd = signalfd(-1, &set, SFD_NONBLOCK | SFD_CLOEXEC);
+        r = fd < 0 ? -errno : loop_add_io(loop, fd, EPOLLIN, handler, context, ret_source);
+        if (r < 0)
+                return r;
+        (*ret_source)->is_signal = true;
+        fd = -1;
         return 0;
 }
 
 int loop_add_timer(struct loop *loop, loop_handler handler, void *context, struct loop_source **ret_source)
 {
-        struct loop_source *source = source_new(handler, context);
-        int r = sd_event_add_time(loop->event, &source->source, CLOCK_MONOTONIC, UINT64_MAX, 1000, on_time, source);
-
-        if (r >= 0)
-                (void)sd_event_source_set_enabled(source->source, SD_EVENT_OFF);
-        return source_made(r, source, ret_source);
+        *ret_source = source_new(loop, -1, handler, context);
+        return 0;
 }
 
 void loop_timer_set(struct loop_source *source, uint64_t at_ms)
 {
-        (void)sd_event_source_set_time(source->source, at_ms * 1000);
-        (void)sd_event_source_set_enabled(source->source, SD_EVENT_ONESHOT);
-}
+        struct source_list *timers = &source->loop->timers;
+        struct loop_source *before;
 
-static int on_signal(sd_event_source *event_source, const struct signalfd_siginfo *info, void *data)
-{
-        const struct loop_source *source = data;
-
-        (void)event_source;
-        (void)info;
-        source->handler(source->context, 0);
-        return 0;
-}
-
-int loop_add_signal(struct loop *loop, int signal, loop_handler handler, void *context, struct loop_source **ret_source)
-{
-        struct loop_source *source = source_new(handler, context);
-        sigset_t set;
-
-        (void)sigemptyset(&set);
-        (void)sigaddset(&set, signal);
-        (void)pthread_sigmask(SIG_BLOCK, &set, NULL);
-        return source_made(sd_event_add_signal(loop->event, &source->source, signal, on_signal, source), source, ret_source);
-}
-
-static int on_turn(sd_event_source *event_source, void *data)
-{
-        struct loop_source *source = data;
-
-        (void)sd_event_source_set_priority(event_source, TURN_PRIORITY);
-        source->wanted = 0;
-        source->handler(source->context, 0);
-        return 0;
+        move(source, NULL);
+        source->at_ms = at_ms;
+        source->list = timers;
+        TAILQ_FOREACH_REVERSE(before, timers, source_list, link)
+                if (before->at_ms <= at_ms) {
+                        TAILQ_INSERT_AFTER(timers, before, source, link);
+                        return;
+                }
+        TAILQ_INSERT_HEAD(timers, source, link);
 }
 
 int loop_add_turn(struct loop *loop, loop_handler handler, void *context, struct loop_source **ret_source)
 {
-        struct loop_source *source = source_new(handler, context);
-        int r = sd_event_add_defer(loop->event, &source->source, on_turn, source);
-
-        if (r >= 0)
-                (void)sd_event_source_set_enabled(source->source, SD_EVENT_OFF);
-        if (r >= 0)
-                (void)sd_event_source_set_priority(source->source, TURN_PRIORITY);
-        return source_made(r, source, ret_source);
+        return loop_add_timer(loop, handler, context, ret_source);
 }
 
 void loop_want_turn(struct loop_source *source)
 {
-        uint64_t now = 0;
-
-        (void)sd_event_now(sd_event_source_get_event(source->source), CLOCK_MONOTONIC, &now);
-        if (source->wanted++ == 0) {
-                source->wanted_usec = now;
-                (void)sd_event_source_set_enabled(source->source, SD_EVENT_ONESHOT);
-        } else if (source->wanted >= TURN_PATIENCE || now - source->wanted_usec >= TURN_LATE_USEC) {
-                (void)sd_event_source_set_priority(source->source, TURN_PRIORITY_OVERDUE);
-        }
+        if (!source->list)
+                move(source, &source->loop->turns);
 }
 
 struct loop_source *loop_source_free(struct loop_source *source)
 {
-        if (source) {
-                sd_event_source_disable_unref(source->source);
-                free(source);
-        }
+        if (!source)
+                return NULL;
+        move(source, NULL);
+        if (source->fd >= 0)
+                (void)tell_epoll(source, EPOLL_CTL_DEL, 0);
+        if (source->is_signal)
+                (void)close(source->fd);
+        free(source);
         return NULL;
-}
-
-/* True after loop_exit: no handler is called any more. */
-static bool is_over(const struct loop *loop)
-{
-        int code;
-
-        return sd_event_get_exit_code(loop->event, &code) >= 0;
 }
 
 void loop_on_wake(struct loop *loop, loop_handler handler, void *context)
@@ -207,30 +195,83 @@ void loop_on_wake(struct loop *loop, loop_handler handler, void *context)
         loop->wake_context = context;
 }
 
-/* As sd_event_run, with the handler of loop_on_wake between the wait and the source. */
-static int run_once(struct loop *loop, uint64_t timeout_usec)
-{
-        loop_handler wake = loop->wake;
-        int r = sd_event_prepare(loop->event);
+/* --- rounds --- */
 
-        if (r == 0)
-                r = sd_event_wait(loop->event, timeout_usec);
-        if (r <= 0)
+static int timeout_ms(const struct loop *loop, int most_ms)
+{
+        const struct loop_source *timer = TAILQ_FIRST(&loop->timers);
+        uint64_t now;
+
+        if (!TAILQ_EMPTY(&loop->turns))
+                return 0;
+        if (!timer)
+                return most_ms;
+        now = clock_monotonic_ms();
+        return timer->at_ms <= now ? 0 : (int)MIN(timer->at_ms - now, (uint64_t)most_ms);
+}
+
+static int wait_until_ready(struct loop *loop, int most_ms)
+{
+        struct loop_source *source;
+        uint64_t now;
+        int count;
+
+        /* A process that was stopped gets EINTR. It must read its sockets before any timer fires. */
+        do
+                count = epoll_wait(loop->epoll, loop->events, ROUND_EVENTS, timeout_ms(loop, most_ms));
+        while (count < 0 && errno == EINTR);
+        if (count < 0)
+                return -errno;
+        for (int i = 0; i < count; i++) {
+                source = loop->events[i].data.ptr;
+                source->ready_events = loop->events[i].events;
+                move(source, &loop->ready);
+        }
+        now = clock_monotonic_ms();
+        while ((source = TAILQ_FIRST(&loop->timers)) && source->at_ms <= now)
+                move(source, &loop->ready);
+        return 0;
+}
+
+/* A handler may free or change any source, which takes it out of the list. */
+static void call_handlers(struct loop *loop)
+{
+        struct loop_source *source;
+        struct signalfd_siginfo info;
+
+        while (!loop->is_over && (source = TAILQ_FIRST(&loop->ready))) {
+                move(source, NULL);
+                if (!source->is_signal)
+                        source->handler(source->context, source->ready_events);
+                else if (read(source->fd, &info, sizeof(info)) > 0)
+                        source->handler(source->context, 0);
+        }
+}
+
+static int run_round(struct loop *loop, int most_ms)
+{
+        struct loop_source *turn;
+        int r = wait_until_ready(loop, most_ms);
+
+        if (r < 0)
                 return r;
-        loop->wake = NULL;
-        if (wake)
-                wake(loop->wake_context, 0);
-        return sd_event_dispatch(loop->event);
+        if (loop->wake)
+                TAKE_POINTER(loop->wake)(loop->wake_context, 0);
+        call_handlers(loop);
+        while ((turn = TAILQ_FIRST(&loop->turns)))
+                move(turn, &loop->ready);
+        call_handlers(loop);
+        return 0;
 }
 
 static void run_meanwhile(void *context)
 {
         struct loop *loop = context;
 
-        if (is_over(loop))
-                (void)usleep(STAND_IN_USEC);
+        if (loop->is_over)
+                (void)usleep(STAND_IN_MS * 1000);
         else
-                (void)run_once(loop, STAND_IN_USEC);
+                (void)run_round(loop, STAND_IN_MS);
 }
 
 bool loop_may_work(struct loop *loop)
@@ -255,25 +296,24 @@ static void do_work(struct loop *loop)
 
         loop->work = NULL;
         stand_in_during(loop->stand_in, work, loop->context);
-        if (!is_over(loop))
+        if (!loop->is_over)
                 loop->done(loop->context);
 }
 
 int loop_run(struct loop *loop)
 {
-        int r = 0, code;
+        int r = 0;
 
-        while (r >= 0 && !is_over(loop)) {
-                r = run_once(loop, UINT64_MAX);
+        while (r >= 0 && !loop->is_over) {
+                r = run_round(loop, INT_MAX);
                 while (loop->work)
                         do_work(loop);
         }
-        if (r >= 0)
-                r = sd_event_get_exit_code(loop->event, &code);
-        return r < 0 ? r : code;
+        return r < 0 ? r : loop->code;
 }
 
 void loop_exit(struct loop *loop, int code)
 {
-        (void)sd_event_exit(loop->event, code);
+        loop->is_over = true;
+        loop->code = code;
 }

@@ -1,6 +1,8 @@
-/* The loop: when the turn comes. */
+/* The loop: the order of a round. */
 #include <check.h>
 #include <semaphore.h>
+#include <signal.h>
+#include <string.h>
 #include <sys/epoll.h>
 #include <unistd.h>
 
@@ -8,54 +10,120 @@
 #include "net/loop.h"
 #include "unit/suite.h"
 
-#define TICK_MS 5
-
 static struct loop *loop;
-static struct loop_source *timer, *turn;
-static unsigned ticks;
+static struct loop_source *timer, *turn, *sources[4];
+static int pipes[2][2];                      /* they stay readable */
+static char called[16];
 
-static void read_nothing(void *context, uint32_t events)
+/* context: a letter. */
+static void note(void *context, uint32_t events)
 {
-        (void)context;
         (void)events;
+        ck_assert_uint_lt(strlen(called), sizeof(called) - 1);
+        called[strlen(called)] = *(const char *)context;
 }
 
 static void want_turn(void *context, uint32_t events)
 {
-        (void)context;
-        (void)events;
-        ck_assert_uint_lt(++ticks, 50);
+        note(context, events);
         loop_want_turn(turn);
-        loop_timer_set(timer, clock_monotonic_ms() + TICK_MS);
 }
 
 static void end(void *context, uint32_t events)
 {
-        (void)context;
-        (void)events;
+        note(context, events);
         loop_exit(loop, 0);
 }
 
-START_TEST(a_socket_that_is_always_ready_does_not_keep_the_turn_from_coming)
+static void end_at_second_call(void *context, uint32_t events)
 {
-        struct loop_source *socket;
-        int ends[2];
+        if (strchr(called, *(const char *)context))
+                loop_exit(loop, 0);
+        want_turn(context, events);
+}
 
-        ck_assert_int_eq(pipe(ends), 0);
-        ck_assert_int_eq(write(ends[1], "x", 1), 1);
+static void begin(loop_handler on_turn)
+{
+        memset(called, 0, sizeof(called));
         ck_assert_int_eq(loop_new(&loop), 0);
-        ck_assert_int_eq(loop_add_io(loop, ends[0], EPOLLIN, read_nothing, NULL, &socket), 0);
-        ck_assert_int_eq(loop_add_timer(loop, want_turn, NULL, &timer), 0);
-        ck_assert_int_eq(loop_add_turn(loop, end, NULL, &turn), 0);
-        loop_timer_set(timer, clock_monotonic_ms());
+        ck_assert_int_eq(loop_add_turn(loop, on_turn, "T", &turn), 0);
+        for (size_t i = 0; i < 2; i++) {
+                ck_assert_int_eq(pipe(pipes[i]), 0);
+                ck_assert_int_eq(write(pipes[i][1], "x", 1), 1);
+        }
+}
+
+static void run_and_expect(const char *expected)
+{
         ck_assert_int_eq(loop_run(loop), 0);
-        ck_assert_uint_gt(ticks, 1);
-        loop_source_free(socket);
-        loop_source_free(timer);
+        ck_assert_str_eq(called, expected);
+        for (size_t i = 0; i < 4; i++) {
+                sources[i] = loop_source_free(sources[i]);
+                (void)close(pipes[i / 2][i % 2]);
+        }
         loop_source_free(turn);
         loop_free(loop);
-        (void)close(ends[0]);
-        (void)close(ends[1]);
+}
+
+START_TEST(a_round_has_descriptors_then_timers_then_the_turn_and_none_starves_another)
+{
+        begin(end_at_second_call);
+        ck_assert_int_eq(loop_add_timer(loop, note, "t", &sources[0]), 0);
+        loop_timer_set(sources[0], clock_monotonic_ms());
+        for (size_t i = 0; i < 2; i++)
+                ck_assert_int_eq(loop_add_io(loop, pipes[i][0], EPOLLIN, want_turn, "d", &sources[1 + i]), 0);
+        run_and_expect("ddtTddT");
+}
+END_TEST
+
+START_TEST(timers_fire_in_the_order_of_their_last_setting)
+{
+        uint64_t now = clock_monotonic_ms();
+
+        begin(end);
+        ck_assert_int_eq(loop_add_timer(loop, end, "c", &sources[0]), 0);
+        ck_assert_int_eq(loop_add_timer(loop, note, "a", &sources[1]), 0);
+        ck_assert_int_eq(loop_add_timer(loop, note, "b", &sources[2]), 0);
+        ck_assert_int_eq(loop_add_timer(loop, note, "-", &sources[3]), 0);
+        loop_timer_set(sources[0], now);
+        loop_timer_set(sources[1], now + 1);
+        loop_timer_set(sources[2], now + 2);
+        loop_timer_set(sources[3], UINT64_MAX);
+        loop_timer_set(sources[0], now + 5);
+        run_and_expect("abc");
+        ck_assert_uint_ge(clock_monotonic_ms(), now + 5);
+}
+END_TEST
+
+static void free_both(void *context, uint32_t events)
+{
+        want_turn(context, events);
+        for (size_t i = 0; i < 2; i++)
+                sources[i] = loop_source_free(sources[i]);
+}
+
+static void mute_both(void *context, uint32_t events)
+{
+        want_turn(context, events);
+        for (size_t i = 0; i < 2; i++)
+                loop_io_set_events(sources[i], 0);
+}
+
+START_TEST(a_ready_source_is_not_called_after_it_was_freed_or_muted)
+{
+        begin(end_at_second_call);
+        for (size_t i = 0; i < 2; i++)
+                ck_assert_int_eq(loop_add_io(loop, pipes[i][0], EPOLLIN, _i ? free_both : mute_both, "d", &sources[i]), 0);
+        run_and_expect("dTT");
+}
+END_TEST
+
+START_TEST(a_signal_is_handled_once)
+{
+        begin(end_at_second_call);
+        ck_assert_int_eq(loop_add_signal(loop, SIGUSR2, want_turn, "s", &sources[0]), 0);
+        ck_assert_int_eq(raise(SIGUSR2), 0);
+        run_and_expect("sTT");
 }
 END_TEST
 
@@ -167,7 +235,10 @@ static Suite *suite(void)
         Suite *s = suite_create("loop");
         TCase *c = tcase_create("loop");
 
-        tcase_add_test(c, a_socket_that_is_always_ready_does_not_keep_the_turn_from_coming);
+        tcase_add_test(c, a_round_has_descriptors_then_timers_then_the_turn_and_none_starves_another);
+        tcase_add_test(c, timers_fire_in_the_order_of_their_last_setting);
+        tcase_add_loop_test(c, a_ready_source_is_not_called_after_it_was_freed_or_muted, 0, 2);
+        tcase_add_test(c, a_signal_is_handled_once);
         tcase_add_test(c, work_that_blocks_does_not_hold_up_the_loop);
         tcase_add_test(c, nothing_comes_after_the_end);
         suite_add_tcase(s, c);

@@ -18,10 +18,6 @@
 #include "base/random.h"
 #include "dlockd/clients/backup.h"
 
-/* Sockets drained per wakeup. */
-#define DRAIN_EVENTS 256
-/* Looks for more per wakeup: the loop's own way back here takes three calls of epoll_wait(2). */
-#define DRAIN_ROUNDS 16
 /* No descriptor for another client: until the next attempt, and between two lines about it. */
 #define STARVED_MS 1000
 #define STARVED_SAY_MS 60000
@@ -31,8 +27,6 @@
 static const char too_many[] = "too many connections to this node; try another";
 
 #define NO_SLOT UINT32_MAX
-/* epoll data below this are listening sockets; ids carry a generation from 1 on in the upper half. */
-#define FIRST_ID (UINT64_C(1) << 32)
 
 /* --- connections by id: a slot and a generation, so that a late answer never meets a newcomer --- */
 
@@ -134,7 +128,8 @@ void connection_close(struct connection *connection)
         if (!connection->greeted)
                 TAILQ_REMOVE(&table->strange, connection, strange_link);
         free_slot(table, connection->id);
-        stream_done(&connection->stream);    /* closing takes it out of the epoll set */
+        loop_source_free(connection->source);
+        stream_done(&connection->stream);
         table->count--;
         share_leave(connection);
         free(connection->waiters);
@@ -154,10 +149,24 @@ static bool make_room(const struct connection *newcomer, const struct user *user
         return false;
 }
 
+/* The last tick may be long ago, if the node stood still. Deadlines count from now. */
+static void wake(struct connection_table *table)
+{
+        table->now = clock_monotonic_ms();
+        daemon_want_turn(table->daemon);
+}
+
+static void on_client(void *context, uint32_t events)
+{
+        struct connection *connection = context;
+
+        wake(connection->table);
+        flow_ready(connection, events);
+}
+
 static void add_connection(struct connection_table *table, int fd)
 {
         struct connection *connection = alloc_zeroed(1, sizeof(*connection));
-        struct epoll_event event = { .events = EPOLLIN };
 
         connection->table = table;
         stream_init(&connection->stream, fd);
@@ -165,15 +174,13 @@ static void add_connection(struct connection_table *table, int fd)
         stream_limit_kernel(fd);
         TAILQ_INIT(&connection->waiting);
         TAILQ_INIT(&connection->pages);
-        connection->events = EPOLLIN;
         connection->hello_by = table->now + LIMIT_HELLO_MS;
         host_find_user(connection);
         connection->user = share_join(connection);
         connection->id = take_slot(table, connection);
         TAILQ_INSERT_TAIL(&table->strange, connection, strange_link);
         table->count++;
-        event.data.u64 = connection->id;
-        if (epoll_ctl(table->epoll, EPOLL_CTL_ADD, fd, &event) < 0) {
+        if (loop_add_io(table->daemon->loop, fd, EPOLLIN, on_client, connection, &connection->source) < 0) {
                 connection_close(connection);
                 return;
         }
@@ -260,11 +267,8 @@ void connection_take(struct connection *connection, const struct wire_frame *fra
 
 static void listen_for(struct connection_table *table, uint32_t events)
 {
-        for (size_t i = 0; i < table->sockets.count; i++) {
-                struct epoll_event event = { .events = events, .data.u64 = i };
-
-                (void)epoll_ctl(table->epoll, EPOLL_CTL_MOD, table->sockets.fds[i], &event);
-        }
+        for (size_t i = 0; i < table->listener_count; i++)
+                loop_io_set_events(table->listeners[i].source, events);
 }
 
 /* The socket stays ready: without a pause the loop would ask for ever. */
@@ -279,12 +283,15 @@ static void pause_accepting(struct connection_table *table, int reason)
 }
 
 /* Each listening socket has its part of a turn's connections. After the last one, the sockets rest until the turn. */
-static void on_accept(struct connection_table *table, size_t at)
+static void on_accept(void *context, _unused_ uint32_t events)
 {
+        const struct listener *listener = context;
+        struct connection_table *table = listener->table;
         size_t batch = MAX(LIMIT_ACCEPTS_PER_TURN / table->sockets.count, (size_t)1);
 
+        wake(table);
         for (size_t i = 0; i < batch && table->accepted < LIMIT_ACCEPTS_PER_TURN; i++) {
-                int fd = listen_accept(table->sockets.fds[at]);
+                int fd = listen_accept(listener->fd);
 
                 if (fd == -EMFILE || fd == -ENFILE || fd == -ENOBUFS || fd == -ENOMEM)
                         pause_accepting(table, -fd);
@@ -298,37 +305,6 @@ static void on_accept(struct connection_table *table, size_t at)
                 if (++table->accepted == LIMIT_ACCEPTS_PER_TURN)
                         listen_for(table, 0);
         }
-}
-
-/* False: nobody had said anything. */
-static bool drain(struct connection_table *table)
-{
-        struct epoll_event ready[DRAIN_EVENTS];
-        int count = epoll_wait(table->epoll, ready, DRAIN_EVENTS, 0);
-
-        for (int i = 0; i < count; i++) {
-                struct connection *connection;
-
-                if (ready[i].data.u64 < FIRST_ID) {
-                        on_accept(table, (size_t)ready[i].data.u64);
-                        continue;
-                }
-                connection = connection_find(table, ready[i].data.u64);
-                if (connection)
-                        flow_ready(connection, ready[i].events);
-        }
-        return count > 0;
-}
-
-static void on_clients(void *context, uint32_t events)
-{
-        struct connection_table *table = context;
-
-        (void)events;
-        /* The last tick may be long ago, of a node that stood still: what it reads now is not asked then. */
-        table->now = clock_monotonic_ms();
-        for (unsigned i = 0; i < DRAIN_ROUNDS && drain(table); i++)
-                daemon_want_turn(table->daemon);
 }
 
 /* --- once per turn, once per tick --- */
@@ -369,14 +345,13 @@ void connection_tick(struct connection_table *table, uint64_t now)
 /* Until then the kernel keeps who connects, for whoever listens next. */
 static void accept_nobody(struct connection_table *table)
 {
-        for (size_t i = 0; i < table->sockets.count; i++)
-                (void)epoll_ctl(table->epoll, EPOLL_CTL_DEL, table->sockets.fds[i], NULL);
+        while (table->listener_count > 0)
+                loop_source_free(table->listeners[--table->listener_count].source);
 }
 
 void connection_stop(struct connection_table *table)
 {
-        if (!table->stopped)
-                accept_nobody(table);
+        accept_nobody(table);
         table->stopped = true;
         for (uint32_t i = 0; i < table->slot_count; i++)
                 if (table->slots[i].connection)
@@ -436,17 +411,12 @@ int connection_table_new(struct daemon *daemon, struct listen_sockets *sockets, 
         table->sockets = *sockets;
         *sockets = (struct listen_sockets){ 0 };
         table->now = daemon->now;
-        table->epoll = epoll_create1(EPOLL_CLOEXEC);
-        if (table->epoll < 0)
-                r = -errno;
         for (size_t i = 0; r >= 0 && i < table->sockets.count; i++) {
-                struct epoll_event event = { .events = EPOLLIN, .data.u64 = i };
+                struct listener *listener = &table->listeners[table->listener_count++];
 
-                if (epoll_ctl(table->epoll, EPOLL_CTL_ADD, table->sockets.fds[i], &event) < 0)
-                        r = -errno;
+                *listener = (struct listener){ .table = table, .fd = table->sockets.fds[i] };
+                r = loop_add_io(daemon->loop, listener->fd, EPOLLIN, on_accept, listener, &listener->source);
         }
-        if (r >= 0)
-                r = loop_add_io(daemon->loop, table->epoll, EPOLLIN, on_clients, table, &table->source);
         if (r < 0)
                 table = connection_table_free(table);
         *ret_table = table;
@@ -462,10 +432,8 @@ struct connection_table *connection_table_free(struct connection_table *table)
                         connection_close(table->slots[i].connection);
         table->watch = watch_table_free(table->watch);
         table->departed = departed_table_free(table->departed);
-        loop_source_free(table->source);
+        accept_nobody(table);
         listen_close(&table->sockets);
-        if (table->epoll >= 0)
-                (void)close(table->epoll);
         bytes_done(&table->holder);
         free(table->slots);
         free(table);

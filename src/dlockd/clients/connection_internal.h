@@ -46,7 +46,7 @@ struct connection {
         struct user *user;
         struct stream stream;
         uint64_t id;
-        uint32_t events;                     /* as epoll knows them */
+        struct loop_source *source;
         bool greeted, assigning, dirty, closing;
         bool backlog;                        /* it may have sent requests that were not taken yet */
         bool backup;                         /* it has asked for one */
@@ -78,11 +78,17 @@ struct slot {
         uint32_t next_free;
 };
 
+struct listener {
+        struct connection_table *table;
+        struct loop_source *source;
+        int fd;
+};
+
 struct connection_table {
         struct daemon *daemon;
-        int epoll;
-        struct loop_source *source;
         struct listen_sockets sockets;
+        struct listener listeners[LISTEN_FDS_MAX];
+        size_t listener_count;               /* 0 after the stop */
         struct slot *slots;
         uint32_t slot_count, first_free;
         size_t count, count_max;
@@ -101,6 +107,8 @@ struct connection_table {
         bool held;                           /* no request is taken now */
         bool stopped;
         char host_tag[PRINCIPAL_TAG_BYTES];  /* "1a2b3c4d", of the users of this host; "": it has no machine id */
+        char host_name[LIMIT_HOST_BYTES + 1];
+        uint64_t host_name_until;
         struct bytes holder;                 /* of the request that is read now */
 };
 

@@ -63,16 +63,13 @@ static bool may_take(const struct connection *connection)
 /* A dirty connection is written at the end of the turn, and its socket would be ready until then. */
 static void set_events(struct connection *connection)
 {
-        struct epoll_event event = { .data.u64 = connection->id };
+        uint32_t events = 0;
 
         if (!connection->closing)
-                event.events = connection->backlog ? EPOLLRDHUP : EPOLLIN;
+                events = connection->backlog ? EPOLLRDHUP : EPOLLIN;
         if (stream_unsent(&connection->stream) > 0 && !connection->dirty)
-                event.events |= EPOLLOUT;
-        if (event.events == connection->events)
-                return;
-        connection->events = event.events;
-        (void)epoll_ctl(connection->table->epoll, EPOLL_CTL_MOD, connection->stream.fd, &event);
+                events |= EPOLLOUT;
+        loop_io_set_events(connection->source, events);
 }
 
 /* Called after everything that may let a connection go on. */
