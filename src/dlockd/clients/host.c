@@ -14,6 +14,9 @@
 #include "dlockd/clients/connection_internal.h"
 #include "net/owner.h"
 
+/* Requests use the host's name for so long before the kernel is asked again. */
+#define HOST_NAME_MS 20
+
 uint32_t host_machine(void)
 {
         /* The machine id itself is no text for the public. */
@@ -33,11 +36,15 @@ void host_find_tag(char tag[PRINCIPAL_TAG_BYTES])
                 (void)snprintf(tag, PRINCIPAL_TAG_BYTES, "%08" PRIx32, machine);
 }
 
-/* It may change while the node runs. */
-static const char *find_name(char name[LIMIT_HOST_BYTES + 1])
+/* The host may be renamed while the node runs. "": it has no valid name. */
+static const char *find_name(struct connection_table *table)
 {
-        name[LIMIT_HOST_BYTES] = 0;
-        return gethostname(name, LIMIT_HOST_BYTES) == 0 && node_name_is_valid(name, strlen(name)) ? name : "";
+        char *name = table->host_name;
+
+        table->host_name_until = table->now + HOST_NAME_MS;
+        if (gethostname(name, LIMIT_HOST_BYTES) < 0 || !node_name_is_valid(name, strlen(name)))
+                *name = 0;
+        return name;
 }
 
 static void set_principal(struct principal *principal, const char *text)
@@ -49,7 +56,7 @@ static void set_principal(struct principal *principal, const char *text)
 
 void host_find_user(struct connection *connection)
 {
-        char text[LIMIT_PRINCIPAL_BYTES + 1], name[LIMIT_HOST_BYTES + 1];
+        char text[LIMIT_PRINCIPAL_BYTES + 1];
         const char *tag = connection->table->host_tag;
         uid_t uid;
 
@@ -57,7 +64,8 @@ void host_find_user(struct connection *connection)
         case OWNER_LOCAL:
                 /* The longest number leaves room for 39 bytes of the name. */
                 if (*tag)
-                        (void)snprintf(text, sizeof(text), "uid:%u@%.39s.%s", (unsigned)uid, find_name(name), tag);
+                        (void)snprintf(text, sizeof(text), "uid:%u@%.39s.%s", (unsigned)uid,
+                                       find_name(connection->table), tag);
                 else
                         (void)snprintf(text, sizeof(text), "uid:%u", (unsigned)uid);
                 set_principal(&connection->principal, text);
@@ -118,14 +126,15 @@ struct principal connection_principal(const struct connection *connection)
 /* The leader believes a guest only if it gives its own name. */
 static void name_host(const struct connection *connection, struct holder *holder)
 {
-        struct replica *replica = connection->table->daemon->replica;
+        struct connection_table *table = connection->table;
+        struct replica *replica = table->daemon->replica;
         const struct raft_configuration *members = replica_members(replica);
         const struct raft_member *self = raft_configuration_find(members, raft_id(replica_raft(replica)));
 
         if (self && self->guest)
                 (void)strcpy(holder->host, self->name);
-        else if (!*find_name(holder->host))
-                *holder->host = 0;
+        else
+                (void)strcpy(holder->host, table->now < table->host_name_until ? table->host_name : find_name(table));
         holder->is_host_verified = members->level >= 4 && *holder->host;
 }
 
