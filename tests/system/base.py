@@ -38,7 +38,7 @@ COMMANDS = (
 
 # Debian's own packages that a test installs. They are in LAB, and what they depend on is in packages.txt.
 LAB = "/var/lib/lab"
-DOWNLOADS = ("unattended-upgrades",)
+DOWNLOADS = ("unattended-upgrades", "adduser", "cron", "cron-daemon-common")
 
 
 class Unable(Exception):
