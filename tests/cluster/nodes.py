@@ -215,7 +215,11 @@ class Cluster:
     def __enter__(self):
         try:
             for node in self.nodes:
+                is_new = not (node.data / "dlock.db").exists()
                 node.start()
+                # New nodes join one after the other, so that the members are always in this order.
+                if is_new:
+                    wait_until(node.is_ready, lambda node=node: f"{node.name} has joined\n{node.log()[-2000:]}")
             self.wait_for_voters(min(len(self.nodes), 5))
         except BaseException:
             self.__exit__(None)
