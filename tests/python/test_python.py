@@ -506,7 +506,10 @@ def test_an_interrupted_wait_leaves_nothing_behind():
 def test_an_interrupt_at_any_instruction_leaves_no_lock():
     with Cluster(followers=0, settings=STEADY) as cluster:
         lines = run(cluster, """
-            import dis, dlock, itertools, sys
+            import dis, dlock, gc, itertools, sys
+
+            # The release must not need the collector. It would also run finalizers of earlier rounds in the middle of later ones.
+            gc.disable()
 
             def interrupt(left):
                 \"""Raises at the instruction of the module that has this number.\"""
