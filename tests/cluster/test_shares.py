@@ -227,9 +227,12 @@ def test_unread_requests_stay_out_of_the_memory_of_the_node():
         assert is_sanitized(node) or memory_mib(node) - before < 20
 
 
-def begin_to_read(connection):
+def begin_to_read(node, connection):
     """It asks for a page, and reads more of it than the kernel had."""
     connection.socket.sendall(LIST)
+    # The node must find the socket full once. It has done so when it answers another client.
+    wait_until(lambda: in_kernel(connection) > 0, "the page begins")
+    wait_until(node.status, "the node has ended that turn")
     while len(connection.buffer) < 65536:
         connection.buffer += connection.socket.recv(4096)
 
@@ -237,7 +240,7 @@ def begin_to_read(connection):
 def test_clients_that_do_not_read_are_disconnected_before_a_slow_reader():
     with lone_node() as (node, slow), crowd(node.address, 100) as many:
         fill_a_page(node)
-        begin_to_read(slow)
+        begin_to_read(node, slow)
         ask_and_read_nothing(many, LIST)
         wait_until(lambda: in_kernel(many[-1]) > 0, "the last one has its page")
         assert has_ended(many[0]) and not has_ended(many[-1])

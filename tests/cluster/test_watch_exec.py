@@ -212,24 +212,26 @@ class StateOnDisk:
         data.mkdir()
         self.path, self.disk = data / "dlock.db", Disk(DISK, cluster.directory / "disk", data)
 
-    def watch(self):
-        return Hook(self.cluster, "--state", str(self.path), "w/", variables=self.disk.environment | {"ASAN_OPTIONS": "verify_asan_link_order=0"})
+    def watch(self, command=TELL):
+        variables = self.disk.environment | {"ASAN_OPTIONS": "verify_asan_link_order=0"}
+        return Hook(self.cluster, "--state", str(self.path), "w/", command=command, variables=variables)
 
 
 def test_no_command_runs_while_the_disk_is_full():
     with Cluster(followers=0) as cluster:
         state = StateOnDisk(cluster)
         state.disk.set("write_errno", errno.ENOSPC)
-        with state.watch() as hook:
+        with state.watch(TELL + '; while [ "$DLOCK_NAME" = w/b ] && [ ! -e "$D/full" ]; do sleep 0.02; done') as hook:
             assert "No space left on device; no command runs until this works" in hook.process.stderr.readline()
             token = take(cluster, "w/a")
             wait_until(lambda: state.disk.get("ended") > 2, "it tries again")
             assert hook.told() == []
             state.disk.heal()
             wait_until(lambda: int("0" + state.path.read_text(encoding="utf-8")[:20]) >= token, "the first changes are done")
-            state.disk.set("write_errno", errno.ENOSPC)
             take(cluster, "w/b")
             hook.wait_for("granted|w/b")
+            state.disk.set("write_errno", errno.ENOSPC)
+            (cluster.directory / "full").touch()
             take(cluster, "w/c")
             ended = state.disk.get("ended")
             wait_until(lambda: state.disk.get("ended") > ended + 2, "it tries again")
