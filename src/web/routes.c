@@ -13,9 +13,11 @@ static void openapi_answer(struct server_request *request)
 const struct server_route routes[] = {
         { "GET", "/", dashboard_answer },
         { "GET", "/health", health_answer },
+        { "GET", "/here/", here_answer },
         { "GET", "/metrics", metrics_answer },
         { "GET", "/v1/openapi.json", openapi_answer },
         { "GET", "/v1/nodes", nodes_answer },
+        { "GET", "/v1/services", services_answer },
         { "GET", "/v1/events", events_answer },
         { "GET", "/v1/locks", locks_list },
         { "GET", "/v1/locks/", locks_show },

@@ -10,6 +10,10 @@ void dashboard_answer(struct server_request *request);
 /* nodes.c */
 void health_answer(struct server_request *request);
 void nodes_answer(struct server_request *request);
+/* here.c */
+void here_answer(struct server_request *request);
+/* services.c */
+void services_answer(struct server_request *request);
 /* locks.c */
 void locks_list(struct server_request *request);
 void locks_show(struct server_request *request);

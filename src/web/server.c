@@ -259,6 +259,13 @@ static bool lacks_json(const struct server_request *request)
         return !type || strncasecmp(type, "application/json", 16) != 0 || !strchr("; ", type[16]);
 }
 
+static bool is_for_other_hosts(const struct server_request *request)
+{
+        if (request->settings->allow_remote == WEB_REMOTE_HEALTH)
+                return strcmp(request->path, "/health") == 0 || strncmp(request->path, "/here/", strlen("/here/")) == 0;
+        return request->settings->allow_remote == WEB_REMOTE_YES;
+}
+
 /* Everything that a route needs not look at. Answers if the request is refused. */
 static void check(struct exchange *exchange)
 {
@@ -273,7 +280,7 @@ static void check(struct exchange *exchange)
 
         if (!exchange->is_parsed)
                 server_problem(request, 400, "bad-address", "The path or query is not UTF-8 text, has control characters, or has too many values.");
-        else if (exchange->peer && exchange->peer->kind == OWNER_REMOTE && !exchange->server->settings->allow_remote)
+        else if (exchange->peer && exchange->peer->kind == OWNER_REMOTE && !is_for_other_hosts(request))
                 server_problem(request, 403, "other-host", "Other hosts may not read here: see allow_remote in /etc/dlock/web.ini.");
         else if (refusal)
                 server_problem(request, 403, "other-site", refusal);

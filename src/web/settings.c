@@ -41,6 +41,16 @@ static bool read_list(const char *value, char items[][ITEM_BYTES], size_t max, s
         return count > 0;
 }
 
+static bool read_remote(const char *text, void *target)
+{
+        struct web_settings *settings = target;
+        bool is_flag, all;
+
+        is_flag = parse_bool(text, &all);
+        settings->allow_remote = !is_flag ? WEB_REMOTE_HEALTH : all ? WEB_REMOTE_YES : WEB_REMOTE_NO;
+        return is_flag || strcasecmp(text, "health") == 0;
+}
+
 static bool read_hosts(const char *text, void *target)
 {
         struct web_settings *settings = target;
@@ -58,7 +68,7 @@ static bool read_prefixes(const char *text, void *target)
 #define UP_TO(count, items) .expected = "none, or up to " TEXT_OF(count) " " items ", separated by commas"
 
 static const struct value keys[] = {
-        { "allow_remote", VALUE_FLAG, VALUE_IN(struct web_settings, allow_remote), .section = "web" },
+        { "allow_remote", .expected = "yes, no or health", .parse = read_remote, .section = "web" },
         { "hosts", UP_TO(WEB_HOSTS_MAX, "host names without ports"), .parse = read_hosts, .section = "web" },
         { "locks", UP_TO(WEB_PREFIXES_MAX, "prefixes of lock names"), .parse = read_prefixes, .section = "metrics" },
         { 0 },
@@ -94,7 +104,9 @@ static void print_list(FILE *file, const char *key, const char items[][ITEM_BYTE
 
 void web_settings_print(const struct web_settings *settings, FILE *file)
 {
-        (void)fprintf(file, "[web]\nallow_remote = %s\n", settings->allow_remote ? "yes" : "no");
+        static const char *const remote[] = { "no", "health", "yes" };
+
+        (void)fprintf(file, "[web]\nallow_remote = %s\n", remote[settings->allow_remote]);
         print_list(file, "hosts", settings->hosts, settings->host_count);
         (void)fprintf(file, "\n[metrics]\n");
         print_list(file, "locks", settings->prefixes, settings->prefix_count);

@@ -10,8 +10,11 @@
 #define WEB_HOSTS_MAX 16
 #define WEB_PREFIXES_MAX 16
 
+/* What other hosts may read: nothing, only the answers for load balancers, or everything. */
+enum web_remote { WEB_REMOTE_NO, WEB_REMOTE_HEALTH, WEB_REMOTE_YES };
+
 struct web_settings {
-        bool allow_remote;                   /* other hosts may read */
+        enum web_remote allow_remote;
         char hosts[WEB_HOSTS_MAX][256];      /* names of this host in the addresses that browsers use */
         size_t host_count;
         char prefixes[WEB_PREFIXES_MAX][256];        /* of locks that have metrics of their own */

@@ -94,6 +94,7 @@ class StandIn:
         self.majority, self.no_grants, self.problem = True, None, None
         self.warnings = []
         self.locks, self.queues = [], {}        # held locks by name; waiters of a lock
+        self.services = {"services": [], "drained": [], "incomplete": False}
         self.times = {}                         # histograms: {name: {limit in seconds: count}}
         self.streams, self.asked, self.server = [], [], None
 
@@ -164,6 +165,8 @@ class StandIn:
     def answer(self, path, query):
         if self.problem:
             return 503, {"type": "about:blank", "title": "Service Unavailable", "status": 503, "detail": self.problem}
+        if path == "/v1/services":
+            return 200, self.services
         if path.startswith("/v1/locks/"):
             return 200, self.show_lock(urllib.parse.unquote(path.removeprefix("/v1/locks/")))
         handle = {"/v1/nodes": self.show_nodes, "/v1/locks": self.list_locks}.get(path)

@@ -260,7 +260,7 @@ def test_settings_are_checked_as_those_of_nodes():
         "[web]\nallow_remote = yes\nhosts = a.example, b", "[metrics]\nlocks = app/, db\n"]
     for text, problem in (("[web]\nport = 1\n", "2: unknown key port in [web]: expected allow_remote or hosts"),
                           ("[http]\n", "1: unknown section [http]: expected [web] or [metrics]"),
-                          ("[web]\nallow_remote = maybe\n", "2: allow_remote = maybe: expected yes or no"),
+                          ("[web]\nallow_remote = maybe\n", "2: allow_remote = maybe: expected yes, no or health"),
                           ("[web]\nhosts = a:80\n", "2: hosts = a:80: expected none, or up to 16 host names without ports, separated by commas"),
                           ("[metrics]\nlocks = " + "x" * 300 + "\n", "2: locks = xxxx")):
         status, _, error = check(text)

@@ -1,0 +1,116 @@
+"""/here/NAME, /v1/services, and the card "Services"."""
+import os
+import socket
+import struct
+
+import wire
+from hosts import Hosts
+from kinds import needs_browser, needs_root
+from network import Network, address
+from nodes import NETWORK, Cluster, Port, for_seconds, ms, wait_until
+from serving import Web
+from test_guests import join
+from test_http import elsewhere
+from test_page import HOSTILE, opened
+
+
+def ask_as_hold(node, client_id, lock, unit, ttl_ms=3600_000):
+    """Acquires the lock or joins its queue, as that unit."""
+    holder = b"\1" + wire.text8("") * 2 + wire.text8(unit) + struct.pack("<I", 0)
+    body = wire.request_body(wire.PREEMPT, wire.DEADLINE_MS, lock, os.urandom(16), 1, ttl_ms=ttl_ms, wait=True)
+    with node.client(client_id) as client:
+        client.ask(wire.PREEMPT, body[:-2] + struct.pack("<H", len(holder)) + holder, wire.RESULT)
+
+
+def web_of(cluster, node, **more):
+    web = Web(cluster, **more)
+    web.environment["DLOCK_SERVER"] = node.address
+    return web
+
+
+def here(web, name):
+    answer = web.ask("GET", f"/here/{name}", local=True)
+    assert answer.json()["here"] == (answer.status == 200) and answer.status in (200, 503), answer
+    return answer.json()["reason"] or "yes"
+
+
+def test_services_are_listed_and_found_here_by_their_names_and_by_their_locks():
+    with Cluster(followers=0) as cluster, Web(cluster) as web:
+        assert here(web, "my-app") == "nobody holds the lock"
+        for client in ("first", "ill-second", "third"):
+            ask_as_hold(cluster.leader, client, "my/app", "dlock-hold@my-app.service")
+        web.take("my-job")
+        assert [here(web, name) for name in ("my-app", "my/app", "my-job")] == ["yes"] * 3
+        (service,) = (each for each in web.get("/v1/services")["services"] if each["host"])
+        assert (service["service"], service["lock"], service["host"]) == ("my-app", "my/app", socket.gethostname())
+        assert [each["ill"] for each in service["next"]] == [False, True]
+        cluster.leader.kill()
+        assert here(web, "my-app") != "yes" and web.ask("GET", "/v1/services").status == 503
+
+
+@for_seconds
+def test_a_node_that_is_cut_off_for_the_time_of_the_lease_does_not_say_here(seconds):
+    with Cluster(followers=1) as cluster, web_of(cluster, cluster.followers[0]) as web:
+        ask_as_hold(cluster.leader, "long", "long", "")
+        wait_until(lambda: here(web, "long") == "yes", "the follower knows the lock")
+        ask_as_hold(cluster.leader, "short", "short", "", ttl_ms=1000 * seconds)
+        wait_until(lambda: here(web, "short") == "yes", "the follower knows the lock", seconds)
+        cluster.leader.kill()
+        wait_until(lambda: "has not heard from the leader" in here(web, "short"), "503", seconds + ms(5) / 1000)
+        assert here(web, "long") == "yes"
+
+
+@needs_root
+def test_only_the_host_that_holds_the_lock_says_here_also_if_it_is_a_guest():
+    renamed = ["unshare", "--uts", "sh", "-c", 'echo other >/proc/sys/kernel/hostname; exec "$@"', "-"]
+    with Hosts(followers=0, spare=1) as cluster:
+        guest = join(cluster, 2, "--guest")
+        ask_as_hold(cluster.leader, "first", "a", "")
+        ask_as_hold(guest, "second", "b", "")
+        no = "another host holds the lock, or gets it next"
+        for node, prefix, answers in ((cluster.leader, (), ["yes", no]), (guest, (), [no, "yes"]),
+                                      (cluster.leader, renamed, [no, no])):
+            with web_of(cluster, node, prefix=prefix) as web:
+                assert [here(web, "a"), here(web, "b")] == answers, node.name
+
+
+@needs_root
+def test_allow_remote_health_shows_other_hosts_nothing_else():
+    network = Network(NETWORK, [1])
+    try:
+        with Cluster(followers=0) as cluster:
+            port, path = Port().number, cluster.directory / "remote.sock"
+            web = Web(cluster, "[web]\nallow_remote = health\n", network.prefix(1), f"{path}, {address(1)}:{port}")
+            web.socket, web.host, web.port = path, address(1), port
+            ask_as_hold(cluster.leader, "first", "app", "")
+            with web:
+                expected = {"/health": 200, "/here/app": 200, "/here/../v1/locks": 503, "/healthy": 403, "/": 403,
+                            "/v1/locks/app": 403, "/v1/services": 403, "/metrics": 403}
+                assert {path: elsewhere(network, web, "GET", path) for path in expected} == expected
+    finally:
+        network.close()
+
+
+def host(name, **more):
+    return {"host": name, "host_verified": True, "held_ms": 3 * 86400_000, "since_wall_ms": 0, **more}
+
+
+def service(name, holders, waiters=(), **more):
+    return {**host(None), "service": name, "lock": name.replace("-", "/"), "holders": list(map(host, holders)),
+            "next": [host(each, ill=each == "web3") for each in waiters], "blocked": False, **more}
+
+
+@needs_browser
+def test_the_card_says_where_each_service_runs_since_when_and_where_it_would_go():
+    with opened(width=360) as (web, page):
+        wait_until(lambda: sum("services" in path for path in web.asked), "the page asks")
+        assert page.run("document.querySelector('#services').hidden")
+        web.services["services"] = [service("my-app", ["web1"], ["web2", "web3"]), service("mail", [], blocked=True),
+                                    service("x" * 200, ["y" * 64], [f"host{n}" for n in range(9)])]
+        web.services["drained"] = [host("web4", reason=HOSTILE[0])]
+        page.wait_for("#services", "my-app\n\tweb1\t3 days\tweb2, web3\u00a0(ill)")
+        page.wait_for("#services", "nowhere\t\tnobody\nAnother client is first in the queue.")
+        page.wait_for("#services", "host3 and 5 more")
+        page.wait_for("#services", f"web4 is drained for 3 days: {HOSTILE[0]}")
+        assert page.run("document.querySelector('#services a').hash") == "#my%2Fapp"
+        assert page.run("document.documentElement.scrollWidth") <= 360
