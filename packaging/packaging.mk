@@ -24,7 +24,7 @@ PREPARE_HOST = ldconfig && systemd-sysusers $(sysusersdir)/dlock.conf $(sysusers
 .PHONY: install deb
 install: all $(MANUALS)
 	install -d $(DESTDIR)$(bindir) $(DESTDIR)$(sbindir) $(DESTDIR)$(libdir)/pkgconfig $(DESTDIR)$(includedir) $(DESTDIR)$(sysconfdir)/dlock/watch.d \
-		$(DESTDIR)$(unitdir) $(DESTDIR)$(generatordir) $(DESTDIR)$(sysusersdir) $(DESTDIR)$(tmpfilesdir) $(DESTDIR)$(catalogdir) $(DESTDIR)$(completionsdir) \
+		$(DESTDIR)$(sysconfdir)/dlock/alarm.d $(DESTDIR)$(unitdir) $(DESTDIR)$(generatordir) $(DESTDIR)$(sysusersdir) $(DESTDIR)$(tmpfilesdir) $(DESTDIR)$(catalogdir) $(DESTDIR)$(completionsdir) \
 		$(DESTDIR)$(examplesdir)
 	install -m 755 $(BUILD)/dlockctl $(DESTDIR)$(bindir)/dlockctl
 	install -m 755 $(BUILD)/dlockd $(DESTDIR)$(sbindir)/dlockd
@@ -41,7 +41,7 @@ install: all $(MANUALS)
 	for file in etc/*.ini; do \
 		[ -e $(DESTDIR)$(sysconfdir)/dlock/$${file#etc/} ] || install -m 644 $$file $(DESTDIR)$(sysconfdir)/dlock/ || exit 1; \
 	done
-	install -m 644 systemd/*.service systemd/*.socket systemd/*.path systemd/*.target $(DESTDIR)$(unitdir)/
+	install -m 644 systemd/*.service systemd/*.socket systemd/*.path systemd/*.target systemd/*.timer $(DESTDIR)$(unitdir)/
 	install -m 644 systemd/dlock.sysusers $(DESTDIR)$(sysusersdir)/dlock.conf
 	install -m 644 systemd/dlock-hold.sysusers $(DESTDIR)$(sysusersdir)/dlock-hold.conf
 	install -m 644 systemd/dlock-web.sysusers $(DESTDIR)$(sysusersdir)/dlock-web.conf

@@ -7,7 +7,7 @@ running=
 if [ -z "$root" ] && [ "$(id -u)" = 0 ] && [ -d /run/systemd/system ]; then
         running=yes
         # Sockets first, or the next connection starts a service again.
-        systemctl stop 'dlock-*.socket' 'dlock-*.path'
+        systemctl stop 'dlock-*.socket' 'dlock-*.path' 'dlock-*.timer'
         systemctl stop 'dlock-*'
 fi
 

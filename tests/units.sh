@@ -22,8 +22,9 @@ check() {
 
 # --- exposure: 2.0 at most; the tool fails above its threshold ---
 # dlock-reboot.service reboots the host, and runs checks of the host's owner, which may need anything.
+# dlock-alarm.service sends mail, which needs programs that change their user.
 for unit in systemd/*.service; do
-        [ "$unit" != systemd/dlock-reboot.service ] || continue
+        case $unit in systemd/dlock-reboot.service | systemd/dlock-alarm.service) continue ;; esac
         check "$unit scores at most 2.0" systemd-analyze security --offline=true --no-pager --threshold=20 "$unit"
 done
 

@@ -42,10 +42,10 @@ def test_installing_enables_and_starts_nothing(labs):
         "dlock-leader.service", "dlock-leader.socket", "dlock-leader-peer.socket",
         "dlock-follower@.service", "dlock-follower@.socket", "dlock-follower-peer@.socket",
         "dlock-hold@.service", "dlock-hold-boot@.service", "dlock-watch@.service", "dlock-nodes.target",
-        "dlock-address@.service", "dlock-check@.service",
+        "dlock-address@.service", "dlock-check@.service", "dlock-alarm.service", "dlock-alarm.timer",
     }, units
     others = {"dlock-nodes.target": "static", "dlock-hold@.service": "indirect"}  # that one by its [Install], which names another
-    others |= {"dlock-address@.service": "static", "dlock-check@.service": "static"}
+    others |= {"dlock-address@.service": "static", "dlock-check@.service": "static", "dlock-alarm.service": "static"}
     assert all(state == others.get(unit, "disabled") for unit, state in units.items()), units
     assert a.out("systemctl list-units --plain --no-legend 'dlock*'") == ""
     assert not a.ok("pidof dlockd")
@@ -73,7 +73,7 @@ def test_an_upgrade_keeps_edited_settings_and_asks_nothing(labs):
 def test_units_are_as_systemd_wants_them(labs):
     (a,) = labs.boot("a").hosts
     install(a)
-    verified = a.run(["systemd-analyze", "verify", "--man=no", *NODES, *ALL_SOCKETS, *HOLDS, "dlock-nodes.target"], check=False)
+    verified = a.run(["systemd-analyze", "verify", "--man=no", *NODES, *ALL_SOCKETS, *HOLDS, "dlock-nodes.target", "dlock-alarm.timer"], check=False)
     assert verified.returncode == 0 and not (verified.stdout + verified.stderr).strip(), verified.stdout + verified.stderr
 
 
