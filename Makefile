@@ -173,11 +173,12 @@ $(BUILD)/libdlock.a: $(libdlock_OBJECTS) $(wire_OBJECTS) $(base_OBJECTS) $(BUILD
 	$(Q)$(AR) rcs $@ $^
 
 # The dashboard is one page: a browser loads nothing else for it.
-DASHBOARD := index.html page.css text.js dom.js ask.js cluster.js locks.js services.js lock.js changes.js times.js main.js
+DASHBOARD := index.html page.css jobs.css text.js dom.js ask.js cluster.js locks.js services.js lock.js jobs.js changes.js times.js main.js
 $(BUILD)/obj/web/page.html: $(DASHBOARD:%=src/web/page/%)
 	@mkdir -p $(@D)
 	$(call say,JOIN,$@)
-	$(Q)sed -e '/^@style@$$/{r $(filter %.css,$^)' -e 'd}' -e '/^@script@$$/{' $(patsubst %,-e 'r %',$(filter %.js,$^)) -e 'd}' $< > $@
+	$(Q)sed -e '/^@style@$$/{' $(patsubst %,-e 'r %',$(filter %.css,$^)) -e 'd}' \
+		-e '/^@script@$$/{' $(patsubst %,-e 'r %',$(filter %.js,$^)) -e 'd}' $< > $@
 # The page's security policy names the SHA-256 of all between the tags of its style and of its script, in base64.
 $(BUILD)/obj/web/%.sha256: $(BUILD)/obj/web/page.html
 	$(Q)sed -n '/^<$*[ >]/,/^<\/$*>/p' $< | sed '1s/.*//; $$d' | sha256sum | cut -c1-64 | tr a-f A-F \

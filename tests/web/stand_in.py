@@ -42,6 +42,16 @@ def waiter(number, waiting_ms=30000, **more):
             "unit": None, "pid": 4712, "note": None, **more}
 
 
+def job(name, results, minutes=1, late=False, hours_ago=5):
+    """results: a word for each daily run, the newest first."""
+    now = round(time.time() * 1000)
+    runs = [{"token": 900 - day, "host": f"web{(len(name) + day) % 3 + 1}", "since_wall_ms": now - (hours_ago + 24 * day) * 3600000,
+             "took_ms": None if result == "lost" else minutes * (60000 + day * 7 % 5 * 1500) * (3 if result == "runs" else 1),
+             "result": result, "status": {"ok": 0, "failed": 1}.get(result)} for day, result in enumerate(results.split())]
+    succeeded = next((run["since_wall_ms"] + run["took_ms"] for run in runs if run["result"] == "ok"), None)
+    return {"job": name, **runs[0], "unit": None, "late": late, "expect_ms": 86400000, "succeeded_wall_ms": succeeded, "runs": runs}
+
+
 class Many:
     """So many locks, which are made when somebody sees them. Nobody waits for them."""
 
@@ -95,6 +105,7 @@ class StandIn:
         self.warnings = []
         self.locks, self.queues = [], {}        # held locks by name; waiters of a lock
         self.services = {"services": [], "drained": [], "incomplete": False}
+        self.jobs = []                          # None: the node is of version 1.0.0
         self.times = {}                         # histograms: {name: {limit in seconds: count}}
         self.streams, self.asked, self.server = [], [], None
 
@@ -155,6 +166,14 @@ class StandIn:
                 "holders": [{key: row[key] for key in row if key not in ("lock", "waiting", "slots", "holders")} for row in holders],
                 "queue": self.queues.get(name, []), "index": 12345, "leader_age_ms": 0}
 
+    def list_jobs(self, query):
+        if self.jobs is None:
+            return 403, {"status": 403, "title": "Forbidden", "detail": "the node runs an older version"}
+        late, limit = [each for each in self.jobs if each["late"]], int(query.get("limit", 1000))
+        found = [each for each in (late if "late" in query else self.jobs) if each["job"] > query.get("after", "")]
+        found.sort(key=lambda each: each["job"])
+        return 200, {"jobs": found[:limit], "next": found[limit - 1]["job"] if found[limit:] else None, "count": len(self.jobs), "late_count": len(late)}
+
     def metrics(self):
         lines = []
         for name, counts in self.times.items():
@@ -167,6 +186,8 @@ class StandIn:
             return 503, {"type": "about:blank", "title": "Service Unavailable", "status": 503, "detail": self.problem}
         if path == "/v1/services":
             return 200, self.services
+        if path == "/v1/jobs":
+            return self.list_jobs(query)
         if path.startswith("/v1/locks/"):
             return 200, self.show_lock(urllib.parse.unquote(path.removeprefix("/v1/locks/")))
         handle = {"/v1/nodes": self.show_nodes, "/v1/locks": self.list_locks}.get(path)
@@ -242,9 +263,17 @@ def invent(web):
                   "dlock_wait_seconds": dict(zip(limits, [40, 110, 75, 60, 31, 22, 14, 9, 3, 1, 0, 0, 0, 0, 0, 0, 0]))}
 
 
+def invent_jobs(web):
+    """Each result, and one late job."""
+    web.jobs = [job("backup/database", "ok " * 9 + "failed " + "ok " * 20, 12), job("certificates", "failed " * 2 + "ok " * 10, late=True),
+                job("cleanup", "stopped ok ok", 3), job("import", "lost " + "ok " * 20, 40, hours_ago=24),
+                job("report/weekly", "runs ok ok ok ok", 9, hours_ago=0)]
+
+
 def main():
     with StandIn(pathlib.Path(sys.argv[1]), 7480) as web:
         invent(web)
+        invent_jobs(web)
         print(web.url, flush=True)
         token = 1000
         while True:

@@ -50,7 +50,7 @@ function judge() {
 }
 
 function showVerdict() {
-    const { level, title, reason } = judge();
+    const { level, title, reason } = withLateJobs(judge());
     const stale = Boolean(cluster) && isStale();
     const signs = { good: '\u2713', warning: '!', bad: '\u2715', unknown: '?' };
     by('verdict').dataset.level = level;

@@ -1,0 +1,114 @@
+// jobs.js - the table of jobs, with a bar for each run. Late jobs come first, on every page.
+
+const JOBS_PAGE = 10;
+const JOB_RUNS = 30;
+const RUN_WIDTH = 5;
+const RUN_HEIGHT = 22;
+
+let jobs = null;                    // { rows, late, next, count, lateCount, at } as last answered
+const jobPlaces = [''];             // the names after which the earlier pages and this one begin
+
+const jobsLoad = new Repeated(async (signal) => {
+    const page = await ask('v1/jobs', { after: jobPlaces.at(-1), limit: JOBS_PAGE }, signal);
+    const isPart = page.jobs.filter((job) => job.late).length < page.late_count;
+    const all = isPart ? await ask('v1/jobs', { late: 1, limit: JOBS_PAGE }, signal) : page;
+    const late = all.jobs.filter((job) => job.late);
+    const others = page.jobs.filter((job) => !late.some((each) => each.job === job.job));
+    jobs = { rows: [...late, ...others], late, next: page.next, count: page.count, lateCount: page.late_count, at: Date.now() };
+    return page.count > 100;
+}, 3 * SECOND);
+
+function lateJobs() {
+    return `${plural(jobs.lateCount, 'job')} ${jobs.lateCount === 1 ? 'is' : 'are'} late`;
+}
+
+/** The verdict about the cluster, with late jobs in front of it while locks work. */
+function withLateJobs(verdict) {
+    if (!jobs?.late.length || !['good', 'warning'].includes(verdict.level))
+        return verdict;
+    const [{ job, succeeded_wall_ms: succeeded }] = jobs.late;
+    const since = succeeded ? `has had no success for ${duration(Math.max(SECOND, Date.now() - succeeded))}` : 'has never succeeded';
+    const rest = verdict.level === 'good' ? '' : ` ${verdict.reason}`;
+    return { level: 'warning', title: lateJobs(), reason: `${visible(job)} ${since}. ${verdict.title}.${rest}` };
+}
+
+/** "today 02:30", "yesterday 01:00", "2026-11-02 02:30" */
+function dayAndTime(time) {
+    const date = new Date(time);
+    const ago = Math.round((new Date().setHours(0, 0, 0, 0) - new Date(time).setHours(0, 0, 0, 0)) / DAY);
+    const day = ['today', 'yesterday'][ago] ?? date.toLocaleDateString('en-CA');
+    return `${day} ${date.toLocaleTimeString('en-GB', { timeStyle: 'short' })}`;
+}
+
+function runTook(run) {
+    if (run.took_ms === null)
+        return '\u2013';
+    return run.result === 'runs' ? lasting(run.took_ms, jobs.at) : duration(run.took_ms);
+}
+
+/** "ok", "failed, status 1", "runs, usually for 9 min" */
+function runResult(run, runs) {
+    const usual = runs.filter((each) => each.result === 'ok').map((each) => each.took_ms).sort((a, b) => a - b);
+    if (run.result === 'runs' && usual.length)
+        return `runs, usually for ${duration(usual[usual.length >> 1])}`;
+    return run.result === 'failed' ? `failed, status ${run.status}` : run.result;
+}
+
+/** The newest run is on the right, and the height is its duration. A run without success also has a mark below. */
+function runBars(runs) {
+    const longest = Math.max(1, ...runs.map((run) => run.took_ms));
+    const bars = runs.map((run, place) => {
+        const x = (JOB_RUNS - 1 - place) * RUN_WIDTH, width = RUN_WIDTH - 1;
+        const height = run.took_ms === null ? RUN_HEIGHT : Math.max(4, RUN_HEIGHT * run.took_ms / longest);
+        const words = [dayAndTime(run.since_wall_ms), visible(run.host ?? ''), runTook(run), runResult(run, runs)];
+        const mark = ['ok', 'runs'].includes(run.result) ? [] : [drawn('rect', { x, y: RUN_HEIGHT + 2, width, height: 2 })];
+        return drawn('g', { class: run.result }, drawn('title', {}, words.filter(Boolean).join(', ')),
+            drawn('rect', { x, y: RUN_HEIGHT - height, width, height }), ...mark);
+    });
+    const label = `${plural(runs.length, 'run')}, ${runs.filter((run) => run.result === 'ok').length} ok`;
+    return drawn('svg', { viewBox: `0 0 ${JOB_RUNS * RUN_WIDTH} ${RUN_HEIGHT + 4}`, role: 'img', 'aria-label': label }, ...bars);
+}
+
+function jobRow(job) {
+    const name = element('th', linkTo(job.job));
+    const isWell = !job.late && ['ok', 'runs'].includes(job.result);
+    name.scope = 'row';
+    return keyed(job.job, element('tr', name,
+        element('td.when', job.result === 'runs' ? 'now' : dayAndTime(job.since_wall_ms)),
+        element('td', element('span.who', foreign(job.host ?? '\u2013'))),
+        element('td.number', runTook(job)),
+        element(`td.result.state.${isWell ? 'good' : 'bad'}`, `${runResult(job, job.runs)}${job.late ? '; late' : ''}`),
+        element('td.runs', runBars(job.runs))));
+}
+
+/** The card is hidden without jobs, and so with a node of version 1.0.0, which refuses the question. */
+function showJobs() {
+    by('jobs').hidden = !jobs?.count;
+    if (!jobs?.count)
+        return;
+    const hidden = jobs.lateCount - jobs.rows.filter((job) => job.late).length;
+    const old = jobsLoad.trouble && !clusterLoad.trouble ? `${jobsLoad.trouble.message} This is from ${clock(jobs.at)}.` : '';
+    show(by('jobs-count'), `${count(jobs.count)}${jobs.lateCount ? `, ${count(jobs.lateCount)} late` : ''}`);
+    show(by('jobs').querySelector('tbody'), ...jobs.rows.map(jobRow));
+    show(by('jobs-note'), old || (hidden > 0 ? `Other pages have ${plural(hidden, 'more late job')}.` : ''));
+    by('jobs-pages').hidden = jobPlaces.length === 1 && !jobs.next;
+    by('jobs-previous').ariaDisabled = jobPlaces.length === 1;
+    by('jobs-next').ariaDisabled = !jobs.next;
+    show(by('jobs-page'), `Page ${jobPlaces.length}`);
+}
+
+by('jobs-next').addEventListener('click', () => {
+    if (!jobs.next)
+        return;
+    jobPlaces.push(jobs.next);
+    jobs.next = null;
+    jobsLoad.now();
+});
+
+by('jobs-previous').addEventListener('click', () => {
+    if (jobPlaces.length === 1)
+        return;
+    jobPlaces.pop();
+    jobs.next = null;
+    jobsLoad.now();
+});
