@@ -137,6 +137,9 @@ static inline uint16_t slots_capacity(uint16_t slots)
 /* Unacknowledged appends to one follower. */
 #define LIMIT_INFLIGHT_BYTES (4 * 1024 * 1024)
 #define LIMIT_INFLIGHT_MESSAGES 256
+/* C8: a commit waits so long for the next append, if that came in time for so many commits in a row. */
+#define LIMIT_COMMIT_WAIT_MS 2
+#define LIMIT_COMMIT_STREAK 16
 /* Committed entries kept in memory for followers that are only a little behind. */
 #define LIMIT_LOG_CACHE_BYTES (2 * 1024 * 1024)
 /* Entries a leader appends beyond the committed ones: what a slow disk may queue. */

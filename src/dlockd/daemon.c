@@ -191,12 +191,10 @@ static uint64_t sleeps_until(const struct daemon *daemon)
 
 static void sleep_until_tick(struct daemon *daemon)
 {
-        uint64_t until = sleeps_until(daemon);
+        uint64_t until = sleeps_until(daemon), commit_due = raft_commit_due(replica_raft(daemon->replica));
 
-        if (until > next_tick(daemon) || daemon->sleeps)
-                loop_timer_set(daemon->timer, until);
-        daemon->sleeps = until > next_tick(daemon);
-        loop_on_wake(daemon->loop, daemon->sleeps ? on_wake : NULL, daemon);
+        loop_timer_set(daemon->timer, commit_due != 0 ? MIN(until, commit_due) : until);
+        loop_on_wake(daemon->loop, until > next_tick(daemon) ? on_wake : NULL, daemon);
 }
 
 static void on_turn(void *context, uint32_t events);

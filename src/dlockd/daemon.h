@@ -61,7 +61,6 @@ struct daemon {
         unsigned level_found;                /* of the newest configuration in the database, while it is loaded */
         struct loop_source *turn, *timer, *store_source, *signals[4];
         uint64_t now, ticked_at;
-        bool sleeps;                         /* the timer is set later than a voter's would be */
 
         LIST_HEAD(, read_request) reads;     /* asked for, not answered yet */
         LIST_HEAD(, backup) backups;         /* that clients take */

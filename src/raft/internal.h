@@ -30,6 +30,7 @@ struct progress {
         uint64_t sent_ms;                    /* of the last message */
         uint64_t pause_ms;                   /* C7: between heartbeats, as it asked; 0: the usual time */
         uint64_t round_sent, round_acked, commit_sent;
+        uint64_t asks_until_ms;              /* C8: its clients use the leader, so no commit waits before this time */
         bool probe_sent;
         struct inflight *inflight;           /* ring of LIMIT_INFLIGHT_MESSAGES */
         size_t inflight_head, inflight_count, inflight_bytes;
@@ -137,6 +138,11 @@ struct raft {
         uint64_t handed_term;                /* the newest that began by a transfer */
         uint64_t seen_leader, seen_leader_ms, seen_leader_term;
         uint64_t return_wait_ms, return_after_ms;
+        struct {
+                uint64_t commit;             /* at the last flush */
+                uint64_t due_ms;             /* the next append is in time before this; 0: no commit since the last one */
+                uint64_t streak;             /* appends in a row that came in time */
+        } pace;                              /* leader (C8) */
         uint64_t round, round_confirmed;
         bool round_open;                     /* no message has carried it yet */
         struct {

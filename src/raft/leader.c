@@ -311,6 +311,42 @@ static bool may_wait(const struct raft *raft, const struct progress *progress)
                raft->now - progress->sent_ms < MIN(wait_ms, progress->pause_ms);
 }
 
+/* C8: in a stream of requests, the next append tells the followers of a commit. A change of members ends the stream,
+ * because the leader may stop after it. */
+static void measure_pace(struct raft *raft)
+{
+        if (raft->commit > raft->pace.commit && raft->pace.due_ms == 0)
+                raft->pace.due_ms = raft->now + LIMIT_COMMIT_WAIT_MS;
+        raft->pace.commit = raft->commit;
+        if (raft->pace.due_ms == 0)
+                return;
+        if (raft->now >= raft->pace.due_ms || raft->urgent_index < raft->log.last)
+                raft->pace.streak = 0;
+        else if (raft->effects.first <= raft->effects.last)
+                raft->pace.streak++;
+        else
+                return;
+        raft->pace.due_ms = 0;
+}
+
+uint64_t raft_commit_due(const struct raft *raft)
+{
+        return raft->role == RAFT_LEADER && raft->pace.streak >= LIMIT_COMMIT_STREAK ? raft->pace.due_ms : 0;
+}
+
+void raft_member_asks(struct raft *raft, uint64_t node)
+{
+        struct progress *progress = raft_progress_of(raft, node);
+
+        if (progress)
+                progress->asks_until_ms = raft->now + raft->settings.election_timeout_ms;
+}
+
+static bool must_tell_commit(const struct raft *raft, const struct progress *progress)
+{
+        return progress->commit_sent < raft->commit && (raft_commit_due(raft) == 0 || raft->now < progress->asks_until_ms);
+}
+
 static void flush_replicate(struct raft *raft, struct progress *progress)
 {
         uint64_t term;
@@ -332,7 +368,7 @@ static void flush_replicate(struct raft *raft, struct progress *progress)
                 heartbeat(raft, progress);   /* the window is full, and what is in it has left memory */
                 return;
         }
-        if (heartbeat_is_due(raft, progress) || progress->commit_sent < raft->commit)
+        if (heartbeat_is_due(raft, progress) || must_tell_commit(raft, progress))
                 send_append(raft, progress, progress->next - 1, term, NULL, 0, 0);
 }
 
@@ -436,6 +472,7 @@ void raft_leader_flush(struct raft *raft)
 {
         bool snapshot_used = false;
 
+        measure_pace(raft);
         for (size_t i = 0; i < raft->progress_count; i++) {
                 flush_progress(raft, raft->progress[i]);
                 snapshot_used |= raft->progress[i]->state == PROGRESS_SNAPSHOT;

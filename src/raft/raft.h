@@ -146,6 +146,8 @@ void raft_snapshot_made(struct raft *raft, uint64_t id, const struct raft_base *
 void raft_chunk_read(struct raft *raft, uint64_t node, uint64_t snapshot, uint64_t offset, const void *data, size_t size);
 /* A client reads this node's table: a learner that rests asks for the usual heartbeats again (C7). */
 void raft_end_rest(struct raft *raft);
+/* A member has asked this leader for one of its clients: it is told of commits at once for a timeout (C8). */
+void raft_member_asks(struct raft *raft, uint64_t node);
 /* A member at last: the id the leader gave. */
 void raft_joined(struct raft *raft, uint64_t id);
 
@@ -216,6 +218,8 @@ bool raft_has_quorum(const struct raft *raft);
 uint64_t raft_rests_until(const struct raft *raft);
 /* After raft_end_rest: a heartbeat is on its way, and should come before this time. 0: none is awaited. */
 uint64_t raft_heartbeat_due(const struct raft *raft);
+/* After raft_flush: a commit waits for the next append, and needs a turn at this time. 0: none waits (C8). */
+uint64_t raft_commit_due(const struct raft *raft);
 /* How far this node's log is known to reach, durably: its own, or on a leader any member's; 0: not known. */
 uint64_t raft_match(const struct raft *raft, uint64_t node);
 /* On a leader: for how long a member has said nothing to it; to a new leader not for longer than it leads. */

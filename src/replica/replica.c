@@ -258,6 +258,8 @@ void replica_node_message(struct replica *replica, uint64_t node, const struct n
 {
         if (!replica_takes(replica, node, message))
                 return;
+        if (message->kind == NODE_FORWARD || message->kind == NODE_READ)
+                raft_member_asks(replica->raft, node);
         switch (message->kind) {
         case NODE_FORWARD:
                 replica_forwarded(replica, node, message);
