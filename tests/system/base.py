@@ -38,7 +38,8 @@ COMMANDS = (
 
 # Debian's own packages that a test installs. They are in LAB, and what they depend on is in packages.txt.
 LAB = "/var/lib/lab"
-DOWNLOADS = ("unattended-upgrades", "adduser", "cron", "cron-daemon-common")
+DOWNLOADS = ("unattended-upgrades", "adduser", "cron", "cron-daemon-common",
+             "redis-server", "redis-tools", "libatomic1", "libjemalloc2", "liblzf1")
 
 
 class Unable(Exception):
