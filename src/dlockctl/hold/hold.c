@@ -15,7 +15,6 @@
 
 #include "base/clock.h"
 #include "base/message.h"
-#include "base/random.h"
 #include "dlockctl/lease/notify.h"
 
 #define LOOK_MS 5000                         /* the bound units may change while the lock is held */
@@ -90,8 +89,8 @@ static void wait_as_holder(struct hold *hold, uint64_t at_ms)
         struct dlock_answer answer;
 
         hold_wait(hold, at_ms);
-        while (dlock_next(hold->lease.dlock, &answer) > 0) {
-        }
+        while (dlock_next(hold->lease.dlock, &answer) > 0)
+                hold_hear(hold, &answer);
 }
 
 /* --- words --- */
@@ -161,14 +160,20 @@ static uint64_t next_ping_ms(const struct hold *hold)
         return hold->pinged_ms + (eighth_ms < PING_MS_MAX ? eighth_ms + 1 : PING_MS_MAX);
 }
 
+/* For --finish, and for dlock-address@, which keeps the addresses until then. */
+static void record_deadline(struct hold *hold)
+{
+        if (!hold->hold || hold->record.deadline_ms == dlock_hold_get_deadline(hold->hold))
+                return;
+        hold->record.deadline_ms = dlock_hold_get_deadline(hold->hold);
+        (void)hold_write_record(hold);
+}
+
 static void take_state(struct hold *hold, enum dlock_hold_state *state)
 {
         enum dlock_hold_state now = dlock_hold_get_state(hold->hold);
 
-        if (hold->record.deadline_ms != dlock_hold_get_deadline(hold->hold)) {
-                hold->record.deadline_ms = dlock_hold_get_deadline(hold->hold);
-                (void)hold_write_record(hold);
-        }
+        record_deadline(hold);
         if (now == *state)
                 return;
         *state = now;
@@ -189,18 +194,22 @@ static void look(struct hold *hold)
         warn_of_units(hold);
 }
 
-/* Returns when the lock is lost, or after a signal. */
+/* Returns when the lock is lost, when another host can take it from a drained or ill one, or after a signal. */
 static void keep(struct hold *hold)
 {
         enum dlock_hold_state state = DLOCK_HELD;
-        uint64_t look_ms = clock_boottime_ms() + LOOK_MS / 5;
+        uint64_t look_ms = clock_boottime_ms() + LOOK_MS / 5, marks_ms = hold->bound.unit ? 0 : UINT64_MAX;
 
         for (;;) {
                 uint64_t now_ms = clock_boottime_ms(), lost_ms = hold->record.deadline_ms - hold->record.margin_ms - hold->times.grace_ms, next_ms;
 
                 take_state(hold, &state);
-                if (hold->lost || hold->stopped_by)
+                if (hold->lost || hold->stopped_by || hold->leaves)
                         return;
+                if (now_ms >= marks_ms) {
+                        hold_ask_for_successor(hold);
+                        marks_ms = now_ms + HOLD_MARKS_MS;
+                }
                 if (hold->bound.unit && now_ms >= look_ms) {
                         look(hold);
                         look_ms = now_ms + LOOK_MS;
@@ -210,7 +219,7 @@ static void keep(struct hold *hold)
                 next_ms = hold->bound.unit && look_ms < lost_ms ? look_ms : lost_ms;
                 if (hold->systemd >= 0 && next_ping_ms(hold) < next_ms)
                         next_ms = next_ping_ms(hold);
-                wait_as_holder(hold, next_ms);
+                wait_as_holder(hold, MIN(next_ms, marks_ms));
         }
 }
 
@@ -247,9 +256,13 @@ static void see_off(struct hold *hold)
         const char *who;
         bool told = false;
 
+        /* After a pause of the host, another one may run the service already. So this does not wait for systemd. */
+        if (clock_boottime_ms() >= last_moment_ms(hold))
+                bound_kill(&hold->bound, true);
         for (;;) {
                 bool looked = bound_look(&hold->bound);
 
+                record_deadline(hold);
                 if (hold->hold && !hold->lost)
                         hold->lost = dlock_hold_get_state(hold->hold) == DLOCK_LOST;
                 bound_kill(&hold->bound, clock_boottime_ms() >= last_moment_ms(hold));
@@ -302,6 +315,9 @@ static int hold_it(struct hold *hold)
         (void)notify(hold->systemd, "STOPPING=1");
         if (hold->lost)
                 (void)tool_fail_explained(0, MESSAGE_LOCK_LOST, "%s was lost: %s", hold->label, *hold->reason ? hold->reason : "its lease was not renewed in time");
+        else if (hold->leaves)
+                (void)tool_fail(0, "%s goes to another host, because %s", hold->label,
+                                hold_tell_standing(hold, (char[HOLD_STANDING_BYTES]){ 0 }));
         see_off(hold);
         code = return_lock(hold) ? 0 : LEASE_EXIT_UNKNOWN;
         hold_remove_record(hold);
@@ -337,7 +353,6 @@ static int catch_signals(struct hold *hold)
 
 static int begin(struct hold *hold, const char *lock)
 {
-        char text[512];
         int code = lease_plan_times(hold->tool, false, &hold->times);
 
         if (code)
@@ -347,8 +362,6 @@ static int begin(struct hold *hold, const char *lock)
         (void)snprintf(hold->record.lock, sizeof(hold->record.lock), "%s", lock);
         (void)snprintf(hold->label, sizeof(hold->label), "%s", tool_label(hold->tool, lock, (char[TOOL_LABEL_SIZE]){ 0 }));
         hold->lease = (struct lease){ .tool = hold->tool, .lock = hold->record.lock, .label = hold->label, .times = &hold->times, .pause = hold_pause, .data = hold };
-        /* A new client id, so that two jobs of one user exclude each other. */
-        (void)id128_format(id128_random(), hold->record.client);
         bound_begin(&hold->bound, hold->tool->unit, hold->times.ttl_ms / 20 < PATIENCE_MS_MAX ? hold->times.ttl_ms / 20 : PATIENCE_MS_MAX);
         hold->systemd = notify_open();
         if (hold->tool->finish)
@@ -356,9 +369,7 @@ static int begin(struct hold *hold, const char *lock)
         if (hold->tool->unit && hold->systemd < 0)
                 return tool_fail(LEASE_EXIT_FAILED, "invalid --unit: expected only in a systemd service with Type=notify, for its main process");
         code = catch_signals(hold);
-        if (code)
-                return code;
-        return tool_make_handle(hold->tool, hold->record.client, &hold->lease.dlock, text, sizeof(text)) < 0 ? tool_fail(LEASE_EXIT_FAILED, "%s", text) : 0;
+        return code ? code : hold_new_client(hold);
 }
 
 int command_hold(struct tool *tool, char **operands)

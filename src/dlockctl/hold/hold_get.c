@@ -1,10 +1,13 @@
 /* hold_get.c - acquires the lock, however long that takes. */
 #include <errno.h>
+#include <string.h>
 #include <sys/random.h>
 
 #include "base/clock.h"
+#include "base/random.h"
 #include "dlockctl/lease/notify.h"
 #include "hold.h"
+#include "report/services.h"
 
 /* Between two tries after an error, plus or minus a fifth, so that clients do not ask all at once. */
 #define TRY_MS 1000
@@ -19,10 +22,26 @@ static uint64_t next_try_ms(void)
         return clock_boottime_ms() + TRY_MS * 4 / 5 + number % (TRY_MS * 2 / 5);
 }
 
-static void tell_systemd(const struct hold *hold)
+static void tell_systemd(struct hold *hold)
 {
-        if (*hold->lease.waiting.told)
-                (void)notify(hold->systemd, "STATUS=waits: %s", hold->lease.waiting.told);
+        const char *told = hold->lease.waiting.told;
+
+        if (strcmp(told, hold->status) != 0 && notify(hold->systemd, "STATUS=waits: %s", told))
+                (void)snprintf(hold->status, sizeof(hold->status), "%s", told);
+}
+
+/* Each hold has its own id, so that two holds of one user exclude each other. */
+int hold_new_client(struct hold *hold)
+{
+        char text[512];
+
+        (void)id128_format(id128_random(), hold->record.client);
+        if (hold->standing == HOLD_ILL)
+                (void)memcpy(hold->record.client, SERVICES_ILL, strlen(SERVICES_ILL));
+        hold->lease.dlock = dlock_free(hold->lease.dlock);
+        if (tool_make_handle(hold->tool, hold->record.client, &hold->lease.dlock, text, sizeof(text)) < 0)
+                return tool_fail(LEASE_EXIT_FAILED, "%s", text);
+        return 0;
 }
 
 void hold_pause(struct lease *lease, int timeout_ms)
@@ -31,8 +50,13 @@ void hold_pause(struct lease *lease, int timeout_ms)
 
         if (!lease->unwanted)
                 tell_systemd(hold);
+        if (hold->tool->unit && (timeout_ms < 0 || timeout_ms > HOLD_MARKS_MS))
+                timeout_ms = HOLD_MARKS_MS;
         hold_wait(hold, timeout_ms < 0 ? UINT64_MAX : clock_boottime_ms() + (uint64_t)timeout_ms);
-        if (!hold->stopped_by || lease->unwanted)
+        if (lease->unwanted)
+                return;
+        hold->requeues = hold_read_marks(hold);
+        if (!hold->stopped_by && !hold->requeues)
                 return;
         lease->unwanted = true;
         lease->end_ms = clock_boottime_ms() + LEAVE_MS;
@@ -44,7 +68,7 @@ static void tell_why_not(struct hold *hold)
         struct lease *lease = &hold->lease;
         bool is_refusal = lease->code == LEASE_EXIT_HELD || lease->code == LEASE_EXIT_TIMED_OUT;
 
-        if (hold->stopped_by || !*lease->text)
+        if (hold->stopped_by || hold->requeues || !*lease->text)
                 return;
         if ((waiting_is_news(&lease->waiting, lease->text) || lease->code == LEASE_EXIT_TIMED_OUT) && !(is_refusal && hold->tool->quiet))
                 (void)tool_fail(0, "%s", lease->text);
@@ -61,6 +85,8 @@ static int take(struct hold *hold, const struct dlock_answer *answer)
         hold->record.session = hold->tool->further_count > 0 ? answer->session : 0;
         if (dlock_hold_new(&hold->hold, hold->lease.dlock, answer, hold->times.grace_ms + hold->times.margin_ms, NULL, NULL) < 0) {
                 code = tool_fail(LEASE_EXIT_FAILED, "%s", dlock_get_error(hold->lease.dlock));
+        } else if (hold_passes_on(hold)) {
+                code = LEASE_EXIT_HELD;
         } else {
                 hold->record.deadline_ms = dlock_hold_get_deadline(hold->hold);
                 hold->record.margin_ms = hold->times.margin_ms;
@@ -80,9 +106,19 @@ static int try_once(struct hold *hold, uint64_t end_ms)
         uint64_t now_ms = clock_boottime_ms(), wait_ms = end_ms == UINT64_MAX ? DLOCK_WAIT_FOREVER : end_ms > now_ms ? end_ms - now_ms : 0;
         struct lease *lease = &hold->lease;
         struct dlock_answer answer;
+        bool was_ill;
         int r = 0;
 
-        if (bound_look(&hold->bound)) {
+        (void)hold_read_marks(hold);
+        hold->requeues = false;
+        was_ill = strncmp(hold->record.client, SERVICES_ILL, strlen(SERVICES_ILL)) == 0;
+        hold->hopeless = was_ill != (hold->standing == HOLD_ILL) && hold_new_client(hold) != 0;
+        if (hold->hopeless)
+                return LEASE_EXIT_FAILED;
+        if (hold->standing == HOLD_DRAINED) {
+                lease->code = LEASE_EXIT_HELD;
+                (void)hold_tell_standing(hold, lease->text);
+        } else if (bound_look(&hold->bound)) {
                 r = lease_get(lease, wait_ms, &answer);
         } else {
                 lease->code = LEASE_EXIT_FAILED;
@@ -93,6 +129,17 @@ static int try_once(struct hold *hold, uint64_t end_ms)
         hold->hopeless = r < 0 && r != -ECANCELED;
         tell_why_not(hold);
         return lease->code;
+}
+
+/* Between two tries. Late answers are dropped, or the handle would always have something to do. */
+static void rest(struct hold *hold, uint64_t end_ms)
+{
+        struct dlock_answer answer;
+
+        hold_wait(hold, MIN(end_ms, clock_boottime_ms() + HOLD_MARKS_MS));
+        while (dlock_next(hold->lease.dlock, &answer) > 0) {
+        }
+        hold->requeues = hold_read_marks(hold);
 }
 
 int hold_get(struct hold *hold)
@@ -109,8 +156,8 @@ int hold_get(struct hold *hold)
                         return code;
                 if (next_ms >= end_ms)
                         next_ms = end_ms;
-                while (!hold->stopped_by && clock_boottime_ms() < next_ms)
-                        hold_wait(hold, next_ms);
+                while (!hold->stopped_by && !hold->requeues && clock_boottime_ms() < next_ms)
+                        rest(hold, next_ms);
                 if (hold->stopped_by)
                         return 128 + hold->stopped_by;
                 if (clock_boottime_ms() >= end_ms)
