@@ -228,6 +228,26 @@ static void offer_signals(struct line *line)
         offer(line, "kill", "send SIGKILL at once");
 }
 
+static void offer_verbs(struct line *line)
+{
+        offer(line, "add", "let a unit run on only one host");
+        offer(line, "remove", "undo that on this host");
+}
+
+/* Without templates, and without ".service". */
+static void offer_units(struct line *line)
+{
+        glob_t found;
+
+        if (glob("/{etc,lib}/systemd/system/*[!@].service", GLOB_BRACE, NULL, &found) != 0)
+                return;
+        for (size_t i = 0; i < found.gl_pathc; i++) {
+                *strrchr(found.gl_pathv[i], '.') = 0;
+                offer(line, strrchr(found.gl_pathv[i], '/') + 1, "a service of this host");
+        }
+        globfree(&found);
+}
+
 /* A second name only to somebody who types it. */
 static void offer_commands(struct line *line)
 {
@@ -263,6 +283,7 @@ static void offer_for(struct line *line, const char *word, size_t size)
                 { "[COMMAND]", offer_commands },
                 { "ADDRESS[,ADDRESS...]", offer_servers },
                 { "ACTION", offer_signals },
+                { "[VERB", offer_verbs }, { "UNIT]", offer_units },
         };
 
         for (size_t i = 0; i < ARRAY_SIZE(kinds); i++)

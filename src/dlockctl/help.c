@@ -42,6 +42,7 @@ static const char first_screen[] =
         "  unlock NAME...          Release locks that you hold\n"
         "  show NAME               Show who holds a lock, and who waits\n"
         "  list [PREFIX]           List the locks that are held\n"
+        "  service add UNIT        Run a systemd service on one host of several\n"
         "\n"
         "The cluster:\n"
         "  status                  Show whether the cluster works (the default)\n"

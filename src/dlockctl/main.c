@@ -10,6 +10,7 @@
 #include "cluster/cluster.h"
 #include "complete.h"
 #include "locks/locks.h"
+#include "service/service.h"
 #include "tool.h"
 
 static const char lock_details[] =
@@ -93,6 +94,12 @@ static const struct command commands[] = {
         { "watch", "[PREFIX]", 0, 1, "Report changes of locks as they happen", watch_details, command_watch, .kind = COMMAND_WATCH },
         { "top", "", 0, 0, "Show nodes and busy locks, and refresh it", top_details, command_top, .kind = COMMAND_TOP },
         { "history", "[NAME]", 0, 1, "List past changes of locks", history_details, command_history, .kind = COMMAND_LIST },
+
+        { "service", "[VERB UNIT]", 0, 2, "Run a service on one host of several, or list them", service_details,
+          command_service, COMMAND_SERVICE, .group = "Services" },
+        { "drain", "", 0, 0, "Move all services away from this host", drain_details, command_drain, COMMAND_DRAIN,
+          .changes = true },
+        { "undrain", "", 0, 0, "Let this host take services again", undrain_details, command_undrain, .changes = true },
 
         { "members", "", 0, 0, "List the nodes of the cluster", members_details, command_members, COMMAND_MEMBERS, .group = "Administration" },
         { "metrics", "", 0, 0, "Show what a node counts, for monitoring", metrics_details, .run = command_metrics },

@@ -33,6 +33,7 @@ typedef int take_option(const struct reader *reader, const struct known_option *
 static take_option take_help, take_version, take_wait, take_sharing, take_role;
 static bool parse_lock(const char *text, void *tool);
 static bool parse_unit(const char *text, void *tool);
+static bool parse_address(const char *text, void *tool);
 
 /* A flag takes no value. A pointer that says what is expected must not be empty. */
 static const struct known_option {
@@ -99,7 +100,11 @@ static const struct known_option {
         { OPTION(COMMAND_INVITE, "list", VALUE_FLAG, IN(lists)) },
         { OPTION(COMMAND_INVITE, "cancel", VALUE_POINTER, IN(cancelled),
                  .expected = "the id of a code, as --list shows it, or all") },
-        { OPTION(COMMAND_JOIN, "print", VALUE_FLAG, IN(print)) },
+        { OPTION(COMMAND_JOIN | COMMAND_SERVICE, "print", VALUE_FLAG, IN(print)) },
+        { OPTION(COMMAND_SERVICE, "check", VALUE_POINTER, IN(service_check), .expected = "a shell command") },
+        { OPTION(COMMAND_SERVICE, "address", VALUE_OWN, .parse = parse_address,
+                 .expected = "up to " TEXT_OF(TOOL_ADDRESSES_MAX) " addresses") },
+        { OPTION(COMMAND_DRAIN, "reason", VALUE_POINTER, IN(reason)) },
         { OPTION(COMMAND_REMOVE, "dry-run", VALUE_FLAG, IN(dry_run)) },
         { OPTION(COMMAND_MEMBERS, "keys", VALUE_FLAG, IN(keys)) },
         { OPTION(COMMAND_OBSERVE | COMMAND_TOP, "once", VALUE_FLAG, IN(once)) },
@@ -168,6 +173,7 @@ static const struct {
         { "backup", " dump export save snapshot " },
         { "break", " force force-release force-unlock forceunlock kill revoke steal " },
         { "create", " bootstrap init setup " },
+        { "drain", " cordon maintenance standby " },
         { "history", " audit events log logs " },
         { "invite", " add add-member add-node member-add " },
         { "list", " keys list-locks locks ls ps " },
@@ -182,6 +188,7 @@ static const struct {
         { "show", " describe get holder inspect owner queue waiters who " },
         { "status", " cluster endpoint health info leader ping state " },
         { "transfer", " failover move-leader step-down stepdown transfer-leader " },
+        { "undrain", " uncordon unstandby " },
         { "unlock", " free " },
         { "watch", " monitor tail " },
         { "--version", " version " },
@@ -404,6 +411,16 @@ static bool parse_unit(const char *text, void *tool)
 {
         ((struct tool *)tool)->unit = text;
         return strlen(text) >= 9 && strcmp(text + strlen(text) - 8, ".service") == 0 && !strchr(text, '/');
+}
+
+static bool parse_address(const char *text, void *data)
+{
+        struct tool *tool = data;
+
+        if (tool->address_count == TOOL_ADDRESSES_MAX)
+                return false;
+        tool->addresses[tool->address_count++] = text;
+        return true;
 }
 
 /* code: what getopt_long has returned. */

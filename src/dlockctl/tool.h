@@ -10,6 +10,7 @@
 #include "dlock.h"
 #include "report/json.h"
 
+#define TOOL_ADDRESSES_MAX 8
 #define TOOL_PRINTF(text, values) __attribute__((__format__(__printf__, text, values)))
 
 /* What dlockctl exits with. */
@@ -71,6 +72,11 @@ struct tool {
         const char *unit;                    /* NULL: not given */
         bool finish;
 
+        /* service add */
+        const char *service_check;           /* NULL: not given */
+        const char *addresses[TOOL_ADDRESSES_MAX];
+        size_t address_count;
+
         struct dlock *dlock;
 
         /* invite */
@@ -79,7 +85,7 @@ struct tool {
         bool lists;                          /* shows the open codes instead */
         const char *cancelled;               /* cancels this one instead; NULL: not given */
 
-        bool print;                          /* join: changes nothing */
+        bool print;                          /* join, service add: changes nothing */
         bool dry_run;                        /* remove: changes nothing */
         bool keys;                           /* members */
         bool all;                            /* help */
@@ -116,6 +122,8 @@ enum command_kind {
         COMMAND_TOP = 1 << 21,
         COMMAND_REMOVE = 1 << 22,
         COMMAND_CREATE = 1 << 23,
+        COMMAND_SERVICE = 1 << 24,
+        COMMAND_DRAIN = 1 << 25,
 };
 
 struct command {

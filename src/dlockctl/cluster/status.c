@@ -2,6 +2,8 @@
 #include <string.h>
 
 #include "cluster.h"
+#include "dlockctl/service/marks.h"
+#include "dlockctl/service/service.h"
 
 const char status_details[] =
         "\n"
@@ -14,7 +16,7 @@ const char status_details[] =
         "--json: node, role (leader, candidate, follower, learner, joining, removed),\n"
         "term, commit, applied, leader, leader_age_ms, cluster, log_first, log_last,\n"
         "locks, voters, members, version, server, majority, voters_connected, no_grants,\n"
-        "host, leader_host, guest, may_fail, warnings.\n";
+        "host, leader_host, guest, may_fail, warnings, drained.\n";
 
 static void print_text(const char *label, const char *text)
 {
@@ -95,11 +97,22 @@ static void print_status(const struct dlock_status *status, const char *server, 
         print_text("server", server);
 }
 
+static void print_drained(const struct mark *mark)
+{
+        char text[512], age[48];
+
+        (void)snprintf(text, sizeof(text), "this host is drained for %s%s%s", service_age(mark->age_ms, age),
+                       *mark->reason ? ": " : "", mark->reason);
+        print_text("services", text);
+}
+
 int command_status(struct tool *tool, char **operands)
 {
         _cleanup_members_ struct members *members = NULL;
         _cleanup_answer_ struct dlock_answer *kept = NULL;
         struct dlock_answer answer;
+        struct mark mark;
+        bool is_drained = mark_is_drained(&mark);
         int code = tool_ask_node(tool, DLOCK_OP_STATUS, NULL, &answer);
 
         (void)operands;
@@ -107,9 +120,15 @@ int command_status(struct tool *tool, char **operands)
                 return code;
         kept = dlock_answer_keep(tool->dlock);
         members = members_ask(tool->dlock);
-        if (tool->json)
-                tool_put_json(tool_json_status(kept, members ? members : &members_none));
-        else
+        if (tool->json) {
+                struct json_object *object = tool_json_status(kept, members ? members : &members_none);
+
+                json_object_object_add(object, "drained", json_object_new_boolean(is_drained));
+                tool_put_json(object);
+        } else {
                 print_status(kept->status, kept->server, members ? members : &members_none);
+                if (is_drained)
+                        print_drained(&mark);
+        }
         return tool->check && !*kept->status->leader ? EXIT_NO : EXIT_YES;
 }

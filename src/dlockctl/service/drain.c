@@ -1,0 +1,327 @@
+/* drain.c - moves all services away from this host, and lets them come back.
+ *
+ * The file of marks.h decides, and each hold acts on it. This command writes the file, and reports what the holds do.
+ * The shared lock dlock/drained only tells people on other hosts. */
+#include <errno.h>
+#include <poll.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/alloc.h"
+#include "base/clock.h"
+#include "base/file.h"
+#include "base/id128.h"
+#include "base/name.h"
+#include "base/random.h"
+#include "dlockctl/cluster/join.h"
+#include "marks.h"
+#include "service.h"
+
+/* A hold that has just given its service up needs a second to wait for it again. */
+#define SUCCESSOR_MS 2000
+/* For a hold to act on the file, and for the lease of a dead waiter to end. */
+#define PATIENCE_MS 15000
+
+const char drain_details[] =
+        "\n"
+        "Run it as root before maintenance. It waits until other hosts have the services.\n"
+        "A service with nowhere to go stays, and the exit status is 1. This host takes no\n"
+        "services until undrain, also after a reboot.\n"
+        "\n"
+        "  --reason TEXT           tell people why (up to 255 bytes)\n"
+        "\n"
+        "--json: service, moved, host, after_ms, in one object per service.\n";
+
+const char undrain_details[] = "\nRun it as root. Nothing moves back by itself. --json: drained.\n";
+
+/* What became of a service. */
+struct progress {
+        bool was_here, is_told;
+        bool had_ended;                      /* at the last look, its hold was neither active nor stopping */
+        uint64_t since_ms;                   /* of the present wait */
+};
+
+struct drain {
+        const struct tool *tool;
+        struct view view;
+        uint64_t begin_ms;
+        int code;
+};
+
+/* --- the shared lock --- */
+
+static int ask_as(const struct tool *tool, const char *client, const struct dlock_request *request)
+{
+        struct dlock_answer answer;
+        struct dlock *dlock = NULL;
+        char text[512];
+        int code;
+
+        if (tool_make_handle(tool, client, &dlock, text, sizeof(text)) < 0)
+                return tool_fail(EXIT_USAGE, "%s", text);
+        if (dlock_ask(dlock, request, &answer) < 0)
+                code = tool_fail(EXIT_USAGE, "%s", dlock_get_error(dlock));
+        else
+                code = tool_outcome(&answer);
+        (void)dlock_free(dlock);
+        return code;
+}
+
+/* Leaves one hold of this host, with this reason. NULL: none. */
+static int announce(const struct tool *tool, const struct view *view, const char *reason)
+{
+        struct dlock_request request = { .operation = DLOCK_OP_RELEASE, .lock = SERVICES_DRAINED };
+        char client[ID128_TEXT_BYTES];
+
+        for (size_t i = 0; i < view->services->drained.count; i++) {
+                const struct service_host *host = &view->services->drained.all[i];
+                int code;
+
+                if (strcmp(host->name, view->here) != 0)
+                        continue;
+                if (reason && strcmp(host->note, reason) == 0) {
+                        reason = NULL;
+                        continue;
+                }
+                request.token = host->token;
+                code = ask_as(tool, host->client, &request);
+                if (code > EXIT_NO)
+                        return code;
+        }
+        if (!reason)
+                return EXIT_YES;
+        request = (struct dlock_request){ .operation = DLOCK_OP_PREEMPT, .lock = SERVICES_DRAINED,
+                                          .slots = DLOCK_SHARED, .note = *reason ? reason : NULL };
+        (void)id128_format(id128_random(), client);
+        return ask_as(tool, client, &request);
+}
+
+/* A node that lags may not know the hold of a drain that has just ended. */
+static int catch_up(const struct tool *tool, struct view *view)
+{
+        const struct dlock_request show = { .operation = DLOCK_OP_SHOW, .lock = SERVICES_DRAINED, .consistent = true };
+        struct dlock_answer answer;
+        int code = tool_request(tool, &show, &answer);
+
+        return code > EXIT_NO ? code : view_read(tool, view);
+}
+
+/* --- the holds --- */
+
+static const char *hold_of(const struct service *service, char unit[SERVICE_UNIT_BYTES])
+{
+        (void)snprintf(unit, SERVICE_UNIT_BYTES, "dlock-hold@%.230s.service", service->name);
+        return unit;
+}
+
+/* An upgrade leaves the holds running, and older programs do not look for the file. */
+static bool runs_former_program(const char *unit)
+{
+        char path[64], program[PATH_MAX] = "";
+
+        (void)snprintf(path, sizeof(path), "/proc/%.20s/exe", systemctl_get(unit, "MainPID"));
+        return readlink(path, program, sizeof(program) - 1) > 0 && strstr(program, " (deleted)");
+}
+
+static void restart_former_holds(const struct view *view)
+{
+        char unit[SERVICE_UNIT_BYTES];
+
+        for (size_t i = 0; systemd_runs() && i < view->services->count; i++) {
+                const struct service *service = &view->services->all[i];
+                bool can_leave = view_find_here(view, &service->holders) ? service->movable
+                                                                         : view_find_here(view, &service->next) != NULL;
+
+                if (can_leave && runs_former_program(hold_of(service, unit)))
+                        (void)SYSTEMCTL("restart", "--no-block", unit);
+        }
+}
+
+/* host: that has the lock now, or NULL. problem NULL: it has moved. */
+static void tell(struct drain *drain, const struct service *service, const char *host, const char *problem)
+{
+        uint64_t after_ms = clock_boottime_ms() - drain->begin_ms;
+        char line[1024], after[48];
+
+        if (problem)
+                drain->code = EXIT_NO;
+        if (drain->tool->json) {
+                struct json_object *object = json_object_new_object();
+
+                json_object_object_add(object, "service", json_object_new_string(service->name));
+                json_object_object_add(object, "moved", json_object_new_boolean(!problem));
+                json_object_object_add(object, "host", tool_json_text(host));
+                json_object_object_add(object, "after_ms", json_object_new_uint64(after_ms));
+                tool_put_json(object);
+        } else {
+                if (problem)
+                        (void)snprintf(line, sizeof(line), "%s: %s", service->name, problem);
+                else
+                        (void)snprintf(line, sizeof(line), "%s: %s has it after %s", service->name, host,
+                                       tool_duration(after_ms, after));
+                tool_print(stdout, line);
+                (void)printf("\n");
+        }
+        (void)fflush(stdout);
+}
+
+/* A service may take its own time to stop. If its hold has just ended, the next reading shows that. */
+static bool is_leaving(const struct service *service, struct progress *progress)
+{
+        const char *state = systemd_runs() ? systemctl_get(hold_of(service, (char[SERVICE_UNIT_BYTES]){ 0 }), "ActiveState")
+                                           : "active";
+
+        if (strcmp(state, "deactivating") == 0)
+                return true;
+        if (strcmp(state, "active") == 0 || progress->had_ended)
+                return false;
+        progress->had_ended = true;
+        return true;
+}
+
+/* For a service that this host still holds. True: it stays. */
+static bool judge_held(struct drain *drain, const struct service *service, struct progress *progress)
+{
+        bool can_go = service->movable || view_find_other(&drain->view, &service->holders);
+
+        if (clock_boottime_ms() - progress->since_ms < (can_go ? PATIENCE_MS : SUCCESSOR_MS))
+                return false;
+        if (is_leaving(service, progress)) {
+                progress->since_ms = clock_boottime_ms();
+                return false;
+        }
+        tell(drain, service, drain->view.here,
+             can_go ? "stays here, because its dlock-hold@ unit does not give it up"
+             : service->blocked ? "stays here, because no other host can take it: another client waits first"
+                                : "stays here, because no other host can take it");
+        return true;
+}
+
+/* True: nothing more is to be awaited of this service. */
+static bool judge(struct drain *drain, const struct service *service, struct progress *progress)
+{
+        const struct service_host *other = view_find_other(&drain->view, &service->holders);
+        bool is_late = clock_boottime_ms() - progress->since_ms >= PATIENCE_MS;
+
+        if (progress->is_told)
+                return true;
+        if (view_find_here(&drain->view, &service->holders)) {
+                progress->was_here = true;
+                progress->is_told = judge_held(drain, service, progress);
+        } else if (!progress->was_here) {
+                return is_late || !view_find_here(&drain->view, &service->next);
+        } else if (other) {
+                tell(drain, service, other->name, NULL);
+                progress->is_told = true;
+        } else if (is_late || service->next.count == 0) {
+                tell(drain, service, NULL, "was stopped here, but no other host has it yet");
+                progress->is_told = true;
+        }
+        return progress->is_told;
+}
+
+static int follow(struct drain *drain)
+{
+        const struct services *services = drain->view.services;
+        _cleanup_free_ struct progress *progress = alloc_zeroed(services->count + 1, sizeof(*progress));
+        bool had_any = false;
+
+        for (size_t i = 0; i < services->count; i++)
+                progress[i].since_ms = clock_boottime_ms();
+        for (;;) {
+                bool is_done = true;
+                int code;
+
+                for (size_t i = 0; i < services->count; i++) {
+                        is_done = judge(drain, &services->all[i], &progress[i]) && is_done;
+                        had_any = had_any || progress[i].was_here;
+                }
+                if (is_done)
+                        break;
+                (void)poll(NULL, 0, SERVICE_POLL_MS);
+                code = view_read(drain->tool, &drain->view);
+                if (code)
+                        return code;
+        }
+        if (!had_any && !drain->tool->json)
+                (void)printf("This host is drained. It ran no service.\n");
+        return drain->code;
+}
+
+/* --- the commands --- */
+
+/* Without a new reason, a host that is drained keeps the old one. */
+static int write_mark(const char *reason, struct mark *ret_mark)
+{
+        char text[DLOCK_NOTE_MAX + 2];
+        int r;
+
+        if (mark_is_drained(ret_mark) && (!reason || strcmp(reason, ret_mark->reason) == 0))
+                return EXIT_YES;
+        (void)snprintf(ret_mark->reason, sizeof(ret_mark->reason), "%s", reason ? reason : "");
+        (void)snprintf(text, sizeof(text), "%s\n", ret_mark->reason);
+        (void)umask(022);
+        (void)mkdir(join_config_directory(), 0755);
+        r = file_replace(join_config_directory(), MARK_DRAINED, text, strlen(text), 0644);
+        if (r < 0)
+                return tool_fail(EXIT_USAGE, "cannot write %s: %s", mark_drained_path((char[PATH_MAX]){ 0 }), strerror(-r));
+        return EXIT_YES;
+}
+
+int command_drain(struct tool *tool, _unused_ char **operands)
+{
+        struct drain drain = { .tool = tool, .begin_ms = clock_boottime_ms() };
+        const char *reason = tool->reason;
+        struct mark mark = { .age_ms = 0 };
+        int code, marked;
+
+        if (reason && (strlen(reason) > DLOCK_NOTE_MAX || !name_is_clean_utf8(reason, strlen(reason))))
+                return tool_fail(EXIT_USAGE, "invalid --reason: expected one line of up to %d bytes", DLOCK_NOTE_MAX);
+        if (geteuid() != 0)
+                return tool_fail(EXIT_USAGE, "only root can drain a host");
+        /* First the reading, so that it has every service that is here. The file is written even without a cluster. */
+        code = view_open_all(tool, &drain.view);
+        if (code == EXIT_YES)
+                code = catch_up(tool, &drain.view);
+        marked = write_mark(reason, &mark);
+        if (code == EXIT_YES && marked == EXIT_YES) {
+                restart_former_holds(&drain.view);
+                if (announce(tool, &drain.view, mark.reason) != EXIT_YES)
+                        (void)tool_fail(0, "other hosts do not show that this one is drained");
+                code = follow(&drain);
+        }
+        view_close(&drain.view);
+        if (marked)
+                return marked;
+        if (code > EXIT_NO)
+                return tool_fail(EXIT_UNKNOWN, "this host is drained, but may still run services: run this command again");
+        return code;
+}
+
+int command_undrain(struct tool *tool, _unused_ char **operands)
+{
+        _cleanup_view_ struct view view = { 0 };
+        char path[PATH_MAX];
+        bool was_drained;
+
+        if (geteuid() != 0)
+                return tool_fail(EXIT_USAGE, "only root can undrain a host");
+        was_drained = unlink(mark_drained_path(path)) == 0;
+        if (was_drained ? file_sync_directory_of(path) < 0 : errno != ENOENT)
+                return tool_fail(EXIT_USAGE, "cannot delete %s: %s", path, strerror(errno));
+        if (view_open(tool, &view) != EXIT_YES || catch_up(tool, &view) != EXIT_YES ||
+            announce(tool, &view, NULL) != EXIT_YES)
+                return tool_fail(EXIT_UNKNOWN, "this host takes services again, but other hosts may still show it as "
+                                 "drained: run this command again");
+        if (tool->json) {
+                struct json_object *object = json_object_new_object();
+
+                json_object_object_add(object, "drained", json_object_new_boolean(false));
+                tool_put_json(object);
+        } else if (!was_drained) {
+                (void)printf("This host was not drained.\n");
+        }
+        return EXIT_YES;
+}
