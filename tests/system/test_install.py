@@ -11,8 +11,9 @@ from test_package import assert_nothing_left, inventory
 
 
 def make_install(tree):
-    """Into a directory. What it says."""
-    return subprocess.run(["make", "install", f"DESTDIR={tree}", "PREFIX=/usr/local"], cwd=ROOT, env={**os.environ, "MAKEFLAGS": ""},
+    """Installs into a directory, and returns what make prints. All tests share one build folder, so they take turns."""
+    command = ["flock", BUILD, "make", "install", f"DESTDIR={tree}", "PREFIX=/usr/local"]
+    return subprocess.run(command, cwd=ROOT, env={**os.environ, "MAKEFLAGS": ""},
                           stdin=subprocess.DEVNULL, capture_output=True, text=True, check=True).stdout
 
 
