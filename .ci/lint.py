@@ -1,7 +1,9 @@
 """Lints the files that are younger than the linters: lint.py COMPILER-FLAG...
 
-clang-tidy, shellcheck and ruff read all of them, mypy the Python outside tests/. Files that existed before are exempt.
+clang-tidy, shellcheck and ruff read all of them, mypy the Python outside tests/. Files that existed before are exempt,
+except from the warnings of clang.
 """
+import concurrent.futures
 import json
 import os
 import pathlib
@@ -14,6 +16,8 @@ BUILD = pathlib.Path(os.environ.get("BUILD", "build")).resolve()
 # The last commit before the linters.
 BEFORE = "847d499"
 RUFF = "@astral-sh/ruff-wasm-nodejs@0.17.4"
+# How many states clang's analyzer visits in one function. Its own limit, 225000, takes three times as long.
+ANALYZER_NODES = os.environ.get("ANALYZER_NODES", "30000")
 
 
 def young_files() -> list[str]:
@@ -40,28 +44,37 @@ def ruff(files: list[str]) -> list[str]:
     return ["node", ".ci/ruff.cjs", str(home), json.dumps(options), *files]
 
 
+def lint(command: list[str]) -> subprocess.CompletedProcess[str]:
+    return subprocess.run(command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+                          text=True, errors="replace", check=False)
+
+
 def main() -> int:
     os.chdir(ROOT)
+    flags = sys.argv[1:]
     files = young_files()
     code = [name for name in files if name.endswith(".c")]
+    all_code = sorted(str(path) for top in ("src", "tests") for path in pathlib.Path(top).rglob("*.c"))
     scripts = [name for name in files if is_shell(name)]
     python = [name for name in files if name.endswith(".py")]
     typed = [name for name in python if not name.startswith("tests/")]
-    linters = {
-        "clang-tidy": (code, ["clang-tidy", "--quiet", *code, "--", *sys.argv[1:]]),
-        "shellcheck": (scripts, ["shellcheck", *scripts]),
-        "ruff": (python, ruff(python)),
-        "mypy": (typed, ["mypy", "--strict", "--cache-dir", str(BUILD / "mypy"), *typed]),
-    }
+    depth = ["-Xclang", "-analyzer-config", "-Xclang", f"max-nodes={ANALYZER_NODES}"]
+    # Each command, with the files that it reads.
+    runs = [
+        *((["clang-tidy", "--quiet", name, "--", *flags, *depth], [name]) for name in code),
+        *((["clang", "-fsyntax-only", *flags, name], [name]) for name in all_code),
+        (["shellcheck", *scripts], scripts),
+        (ruff(python), python),
+        (["mypy", "--strict", "--cache-dir", str(BUILD / "mypy"), *typed], typed),
+    ]
     passed = failed = 0
-    for linter, (some, command) in linters.items():
-        if not some:
-            continue
-        if subprocess.run(command, stdin=subprocess.DEVNULL, check=False).returncode:
-            print(f"FAIL  {linter}: see above")
-            failed += len(some)
-        else:
-            passed += len(some)
+    with concurrent.futures.ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:
+        for (command, some), done in zip(runs, pool.map(lint, [command for command, _ in runs]), strict=True):
+            if done.returncode:
+                print(f"FAIL  {command[0]}:", done.stdout, sep="\n", flush=True)
+                failed += len(some)
+            else:
+                passed += len(some)
     print(f"lint: {passed} passed, {failed} failed")
     return 1 if failed else 0
 

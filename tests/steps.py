@@ -17,6 +17,8 @@ BUILD = pathlib.Path(os.environ.get("BUILD", "build"))
 LOGS = BUILD / "log"
 CORES = len(os.sched_getaffinity(0))
 PART_OF_MUTATIONS = 8
+# The nice value of a step that gets a core only when no other step wants it.
+IDLE = 19
 
 # The closing lines that tell how many tests a program had: check's, and the one of our own runners.
 COUNTS = (
@@ -60,21 +62,21 @@ def part_of_mutations():
 
 def ci():
     return [
-        # What a contributor runs, on both Debians. The tests wait for much of their time, so the two take little longer than one.
-        # Debian 13 is installed first, which leaves time for clang. Its warnings need no optimization.
-        [("make test", make("test", cores=1)), ("clang", make("BUILD=build/clang", "CC=clang", "CFLAGS=-O0", "all", "test-programs", nice=5))],
+        # What a contributor runs, on both Debians, each with seeds of its own.
+        [("make test", make("test", cores=1, FIRST=1001))],
         [("README's test line, Debian 13", make("newcomer", PARTS="test", SUITE="trixie"))],
+        # Work without a timeout takes the processor time that the tests leave.
+        [("build with sanitizers", make("sanitize-programs", nice=IDLE)), ("linters", make("lint", nice=IDLE))],
         None,
         # A browser needs both cores to be quick.
         [("dashboard in Chromium", make("browser", PATIENCE=90))],
+        [("build with mutations", make("mutated-programs", cores=1, nice=IDLE))],
         None,
         [("Debian 12 and 13, booted", make("smoke", DEB_BUILD_OPTIONS="nocheck"))],
         [("as root", processes("root"))],
         [("OpenTofu and Terraform", make("terraform", PATIENCE=90))],
-        [("linters", make("lint"))],
         [("sanitizers", make("sanitize-unit", SEEDS=60, nice=5))],
-        # "make test" had the first thousand.
-        [("1,000 more seeds", make("sim", FIRST=1001, SEEDS=500, nice=5)), ("mutations", make("mutations", nice=5, PART=part_of_mutations()))],
+        [("mutations", make("mutations", nice=5, PART=part_of_mutations()))],
     ]
 
 
@@ -88,7 +90,8 @@ def long():
         ("dashboard in Chromium", make("browser", PATIENCE=90)),
         ("OpenTofu and Terraform", make("terraform", PATIENCE=90)),
         ("processes under sanitizers", make("sanitize-cluster", SHARDS=CORES)),
-        ("clang's unit tests", make("BUILD=build/clang", "CC=clang", "check")),
+        ("clang's build and unit tests", make("BUILD=build/clang", "CC=clang", "all", "test-programs", "check")),
+        ("linters, analyzer in depth", make("lint", ANALYZER_NODES=225000)),
         ("failover", make("failover")),
         ("bench", make("bench", BENCH_SECONDS=3)),
         ("hosts, Debian 12", make("system", SHARDS=CORES)),

@@ -124,20 +124,26 @@ UNIT_PROGRAMS := $(patsubst %,$(BUILD)/tests/unit_%,$(UNIT_TESTS))
 $(foreach test,$(UNIT_TESTS),$(foreach what,ROOMS OBJECTS KIT LIBS,\
 	$(if $($(what)_$(test)),,$(eval $(what)_$(test) := $($(what)_$(firstword $(subst _, ,$(test))))))))
 
+# The optimizer would take longer for the code of these tests than they run.
+$(BUILD)/obj/tests/unit/%.o: ALL_CFLAGS += -O0 -U_FORTIFY_SOURCE
+
 define UNIT_TEST
-$$(BUILD)/tests/unit_$(1): $$(BUILD)/obj/tests/unit/test_$(1).o $$(patsubst %,$$(BUILD)/obj/tests/unit/%.o,$$(KIT_$(1))) $$(patsubst %,$$(BUILD)/obj/%.o,$$(OBJECTS_$(1))) $$(call rooms,$$(ROOMS_$(1)))
+$$(BUILD)/tests/unit_$(1): $$(BUILD)/obj/tests/unit/test_$(1).o $$(BUILD)/obj/tests/unit/marks.o $$(patsubst %,$$(BUILD)/obj/tests/unit/%.o,$$(KIT_$(1))) $$(patsubst %,$$(BUILD)/obj/%.o,$$(OBJECTS_$(1))) $$(call rooms,$$(ROOMS_$(1)))
 	@mkdir -p $$(@D)
-	$$(Q)$$(CC) $$(ALL_CFLAGS) $$(ALL_LDFLAGS) -o $$@ $$^ $$(LIBS_$(1)) $$(CHECK_LIBS)
+	$$(Q)$$(CC) $$(ALL_CFLAGS) $$(ALL_LDFLAGS) -o $$@ $$^ $$(LIBS_$(1)) $$(CHECK_LIBS) -Wl,--wrap=_mark_point
 endef
 $(foreach test,$(UNIT_TESTS),$(eval $(call UNIT_TEST,$(test))))
 
 # A target for each program, so that make runs several at a time.
 UNIT_RUNS := $(patsubst %,run-unit-%,$(UNIT_TESTS))
-.PHONY: unit check $(UNIT_RUNS)
+.PHONY: unit-programs unit check $(UNIT_RUNS)
+unit-programs: $(UNIT_PROGRAMS)
 unit: $(UNIT_RUNS)
 # check's own 4 seconds for a test are few under sanitizers, on a machine that does other things, too.
 $(UNIT_RUNS): run-unit-%: $(BUILD)/tests/unit_%
 	@CK_DEFAULT_TIMEOUT=120 $< || { echo "error: $<: status $$?"; exit 1; }
+# Hundreds of short tests: a process and a leak check for each would take most of the time.
+run-unit-orders_pairs run-unit-raft: export CK_FORK := no
 
 check: unit
 
@@ -187,7 +193,7 @@ $(BUILD)/tests/sim: $(SIM_OBJECTS) $(SIM_ROOMS)
 	$(Q)$(CC) $(ALL_CFLAGS) $(ALL_LDFLAGS) -o $@ $^ $(INIH_LIBS)
 
 # Another build has limits that random runs reach.
-.PHONY: sim sim-small scenarios sim-long sim-coverage mutations
+.PHONY: sim sim-small scenarios sim-long sim-coverage mutated-programs mutations
 MAKE_SMALL = $(MAKE) --no-print-directory BUILD=$(BUILD)/small CPPFLAGS='$(CPPFLAGS) -iquote tests/sim/small'
 sim-small:
 	@+$(MAKE_SMALL) $(BUILD)/small/tests/sim
@@ -236,8 +242,9 @@ $(BUILD)/tests/mutated_sim: $(MUTATED:%.c=$(BUILD)/obj/mutations/%.o) $(BUILD)/o
 	@mkdir -p $(@D)
 	$(Q)$(CC) $(ALL_CFLAGS) $(ALL_LDFLAGS) -o $@ $^ $(INIH_LIBS)
 
-mutations: scenarios $(BUILD)/tests/mutated_sim sim-small
+mutated-programs: $(BUILD)/tests/mutated_sim sim-small
 	@+$(MAKE_SMALL) $(BUILD)/small/tests/mutated_sim
+mutations: scenarios mutated-programs
 	@python3 tests/mutations/find.py $(BUILD)/tests/mutated_sim $(BUILD)/small/tests $(SCENARIOS)
 
 # A sanitizer adds calls of its own.
@@ -262,7 +269,7 @@ check: history
 
 # Real daemons, on loopback and on a network of our own. WORDS picks the tests whose name has one of them;
 # SHARDS=n runs n of them at a time.
-.PHONY: cluster sanitize sanitize-unit sanitize-cluster
+.PHONY: cluster sanitize sanitize-programs sanitize-unit sanitize-cluster
 FAULTS := $(BUILD)/tests/network $(BUILD)/tests/disk.so $(BUILD)/tests/last_call.so $(BUILD)/tests/moment.so $(BUILD)/tests/wall_clock.so $(BUILD)/tests/calls.so
 # Programs of users: one that holds a lease, and one of the first release. They have the library as others have it.
 $(BUILD)/tests/holder $(BUILD)/tests/client_1: $(BUILD)/tests/%: $(BUILD)/obj/tests/cluster/%.o $(BUILD)/libdlock.so.0
@@ -276,10 +283,10 @@ $(BUILD)/tests/%.so: tests/cluster/%.c tests/cluster/preloaded.h
 	@mkdir -p $(@D)
 	$(Q)$(CC) $(ALL_CPPFLAGS) $(filter-out $(SANITIZE),$(ALL_CFLAGS)) $(filter-out -pie $(SANITIZE),$(ALL_LDFLAGS)) -shared -o $@ $< -ldl -lpthread
 
-# The program that an upgrade brings: one feature level higher.
+# The program that an upgrade brings: one feature level higher. Without the optimizer it builds faster.
 .PHONY: next
 next:
-	@$(MAKE) --no-print-directory BUILD=$(BUILD)/next CPPFLAGS='$(CPPFLAGS) -DRAFT_FEATURE_LEVEL=5' $(BUILD)/next/dlockd
+	@$(MAKE) --no-print-directory BUILD=$(BUILD)/next CPPFLAGS='$(CPPFLAGS) -DRAFT_FEATURE_LEVEL=5' CFLAGS='$(CFLAGS) -O0' $(BUILD)/next/dlockd
 
 # Released versions, from which clusters are upgraded: "released" knows feature level 1, and "released-3" level 3. They need the history of this tree.
 $(BUILD)/released/Makefile: COMMIT := 847d499
@@ -328,9 +335,12 @@ failover: $(BUILD)/dlockd $(BUILD)/dlockctl $(FAULTS)
 	BUILD=$(BUILD) python3 tests/cluster/failover.py
 
 # The threads are those of the store; the daemon runs a part of its tests under TSan because that is slow.
-ASAN := SANITIZE='-fsanitize=address,undefined -fno-sanitize-recover=all' CFLAGS='-O1 -g -fno-omit-frame-pointer'
-TSAN := SANITIZE=-fsanitize=thread CFLAGS='-O1 -g'
+ASAN := SANITIZE='-fsanitize=address,undefined -fno-sanitize-recover=all' CFLAGS='-O1 -g1 -fno-omit-frame-pointer'
+TSAN := SANITIZE=-fsanitize=thread CFLAGS='-O1 -g1'
 sanitize: sanitize-unit sanitize-cluster
+sanitize-programs:
+	$(MAKE) BUILD=$(BUILD)/asan $(ASAN) unit-programs $(BUILD)/asan/tests/sim sim-small
+	$(MAKE) BUILD=$(BUILD)/tsan $(TSAN) UNIT_TESTS='$(STORE_TESTS)' unit-programs
 sanitize-unit:
 	ORDERS_SEEDS=10 $(MAKE) BUILD=$(BUILD)/asan $(ASAN) unit replay sim
 	$(MAKE) BUILD=$(BUILD)/tsan $(TSAN) UNIT_TESTS='$(STORE_TESTS)' unit
@@ -353,7 +363,7 @@ test-programs: $(UNIT_PROGRAMS) $(REPLAYS) $(BUILD)/tests/sim $(BUILD)/tests/hol
 # Booted hosts.
 -include tests/system/*.mk
 
-# Only files that are younger than the linters.
+# The linters read the files that are younger than they are. Clang's warnings are for all files.
 .PHONY: lint
 lint:
 	@BUILD=$(BUILD) python3 .ci/lint.py $(DIALECT) $(WARNINGS) $(ALL_CPPFLAGS) -Itests

@@ -1,13 +1,13 @@
 """Does the simulator find every bug of the tables beside this file? find.py MUTATED-SIM SMALL SCENARIO-FILE...
 
-MUTATED-SIM is the simulator with the copies that plant.py wrote. It looks for each bug in the scenarios. The one in the directory SMALL,
-which has small limits, looks for it in random runs from seed 1 on, up to a limit. A bug that neither finds fails. So does one that only
-scenarios find, unless its table gives a reason. MUTATION=name looks for one bug, and PART=k/n for each n-th, from the k-th on.
+MUTATED-SIM is the simulator with the copies that plant.py wrote. The one in the directory SMALL has small limits.
+That one must find each bug in random runs from seed 1 on, up to a limit. If the table gives a reason why only scenarios
+find a bug, MUTATED-SIM must find it in the scenarios.
+MUTATION=name looks for one bug, and PART=k/n for each n-th, from the k-th on.
 """
 import concurrent.futures
 import os
 import pathlib
-import re
 import subprocess
 import sys
 import time
@@ -39,28 +39,10 @@ def run(name, *arguments):
 
 
 def look_for(mutated, small, mutation, scenarios):
+    """(found, what was said last, seconds)"""
     begin = time.monotonic()
-    by_scenario = run(mutation.name, mutated, "--scenario", *scenarios)
-    by_seed = run(mutation.name, f"{small}/mutated_sim", "--seeds", str(SEEDS // 80 if mutation.rare else SEEDS))
-    return by_scenario, by_seed, time.monotonic() - begin
-
-
-def tell(mutation, by_scenario, by_seed, seconds):
-    """The lines about one mutation; True: it was found as it must be."""
-    seed = re.match(r"seed (\d+) at (\d+) ms: (.*)", by_seed[1])
-    scenario = re.match(r'(\S+):(\d+), scenario "(.*)", at \d+ ms: (.*)', by_scenario[1])
-    good = by_seed[0] or (by_scenario[0] and bool(mutation.rare))
-    print(f"{'found' if good else 'MISSED'}: {mutation.name}: {mutation.what} ({seconds:.0f} s)")
-    if scenario:
-        print(f"    scenario: {scenario[3]}: {scenario[4]}")
-    elif by_scenario[0]:
-        print(f"    scenario: {by_scenario[1]}")
-    if seed:
-        print(f"    seeds: after {seed[1]}: {seed[3]}")
-    else:
-        print(f"    seeds: {by_seed[1]}" + (f": {mutation.rare}" if mutation.rare else ""))
-    sys.stdout.flush()
-    return good
+    search = (mutated, "--scenario", *scenarios) if mutation.rare else (f"{small}/mutated_sim", "--seeds", str(SEEDS))
+    return *run(mutation.name, *search), time.monotonic() - begin
 
 
 def main():
@@ -74,8 +56,10 @@ def main():
     mutations = mutations[part::parts]
     found = missed = 0
     with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
-        for mutation, result in zip(mutations, pool.map(lambda each: look_for(mutated, small, each, scenarios), mutations)):
-            if tell(mutation, *result):
+        results = pool.map(lambda each: look_for(mutated, small, each, scenarios), mutations)
+        for mutation, (good, said, seconds) in zip(mutations, results):
+            print(f"{'found' if good else 'MISSED'}: {mutation.name}: {mutation.what} ({seconds:.0f} s)\n    {said}", flush=True)
+            if good:
                 found += 1
             else:
                 missed += 1
