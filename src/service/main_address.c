@@ -8,7 +8,6 @@
  *    8.2 s   without another renewal, the kernel deletes the address, at 9.2 s at the latest
  *   13.0 s   after the lock-delay, another host gets the lock */
 #include <errno.h>
-#include <inttypes.h>
 #include <signal.h>
 #include <string.h>
 #include <systemd/sd-daemon.h>
@@ -16,6 +15,7 @@
 #include "base/cleanup.h"
 #include "base/clock.h"
 #include "base/diag.h"
+#include "base/parse.h"
 #include "interface.h"
 
 #define LOOK_MS 200                          /* between two looks at the record and for deleted addresses */
@@ -32,8 +32,11 @@ static uint64_t read_deadline_ms(const char *record)
 {
         _cleanup_fclose_ FILE *file = fopen(record, "re");
         uint64_t deadline_ms;
+        char text[24];
 
-        return file && fscanf(file, "%*[^\n] %*s %*s %" SCNu64, &deadline_ms) == 1 ? deadline_ms : 0;
+        if (!file || fscanf(file, "%*[^\n] %*s %*s %23s", text) != 1 || !parse_u64(text, &deadline_ms))
+                return 0;
+        return deadline_ms;
 }
 
 /* The longest lifetime, in seconds, that an address can get now. */

@@ -18,6 +18,7 @@
 #include "base/plain.h"
 
 #define FAILURES_MIN 3                       /* in a row */
+#define STARTING_MS 1000                     /* between two runs in the grace, so that a success ends it early */
 #define TIME_MS_MAX 86400000
 #define SYSTEMD_US 2000000                   /* for an answer */
 #define REASON_BYTES 512
@@ -52,7 +53,8 @@ static enum verdict judge_unit(struct check *check, const char *prefix)
         (void)snprintf(unit, sizeof(unit), "%s%s.service", prefix, check->name);
         if (!check->bus ||
             sd_bus_call_method(check->bus, "org.freedesktop.systemd1", "/org/freedesktop/systemd1",
-                               "org.freedesktop.systemd1.Manager", "ListUnitsByNames", NULL, &reply, "as", 1, unit) < 0 ||
+                               "org.freedesktop.systemd1.Manager", "ListUnitsByNames", NULL, &reply,
+                               "as", 1, unit) < 0 ||
             sd_bus_message_read(reply, "a(ssssssouso)", 1, NULL, NULL, NULL, &active, &sub, NULL, NULL, &job, NULL,
                                 NULL) < 0) {
                 check->bus = sd_bus_close_unref(check->bus);
@@ -74,8 +76,10 @@ static enum verdict judge_command(struct check *check)
         plain_make(last);
         if (r > 0)
                 (void)snprintf(check->reason, REASON_BYTES, "the check exited with %d%s%s", r, *last ? ": " : "", last);
-        else if (r == -ETIMEDOUT || r == -ECANCELED)
-                (void)snprintf(check->reason, REASON_BYTES, "the check %s", r == -ETIMEDOUT ? "timed out" : "was killed");
+        else if (r == -ETIMEDOUT)
+                (void)strcpy(check->reason, "the check timed out");
+        else if (r == -ECANCELED)
+                (void)strcpy(check->reason, "the check was killed");
         else
                 (void)snprintf(check->reason, REASON_BYTES, "the check cannot start: %s", strerror(-r));
         return VERDICT_FAILS;
@@ -144,14 +148,16 @@ int main(int argc, char **argv)
         check.name = argv[2];
         check.count_from_ms = clock_monotonic_ms() + grace_ms;
         for (;;) {
-                uint64_t begin_ms = clock_monotonic_ms(), taken_ms;
+                uint64_t begin_ms = clock_monotonic_ms(), every_ms = check.every_ms, taken_ms;
                 enum verdict verdict = judge(&check);
 
                 if (verdict == VERDICT_WELL)
                         note_success(&check);
                 else if (verdict == VERDICT_DEAD || (verdict == VERDICT_FAILS && begin_ms >= check.count_from_ms))
                         note_failure(&check);
+                if (begin_ms < check.count_from_ms && check.failures == 0 && every_ms > STARTING_MS)
+                        every_ms = STARTING_MS;
                 taken_ms = clock_monotonic_ms() - begin_ms;
-                (void)poll(NULL, 0, (int)(check.every_ms - MIN(taken_ms, check.every_ms)));
+                (void)poll(NULL, 0, (int)(every_ms - MIN(taken_ms, every_ms)));
         }
 }

@@ -12,7 +12,8 @@ const servicesLoad = new Repeated(async (signal) => {
 
 /** "web2, web3 (ill) and 5 more" */
 function hostList(hosts) {
-    const names = hosts.slice(0, NEXT_SHOWN).map((each) => `${hostOf(each) || 'unknown'}${each.ill ? '\u00a0(ill)' : ''}`);
+    const names = hosts.slice(0, NEXT_SHOWN)
+        .map((each) => `${hostOf(each) || 'unknown'}${each.ill ? '\u00a0(ill)' : ''}`);
     return foreign(`${names.join(', ')}${hosts.length > NEXT_SHOWN ? ` and ${hosts.length - NEXT_SHOWN} more` : ''}`);
 }
 
