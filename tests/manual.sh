@@ -56,7 +56,7 @@ done < <(grep -oP -- '^  \K[a-z-]{3,}|--[a-z-]+' "$scratch/screens" | grep -vx d
 is_narrow() { ! grep -E '^.{81}' "$@"; }
 expect 'help of dlockctl is wider than 80 columns' is_narrow "$scratch/help" "$scratch/screens"
 for command in $(sed -n '/^  [a-z]/s/^  \([a-z-]*\) .*/\1/p' "$scratch/help"); do
-        expect "dlockctl(1) says nothing of $command" grep -qE "^\.It Cm $command( |\$)" $man/dlockctl.1
+        expect "dlockctl(1) says nothing of $command" grep -qE "^\.Ss $command( |\$)" $man/dlockctl.1
 done
 for option in $(grep -oE -- '--[a-z]+(-[a-z]+)*' "$scratch/help" | sort -u); do
         expect "dlockctl(1) says nothing of $option" grep -qE "Fl Fl ${option#--}( |\$)" $man/dlockctl.1

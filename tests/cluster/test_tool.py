@@ -85,14 +85,14 @@ def test_a_release_with_a_token_is_of_that_hold_only():
 
 
 def keys_in_the_manual():
-    """{command: keys} of the section JSON of dlockctl(1)."""
+    """{command: keys} of the section JSON of dlockctl(1). The first line of an entry lists them."""
     keys, command = {}, None
     for line in (pathlib.Path(__file__).parents[2] / "packaging/man/dlockctl.1").read_text().split(".Sh JSON")[1].split(".Sh ")[0].splitlines():
         if line.startswith(".It Cm "):
             command = line.split()[2]
             keys[command] = []
-        elif command and line.startswith(".Cm "):
-            keys[command] += [word for word in line.split()[1:] if word not in ",;"]
+        elif command and line.startswith(".Cm ") and not keys[command]:
+            keys[command] = [word for word in line.split()[1:] if word not in ",;."]
     return {command: sorted(names) for command, names in keys.items()}
 
 

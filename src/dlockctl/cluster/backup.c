@@ -19,7 +19,7 @@ const char backup_details[] =
         "With - instead of FILE, the copy goes to standard output:\n"
         "    dlockctl backup - | gzip >FILE\n"
         "Only root and the user of the node can make a backup, on the node's host.\n"
-        "dlockd(8), section Disaster, makes a new cluster from it.\n"
+        "dlock-operations(7) shows how to make a new cluster from it.\n"
         "\n"
         "  --force                 replace FILE if it exists\n"
         "\n"
