@@ -7,12 +7,17 @@ $(BUILD)/install/libdlock.pc: packaging/libdlock.pc.in
 
 # lowdown turns the guides from Markdown into manual pages. Their first line is a title for readers of the Markdown.
 LOWDOWN ?= $(shell command -v lowdown)
-GUIDES := $(patsubst packaging/man/%.md,$(BUILD)/man/%,$(wildcard packaging/man/*.md))
+GUIDES := $(patsubst packaging/man/%.md,$(BUILD)/man/%,$(wildcard packaging/man/*.md)) $(BUILD)/man/dlock.7
+TO_MAN = sed 1d | $(LOWDOWN) -s -tman -m title=$(basename $(@F)) -m section=$(subst .,,$(suffix $@)) \
+	-m 'source=dlock $(VERSION)' -m shiftheadinglevelby=-1 | sed -f packaging/guides.sed
 $(BUILD)/man/%: packaging/man/%.md packaging/guides.sed
 	@mkdir -p $(@D)
 	$(call say,MAN,$<)
-	$(Q)sed 1d $< | $(LOWDOWN) -s -tman -m title=$(basename $*) -m section=$(subst .,,$(suffix $*)) -m 'source=dlock $(VERSION)' -m shiftheadinglevelby=-1 | \
-		sed -f packaging/guides.sed > $@
+	$(Q)cat $< | $(TO_MAN) > $@
+$(BUILD)/man/dlock.7: README.md packaging/readme.sed packaging/guides.sed
+	@mkdir -p $(@D)
+	$(call say,MAN,$<)
+	$(Q)sed -f packaging/readme.sed $< | $(TO_MAN) > $@
 
 MANUALS := $(filter-out %.md,$(wildcard packaging/man/*)) $(if $(LOWDOWN),$(GUIDES))
 
@@ -80,4 +85,4 @@ deb:
 	cp -a packaging/debian $(DEB_TREE)/debian
 	find $(DEB_TREE) -name __pycache__ -prune -exec rm -rf {} +
 	cd $(DEB_TREE) && env -u BUILD -u MAKEFLAGS -u MAKELEVEL -u MFLAGS DEB_BUILD_OPTIONS="$(DEB_BUILD_OPTIONS)" dpkg-buildpackage -us -uc -b
-	lintian --fail-on error,warning $(BUILD)/deb/*.changes
+	if command -v lintian >/dev/null; then lintian --fail-on error,warning $(BUILD)/deb/*.changes; fi

@@ -84,10 +84,6 @@ def test_the_examples_of_dlock_locks():
     follow("dlock-locks")
 
 
-def test_the_examples_of_dlock_election():
-    follow("dlock-election")
-
-
 def test_the_examples_of_dlock_python():
     follow("dlock-python")
 
@@ -106,6 +102,15 @@ def test_the_guides_become_manual_pages():
             assert "```" not in page and "<!--" not in page, page
 
 
+def test_the_readme_becomes_a_manual_page():
+    with tempfile.TemporaryDirectory() as scratch:
+        make(f"BUILD={scratch}", f"{scratch}/man/dlock.7")
+        with open(f"{scratch}/man/dlock.7", encoding="utf-8") as file:
+            page = file.read().replace(r"\-", "-")
+    assert re.search(r"^\.SH NAME\n(\.\w+\n)?dlock - \w", page, re.M) and "dlockctl create 10.0.0.1" in page, page
+    assert not any(words in page for words in ("make test", ".md", ".png")), page
+
+
 def test_no_guide_has_examples_that_are_not_run():
     followed = {name.removeprefix("test_the_examples_of_").replace("_", "-") for name in globals() if name.startswith("test_the_examples_of_")}
     assert {name for name in names() if examples(name, HERE, BACKGROUND)} == followed
@@ -113,12 +118,10 @@ def test_no_guide_has_examples_that_are_not_run():
 
 def test_the_lists_of_packages_agree():
     """Those of README.md, of CI and of the Debian packages."""
-    lines = re.findall(r"^ {4}apt-get update && apt-get install -y (.*?) && make", (ROOT / "README.md").read_text(encoding="utf-8"), re.M)
+    lines = re.findall(r"^ {4}apt-get update && apt-get install -y (gcc .*?) && make", (ROOT / "README.md").read_text(encoding="utf-8"), re.M)
     run_it, test_it = [set(line.split()) for line in lines]
     ci = [set(line.split()) for line in (ROOT / ".ci/packages.txt").read_text(encoding="utf-8").splitlines() if not line.startswith("#")]
     assert run_it == ci[0] and run_it < test_it <= ci[0] | ci[1], (run_it, test_it, ci)
     control = (ROOT / "packaging/debian/control").read_text(encoding="utf-8")
     build = set(re.findall(r"^(?:Build-Depends:)? +([\w.+-]+)", control.split("\nStandards-Version")[0], re.M))
-    install = set(re.search(r"^ {4}apt-get install -y (debhelper .*)", (ROOT / "README.md").read_text(encoding="utf-8"), re.M)[1].split())
-    assert build - {"debhelper-compat"} <= run_it | install, build - run_it - install
     assert run_it - {"gcc", "make"} <= build <= set().union(*ci) | {"debhelper-compat"}, (run_it, build)

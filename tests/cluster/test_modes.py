@@ -83,7 +83,7 @@ def test_as_many_clients_as_may_hold_a_lock_together_are_told_page_by_page():
 
 def test_the_commands_of_dlock_locks_do_what_it_says():
     """Readers and writers, at most three at once, and several locks at once."""
-    reader, writer, builder, mover = [line for line in GUIDE.read_text().splitlines() if line.startswith("dlockctl run ")]
+    reader, writer, builder, mover = [line for line in GUIDE.read_text().splitlines() if line.endswith("-it")]
     with Cluster() as cluster, contextlib.ExitStack() as stack:
         home, said = cluster.directory / "bin", cluster.directory / "said"
         home.mkdir()

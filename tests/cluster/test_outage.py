@@ -66,7 +66,7 @@ def test_a_waiter_whose_lease_expired_queues_again():
 
 @for_seconds
 def test_the_next_host_leads_after_an_outage(seconds):
-    """The recipe of dlock-election(7)."""
+    """The recipe of dlock-locks(7)."""
     recipe = "--ttl", f"{seconds}s", "--lock-delay", "0", "--wait", "x", "sh", "-c", "echo leads >&2; exec sleep 1000"
     with Cluster(followers=0) as cluster, Run(cluster, *recipe) as first:
         expect_line(first.process, "leads")

@@ -191,13 +191,16 @@ def get_base():
         sys.exit(1)
 
 
-def enter():
-    """Returns, inside the namespaces, (directory of this run, base). Outside it does not return."""
+def enter(ground=None):
+    """Returns, inside the namespaces, (directory of this run, base). Outside it does not return.
+
+    ground: a root for the hosts instead of the base.
+    """
     if INSIDE in os.environ:
         directory, ground = os.environ[INSIDE].split(":")
         make_network()
         return pathlib.Path(directory), pathlib.Path(ground)
-    ground, ground_lock = get_base()
+    ground, ground_lock = (ground, None) if ground else get_base()
     directory, lock = make_run()
     process = None
 
@@ -223,7 +226,8 @@ def enter():
             process.wait()
         remove_run(directory)
     lock.close()
-    ground_lock.close()
+    if ground_lock:
+        ground_lock.close()
     sys.exit(status if status >= 0 else 128 - status)
 
 

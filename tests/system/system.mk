@@ -19,3 +19,8 @@ $(BASES): base-%:
 .PHONY: soak-timers
 soak-timers: deb
 	BUILD=$(BUILD) SEED=$(SEED) TIMERS_SECONDS=$$(($(SOAK_SECONDS) / 2)) python3 tests/system/run.py timer_on_every_host
+
+# README.md by the letter and against the clock, on fresh hosts.
+.PHONY: ten-minutes
+ten-minutes:
+	python3 tests/system/ten_minutes.py

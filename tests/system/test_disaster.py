@@ -75,8 +75,7 @@ def test_a_backup_is_restored_on_a_new_host_and_the_old_hosts_join_it(labs):
     for host, node in zip((a, b, c), NODES):
         lose(host, node)
 
-    settings = section("dlock-cluster", "THREE HOSTS")[0]
-    edit(d, "leader.ini", settings.replace("10.0.0.1", d.address))
+    edit(d, "leader.ini", f"[listen]\npeers = {d.address}:7402\n")
     assert "Checksum: right" in type_in(d, RESTORE)
     wait_for_voters(d, AT[LEADER], 1)
     for host, end in ((a, END_LEADER), (b, END_FOLLOWER.replace("2", "1")), (c, END_FOLLOWER)):

@@ -26,7 +26,7 @@ from lab import wait_until
 
 sys.path.append(str(ROOT / "tests"))
 from capture import Capture, packets
-from guides import HOSTS, examples, names, prints, readme, section
+from guides import HOSTS, examples, names, readme, section
 
 
 def type_in(host, text, **options):
@@ -48,9 +48,6 @@ def edit(host, file, block):
 def test_one_host(labs):
     (a,) = labs.boot("a").hosts
     install(a)
-    assert type_in(a, readme("Install")[1]).splitlines()[-1] == "working"
-    for node in NODES:
-        wait_for_voters(a, AT[node], 3)
     (commands,) = section("dlock-cluster", "ONE HOST")
     assert type_in(a, commands).splitlines()[-1] == "working"
     a.reboot()
@@ -67,6 +64,7 @@ def test_one_host(labs):
 
 
 CODE = re.compile(r"\b(?:\w{5}-){6}\w{3}\b")
+FIRST_STEPS = readme("A nightly job on three hosts")
 
 
 def here(text):
@@ -80,19 +78,19 @@ def invite(host, text):
     return command
 
 
+def create(host):
+    """As README.md says. The command that it prints for the other hosts."""
+    return invite(host, here(FIRST_STEPS[2]))
+
+
 def three_hosts_as_printed(lab):
-    """By the lines of the guide, which are those of the README."""
+    """By the lines of README.md. ten_minutes.py runs the others."""
     a, b, c = lab.hosts[:3]
-    settings, begin, join = [example for example in examples("dlock-cluster", HOSTS) if example.heading == "THREE HOSTS"]
-    assert [settings.text, begin.text, join.text] == ["[listen]\n" + readme("Three hosts")[0], *readme("Three hosts")[1:]], "the README has other commands"
     start = time.monotonic()
-    edit(a, "leader.ini", settings.text)
-    invited = type_in(a, begin.text)
-    (code,), (example,) = set(CODE.findall(invited)), set(CODE.findall(join.text))
-    assert prints(begin.output.replace(example, code), invited), invited
+    join = create(a)
+    assert CODE.sub("", join) == CODE.sub("", here(FIRST_STEPS[3])).rstrip("\n"), join
     for host in (b, c):
-        joined = type_in(host, here(join.text).replace(example, code))
-        assert prints(join.output, joined), joined
+        assert type_in(host, join).endswith(" and votes\n")
     assert time.monotonic() - start < 60
     for host, node in zip((a, b, c), NODES):
         wait_for_voters(host, AT[node], 3)
@@ -124,9 +122,7 @@ def test_a_witness_a_guest_and_a_host_without_a_node(labs):
     lab = labs.boot("a", "b", "c", "d", "e")
     a, b, c, d, e = lab.hosts
     lab.each(install)
-    settings, begin, _ = section("dlock-cluster", "THREE HOSTS")
-    edit(a, "leader.ini", settings)
-    type_in(b, invite(a, begin))
+    type_in(b, create(a))
     (witness,) = section("dlock-cluster", "TWO HOSTS AND A WITNESS")
     type_in(c, invite(a, witness))
     wait_for_voters(a, AT[LEADER], 3)
@@ -151,14 +147,12 @@ def test_hosts_join_as_ansible_does_it(labs):
     lab = labs.boot("a", "b")
     a, b = lab.hosts
     lab.each(install)
-    settings, begin, _ = section("dlock-cluster", "THREE HOSTS")
-    edit(a, "leader.ini", settings)
-    invite(a, begin)
+    create(a)
     (tasks,) = section("dlock-cluster", "ANSIBLE")
-    create, join = re.findall(r"(?:command|cmd): (dlockctl .*)", tasks)
+    make_code, join = re.findall(r"(?:command|cmd): (dlockctl .*)", tasks)
     (word,) = re.findall(r"changed_when: \"'(.*)' not in join.stdout\"", tasks)
     for changed in ([False, True], [False, False]):
-        code = type_in(a, create)
+        code = type_in(a, make_code)
         assert [word not in host.run(here(join), stdin=code).stdout for host in (a, b)] == changed
         wait_for_voters(b, AT[FOLLOWER_1], 2)
 
@@ -188,7 +182,7 @@ def test_a_service_on_one_host(labs):
 
 def test_a_service_runs_a_command_for_each_change(labs):
     a = one_host(labs)
-    settings, enable = section("dlock-election", "As a service")
+    settings, enable = section("dlock-locks", "As a service")
     a.write("/etc/dlock/watch.d/app", settings)
     preempt(a, "app/old", client="owner")
     type_in(a, enable)
@@ -222,11 +216,12 @@ def lose(host, *nodes):
 def test_operations(labs):
     a = one_host(labs)
     held = preempt(a, "held", client="owner")
-    status, check, log = section("dlock-operations", "LOOK AT THE CLUSTER")
+    (status,) = section("dlock-operations", "LOOK AT THE CLUSTER")
+    check, metrics = section("dlock-operations", "MONITOR")
     assert "follower-2" in type_in(a, status)
     type_in(a, check)
-    assert f"|preempt|held|owner|{held}" in type_in(a, log)
-    (metrics,) = section("dlock-operations", "MONITOR")
+    (query,) = re.findall(r"^\.Dl (sqlite3 .*)", (ROOT / "packaging/man/dlockd.8").read_text(), re.M)
+    assert f"|preempt|held|owner|{held}" in type_in(a, "cd /var/lib/dlock/leader\n" + query.replace(r"\(aq", "'"))
     assert "dlock_has_leader" in type_in(a, metrics)
     (transfer,) = section("dlock-operations", "WORK ON A HOST")
     type_in(a, transfer)

@@ -4,11 +4,10 @@ import re
 
 from dlock import AT, FOLLOWER_1, FOLLOWER_2, LEADER, NODES, SOCKETS, ask, install, preempt, wait_for_voters
 from lab import wait_until
-from test_guides import edit, here, invite, section, three_hosts_as_printed, type_in
+from test_guides import create, edit, here, invite, section, three_hosts_as_printed, type_in
 
 (TRIAL,) = section("dlock-cluster", "ONE HOST")
 (END_TRIAL,) = section("dlock-cluster", "End the trial")
-SETTINGS, BEGIN, _ = section("dlock-cluster", "THREE HOSTS")
 RESTART_LEADER, RESTART_FOLLOWER = section("dlock-cluster", "CHANGE ADDRESSES")
 (NEW_ADDRESS,) = section("dlock-cluster", "Move a host")
 (PLAY,) = section("dlock-cluster", "ANSIBLE")
@@ -110,8 +109,7 @@ def test_nodes_that_were_only_stopped_come_back_if_they_are_members_and_else_nev
     lab.each(start_trial)
     type_in(a, END_TRIAL)
     stop_only(b, *NODES)
-    edit(a, "leader.ini", SETTINGS)
-    join = invite(a, BEGIN)
+    join = create(a)
     b.run("sync")
     type_in(b, join)
     b.power_cut()
@@ -127,8 +125,8 @@ def test_nodes_that_were_only_stopped_come_back_if_they_are_members_and_else_nev
 
     # The play of Ansible runs while somebody works on a host.
     b.run("systemctl stop 'dlock-follower*.socket' && systemctl stop 'dlock-follower*'")
-    create, play = re.findall(r"(?:command|cmd): (dlockctl .*)", PLAY)
-    code = type_in(a, create)
+    make_code, play = re.findall(r"(?:command|cmd): (dlockctl .*)", PLAY)
+    code = type_in(a, make_code)
     assert ["already" in host.run(here(play), stdin=code).stdout for host in lab.hosts] == [True, False, True]
     reboot_all(lab, lab.hosts, token)
 
@@ -145,7 +143,7 @@ def test_the_trial_of_the_first_host_and_a_host_that_is_installed_anew(labs):
     lab.each(install)
     start_trial(a)
     token = preempt(a, "held", client="owner")
-    edit(a, "leader.ini", SETTINGS)
+    edit(a, "leader.ini", NEW_ADDRESS.replace(".12:", ".1:"))
     a.run("sync")
     type_in(a, RESTART_LEADER)
     wait_until(lambda: [member.get("role") for member in members(a)][:1] == ["leader"], "dlock-leader to lead")

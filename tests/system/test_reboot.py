@@ -9,7 +9,7 @@ from base import LAB, SUITE
 from dlock import AT, LEADER, PATIENCE, debs, three_hosts, wait_for_voters
 from dlock import install as install_dlock
 from lab import wait_until
-from test_guides import edit, invite, section, type_in
+from test_guides import create, section, type_in
 
 CHECK = "/etc/dlock/reboot.d/disk"
 
@@ -169,9 +169,7 @@ def test_two_hosts_reboot_in_turns(labs):
     lab = labs.boot("a", "b")
     a, b = lab.hosts
     lab.each(install_dlock)
-    settings, begin, _ = section("dlock-cluster", "THREE HOSTS")
-    edit(a, "leader.ini", settings)
-    type_in(b, invite(a, begin))
+    type_in(b, create(a))
     wait_for_voters(a, AT[LEADER], 2)
     lab.each(install)
     require(a)

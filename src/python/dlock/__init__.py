@@ -9,6 +9,13 @@ If another client holds the lock, this raises `dlock.Held`. With `wait=True` it 
 
 The servers are the same as for dlockctl(1): the nodes of this host, unless `DLOCK_SERVER` or /etc/dlock/client.ini names others. The first use
 starts a thread, which renews the locks of this process.
+
+After fork(2), locks belong to the parent. In the child, `held.lost` is true, and the end of the block releases nothing.
+The child can acquire its own locks. Python 3.12 and later warn about a fork while there are threads; `multiprocessing`
+with the start method `spawn` or `forkserver` avoids this.
+
+The module works in uWSGI, and with eventlet and gevent. If the program closes all descriptors, as daemons do, its locks
+are lost, and it can acquire new ones.
 """
 from ._engine import Hold, use
 from ._errors import Error, Held, Lost, Unknown, Unreachable

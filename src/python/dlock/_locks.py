@@ -59,7 +59,18 @@ class Lock:
     A thread renews the lock until the block ends. If the lock is lost during the block, `held.lost` is true, and the end of the block raises `Lost`. If the
     block raises another exception, that one gets a note about the loss. In asyncio, use `async with`: it also cancels the block when the lock is lost.
 
-    Threads and tasks can share an object, and use it repeatedly.
+    Threads and tasks can share an object, and use it repeatedly. A lock is never granted twice, not even to the same
+    thread. So a wait raises `Held` at once if this thread, or a `dlockctl run` above this program, holds the lock.
+    Other threads wait, and so does `async with`. A thread also waits for what it got from `acquire()`, if it may have
+    handed that to another thread.
+
+    `acquire()` returns a lock that is held until any thread calls its `release()`, or until the process ends. Ctrl-C
+    can interrupt `release()` before it has begun; a `with` statement releases the lock in any case. In a daemon
+    thread, that statement keeps the lock until the process ends.
+
+    As a decorator, it holds the lock while the function runs, also an async one. If the function returns a generator
+    or a future, the lock is held until that is finished. Generator functions, async generators and context managers
+    made of generators raise `TypeError`: use the lock inside them.
 
     names: the names of up to 8 locks.
     ttl: seconds until the lock expires if this host fails.

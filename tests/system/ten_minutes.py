@@ -1,0 +1,140 @@
+"""make ten-minutes: README.md leads from three fresh Debian hosts to a nightly job in ten minutes. SUITE: as usual.
+
+The hosts have a minimal Debian with systemd and ssh, and the first one has the source. They reach no archive, so apt
+downloads what README.md installs into their cache before they boot. That time counts, as if each host did it in turn.
+The reader works on one host after the other, and changes only the addresses and the code in the commands.
+"""
+import os
+import pathlib
+import shutil
+import subprocess
+import sys
+import tempfile
+import time
+
+import base
+import enclosure
+import runner
+from dlock import ROOT
+from lab import wait_until
+from test_guides import CODE, FIRST_STEPS, here, type_in
+
+sys.path.append(str(ROOT / "tests"))
+from guides import prints, readme
+
+SECONDS_MAX = 600
+SOURCE = "/root/dlock"
+PREPARE = f"""
+export DEBIAN_FRONTEND=noninteractive
+apt-get update
+apt-get install -y --no-install-recommends systemd-sysv dbus openssh-server
+ssh-keygen -q -N '' -t ed25519 -f /root/.ssh/id_ed25519
+cp /root/.ssh/id_ed25519.pub /root/.ssh/authorized_keys
+echo 'StrictHostKeyChecking accept-new' >/root/.ssh/config
+printf '#!/bin/sh\\nhostname >>/var/log/backups\\n' | install /dev/stdin /usr/local/sbin/backup.sh
+{"; ".join(base.COMMANDS)}
+"""
+DOWNLOAD = f"""
+apt-get update
+apt-get build-dep -y --download-only {SOURCE}/packaging
+apt-get install -y --download-only cron
+"""
+GET_PAGE = r"exec 3<>/dev/tcp/127.0.0.1/7480 && printf 'GET / HTTP/1.0\r\nHost: 127.0.0.1:7480\r\n\r\n' >&3 && cat <&3"
+
+
+def run_inside(ground, script):
+    """Its mounts and its daemons end with it."""
+    enter = 'mount --rbind /dev "$0/dev" && mount -t proc proc "$0/proc" && exec chroot "$0" sh -ec "$1"'
+    done = subprocess.run(["unshare", "--mount", "--pid", "--fork", "--kill-child", "sh", "-c", enter, ground, script],
+                          stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False)
+    assert done.returncode == 0, done.stdout[-2000:] + done.stderr[-2000:]
+
+
+def make_ground(ground):
+    """The seconds that the download took."""
+    subprocess.run([ROOT / "tests/debian.sh", ground], check=True)
+    shutil.copytree(ROOT, ground / SOURCE[1:], ignore=shutil.ignore_patterns(".git", "build*", "__pycache__"))
+    mode, text = base.FILES["usr/lib/lab-init"]
+    (ground / "usr/lib/lab-init").write_text(text)
+    (ground / "usr/lib/lab-init").chmod(mode)
+    run_inside(ground, PREPARE)
+    start = time.monotonic()
+    run_inside(ground, DOWNLOAD)
+    return time.monotonic() - start
+
+
+def follow_the_first_steps(hosts):
+    """The seconds of each step."""
+    first, *others = hosts
+    build, install, create, join, add_job = map(here, FIRST_STEPS)
+    seconds = {"download": len(hosts) * float(os.environ["DOWNLOAD_SECONDS"])}
+
+    def step(name, host, command):
+        start = time.monotonic()
+        printed = type_in(host, command, bound=1500)
+        seconds[name] = seconds.get(name, 0) + time.monotonic() - start
+        return printed
+
+    step("build", first, f"cd {SOURCE}\n{build}")
+    for host in hosts:
+        step("install", host, f"cd {SOURCE + '/build/deb' if host is first else '/root'}\n{install}")
+    (code,) = CODE.findall(step("cluster", first, create))
+    for host in others:
+        step("cluster", host, CODE.sub(code, join))
+    for host in hosts:
+        step("job", host, add_job)
+    return seconds
+
+
+def let_the_night_come(hosts):
+    """Cron starts the job on every host, and one runs it. That host."""
+    def runs():
+        return [host for host in hosts for _ in host.run("cat /var/log/backups", check=False).stdout.split()]
+
+    def has_ended(host):
+        return "session closed" in host.out("journalctl -t CRON")
+
+    for host in hosts:
+        host.run("sed -i 's/^30 2 /* * /' /etc/cron.d/backup")
+    wait_until(lambda: all(map(has_ended, hosts)), "cron to start the job on every host", 300)
+    (runner_host,) = runs()
+    return runner_host
+
+
+def test(labs):
+    hosts = labs.boot("web1", "web2", "web3").hosts
+    first, second, third = hosts
+    seconds = follow_the_first_steps(hosts)
+    steps = ", ".join(f"{name} {each:.0f} s" for name, each in seconds.items())
+    print(f"ten-minutes: {sum(seconds.values()):.0f} s: {steps}", flush=True)
+
+    ran_on = let_the_night_come(hosts)
+    (table,), (morning,) = readme(None), readme("The next morning")
+    wait_until(lambda: prints(table.replace("12 min", "..."), third.out("dlockctl jobs")), "the job to be listed")
+    assert f" {ran_on.name} " in type_in(first, morning)
+    (tunnel,) = [words for words in (ROOT / "README.md").read_text().split("`") if words.startswith("ssh -L")]
+    ssh = second.start(here(tunnel))
+    wait_until(lambda: "<title>" in second.run(["bash", "-c", GET_PAGE], check=False).stdout, "the dashboard")
+    ssh.communicate("exit\n", 60)
+
+    # "If something fails": one host is down, and the job is repeated by hand.
+    first.power_cut()
+    job = second.read("/etc/cron.d/backup").partition(" root ")[2]
+    type_in(second, f"dlockctl reset-period backup\n{job}\ndlockctl status")
+    wait_until(lambda: sum(len(host.run("cat /var/log/backups", check=False).stdout.split()) for host in (second, third))
+               == 1 + (ran_on is not first), "the second run")
+    assert sum(seconds.values()) < SECONDS_MAX, seconds
+
+
+def main():
+    if enclosure.INSIDE in os.environ:
+        return runner.run("ten-minutes", [("from nothing to a nightly job", test)], *enclosure.enter())
+    enclosure.preflight()
+    with tempfile.TemporaryDirectory(dir=base.HOME) as scratch:
+        ground = pathlib.Path(scratch, "ground")
+        os.environ["DOWNLOAD_SECONDS"] = str(make_ground(ground))
+        return enclosure.enter(ground)
+
+
+if __name__ == "__main__":
+    sys.exit(main())
