@@ -100,6 +100,8 @@ def long():
         ("packages, Debian 13", make("packages", DEB_BUILD_OPTIONS="nocheck", SUITE="trixie", CHECKS="autopkgtest piuparts arm64")),
         ("newcomer, Debian 12", make("newcomer")),
         ("newcomer, Debian 13", make("newcomer", SUITE="trixie")),
+        ("ten minutes, Debian 12", make("ten-minutes")),
+        ("ten minutes, Debian 13", make("ten-minutes", SUITE="trixie")),
     ]]
 
 

@@ -1,5 +1,7 @@
 """dlock-web as a unit of systemd."""
-from dlock import LEADER, PATIENCE, debs, install
+import re
+
+from dlock import LEADER, PATIENCE, ROOT, debs, install, set_ini
 from lab import wait_until
 
 HEALTH = "wget -qO- --tries=1 --timeout=60 http://127.0.0.1:7480/health"
@@ -22,3 +24,17 @@ def test_a_wrong_setting_does_not_close_the_sockets(labs):
     # A start opens sockets that somebody stopped.
     a.run("systemctl stop dlock-web.socket dlock-web.service && systemctl start dlock-web.service")
     assert a.is_active("dlock-web.socket") and '"healthy":true' in a.out(HEALTH)
+
+
+def test_the_examples_of_the_manual_let_another_host_read(labs):
+    manual = (ROOT / "packaging/man/dlock-web.8.md").read_text(encoding="utf-8")
+    enable, address = (re.search(rf"^```{language}\n(.*?)^```$", manual, re.M | re.S)[1] for language in ("sh", "ini"))
+    a, b = labs.boot("a", "b").hosts
+    install(a)
+    a.install_debs(debs(names=["dlock-web"]))
+    a.run(f"systemctl start {LEADER} && {enable}")
+    set_ini(a, "web.ini", web__allow_remote="yes")
+    a.write("/etc/systemd/system/dlock-web.socket.d/override.conf", address.replace("10.0.0.1", a.address))
+    a.run("systemctl daemon-reload && systemctl restart dlock-web.socket")
+    health = HEALTH.replace("127.0.0.1", a.address)
+    wait_until(lambda: '"healthy":true' in b.run(health, check=False).stdout, "the other host to read")

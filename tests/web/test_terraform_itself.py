@@ -3,6 +3,7 @@ import contextlib
 import http.server
 import json
 import os
+import re
 import signal
 import subprocess
 import threading
@@ -10,18 +11,12 @@ import threading
 from kinds import needs_terraform
 from nodes import BUILD, PATIENCE, Cluster, wait_until
 from serving import Web
+from test_proxies import MANUAL
 
 PROGRAMS = BUILD / "terraform/bin"
+BACKEND = re.search(r"^```hcl\n(.*?)^```$", MANUAL, re.M | re.S)[1]
 # Each apply runs a command that lasts until the test closes the gate.
-CONFIGURATION = """
-terraform {
-  backend "http" {
-    address        = "%s"
-    lock_address   = "http://127.0.0.1:%d/terraform/shop"
-    unlock_address = "http://127.0.0.1:%d/terraform/shop"
-  }
-}
-
+CONFIGURATION = BACKEND.replace("https://states.example.org/shop", "%s").replace(":7480", ":%d") + """
 resource "terraform_data" "job" {
   triggers_replace = timestamp()
 
