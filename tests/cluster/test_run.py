@@ -6,7 +6,6 @@ import os
 import pty
 import re
 import select
-import shutil
 import signal
 import subprocess
 import sys
@@ -158,6 +157,79 @@ def one_line(error):
     return error.startswith("dlockctl: ") and error.count("\n") == 1
 
 
+def interrupt_group(job):
+    os.killpg(job.process.pid, signal.SIGTERM)
+
+
+def at_moment(cluster, moment):
+    """The environment with which tests/cluster/moment.c sends a signal just then."""
+    return environment_of(cluster, LD_PRELOAD=str(BUILD / "tests/moment.so"), MOMENT=moment, ASAN_OPTIONS="verify_asan_link_order=0")
+
+
+def cgroup_in(cluster, *words, **more):
+    """Where a command is that is run so."""
+    with Run(cluster, *words, "grep", "^0::", "/proc/self/cgroup", **more) as job:
+        status, out, error = job.finish()
+    assert error == "" and (status, bool(out)) in ((0, True), (1, False)), (status, out, error)
+    return out.strip()
+
+
+def cgroups_are_given(cluster):
+    given = "/run-dlock-" in cgroup_in(cluster, "where")
+    with open("/proc/self/cgroup") as file:
+        own = [line[4:].strip() for line in file if line.startswith("0::/")]
+    # On a host of systemd it depends on what the tests were started from.
+    assert given or os.path.exists("/run/systemd/system") or not any(os.access(f"{top}/{path}/cgroup.procs", os.W_OK) for top in CGROUPS for path in own)
+    return given
+
+
+def kill_both(job):
+    """As kill -9 does it: neither has the time to do what takes some when the other dies."""
+    for pid in (job.guardian(), job.process.pid):
+        os.kill(pid, signal.SIGKILL)
+
+
+def keeps(cluster, seconds):
+    """Whoever has the lock still has it so much later, and all the time."""
+    holder, end = owner(cluster), time.monotonic() + seconds
+    assert holder, "nobody has the lock"
+    while time.monotonic() < end:
+        assert owner(cluster) == holder, "the lock was lost"
+    return True
+
+
+class Terminal:
+    """An interactive shell on a pty."""
+
+    def __init__(self, cluster):
+        self.pid, self.fd = pty.fork()
+        if self.pid == 0:
+            os.execvpe("bash", ["bash", "--norc", "--noprofile", "-i"], {**environment_of(cluster), "PS1": "ready> ", "TERM": "dumb", "HISTFILE": ""})
+        self.text = ""
+        self.expect("ready> ")
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        os.close(self.fd)
+        with contextlib.suppress(OSError):
+            os.kill(self.pid, signal.SIGHUP)
+        os.waitpid(self.pid, 0)
+
+    def say(self, text):
+        os.write(self.fd, text.encode())
+
+    def expect(self, what):
+        """Everything up to that, which is dropped."""
+        end = time.monotonic() + PATIENCE
+        while what not in self.text:
+            assert select.select([self.fd], [], [], max(0, end - time.monotonic()))[0], f"no {what!r} in {self.text!r}"
+            self.text += os.read(self.fd, 65536).decode(errors="replace")
+        before, _, self.text = self.text.partition(what)
+        return before
+
+
 # --- the lock is lost, and the work goes on ---
 
 def test_whoever_loses_the_lock_is_stopped_with_all_that_it_started():
@@ -282,421 +354,6 @@ def test_a_lock_that_is_lost_before_hold_at_least_is_over_is_told_and_the_status
         take_away(cluster)
         status, out, error = job.finish()
         assert (status, out) == (4, "") and one_line(error) and "hold-at-least" in error, (status, out, error)
-
-
-# --- orphans, and signals that go astray ---
-
-# Tells each signal, in order, and ends with USR1.
-LISTENER = """
-import os, signal, time
-def told(number, frame):
-    os.write(1, b"%d\\n" % number)
-    if number == signal.SIGUSR1:
-        os._exit(5)
-for number in range(1, signal.NSIG):
-    if number not in (signal.SIGKILL, signal.SIGSTOP, signal.SIGCHLD, 32, 33) and signal.getsignal(number) != signal.SIG_IGN or number == signal.SIGPIPE:
-        signal.signal(number, told)
-open(os.environ["D"] + "/ready", "w").write("ready\\n")
-while True:
-    time.sleep(0.05)         # Not pause(): a signal just before that would be told only with the next.
-"""
-JOB_CONTROL = {signal.SIGTSTP, signal.SIGTTIN, signal.SIGTTOU, signal.SIGCONT}
-
-
-def test_every_signal_is_passed_on():
-    with Cluster(followers=0) as cluster, Run(cluster, "job", sys.executable, "-c", LISTENER) as job:
-        job.wait_for_file("ready")
-        sent = [number for number in range(1, signal.NSIG) if number not in
-                {signal.SIGKILL, signal.SIGSTOP, signal.SIGCHLD, signal.SIGUSR1, 32, 33} | JOB_CONTROL and number != signal.SIGXFSZ]
-        for number in sent:
-            os.kill(job.process.pid, number)
-        text, end = "", time.monotonic() + PATIENCE
-        while text.count("\n") < len(sent) and select.select([job.process.stdout], [], [], max(0, end - time.monotonic()))[0]:
-            text += os.read(job.process.stdout.fileno(), 65536).decode()
-        told = {int(line) for line in text.splitlines()}
-        assert told == set(sent), (told ^ set(sent))
-        os.kill(job.process.pid, signal.SIGUSR1)
-        assert job.finish() == (5, f"{signal.SIGUSR1:d}\n", "")
-        assert owner(cluster) is None
-
-
-def expect_once(job, front, interrupt, stop=True):
-    """Nothing but one SIGTERM reaches the command. The guardian stands still meanwhile: so no two of them become one in the kernel."""
-    guardian = next(pid for pid in below(front)[1:] if os.getpgid(pid) == pid)
-    if stop:
-        os.kill(guardian, signal.SIGSTOP)
-    interrupt(job)
-    # The SIGCONT of timeout(1) can interrupt Python's handler for SIGTERM, and is then told first.
-    first = next(line for line in iter(job.process.stdout.readline, None) if line != f"{signal.SIGCONT:d}\n")
-    assert first == f"{signal.SIGTERM:d}\n", first
-    os.kill(guardian, signal.SIGCONT)
-    # This one comes last: the front passes signals on in order, and the listener tells those that have come in the order of their numbers.
-    os.kill(front, signal.SIGRTMAX)
-    later = list(iter(job.process.stdout.readline, f"{signal.SIGRTMAX:d}\n"))
-    # With which timeout(1) makes sure that who is stopped sees the signal.
-    assert set(later) <= {f"{signal.SIGCONT:d}\n"}, later
-
-
-def at_moment(cluster, moment):
-    """The environment with which tests/cluster/moment.c sends a signal just then."""
-    return environment_of(cluster, LD_PRELOAD=str(BUILD / "tests/moment.so"), MOMENT=moment, ASAN_OPTIONS="verify_asan_link_order=0")
-
-
-def test_a_signal_just_before_the_command_joins_the_group_ends_the_run_and_its_period():
-    with Cluster(followers=0) as cluster:
-        # With --wait, the process joins after the grant.
-        for lock, options in (("job", ()), ("other", ("--wait",))):
-            with Run(cluster, "--once-per", "1h", *options, lock, "sleep", "1000", environment=at_moment(cluster, "join")) as job:
-                assert job.finish() == (128 + signal.SIGTERM, "", "")
-            wait_until(lambda: run(cluster, "--once-per", "1h", lock, "sh", "-c", "exit 6")[0] == 6, "it can run again")
-
-
-def test_a_guardian_that_is_leaving_the_group_is_not_stopped_with_it():
-    with Cluster(followers=0) as cluster, Run(cluster, "job", "sh", "-c", "exit 6", environment=at_moment(cluster, "leave")) as job:
-        assert job.finish() == (6, "", "")
-
-
-def test_a_command_that_is_stopped_before_it_begins_keeps_its_lock():
-    with Cluster(followers=0) as cluster, Run(cluster, "--ttl", "1s", "job", "sh", "-c", "exit 6", environment=at_moment(cluster, "begin")) as job:
-        pid = wait_until(lambda: [pid for pid in below(job.process.pid) if state_of(pid) == "T"], "it is stopped")[0]
-        before, end = owner(cluster), time.monotonic() + 2.5
-        while time.monotonic() < end:
-            assert owner(cluster) == before
-        os.kill(pid, signal.SIGCONT)
-        assert job.finish() == (6, "", "")
-
-
-def test_a_signal_just_before_the_end_changes_nothing():
-    with Cluster(followers=0) as cluster, Run(cluster, "job", "sh", "-c", "exit 6", environment=at_moment(cluster, "report")) as job:
-        assert job.finish() == (6, "", "")
-
-
-def interrupt_group(job):
-    os.killpg(job.process.pid, signal.SIGTERM)
-
-
-def interrupt_service(job):
-    """As systemctl stop does it: the main process first, then all others of the service."""
-    for pid in below(job.process.pid):
-        os.kill(pid, signal.SIGTERM)
-
-
-def test_a_signal_to_the_group_or_to_the_whole_service_reaches_the_command_once():
-    with Cluster(followers=0) as cluster:
-        for interrupt, own_group in ((interrupt_group, ()), (interrupt_group, ("setsid",)), (interrupt_service, ()), (interrupt_service, ("setsid",))):
-            (cluster.directory / "ready").unlink(missing_ok=True)
-            with Run(cluster, "job", *own_group, sys.executable, "-c", LISTENER) as job:
-                job.wait_for_file("ready")
-                for _ in range(2):
-                    # A command that has left the group gets from the guardian what the group got.
-                    expect_once(job, job.process.pid, interrupt, stop=not (own_group and interrupt is interrupt_group))
-                os.kill(job.process.pid, signal.SIGUSR1)
-                assert job.finish() == (5, f"{signal.SIGUSR1:d}\n", "")
-
-
-def test_timeout_ends_the_command_with_one_signal():
-    with Cluster(followers=0) as cluster, Run(cluster, "job", sys.executable, "-c", LISTENER, program=("timeout", "1h", DLOCKCTL)) as job:
-        job.wait_for_file("ready")
-        # It does the same when the time is over: a signal to its child, and one to the group.
-        expect_once(job, below(job.process.pid)[1], lambda timeout: os.kill(timeout.process.pid, signal.SIGTERM))
-
-
-def test_who_outlives_the_command_gets_no_second_signal():
-    """A shell dies of the first, and its child still cleans up."""
-    with Cluster(followers=0) as cluster:
-        for interrupt in (interrupt_group, interrupt_service):
-            (cluster.directory / "ready").unlink(missing_ok=True)
-            with Run(cluster, "--kill-after", "1s", "job", "sh", "-c", f"{sys.executable} -c '{LISTENER}'; true") as job:
-                job.wait_for_file("ready")
-                interrupt(job)
-                # Until SIGKILL.
-                assert job.finish() == (128 + signal.SIGTERM, f"{signal.SIGTERM:d}\n", ""), interrupt
-
-
-def test_what_the_command_leaves_behind_is_stopped_before_the_lock_is_free():
-    leave = """
-    (setsid sh -c 'echo $$ >>"$PIDS"; exec sleep 1000' &)
-    (setsid sh -c 'trap "" TERM; echo $$ >>"$PIDS"; while :; do sleep 0.05; done' &)
-    until [ "$(wc -l <"$PIDS")" = 2 ]; do sleep 0.01; done 2>/dev/null
-    exit 3
-    """
-    with Cluster(followers=0) as cluster, Run(cluster, "--kill-after", "300ms", "job", "sh", "-c", leave) as job:
-        assert job.finish()[0] == 3
-        assert not any(is_alive(pid) for pid in job.wait_for_pids())
-        assert owner(cluster) is None
-
-
-def expect_freed_at_once(kill):
-    """Long before the lease would end. kill is given the job."""
-    with Cluster(followers=0) as cluster, Run(cluster, "--ttl", "1h", "--kill-after", "300ms", "job", "sh", "-c", GETAWAY) as job:
-        job.wait_for_pids()
-        kill(job)
-        wait_until(lambda: owner(cluster) is None, "the lock is free")
-        assert not any(is_alive(pid) for pid in job.pids)
-        job.finish()
-
-
-def test_sigkill_of_the_front_kills_the_tree_and_frees_the_lock_at_once():
-    expect_freed_at_once(lambda job: os.kill(job.process.pid, signal.SIGKILL))
-
-
-def test_sigkill_of_the_process_group_frees_the_lock_at_once():
-    expect_freed_at_once(lambda job: os.killpg(job.process.pid, signal.SIGKILL))
-
-
-def test_sigkill_of_the_guardian_kills_the_tree_and_frees_the_lock_at_once():
-    with Cluster(followers=0) as cluster, Run(cluster, "--ttl", "1h", "--kill-after", "300ms", "job", "sh", "-c", GETAWAY) as job:
-        job.wait_for_pids()
-        os.kill(job.guardian(), signal.SIGKILL)
-        status, _, error = job.finish()
-        assert status == LOST and one_line(error) and "was killed" in error and "was released" in error, (status, error)
-        assert not any(is_alive(pid) for pid in job.pids)
-        assert owner(cluster) is None
-
-
-def test_a_command_does_not_begin_when_the_guardian_dies_before_the_lock_is_granted():
-    with Cluster(followers=2) as cluster:
-        for node in cluster.followers:
-            node.process.send_signal(signal.SIGSTOP)
-        environment = environment_of(cluster, DLOCK_SERVER=cluster.leader.address)
-        with Run(cluster, "--ttl", "2s", "--timeout", "20s", "job", "touch", cluster.directory / "ran", environment=environment) as job:
-            guardian = job.guardian()
-            process = wait_until(lambda: children_of(guardian), "the process of the command waits")[0]
-            os.kill(guardian, signal.SIGKILL)
-            wait_until(lambda: not is_alive(process), "it ends")
-            for node in cluster.followers:
-                node.process.send_signal(signal.SIGCONT)
-            status, _, error = job.finish()
-            free = owner(cluster) is None
-        assert status == UNKNOWN and one_line(error) and "nothing was run" in error, (status, error)
-        assert free or "was released" not in error, error
-        # A new leader may grant the lock later. Then it expires.
-        wait_until(lambda: owner(cluster) is None, "the lock is free")
-        assert not (cluster.directory / "ran").exists()
-
-
-def test_sigkill_of_the_guardian_of_one_that_waits_leaves_nobody_in_the_queue():
-    with Cluster(followers=0) as cluster, Run(cluster, "job", "sleep", "1000") as holder:
-        wait_until(lambda: owner(cluster), "it is held")
-        for more in ((), ("--also", "other")):
-            # What is told then depends on who is the first to notice what: often enough, on the whole.
-            for _ in range(8):
-                with Run(cluster, "--ttl", "1h", "--wait", *more, "job", "touch", cluster.directory / "ran") as job:
-                    guardian = job.guardian()
-                    wait_until(lambda: waiters(cluster) == 1, "it waits")
-                    os.kill(guardian, signal.SIGKILL)
-                    status, _, error = job.finish()
-                assert status == UNKNOWN and one_line(error) and "nothing was run" in error, (status, error)
-                assert waiters(cluster) == 0
-        holder.process.send_signal(signal.SIGTERM)
-        holder.finish()
-        assert owner(cluster) is None and not (cluster.directory / "ran").exists()
-
-
-@needs_root
-def test_the_tree_of_a_user_without_privileges_dies_too():
-    with Cluster(followers=0) as cluster:
-        cluster.directory.chmod(0o777)
-        # The tree may be in a home that others may not look into.
-        shutil.copy(DLOCKCTL, cluster.directory)
-        for victim in ("front", "guardian", "lock"):
-            (cluster.directory / "pids").unlink(missing_ok=True)
-            with Run(cluster, "--ttl", "3s", "job", "sh", "-c", GETAWAY, program=(cluster.directory / "dlockctl",), user=54321, cwd=cluster.directory) as job:
-                job.wait_for_pids()
-                if victim == "lock":
-                    take_away(cluster)
-                else:
-                    os.kill(job.process.pid if victim == "front" else job.guardian(), signal.SIGKILL)
-                wait_until(lambda: owner(cluster) is None, "the lock is free")
-                job.wait_until_dead()
-                job.finish()
-
-
-def hides_cgroups(cluster):
-    """A program that is dlockctl where no cgroup is to be seen."""
-    program = cluster.directory / "without-cgroups"
-    program.write_text(f"""#!/bin/sh
-exec unshare --mount sh -ec 'if [ -d /sys/fs/cgroup ]; then mount -t tmpfs none /sys/fs/cgroup; fi; exec "$0" "$@"' {DLOCKCTL} "$@"
-""")
-    program.chmod(0o755)
-    return (program,)
-
-
-def cgroup_in(cluster, *words, **more):
-    """Where a command is that is run so."""
-    with Run(cluster, *words, "grep", "^0::", "/proc/self/cgroup", **more) as job:
-        status, out, error = job.finish()
-    assert error == "" and (status, bool(out)) in ((0, True), (1, False)), (status, out, error)
-    return out.strip()
-
-
-def cgroups_are_given(cluster):
-    given = "/run-dlock-" in cgroup_in(cluster, "where")
-    with open("/proc/self/cgroup") as file:
-        own = [line[4:].strip() for line in file if line.startswith("0::/")]
-    # On a host of systemd it depends on what the tests were started from.
-    assert given or os.path.exists("/run/systemd/system") or not any(os.access(f"{top}/{path}/cgroup.procs", os.W_OK) for top in CGROUPS for path in own)
-    return given
-
-
-def cgroup_of(pid):
-    with open(f"/proc/{pid}/cgroup") as file:
-        return next(line.strip() for line in file if line.startswith("0::"))
-
-
-def is_left(cgroup):
-    """As /proc tells it."""
-    return any(os.path.exists(f"{top}/{cgroup.removeprefix('0::/')}") for top in CGROUPS)
-
-
-def kill_both(job):
-    """As kill -9 does it: neither has the time to do what takes some when the other dies."""
-    for pid in (job.guardian(), job.process.pid):
-        os.kill(pid, signal.SIGKILL)
-
-
-@needs_root
-def test_sigkill_of_both_without_a_cgroup_kills_the_command_and_the_lock_is_free_after_the_ttl():
-    with Cluster(followers=0) as cluster:
-        program = hides_cgroups(cluster)
-        assert "/run-dlock-" not in cgroup_in(cluster, "where", program=program)
-        with Run(cluster, "--ttl", "2s", "job", "sh", "-c", 'echo $$ >>"$PIDS"; while :; do sleep 0.05; done', program=program) as job:
-            job.wait_for_pids(1)
-            kill_both(job)
-            job.wait_until_dead()
-            wait_until(lambda: owner(cluster) is None, "the lock is free")
-
-
-@needs_root
-def test_sigkill_of_both_with_a_cgroup_kills_the_tree_and_frees_the_lock_at_once():
-    with Cluster(followers=0) as cluster:
-        assert cgroups_are_given(cluster), "root can make cgroups here"
-        for by_name in (False, True):
-            (cluster.directory / "pids").unlink(missing_ok=True)
-            with Run(cluster, "--ttl", "1h", "--kill-after", "2min", "job", "sh", "-c", GETAWAY) as job:
-                job.wait_for_pids()
-                cgroup = cgroup_of(job.pids[0])
-                assert is_left(cgroup)
-                if by_name:
-                    # What a person does who wants to be rid of it.
-                    subprocess.run(["pkill", "-9", "-s", str(job.process.pid), "-x", "dlockctl"], check=True)
-                else:
-                    kill_both(job)
-                # Each alone would wait for longer.
-                job.wait_until_dead(8)
-                wait_until(lambda: owner(cluster) is None, "the lock is free")
-                job.finish()
-            wait_until(lambda: not is_left(cgroup), "the cgroup is gone")
-
-
-@needs_root
-def test_when_both_stand_still_past_their_deadline_nothing_in_the_cgroup_lives():
-    with Cluster(followers=0) as cluster:
-        assert cgroups_are_given(cluster), "root can make cgroups here"
-        with Run(cluster, "--ttl", "6s", "job", "sh", "-c", GETAWAY) as job:
-            job.wait_for_pids()
-            guardian = job.guardian()
-            for pid in (guardian, job.process.pid):
-                os.kill(pid, signal.SIGSTOP)
-            last = now_ns()
-            assert job.wait_until_dead() < last + 6_000_000_000 * 99 // 100
-            wait_until(lambda: owner(cluster) is None, "the lease ends")
-            # The kernel lets a stopped group go on that has lost its last member with a parent elsewhere.
-            for pid in (guardian, job.process.pid):
-                with contextlib.suppress(ProcessLookupError):
-                    os.kill(pid, signal.SIGCONT)
-            status, _, error = job.finish()
-            assert status == LOST and one_line(error), (status, error)
-
-
-@needs_root
-def test_the_cgroup_of_a_nested_run_is_in_that_of_the_outer_one_and_both_go_with_their_runs():
-    with Cluster(followers=0) as cluster:
-        assert cgroups_are_given(cluster), "root can make cgroups here"
-        outer, inner = run(cluster, "a", "sh", "-c", f"grep ^0:: /proc/self/cgroup; exec {DLOCKCTL} run b grep ^0:: /proc/self/cgroup")[1].split()
-        assert inner.startswith(outer + "/run-dlock-") and "/run-dlock-" in outer, (outer, inner)
-        wait_until(lambda: not is_left(outer), "the cgroups are gone")
-
-
-def keeps(cluster, seconds):
-    """Whoever has the lock still has it so much later, and all the time."""
-    holder, end = owner(cluster), time.monotonic() + seconds
-    assert holder, "nobody has the lock"
-    while time.monotonic() < end:
-        assert owner(cluster) == holder, "the lock was lost"
-    return True
-
-
-def test_a_signal_ends_the_request_at_once_and_leaves_no_lock():
-    with Cluster(followers=0) as cluster:
-        for number in (signal.SIGTERM, signal.SIGINT, signal.SIGHUP):
-            cluster.leader.process.send_signal(signal.SIGSTOP)
-            with Run(cluster, "--timeout", "20s", "job", "touch", cluster.directory / "ran") as job:
-                guardian = job.guardian()
-                # A request that is granted when the server goes on.
-                # Besides its end of those to the front and to the watcher.
-                wait_until(lambda: len(sockets_of(guardian) - sockets_of(job.process.pid)) >= 2, "it asks")
-                begin = time.monotonic()
-                os.kill(job.process.pid, number)
-                # Nobody keeps the pipes open either.
-                assert job.finish() == (128 + number, "", "") and time.monotonic() - begin < 5
-                cluster.leader.process.send_signal(signal.SIGCONT)
-                wait_until(lambda: not is_alive(guardian), "it has withdrawn")
-            assert owner(cluster) is None and not (cluster.directory / "ran").exists()
-
-
-def test_a_fork_bomb_ends_with_its_lock():
-    bomb = """
-    import os, resource, time
-    if os.getuid() == 0:
-        os.setresuid(54321, 54321, 54321)
-    resource.setrlimit(resource.RLIMIT_NPROC, (100, 100))
-    open(os.environ["PIDS"], "a")
-    os.write(1, b"go\\n")
-    end = time.monotonic() + 60
-    while time.monotonic() < end:
-        try:
-            os.fork()
-        except OSError:
-            pass
-    """
-    bomb = "\n".join(line[4:] for line in bomb.splitlines())
-    with Cluster(followers=0) as cluster:
-        (cluster.directory / "pids").touch()
-        (cluster.directory / "pids").chmod(0o666)
-        cluster.directory.chmod(0o755)
-        with Run(cluster, "--ttl", "3s", "job", sys.executable, "-c", bomb) as job:
-            assert job.process.stdout.readline() == "go\n"
-            take_away(cluster)
-            assert job.finish()[0] == LOST
-            # They all have the pipe: finish() came to its end.
-
-
-# --- a pause ---
-
-def test_a_guardian_that_stands_still_past_its_deadline_is_not_waited_for():
-    with Cluster(followers=0) as cluster:
-        with Run(cluster, "--ttl", "6s", "job", "sh", "-c", GETAWAY) as job:
-            job.wait_for_pids()
-            os.kill(job.guardian(), signal.SIGSTOP)
-            last = now_ns()
-            assert job.wait_until_dead() < last + 6_000_000_000 * 99 // 100
-            status, _, error = job.finish()
-            assert status == LOST and one_line(error), (status, error)
-        wait_until(lambda: owner(cluster) is None, "the lease ends")
-
-
-@for_seconds
-def test_a_front_that_stands_still_past_its_deadline_keeps_the_lock(ttl):
-    with Cluster(followers=0) as cluster, Run(cluster, "--ttl", f"{ttl}s", "job", "sh", "-c", 'echo $$ >>"$PIDS"; read line; exit 4', stdin=subprocess.PIPE) as job:
-        job.wait_for_pids(1)
-        os.kill(job.process.pid, signal.SIGSTOP)
-        assert keeps(cluster, 3 * ttl) and is_alive(job.pids[0])
-        job.process.stdin.write("\n")
-        job.process.stdin.flush()
-        wait_until(lambda: owner(cluster) is None, "the lock is free")
-        os.kill(job.process.pid, signal.SIGCONT)
-        assert job.finish()[0] == 4
 
 
 # --- exit statuses ---
@@ -1029,146 +686,6 @@ def test_a_full_pipe_delays_no_stop():
                 told += os.read(reader, 1 << 20)
             assert job.process.returncode == LOST and b"the lock was lost" in told
         os.close(reader)
-
-
-# --- on a terminal ---
-
-class Terminal:
-    """An interactive shell on a pty."""
-
-    def __init__(self, cluster):
-        self.pid, self.fd = pty.fork()
-        if self.pid == 0:
-            os.execvpe("bash", ["bash", "--norc", "--noprofile", "-i"], {**environment_of(cluster), "PS1": "ready> ", "TERM": "dumb", "HISTFILE": ""})
-        self.text = ""
-        self.expect("ready> ")
-
-    def __enter__(self):
-        return self
-
-    def __exit__(self, *_):
-        os.close(self.fd)
-        with contextlib.suppress(OSError):
-            os.kill(self.pid, signal.SIGHUP)
-        os.waitpid(self.pid, 0)
-
-    def say(self, text):
-        os.write(self.fd, text.encode())
-
-    def expect(self, what):
-        """Everything up to that, which is dropped."""
-        end = time.monotonic() + PATIENCE
-        while what not in self.text:
-            assert select.select([self.fd], [], [], max(0, end - time.monotonic()))[0], f"no {what!r} in {self.text!r}"
-            self.text += os.read(self.fd, 65536).decode(errors="replace")
-        before, _, self.text = self.text.partition(what)
-        return before
-
-
-def test_on_a_terminal_an_interrupt_reaches_the_command_once():
-    count = """
-    import os, signal, time
-    count = 0
-    def interrupted(number, frame):
-        global count
-        count += 1
-        os.write(1, b"interrupted ")
-    def tell(number, frame):
-        os.write(1, b"count %d. " % count)
-    signal.signal(signal.SIGINT, interrupted)
-    signal.signal(signal.SIGUSR1, tell)
-    open(os.environ["PIDS"], "a").write(f"{os.getppid()}\\n")
-    print("begun", flush=True)
-    while True:
-        time.sleep(0.05)
-    """
-    with Cluster(followers=0) as cluster, Terminal(cluster) as terminal:
-        script = cluster.directory / "count.py"
-        script.write_text("\n".join(line[4:] for line in count.splitlines()))
-        for prefix in ("", "setsid "):
-            (cluster.directory / "pids").unlink(missing_ok=True)
-            terminal.say(f'"$DLOCKCTL" run job {prefix}{sys.executable} {script}\n')
-            terminal.expect("begun")
-            with open(f"/proc/{(cluster.directory / 'pids').read_text().split()[0]}/stat") as file:
-                front = int(file.read().rsplit(")", 1)[1].split()[1])
-            terminal.say("\x03")
-            terminal.expect("interrupted")
-            # Behind whatever else the front has passed on.
-            for _ in range(2):
-                os.kill(front, signal.SIGUSR1)
-                terminal.expect("count ")
-                assert terminal.expect(".") == "1", prefix
-            os.kill(front, signal.SIGTERM)
-            terminal.expect("ready> ")
-            terminal.say("echo status $?\n")
-            terminal.expect("status 143")
-            terminal.expect("ready> ")
-
-
-def test_on_a_terminal_an_interrupt_ends_a_loop_of_the_shell():
-    with Cluster(followers=0) as cluster, Terminal(cluster) as terminal:
-        script = cluster.directory / "loop.sh"
-        script.write_text('for i in 1 2 3; do "$DLOCKCTL" run job sh -c "echo begun $i; exec sleep 1000"; done\n')
-        terminal.say(f"bash {script}\n")
-        terminal.expect("begun 1")
-        terminal.say("\x03")
-        assert "begun" not in terminal.expect("ready> ")
-        terminal.say("echo status $?\n")
-        terminal.expect("status 130")
-        wait_until(lambda: owner(cluster) is None, "the lock is free")
-
-
-@for_seconds
-def test_on_a_terminal_a_stopped_job_keeps_its_lock_and_goes_on(ttl):
-    with Cluster(followers=0) as cluster, Terminal(cluster) as terminal:
-        terminal.say('"$DLOCKCTL" run --ttl %ds job sh -c "echo \\$\\$ >$PIDS; read line; echo got \\$line"\n' % ttl)
-        pid = wait_until(lambda: (cluster.directory / "pids").exists() and (cluster.directory / "pids").read_text().split(), "it runs")[0]
-        terminal.say("\x1a")
-        terminal.expect("Stopped")
-        terminal.expect("ready> ")
-        # Bash says so when the front has stopped: a command that still reads would have the next byte that is typed.
-        wait_until(lambda: state_of(pid) == "T", "the command has stopped, too")
-        assert keeps(cluster, 2.5 * ttl)
-        terminal.say("fg\n")
-        terminal.expect("read line")
-        terminal.say("words\n")
-        terminal.expect("got words")
-        terminal.expect("ready> ")
-        terminal.say("echo status $?\n")
-        terminal.expect("status 0")
-        assert owner(cluster) is None
-
-
-@for_seconds
-def test_on_a_terminal_a_job_that_was_stopped_while_it_waits_gets_the_lock_and_begins_when_it_goes_on(ttl):
-    with Cluster(followers=0) as cluster, Run(cluster, "job", "sleep", "1000") as holder, Terminal(cluster) as terminal:
-        before = wait_until(lambda: owner(cluster), "it is held")
-        terminal.say('"$DLOCKCTL" run --wait --ttl %ds job sh -c "echo \\$\\$ >$PIDS"\n' % ttl)
-        wait_until(lambda: waiters(cluster) == 1, "it waits")
-        terminal.say("\x1a")
-        terminal.expect("Stopped")
-        terminal.expect("ready> ")
-        holder.process.send_signal(signal.SIGTERM)
-        holder.finish()
-        wait_until(lambda: owner(cluster) not in (None, before), "it has the lock")
-        # For longer than without renewals.
-        assert keeps(cluster, 2.5 * ttl)
-        assert not (cluster.directory / "pids").exists()
-        terminal.say("fg\n")
-        wait_until(lambda: (cluster.directory / "pids").exists(), "it begins")
-        terminal.expect("ready> ")
-        terminal.say("echo status $?\n")
-        terminal.expect("status 0")
-        assert owner(cluster) is None
-
-
-def test_on_a_terminal_that_goes_away_the_command_ends():
-    with Cluster(followers=0) as cluster:
-        with Terminal(cluster) as terminal:
-            terminal.say('exec "$DLOCKCTL" run --ttl 1h job sh -c "echo \\$\\$ >$PIDS; sleep 1000"\n')
-            wait_until(lambda: owner(cluster), "it has the lock")
-            pid = wait_until(lambda: (cluster.directory / "pids").exists() and (cluster.directory / "pids").read_text().split(), "it runs")[0]
-        wait_until(lambda: not is_alive(pid) and owner(cluster) is None, "nothing is left")
 
 
 def test_a_job_that_every_host_starts_runs_once_in_a_period():

@@ -1,0 +1,242 @@
+/* The client library's waiting while no node of the cluster answers. */
+#include "base/clock.h"
+#include "unit/wait_kit.h"
+
+#define HOUR_MS 3600000
+
+/* No node is there, and the wait gets no answer. */
+static void be_away(unsigned ms)
+{
+        node_stop(0);
+        for (unsigned passed = 0; passed < ms; passed += 500) {
+                pass_ms(499);
+                go_on(1);
+        }
+}
+
+static void come_back(void)
+{
+        node_start(0);
+        node_greet(0);
+}
+
+/* Says yes to all that the waiter asks, until it has the lock. It asks for no new place. */
+static struct dlock_answer grant_all(void)
+{
+        struct dlock_answer answer;
+        struct wire_request request;
+        struct wire_frame frame;
+
+        for (int i = 0; i < PATIENCE_MS; i++) {
+                ck_assert_int_eq(dlock_process(dlock), 0);
+                if (dlock_next(dlock, &answer) == 1)
+                        return answer;
+                (void)poll(NULL, 0, 1);
+                if (!node_hears(0, &frame))
+                        continue;
+                ck_assert(wire_read_request(&frame, &request));
+                ck_assert(request.type == WIRE_AWAIT || request.type == WIRE_RENEW || request.type == WIRE_KEEP);
+                say(0, &request, WIRE_YES, request.type == WIRE_RENEW ? WAITER : GRANT, "me", NULL);
+        }
+        ck_abort_msg("no answer");
+}
+
+static const struct {
+        uint32_t ttl_ms;
+        uint64_t session, wait_ms;
+} kinds[] = {
+        { TTL_MS, 0, DLOCK_WAIT_FOREVER },
+        { TTL_MS, 0, 2 * HOUR_MS },
+        { 0, 0, DLOCK_WAIT_FOREVER },
+        { 0, 77, DLOCK_WAIT_FOREVER },
+};
+
+START_TEST(waiter_keeps_its_place_while_no_node_is_there)
+{
+        struct dlock_answer answer;
+
+        (void)waiting(kinds[_i].ttl_ms, kinds[_i].session, kinds[_i].wait_ms);
+        be_away(HOUR_MS);
+        if (kinds[_i].session == 0)
+                ck_assert_str_eq(dlock_get_wait_reason(dlock, wait_id), "no node with a majority answers");
+        come_back();
+        answer = grant_all();
+        ck_assert_uint_eq(answer.id, wait_id);
+        ck_assert_int_eq(answer.outcome, DLOCK_YES);
+        ck_assert_uint_eq(answer.token, GRANT);
+        if (kinds[_i].ttl_ms > 0)
+                ck_assert_uint_gt(answer.deadline_ms, clock_boottime_ms() + TTL_MS / 2);
+}
+END_TEST
+
+START_TEST(wait_begins_while_no_node_is_there)
+{
+        struct wire_request request;
+
+        node_start(0);
+        make_handle(1);
+        wait_id = submit(kinds[_i].ttl_ms, kinds[_i].session, kinds[_i].wait_ms);
+        be_away(HOUR_MS);
+        ck_assert_ptr_nonnull(strstr(dlock_get_wait_reason(dlock, wait_id), "no server could be reached"));
+        come_back();
+        request = hear(0, WIRE_PREEMPT);
+        say(0, &request, WIRE_WAITING, WAITER, NULL, NULL);
+        ck_assert_int_eq(grant_all().outcome, DLOCK_YES);
+}
+END_TEST
+
+/* The first copy may have got a place, or the lock. A second place would block the lock until the first one expires. */
+START_TEST(wait_without_an_answer_is_sent_again_under_its_request_id)
+{
+        struct wire_request request;
+        struct dlock_answer answer;
+
+        greeted_handle();
+        wait_id = submit(TTL_MS, 0, DLOCK_WAIT_FOREVER);
+        first = node_wait_request(0);
+        say(0, &first, WIRE_UNKNOWN, 0, NULL, "no leader");
+        request = hear(0, WIRE_PREEMPT);
+        ck_assert(id128_equal(request.handle, first.handle) && request.seq == first.seq);
+        ck_assert_str_eq(dlock_get_wait_reason(dlock, wait_id), "no leader");
+        be_away(HOUR_MS);
+        come_back();
+        request = hear(0, WIRE_PREEMPT);
+        ck_assert(id128_equal(request.handle, first.handle) && request.seq == first.seq);
+        say(0, &request, _i ? WIRE_YES : WIRE_WAITING, WAITER, "me", NULL);
+        answer = grant_all();
+        ck_assert_int_eq(answer.outcome, DLOCK_YES);
+        ck_assert_uint_gt(answer.deadline_ms, clock_boottime_ms() + TTL_MS / 2);
+}
+END_TEST
+
+/* Nodes would answer "unknown" to it for ever. */
+START_TEST(wait_takes_a_new_request_id_before_the_nodes_forget_its_handle)
+{
+        struct wire_request request;
+
+        greeted_handle();
+        (void)ask(DLOCK_OP_PREEMPT, "y");
+        request = node_wait_request(0);
+        node_answer(0, &request, WIRE_YES, 5);
+        (void)wait_answer();
+        wait_id = submit(TTL_MS, 0, DLOCK_WAIT_FOREVER);
+        ck_assert_uint_eq(node_wait_request(0).seq, 2);
+        be_away(HOUR_MS);
+        come_back();
+        ck_assert_uint_eq(hear(0, WIRE_PREEMPT).seq, 1);
+}
+END_TEST
+
+/* The first copy may be granted in the session at any time. */
+START_TEST(refusal_after_a_long_outage_is_not_final_in_a_session)
+{
+        struct wire_request request;
+
+        greeted_handle();
+        wait_id = submit(0, 77, DLOCK_WAIT_FOREVER);
+        (void)hear(0, WIRE_PREEMPT);
+        be_away(HOUR_MS);
+        come_back();
+        request = hear(0, WIRE_PREEMPT);
+        say(0, &request, WIRE_REJECTED, 0, NULL, "limit reached");
+        request = hear(0, WIRE_CANCEL);
+        say(0, &request, WIRE_YES, 0, NULL, NULL);
+        ck_assert_int_eq(wait_answer().outcome, DLOCK_UNKNOWN);
+}
+END_TEST
+
+/* An operator has broken the first lock during the outage, and the other one may be permanent. */
+START_TEST(refused_keep_of_several_locks_is_not_final_after_an_outage)
+{
+        const struct dlock_request both = { .operation = DLOCK_OP_PREEMPT, .lock = "x", .wait_ms = DLOCK_WAIT_FOREVER,
+                                            .further = (const char *const[]){ "y" }, .further_count = 1 };
+        struct wire_request request;
+
+        greeted_handle();
+        ck_assert_int_gt(dlock_submit(dlock, &both), 0);
+        request = hear(0, WIRE_PREEMPT);
+        say(0, &request, WIRE_YES, GRANT, "me", NULL);
+        (void)hear(0, WIRE_KEEP);
+        be_away(HOUR_MS);
+        come_back();
+        request = hear(0, WIRE_KEEP);
+        say(0, &request, WIRE_NO, 0, NULL, NULL);
+        ck_assert_int_eq(wait_answer().outcome, DLOCK_UNKNOWN);
+}
+END_TEST
+
+START_TEST(grant_is_made_permanent_when_the_cluster_is_back)
+{
+        struct wire_request await = waiting(0, 0, DLOCK_WAIT_FOREVER);
+
+        say(0, &await, WIRE_YES, GRANT, "me", NULL);
+        (void)hear(0, WIRE_KEEP);
+        be_away(HOUR_MS);
+        come_back();
+        ck_assert_int_eq(grant_all().outcome, DLOCK_YES);
+}
+END_TEST
+
+START_TEST(wait_for_a_cluster_ends_at_its_limit_or_when_it_is_given_up)
+{
+        uint64_t begin = clock_boottime_ms();
+
+        node_start(0);
+        make_handle(1);
+        wait_id = submit(TTL_MS, 0, _i ? DLOCK_WAIT_FOREVER : 60000);
+        be_away(59000);
+        if (_i)
+                ck_assert_int_eq(dlock_give_up(dlock, wait_id), 0);
+        ck_assert_int_eq(wait_answer().outcome, DLOCK_UNREACHABLE);
+        ck_assert_uint_le(clock_boottime_ms() - begin, 61000);
+}
+END_TEST
+
+START_TEST(wait_ends_when_the_server_can_never_serve_it)
+{
+        struct dlock_answer answer;
+
+        if (_i) {
+                (void)waiting(TTL_MS, 0, DLOCK_WAIT_FOREVER);
+                node_hang_up(0);
+        } else {
+                node_start(0);
+                make_handle(1);
+                wait_id = submit(TTL_MS, 0, DLOCK_WAIT_FOREVER);
+        }
+        for (int i = 0; i < 2; i++) {
+                (void)node_wait_hello(0);
+                node_refuse(0, WIRE_REFUSAL_VERSION);
+                node_hang_up(0);
+        }
+        stop_clock();
+        answer = wait_answer();
+        ck_assert_int_eq(answer.outcome, DLOCK_UNREACHABLE);
+        ck_assert_ptr_nonnull(strstr(answer.reason, "the node's reason"));
+}
+END_TEST
+
+static Suite *suite(void)
+{
+        Suite *s = suite_create("wait_outage");
+        TCase *c = tcase_create("wait");
+
+        tcase_add_checked_fixture(c, set_up, tear_down);
+        tcase_set_timeout(c, 120);
+        tcase_add_loop_test(c, waiter_keeps_its_place_while_no_node_is_there, 0, 4);
+        tcase_add_loop_test(c, wait_begins_while_no_node_is_there, 0, 4);
+        tcase_add_loop_test(c, wait_without_an_answer_is_sent_again_under_its_request_id, 0, 2);
+        tcase_add_test(c, wait_takes_a_new_request_id_before_the_nodes_forget_its_handle);
+        tcase_add_test(c, refusal_after_a_long_outage_is_not_final_in_a_session);
+        tcase_add_test(c, refused_keep_of_several_locks_is_not_final_after_an_outage);
+        tcase_add_test(c, grant_is_made_permanent_when_the_cluster_is_back);
+        tcase_add_loop_test(c, wait_for_a_cluster_ends_at_its_limit_or_when_it_is_given_up, 0, 2);
+        tcase_add_loop_test(c, wait_ends_when_the_server_can_never_serve_it, 0, 2);
+        suite_add_tcase(s, c);
+        return s;
+}
+
+int main(void)
+{
+        return run_suite(suite());
+}

@@ -1,0 +1,102 @@
+/* wait_kit.h - a handle whose request waits at a fake node. */
+#pragma once
+
+#include "unit/fake_node.h"
+
+#define WAITER 7
+#define GRANT 9
+#define TTL_MS 6000
+
+static uint64_t wait_id;
+static struct wire_request first;
+
+static inline void say(unsigned n, const struct wire_request *request, enum wire_outcome outcome, uint64_t token, const char *owner, const char *reason)
+{
+        struct wire_result result = { .tag = request->tag, .outcome = outcome, .token = token, .index = 20, .leader_age_ms = -1 };
+        struct bytes out = { 0 };
+
+        if (owner)
+                ck_assert(client_id_set(&result.owner, owner, strlen(owner)));
+        (void)snprintf(result.reason, sizeof(result.reason), "%s", reason ? reason : "");
+        wire_write_result(&out, &result);
+        node_say(n, &out);
+}
+
+/* The next request of that type; renewals before it are answered. */
+static inline struct wire_request hear(unsigned n, enum wire_type type)
+{
+        for (;;) {
+                struct wire_request request = node_wait_request(n);
+
+                if (request.type == type)
+                        return request;
+                ck_assert_int_eq(request.type, WIRE_RENEW);
+                say(n, &request, WIRE_YES, request.session, NULL, NULL);
+        }
+}
+
+static inline uint64_t submit(uint32_t ttl_ms, uint64_t session, uint64_t wait_ms)
+{
+        const struct dlock_request request = { .operation = DLOCK_OP_PREEMPT, .lock = "x", .ttl_ms = ttl_ms, .session = session, .wait_ms = wait_ms };
+        int64_t id = dlock_submit(dlock, &request);
+
+        ck_assert_int_gt(id, 0);
+        return (uint64_t)id;
+}
+
+/* A handle whose request waits at node 0, which has been asked how it stands. */
+static inline struct wire_request waiting(uint32_t ttl_ms, uint64_t session, uint64_t wait_ms)
+{
+        struct wire_request request;
+
+        greeted_handle();
+        wait_id = submit(ttl_ms, session, wait_ms);
+        first = request = node_wait_request(0);
+        ck_assert_int_eq(request.type, WIRE_PREEMPT);
+        ck_assert(request.wait);
+        say(0, &request, WIRE_WAITING, WAITER, NULL, NULL);
+        request = hear(0, WIRE_AWAIT);
+        ck_assert_uint_eq(request.token, WAITER);
+        ck_assert_str_eq(request.name.text, "x");
+        return request;
+}
+
+/* It gives up its waiter, whatever has become of it, and has nothing. */
+static inline struct dlock_answer leaves(unsigned n, enum wire_outcome outcome)
+{
+        struct wire_request request = hear(n, WIRE_RELEASE);
+        struct dlock_answer answer;
+
+        ck_assert_uint_eq(request.token, WAITER);
+        say(n, &request, outcome, WAITER, NULL, outcome == WIRE_UNKNOWN ? "no leader" : NULL);
+        answer = wait_answer();
+        ck_assert_uint_eq(answer.id, wait_id);
+        ck_assert_uint_eq(answer.session, 0);
+        ck_assert_uint_eq(answer.deadline_ms, 0);
+        ck_assert_ptr_null(answer.owner);
+        return answer;
+}
+
+static inline void expect_quiet(unsigned n)
+{
+        struct wire_frame frame;
+
+        go_on(5);
+        ck_assert(!node_hears(n, &frame));
+}
+
+/* The next request is a wait with a new request id, and gets the lock. */
+static inline void expect_new_place(void)
+{
+        struct wire_request request = hear(0, WIRE_PREEMPT);
+        struct dlock_answer answer;
+
+        ck_assert(request.wait);
+        ck_assert(!id128_equal(request.handle, first.handle) || request.seq > first.seq);
+        say(0, &request, WIRE_YES, GRANT + 1, "me", NULL);
+        answer = wait_answer();
+        ck_assert_uint_eq(answer.id, wait_id);
+        ck_assert_int_eq(answer.outcome, DLOCK_YES);
+        ck_assert_uint_eq(answer.token, GRANT + 1);
+        ck_assert_uint_eq(answer.session, GRANT + 1);
+}
