@@ -59,7 +59,11 @@ static void on_removed(void *context, uint64_t node)
 {
         struct daemon *daemon = context;
 
-        daemon->removed = daemon->removed || replica_believes(daemon->replica, node);
+        if (!replica_believes(daemon->replica, node))
+                return;
+        daemon->removed = true;
+        replica_removed(daemon->replica);
+        daemon_want_turn(daemon);
 }
 
 static void on_bye(void *context, uint64_t node)

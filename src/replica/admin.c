@@ -367,6 +367,26 @@ static enum admin_outcome true_of_all(const struct waiting_admin *admin, enum ad
         return ((admin->request.kind == ADMIN_REMOVE && outcome == ADMIN_NO_SUCH_NODE) || outcome == ADMIN_NO_SUCH_INVITE) && admin->leaders_asked > 1 ? ADMIN_DONE : outcome;
 }
 
+static void answer_own_removal(struct replica *replica, enum waits_for waits)
+{
+        const struct raft_member *self = raft_configuration_find(raft_configuration(replica->raft), raft_id(replica->raft));
+
+        for (struct question *question = question_first(replica, waits, 0), *next; question && self; question = next) {
+                struct waiting_admin *admin = (struct waiting_admin *)question;
+
+                next = question_next(question);
+                if (question->kind == &admin_kind && admin->request.kind == ADMIN_REMOVE &&
+                    strcmp(admin->request.name, self->name) == 0)
+                        answer(replica, admin, ADMIN_DONE);
+        }
+}
+
+void replica_removed(struct replica *replica)
+{
+        answer_own_removal(replica, FOR_REPLY);
+        answer_own_removal(replica, FOR_LEADER);
+}
+
 void replica_admin_reply(struct replica *replica, const struct node_message *message)
 {
         struct question *question = question_forwarded(replica, &admin_kind, message->id);

@@ -101,6 +101,8 @@ void replica_read(struct replica *replica, const struct replica_origin *origin, 
 void replica_await(struct replica *replica, const struct replica_origin *origin, const struct lock_name *name, uint64_t waiter, uint64_t deadline);
 /* Answered by REPLICA_ANSWER_ADMIN when a leader sees it done or refuses it, at the deadline at the latest. Who may ask is the caller's affair. */
 void replica_admin(struct replica *replica, const struct replica_origin *origin, const struct admin_request *request, uint64_t deadline);
+/* A member says that this node was removed. An operator who asked for that here gets a yes: the leader's reply may be lost with the link. */
+void replica_removed(struct replica *replica);
 /* The connection is gone: nothing of it is sent any more, nobody wants its answers. */
 void replica_forget(struct replica *replica, uint64_t connection);
 /* A node that is not a member asks to join, by NODE_JOIN or NODE_ENTER. Answered by REPLICA_ANSWER_JOIN, whose join is valid until the effects are cleared.

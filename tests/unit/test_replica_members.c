@@ -131,6 +131,24 @@ START_TEST(member_is_removed_through_any_node_the_leader_too)
 }
 END_TEST
 
+START_TEST(node_that_is_cut_off_by_its_own_removal_says_that_it_is_done)
+{
+        hold_disks(1, 2, true);
+        want(3, 50, ADMIN_REMOVE, "c", 5000);
+        want(3, 51, ADMIN_REMOVE, "b", 5000);
+        run(10);
+        cut[3] = true;
+        hold_disks(1, 2, false);
+        run(100);
+        ck_assert_ptr_null(raft_configuration_find(raft_configuration(replica_raft(nodes[1].replica)), 3));
+        ck_assert_ptr_null(answer_of(3, 50));
+        replica_removed(nodes[3].replica);
+        run(10);
+        ck_assert_int_eq(answer_of(3, 50)->admin, ADMIN_DONE);
+        ck_assert_ptr_null(answer_of(3, 51));
+}
+END_TEST
+
 START_TEST(member_is_not_removed_when_the_rest_could_not_go_on)
 {
         cut[3] = true;
@@ -272,6 +290,7 @@ static Suite *suite(void)
         tcase_add_test(c, leader_says_where_it_is_as_soon_as_it_may);
         tcase_add_test(c, leadership_is_transferred_through_any_node);
         tcase_add_test(c, member_is_removed_through_any_node_the_leader_too);
+        tcase_add_test(c, node_that_is_cut_off_by_its_own_removal_says_that_it_is_done);
         tcase_add_test(c, member_is_not_removed_when_the_rest_could_not_go_on);
         tcase_add_test(c, removal_that_went_on_to_another_leader_is_not_refused_by_the_one_before);
         tcase_add_test(c, leader_that_stops_hands_over_first);
