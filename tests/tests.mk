@@ -80,6 +80,7 @@ KIT_quota := lock_kit
 KIT_orders := lock_kit orders_twin
 KIT_orders_pairs := lock_kit
 KIT_result := lock_kit
+KIT_lock_jobs := lock_kit
 KIT_watchers := lock_kit
 KIT_store := store_kit
 KIT_secrecy := hub_kit

@@ -32,9 +32,35 @@ struct lock_fields {
         struct holder_view holder;           /* who wants it, or who breaks it and why. Borrowed */
 };
 
-/* RELEASE: the holder began nothing, so its BEGIN uses up no period. 0 says nothing. All other values are ignored: later versions can tell by them
- * what kind of run begins, and with which status it ended. */
-#define RUN_IN_VAIN UINT16_MAX
+/* The bits of run in a BEGIN. Others are ignored. */
+enum {
+        RUN_EVERY = 1,                       /* period_ms is the time in which a success is expected */
+        RUN_UNTIL_SUCCESS = 2,               /* it may begin within the period if no run has succeeded */
+        RUN_ONCE_FOR = 4,                    /* the period counts only for runs with the same note */
+        RUN_UNRECORDED = 8,                  /* set by the leader: there is no room for another job */
+};
+
+/* The values of run in a RELEASE. 0 says nothing, and others are ignored. */
+enum {
+        RUN_EXITED = 256,                    /* plus the exit status of the command */
+        RUN_STOPPED = 512,                   /* the holder stopped the command */
+        RUN_IN_VAIN = UINT16_MAX,            /* the holder began nothing, so its BEGIN does not count */
+};
+
+static inline bool run_is_end(uint64_t run)
+{
+        return run >= RUN_EXITED && run <= RUN_STOPPED;
+}
+
+/* The period of a BEGIN. That of a daily job is 20 hours, so that a run may begin earlier than on the day before. */
+static inline uint64_t run_period_ms(uint16_t run, uint64_t period_ms)
+{
+        uint64_t shorter_ms = period_ms * 5 / 6;
+
+        if (run & RUN_ONCE_FOR)
+                return LIMIT_JOB_WATCHED_MS;
+        return !(run & RUN_EVERY) ? period_ms : shorter_ms > LIMIT_PERIOD_MIN_MS ? shorter_ms : LIMIT_PERIOD_MIN_MS;
+}
 
 /* The fields from session to further, which say how a lock is wanted. The names in further must be in order after name. */
 void lock_fields_code(struct codec codec, struct lock_fields *fields);

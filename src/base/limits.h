@@ -74,6 +74,18 @@ static inline uint16_t slots_capacity(uint16_t slots)
 #define LIMIT_WAITERS 1000000
 /* Locks of which it is remembered when they were granted last: some 300 bytes each. */
 #define LIMIT_PERIODS 1000000
+/* Periods that keep the last runs of their job: about 1 KiB each. A further job has only its period. */
+#define LIMIT_JOBS 10000
+/* A month of a daily job. */
+#define LIMIT_JOB_RUNS 30
+/* A job is forgotten 40 days after its last run, or after 400 days if it can be late or ran for a word. */
+#define LIMIT_JOB_KEPT_MS UINT64_C(3456000000)
+#define LIMIT_JOB_WATCHED_MS UINT64_C(34560000000)
+/* After so many failures in a row, the next retry waits an hour: a broken command must not run on 100 hosts. */
+#define LIMIT_JOB_FAILURES 3
+#define LIMIT_JOB_PAUSE_MS 3600000
+/* A page of jobs ends with the job that reaches this. */
+#define LIMIT_JOBS_PAGE_BYTES 131072
 /* Clients that own nothing are forgotten, longest unused first, above this; those of one user above a quarter of it. */
 #define LIMIT_CLIENTS_IDLE 100000
 /* Results kept for retries; 6,600 one-shot clients per second for ten minutes. */

@@ -603,6 +603,7 @@ static bool take_piece(struct dlock *dlock, struct request *request, const struc
                 (void)memcpy(request->rows, piece.data, piece.size);
                 ((char *)request->rows)[piece.size] = 0;
         }
+        request->answer.more = request->operation == DLOCK_OP_JOBS && piece.size > 0 && strstr(request->rows, "\nmore\n");
         request->answer.backup = piece.backup;
         request->answer.offset = piece.offset;
         request->answer.total = piece.total;
@@ -648,6 +649,7 @@ bool answer_take(struct dlock *dlock, const struct wire_frame *frame)
         case DLOCK_OP_LINKS:
         case DLOCK_OP_INVITES:
         case DLOCK_OP_METRICS:
+        case DLOCK_OP_JOBS:
                 return take_piece(dlock, request, frame);
         case DLOCK_OP_MEMBERS:
                 return frame->type == WIRE_ROSTER && take_page(dlock, request, frame);

@@ -123,7 +123,9 @@ static int set_names(struct dlock *dlock, const struct dlock_request *asked, str
         case DLOCK_OP_LAST_GRANT:
                 return request_set_name(dlock, &request->name, asked->lock, "lock name", false);
         case DLOCK_OP_LIST:
-                r = request_set_name(dlock, &request->name, asked->lock, "prefix of lock names", true);
+        case DLOCK_OP_JOBS:
+                r = request_set_name(dlock, &request->name, asked->lock,
+                                     asked->operation == DLOCK_OP_LIST ? "prefix of lock names" : "lock name", true);
                 return r < 0 ? r : request_set_name(dlock, &request->after, asked->after, "lock name", true);
         case DLOCK_OP_HISTORY:
                 return request_set_name(dlock, &request->name, asked->lock, "lock name", true);
@@ -157,19 +159,6 @@ static bool names_hold(const struct dlock_request *asked)
 {
         return asked->operation == DLOCK_OP_KEEP || asked->operation == DLOCK_OP_BREAK || asked->operation == DLOCK_OP_BEGIN ||
                asked->operation == DLOCK_OP_NOTE || asked->operation == DLOCK_OP_RESET_PERIOD;
-}
-
-static int set_period(struct dlock *dlock, const struct dlock_request *asked, struct request *request)
-{
-        bool acquires = asked->operation == DLOCK_OP_PREEMPT, begins = asked->operation == DLOCK_OP_BEGIN;
-        uint64_t period_ms = acquires ? asked->period_ms & ~DLOCK_PERIOD_AT_BEGIN : asked->period_ms;
-
-        if ((begins || (acquires && asked->period_ms != 0)) && (period_ms < DLOCK_PERIOD_MIN || period_ms > DLOCK_PERIOD_MAX))
-                return set_error(dlock, -EINVAL, "invalid period: expected %d ms to 366 days", DLOCK_PERIOD_MIN);
-        request->period_ms = acquires || begins ? asked->period_ms : 0;
-        if (asked->operation == DLOCK_OP_RELEASE && asked->period_ms == DLOCK_PERIOD_UNUSED)
-                request->run = RUN_IN_VAIN;
-        return 0;
 }
 
 /* Of fields that are not of its operation nothing is asked. */
@@ -267,7 +256,7 @@ static int set_request(struct dlock *dlock, const struct dlock_request *asked, s
         if (r == 0)
                 r = set_session(dlock, asked, request);
         if (r == 0)
-                r = set_period(dlock, asked, request);
+                r = request_set_period(dlock, asked, request);
         if (r == 0)
                 r = set_further(dlock, asked, request);
         if (r < 0)
@@ -435,6 +424,7 @@ static const enum wire_type types[] = {
         [DLOCK_OP_BREAK] = WIRE_BREAK,
         [DLOCK_OP_BEGIN] = WIRE_BEGIN,
         [DLOCK_OP_NOTE] = WIRE_NOTE,
+        [DLOCK_OP_JOBS] = WIRE_JOBS,
         [DLOCK_OP_WATCH] = WIRE_WATCH,
 };
 
@@ -738,6 +728,8 @@ static const char *find_lack(const struct request *request)
 {
         if (request->operation == DLOCK_OP_METRICS)
                 return "has no metrics";
+        if (request->operation == DLOCK_OP_JOBS)
+                return "has no jobs";
         if (request->operation == DLOCK_OP_NOTE)
                 return "cannot change notes";
         if (request->operation == DLOCK_OP_PREEMPT && (request->period_ms & PERIOD_AT_BEGIN))

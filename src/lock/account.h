@@ -16,7 +16,7 @@ struct lock_account {
         RB_ENTRY(lock_account) node;
         struct principal principal;
         struct lock_account *guest;          /* of a guest's user: that of all its users, which has what they have together; else NULL */
-        size_t counts[LOCK_LIMIT_BYTES + 1]; /* by limit */
+        size_t counts[LOCK_LIMIT_JOBS + 1];  /* by limit */
         TAILQ_HEAD(, client_record) idle;    /* clients of this user that own nothing; longest unused first */
         size_t idle_count;
         size_t total;                        /* of them all: at 0 the account goes */

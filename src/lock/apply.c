@@ -56,12 +56,6 @@ static void forget_delay(struct lock_table *table, struct delay_record *delay)
         lock_table_bury(table, &delay->record);
 }
 
-static void forget_period(struct lock_table *table, struct period_record *period)
-{
-        lock_table_drop_period(table, period);
-        lock_table_bury(table, &period->record);
-}
-
 static void forget_client(struct lock_table *table, struct client_record *client)
 {
         assert(client->held == 0);
@@ -97,9 +91,9 @@ static void forget_old(struct lock_table *table, const struct lock_moment *momen
         for (unsigned i = 0; i < LIMIT_ENTRY_RECORDS / 16; i++) {
                 struct period_record *period = lock_table_next_period(table, NULL);
 
-                if (!period || lock_table_age_ms(table, moment->cluster_ms) < period->end_ms)
+                if (!period || lock_table_age_ms(table, moment->cluster_ms) < period->forget_ms)
                         break;
-                forget_period(table, period);
+                lock_period_expire(table, period);
         }
         for (unsigned i = 0; i < LOCK_FREED_PER_ENTRY; i++) {
                 struct delay_record *delay = lock_table_next_delay(table, NULL);
@@ -241,26 +235,6 @@ static void remove_lock(struct lock_table *table, struct lock_record *lock)
         let_go(table, owner);
 }
 
-/* The newest counts, and how long it said that it be remembered. */
-static void remember_period(struct lock_table *table, const struct lock_moment *moment, const struct lock_record *lock, const struct lock_name *name,
-                            uint64_t period_ms)
-{
-        struct period_record *period = lock_table_get_period(table, name);
-        uint64_t age_ms = lock_table_age_ms(table, moment->cluster_ms), end_ms = age_ms + period_ms;
-
-        if (period) {
-                lock_table_move_period(table, period, end_ms);
-        } else {
-                period = lock_table_add_period(table, name, end_ms);
-        }
-        lock_table_charge(table, &period->account, &lock->account->principal, LOCK_LIMIT_PERIODS);
-        period->names_user = table->names_users;
-        period->client = lock->owner->id;
-        period->token = lock->token;
-        period->age_ms = age_ms;
-        lock_table_mark_dirty(table, &period->record);
-}
-
 /* By the grant itself. */
 static bool is_used_up(uint64_t period_ms)
 {
@@ -372,7 +346,7 @@ static void grant_one(struct lock_table *table, const struct lock_moment *moment
         lock_table_join_session(lock, waiter->session);
         tell(table, lock, LOCK_EVENT_GRANTED, lock->age_ms - waiter->age_ms);
         if (is_used_up(waiter->period_ms))
-                remember_period(table, moment, lock, name, waiter->period_ms);
+                (void)lock_period_use(table, lock, name, waiter->period_ms);
         lock_table_mark_dirty(table, &lock->record);
         table->granted_count++;
 }
@@ -568,6 +542,7 @@ static void apply_break(struct lock_table *table, const struct lock_moment *mome
         struct lock_record *lock = lock_table_get_hold(table, &change->name, change->token);
 
         if (change->now || !lock->session) {
+                lock_job_end(table, lock, &change->name, RUN_STOPPED);
                 if (lock->session && lock->session->lease)
                         end_lease(table, moment, lock->session);     /* its holder is told by that */
                 else
@@ -580,19 +555,10 @@ static void apply_break(struct lock_table *table, const struct lock_moment *mome
         lock_table_mark_dirty(table, &lock->session->record);
 }
 
-/* Not a grant that came after the one under this token. */
-static void forget_grant(struct lock_table *table, const struct lock_change *change)
-{
-        struct period_record *period = lock_table_get_period(table, &change->name);
-
-        if (period && period->token == change->token)
-                forget_period(table, period);
-}
-
 /* A waiter that came too soon may now be next. */
 static void apply_reset_period(struct lock_table *table, const struct lock_change *change)
 {
-        forget_grant(table, change);
+        lock_period_reset(table, &change->name, change->token);
         if (table->waiter_count > 0)
                 look_after(table, &change->name);
 }
@@ -600,6 +566,7 @@ static void apply_reset_period(struct lock_table *table, const struct lock_chang
 /* What has gone since the leader saw it, is not missed. */
 static void apply_evict(struct lock_table *table, const struct lock_moment *moment, const struct lock_change *change)
 {
+        struct period_record *period = lock_table_get_period(table, &change->name);
         struct lock_record *lock;
 
         if (change->session != 0) {
@@ -610,7 +577,8 @@ static void apply_evict(struct lock_table *table, const struct lock_moment *mome
                 apply_leave(table, moment, change);
                 return;
         }
-        forget_grant(table, change);
+        if (period && period->token == change->token)
+                lock_period_forget(table, period);
         lock = lock_table_get_hold(table, &change->name, change->token);
         if (lock)
                 free_lock(table, moment, lock);
@@ -659,7 +627,7 @@ static void take(struct lock_table *table, const struct lock_moment *moment, con
         if (session)
                 lock_table_join_session(lock, session);
         if (is_used_up(change->period_ms))
-                remember_period(table, moment, lock, name, change->period_ms);
+                (void)lock_period_use(table, lock, name, change->period_ms);
         lock_table_mark_dirty(table, &lock->record);
         tell(table, lock, LOCK_EVENT_GRANTED, 0);
         if (table->waiter_count > 0)
@@ -685,12 +653,9 @@ static void apply_preempt(struct lock_table *table, const struct lock_moment *mo
 }
 
 /* L3: clients that wait for the lock once in a period now wait in vain. */
-static void apply_begin(struct lock_table *table, const struct lock_moment *moment, const struct lock_change *change)
+static void apply_begin(struct lock_table *table, const struct lock_change *change)
 {
-        const struct lock_record *lock = lock_table_get_hold(table, &change->name, change->token);
-
-        assert(lock);
-        remember_period(table, moment, lock, &change->name, change->period_ms);
+        lock_job_begin(table, &change->fields);
         if (table->waiter_count > 0)
                 look_after(table, &change->name);
 }
@@ -711,8 +676,8 @@ static void apply_release(struct lock_table *table, const struct lock_moment *mo
 
         assert(lock);
         assert(lock->owner == client);
-        if (change->run == RUN_IN_VAIN)
-                forget_grant(table, change);
+        if (change->run != 0)
+                lock_job_end(table, lock, &change->name, change->run);
         free_lock(table, moment, lock);
 }
 
@@ -772,7 +737,7 @@ void lock_table_apply(struct lock_table *table, const struct lock_moment *moment
                 apply_keep(table, change, client);
                 break;
         case LOCK_CHANGE_BEGIN:
-                apply_begin(table, moment, change);
+                apply_begin(table, change);
                 break;
         case LOCK_CHANGE_NOTE:
                 apply_note(table, change);

@@ -86,6 +86,8 @@ enum lock_limit {
 #define LOCK_LIMIT_END 6
 /* One more that only users have: LIMIT_USER_BYTES. */
 #define LOCK_LIMIT_BYTES ((enum lock_limit)LOCK_LIMIT_END)
+/* And LIMIT_JOBS, which refuses only a BEGIN with RUN_ONCE_FOR. */
+#define LOCK_LIMIT_JOBS ((enum lock_limit)(LOCK_LIMIT_END + 1))
 
 /* In all; or of one user who is not root. */
 size_t lock_limit_most(enum lock_limit limit, bool of_user);

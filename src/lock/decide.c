@@ -325,21 +325,19 @@ static enum standing look_at_all(const struct lock_table *table, const struct lo
         return standing;
 }
 
-/* By the log's own time, which stands still while nobody leads. True: decided. */
-static bool was_granted_lately(const struct lock_table *table, const struct lock_flight *flight, const struct lock_request *request, struct lock_decision *decision)
+/* The period of the lock is used up, unless an entry in flight resets it. */
+static void refuse_too_soon(const struct lock_table *table, const struct lock_flight *flight,
+                            const struct lock_request *request, struct lock_decision *decision)
 {
-        struct lock_period_view period;
+        const struct period_record *period = lock_table_get_period(table, &request->name);
 
-        if (!lock_table_is_in_vain(table, &request->name, request->period_ms, request->cluster_ms) || !lock_table_find_period(table, &request->name, &period))
-                return false;
-        if (lock_flight_resets(flight, period.token)) {
+        if (lock_flight_resets(flight, period->token)) {
                 refuse(LOCK_LATER, NULL, decision);
-                return true;
+                return;
         }
         decision->outcome = LOCK_TOO_SOON;
-        decision->token = period.token;
-        copy_owner(&decision->owner, period.client);
-        return true;
+        decision->token = period->token;
+        decision->owner = period->client;
 }
 
 /* L1: whoever it is that wants it, also who lost it. */
@@ -376,8 +374,9 @@ static void decide_preempt(const struct lock_table *table, const struct lock_fli
                 refuse(view.slots == request->slots ? LOCK_REENTERED : LOCK_HELD, &view, decision);
         else if (standing == ASKED)
                 refuse(LOCK_LATER, NULL, decision);
-        else if ((standing <= RESTING || request->wait) && was_granted_lately(table, flight, request, decision))
-                return;
+        else if ((standing <= RESTING || request->wait) &&
+                 lock_table_is_in_vain(table, &request->name, request->period_ms, request->cluster_ms))
+                refuse_too_soon(table, flight, request, decision);
         else if (standing == FREE)
                 accept_if_there_is_room(table, flight, request, LOCK_CHANGE_PREEMPT, 0, decision);
         else if (request->wait)
@@ -497,6 +496,38 @@ static void decide_keep(const struct lock_table *table, const struct lock_flight
                 accept_if_there_is_room(table, flight, request, LOCK_CHANGE_KEEP, view.token, decision);    /* it can be asked for again and again */
 }
 
+/* The limit that keeps a BEGIN from making a new job if more are on their way; 0: none. */
+static uint64_t find_job_limit(const struct lock_table *table, const struct lock_request *request, size_t more)
+{
+        const struct lock_record *lock = lock_table_get_hold(table, &request->name, request->token);
+        const struct period_record *period = lock_table_get_period(table, &request->name);
+        const char *user = lock->account->principal.text;
+
+        if (period && period->job)
+                return 0;
+        if ((!principal_is_root(user) || principal_is_guest(user)) &&
+            lock_account_payer(lock->account)->counts[LOCK_LIMIT_JOBS] + more >= LIMIT_JOBS / LIMIT_USERS)
+                return LOCK_LIMIT_OF_USER | LOCK_LIMIT_JOBS;
+        return table->job_count + more >= LIMIT_JOBS ? LOCK_LIMIT_JOBS : 0;
+}
+
+/* Beyond the limit, a run is not recorded. A run for a word is refused, because only its record knows the word. */
+static void accept_begin(const struct lock_table *table, const struct lock_flight *flight,
+                         const struct lock_request *request, struct lock_decision *decision)
+{
+        uint64_t limit = find_job_limit(table, request, 0);
+
+        if (limit == 0 && find_job_limit(table, request, lock_flight_adds(flight, LOCK_LIMIT_PERIODS)) != 0) {
+                refuse(LOCK_LATER, NULL, decision);
+        } else if (limit != 0 && (request->run & RUN_ONCE_FOR)) {
+                refuse(LOCK_FULL, NULL, decision);
+                decision->token = limit;
+        } else {
+                accept_if_there_is_room(table, flight, request, LOCK_CHANGE_BEGIN, request->token, decision);
+                decision->change.run = (uint16_t)((request->run & ~RUN_UNRECORDED) | (limit != 0 ? RUN_UNRECORDED : 0));
+        }
+}
+
 /* L3: an entry in flight may use up the period, or free it. */
 static void decide_begin(const struct lock_table *table, const struct lock_flight *flight, const struct lock_request *request, struct lock_decision *decision)
 {
@@ -508,8 +539,10 @@ static void decide_begin(const struct lock_table *table, const struct lock_fligh
                 refuse(LOCK_NO_SESSION, NULL, decision);
         else if (lock_flight_moves(flight, &request->name) || some_may_go(table, flight, &request->name, false))
                 refuse(LOCK_LATER, NULL, decision);
-        else if (!was_granted_lately(table, flight, request, decision))
-                accept_if_there_is_room(table, flight, request, LOCK_CHANGE_BEGIN, view.token, decision);
+        else if (lock_job_may_begin(table, &request->fields, request->cluster_ms))
+                accept_begin(table, flight, request, decision);
+        else
+                refuse_too_soon(table, flight, request, decision);
 }
 
 static void decide_note(const struct lock_table *table, const struct lock_flight *flight,

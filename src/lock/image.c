@@ -126,18 +126,22 @@ static void image_waiter(const struct waiter_record *waiter, struct lock_image *
 
 static void image_period(const struct period_record *period, struct lock_image *image)
 {
-        memcpy(image->key, period->name.text, period->name.size + 1u);
+        memcpy(image->key, period->name, period->name_size + 1u);
         if (image->deleted)
                 return;
         (void)snprintf(image->label, sizeof(image->label), "%s", period->client.text);
         image->number = period->token;
-        lock_name_put(&image->body, &period->name);
+        bytes_put_text8(&image->body, period->name, period->name_size);
         client_id_put(&image->body, &period->client);
         bytes_put_u64(&image->body, period->token);
         bytes_put_u64(&image->body, period->age_ms);
         bytes_put_u64(&image->body, period->end_ms);
         if (period->names_user)
                 principal_put(&image->body, &period->account->principal);
+        if (period->job) {
+                bytes_put_u64(&image->body, period->forget_ms);
+                bytes_put(&image->body, period->job->data, period->job->size);
+        }
 }
 
 static void image_delay(const struct delay_record *delay, struct lock_image *image)
@@ -437,7 +441,6 @@ static struct record *load_period(struct lock_table *table, struct bytes_reader 
         names_user = reader->left > 0;
         if (names_user)
                 principal_get(reader, false, &principal);
-        (void)bytes_get(reader, reader->left);       /* what later versions tell of the run */
         if (reader->bad || end_ms < age_ms)
                 return NULL;
         period = lock_table_add_period(table, &name, end_ms);
@@ -449,7 +452,7 @@ static struct record *load_period(struct lock_table *table, struct bytes_reader 
         period->client = client;
         period->token = token;
         period->age_ms = age_ms;
-        return &period->record;
+        return reader->left == 0 || lock_job_load(table, period, reader) ? &period->record : NULL;
 }
 
 static struct record *load_delay(struct lock_table *table, struct bytes_reader *reader)

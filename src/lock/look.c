@@ -290,7 +290,7 @@ size_t lock_table_settled(const struct lock_table *table, const uint64_t **ret_i
         return table->settled_count;
 }
 
-static void view_period(const struct period_record *period, struct lock_period_view *ret_view)
+void lock_period_view(const struct period_record *period, struct lock_period_view *ret_view)
 {
         *ret_view = (struct lock_period_view){
                 .client = period->client.text,
@@ -305,9 +305,10 @@ bool lock_table_find_period(const struct lock_table *table, const struct lock_na
 {
         const struct period_record *period = lock_table_get_period(table, name);
 
-        if (period)
-                view_period(period, ret_view);
-        return period;
+        if (!period || period->end_ms == 0)
+                return false;
+        lock_period_view(period, ret_view);
+        return true;
 }
 
 bool lock_table_next_granted(const struct lock_table *table, const struct lock_name *after, struct lock_name *ret_name, struct lock_period_view *ret_view)
@@ -316,8 +317,8 @@ bool lock_table_next_granted(const struct lock_table *table, const struct lock_n
 
         if (!period)
                 return false;
-        *ret_name = period->name;
-        view_period(period, ret_view);
+        (void)lock_name_set(ret_name, period->name, period->name_size);
+        lock_period_view(period, ret_view);
         return true;
 }
 
@@ -460,7 +461,7 @@ bool lock_table_has_old(struct lock_table *table, enum lock_limit limit, uint64_
         case LOCK_LIMIT_LOCKS:
                 return delay && cluster_ms > delay->end_ms + FORGOTTEN_MS;
         case LOCK_LIMIT_PERIODS:
-                return period && lock_table_age_ms(table, cluster_ms) > period->end_ms + FORGOTTEN_MS;
+                return period && lock_table_age_ms(table, cluster_ms) > period->forget_ms + FORGOTTEN_MS;
         case LOCK_LIMIT_RESULTS:
                 return result && cluster_ms > result->cluster_ms + LIMIT_REQUEST_KEPT_MS + FORGOTTEN_MS;
         }

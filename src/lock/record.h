@@ -154,11 +154,22 @@ struct period_record {
         struct record record;
         RB_ENTRY(period_record) node, by_end;
         struct lock_account *account;        /* as that of a result */
-        struct lock_name name;
-        struct client_id client;
+        struct job_record *job;              /* NULL: the lock is no job */
         uint64_t token;
-        uint64_t age_ms, end_ms;             /* of the cluster at the grant; and when the grant is forgotten */
+        uint64_t age_ms, end_ms;             /* of the cluster when the period began, and when it ends; 0: it was reset */
+        uint64_t forget_ms;                  /* when the record is forgotten: at end_ms, or later with a job */
+        struct client_id client;
         bool names_user;                     /* the image on disk names the user, too */
+        uint8_t name_size;
+        char name[];                         /* with a zero behind it */
+};
+
+/* A struct lock_job (job.h) as bytes. */
+struct job_record {
+        RB_ENTRY(job_record) node;
+        struct period_record *period;
+        uint16_t size;
+        uint8_t data[];
 };
 
 /* L1: a lock that was lost: its holder's session expired, or it was broken at once. What that has on its way may still land. */
@@ -180,6 +191,7 @@ RB_HEAD(waiter_tree, waiter_record);
 RB_HEAD(queue_tree, queue_record);
 RB_HEAD(period_record_tree, period_record);
 RB_HEAD(period_end_tree, period_record);
+RB_HEAD(job_tree, job_record);
 RB_HEAD(delay_record_tree, delay_record);
 RB_HEAD(delay_end_tree, delay_record);
 
@@ -194,6 +206,8 @@ struct lock_table {
         TAILQ_HEAD(, queue_record) held_up;
         struct period_record_tree periods;   /* by name */
         struct period_end_tree period_ends;
+        struct job_tree jobs;                /* by name */
+        size_t job_count;
         struct delay_record_tree delays;     /* by name */
         struct delay_end_tree delay_ends;
         TAILQ_HEAD(, session_record) ended;  /* and hold something still */
@@ -303,7 +317,7 @@ void lock_table_drop_delay(struct lock_table *table, struct delay_record *delay)
 /* A record that counts for this limit expired a while ago. Only an entry forgets it, and none has come. */
 bool lock_table_has_old(struct lock_table *table, enum lock_limit limit, uint64_t cluster_ms);
 /* It is to be forgotten then. */
-void lock_table_move_period(struct lock_table *table, struct period_record *period, uint64_t end_ms);
+void lock_table_move_period(struct lock_table *table, struct period_record *period, uint64_t forget_ms);
 void lock_table_move_delay(struct lock_table *table, struct delay_record *delay, uint64_t end_ms);
 
 void lock_table_mark_dirty(struct lock_table *table, struct record *record);
@@ -311,6 +325,28 @@ void lock_table_mark_dirty(struct lock_table *table, struct record *record);
 struct record *lock_table_take_dirty(struct lock_table *table);
 /* The record has left its tree. It lives on as a tombstone until its deletion was handed out, unless the database has never heard of it. */
 void lock_table_bury(struct lock_table *table, struct record *record);
+
+/* --- periods and jobs: job.c. The changes happen at the time of the entry that is being applied. --- */
+
+/* The period of the lock counts this hold from now on. period_ms 0: the present period goes on. */
+struct period_record *lock_period_use(struct lock_table *table, const struct lock_record *lock,
+                                      const struct lock_name *name, uint64_t period_ms);
+/* The period no longer counts, if it is that of this token. A job keeps only its runs. */
+void lock_period_reset(struct lock_table *table, const struct lock_name *name, uint64_t token);
+/* Removes the period with its job. */
+void lock_period_forget(struct lock_table *table, struct period_record *period);
+/* The same at its forget_ms, unless the job still runs. */
+void lock_period_expire(struct lock_table *table, struct period_record *period);
+void lock_period_view(const struct period_record *period, struct lock_period_view *ret_view);
+/* begin: a BEGIN of a hold that exists. */
+bool lock_job_may_begin(const struct lock_table *table, const struct lock_fields *begin, uint64_t cluster_ms);
+void lock_job_begin(struct lock_table *table, const struct lock_fields *begin);
+/* The hold is about to end. end: as run in a RELEASE. */
+void lock_job_end(struct lock_table *table, const struct lock_record *lock, const struct lock_name *name, uint16_t end);
+/* Reads the rest of the period's image. False: it is malformed. */
+bool lock_job_load(struct lock_table *table, struct period_record *period, struct bytes_reader *reader);
+/* Frees the job of the period, if it has one. */
+void lock_job_drop(struct lock_table *table, struct period_record *period);
 
 /* --- results: result.c --- */
 

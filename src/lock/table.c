@@ -58,12 +58,12 @@ static int compare_queues(const struct queue_record *a, const struct queue_recor
 
 static int compare_periods(const struct period_record *a, const struct period_record *b)
 {
-        return compare_text(a->name.text, a->name.size, b->name.text, b->name.size);
+        return compare_text(a->name, a->name_size, b->name, b->name_size);
 }
 
 static int compare_period_ends(const struct period_record *a, const struct period_record *b)
 {
-        int order = compare_numbers(a->end_ms, b->end_ms);
+        int order = compare_numbers(a->forget_ms, b->forget_ms);
 
         return order ? order : compare_periods(a, b);
 }
@@ -159,6 +159,7 @@ struct lock_table *lock_table_free(struct lock_table *table)
         }
         RB_FOREACH_SAFE(period, period_record_tree, &table->periods, next_period) {
                 RB_REMOVE(period_record_tree, &table->periods, period);
+                free(period->job);
                 free(period);
         }
         RB_FOREACH_SAFE(delay, delay_record_tree, &table->delays, next_delay) {
@@ -572,19 +573,31 @@ void lock_table_charge(struct lock_table *table, struct lock_account **account, 
         lock_account_take(&table->accounts, before, limit, 1);
 }
 
+/* The period of this name, or with behind the first one after it. */
+static struct period_record *seek_period(const struct lock_table *table, const struct lock_name *name, bool behind)
+{
+        struct period_record *period = RB_ROOT(&table->periods), *found = NULL;
+
+        while (period) {
+                int order = compare_text(name->text, name->size, period->name, period->name_size);
+
+                if (order == 0 && !behind)
+                        return period;
+                if (order < 0 && behind)
+                        found = period;
+                period = order < 0 ? RB_LEFT(period, node) : RB_RIGHT(period, node);
+        }
+        return found;
+}
+
 struct period_record *lock_table_get_period(const struct lock_table *table, const struct lock_name *name)
 {
-        struct period_record probe = { .name = *name };
-
-        return RB_FIND(period_record_tree, (struct period_record_tree *)&table->periods, &probe);
+        return seek_period(table, name, false);
 }
 
 struct period_record *lock_table_period_after(const struct lock_table *table, const struct lock_name *name)
 {
-        struct period_record probe = { .name = *name };
-        struct period_record *period = RB_NFIND(period_record_tree, (struct period_record_tree *)&table->periods, &probe);
-
-        return period && lock_name_equal(&period->name, name) ? RB_NEXT(period_record_tree, &table->periods, period) : period;
+        return seek_period(table, name, true);
 }
 
 struct period_record *lock_table_next_period(struct lock_table *table, struct period_record *period)
@@ -594,11 +607,12 @@ struct period_record *lock_table_next_period(struct lock_table *table, struct pe
 
 struct period_record *lock_table_add_period(struct lock_table *table, const struct lock_name *name, uint64_t end_ms)
 {
-        struct period_record *period = alloc_zeroed(1, sizeof(*period));
+        struct period_record *period = alloc_zeroed(1, SIZE_WITH(struct period_record, name, name->size + 1u));
 
         period->record.kind = LOCK_IMAGE_PERIOD;
-        period->name = *name;
-        period->end_ms = end_ms;
+        memcpy(period->name, name->text, name->size);
+        period->name_size = name->size;
+        period->end_ms = period->forget_ms = end_ms;
         if (RB_INSERT(period_record_tree, &table->periods, period)) {
                 free(period);
                 return NULL;
@@ -729,6 +743,7 @@ void lock_table_drop_queue(struct lock_table *table, struct queue_record *queue)
 
 void lock_table_drop_period(struct lock_table *table, struct period_record *period)
 {
+        lock_job_drop(table, period);
         RB_REMOVE(period_record_tree, &table->periods, period);
         RB_REMOVE(period_end_tree, &table->period_ends, period);
         lock_account_take(&table->accounts, period->account, LOCK_LIMIT_PERIODS, 1);
@@ -745,10 +760,10 @@ void lock_table_drop_delay(struct lock_table *table, struct delay_record *delay)
 
 /* --- steps from one to the next --- */
 
-void lock_table_move_period(struct lock_table *table, struct period_record *period, uint64_t end_ms)
+void lock_table_move_period(struct lock_table *table, struct period_record *period, uint64_t forget_ms)
 {
         RB_REMOVE(period_end_tree, &table->period_ends, period);
-        period->end_ms = end_ms;
+        period->forget_ms = forget_ms;
         (void)RB_INSERT(period_end_tree, &table->period_ends, period);
 }
 

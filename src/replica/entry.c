@@ -177,6 +177,18 @@ static void detail_several(struct entry_columns *columns, const struct lock_name
         end_cleanly(detail, size);
 }
 
+static void detail_end(const struct raft_entry *entry, char detail[LIMIT_REASON_BYTES + 1])
+{
+        struct lock_change change;
+
+        if (!lock_change_get(LOCK_CHANGE_RELEASE, entry->body, entry->size, &change) || !run_is_end(change.run))
+                return;
+        if (change.run == RUN_STOPPED)
+                (void)strcpy(detail, "stopped");
+        else
+                (void)snprintf(detail, LIMIT_REASON_BYTES + 1, "status %d", change.run - RUN_EXITED);
+}
+
 void entry_detail(const struct raft_entry *entry, const struct raft_configuration *members, const struct lock_name *about, bool marks_hosts,
                   char detail[LIMIT_REASON_BYTES + 1])
 {
@@ -187,6 +199,8 @@ void entry_detail(const struct raft_entry *entry, const struct raft_configuratio
                 detail_configuration(entry, detail);
         else if (entry->kind == RAFT_ENTRY_BREAK || entry->kind == RAFT_ENTRY_EVICT || entry->kind == RAFT_ENTRY_RESET_PERIOD)
                 detail_user(entry, false, detail);
+        else if (entry->kind == RAFT_ENTRY_RELEASE)
+                detail_end(entry, detail);
         else if (entry->kind == RAFT_ENTRY_ADDRESS)
                 detail_address(entry, members, detail);
         else if (entry_describe(entry, &columns) && columns.further.count > 0)

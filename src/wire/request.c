@@ -181,6 +181,12 @@ static void code_request(struct codec codec, struct wire_request *request)
                 code_limit(codec, request);
                 code_exact(codec, request);
                 return;
+        case WIRE_JOBS:
+                codec_u64(codec, &request->min_index);
+                codec_bool(codec, &request->consistent);
+                codec_lock_name(codec, true, &request->name);
+                codec_lock_name(codec, true, &request->after);
+                return;
         case WIRE_HISTORY:
                 codec_lock_name(codec, true, &request->name);
                 codec_u64(codec, &request->after_index);

@@ -59,6 +59,7 @@ enum wire_type {
         WIRE_METRICS = 28,                   /* what the node counts. Answered by a text in the format 0.0.4 of Prometheus */
         WIRE_BEGIN = 29,                     /* the holder under that token begins its run, which uses up the period. From feature level 4 on */
         WIRE_NOTE = 30,                      /* the holder under that token changes its note. From feature level 4 on */
+        WIRE_JOBS = 40,                      /* the job of that name, or a page of the jobs behind after. Answered by a text */
         WIRE_WATCH = 20,                     /* what became of locks after an index: as soon as there is something, or nothing at the deadline */
         /* node to client */
         WIRE_WELCOME = 65,

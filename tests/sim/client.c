@@ -64,8 +64,9 @@ static void set_request(struct sim *sim, struct sim_client *client, enum lock_ch
                 request->token = MAX(client->tokens[lock], UINT64_C(1));
         if (kind != LOCK_CHANGE_PREEMPT && kind != LOCK_CHANGE_NOTE)
                 return;
-        /* A process that no other handle has. */
-        holder_put(&bytes, &(struct holder){ .host = "sim", .pid = (uint32_t)sim->handle_next });
+        /* A process that no other handle has. The note is the word of a job: every second client has the same. */
+        holder_put(&bytes, &(struct holder){ .note = { client->number % 2 ? '1' : '0' }, .host = "sim",
+                                             .pid = (uint32_t)sim->handle_next });
         assert(bytes.size <= sizeof(client->holder));
         memcpy(client->holder, bytes.data, bytes.size);
         request->holder = (struct holder_view){ .data = client->holder, .size = (uint16_t)bytes.size };
@@ -150,14 +151,30 @@ static void set_read(struct sim_client *client, unsigned lock)
  * that is of another hold. */
 static void set_release(struct sim *sim, struct sim_client *client, unsigned lock)
 {
+        static const uint16_t ends[] = { RUN_EXITED, RUN_EXITED, RUN_EXITED + 1, RUN_STOPPED, RUN_IN_VAIN };
+
         if (client->unsure[lock] && sim_chance(sim, 400)) {
                 set_read(client, lock);
                 client->consistent = true;
         } else {
                 set_request(sim, client, LOCK_CHANGE_RELEASE, lock, client->number);
                 client->request.run = client->periods[lock] != 0 && sim_chance(sim, 200) ? RUN_IN_VAIN : 0;
+                if (client->tokens[lock] == client->begun && sim_chance(sim, 800))
+                        client->request.run = ends[sim_random(sim, ARRAY_SIZE(ends))];
                 lease_let_go(client, lock);
         }
+}
+
+/* A job that stands in has asked for its lock without a period. */
+static void set_begin(struct sim *sim, struct sim_client *client, unsigned lock)
+{
+        static const uint16_t kinds[] = { RUN_UNTIL_SUCCESS, RUN_UNTIL_SUCCESS | RUN_EVERY,
+                                          RUN_UNTIL_SUCCESS | RUN_ONCE_FOR };
+
+        set_request(sim, client, LOCK_CHANGE_BEGIN, lock, client->number);
+        client->request.token = client->begun = client->tokens[lock];
+        client->request.period_ms = client->periods[lock] != 0 ? client->periods[lock] : sim_between(sim, 1000, 20000);
+        client->request.run = client->periods[lock] != 0 ? 0 : kinds[sim_random(sim, ARRAY_SIZE(kinds))];
 }
 
 static void choose(struct sim *sim, struct sim_client *client)
@@ -188,10 +205,9 @@ static void choose(struct sim *sim, struct sim_client *client)
         } else if (client->holds[lock] && client->leases[lock].until > sim->now && sim_chance(sim, 100)) {
                 set_request(sim, client, LOCK_CHANGE_KEEP, lock, client->number);
                 client->request.token = client->tokens[lock];
-        } else if (client->holds[lock] && client->periods[lock] != 0 && sim_chance(sim, 700)) {
-                set_request(sim, client, LOCK_CHANGE_BEGIN, lock, client->number);
-                client->request.token = client->tokens[lock];
-                client->request.period_ms = client->periods[lock];
+        } else if (client->holds[lock] && client->tokens[lock] != 0 &&
+                   sim_chance(sim, client->periods[lock] != 0 ? 700 : 300)) {
+                set_begin(sim, client, lock);
         } else if (client->holds[lock] ? dice < 85 : dice < 36) {
                 set_release(sim, client, lock);
         } else if (client->older[lock] && dice < 87) {
@@ -667,19 +683,21 @@ void client_ask_once(struct sim *sim, struct sim_client *client, struct sim_node
         begin_request(sim, client, node);
 }
 
-void client_release_in_vain(struct sim *sim, struct sim_client *client, struct sim_node *node, unsigned lock)
+void client_end_run(struct sim *sim, struct sim_client *client, struct sim_node *node, unsigned lock, uint16_t end)
 {
         prepare_request(sim, client, LOCK_CHANGE_RELEASE, lock);
-        client->request.run = RUN_IN_VAIN;
+        client->request.run = end;
         lease_let_go(client, lock);
         begin_request(sim, client, node);
 }
 
-void client_begin_run(struct sim *sim, struct sim_client *client, struct sim_node *node, unsigned lock)
+void client_begin_run(struct sim *sim, struct sim_client *client, struct sim_node *node, unsigned lock,
+                      uint64_t period_ms, uint16_t kind)
 {
         prepare_request(sim, client, LOCK_CHANGE_BEGIN, lock);
         client->request.token = client->tokens[lock];
-        client->request.period_ms = client->periods[lock];
+        client->request.period_ms = period_ms;
+        client->request.run = kind;
         begin_request(sim, client, node);
 }
 

@@ -71,7 +71,9 @@ uint64_t table_hash(const struct lock_table *table)
                 hash = mix_session(hash, lock_table_get_session(table, session.id));
         }
         while ((period = lock_table_next_period((struct lock_table *)table, period))) {
-                hash = mix_text(hash, period->name.text, period->name.size);
+                hash = mix_text(hash, period->name, period->name_size);
+                if (period->job)
+                        hash = mix_text(mix(hash, period->forget_ms), (const char *)period->job->data, period->job->size);
                 hash = mix_text(hash, period->client.text, period->client.size);
                 hash = mix(mix(mix(hash, period->token), period->age_ms), period->end_ms);
         }

@@ -113,10 +113,8 @@ static void commit_once(struct sim *sim, const struct raft_entry *entry, unsigne
                 sim_fail(sim, "lock/%c is used at %" PRIu64 ", %" PRIu64 " ms after %" PRIu64 " and once in %" PRIu64 " ms", 'a' + (char)lock, entry->index, since,
                          sim->history->once[lock].token, period_ms);
         holding->begun = entry->index;
-        sim->history->once[lock].token = holding->token;
-        sim->history->once[lock].age_ms = age_ms;
-        sim->history->once[lock].period_ms = period_ms;
-        sim->history->once[lock].end_ms = age_ms + period_ms;
+        sim->history->before[lock] = (struct once){ .token = 0 };
+        sim->history->once[lock] = (struct once){ holding->token, age_ms, period_ms, .end_ms = age_ms + period_ms };
 }
 
 /* Promise 1: those who count on having it, and this one, may have it together. */
@@ -494,18 +492,77 @@ static void commit_reset(struct sim *sim, const struct raft_entry *entry, const 
         if (sim->history->once[lock].token != change->token)
                 return;
         history_hold_at(sim->history, lock, change->token, change->token)->reset = entry->index;
-        sim->history->once[lock].token = 0;
+        sim->history->once[lock] = sim->history->before[lock] = (struct once){ .token = 0 };
+}
+
+static uint64_t word_of(const struct sim *sim, const struct lock_change *change)
+{
+        struct lock_view hold;
+        struct holder holder;
+
+        if (!(change->run & RUN_ONCE_FOR) || !lock_table_find_hold(sim->truth, &change->name, change->token, &hold))
+                return 0;
+        (void)holder_get(hold.holder, &holder);
+        return strtoull(holder.note, NULL, 10) + 1;
+}
+
+/* L4, L6 */
+static void check_retry(struct sim *sim, const struct raft_entry *entry, const struct holding *holding, unsigned lock)
+{
+        const struct once *once = &sim->history->once[lock];
+        uint64_t last_ms = sim->history->ages[history_hold_at(sim->history, lock, once->token, once->token)->begun];
+
+        if (once->succeeded || once->runs == 0)
+                sim_fail(sim, "a run begins at %" PRIu64 " after the success of %" PRIu64, entry->index, once->token);
+        if (holding->slots != 0 || history_hold_at(sim->history, lock, entry->index, once->token))
+                sim_fail(sim, "a retry begins at %" PRIu64 " while another run may go on", entry->index);
+        if (once->runs >= 3 && sim->history->ages[entry->index] - last_ms < 3600000)
+                sim_fail(sim, "a run begins at %" PRIu64 " soon after three failures", entry->index);
 }
 
 /* L3 */
 static void commit_begin(struct sim *sim, const struct raft_entry *entry, const struct lock_change *change)
 {
         unsigned lock = history_lock_of(&change->name);
-        const struct holding *holder = history_hold_at(sim->history, lock, entry->index, change->token);
+        struct holding *holder = history_hold_at(sim->history, lock, entry->index, change->token);
+        struct once *once = &sim->history->once[lock], before = *once;
+        uint64_t word = word_of(sim, change), since = sim->history->ages[entry->index] - once->age_ms;
+        uint64_t period_ms = word != 0 ? LIMIT_JOB_WATCHED_MS : change->period_ms;
 
         if (!holder || strcmp(holder->owner, change->client.text) != 0)
                 sim_fail(sim, "%s begins a run at %" PRIu64 " by %s, who does not own it", change->name.text, entry->index, change->client.text);
-        commit_once(sim, entry, lock, history_hold_at(sim->history, lock, change->token, change->token), change->period_ms);
+        if (word == 0 && (change->run & RUN_EVERY))
+                period_ms = MAX(period_ms * 5 / 6, UINT64_C(1000));
+        if ((change->run & RUN_UNTIL_SUCCESS) && once->token != 0 && since < MIN(period_ms, once->period_ms) &&
+            (word == 0 || word == once->word)) {
+                check_retry(sim, entry, holder, lock);
+                once->token = change->token;
+        } else {
+                once->token = word != 0 ? 0 : once->token;
+                commit_once(sim, entry, lock, holder, period_ms);
+        }
+        history_hold_at(sim->history, lock, change->token, change->token)->begun = entry->index;
+        once->word = word;
+        once->runs += !(change->run & RUN_UNRECORDED);
+        if (once->runs > 0)
+                sim->history->before[lock] = before;
+}
+
+/* L3: the period is as it was before the BEGIN. */
+static void commit_end_of_run(struct sim *sim, const struct raft_entry *entry, const struct lock_change *change)
+{
+        unsigned lock = history_lock_of(&change->name);
+        const struct once before = sim->history->before[lock];
+
+        if (sim->history->once[lock].token != change->token)
+                return;
+        sim->history->once[lock].succeeded = change->run == RUN_EXITED;
+        if (change->run != RUN_IN_VAIN)
+                return;
+        if (before.token != change->token)
+                commit_reset(sim, entry, change);
+        sim->history->once[lock] = before;
+        sim->history->before[lock] = (struct once){ .token = 0 };
 }
 
 static void commit_release(struct sim *sim, const struct raft_entry *entry, const struct lock_change *change)
@@ -515,8 +572,7 @@ static void commit_release(struct sim *sim, const struct raft_entry *entry, cons
         if (!holder || change->token == 0 || strcmp(holder->owner, change->client.text) != 0)
                 sim_fail(sim, "%s is released at %" PRIu64 " by %s, who does not own it", change->name.text, entry->index, change->client.text);
         check_given_up(sim, entry, change);
-        if (change->run == RUN_IN_VAIN)
-                commit_reset(sim, entry, change);
+        commit_end_of_run(sim, entry, change);
         holder->until = entry->index;
         grant_next(sim, entry, history_lock_of(&change->name));
 }

@@ -30,6 +30,15 @@ struct standing {
         struct client_id client;
 };
 
+/* A period of a lock. */
+struct once {
+        uint64_t token;                      /* the last hold that used it up; 0: there is no period */
+        uint64_t age_ms, period_ms, end_ms;
+        uint64_t word;                       /* the note of a run for a word, plus 1; else 0 */
+        unsigned runs;                       /* BEGINs in it that were recorded */
+        bool succeeded;
+};
+
 struct history {
         struct standing queue[SIM_LOCKS][SIM_CLIENTS * 64];
         size_t queued[SIM_LOCKS];
@@ -40,9 +49,7 @@ struct history {
                 uint64_t waited;                             /* of accepted: it made a waiter */
                 uint64_t release, token;                     /* the seq of the last release, and the token that it named */
         } handles[HANDLES];
-        struct {
-                uint64_t token, age_ms, period_ms, end_ms;
-        } once[SIM_LOCKS];                   /* the last hold that used up a period; TOKEN 0: none yet */
+        struct once once[SIM_LOCKS], before[SIM_LOCKS];      /* the last period, and what its last BEGIN replaced */
         uint64_t ages[SIM_ENTRIES];          /* T8: how old the cluster is, by index */
         struct {
                 uint64_t token, until;

@@ -126,7 +126,7 @@ static void use_lock(struct program *program, unsigned lock)
                 request = (struct dlock_request){ .operation = DLOCK_OP_CHECK, .consistent = sim_chance(sim, 500) };
         } else if (belief->token != 0 && belief->period_ms != 0) {
                 request.operation = DLOCK_OP_BEGIN;
-                request.period_ms = belief->period_ms;
+                request.period_ms = belief->period_ms | (sim_chance(sim, 500) ? DLOCK_RUN_UNTIL_SUCCESS : 0);
                 belief->period_ms = 0;
         } else if (belief->token != 0 && sim_chance(sim, 400)) {
                 return;

@@ -19,7 +19,11 @@ struct sentence {
         bool (*say)(struct sim *sim, const struct words *words);
 };
 
-extern const struct sentence sentences_node[], sentences_net[], sentences_client[], sentences_admission[];
+extern const struct sentence sentences_node[], sentences_net[], sentences_client[], sentences_admission[],
+        sentences_job[];
+
+/* Lets the node take what a client has just asked. Returns true. */
+bool asked(struct sim *sim, const struct sim_node *node);
 
 /* NULL: it is down. */
 struct raft *raft_of(const struct sim_node *node);

@@ -4,7 +4,7 @@
 #include <string.h>
 
 /* The node has taken it in. */
-static bool asked(struct sim *sim, const struct sim_node *node)
+bool asked(struct sim *sim, const struct sim_node *node)
 {
         while (node->replica && node->turn_wanted && node->paused_until <= sim->now && run_step(sim))
                 ;
@@ -213,18 +213,6 @@ static bool waits_for_a_run(struct sim *sim, const struct words *words)
         return asked(sim, words->n);
 }
 
-static bool begins_run(struct sim *sim, const struct words *words)
-{
-        client_begin_run(sim, words->c, words->n, words->lock);
-        return asked(sim, words->n);
-}
-
-static bool gives_back_in_vain(struct sim *sim, const struct words *words)
-{
-        client_release_in_vain(sim, words->c, words->n, words->lock);
-        return asked(sim, words->n);
-}
-
 static bool opens_session(struct sim *sim, const struct words *words)
 {
         client_open(sim, words->c, words->n, (uint32_t)words->number);
@@ -406,8 +394,6 @@ const struct sentence sentences_client[] = {
         { "C asks node N for L once in # ms", DO, asks_for_once },
         { "C asks node N for L to run once in # ms", DO, asks_for_a_run },
         { "C waits for L to run once in # ms at node N", DO, waits_for_a_run },
-        { "C begins its run with L at node N", DO, begins_run },
-        { "C gives L back in vain through node N", DO, gives_back_in_vain },
         { "C wants a delay of # ms", DO, wants_delay },
         { "C wants to share", DO, wants_share },
         { "C wants one of # slots", DO, wants_slot },

@@ -169,6 +169,7 @@ struct sim_client {
                 uint64_t life;               /* of the node, then */
                 enum lock_outcome outcome;        /* of the last answer */
         } listens;
+        uint64_t begun;                      /* the token of its last BEGIN */
         uint64_t periods[SIM_LOCKS];         /* that its next BEGIN uses up; 0: none */
         uint64_t tokens[SIM_LOCKS], older[SIM_LOCKS];        /* of its last hold, and of the one before; 0: none */
         enum lock_outcome outcome;        /* the last answer */
@@ -359,8 +360,9 @@ void client_leave(struct sim *sim, struct sim_client *client, struct sim_node *n
 void client_call_off(struct sim *sim, struct sim_client *client);
 /* Takes it from whoever has it. */
 void client_break(struct sim *sim, struct sim_client *client, struct sim_node *node, unsigned lock, bool now);
-void client_release_in_vain(struct sim *sim, struct sim_client *client, struct sim_node *node, unsigned lock);
-void client_begin_run(struct sim *sim, struct sim_client *client, struct sim_node *node, unsigned lock);
+void client_end_run(struct sim *sim, struct sim_client *client, struct sim_node *node, unsigned lock, uint16_t end);
+void client_begin_run(struct sim *sim, struct sim_client *client, struct sim_node *node, unsigned lock,
+                      uint64_t period_ms, uint16_t kind);
 void client_ask_once(struct sim *sim, struct sim_client *client, struct sim_node *node, unsigned lock, uint64_t period_ms);
 void client_ask_in_session(struct sim *sim, struct sim_client *client, struct sim_node *node, unsigned lock);
 /* Acquires so many other locks in its session, or releases them, and waits for no answer. */

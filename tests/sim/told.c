@@ -154,6 +154,8 @@ static void check_too_soon(struct sim *sim, const struct sim_client *client, con
         if (!begun || !rest || strcmp(last->owner, answer->owner.text) != 0 || (last->reset != 0 && last->reset <= answer->index))
                 sim_fail(sim, "client %u was told that it comes too soon after %" PRIu64 ", which used up no period", client->number, answer->token);
         since = rest->index > begun->index ? sim->history->ages[rest->index] - sim->history->ages[begun->index] : 0;
+        if (client->request.kind == LOCK_CHANGE_BEGIN && (client->request.run & RUN_ONCE_FOR))
+                return;
         if (period_ms == 0 || since >= period_ms)
                 sim_fail(sim, "client %u was told that it comes too soon, %" PRIu64 " ms after %" PRIu64, client->number, since, answer->token);
         if (client->request.kind == LOCK_CHANGE_PREEMPT && !client->request.wait && !history_has_room(sim->history, lock, answer->index, client->request.slots))

@@ -146,28 +146,6 @@ START_TEST(begin_and_release_tell_of_the_run_and_older_versions_say_nothing)
 }
 END_TEST
 
-START_TEST(period_that_a_later_version_tells_more_of_is_read)
-{
-        struct lock_request job = request_of(LOCK_CHANGE_PREEMPT, "alice", "job");
-        struct lock_image image = { .body = { 0 } };
-        struct lock_table *other = lock_table_new();
-        struct lock_period_view period;
-        bool found = false;
-
-        lock_table_name_users(table, true);
-        job.period_ms = LIMIT_PERIOD_MS;
-        (void)make(&job);
-        while (!found && lock_table_take_image(table, &image))
-                found = image.kind == LOCK_IMAGE_PERIOD;
-        ck_assert(found);
-        bytes_put_u64(&image.body, 7);
-        ck_assert(lock_table_load(other, LOCK_IMAGE_PERIOD, image.key, image.label, image.number, image.body.data, image.body.size));
-        ck_assert(lock_table_find_period(other, &job.name, &period) && period.token == 1);
-        bytes_done(&image.body);
-        lock_table_free(other);
-}
-END_TEST
-
 static Suite *suite(void)
 {
         Suite *s = suite_create("queue_disk");
@@ -179,7 +157,6 @@ static Suite *suite(void)
         tcase_add_test(c, waiter_that_was_tampered_with_is_refused);
         tcase_add_loop_test(c, changes_read_back_whole_and_not_in_part, 0, 6);
         tcase_add_test(c, begin_and_release_tell_of_the_run_and_older_versions_say_nothing);
-        tcase_add_test(c, period_that_a_later_version_tells_more_of_is_read);
         suite_add_tcase(s, c);
         return s;
 }

@@ -543,6 +543,7 @@ bool ask_request(struct connection *connection, const struct wire_frame *frame)
         case WIRE_QUEUE:
         case WIRE_LIST:
         case WIRE_HISTORY:
+        case WIRE_JOBS:
                 ask_read(connection, &request);
                 return true;
         case WIRE_WATCH:
@@ -604,7 +605,8 @@ static void answer_change(struct connection *connection, const struct waiting *w
 
 static bool has_rows(enum wire_type type)
 {
-        return type == WIRE_LIST || type == WIRE_SHOW || type == WIRE_QUEUE || type == WIRE_HISTORY;
+        return type == WIRE_LIST || type == WIRE_SHOW || type == WIRE_QUEUE || type == WIRE_HISTORY ||
+               type == WIRE_JOBS;
 }
 
 static void answer_admin(struct connection *connection, const struct waiting *waiting, const struct replica_answer *answer)
@@ -709,7 +711,10 @@ void ask_write_pages(struct connection_table *table)
                         watch_resume(table->watch, &waiting->watcher);
                         continue;
                 }
-                page_write_read(table->daemon, out, waiting->request, waiting->fresh);
+                if (waiting->type == WIRE_JOBS)
+                        page_write_jobs(table->daemon, out, waiting->request, waiting->fresh);
+                else
+                        page_write_read(table->daemon, out, waiting->request, waiting->fresh);
                 written += MAX(out->size - before, (size_t)PAGE_BYTES_MIN);
                 ask_forget(waiting->connection, waiting);
         }

@@ -103,6 +103,9 @@ static void tell_limit(uint64_t token, char reason[LIMIT_REASON_BYTES + 1])
         if (limit == LOCK_LIMIT_BYTES)
                 (void)snprintf(reason, LIMIT_REASON_BYTES + 1, "limit reached: a user may have at most %d MiB of lock names and notes",
                                LIMIT_USER_BYTES >> 20);
+        else if (limit == LOCK_LIMIT_JOBS)
+                (void)snprintf(reason, LIMIT_REASON_BYTES + 1, "limit reached: %s may have at most %d jobs",
+                               of_user ? "a user" : "the cluster", LIMIT_JOBS / (of_user ? LIMIT_USERS : 1));
         else if (limit == 0 || limit >= LOCK_LIMIT_END)
                 (void)snprintf(reason, LIMIT_REASON_BYTES + 1, "the cluster has reached its limit of locks, sessions or recent requests");
         else

@@ -7,6 +7,8 @@
 /* CHECK, SHOW, QUEUE or LIST, from the table as it is now. fresh false: the node did not catch up in time, which is also
  * said for HISTORY. */
 void page_write_read(const struct daemon *daemon, struct bytes *out, const struct wire_request *request, bool fresh);
+/* The same for JOBS. */
+void page_write_jobs(const struct daemon *daemon, struct bytes *out, const struct wire_request *request, bool fresh);
 /* event NULL: the log could not be read. */
 void page_write_history(const struct daemon *daemon, struct bytes *out, const struct wire_request *request, const struct store_event *event);
 void page_write_members(const struct daemon *daemon, struct bytes *out, uint64_t tag);

@@ -1,0 +1,38 @@
+/* period.c - what period_ms of a request says: the period, the kind of a run, and how a run ended. */
+#include <errno.h>
+
+#include "libdlock/internal.h"
+
+#define KINDS (DLOCK_RUN_EVERY | DLOCK_RUN_UNTIL_SUCCESS | DLOCK_RUN_ONCE_FOR)
+
+static uint16_t kind_of(uint64_t bits)
+{
+        return (uint16_t)((bits & DLOCK_RUN_EVERY ? RUN_EVERY : 0) |
+                          (bits & DLOCK_RUN_UNTIL_SUCCESS ? RUN_UNTIL_SUCCESS : 0) |
+                          (bits & DLOCK_RUN_ONCE_FOR ? RUN_ONCE_FOR | RUN_UNTIL_SUCCESS : 0));
+}
+
+/* Older programs may leave any period in a release. */
+static uint16_t end_of(uint64_t value)
+{
+        if (value >= DLOCK_RUN_EXITED && value <= DLOCK_RUN_STOPPED)
+                return (uint16_t)(RUN_EXITED + (value - DLOCK_RUN_EXITED));
+        return value == DLOCK_PERIOD_UNUSED ? RUN_IN_VAIN : 0;
+}
+
+int request_set_period(struct dlock *dlock, const struct dlock_request *asked, struct request *request)
+{
+        bool begins = asked->operation == DLOCK_OP_BEGIN;
+        uint64_t period_ms = asked->period_ms & ~(begins ? KINDS : DLOCK_PERIOD_AT_BEGIN);
+
+        if (asked->operation == DLOCK_OP_RELEASE)
+                request->run = end_of(asked->period_ms);
+        if (!begins && (asked->operation != DLOCK_OP_PREEMPT || asked->period_ms == 0))
+                return 0;
+        if (!limit_period_is_valid(period_ms))
+                return set_error(dlock, -EINVAL, "invalid period: expected %d ms to 366 days", DLOCK_PERIOD_MIN);
+        request->period_ms = begins ? period_ms : asked->period_ms;
+        if (begins)
+                request->run = kind_of(asked->period_ms);
+        return 0;
+}

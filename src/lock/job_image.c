@@ -1,0 +1,73 @@
+/* job_image.c - a job as bytes, in memory and on disk. A run takes about 14 bytes, and each host is named once. */
+#include <string.h>
+
+#include "lock/job.h"
+
+/* Seven bits in a byte, the lowest first. The highest bit says that another byte follows. */
+static void code_number(struct codec codec, uint64_t *field)
+{
+        uint64_t rest = codec.out ? *field : 0, number = 0;
+        uint8_t byte = 0x80;
+
+        for (unsigned shift = 0; shift < 64 && (byte & 0x80); shift += 7, rest >>= 7) {
+                byte = (uint8_t)((rest & 0x7f) | (rest > 0x7f ? 0x80 : 0));
+                codec_u8(codec, &byte);
+                number |= (uint64_t)(byte & 0x7f) << shift;
+        }
+        codec_check(codec, !(byte & 0x80));
+        *field = number;
+}
+
+static void code_state(struct codec codec, struct lock_job_state *state)
+{
+        codec_holder(codec, &state->holder);
+        code_number(codec, &state->kind);
+        code_number(codec, &state->expect_ms);
+        code_number(codec, &state->expected_since_ms);
+        code_number(codec, &state->failures);
+        code_number(codec, &state->changed_ms);
+}
+
+/* The number of the first run on the same host. If that is this run, the name follows. */
+static void code_host(struct codec codec, struct lock_run *runs, size_t number)
+{
+        char *host = runs[number].host;
+        uint8_t first = 0;
+
+        while (codec.out && strcmp(runs[first].host, host) != 0)
+                first++;
+        codec_u8(codec, &first);
+        if (first < number) {
+                (void)memcpy(host, runs[first].host, sizeof(runs->host));
+                return;
+        }
+        codec_text8(codec, host, sizeof(runs->host));
+        codec_check(codec, first == number && name_is_clean_utf8(host, strlen(host)));
+}
+
+void lock_job_code(struct codec codec, struct lock_job *job)
+{
+        code_state(codec, &job->state);
+        code_number(codec, &job->succeeded_wall_ms);
+        codec_bool(codec, &job->can_undo);
+        if (job->can_undo) {
+                code_state(codec, &job->undo.state);
+                codec_client_id(codec, true, &job->undo.client);
+                code_number(codec, &job->undo.token);
+                code_number(codec, &job->undo.age_ms);
+                code_number(codec, &job->undo.end_ms);
+                codec_check(codec, job->undo.age_ms <= job->undo.end_ms);
+        }
+        code_number(codec, &job->run_count);
+        codec_check(codec, job->run_count >= 1 && job->run_count <= LIMIT_JOB_RUNS);
+        for (size_t i = 0; i < job->run_count && i < LIMIT_JOB_RUNS; i++) {
+                struct lock_run *run = &job->runs[i];
+
+                code_number(codec, &run->token);
+                code_number(codec, &run->wall_ms);
+                code_number(codec, &run->took_ms);
+                code_number(codec, &run->end);
+                codec_check(codec, run->end == 0 || run_is_end(run->end));
+                code_host(codec, job->runs, i);
+        }
+}

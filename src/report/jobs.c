@@ -1,0 +1,180 @@
+#include "jobs.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/parse.h"
+
+/* A line of the text. Later versions may add fields at its end. */
+struct line {
+        const char *next;
+        bool bad;
+};
+
+static void take_text(struct line *line, char *text, size_t size)
+{
+        size_t length;
+
+        text[0] = 0;
+        line->bad = line->bad || *line->next != '\t';
+        if (line->bad)
+                return;
+        length = strcspn(++line->next, "\t\n");
+        line->bad = length >= size;
+        if (!line->bad)
+                (void)snprintf(text, size, "%.*s", (int)length, line->next);
+        line->next += length;
+}
+
+static uint64_t take_number(struct line *line)
+{
+        uint64_t number = 0;
+        char text[24];
+
+        take_text(line, text, sizeof(text));
+        line->bad = line->bad || !parse_u64(text, &number) || number > INT64_MAX / 4;
+        return line->bad ? 0 : number;
+}
+
+/* False: the line at *text is of another kind. Otherwise *text moves to the next line. */
+static bool begin_line(const char **text, const char *kind, struct line *ret_line)
+{
+        const char *end = *text ? strchr(*text, '\n') : NULL;
+
+        if (!end || strncmp(*text, kind, strlen(kind)) != 0)
+                return false;
+        *ret_line = (struct line){ .next = *text + strlen(kind) };
+        *text = end + 1;
+        return true;
+}
+
+static void read_run(struct line *line, struct job_run *run)
+{
+        char end[16];
+
+        run->token = take_number(line);
+        run->since_wall_ms = take_number(line);
+        run->took_ms = (int64_t)take_number(line);
+        take_text(line, end, sizeof(end));
+        run->status = (uint8_t)take_number(line);
+        take_text(line, run->host, sizeof(run->host));
+        if (strcmp(end, "exited") == 0) {
+                run->result = run->status == 0 ? JOB_OK : JOB_FAILED;
+                return;
+        }
+        run->result = strcmp(end, "stopped") == 0 ? JOB_STOPPED : strcmp(end, "held") == 0 ? JOB_RUNS : JOB_LOST;
+        run->status = -1;
+        run->took_ms = run->result == JOB_LOST ? -1 : run->took_ms;
+}
+
+static uint64_t time_between(uint64_t from_ms, uint64_t to_ms)
+{
+        return to_ms > from_ms ? to_ms - from_ms : 0;
+}
+
+static void read_job(struct line *line, struct job *job)
+{
+        uint64_t expected_since_ms;
+        char kind[16];
+
+        take_text(line, job->name, sizeof(job->name));
+        take_text(line, job->unit, sizeof(job->unit));
+        take_text(line, job->note, sizeof(job->note));
+        take_text(line, kind, sizeof(kind));
+        job->age_ms = take_number(line);
+        job->expect_ms = take_number(line);
+        expected_since_ms = take_number(line);
+        job->succeeded_wall_ms = take_number(line);
+        job->failures = (unsigned)take_number(line);
+        job->pause_left_ms = time_between(job->age_ms, take_number(line));
+        job->period_token = take_number(line);
+        job->period_passed_ms = time_between(take_number(line), job->age_ms);
+        job->period_left_ms = time_between(job->age_ms, take_number(line));
+
+        job->once_for = strcmp(kind, "once-for") == 0;
+        job->until_success = job->once_for || strcmp(kind, "until-success") == 0;
+        job->unsuccessful_ms = time_between(expected_since_ms, job->age_ms);
+        job->late_age_ms = job->expect_ms == 0 ? 0 : expected_since_ms + job->expect_ms + job->expect_ms / 8;
+        job->late = job->expect_ms != 0 && job->age_ms >= job->late_age_ms;
+}
+
+static int compare_times(const void *a, const void *b)
+{
+        return (*(const int64_t *)a > *(const int64_t *)b) - (*(const int64_t *)a < *(const int64_t *)b);
+}
+
+static uint64_t find_usual_ms(const struct job *job)
+{
+        int64_t times[LIMIT_JOB_RUNS];
+        size_t count = 0;
+
+        for (size_t i = 0; i < job->run_count; i++)
+                if (job->runs[i].result == JOB_OK)
+                        times[count++] = job->runs[i].took_ms;
+        if (count == 0)
+                return 0;
+        qsort(times, count, sizeof(times[0]), compare_times);
+        return (uint64_t)times[count / 2];
+}
+
+const char *job_result_name(enum job_result result)
+{
+        static const char *const names[] = {
+                [JOB_OK] = "ok", [JOB_FAILED] = "failed", [JOB_STOPPED] = "stopped", [JOB_LOST] = "lost",
+                [JOB_RUNS] = "runs",
+        };
+
+        return names[result];
+}
+
+bool jobs_next(const char **text, struct job *ret_job)
+{
+        struct job_run surplus;
+        struct line line;
+
+        if (!begin_line(text, "job", &line))
+                return false;
+        *ret_job = (struct job){ .run_count = 0 };
+        read_job(&line, ret_job);
+        while (!line.bad && begin_line(text, "run", &line))
+                read_run(&line, ret_job->run_count < LIMIT_JOB_RUNS ? &ret_job->runs[ret_job->run_count++] : &surplus);
+        if (line.bad || ret_job->run_count == 0)
+                return false;
+        ret_job->usual_ms = find_usual_ms(ret_job);
+        /* The node counts a run as a failure until it has succeeded. */
+        if (ret_job->runs->result == JOB_RUNS && ret_job->failures > 0) {
+                ret_job->failures--;
+                ret_job->pause_left_ms = 0;
+        }
+        return true;
+}
+
+struct dlock_request jobs_request(const char *name, const char *after)
+{
+        return (struct dlock_request){ .operation = DLOCK_OP_JOBS, .lock = name, .after = after };
+}
+
+int jobs_ask(struct dlock *dlock, const char *name, bool consistent, void (*each)(const struct job *job, void *data),
+             void *data, struct dlock_answer *ret_answer)
+{
+        char after[LIMIT_LOCK_NAME_BYTES + 1] = "";
+        struct dlock_request request = jobs_request(name, after);
+        struct job job;
+        bool moved;
+
+        request.consistent = consistent;
+        do {
+                int r = dlock_ask(dlock, &request, ret_answer);
+
+                if (r < 0)
+                        return r;
+                moved = false;
+                for (const char *text = ret_answer->data; jobs_next(&text, &job) && strcmp(job.name, after) > 0;) {
+                        (void)memcpy(after, job.name, sizeof(after));
+                        each(&job, data);
+                        moved = true;
+                }
+        } while (ret_answer->more && moved);
+        return 0;
+}

@@ -1,0 +1,66 @@
+/* jobs.h - the jobs of a cluster: their runs, how these ended, and which jobs are late.
+ *
+ * A job is a lock that "dlockctl run" takes with --every, --once-per or --once-for. This file reads the text of
+ * DLOCK_OP_JOBS. Only this file decides what the result of a run is, and whether a job is late. */
+#pragma once
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/limits.h"
+#include "dlock.h"
+
+enum job_result {
+        JOB_OK,                              /* status 0 */
+        JOB_FAILED,                          /* another status, or a signal */
+        JOB_STOPPED,                         /* dlockctl stopped the command: it was killed, or lost the lock */
+        JOB_LOST,                            /* the run has no end, and its lock is gone */
+        JOB_RUNS,
+};
+
+struct job_run {
+        uint64_t token;
+        uint64_t since_wall_ms;              /* the start, by the leader's clock */
+        int64_t took_ms;                     /* RUNS: so far; LOST: -1 */
+        enum job_result result;
+        int status;                          /* OK, FAILED: the exit status, or 128 + signal; else -1 */
+        char host[LIMIT_HOST_BYTES + 1];
+};
+
+/* An age is a time on the cluster's own clock. It never falls, and a wrong wall clock does not change it. */
+struct job {
+        char name[LIMIT_LOCK_NAME_BYTES + 1];
+        char unit[LIMIT_UNIT_BYTES + 1];     /* of the last run; "": none */
+        char note[LIMIT_NOTE_BYTES + 1];     /* of the last run. With once_for, it is the WORD */
+        bool once_for, until_success;        /* options of the last run; once_for implies until_success */
+        uint64_t expect_ms;                  /* the TIME of --every; 0: the job is never late */
+        uint64_t usual_ms;                   /* the median duration of the successful runs; 0: none is known */
+        unsigned failures;                   /* runs in a row without a success, in this period or for this WORD */
+        uint64_t succeeded_wall_ms;          /* the end of the last success; 0: none */
+        uint64_t unsuccessful_ms;            /* time since then, or since the first run */
+        bool late;
+        uint64_t late_age_ms;                /* when it became late, or will; equal on all nodes; 0: never */
+        uint64_t age_ms;                     /* now */
+        uint64_t pause_left_ms;              /* after three failures: until the next retry may begin; else 0 */
+        uint64_t period_token;               /* of the last run, or of a later grant to an older client */
+        uint64_t period_passed_ms;           /* since the period began */
+        uint64_t period_left_ms;             /* until the period or the WORD no longer counts; 0: it does not */
+        size_t run_count;                    /* at least 1 */
+        struct job_run runs[LIMIT_JOB_RUNS]; /* newest first */
+};
+
+/* "ok", "failed", "stopped", "lost" or "runs". */
+const char *job_result_name(enum job_result result);
+
+/* Reads the first job of *text, and moves *text behind it. False: there is none, or the text is malformed. */
+bool jobs_next(const char **text, struct job *ret_job);
+
+/* Fills in a request for the job of this name, or with name NULL for a page of all jobs, by name. after: the last name
+ * of the page before, or NULL. The answer has the text as data, and "more" if another page follows. It is REJECTED if
+ * a member is older than 1.1.0. Set "consistent" for a read that the leader confirms. */
+struct dlock_request jobs_request(const char *name, const char *after);
+
+/* Asks for one job, or with name NULL for all, page by page, and calls each for every job. each must not use the
+ * handle. Returns -errno of dlock_ask, or 0: ret_answer is the last answer, and a YES if all jobs were read. */
+int jobs_ask(struct dlock *dlock, const char *name, bool consistent, void (*each)(const struct job *job, void *data),
+             void *data, struct dlock_answer *ret_answer);

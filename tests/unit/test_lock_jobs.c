@@ -1,0 +1,278 @@
+/* lock/job: what a job remembers, for how long, and what that costs. */
+#include <check.h>
+#include <malloc.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "lock/job.h"
+#include "unit/lock_kit.h"
+#include "unit/suite.h"
+
+#define HOUR_MS UINT64_C(3600000)
+#define DAY_MS (24 * HOUR_MS)
+#define WALL_MS UINT64_C(1800000000000)
+
+static uint64_t now_ms;
+static const char *user;
+static struct holder holder;
+
+static void setup(void)
+{
+        lock_setup();
+        index_next = 1000000000;
+        now_ms = 300 * DAY_MS;
+        user = "uid:0";
+        holder = (struct holder){ .host = "web1", .unit = "database-backup.service", .pid = 4711 };
+}
+
+static struct lock_decision try(struct lock_request request)
+{
+        struct lock_decision decision;
+
+        request.cluster_ms = now_ms;
+        (void)principal_set(&request.principal, user, strlen(user));
+        (void)client_id_set(&request.client, user, strlen(user));
+        decision = decide(&request);
+        if (decision.outcome == LOCK_ACCEPTED)
+                lock_table_apply(table, &(struct lock_moment){ index_next++, now_ms, WALL_MS + now_ms },
+                                 &decision.change);
+        return decision;
+}
+
+static uint64_t acquire(const char *name)
+{
+        struct lock_request request = request_of(LOCK_CHANGE_PREEMPT, "c", name);
+        struct bytes bytes = { 0 };
+
+        holder_put(&bytes, &holder);
+        request.holder = (struct holder_view){ .data = bytes.data, .size = (uint16_t)bytes.size };
+        ck_assert_int_eq(try(request).outcome, LOCK_ACCEPTED);
+        bytes_done(&bytes);
+        return index_next - 1;
+}
+
+static struct lock_decision begin(const char *name, uint64_t token, uint64_t period_ms, uint16_t kind)
+{
+        struct lock_request request = request_of(LOCK_CHANGE_BEGIN, "c", name);
+
+        request.token = token;
+        request.period_ms = period_ms;
+        request.run = kind;
+        return try(request);
+}
+
+static void end(const char *name, uint64_t token, uint16_t how)
+{
+        struct lock_request request = release_of("c", name, token);
+
+        request.run = how;
+        ck_assert_int_eq(try(request).outcome, LOCK_ACCEPTED);
+}
+
+/* It takes 12 minutes. */
+static void run(const char *name, uint64_t period_ms, uint16_t kind, uint16_t how)
+{
+        uint64_t token = acquire(name);
+
+        ck_assert_int_eq(begin(name, token, period_ms, kind).outcome, LOCK_ACCEPTED);
+        now_ms += 12 * 60000;
+        end(name, token, how);
+}
+
+/* An entry forgets what is old. */
+static void pass(uint64_t ms)
+{
+        now_ms += ms;
+        (void)try(request_of(LOCK_CHANGE_CANCEL, "c", "other"));
+}
+
+static bool find(const struct lock_table *in, const char *name, struct lock_job_view *ret_view)
+{
+        struct lock_name key;
+
+        (void)lock_name_set(&key, name, strlen(name));
+        return lock_table_find_job(in, &key, now_ms, ret_view);
+}
+
+static bool is_job(const char *name)
+{
+        struct lock_job_view view;
+
+        return find(table, name, &view);
+}
+
+/* Each run is on another host. */
+static void run_for_days(const char *name, unsigned days)
+{
+        for (unsigned day = 0; day < days; day++, now_ms += DAY_MS) {
+                (void)snprintf(holder.host, sizeof(holder.host), "worker-%02u", day);
+                run(name, DAY_MS, RUN_EVERY, (uint16_t)(RUN_EXITED + day % 2));
+        }
+}
+
+START_TEST(job_keeps_its_last_30_runs_over_a_restart)
+{
+        struct lock_table *again = lock_table_new();
+        struct lock_job_view view;
+
+        run_for_days("backup", 32);
+        load_all(table, again);
+        ck_assert(find(again, "backup", &view));
+        ck_assert_uint_eq(view.job.run_count, 30);
+        for (unsigned i = 0; i < 30; i++) {
+                char host[16];
+
+                (void)snprintf(host, sizeof(host), "worker-%02u", 31 - i);
+                ck_assert_str_eq(view.job.runs[i].host, host);
+                ck_assert_uint_eq(view.job.runs[i].end, RUN_EXITED + (31 - i) % 2);
+                ck_assert_uint_eq(view.job.runs[i].took_ms, 12 * 60000);
+        }
+        ck_assert_uint_eq(view.job.succeeded_wall_ms, view.job.runs[1].wall_ms + 12 * 60000);
+        ck_assert_uint_eq(view.job.state.expected_since_ms, view.job.succeeded_wall_ms - WALL_MS);
+        ck_assert_uint_eq(view.job.state.expect_ms, DAY_MS);
+        ck_assert_uint_eq(view.period.end_age_ms - view.period.age_ms, 20 * HOUR_MS);
+        lock_table_free(again);
+}
+END_TEST
+
+START_TEST(job_is_forgotten_after_its_time)
+{
+        static const struct {
+                uint16_t kind;
+                unsigned runs;
+                uint64_t kept_ms;
+        } cases[] = {
+                { 0, 1, 2 * HOUR_MS },
+                { 0, 2, 40 * DAY_MS },
+                { RUN_EVERY, 1, 400 * DAY_MS },
+                { RUN_ONCE_FOR | RUN_UNTIL_SUCCESS, 1, 400 * DAY_MS },
+        };
+
+        for (unsigned i = 0; i < cases[_i].runs; i++) {
+                now_ms += HOUR_MS;
+                run("job", HOUR_MS, cases[_i].kind, RUN_EXITED);
+        }
+        pass(cases[_i].kept_ms - 1);
+        ck_assert(is_job("job"));
+        pass(1);
+        ck_assert_uint_eq(lock_table_count(table, LOCK_LIMIT_PERIODS), 0);
+}
+END_TEST
+
+START_TEST(job_is_not_forgotten_while_it_runs)
+{
+        uint64_t token = acquire("job");
+        struct lock_job_view view;
+
+        ck_assert_int_eq(begin("job", token, 1000, 0).outcome, LOCK_ACCEPTED);
+        pass(HOUR_MS);
+        end("job", token, RUN_EXITED + 3);
+        ck_assert(find(table, "job", &view) && !view.is_forgotten);
+        ck_assert_uint_eq(view.job.runs->end, RUN_EXITED + 3);
+}
+END_TEST
+
+START_TEST(jobs_beyond_the_limits_have_only_a_period)
+{
+        const unsigned most = _i == 0 ? 2500 : 10000;
+        uint64_t token = 0;
+        char name[16];
+
+        user = _i == 0 ? "uid:1000" : "uid:0";
+        for (unsigned i = 0; i <= most; i++) {
+                (void)snprintf(name, sizeof(name), "job/%05u", i);
+                token = acquire(name);
+                ck_assert_int_eq(begin(name, token, DAY_MS, RUN_EVERY).outcome, LOCK_ACCEPTED);
+                ck_assert(is_job(name) == (i < most));
+        }
+        end(name, token, RUN_EXITED + 1);
+        token = acquire(name);
+        ck_assert_int_eq(begin(name, token, DAY_MS, RUN_UNTIL_SUCCESS).outcome, LOCK_TOO_SOON);
+        ck_assert_uint_eq(begin(name, token, DAY_MS, RUN_ONCE_FOR).token,
+                          LOCK_LIMIT_JOBS | (_i == 0 ? LOCK_LIMIT_OF_USER : 0));
+        user = "uid:1001";
+        run("of-another-user", DAY_MS, RUN_EVERY, RUN_EXITED);
+        ck_assert(is_job("of-another-user") == (_i == 0));
+}
+END_TEST
+
+static void take_period(struct lock_image *image)
+{
+        while (lock_table_take_image(table, image) && image->kind != LOCK_IMAGE_PERIOD)
+                ;
+        ck_assert_int_eq(image->kind, LOCK_IMAGE_PERIOD);
+}
+
+static bool load(struct lock_table *into, const struct lock_image *image, size_t size)
+{
+        return lock_table_load(into, image->kind, image->key, image->label, image->number, image->body.data, size);
+}
+
+/* The image of one job is loaded under 10,000 names, as at the start of a node. */
+START_TEST(ten_thousand_jobs_with_30_runs_take_less_than_12_mib)
+{
+        struct lock_table *all = lock_table_new();
+        struct lock_image image = { .kind = LOCK_IMAGE_LOCK };
+        size_t before = mallinfo2().uordblks;
+
+        run_for_days("backup/database/00000", 30);
+        take_period(&image);
+        for (unsigned i = 0; i < 10000; i++) {
+                (void)snprintf(image.key, sizeof(image.key), "backup/database/%05u", i);
+                (void)memcpy(image.body.data + 2, image.key, strlen(image.key));
+                ck_assert(load(all, &image, image.body.size));
+        }
+        ck_assert_uint_le(mallinfo2().uordblks, before + (12 << 20));
+        ck_assert_uint_le(10000 * image.body.size, 12 << 20);
+        bytes_done(&image.body);
+        lock_table_free(all);
+}
+END_TEST
+
+START_TEST(lock_without_a_begin_leaves_no_record)
+{
+        end("plain", acquire("plain"), RUN_EXITED);
+        ck_assert_uint_eq(lock_table_count(table, LOCK_LIMIT_PERIODS), 0);
+}
+END_TEST
+
+/* Version 1.0.0 ends the image before the user, or after it. */
+START_TEST(cut_image_loads_only_where_older_versions_end_it)
+{
+        struct lock_image image = { .kind = LOCK_IMAGE_LOCK };
+        unsigned loaded = 0;
+
+        run_for_days("backup", 2);
+        take_period(&image);
+        for (size_t size = 0; size < image.body.size; size++) {
+                struct lock_table *again = lock_table_new();
+                struct lock_job_view view;
+
+                if (load(again, &image, size)) {
+                        ck_assert(!find(again, "backup", &view));
+                        loaded++;
+                }
+                lock_table_free(again);
+        }
+        ck_assert_uint_eq(loaded, 2);
+        bytes_done(&image.body);
+}
+END_TEST
+
+int main(void)
+{
+        Suite *suite = suite_create("lock_jobs");
+        TCase *tests = tcase_create("lock_jobs");
+
+        tcase_add_checked_fixture(tests, setup, lock_teardown);
+        tcase_set_timeout(tests, 120);
+        tcase_add_test(tests, job_keeps_its_last_30_runs_over_a_restart);
+        tcase_add_loop_test(tests, job_is_forgotten_after_its_time, 0, 4);
+        tcase_add_test(tests, job_is_not_forgotten_while_it_runs);
+        tcase_add_loop_test(tests, jobs_beyond_the_limits_have_only_a_period, 0, 2);
+        tcase_add_test(tests, ten_thousand_jobs_with_30_runs_take_less_than_12_mib);
+        tcase_add_test(tests, lock_without_a_begin_leaves_no_record);
+        tcase_add_test(tests, cut_image_loads_only_where_older_versions_end_it);
+        suite_add_tcase(suite, tests);
+        return run_suite(suite);
+}
