@@ -107,3 +107,7 @@ def test_a_unit_that_fails_or_lacks_its_address_is_ill_without_a_command(labs):
     a.run("ip link delete spare")
     assert wait_until(lambda: reason(a, name), "it is ill") == f"dlock-address@{name}.service has failed\n"
     assert a.is_active(f"{name}.service"), "with nowhere to go it stays"
+
+    a.run("dlockctl drain; apt-get -q -y purge dlockctl")
+    assert not a.out(f"find {UNITS} /run /etc/dlock -name dlock.conf -o -name dlock-check -o -name drained")
+    a.run(["systemctl", "start", f"{name}.service"])
