@@ -6,6 +6,7 @@
 #include <poll.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "base/clock.h"
 #include "base/floating.h"
@@ -27,7 +28,7 @@ struct add {
         struct setup *setup;
         char texts[PARTS][SERVICE_TEXT_BYTES];       /* of the drop-ins; "": none */
         struct view view;
-        bool is_drained, was_stopped;
+        bool is_drained, ran;
 };
 
 /* --- what is refused --- */
@@ -63,8 +64,11 @@ static int check_unit(const struct setup *setup)
                 return tool_fail(EXIT_USAGE, "this host has no unit %s: expected the name of an installed service", unit);
         if (strcmp(value, "loaded") != 0)
                 return tool_fail(EXIT_USAGE, "systemd cannot start %s: its state is %s", unit, value);
-        if (strncmp(unit, "dlock-", strlen("dlock-")) == 0 && strstr(systemctl_get(unit, "Documentation"), "man:dlock"))
-                return tool_fail(EXIT_USAGE, "%s is a part of dlock, and cannot follow a lock", unit);
+        if (strncmp(setup->lock, "dlock/", strlen("dlock/")) == 0)
+                return tool_fail(EXIT_USAGE, "%s would follow the lock %s, but such names belong to dlock itself", unit,
+                                 setup->lock);
+        if (strncmp(systemctl_get(unit, "SourcePath"), "/etc/init.d/", strlen("/etc/init.d/")) == 0)
+                return tool_fail(EXIT_USAGE, "%s is only an init script: expected a service with a unit file", unit);
         value = systemctl_get(unit, "TriggeredBy");
         if (*value)
                 return tool_fail(EXIT_USAGE, "%s is started by %s, not by a lock: expected a service without a socket, "
@@ -92,12 +96,13 @@ static int check_lock(struct add *add)
 
         if (code)
                 return code;
+        add->ran = runs(setup);
         services_add(add->view.services, setup->name, setup->lock);
         code = tool_request(add->tool, &show, &answer);
         if (code > EXIT_NO)
                 return code;
         if ((answer.count > 0 && strncmp(answer.rows->unit, "dlock-hold@", strlen("dlock-hold@")) == 0 &&
-             !strchr(answer.rows->unit, '?')) || !runs(setup))
+             !strchr(answer.rows->unit, '?')) || !add->ran)
                 return EXIT_YES;
         if (answer.count > 0)
                 return tool_fail(EXIT_NO, "%s would stop, because another client holds the lock %s: \"dlockctl show %s\" "
@@ -185,6 +190,8 @@ static int write_part(const struct add *add, enum part part)
                 return EXIT_YES;
         if (part == PART_CHECK || part == PART_ADDRESS)
                 code = SYSTEMCTL("stop", setup->units[part]);
+        if (part == PART_CHECK)
+                (void)unlink(mark_ill_path(setup->name, path));
         if (code == EXIT_YES)
                 code = setup_write(setup, part, add->texts[part]);
         if (code == EXIT_YES && !*add->texts[part])
@@ -256,11 +263,11 @@ static int bind_unit(struct add *add)
         if (code == EXIT_YES)
                 code = links_disable(setup);
         setup_sync();
-        add->was_stopped = code == EXIT_YES && runs(setup) && !systemctl_is(hold, "active");
-        if (add->was_stopped)
-                code = SYSTEMCTL("stop", unit);
         if (code == EXIT_YES)
                 code = SYSTEMCTL("daemon-reload");
+        /* systemd does not stop a unit that is bound to a hold that waits. From now on it would not start it. */
+        if (code == EXIT_YES && runs(setup) && !systemctl_is(hold, "active"))
+                code = SYSTEMCTL("stop", unit);
         /* Also for a hold that runs already: this gives the units that it wants their jobs. */
         return code ? code : SYSTEMCTL("start", "--no-block", hold);
 }
@@ -294,7 +301,7 @@ static int conclude(struct add *add)
         else
                 service_tell(add->tool, setup, parts_of(add), holder ? holder->name : NULL, "%s runs %s%s%s. This host %s.",
                              setup->name, holder ? "on " : "nowhere now", holder ? holder->name : "",
-                             !add->was_stopped ? "" : holder ? ", so it was stopped here" : ", and was stopped here",
+                             !add->ran ? "" : holder ? ", so it was stopped here" : ", and was stopped here",
                              add->is_drained ? "is drained" : place == service->next.all ? "is next" : "waits in line");
         return has_failed ? EXIT_NO : EXIT_YES;
 }

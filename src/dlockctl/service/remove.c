@@ -8,7 +8,17 @@
 #include "marks.h"
 #include "service.h"
 
-/* False also if the cluster does not answer. */
+/* It was bound by hand before "add", and stays so. */
+static bool is_set_up_by_hand(const struct setup *setup)
+{
+        char path[PATH_MAX];
+
+        (void)snprintf(path, sizeof(path), SERVICES_UNITS "/%s.wants/%s", setup->units[PART_HOLD],
+                       setup->units[PART_SERVICE]);
+        return links_have(setup, setup->units[PART_HOLD]) || access(path, F_OK) == 0;
+}
+
+/* False also if the cluster does not answer. A drained host is in no queue, but may start the service later. */
 static bool is_last_host(struct tool *tool, const struct setup *setup)
 {
         _cleanup_view_ struct view view = { 0 };
@@ -17,7 +27,8 @@ static bool is_last_host(struct tool *tool, const struct setup *setup)
                 return false;
         services_add(view.services, setup->name, setup->lock);
         return view_read(tool, &view) == EXIT_YES && view.services->all->next.count == 0 &&
-               !view_find_other(&view, &view.services->all->holders);
+               !view_find_other(&view, &view.services->all->holders) &&
+               !view_find_other(&view, &view.services->drained);
 }
 
 static int unbind(const struct setup *setup)
@@ -44,8 +55,7 @@ static int end_hold(const struct setup *setup)
 
 int service_remove(struct tool *tool, struct setup *setup)
 {
-        /* It was bound by hand before, and stays so. */
-        bool by_hand = links_have(setup, setup->units[PART_HOLD]), runs;
+        bool by_hand = is_set_up_by_hand(setup), runs;
         const char *rest;
         char text[SERVICE_TEXT_BYTES];
         unsigned parts = 0;
