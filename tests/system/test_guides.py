@@ -163,18 +163,20 @@ def test_a_service_on_one_host(labs):
     hold, app = "dlock-hold@app.service", "app.service"
     a.write(f"/etc/systemd/system/{app}", "[Service]\nExecStart=sleep infinity\n[Install]\nWantedBy=multi-user.target\n")
     a.run(["systemctl", "enable", "-q", "--now", "app"])
-    bind, commands, show = section("dlock-services", "SET UP A SERVICE")
+    bind, commands = section("dlock-services", "SET IT UP BY HAND")
     a.write(f"/etc/systemd/system/{app}.d/hold.conf", bind)
     type_in(a, commands)
     wait_until(lambda: a.is_active(hold, app), "the service to run")
-    assert f" {hold}" in type_in(a, show)
-    stop, start = section("dlock-services", "MOVE THE SERVICE")[0].splitlines()
-    type_in(a, stop)
+    assert ask(a, "show", "app")[1]["ttl_ms"] == 30000 and "\napp " in a.out("dlockctl service")
+    # "service add" and "remove" leave a unit that was set up by hand as it is.
+    a.run("dlockctl service add app && dlockctl service remove app")
+    assert a.is_active(hold, app) and a.unit(app, "BindsTo") == hold and hold in a.unit(app, "WantedBy")
+    a.run(["systemctl", "stop", hold])
     assert not a.is_active(app) and owner(a, "app") is None
-    (options,) = section("dlock-services", "CHANGE THE TIMES")
+    (options,) = section("dlock-services", "HOW LONG IT TAKES")
     a.write("/etc/systemd/system/dlock-hold@.service.d/options.conf", options)
     a.run("systemctl daemon-reload")
-    type_in(a, start)
+    a.run(["systemctl", "start", "--no-block", hold])
     wait_until(lambda: a.is_active(hold, app), "the service to run again")
     shown = ask(a, "show", "app")[1]
     assert (shown["ttl_ms"], shown["note"]) == (60000, "web front")

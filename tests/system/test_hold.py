@@ -119,7 +119,7 @@ def set_options(host):
 
 def prepare(host):
     """As dlock-services(7) says."""
-    lines, commands, _ = section("dlock-services", "SET UP A SERVICE")
+    lines, commands = section("dlock-services", "SET IT UP BY HAND")
     host.write("/usr/local/bin/app", PROGRAM, 0o755)
     host.write(f"{DROP_INS}/{APP}", "[Service]\nExecStart=/usr/local/bin/app\n[Install]\nWantedBy=multi-user.target\n")
     host.run(["systemctl", "enable", "-q", "app"])  # as it came

@@ -27,7 +27,7 @@ const char hold_details[] =
         "\n"
         "Waits for the lock, acquires it as a lease, and renews it until a signal comes.\n"
         "Then it releases the lock. Each hold has a client id of its own, so two holds of\n"
-        "one user exclude each other. dlock-hold@.service(8) uses this command.\n"
+        "one user exclude each other. dlock-services(7) uses this command.\n"
         "\n"
         "  -n, --try               do not wait for a held lock or for a server\n"
         "  -w TIME, --wait[=TIME]  wait in the queue of a held lock, for TIME or without\n"

@@ -1,0 +1,262 @@
+"""dlockctl service and drain, with Debian's redis-server on three hosts.
+
+The promised times hold on a machine that does little else. SLACK=10 allows 10 s more for each.
+"""
+import os
+import random
+import time
+
+from dlock import BUILD, NO, NODES, REFUSED, ask, debs, is_led, wait_for_voters
+from lab import wait_until
+from services import HOLD, LOCK, NAME, Watcher, listed, moved, paused, redis_hosts, runs_on, settle
+from test_guides import section, type_in
+
+TRIALS = int(os.environ.get("TRIALS") or 20)
+SLACK_S = float(os.environ.get("SLACK") or 0)
+UNITS = "/etc/systemd/system"
+
+
+def within(what, took, bound):
+    print(f"      {what}: {took:.1f} s", flush=True)
+    assert took < bound + SLACK_S, f"{what} took {took:.1f} s, and {bound} s are promised"
+
+
+def state_of(host):
+    """All that says how the unit starts."""
+    return host.out(f"find {UNITS} /etc/rc?.d ! -type d -printf '%p %l\\n' | sort; find {UNITS} -name '*.d' | sort;"
+                    f"systemctl show -p UnitFileState,BindsTo,DropInPaths {NAME}")
+
+
+def refused(host, command, status, text, **options):
+    done = host.run(command, check=False, **options)
+    assert done.returncode == status and text in done.stderr, done
+
+
+# --- the steps of one test, which share their hosts ---------------------------------------------------------------
+
+
+def refusals_change_nothing(a):
+    before = state_of(a)
+    assert f"BindsTo={HOLD}" in a.out(f"dlockctl service add --print {NAME}", user="alice")
+    refused(a, f"dlockctl service add {NAME}", REFUSED, "only root", user="alice")
+    refused(a, "dlockctl service add nothing", REFUSED, "no unit nothing.service")
+    refused(a, "dlockctl service add dbus", REFUSED, "started by dbus.socket")
+    refused(a, f"dlockctl service remove {NAME}", NO, "was not added")
+    a.run(["dlockctl", "lock", LOCK])
+    refused(a, f"dlockctl service add {NAME}", NO, "another client holds")
+    a.run(["dlockctl", "unlock", LOCK])
+    a.write(f"{UNITS}/dlock-hold@.service.d/site.conf", "[Service]\nEnvironment='OPTIONS=--note \"a b\" --kill-after 6s'\n")
+    a.run("systemctl daemon-reload")
+    refused(a, f"dlockctl service add {NAME}", REFUSED, "or --ttl 22 s or more")
+    a.run(f"rm -r {UNITS}/dlock-hold@.service.d && systemctl daemon-reload")
+    assert state_of(a) == before and a.is_active(NAME)
+
+
+def one_command_sets_it_up(a, b, c):
+    (add,) = section("dlock-services", "SET UP A SERVICE")[:1]
+    process = a.unit(NAME, "MainPID")
+    files = [f"{UNITS}/{NAME}.service.d/dlock.conf", f"{UNITS}/{HOLD}.d/dlock.conf"]
+    assert type_in(a, add).splitlines() == [*files, f"{NAME} runs on this host. Run the same command on the others."]
+    assert type_in(b, add).splitlines() == [*files, f"{NAME} runs on a, so it was stopped here. This host is next."]
+    c.run("dlockctl service add redis")
+    for host, name in ((a, NAME), (b, f"{NAME}.service"), (c, "redis")):
+        before = state_of(host)
+        host.run(["dlockctl", "service", "add", name])
+        assert state_of(host) == before and host.unit(NAME, "UnitFileState") == "disabled"
+    assert settle([a, b, c]) == [a, b, c] and a.unit(NAME, "MainPID") == process and not runs_on(b) and not runs_on(c)
+    title, row = type_in(c, section("dlock-services", "SET UP A SERVICE")[1], user="alice").splitlines()
+    assert title.split() == ["SERVICE", "RUNS", "ON", "SINCE", "NEXT"], title
+    assert row.split()[:2] == [NAME, "a"] and row.endswith("  b, c"), row
+    assert ask(b, "show", LOCK)[1]["ttl_ms"] == 10000
+
+
+def drain_moves_it_and_lasts(watcher, a, b, c):
+    drain, undrain = section("dlock-services", "MOVE IT AWAY")
+    begin = time.time()
+    assert type_in(a, drain).startswith(f"{NAME}: b has it after ")
+    within("drain", moved(watcher, begin, a)[0] - begin, 2.5)
+    assert "this host is drained" in a.out("dlockctl status")
+    a.reboot()
+    wait_until(lambda: "drained: new disk" in a.unit(HOLD, "StatusText"), "the host to stay drained after the boot")
+    assert settle([b, c]) == [b, c] and c.out("dlockctl service").endswith(": new disk")
+    assert "no service" in c.out("dlockctl drain")
+
+    process = b.unit(NAME, "MainPID")
+    done = b.run("dlockctl drain", check=False)
+    assert (done.returncode, done.stdout) == (NO, f"{NAME}: stays here, because no other host can take it\n"), done
+    assert b.unit(NAME, "MainPID") == process
+    # It goes as soon as another host can take it.
+    type_in(a, undrain)
+    settle([a])
+    for host in (b, c):
+        type_in(host, undrain)
+    assert settle([a, b, c])[0] is a and listed(a)["drained"] == []
+
+
+def a_user_cannot_pass_for_a_hold(hosts):
+    one, two, three = settle(hosts)
+    for host in (two, three):
+        host.run("dlockctl drain")
+    two.run("loginctl enable-linger alice && systemctl start user@$(id -u alice)")
+    manager = "XDG_RUNTIME_DIR=/run/user/$(id -u)"
+    two.run(f"{manager} systemd-run -q --user --unit {HOLD} dlockctl hold {LOCK}", user="alice")
+    wait_until(lambda: listed(one).get("blocked"), "her unit to wait")
+    # She would get the lock, although a real hold waits behind her.
+    three.run("dlockctl undrain")
+    assert settle([one, three]) == [one, three]
+    done = one.run("dlockctl drain", check=False)
+    assert done.returncode == NO and "another client waits first" in done.stdout and runs_on(one), done
+    one.run("dlockctl undrain")
+    two.run(f"{manager} systemctl --user stop {HOLD}", user="alice")
+    two.run("dlockctl undrain")
+
+
+def drain_restarts_an_older_hold(hosts):
+    one = settle(hosts)[0]
+    one.push(debs(BUILD / "released-3/build", ["dlockctl"])[0], "/var/tmp/old.deb")
+    one.run(f"set -e; dpkg-deb -x /var/tmp/old.deb /var/tmp/old; cd /usr/bin; mv dlockctl new; cp /var/tmp/old/usr/bin/dlockctl .;"
+            f"systemctl restart --no-block {HOLD}")
+    wait_until(lambda: one.unit(HOLD, "ActiveState") == "activating" and "is held" in one.unit(HOLD, "StatusText"),
+               "the older program to wait")
+    one.run("mv /usr/bin/new /usr/bin/dlockctl")
+    for host in hosts:
+        if host is not one:
+            host.run("dlockctl drain")
+    assert settle([one]) == [one]
+    for host in hosts:
+        host.run("dlockctl undrain")
+    settle(hosts)
+    assert " has it after " in one.out("dlockctl drain") and not runs_on(one)
+    one.run("dlockctl undrain")
+
+
+def faults_never_run_it_twice(lab, watcher, hosts):
+    one = settle(hosts)[0]
+    begin = time.time()
+    one.run(f"kill -KILL {one.unit(HOLD, 'MainPID')}")
+    moved(watcher, begin, one)
+
+    one = settle(hosts)[0]
+    begin = time.time()
+    lab.cut(one)
+    moved(watcher, begin, one)
+    lab.heal()
+
+    one = settle(hosts)[0]
+    with paused(watcher, one):
+        moved(watcher, time.time(), one)
+        assert runs_on(one)
+    begin = time.time()
+    wait_until(lambda: not runs_on(one), "the paused host to stop the service")
+    within("the stop after a pause", time.time() - begin, 1)
+    watcher.paused = None
+
+    # The next host dies just before a drain.
+    one, two, three = settle(hosts)
+    wait_for_voters(one, None, 3)
+    with paused(watcher, two):
+        begin = time.time()
+        one.run("dlockctl drain", check=False)
+        assert moved(watcher, begin, one)[1] is three
+    watcher.paused = None
+    one.run("dlockctl undrain")
+
+
+def a_failing_check_moves_it_once(watcher, hosts):
+    def is_ill(host):
+        return host.ok(f"test -e /run/dlock-check/{NAME}")
+
+    def stays(host):
+        """While the check fails ten more times."""
+        starts = len(watcher.starts)
+        for _ in range(10):
+            host.run(f"rm /run/dlock-check/{NAME}.seen; touch /run/dlock-check/{NAME}.seen", check=False)
+            wait_until(lambda: host.ok(f"test /run/dlock-check/{NAME} -nt /run/dlock-check/{NAME}.seen"), "a failure")
+        assert len(watcher.starts) == starts and runs_on(host)
+
+    one, two, three = settle(hosts)
+    process = one.unit(NAME, "MainPID")
+    for host in hosts:
+        host.write(f"{UNITS}/dlock-check@.service.d/quick.conf", "[Service]\nEnvironment=EVERY=500ms GRACE=3s\n")
+        host.run(["dlockctl", "service", "add", NAME, "--check", 'test "$(printf "%s\\n" ok)" = ok -a ! -e /run/ill'])
+    assert one.unit(NAME, "MainPID") == process and settle(hosts) == [one, two, three]
+
+    one.run("touch /run/ill")
+    assert settle(hosts, ill=[one]) == [two, three, one] and f"{one.name} (ill)" in two.out("dlockctl service")
+    # The ill host is first in the queue now, and passes the lock on.
+    three.run("dlockctl drain && dlockctl undrain")
+    settle(hosts, ill=[one])
+    starts = len(watcher.starts)
+    two.run("touch /run/ill")
+    assert settle(hosts, ill=[one, two])[0] is three and [host for _, host in watcher.starts[starts:]] == [three]
+    three.run("touch /run/ill")
+    wait_until(lambda: is_ill(three), "the check to fail on the last host too")
+    stays(three)
+    # An ill host is better than none.
+    three.run(f"systemctl stop {HOLD}")
+    host = wait_until(lambda: next((host for host in (one, two) if runs_on(host)), None), "an ill host to take it")
+    host.run("rm /run/ill")
+    wait_until(lambda: not is_ill(host), "a success to delete the mark")
+    for each in hosts:
+        each.run(f"rm -rf /run/ill /run/dlock-check/* {UNITS}/dlock-check@.service.d && dlockctl service add {NAME}")
+    assert settle(hosts)[0] is host
+
+
+def remove_leaves_the_unit_as_it_was(hosts, before):
+    one, two, three = settle(hosts)
+    for host in (three, one):
+        assert "is stopped here" in host.out(f"dlockctl service remove {NAME}")
+    settle([two])
+    process = two.unit(NAME, "MainPID")
+    assert "goes on running" in two.out(f"dlockctl service remove {NAME}")
+    assert two.unit(NAME, "MainPID") == process and not listed(two) and ask(two, "check", "--consistent", LOCK)[0] == NO
+    assert [state_of(host) for host in hosts] == before
+
+
+# --- tests --------------------------------------------------------------------------------------------------------
+
+
+def test_a_real_service_from_add_to_remove(labs):
+    lab, hosts = redis_hosts(labs)
+    before = lab.each(state_of)
+    refusals_change_nothing(hosts[0])
+    one_command_sets_it_up(*hosts)
+    with Watcher(hosts) as watcher:
+        drain_moves_it_and_lasts(watcher, *hosts)
+        a_user_cannot_pass_for_a_hold(hosts)
+        drain_restarts_an_older_hold(hosts)
+        faults_never_run_it_twice(lab, watcher, hosts)
+        a_failing_check_moves_it_once(watcher, hosts)
+        remove_leaves_the_unit_as_it_was(hosts, before)
+
+
+test_a_real_service_from_add_to_remove.takes_long = True
+
+
+def test_another_host_has_the_lock_within_15_seconds_of_a_power_cut(labs):
+    """In every second trial the host also leads the cluster."""
+    lab, hosts = redis_hosts(labs)
+    nodes = {host: node.removeprefix("dlock-").removesuffix(".service").replace("@", "-") for host, node in zip(hosts, NODES)}
+    for host in hosts:
+        host.run(["dlockctl", "service", "add", NAME])
+    with Watcher(hosts) as watcher:
+        for trial in range(TRIALS):
+            one, two, three = settle(hosts)
+            leader = (one, two, one, three)[trial % 4]
+            wait_until(lambda: one.ok(["dlockctl", "transfer", nodes[leader]]), f"{leader.name} to lead")
+            for host in hosts:
+                wait_until(lambda: (is_led(host) or {}).get("leader") == nodes[leader], f"{host.name} to know it")
+            # At any moment between two renewals.
+            time.sleep(random.uniform(0, 3.5))
+            lab.cut(one)
+            begin = time.time()
+            one.power_cut()
+            start, host = moved(watcher, begin, one)
+            granted = listed(host)["since_wall_ms"] / 1000
+            within(f"{trial + 1}: {one.name} is lost while {leader.name} leads", granted - begin, 15)
+            assert start - granted < 1 + SLACK_S, f"it started {start - granted:.1f} s after the grant"
+            lab.heal()
+            one.boot()
+
+
+test_another_host_has_the_lock_within_15_seconds_of_a_power_cut.takes_long = True
