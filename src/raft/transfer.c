@@ -5,6 +5,9 @@
 #include "base/cleanup.h"
 #include "raft/internal.h"
 
+/* The lease and the lock-delay of "dlockctl service add" last 13 s together. */
+#define RETURN_AFTER_LOSS_MS 15000
+
 static bool is_full_voter(const struct raft_member *member)
 {
         return member && member->standing == RAFT_VOTER && !member->witness;
@@ -164,6 +167,19 @@ static const struct raft_member *rightful(struct raft *raft)
         return other;
 }
 
+/* A member that has just fallen silent may be lost with its host. Each new leader gives the leases of that host their
+ * whole time again (T4), so a change of the leader would delay the take-over of its services. */
+static bool waits_for_lost_leases(const struct raft *raft)
+{
+        for (size_t i = 0; i < raft->progress_count; i++) {
+                uint64_t silent_ms = raft->now - raft->progress[i]->contact_ms;
+
+                if (silent_ms >= raft->settings.election_timeout_ms && silent_ms < RETURN_AFTER_LOSS_MS)
+                        return true;
+        }
+        return false;
+}
+
 /* A witness hands over as soon as it can; else who gets leadership back has to be there, and up to date, for some time. */
 static void return_leadership(struct raft *raft)
 {
@@ -172,7 +188,7 @@ static void return_leadership(struct raft *raft)
 
         if (!progress || (!self->witness && (raft->now < raft->return_after_ms || raft->now - progress->unsteady_ms < LIMIT_RETURN_STEADY_MS)))
                 return;
-        if (self->witness && raft->now - progress->unsteady_ms < raft->settings.heartbeat_ms)
+        if (self->witness ? raft->now - progress->unsteady_ms < raft->settings.heartbeat_ms : waits_for_lost_leases(raft))
                 return;
         (void)begin(raft, member->id, false, true);
 }
