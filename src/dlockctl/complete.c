@@ -9,6 +9,7 @@
 
 #include "base/cleanup.h"
 #include "help.h"
+#include "report/jobs.h"
 #include "tool.h"
 #include "who.h"
 
@@ -200,6 +201,19 @@ static void offer_locks(struct line *line)
         }
 }
 
+static void offer_job(const struct job *job, void *line)
+{
+        offer(line, job->name, job->late ? "late" : job_result_name(job->runs[0].result));
+}
+
+static void offer_jobs(struct line *line)
+{
+        struct dlock_answer answer;
+
+        if (tool_open(&line->tool) == 0)
+                (void)jobs_ask(line->tool.dlock, NULL, false, offer_job, line, &answer);
+}
+
 static void offer_nodes(struct line *line)
 {
         struct dlock_answer answer;
@@ -277,6 +291,7 @@ static void offer_for(struct line *line, const char *word, size_t size)
                 void (*offer)(struct line *line);
         } kinds[] = {
                 { "NAME", offer_locks }, { "NAME...", offer_locks }, { "[NAME]", offer_locks }, { "[PREFIX]", offer_locks },
+                { "[JOB]", offer_jobs },
                 { "NODE", offer_nodes }, { "[NODE]", offer_nodes },
                 { "FILE", offer_files }, { "PATH", offer_files },
                 { "COMMAND", offer_command_line }, { "COMMAND...", offer_command_line }, { "[COMMAND...]", offer_command_line },
@@ -302,7 +317,10 @@ static void offer_operand(struct line *line)
                         return;
                 word = next ? next + 1 : word;
         }
-        offer_for(line, word, strcspn(word, " "));
+        if (line->command->kind == COMMAND_RESET_PERIOD)
+                offer_jobs(line);
+        else
+                offer_for(line, word, strcspn(word, " "));
 }
 
 /* Prints the description of an option, which can have several lines in the help, as one line. */

@@ -32,7 +32,8 @@ struct tool {
         bool consistent;                     /* check, show, observe */
         bool mine;                           /* check */
         bool wide;                           /* list, history */
-        bool check;                          /* status */
+        bool check;                          /* status, jobs */
+        bool alarm;                          /* jobs */
         const char *note;                    /* preempt, run, hold; NULL: not given */
         uint32_t ttl_ms;                     /* preempt, renew, run, hold; 0: not given */
         int64_t lock_delay_ms;               /* preempt, run, hold; -1: not given */
@@ -124,6 +125,7 @@ enum command_kind {
         COMMAND_CREATE = 1 << 23,
         COMMAND_SERVICE = 1 << 24,
         COMMAND_DRAIN = 1 << 25,
+        COMMAND_JOBS = 1 << 26,
 };
 
 struct command {

@@ -1,0 +1,113 @@
+#include <inttypes.h>
+#include <string.h>
+#include <time.h>
+
+#include "base/cleanup.h"
+#include "base/clock.h"
+#include "base/text.h"
+#include "jobs.h"
+
+#define SECOND_MS UINT64_C(1000)
+#define MINUTE_MS (60 * SECOND_MS)
+#define HOUR_MS (60 * MINUTE_MS)
+#define DAY_MS (24 * HOUR_MS)
+
+static const struct unit {
+        uint64_t ms;
+        const char *one, *several;
+} units[] = {
+        { DAY_MS, "day", "days" },
+        { HOUR_MS, "hour", "hours" },
+        { MINUTE_MS, "minute", "min" },
+        { SECOND_MS, "second", "s" },
+};
+
+/* Returns the number of the local day, counted from 1970; -1: the time has no date. */
+static int64_t find_day(uint64_t wall_ms, struct tm *ret_parts)
+{
+        time_t seconds = (time_t)(wall_ms / SECOND_MS);
+
+        if (!localtime_r(&seconds, ret_parts))
+                return -1;
+        return ((int64_t)seconds + ret_parts->tm_gmtoff) / (int64_t)(DAY_MS / SECOND_MS);
+}
+
+const char *jobs_when(uint64_t wall_ms, char buffer[JOBS_WORDS_SIZE])
+{
+        struct tm parts, now;
+        int64_t day = find_day(wall_ms, &parts), ago = find_day(clock_wall_ms(), &now) - day;
+
+        if (day < 0)
+                (void)snprintf(buffer, JOBS_WORDS_SIZE, "-");
+        else if (ago == 0)
+                (void)strftime(buffer, JOBS_WORDS_SIZE, "today %R", &parts);
+        else if (ago == 1)
+                (void)strftime(buffer, JOBS_WORDS_SIZE, "yesterday %R", &parts);
+        else if (ago > 1 && ago < 7)
+                (void)strftime(buffer, JOBS_WORDS_SIZE, "%A %R", &parts);
+        else
+                (void)strftime(buffer, JOBS_WORDS_SIZE, "%F %R", &parts);
+        return buffer;
+}
+
+static const char *count(uint64_t ms, const struct unit *unit, char buffer[JOBS_WORDS_SIZE])
+{
+        (void)snprintf(buffer, JOBS_WORDS_SIZE, "%" PRIu64 " %s", ms / unit->ms, unit->several);
+        return buffer;
+}
+
+const char *jobs_span(uint64_t ms, char buffer[JOBS_WORDS_SIZE])
+{
+        size_t i = 0;
+
+        while (i + 1 < ARRAY_SIZE(units) && ms < 2 * units[i].ms)
+                i++;
+        return count(ms, &units[i], buffer);
+}
+
+const char *jobs_took(int64_t ms, char buffer[JOBS_WORDS_SIZE])
+{
+        if (ms < 0) {
+                (void)snprintf(buffer, JOBS_WORDS_SIZE, "-");
+                return buffer;
+        }
+        if ((uint64_t)ms < SECOND_MS || (uint64_t)ms >= 2 * HOUR_MS)
+                return tool_duration((uint64_t)ms, buffer);
+        return jobs_span((uint64_t)ms, buffer);
+}
+
+const char *jobs_interval(uint64_t ms, char buffer[JOBS_WORDS_SIZE])
+{
+        for (size_t i = 0; i < ARRAY_SIZE(units); i++) {
+                if (ms == units[i].ms) {
+                        (void)snprintf(buffer, JOBS_WORDS_SIZE, "%s", units[i].one);
+                        return buffer;
+                }
+                if (ms % units[i].ms == 0)
+                        return count(ms, &units[i], buffer);
+        }
+        return tool_duration(ms, buffer);
+}
+
+const char *jobs_result(const struct job *job, const struct job_run *run, char buffer[JOBS_WORDS_SIZE])
+{
+        char usual[JOBS_WORDS_SIZE];
+
+        (void)snprintf(buffer, JOBS_WORDS_SIZE, "%s", job_result_name(run->result));
+        if (run->result == JOB_FAILED)
+                text_add(buffer, JOBS_WORDS_SIZE, ", status %d", run->status);
+        if (run->result == JOB_RUNS && job->usual_ms > 0)
+                text_add(buffer, JOBS_WORDS_SIZE, ", usually for %s", jobs_took((int64_t)job->usual_ms, usual));
+        return buffer;
+}
+
+const char *jobs_quote(const char *name, char buffer[JOBS_QUOTED_SIZE])
+{
+        static const char plain[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_./:@%+,-";
+        const char *quote = name[strspn(name, plain)] ? "'" : "";
+
+        (void)snprintf(buffer, JOBS_QUOTED_SIZE, "%s%s", *name == '-' ? "-- " : "", quote);
+        for (; *name; name++)
+                text_add(buffer, JOBS_QUOTED_SIZE, "%s%c", *name == '\'' ? "'\\'" : "", *name);
+        return text_add(buffer, JOBS_QUOTED_SIZE, "%s", quote);
+}

@@ -1,0 +1,8 @@
+/* jobs_json.h - a job as JSON, for dlockctl and dlock-web. */
+#pragma once
+
+#include "report/jobs.h"
+#include "report/json.h"
+
+/* Returns a new object. It has the fields of the last run, and all runs in "runs". */
+struct json_object *jobs_json(const struct job *job);
