@@ -112,7 +112,7 @@ void merge_put_value(struct bytes *out, const char *text)
         put_text(out, "\"");
 }
 
-static void _printf_(4, 5) put_sample(struct bytes *out, const char *metric, const char *lock, const char *format, ...)
+void merge_put_sample(struct bytes *out, const char *metric, const char *lock, const char *format, ...)
 {
         char value[48];
         va_list values;
@@ -138,12 +138,12 @@ void merge_add_lock(struct merge_locks *locks, const struct dlock_row *row)
         }
         (void)snprintf(locks->last, sizeof(locks->last), "%s", row->lock);
         locks->count++;
-        put_sample(&locks->held, "dlock_lock_held_seconds", row->lock, "%" PRIu64 ".%03" PRIu64, row->held_ms / 1000, row->held_ms % 1000);
-        put_sample(&locks->holders, "dlock_lock_holders", row->lock, "%" PRIu32, row->holders);
-        put_sample(&locks->waiters, "dlock_lock_waiters", row->lock, "%" PRIu32, row->waiting);
+        merge_put_sample(&locks->held, "dlock_lock_held_seconds", row->lock, "%" PRIu64 ".%03" PRIu64, row->held_ms / 1000, row->held_ms % 1000);
+        merge_put_sample(&locks->holders, "dlock_lock_holders", row->lock, "%" PRIu32, row->holders);
+        merge_put_sample(&locks->waiters, "dlock_lock_waiters", row->lock, "%" PRIu32, row->waiting);
 }
 
-static void put_metric(struct bytes *out, const char *name, const char *help, const struct bytes *samples)
+void merge_put_metric(struct bytes *out, const char *name, const char *help, const struct bytes *samples)
 {
         put_text(out, HELP);
         put_text(out, name);
@@ -157,10 +157,10 @@ static void put_metric(struct bytes *out, const char *name, const char *help, co
 
 void merge_put_locks(struct bytes *out, const struct merge_locks *locks)
 {
-        put_metric(out, "dlock_lock_held_seconds", " Time since the oldest holder got the lock. Missing while the lock is free.", &locks->held);
-        put_metric(out, "dlock_lock_holders", " Holders of the lock.", &locks->holders);
-        put_metric(out, "dlock_lock_waiters", " Waiters of the lock.", &locks->waiters);
-        put_metric(out, "dlock_locks_left_out", " 1 if some locks with the prefixes in web.ini are missing here.", &(const struct bytes){ 0 });
+        merge_put_metric(out, "dlock_lock_held_seconds", " Time since the oldest holder got the lock. Missing while the lock is free.", &locks->held);
+        merge_put_metric(out, "dlock_lock_holders", " Holders of the lock.", &locks->holders);
+        merge_put_metric(out, "dlock_lock_waiters", " Waiters of the lock.", &locks->waiters);
+        merge_put_metric(out, "dlock_locks_left_out", " 1 if some locks with the prefixes in web.ini are missing here.", &(const struct bytes){ 0 });
         put_text(out, locks->lacks_some ? "dlock_locks_left_out 1\n" : "dlock_locks_left_out 0\n");
 }
 

@@ -1,4 +1,4 @@
-/* metrics.c - /metrics: what the nodes of this host count, and the locks that web.ini names, for Prometheus.
+/* metrics.c - /metrics: what the nodes of this host count, the locks that web.ini names, and the jobs, for Prometheus.
  *
  * All who ask at the same time get the same answer. So the nodes have one question to answer, however many ask. */
 #include <stdlib.h>
@@ -7,6 +7,8 @@
 
 #include "base/alloc.h"
 #include "web/cluster.h"
+#include "web/job_list.h"
+#include "web/jobs.h"
 #include "web/merge.h"
 #include "web/reports.h"
 #include "web/routes.h"
@@ -32,12 +34,14 @@ static struct look {
         char *remote;                        /* metrics of a node on another host, when there is none on this one; NULL: none */
         size_t prefix;                       /* number of the prefix whose locks are read */
         struct merge_locks locks;
+        struct job_list_wish *jobs;          /* NULL: they are not being read */
 } look;
 
 static void end_look(void)
 {
         (void)reports_free(look.reports);
         (void)cluster_forget(look.call);
+        (void)job_list_forget(look.jobs);
         merge_free_locks(&look.locks);
         free(look.remote);
         look = (struct look){ .prefix = 0 };
@@ -83,7 +87,7 @@ static void put_nodes(struct bytes *out)
         merge_texts(out, texts, count);
 }
 
-static void answer_all(void)
+static void answer_all(const char *jobs, bool has_all_jobs)
 {
         struct bytes out = { 0 };
         struct asker *asker;
@@ -92,6 +96,7 @@ static void answer_all(void)
         put_nodes(&out);
         if (look.settings->prefix_count > 0)
                 merge_put_locks(&out, &look.locks);
+        jobs_put_metrics(&out, jobs, has_all_jobs);
         while ((asker = LIST_FIRST(&look.askers))) {
                 LIST_REMOVE(asker, link);
                 server_answer(asker->request, 200, FORMAT, out.data, out.size);
@@ -99,6 +104,22 @@ static void answer_all(void)
         }
         bytes_done(&out);
         end_look();
+}
+
+/* --- jobs --- */
+
+/* A node of version 1.0.0 refuses the question, and has no jobs. */
+static void on_jobs(const struct dlock_answer *answer, const char *text, void *context)
+{
+        (void)context;
+        look.jobs = NULL;
+        answer_all(text, answer->outcome == DLOCK_YES || answer->outcome == DLOCK_REJECTED);
+}
+
+static void read_jobs(void)
+{
+        if (job_list_ask(look.cluster, on_jobs, NULL, &look.jobs) < 0)
+                answer_all("", false);
 }
 
 /* --- locks --- */
@@ -127,13 +148,13 @@ static void read_locks(const char *after)
         while (look.prefix < look.settings->prefix_count && is_covered(look.prefix))
                 look.prefix++;
         if (look.prefix == look.settings->prefix_count || look.locks.lacks_some) {
-                answer_all();
+                read_jobs();
                 return;
         }
         request.lock = look.settings->prefixes[look.prefix];
         if (cluster_ask(look.cluster, NULL, &request, on_locks, NULL, &look.call) < 0) {
                 look.locks.lacks_some = true;
-                answer_all();
+                read_jobs();
         }
 }
 

@@ -1,6 +1,7 @@
 #include "web/routes.h"
 
 #include "web/embed.h"
+#include "web/jobs.h"
 
 EMBED(openapi, "src/web/openapi.json");
 
@@ -19,6 +20,8 @@ const struct server_route routes[] = {
         { "GET", "/v1/nodes", nodes_answer },
         { "GET", "/v1/services", services_answer },
         { "GET", "/v1/events", events_answer },
+        { "GET", "/v1/jobs", jobs_list },
+        { "GET", "/v1/jobs/", jobs_show },
         { "GET", "/v1/locks", locks_list },
         { "GET", "/v1/locks/", locks_show },
         { "PUT", "/v1/locks/", holds_acquire },
