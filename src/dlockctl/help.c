@@ -38,6 +38,7 @@ static const char first_screen[] =
         "\n"
         "Jobs and locks:\n"
         "  run NAME COMMAND...     Run a command while holding a lock\n"
+        "  jobs [JOB]              Show when and where jobs ran, and how they ended\n"
         "  lock NAME...            Acquire a lock, or several at once\n"
         "  unlock NAME...          Release locks that you hold\n"
         "  show NAME               Show who holds a lock, and who waits\n"
