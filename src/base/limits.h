@@ -60,6 +60,8 @@ static inline uint16_t slots_capacity(uint16_t slots)
 #define LIMIT_LOCKS_AT_ONCE 8
 /* Node names appear in every status line. */
 #define LIMIT_NODE_NAME_BYTES 64
+/* What the names of numbered nodes begin with: "-128" follows. */
+#define LIMIT_STEM_BYTES 60
 /* "[ipv6%scope]:port", or a host name of DNS length and a port, or a socket path. */
 #define LIMIT_ADDRESS_BYTES 280
 /* Text of an error on the wire: one line for a terminal. */
@@ -124,6 +126,10 @@ static inline uint16_t slots_capacity(uint16_t slots)
 
 /* Entries of operators that a node keeps for the history after the log has trimmed them; as many again of evictions. */
 #define LIMIT_AUDIT_ENTRIES 10000
+
+/* Rules by lock name: the list of all fits one answer. The users and hosts of one rule are some fifty words. */
+#define LIMIT_RULES 256
+#define LIMIT_RULE_BYTES 512
 
 /* Members of one cluster; a configuration entry of that many fits LIMIT_ENTRY_BYTES. */
 #define LIMIT_MEMBERS 128

@@ -3,6 +3,7 @@
  * The replica takes each message at once. The next turn writes what follows from it to the disk, and sends the answers. */
 #include "base/diag.h"
 #include "base/message.h"
+#include "dlockd/clients/clients.h"
 #include "dlockd/daemon.h"
 
 static void on_linked(void *context, uint64_t node, unsigned level, bool up)
@@ -39,10 +40,12 @@ static void on_node(void *context, uint64_t node, const void *data, size_t size)
         struct daemon *daemon = context;
         struct node_message message;
 
-        if (node_message_get(data, size, &message))
-                replica_node_message(daemon->replica, node, &message);
-        else
+        if (!node_message_get(data, size, &message))
                 peer_hub_complain(daemon->hub, "dropped a malformed message from %s", daemon_node_name(daemon, node));
+        else if (message.kind == NODE_USER && daemon->connections)
+                connection_user_message(daemon->connections, node, &message);
+        else
+                replica_node_message(daemon->replica, node, &message);
         daemon_want_turn(daemon);
 }
 

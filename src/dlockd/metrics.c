@@ -220,7 +220,7 @@ static void put_counts(struct exposition *text, const char *const reasons[], siz
 
 static void put_clients(const struct daemon *daemon, struct exposition *text)
 {
-        static const char *const requests[LOCK_OLD_MEMBER + 1] = {
+        static const char *const requests[LOCK_NAMELESS + 1] = {
                 [LOCK_HELD] = "held",
                 [LOCK_NOT_OWNER] = "not_holder",
                 [LOCK_FOREIGN_CLIENT] = "foreign_client",
@@ -236,6 +236,8 @@ static void put_clients(const struct daemon *daemon, struct exposition *text)
                 [LOCK_OTHER_TTL] = "other_ttl",
                 [LOCK_GUEST] = "guest",
                 [LOCK_OLD_MEMBER] = "old-member",
+                [LOCK_FORBIDDEN] = "rule",
+                [LOCK_NAMELESS] = "user_lookup",
         };
         static const char *const connections[WIRE_REFUSAL_STOPPING + 1] = {
                 [WIRE_REFUSAL_VERSION] = "version",

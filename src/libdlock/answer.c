@@ -143,7 +143,7 @@ static bool must_cancel(const struct request *request, enum wire_outcome outcome
 /* A node that was removed is nobody's name: whoever is asked for it a second time cannot know it. A user who was evicted has nothing. */
 static bool may_be_done(const struct request *request, const struct wire_result *result)
 {
-        if (request->operation == DLOCK_OP_EVICT)
+        if (request->operation == DLOCK_OP_EVICT || request->operation == DLOCK_OP_SET_RULE)
                 return request->copies > 1 && result->outcome == WIRE_NO;
         return (request->operation == DLOCK_OP_REMOVE || request->operation == DLOCK_OP_CANCEL_INVITE) && request->copies > 1 && result->outcome == WIRE_REJECTED;
 }
@@ -648,6 +648,8 @@ bool answer_take(struct dlock *dlock, const struct wire_frame *frame)
         case DLOCK_OP_INVITE:
         case DLOCK_OP_LINKS:
         case DLOCK_OP_INVITES:
+        case DLOCK_OP_RULES:
+        case DLOCK_OP_PREVIEW:
         case DLOCK_OP_METRICS:
         case DLOCK_OP_JOBS:
                 return take_piece(dlock, request, frame);
@@ -660,6 +662,8 @@ bool answer_take(struct dlock *dlock, const struct wire_frame *frame)
         case DLOCK_OP_CANCEL_INVITE:
         case DLOCK_OP_EVICT:
         case DLOCK_OP_RESET_PERIOD:
+        case DLOCK_OP_SET_RULE:
+        case DLOCK_OP_TEST_RULE:
                 return take_result(dlock, request, frame);
         }
         return false;

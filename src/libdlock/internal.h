@@ -218,7 +218,8 @@ static inline bool request_names_client(const struct request *request)
 static inline bool request_acts(const struct request *request)
 {
         return (request_changes(request) && !request->finding) || request->operation == DLOCK_OP_TRANSFER || request->operation == DLOCK_OP_REMOVE ||
-               request->operation == DLOCK_OP_EVICT || request->operation == DLOCK_OP_RESET_PERIOD || request->operation == DLOCK_OP_CANCEL_INVITE;
+               request->operation == DLOCK_OP_EVICT || request->operation == DLOCK_OP_RESET_PERIOD || request->operation == DLOCK_OP_CANCEL_INVITE ||
+               request->operation == DLOCK_OP_SET_RULE;
 }
 
 /* The user has not asked for it. */

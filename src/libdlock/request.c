@@ -105,6 +105,18 @@ static int set_node(struct dlock *dlock, char name[LIMIT_NODE_NAME_BYTES + 1], c
         return 0;
 }
 
+static int set_rule(struct dlock *dlock, const struct dlock_request *asked, struct request *request)
+{
+        const char *who = asked->note ? asked->note : "";
+
+        if (!rule_who_is_valid(who))
+                return set_error(dlock, -EINVAL, "invalid rule: expected up to %d bytes of USER, USER@HOSTS and @HOSTS", LIMIT_RULE_BYTES);
+        bytes_put(&request->holder_bytes, who, strlen(who) + 1);
+        request->who = request->holder_bytes.data;
+        request->who_size = strlen(who);
+        return request_set_name(dlock, &request->name, asked->lock, "lock name", false);
+}
+
 static int set_names(struct dlock *dlock, const struct dlock_request *asked, struct request *request)
 {
         int r;
@@ -121,12 +133,17 @@ static int set_names(struct dlock *dlock, const struct dlock_request *asked, str
         case DLOCK_OP_QUEUE:
         case DLOCK_OP_RESET_PERIOD:
         case DLOCK_OP_LAST_GRANT:
+        case DLOCK_OP_TEST_RULE:
                 return request_set_name(dlock, &request->name, asked->lock, "lock name", false);
         case DLOCK_OP_LIST:
         case DLOCK_OP_JOBS:
                 r = request_set_name(dlock, &request->name, asked->lock,
                                      asked->operation == DLOCK_OP_LIST ? "prefix of lock names" : "lock name", true);
                 return r < 0 ? r : request_set_name(dlock, &request->after, asked->after, "lock name", true);
+        case DLOCK_OP_SET_RULE:
+        case DLOCK_OP_PREVIEW:
+                return set_rule(dlock, asked, request);
+        case DLOCK_OP_RULES:
         case DLOCK_OP_HISTORY:
                 return request_set_name(dlock, &request->name, asked->lock, "lock name", true);
         case DLOCK_OP_WATCH:
@@ -239,7 +256,10 @@ static int set_invite(struct dlock *dlock, const struct dlock_request *asked, st
                 return set_error(dlock, -EINVAL, "invalid role: expected witness or guest");
         if (asked->limit > LIMIT_MEMBERS)
                 return set_error(dlock, -EINVAL, "invalid number of nodes: expected 1 to %d", LIMIT_MEMBERS);
-        if (asked->node && request->limit != 1)
+        request->is_stem = asked->exact && asked->node;
+        if (request->is_stem && strlen(asked->node) > LIMIT_STEM_BYTES)
+                return set_error(dlock, -EINVAL, "invalid name for new nodes: expected up to %d bytes", LIMIT_STEM_BYTES);
+        if (asked->node && !request->is_stem && request->limit != 1)
                 return set_error(dlock, -EINVAL, "invalid number of nodes: expected one to replace %s", asked->node);
         if (request->period_ms > LIMIT_INVITE_MS)
                 return set_error(dlock, -EINVAL, "invalid time for an invite: expected up to 30 days");
@@ -425,6 +445,10 @@ static const enum wire_type types[] = {
         [DLOCK_OP_BEGIN] = WIRE_BEGIN,
         [DLOCK_OP_NOTE] = WIRE_NOTE,
         [DLOCK_OP_JOBS] = WIRE_JOBS,
+        [DLOCK_OP_RULES] = WIRE_RULES,
+        [DLOCK_OP_SET_RULE] = WIRE_SET_RULE,
+        [DLOCK_OP_PREVIEW] = WIRE_PREVIEW,
+        [DLOCK_OP_TEST_RULE] = WIRE_TEST_RULE,
         [DLOCK_OP_WATCH] = WIRE_WATCH,
 };
 
@@ -730,6 +754,10 @@ static const char *find_lack(const struct request *request)
                 return "has no metrics";
         if (request->operation == DLOCK_OP_JOBS)
                 return "has no jobs";
+        if (request->operation >= DLOCK_OP_RULES && request->operation <= DLOCK_OP_TEST_RULE)
+                return "has no rules";
+        if (request->is_stem)
+                return "cannot number the names of new nodes";
         if (request->operation == DLOCK_OP_NOTE)
                 return "cannot change notes";
         if (request->operation == DLOCK_OP_PREEMPT && (request->period_ms & PERIOD_AT_BEGIN))

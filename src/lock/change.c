@@ -76,6 +76,16 @@ size_t lock_change_adds_bytes(const struct lock_change *change)
         return lock_change_wants(change->kind) || change->kind == LOCK_CHANGE_OPEN ? bytes : 0;
 }
 
+/* Only the preview of a rule reads this. */
+static void code_origin(struct codec codec, struct lock_change *change)
+{
+        if (codec.out ? change->node == 0 : codec.in->left == 0)
+                return;
+        codec_u64(codec, &change->node);
+        codec_bool(codec, &change->over_tcp);
+        codec_check(codec, change->node != 0);
+}
+
 /* The fields of a change. In an entry, the format comes before them. */
 static void code_change(struct codec codec, struct lock_change *change)
 {
@@ -94,6 +104,7 @@ static void code_change(struct codec codec, struct lock_change *change)
                 codec_holder(codec, &change->holder);
                 codec_check(codec, lock_fields_agree(&change->fields));
                 codec_check(codec, change->kind == LOCK_CHANGE_PREEMPT || change->ttl_ms != 0 || change->session != 0);
+                code_origin(codec, change);
                 return;
         case LOCK_CHANGE_GRANT:
                 codec_lock_name(codec, false, &change->name);

@@ -107,6 +107,8 @@ struct lock_change {
         };
         struct principal principal;          /* who spoke for the client; EVICT, RESET_PERIOD: who does it */
         struct principal evicted;            /* EVICT: whose it was */
+        uint64_t node;                       /* PREEMPT, WAIT, from level 4 on: the member that was asked; else 0 */
+        bool over_tcp;                       /* with node: the client did not use its Unix socket */
 };
 
 /* The token, or the id of a session or a waiter, that the entry at index grants or ends; 0: none. */

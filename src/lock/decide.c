@@ -60,6 +60,8 @@ static void accept_change(const struct lock_request *request, enum lock_change_k
         decision->outcome = LOCK_ACCEPTED;
         decision->change = (struct lock_change){ .kind = kind, .fields = request->fields, .principal = request->principal };
         decision->change.token = token;
+        decision->change.node = request->asker.node;
+        decision->change.over_tcp = request->asker.over_tcp;
 }
 
 /* A5: what waits is sent away by the same entry that says that the request shall not happen. */
@@ -359,6 +361,16 @@ static void refuse_resting(const struct lock_table *table, const struct lock_req
         copy_owner(&decision->owner, delay.client);
 }
 
+/* G1. True: decided. */
+static bool is_forbidden(const struct lock_table *table, const struct lock_request *request, struct lock_decision *decision)
+{
+        struct lock_answer answer = lock_rules_judge(&table->rules, request);
+
+        if (answer.outcome != LOCK_YES)
+                decision->answer = answer;
+        return answer.outcome != LOCK_YES;
+}
+
 static void decide_preempt(const struct lock_table *table, const struct lock_flight *flight, const struct lock_request *request, struct lock_decision *decision)
 {
         enum standing standing;
@@ -368,6 +380,8 @@ static void decide_preempt(const struct lock_table *table, const struct lock_fli
         if (request->session != 0 && !find_living(table, flight, request, &session, decision))
                 return;
         standing = look_at_all(table, flight, request, &view);
+        if (request->asker.host && standing != OWN && is_forbidden(table, request, decision))
+                return;
         if (standing == OWN_IN_PART)
                 refuse(LOCK_HELD, &view, decision);  /* it cannot have all of them before it gives these back, also by waiting */
         else if (standing == OWN)

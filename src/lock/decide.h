@@ -15,6 +15,15 @@
 #include "lock/outcome.h"
 #include "lock/table.h"
 
+/* What the rules know of the client of a PREEMPT, beside its principal (lock/rules.h). */
+struct lock_asker {
+        struct client_id user;               /* the user's name, from its node; size 0: not looked up */
+        bool over_tcp;                       /* the client does not use the Unix socket */
+        bool runs_node;                      /* the node runs as this user */
+        uint64_t node;                       /* leader: the member that was asked; 0: below feature level 4 */
+        const char *host;                    /* leader: its name; NULL: no rule covers the request */
+};
+
 struct lock_request {
         enum lock_change_kind kind;          /* CLIENT to CLOSE, KEEP, BREAK; or LOCK_RENEW, which has no handle and no seq */
         union {
@@ -22,6 +31,7 @@ struct lock_request {
                 struct lock_fields fields;
         };
         struct principal principal;
+        struct lock_asker asker;
         bool if_waits;                       /* RELEASE: only of a waiter that has not got the lock yet. A client that died may have been told that it got it, and gave nothing back */
         bool inherits;                       /* the leader knows that the client id is this user's, under another name */
         uint64_t cluster_ms;                 /* now, as its leader knows it */

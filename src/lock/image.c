@@ -203,7 +203,7 @@ static void image_record(const struct lock_table *table, const struct record *re
 
 size_t lock_table_dirty_count(const struct lock_table *table)
 {
-        return table->dirty.count;
+        return table->dirty.count + table->rules.dirty_count;
 }
 
 bool lock_table_take_image(struct lock_table *table, struct lock_image *image)
@@ -211,7 +211,7 @@ bool lock_table_take_image(struct lock_table *table, struct lock_image *image)
         struct record *record = lock_table_take_dirty(table);
 
         if (!record)
-                return false;
+                return lock_rules_take_image(&table->rules, image);
         record->persisted = true;
 
         image->kind = (enum lock_image_kind)record->kind;
@@ -505,6 +505,8 @@ bool lock_table_load(struct lock_table *table, enum lock_image_kind kind, const 
         struct bytes_reader reader = bytes_reader_of(body, body_size);
         struct record *record = NULL;
 
+        if (kind == LOCK_IMAGE_PROMISE && strncmp(key, LOCK_RULE_KEY, strlen(LOCK_RULE_KEY)) == 0)
+                return lock_rules_load(&table->rules, key, label, number, body, body_size);
         if (bytes_get_u8(&reader) != IMAGE_FORMAT)
                 return false;
         switch (kind) {

@@ -3,7 +3,7 @@
 
 #include "base/name.h"
 
-/* Up to LOCK_OLD_MEMBER, the numbers are in messages between nodes: never reused. */
+/* Up to LOCK_NAMELESS, the numbers are in messages between nodes: never reused. */
 enum lock_outcome {
         LOCK_YES = 1,
         LOCK_HELD = 2,                       /* PREEMPT, no: owner has the lock, or one of several that were asked for. Owner may be the client itself. Without an
@@ -27,6 +27,8 @@ enum lock_outcome {
         LOCK_BROKEN = 19,                    /* to a client of this node that waits for the end of a lease: an operator broke it, so it can no longer be renewed */
         LOCK_GUEST = 20,                     /* rejected: no user of a guest may do this */
         LOCK_OLD_MEMBER = 21,                /* rejected: a member does not know such a request yet */
+        LOCK_FORBIDDEN = 22,                 /* PREEMPT, rejected: by the rule whose index is token. owner: the user's name; empty: over TCP */
+        LOCK_NAMELESS = 23,                  /* PREEMPT: a rule needs the user's name. To a client: the lookup took too long */
         /* Kinds of yes, in decisions only: */
         LOCK_ACCEPTED = 64,                  /* the change of the decision is to be appended */
         LOCK_REPEATED = 65,                  /* the same request was accepted before, at index: it gets the same answer. CANCEL: token is 0 if the request was cancelled

@@ -10,6 +10,7 @@
 #include "base/cleanup.h"
 #include "lock/account.h"
 #include "lock/events.h"
+#include "lock/rules.h"
 #include "lock/table.h"
 
 /* Each lock that is freed may let somebody in; and a session or lease ends. */
@@ -230,6 +231,7 @@ struct lock_table {
                 uint32_t longest_ttl_ms;     /* with the lock-delay */
                 uint64_t quiet_until;
         } promise;                           /* about leases, to those who have none in the table */
+        struct lock_rules rules;
 };
 
 /* Who holds a lock, and how, in a new record. */

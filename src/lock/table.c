@@ -167,6 +167,7 @@ struct lock_table *lock_table_free(struct lock_table *table)
                 free(delay);
         }
         lock_accounts_done(&table->accounts);
+        lock_rules_done(&table->rules);
         free(table);
         return NULL;
 }

@@ -15,7 +15,7 @@ enum { FORMAT_1 = 1, FORMAT_2 = 2 };
 #define ENTRANCE_LEVEL 4
 
 enum { FLAG_PREFERRED = 1, FLAG_WITNESS = 2, FLAG_GUEST = 4, FLAG_KEY = 8, FLAG_BY = 16, FLAG_ENTRANCE = 32, FLAG_NODE = 64,
-       FLAG_USERS = 128 };
+       FLAG_USERS = 128, FLAG_STEM = 128 /* of an invite */ };
 
 struct raft_configuration *raft_configuration_copy(const struct raft_configuration *source, size_t extra)
 {
@@ -228,7 +228,7 @@ static void put_member(struct bytes *bytes, const struct raft_member *member, un
 static void put_invite(struct bytes *bytes, const struct raft_invite *invite, unsigned level)
 {
         int flags = (invite->witness ? FLAG_WITNESS : 0) | (invite->guest ? FLAG_GUEST : 0) | (invite->by.size > 0 ? FLAG_BY : 0) |
-                    (level >= ENTRANCE_LEVEL && invite->node != 0 ? FLAG_NODE : 0);
+                    (level >= ENTRANCE_LEVEL && invite->node != 0 ? FLAG_NODE : 0) | (*invite->stem ? FLAG_STEM : 0);
 
         digest_put(bytes, &invite->secret);
         bytes_put_u64(bytes, invite->until_cluster_ms);
@@ -240,6 +240,8 @@ static void put_invite(struct bytes *bytes, const struct raft_invite *invite, un
                 principal_put(bytes, &invite->by);
         if (flags & FLAG_NODE)
                 bytes_put_u64(bytes, invite->node);
+        if (flags & FLAG_STEM)
+                bytes_put_text8(bytes, invite->stem, strlen(invite->stem));
 }
 
 void raft_configuration_put(struct bytes *bytes, const struct raft_configuration *configuration)
@@ -303,7 +305,7 @@ static bool get_optional_name(struct bytes_reader *reader, char name[LIMIT_NODE_
 
 static bool get_invite(struct bytes_reader *reader, unsigned level, struct raft_invite *invite)
 {
-        int known = FLAG_WITNESS | FLAG_GUEST | FLAG_BY | (level >= ENTRANCE_LEVEL ? FLAG_NODE : 0);
+        int known = FLAG_WITNESS | FLAG_GUEST | FLAG_BY | (level >= ENTRANCE_LEVEL ? FLAG_NODE | FLAG_STEM : 0);
         uint8_t flags;
 
         digest_get(reader, &invite->secret);
@@ -319,6 +321,8 @@ static bool get_invite(struct bytes_reader *reader, unsigned level, struct raft_
                 principal_get(reader, false, &invite->by);
         if (flags & FLAG_NODE)
                 invite->node = bytes_get_u64(reader);
+        if (flags & FLAG_STEM && !node_name_is_valid(invite->stem, bytes_get_text8(reader, invite->stem, sizeof(invite->stem))))
+                return false;
         return !reader->bad && (!(flags & FLAG_NODE) || invite->node != 0);
 }
 

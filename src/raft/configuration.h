@@ -66,6 +66,7 @@ struct raft_invite {
         uint16_t uses;                       /* left; 0: used up, and kept until its end to say so */
         bool witness, guest;                 /* what the new node is */
         char name[LIMIT_NODE_NAME_BYTES + 1];        /* whose place the new node takes; "": a new one */
+        char stem[LIMIT_STEM_BYTES + 1];     /* new nodes are STEM-1, STEM-2 and so on; "": follower-N. From level 4 on */
         char used_by[LIMIT_NODE_NAME_BYTES + 1];     /* the node that joined with it last; "": none */
         struct principal by;                 /* who made it; empty: not known */
         uint64_t node;                       /* where, and whose key the code names; 0: not known. From level 4 on */

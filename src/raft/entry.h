@@ -34,6 +34,7 @@ enum raft_entry_kind {
         RAFT_ENTRY_RESET_PERIOD = 17,        /* level 2: a grant that --once-per no longer counts, body by lock/change */
         RAFT_ENTRY_BEGIN = 18,               /* level 4: a holder begins its run, body by lock/change */
         RAFT_ENTRY_NOTE = 19,                /* level 4: a holder changes its note, body by lock/change */
+        RAFT_ENTRY_RULE = 20,                /* level 4: who may take which locks, body by lock/rules */
 #if RAFT_FEATURE_LEVEL > 4
         RAFT_ENTRY_NEXT = 100,               /* stands for what the next level brings, in tests of upgrades; empty body */
 #endif
@@ -87,6 +88,8 @@ static inline const char *raft_entry_kind_name(enum raft_entry_kind kind)
                 return "begin";
         case RAFT_ENTRY_NOTE:
                 return "note";
+        case RAFT_ENTRY_RULE:
+                return "rule";
 #if RAFT_FEATURE_LEVEL > 4
         case RAFT_ENTRY_NEXT:
                 return "next";
@@ -134,7 +137,8 @@ enum raft_table {
         RAFT_TABLE_ADDRESS = 4,              /* key: node id in decimal; label: address; number: index of the entry */
         RAFT_TABLE_SESSION = 5,              /* key: id in decimal; label: its client's id; number: id */
         RAFT_TABLE_PERIOD = 6,               /* key: lock name; label: client's id; number: token of the grant that is remembered */
-        RAFT_TABLE_PROMISE = 7,              /* key: "leases"; label: ""; number: the longest time to live so far, with its lock-delay, in ms */
+        RAFT_TABLE_PROMISE = 7,              /* key: "leases"; label: ""; number: the longest time to live so far, with its lock-delay, in ms.
+                                              * Or key: "rule N"; label: the rule's name; number: index of its entry */
         RAFT_TABLE_WAITER = 8,               /* key: id in decimal; label: lock name; number: id */
         RAFT_TABLE_DELAY = 9,                /* key: lock name; label: id of the client that lost it; number: token of that hold */
         RAFT_TABLE_SHARE = 10,               /* key: id of what asked for it, in decimal; label: lock name; number: token */

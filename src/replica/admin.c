@@ -180,9 +180,9 @@ static enum admin_outcome cancel_invite(struct replica *replica, struct waiting_
 }
 
 /* The level from which on every member knows the request, and the entries that it leads to. */
-static unsigned level_of(enum admin_kind kind)
+static unsigned level_of(const struct admin_request *request)
 {
-        switch (kind) {
+        switch (request->kind) {
         case ADMIN_TRANSFER:
         case ADMIN_REMOVE:
                 return 1;
@@ -191,14 +191,16 @@ static unsigned level_of(enum admin_kind kind)
                 return 2;
         case ADMIN_INVITE:
         case ADMIN_CANCEL_INVITE:
-                return 3;
+                return *request->invite.stem ? 4 : 3;
+        case ADMIN_RULE:
+                return 4;
         }
         abort();
 }
 
-static bool all_know_entry_of(const struct replica *replica, enum admin_kind kind)
+static bool all_know_entry_of(const struct replica *replica, const struct admin_request *request)
 {
-        return raft_configuration(replica->raft)->level >= level_of(kind);
+        return raft_configuration(replica->raft)->level >= level_of(request);
 }
 
 static enum admin_outcome evict(struct replica *replica, struct waiting_admin *admin)
@@ -255,7 +257,7 @@ static enum admin_outcome carry_out(struct replica *replica, struct waiting_admi
         const struct raft_configuration *configuration = raft_configuration(replica->raft);
         const struct raft_member *member;
 
-        if (!all_know_entry_of(replica, admin->request.kind))
+        if (!all_know_entry_of(replica, &admin->request))
                 return ADMIN_OLD_MEMBER;
         if (admin->request.kind == ADMIN_EVICT)
                 return evict(replica, admin);
@@ -265,6 +267,8 @@ static enum admin_outcome carry_out(struct replica *replica, struct waiting_admi
                 return add_invite(replica, admin->question.node, &admin->request);
         if (admin->request.kind == ADMIN_CANCEL_INVITE)
                 return cancel_invite(replica, admin);
+        if (admin->request.kind == ADMIN_RULE)
+                return replica_set_rule(replica, admin->question.node, &admin->request, &admin->applied);
         member = admin->request.node != 0 ? raft_configuration_find(configuration, admin->request.node)
                                           : raft_configuration_find_name(configuration, admin->request.name);
         switch (admin->request.kind) {
@@ -276,6 +280,7 @@ static enum admin_outcome carry_out(struct replica *replica, struct waiting_admi
         case ADMIN_RESET_PERIOD:
         case ADMIN_INVITE:
         case ADMIN_CANCEL_INVITE:
+        case ADMIN_RULE:
                 break;
         }
         abort();
@@ -293,6 +298,8 @@ static void decide(struct replica *replica, struct question *question)
                 admin->lacking_since = admin->applied = 0;
         }
         outcome = carry_out(replica, admin);
+        if (outcome == ADMIN_NO_SUCH_RULE && admin->leaders_asked > 1)
+                outcome = ADMIN_DONE;        /* an earlier leader may have removed it */
         if (outcome != 0)
                 answer(replica, admin, outcome);
 }
@@ -314,7 +321,7 @@ static void forward(struct replica *replica, struct question *question)
         struct waiting_admin *admin = (struct waiting_admin *)question;
         struct node_message message = { .kind = NODE_ADMIN, .admin = admin->request };
 
-        if (!all_know_entry_of(replica, admin->request.kind)) {
+        if (!all_know_entry_of(replica, &admin->request)) {
                 answer(replica, admin, ADMIN_OLD_MEMBER);    /* it may lead */
                 return;
         }
@@ -362,7 +369,7 @@ void replica_admin_forwarded(struct replica *replica, uint64_t node, const struc
 /* The leader before may have done it, and not have come to say so. */
 static enum admin_outcome true_of_all(const struct waiting_admin *admin, enum admin_outcome outcome)
 {
-        if (outcome == ADMIN_HAD_NOTHING && admin->leaders_asked > 1)
+        if ((outcome == ADMIN_HAD_NOTHING || outcome == ADMIN_NO_SUCH_RULE) && admin->leaders_asked > 1)
                 return ADMIN_DONE;
         return ((admin->request.kind == ADMIN_REMOVE && outcome == ADMIN_NO_SUCH_NODE) || outcome == ADMIN_NO_SUCH_INVITE) && admin->leaders_asked > 1 ? ADMIN_DONE : outcome;
 }

@@ -8,6 +8,7 @@
 
 #include "base/cleanup.h"
 #include "lock/change.h"
+#include "lock/rules.h"
 #include "raft/raft.h"
 #include "replica/directory.h"
 
@@ -41,6 +42,15 @@ static bool describe_change(const struct raft_entry *entry, struct entry_columns
         return true;
 }
 
+static bool describe_rule(const struct raft_entry *entry, struct entry_columns *columns)
+{
+        struct lock_rule rule;
+        bool valid = lock_rule_get(entry->body, entry->size, &rule);
+
+        columns->lock = rule.name;
+        return valid;
+}
+
 static bool describe_configuration(const struct raft_entry *entry)
 {
         struct raft_configuration *configuration = raft_configuration_get(entry->index, entry->body, entry->size);
@@ -62,6 +72,8 @@ bool entry_describe(const struct raft_entry *entry, struct entry_columns *ret_co
                 return describe_configuration(entry);
         case RAFT_ENTRY_ADDRESS:
                 return directory_change_get(entry->body, entry->size, &address);
+        case RAFT_ENTRY_RULE:
+                return describe_rule(entry, ret_columns);
         case RAFT_ENTRY_CLIENT:
         case RAFT_ENTRY_PREEMPT:
         case RAFT_ENTRY_RELEASE:
@@ -165,6 +177,18 @@ static void detail_user(const struct raft_entry *entry, bool marks_hosts, char d
         end_cleanly(detail, size);
 }
 
+/* "root@db1 allowed deploy, @web*" */
+static void detail_rule(const struct raft_entry *entry, char detail[LIMIT_REASON_BYTES + 1])
+{
+        struct lock_rule rule;
+        bool valid = lock_rule_get(entry->body, entry->size, &rule);
+        size_t size;
+
+        assert(valid);
+        size = (size_t)snprintf(detail, LIMIT_REASON_BYTES + 1, "%s %s", rule.by, *rule.who ? "allowed " : "removed it");
+        (void)rule_who_for_people(rule.who, detail + size, LIMIT_REASON_BYTES + 1 - size);
+}
+
 static void detail_several(struct entry_columns *columns, const struct lock_name *about, char detail[LIMIT_REASON_BYTES + 1])
 {
         struct lock_name name = columns->lock;
@@ -201,6 +225,8 @@ void entry_detail(const struct raft_entry *entry, const struct raft_configuratio
                 detail_user(entry, false, detail);
         else if (entry->kind == RAFT_ENTRY_RELEASE)
                 detail_end(entry, detail);
+        else if (entry->kind == RAFT_ENTRY_RULE)
+                detail_rule(entry, detail);
         else if (entry->kind == RAFT_ENTRY_ADDRESS)
                 detail_address(entry, members, detail);
         else if (entry_describe(entry, &columns) && columns.further.count > 0)

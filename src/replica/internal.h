@@ -3,6 +3,7 @@
 
 #include "lock/events.h"
 #include "lock/flight.h"
+#include "lock/rules.h"
 #include "replica/entry.h"
 #include "replica/question.h"
 #include "replica/reach.h"
@@ -205,6 +206,13 @@ void replica_index_reply(struct replica *replica, const struct node_message *mes
 bool replica_admins_have_more(const struct replica *replica);
 void replica_admin_forwarded(struct replica *replica, uint64_t node, const struct node_message *message);
 void replica_admin_reply(struct replica *replica, const struct node_message *message);
+
+/* rules.c */
+/* Completes the asker of a request that this node has forwarded. node 0: it was asked here. */
+void replica_find_host(const struct replica *replica, uint64_t node, struct lock_request *request);
+/* The leader's part of ADMIN_RULE. *index: of its entry, or 0. Returns 0 while it goes on. */
+enum admin_outcome replica_set_rule(struct replica *replica, uint64_t node, const struct admin_request *request,
+                                    uint64_t *index);
 
 /* admission.c */
 /* NULL: it may not be linked as a member. */

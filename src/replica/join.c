@@ -71,12 +71,14 @@ static enum join_outcome check_invite(const struct replica *replica, const struc
 }
 
 /* The lowest number that neither a member nor another node of the newcomer's host has. False: there is none. */
-static bool choose_name(const struct raft_configuration *configuration, const uint8_t followers[FOLLOWERS_BYTES], char name[LIMIT_NODE_NAME_BYTES + 1])
+static bool choose_name(const struct raft_configuration *configuration, const struct candidate *candidate, char name[LIMIT_NODE_NAME_BYTES + 1])
 {
+        const char *stem = candidate->invite->stem;
+
         for (unsigned i = 0; i < 8 * FOLLOWERS_BYTES; i++) {
-                if (followers[i / 8] & 1u << i % 8)
+                if (!*stem && candidate->message->followers[i / 8] & 1u << i % 8)
                         continue;
-                (void)snprintf(name, LIMIT_NODE_NAME_BYTES + 1, "follower-%u", i + 1);
+                (void)snprintf(name, LIMIT_NODE_NAME_BYTES + 1, "%s-%u", *stem ? stem : "follower", i + 1);
                 if (!raft_configuration_find_name(configuration, name))
                         return true;
         }
@@ -144,9 +146,8 @@ static enum join_outcome name_invited(const struct replica *replica, struct cand
         const char *given = candidate->invite->name[0] ? candidate->invite->name : former ? former->name : NULL;
         char *name = candidate->member.name;
 
-        if (!given && (!candidate->message->wants_name || candidate->invite->guest))
-                return choose_name(configuration, candidate->message->followers, name) ? JOIN_WELCOME
-                                                                                       : JOIN_CLUSTER_FULL;
+        if (!given && (!candidate->message->wants_name || candidate->invite->guest || *candidate->invite->stem))
+                return choose_name(configuration, candidate, name) ? JOIN_WELCOME : JOIN_CLUSTER_FULL;
         memcpy(name, given ? given : candidate->message->name, sizeof(candidate->member.name));
         return !given && raft_configuration_find_name(configuration, name) ? JOIN_NAME_TAKEN : JOIN_WELCOME;
 }
@@ -261,7 +262,8 @@ static void tell_where(const struct replica *replica, const struct raft_member *
 
 static bool may_choose_name(const struct candidate *candidate)
 {
-        return candidate->invite && !candidate->invite->name[0] && !candidate->invite->guest && !candidate->replaced;
+        return candidate->invite && !candidate->invite->name[0] && !candidate->invite->guest && !candidate->replaced &&
+               !*candidate->invite->stem;
 }
 
 /* It has asked before. */

@@ -4,6 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/rule.h"
+
 static bool may_be_asked(enum lock_change_kind kind)
 {
         return kind <= LOCK_CHANGE_CLOSE || lock_change_names_hold(kind) || kind == LOCK_RENEW;
@@ -41,14 +43,17 @@ static void code_request(struct codec codec, struct lock_request *request)
         codec_lock_name(codec, !lock_change_names(request->kind), &request->name);
         codec_u64(codec, &request->token);
         lock_fields_code(codec, &request->fields);
-        codec_flags(codec, 3, (bool *const[]){ &request->wait, &request->now, &request->if_waits });
+        codec_flags(codec, 5, (bool *const[]){ &request->wait, &request->now, &request->if_waits,
+                                               &request->asker.over_tcp, &request->asker.runs_node });
         codec_holder(codec, &request->holder);
+        if (codec.out ? request->asker.user.size > 0 : codec.in->left > 0)
+                codec_client_id(codec, false, &request->asker.user);
         codec_check(codec, may_be_asked(request->kind) && request_agrees(request));
 }
 
 static void code_outcome(struct codec codec, enum lock_outcome *outcome)
 {
-        codec_enum(codec, LOCK_YES, LOCK_OLD_MEMBER, *outcome);
+        codec_enum(codec, LOCK_YES, LOCK_NAMELESS, *outcome);
         codec_check(codec, *outcome != LOCK_ENDED && *outcome != LOCK_BROKEN);
 }
 
@@ -86,13 +91,17 @@ static void code_invite(struct codec codec, struct admin_request *admin)
         codec_flags(codec, 3, (bool *const[]){ &invite->witness, NULL, &invite->guest });
         code_name(codec, true, invite->name);
         codec_principal(codec, &admin->by);
+        if (codec.out ? *invite->stem != 0 : codec.in->left > 0) {
+                codec_text8(codec, invite->stem, sizeof(invite->stem));
+                codec_check(codec, node_name_is_valid(invite->stem, strlen(invite->stem)));
+        }
         codec_check(codec, invite->until_cluster_ms > 0 && invite->until_cluster_ms <= LIMIT_INVITE_MS && invite->uses > 0 && invite->uses <= LIMIT_MEMBERS);
         codec_check(codec, !invite->witness || !invite->guest);
 }
 
 static void code_admin(struct codec codec, struct admin_request *admin)
 {
-        codec_enum(codec, ADMIN_TRANSFER, ADMIN_CANCEL_INVITE, admin->kind);
+        codec_enum(codec, ADMIN_TRANSFER, ADMIN_RULE, admin->kind);
         codec_u64(codec, &admin->node);
         code_name(codec, true, admin->name);
         codec_check(codec, (*admin->name != 0) == (admin->kind == ADMIN_TRANSFER || admin->kind == ADMIN_REMOVE || admin->kind == ADMIN_CANCEL_INVITE));
@@ -119,6 +128,12 @@ static void code_admin(struct codec codec, struct admin_request *admin)
                 return;
         case ADMIN_CANCEL_INVITE:
                 codec_principal(codec, &admin->by);
+                return;
+        case ADMIN_RULE:
+                codec_lock_name(codec, false, &admin->lock);
+                codec_text16(codec, admin->who, sizeof(admin->who));
+                codec_principal(codec, &admin->by);
+                codec_check(codec, !rule_is_reserved(admin->lock.text) && rule_who_is_valid(admin->who));
                 return;
         }
 }
@@ -228,7 +243,7 @@ static void code_message(struct codec codec, struct node_message *message)
                 return;
         case NODE_ADMIN_REPLY:
                 codec_u64(codec, &message->id);
-                codec_enum(codec, ADMIN_DONE, ADMIN_NO_SUCH_INVITE, message->admin_outcome);
+                codec_enum(codec, ADMIN_DONE, ADMIN_TOO_MANY_RULES, message->admin_outcome);
                 return;
         case NODE_ENTER:
                 code_enter(codec, message);
@@ -246,6 +261,12 @@ static void code_message(struct codec codec, struct node_message *message)
         case NODE_REACH:
                 for (size_t i = 0; i < LIMIT_VOTERS; i++)
                         codec_u64(codec, &message->linked[i]);
+                return;
+        case NODE_USER:
+                codec_u64(codec, &message->id);
+                codec_u64(codec, &message->node);
+                codec_u32(codec, &message->uid);
+                codec_text8(codec, message->name, sizeof(message->name));
                 return;
         case NODE_PROMISED:
                 codec_u64(codec, &message->promise.log_term);

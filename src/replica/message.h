@@ -36,6 +36,7 @@ enum node_message_kind {
         /* from level 4 on */
         NODE_REACH = 16,                     /* a voter to all members: to which voters it is linked */
         NODE_PROMISED = 17,                  /* to a member that links again: what the sender remembers of it (P10) */
+        NODE_USER = 18,                      /* to a member: what is the name of your user? With the name, it is the reply */
 };
 
 enum join_outcome {
@@ -63,6 +64,7 @@ enum admin_kind {
         ADMIN_RESET_PERIOD = 4,              /* level 2: --once-per does not count this grant */
         ADMIN_INVITE = 5,                    /* level 3: there is this invite */
         ADMIN_CANCEL_INVITE = 6,             /* level 3: there is no open invite of this id */
+        ADMIN_RULE = 7,                      /* level 4: the rule of this name allows these users and hosts */
 };
 
 enum admin_outcome {
@@ -83,6 +85,8 @@ enum admin_outcome {
         ADMIN_TOO_MANY_INVITES = 15,         /* INVITE: LIMIT_INVITES are open */
         ADMIN_CONNECTED = 16,                /* INVITE: the node whose place a new one is to take is connected */
         ADMIN_NO_SUCH_INVITE = 17,           /* CANCEL_INVITE */
+        ADMIN_NO_SUCH_RULE = 18,             /* RULE: none is there to remove */
+        ADMIN_TOO_MANY_RULES = 19,           /* RULE: there are LIMIT_RULES */
 };
 
 struct admin_request {
@@ -90,12 +94,15 @@ struct admin_request {
         uint64_t node;                       /* 0: not looked up yet */
         char name[LIMIT_NODE_NAME_BYTES + 1]; /* TRANSFER, REMOVE; CANCEL_INVITE: the id, or RAFT_INVITE_ALL */
         struct principal evicted;            /* EVICT: whom */
-        struct lock_name lock;               /* RESET_PERIOD: the lock, */
+        struct lock_name lock;               /* RULE: its name. RESET_PERIOD: the lock, */
         uint64_t token;                      /* and the token of the grant */
         bool is_operator;                    /* RESET_PERIOD: may do that to the grants of all users */
         struct principal by;                 /* EVICT, RESET_PERIOD, INVITE, CANCEL_INVITE, and REMOVE from level 3 on: who wants it */
         uint16_t holder_size;                /* EVICT, RESET_PERIOD: of who wants it, and the reason */
-        uint8_t holder[LIMIT_HOLDER_BYTES];
+        union {
+                uint8_t holder[LIMIT_HOLDER_BYTES];
+                char who[LIMIT_RULE_BYTES + 1];      /* RULE: as in base/rule.h; "": it is removed */
+        };
         struct raft_invite invite;           /* INVITE: until_cluster_ms is how long it lasts */
 };
 
@@ -105,7 +112,7 @@ struct admin_request {
 /* Fields that a kind does not name are zero. */
 struct node_message {
         enum node_message_kind kind;
-        uint64_t id;                         /* FORWARD*, READ*, ADMIN*: the sender's number, repeated in the reply */
+        uint64_t id;                         /* FORWARD*, READ*, ADMIN*: the sender's number, repeated in the reply. USER: the node that asks */
         uint64_t cluster_ms;                 /* FORWARD: when the client asked, as its node knew it */
         uint64_t term;                       /* FORWARD, READ: of the leader that is asked; another leadership does not answer */
         struct lock_request request;         /* FORWARD */
@@ -114,13 +121,14 @@ struct node_message {
                 struct lock_answer told;
         };
         struct id128 incarnation;            /* JOIN */
-        char name[LIMIT_NODE_NAME_BYTES + 1];        /* JOIN */
+        char name[LIMIT_NODE_NAME_BYTES + 1];        /* JOIN; USER: the user's, or "" */
+        uint32_t uid;                        /* USER */
         bool returns;                        /* LEAVE: with its host, which goes down: whoever wants it may wake it */
         bool witness, preferred;             /* JOIN; PREFERRED: leadership belongs here, unless it does elsewhere already */
         /* JOIN, ANNOUNCE: own. ELSEWHERE: the leader's. WELCOME, COPY: of the connected member. May be empty. */
         char address[LIMIT_ADDRESS_BYTES + 1];
         enum join_outcome join;              /* JOIN_REPLY */
-        uint64_t node;                       /* JOIN_REPLY */
+        uint64_t node;                       /* JOIN_REPLY; USER: whose user it is */
         struct id128 cluster;                /* JOIN_REPLY */
         struct admin_request admin;          /* ADMIN */
         enum admin_outcome admin_outcome;    /* ADMIN_REPLY */

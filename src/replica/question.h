@@ -23,6 +23,7 @@ enum waits_for {
         FOR_INDEX,                           /* this node has applied this index */
         FOR_START,                           /* this node has heard the leader since its start or its rest, or it is this late */
         FOR_NEWS,                            /* something happens to this waiter or session */
+        FOR_NAME,                            /* this node has looked up the user of this connection */
         FOR_END
 };
 

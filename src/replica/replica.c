@@ -176,8 +176,10 @@ static void notice_leadership(struct replica *replica)
 
         if (term == replica->term && leader == replica->leader)
                 return;
-        if (was_leader)
+        if (was_leader) {
                 lock_flight_clear(replica->flight);
+                lock_table_expect_rule(replica->table, NULL);
+        }
         replica->term = term;
         replica->leader = leader;
         replica->announce_next = 0;          /* the one before may have gone with what it was told, */
@@ -296,6 +298,7 @@ void replica_node_message(struct replica *replica, uint64_t node, const struct n
         case NODE_PROMISED:
                 raft_recall(replica->raft, node, &message->promise);
                 return;
+        case NODE_USER:                      /* dlockd answers it */
         case NODE_JOIN:
         case NODE_JOIN_REPLY:
         case NODE_ENTER:

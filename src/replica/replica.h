@@ -38,7 +38,8 @@ struct replica_origin {
         uint64_t tag;
 };
 
-enum replica_answer_kind { REPLICA_ANSWER_CHANGE, REPLICA_ANSWER_READ, REPLICA_ANSWER_JOIN, REPLICA_ANSWER_ADMIN };
+/* NAME is no answer yet: the request goes on after replica_name_user. */
+enum replica_answer_kind { REPLICA_ANSWER_CHANGE, REPLICA_ANSWER_READ, REPLICA_ANSWER_JOIN, REPLICA_ANSWER_ADMIN, REPLICA_ANSWER_NAME };
 
 struct replica_answer {
         enum replica_answer_kind kind;
@@ -92,6 +93,10 @@ uint64_t replica_apply_log(struct replica *replica, int64_t quiet_ms);
 void replica_tick(struct replica *replica, uint64_t now, uint64_t wall);
 /* Deadlines are in the milliseconds of replica_tick. */
 void replica_request(struct replica *replica, const struct replica_origin *origin, const struct lock_request *request, uint64_t deadline);
+/* All requests of the connection that wait for the name of its user go on. */
+void replica_name_user(struct replica *replica, uint64_t connection, const struct client_id *user);
+/* What the rules of this node's table say to a PREEMPT of one of its clients. It changes nothing. */
+struct lock_answer replica_try_rules(const struct replica *replica, struct lock_request *request);
 /* Asks to read the table at min_index or later; consistent: and with everything that anybody was told before this call, which costs
  * a round of the leader. Answered by REPLICA_ANSWER_READ, in a turn in which the table is in that state. */
 void replica_read(struct replica *replica, const struct replica_origin *origin, uint64_t min_index, bool consistent, uint64_t deadline);

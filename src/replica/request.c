@@ -53,6 +53,29 @@ static void answer(struct replica *replica, struct pending *pending)
         question_answer(replica, &pending->question, &pending->told);
 }
 
+/* G2: only the client's node can tell the name of a user. */
+static void ask_name(struct replica *replica, struct pending *pending)
+{
+        struct question *question = &pending->question;
+
+        if (question->node != 0) {
+                question_answer(replica, question, &(struct lock_answer){ .outcome = LOCK_NAMELESS });
+                return;
+        }
+        *replica_add_answer(replica) = (struct replica_answer){ .kind = REPLICA_ANSWER_NAME, .origin = question->origin };
+        question_wait(replica, question, FOR_NAME, question->origin.connection);
+}
+
+void replica_name_user(struct replica *replica, uint64_t connection, const struct client_id *user)
+{
+        struct question *question;
+
+        while ((question = question_first(replica, FOR_NAME, connection)) && question->number == connection) {
+                ((struct pending *)question)->request.asker.user = *user;
+                (void)question_queue(replica, question, FOR_LEADER);
+        }
+}
+
 /* --- refusals: they leave no trace in the log, so that a late copy of the request must be told from a new one --- */
 
 static struct refusal *find_refusal(struct replica *replica, const struct lock_request *request)
@@ -228,6 +251,7 @@ static void decide(struct replica *replica, struct pending *pending)
 
         pending->waiter = 0;
         pending->request.cluster_ms = replica_cluster_ms(replica);
+        replica_find_host(replica, pending->question.node, &pending->request);
         if (is_too_new(replica, &pending->request))
                 decision = (struct lock_decision){ .outcome = LOCK_OLD_MEMBER };
         else
@@ -259,6 +283,9 @@ static void decide(struct replica *replica, struct pending *pending)
                 return;
         case LOCK_RENEWED:
                 renew(replica, pending);
+                return;
+        case LOCK_NAMELESS:
+                ask_name(replica, pending);
                 return;
         case LOCK_LATER:
                 (void)question_queue(replica, &pending->question, FOR_CHANGE);
@@ -317,6 +344,8 @@ static void forward(struct replica *replica, struct question *question)
                 answer(replica, pending);
                 return;
         }
+        if (raft_configuration(replica->raft)->level < 4)
+                pending->request.asker = (struct lock_asker){ .node = 0 };   /* older nodes cannot read it */
         pending->sent = true;
         replica_send(replica, replica->leader, &(struct node_message){
                 .kind = NODE_FORWARD,
@@ -343,6 +372,8 @@ static void give_up(struct replica *replica, struct question *question)
         struct pending *pending = (struct pending *)question;
 
         pending->told = (struct lock_answer){ .outcome = pending->sent ? LOCK_UNKNOWN : question->waits == FOR_CHANGE ? LOCK_LATER : LOCK_NO_LEADER };
+        if (question->waits == FOR_NAME)
+                pending->outcome = LOCK_NAMELESS;
         answer(replica, pending);
 }
 
@@ -406,6 +437,10 @@ void replica_forward_reply(struct replica *replica, const struct node_message *m
                 return;
         if (message->outcome == LOCK_NOT_LEADER) {
                 question_retry(replica, question);
+                return;
+        }
+        if (message->outcome == LOCK_NAMELESS) {
+                ask_name(replica, pending);
                 return;
         }
         pending->told = message->told;

@@ -72,6 +72,7 @@ static void apply_entry(struct replica *replica, const struct raft_entry *entry)
         struct lock_moment moment = { .index = entry->index, .cluster_ms = entry->cluster_ms, .wall_ms = entry->wall_ms };
         struct directory_change address;
         struct lock_change change;
+        struct lock_rule rule;
         bool valid = true;
 
         switch (entry->kind) {
@@ -89,6 +90,11 @@ static void apply_entry(struct replica *replica, const struct raft_entry *entry)
                 valid = directory_change_get(entry->body, entry->size, &address);
                 if (valid)
                         apply_address(replica, entry->index, &address);
+                break;
+        case RAFT_ENTRY_RULE:
+                valid = lock_rule_get(entry->body, entry->size, &rule);
+                if (valid)
+                        lock_table_apply_rule(replica->table, &moment, &rule);
                 break;
         case RAFT_ENTRY_CLIENT:
         case RAFT_ENTRY_PREEMPT:

@@ -65,6 +65,14 @@ static bool is_user_of(const struct raft_member *member, const char *principal)
                (member->users.machine != 0 && principal_is_of_machine(principal, member->users.machine));
 }
 
+const struct raft_member *users_find_member(const struct raft_configuration *configuration, const char *principal)
+{
+        for (size_t i = 0; i < configuration->count; i++)
+                if (is_user_of(&configuration->members[i], principal) && !configuration->members[i].witness)
+                        return &configuration->members[i];
+        return NULL;
+}
+
 bool users_inherits(const struct raft_configuration *configuration, const char *principal, const char *owner)
 {
         bool is_same = principal_is_root(principal) || principal_has_same_number(principal, owner);

@@ -18,5 +18,7 @@ struct users_newcomer {
 struct raft_users users_of_newcomer(const struct raft_configuration *configuration, const struct users_newcomer *newcomer);
 /* The principal is the owner under another name of its host, or root of that host. */
 bool users_inherits(const struct raft_configuration *configuration, const char *principal, const char *owner);
+/* A member on the host of the principal. NULL: none is known. */
+const struct raft_member *users_find_member(const struct raft_configuration *configuration, const char *principal);
 /* The principal is a user of a guest, and its host has no node any more. */
 bool users_is_left_behind(const struct raft_configuration *configuration, const char *principal);

@@ -1,5 +1,6 @@
 /* request.c - what clients say. */
 #include <assert.h>
+#include <string.h>
 
 #include "wire/internal.h"
 
@@ -113,12 +114,35 @@ static void code_invite(struct codec codec, struct wire_request *request)
         codec_u64(codec, &request->period_ms);
         codec_u16(codec, &request->limit);
         codec_u8(codec, &role);
+        if (codec.out ? request->is_stem : codec.in->left > 0) {
+                codec_bool(codec, &request->is_stem);
+                codec_check(codec, request->is_stem && *request->node && strlen(request->node) <= LIMIT_STEM_BYTES);
+        }
         codec_check(codec, role <= GUEST && request->period_ms > 0 && request->period_ms <= LIMIT_INVITE_MS && request->limit > 0 &&
-                                   request->limit <= (*request->node ? 1 : LIMIT_MEMBERS));
+                                   request->limit <= (*request->node && !request->is_stem ? 1 : LIMIT_MEMBERS));
         if (codec.in) {
                 request->witness = role == WITNESS;
                 request->guest = role == GUEST;
         }
+}
+
+void wire_request_who(const struct wire_request *request, char ret_who[LIMIT_RULE_BYTES + 1])
+{
+        if (request->who_size > 0)
+                memcpy(ret_who, request->who, request->who_size);
+        ret_who[request->who_size] = 0;
+}
+
+static void code_rule(struct codec codec, struct wire_request *request)
+{
+        char who[LIMIT_RULE_BYTES + 1];
+
+        codec_lock_name(codec, false, &request->name);
+        codec_blob(codec, LIMIT_RULE_BYTES, &request->who, &request->who_size);
+        if (!codec.in || codec.in->bad)
+                return;
+        wire_request_who(request, who);
+        codec_check(codec, strlen(who) == request->who_size && rule_who_is_valid(who));
 }
 
 static void code_limit(struct codec codec, struct wire_request *request)
@@ -215,6 +239,16 @@ static void code_request(struct codec codec, struct wire_request *request)
                 codec_u64(codec, &request->token);
                 codec_holder(codec, &request->holder);
                 codec_check(codec, request->token != 0);
+                return;
+        case WIRE_RULES:
+        case WIRE_TEST_RULE:
+                codec_u64(codec, &request->min_index);
+                codec_bool(codec, &request->consistent);
+                codec_lock_name(codec, request->type == WIRE_RULES, &request->name);
+                return;
+        case WIRE_SET_RULE:
+        case WIRE_PREVIEW:
+                code_rule(codec, request);
                 return;
         case WIRE_INVITE:
                 code_invite(codec, request);

@@ -14,6 +14,7 @@
 #include <stdint.h>
 
 #include "base/fields.h"
+#include "base/rule.h"
 
 #define WIRE_VERSION_MIN 1
 /* Version 2 tells which hosts of holders a node has verified (base/holder.h), and marks the others in the text of a request in the history. */
@@ -60,6 +61,10 @@ enum wire_type {
         WIRE_BEGIN = 29,                     /* the holder under that token begins its run, which uses up the period. From feature level 4 on */
         WIRE_NOTE = 30,                      /* the holder under that token changes its note. From feature level 4 on */
         WIRE_JOBS = 40,                      /* the job of that name, or a page of the jobs behind after. Answered by a text */
+        WIRE_RULES = 32,                     /* all rules by name, or the one for a lock. Answered by the text of DLOCK_OP_RULES */
+        WIRE_SET_RULE = 33,                  /* an operator sets or removes a rule. From feature level 4 on */
+        WIRE_PREVIEW = 34,                   /* for operators: whom that would refuse. Answered by the text of DLOCK_OP_PREVIEW */
+        WIRE_TEST_RULE = 35,                 /* what the rules would say to a PREEMPT of this client */
         WIRE_WATCH = 20,                     /* what became of locks after an index: as soon as there is something, or nothing at the deadline */
         /* node to client */
         WIRE_WELCOME = 65,
@@ -136,6 +141,9 @@ struct wire_request {
         };
         char node[LIMIT_NODE_NAME_BYTES + 1]; /* TRANSFER, REMOVE; INVITE: whose place the new node takes, or ""; CANCEL_INVITE: the id */
         bool witness, guest;                 /* INVITE: what the new nodes are */
+        bool is_stem;                        /* INVITE: node is what their names begin with. From feature level 4 on */
+        const uint8_t *who;                  /* SET_RULE, PREVIEW: whom the rule of that name allows. Borrowed */
+        size_t who_size;
         struct principal user;               /* EVICT */
         bool bound;                          /* AWAIT, of a session: it is closed when the process of the hello ends, unless it has a lock-delay */
         struct lock_name after;              /* LIST: this and everything before it was seen; may be empty */
@@ -167,7 +175,7 @@ struct wire_result {
         int64_t leader_age_ms;               /* CHECK; -1: never heard */
         uint32_t free_in_ms;                 /* NO to PREEMPT, CHECK: nobody owns the lock, which was lost, and nobody gets it for so long */
         uint16_t slots;                      /* CHECK: as which it is held */
-        uint16_t holders;                    /* CHECK: so many hold it; 0: nobody */
+        uint16_t holders;                    /* CHECK: so many hold it; 0: nobody. REJECTED: 1 if a rule refuses */
         struct client_id owner;              /* size 0: nobody, or not told */
         char reason[LIMIT_REASON_BYTES + 1];
 };
@@ -306,6 +314,8 @@ bool wire_read_hello(const struct wire_frame *frame, struct wire_hello *ret_hell
 bool wire_read_welcome(const struct wire_frame *frame, struct wire_welcome *ret_welcome);
 bool wire_read_refusal(const struct wire_frame *frame, struct wire_refusal *ret_refusal);
 bool wire_read_request(const struct wire_frame *frame, struct wire_request *ret_request);
+/* Copies who, and ends it with a zero. */
+void wire_request_who(const struct wire_request *request, char ret_who[LIMIT_RULE_BYTES + 1]);
 bool wire_read_result(const struct wire_frame *frame, struct wire_result *ret_result);
 /* The head; rows are then read from *ret_rows, count times; after them bytes_reader_finished must hold. */
 bool wire_read_page(const struct wire_frame *frame, struct wire_page *ret_page, struct bytes_reader *ret_rows);

@@ -155,6 +155,7 @@ uint64_t admission_invite(struct sim *sim, struct sim_node *asked, const char *n
         set_secret(++sim->invite_last, secret);
         request.invite.secret = digest_of(secret);
         (void)snprintf(request.invite.name, sizeof(request.invite.name), "%s", name);
+        (void)snprintf(request.invite.stem, sizeof(request.invite.stem), "%s", sim->invite_stem ? sim->invite_stem : "");
         sim_trace(sim, "an operator asks node %u for an invite%s%s%s", asked->number + 1, guest ? " of a guest" : "", name[0] ? " of a new " : "", name);
         ask_operators_wish(sim, asked, &request);
         return sim->invite_last;

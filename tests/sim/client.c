@@ -7,7 +7,7 @@
 
 #include "sim.h"
 
-const char *const client_outcomes[] = { "?", "yes", "held", "not-owner", "foreign", "full", "unknown", "no-leader", "not-leader", "no-session", "too-soon", "quiet", "later", "waiting", "reentered", "not-alone", "delayed", "other-ttl", "ended", "broken", "guest", "old-member", NULL };
+const char *const client_outcomes[] = { "?", "yes", "held", "not-owner", "foreign", "full", "unknown", "no-leader", "not-leader", "no-session", "too-soon", "quiet", "later", "waiting", "reentered", "not-alone", "delayed", "other-ttl", "ended", "broken", "guest", "old-member", "forbidden", "nameless", NULL };
 
 /* Nobody sends a request again after LIMIT_RESEND_MS. */
 static uint64_t longest(uint64_t ms)
@@ -45,11 +45,11 @@ static void set_request(struct sim *sim, struct sim_client *client, enum lock_ch
                 client->handle.bytes[15] = 1;
                 client->seq = 0;
         }
-        *request = (struct lock_request){ .kind = kind, .handle = client->handle, .seq = ++client->seq };
+        *request = (struct lock_request){ .kind = kind, .handle = client->handle, .seq = ++client->seq, .asker.over_tcp = client->over_tcp };
         /* The same number, each on a host of its own. */
-        (void)snprintf(text, sizeof(text), "uid:1000@c%u.0000000%u", client->number, client->number);
+        (void)snprintf(text, sizeof(text), "uid:%d@c%u.0000000%u", client->is_root ? 0 : 1000, client->number, client->number);
         if (*client->guest_tag)
-                (void)snprintf(text, sizeof(text), "uid:1000@guest.%s", client->guest_tag);
+                (void)snprintf(text, sizeof(text), "uid:%d@guest.%s", client->is_root ? 0 : 1000, client->guest_tag);
         (void)principal_set(&request->principal, text, strlen(text));
         if (kind == LOCK_CHANGE_CLIENT)
                 (void)snprintf(text, sizeof(text), "assigned-%" PRIu64 "-%" PRIu64, bytes_load_u64(client->handle.bytes), client->seq);
@@ -297,7 +297,7 @@ static void learn_token(struct sim_client *client, unsigned lock, uint64_t token
 /* Nothing was decided, or nobody knows what. */
 static bool is_known(enum lock_outcome outcome)
 {
-        return outcome != LOCK_UNKNOWN && outcome != LOCK_NO_LEADER && outcome != LOCK_LATER;
+        return outcome != LOCK_UNKNOWN && outcome != LOCK_NO_LEADER && outcome != LOCK_LATER && outcome != LOCK_NAMELESS;
 }
 
 /* All or nothing; a lease, or a session, has all of them. */
@@ -567,7 +567,7 @@ static void take_answer(struct sim *sim, const struct sim_node *node, struct sim
 {
         bool is_no = answer->outcome == LOCK_HELD || answer->outcome == LOCK_NOT_OWNER || answer->outcome == LOCK_FOREIGN_CLIENT ||
                      answer->outcome == LOCK_NO_SESSION || answer->outcome == LOCK_TOO_SOON || answer->outcome == LOCK_REENTERED || answer->outcome == LOCK_NOT_ALONE ||
-                     answer->outcome == LOCK_DELAYED || answer->outcome == LOCK_FULL || answer->outcome == LOCK_OLD_MEMBER;
+                     answer->outcome == LOCK_DELAYED || answer->outcome == LOCK_FULL || answer->outcome == LOCK_OLD_MEMBER || answer->outcome == LOCK_FORBIDDEN;
 
         sim_trace(sim, "client %u: %s %s at node %u: %s, index %" PRIu64 ", token %" PRIu64 ", owner '%s' (request %" PRIu64 ":%" PRIu64 ")", client->number,
                   word_of(client->request.kind), client->request.name.text, node->number + 1, client_outcomes[answer->outcome], answer->index,

@@ -87,6 +87,12 @@ uint64_t table_hash(const struct lock_table *table)
                 hash = mix_text(hash, client->account->principal.text, client->account->principal.size);
                 hash = mix(mix(mix(hash, client->last_index), client->held), client->is_idle);
         }
+        for (size_t i = 0; i < table->rules.count; i++) {
+                const struct lock_rule *rule = table->rules.sorted[i];
+
+                hash = mix_text(mix_text(hash, rule->name.text, rule->name.size), rule->who, strlen(rule->who));
+                hash = mix(mix(mix(mix_text(hash, rule->by, strlen(rule->by)), rule->index), rule->wall_ms), rule->slot);
+        }
         TAILQ_FOREACH(client, &table->idle, idle)
                 hash = mix_text(hash, client->id.text, client->id.size);
         TAILQ_FOREACH(result, &table->by_age, age) {

@@ -812,9 +812,10 @@ void history_commit(struct sim *sim, const struct raft_entry *entry)
         if (entry->kind == RAFT_ENTRY_CONFIGURATION)
                 commit_configuration(sim, entry);
         sim->configuration_at[entry->index] = sim->configuration ? sim->configuration->index : 0;
-        if (entry->kind >= RAFT_ENTRY_CLIENT)
+        rules_commit(sim, entry);
+        if (entry->kind >= RAFT_ENTRY_CLIENT && entry->kind != RAFT_ENTRY_RULE)
                 commit_change(sim, entry);
-        else
+        else if (entry->kind != RAFT_ENTRY_RULE)
                 sim_trace(sim, "                                   commit %" PRIu64 ": %s", entry->index,
                           entry->kind == RAFT_ENTRY_NOOP ? "noop" : entry->kind == RAFT_ENTRY_CONFIGURATION ? "configuration" : "address");
         note_users(sim, entry->index);

@@ -79,6 +79,9 @@ static void take_answers(struct sim *sim, struct sim_node *node, const struct re
                 case REPLICA_ANSWER_JOIN:
                         net_answer_join(sim, node, &effects->answers[i]);
                         break;
+                case REPLICA_ANSWER_NAME:
+                        rules_name_user(sim, node, &effects->answers[i].origin);
+                        break;
                 case REPLICA_ANSWER_ADMIN:
                         operator_answer(sim, &effects->answers[i]);
                         break;

@@ -130,7 +130,8 @@ void operator_answer(struct sim *sim, const struct replica_answer *answer)
 {
         static const char *const words[] = { "?", "done", "no such node", "not a voter", "not caught up", "the last voter", "no majority left", "later",
                                              [ADMIN_WITNESS] = "a witness", "it has nothing", "it goes on", "a member is too old",
-                                             "this is another user's grant", "guests may not do that", "there are too many invites", "it is connected", "no such invite" };
+                                             "this is another user's grant", "guests may not do that", "there are too many invites", "it is connected", "no such invite",
+                                             "no such rule", "there are too many rules" };
 
         if (answer->admin >= ARRAY_SIZE(words) || !words[answer->admin])
                 sim_fail(sim, "an operator was told what nodes tell each other");
@@ -158,6 +159,7 @@ void operator_next(struct sim *sim)
 {
         renew_removed(sim);
         let_in(sim);
+        rules_next(sim);
         sim_at(sim, sim->now + sim_between(sim, 50, sim->faults ? 1500 : 300) * MS, EVENT_OPERATOR, 0, 0, 0, NULL);
         if (sim->wish.asked && sim->now > sim->wish.until)
                 sim->wish.asked = false;

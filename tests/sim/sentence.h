@@ -19,7 +19,7 @@ struct sentence {
         bool (*say)(struct sim *sim, const struct words *words);
 };
 
-extern const struct sentence sentences_node[], sentences_net[], sentences_client[], sentences_admission[],
+extern const struct sentence sentences_node[], sentences_net[], sentences_client[], sentences_admission[], sentences_rules[],
         sentences_job[];
 
 /* Lets the node take what a client has just asked. Returns true. */

@@ -132,6 +132,7 @@ struct sim_client {
         bool busy;
         bool retire;                         /* asks nothing more */
         char guest_tag[PRINCIPAL_TAG_BYTES]; /* of its host; "": that is no guest */
+        bool is_root, over_tcp;              /* in a scenario */
         struct lock_request request;
         uint8_t holder[16];                  /* what request.holder shows */
         bool is_read, consistent;
@@ -228,6 +229,8 @@ struct sim {
         uint64_t faults_until;
 
         uint64_t invite_last;
+        const char *invite_stem;             /* of the next invite; NULL: none */
+        uint64_t first_rule;                 /* index of its entry; 0: none is committed */
         struct disk *lost;                   /* what was on disks that are gone */
 
         struct sim_client clients[SIM_CLIENTS];
@@ -444,6 +447,13 @@ void admission_remove(struct sim *sim, struct sim_node *asked, const char *name)
 void admission_next(struct sim *sim);
 /* Both are committed, one after the other. */
 void admission_watch(struct sim *sim, const struct raft_configuration *before, const struct raft_configuration *after);
+
+/* rules.c - who may take which lock */
+void rules_next(struct sim *sim);
+void rules_name_user(struct sim *sim, struct sim_node *node, const struct replica_origin *origin);
+/* Fails for a grant against a rule. */
+void rules_commit(struct sim *sim, const struct raft_entry *entry);
+void rules_check_refusal(struct sim *sim, const struct sim_client *client, const struct replica_answer *answer);
 
 /* fault.c */
 void fault_begin(struct sim *sim);

@@ -4,7 +4,7 @@
 
 static bool is_asked_by(const struct raft_entry *entry, const struct lock_request *request, struct lock_change *ret_change)
 {
-        return entry && entry->kind >= RAFT_ENTRY_CLIENT && lock_change_get((enum lock_change_kind)entry->kind, entry->body, entry->size, ret_change) &&
+        return entry && entry->kind >= RAFT_ENTRY_CLIENT && entry->kind != RAFT_ENTRY_RULE && lock_change_get((enum lock_change_kind)entry->kind, entry->body, entry->size, ret_change) &&
                id128_equal(ret_change->handle, request->handle) && ret_change->seq == request->seq && lock_name_equal(&ret_change->name, &request->name);
 }
 
@@ -321,10 +321,15 @@ void history_answer(struct sim *sim, struct sim_client *client, const struct rep
                 check_full(sim, client, answer);
                 check_no(sim, client, answer);
                 break;
+        case LOCK_FORBIDDEN:
+                check_no(sim, client, answer);
+                rules_check_refusal(sim, client, answer);
+                break;
         case LOCK_QUIET:
                 sim_fail(sim, "client %u was told that the cluster began anew", client->number);
         case LOCK_GUEST:
         case LOCK_OLD_MEMBER:
+        case LOCK_NAMELESS:
         case LOCK_UNKNOWN:
         case LOCK_NO_LEADER:
         case LOCK_LATER:

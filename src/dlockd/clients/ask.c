@@ -110,6 +110,7 @@ void ask_forget(struct connection *connection, struct waiting *waiting)
                 leave_pages(connection, waiting);
         if (waiting->parked)
                 watch_remove(connection->table->watch, &waiting->watcher);
+        rules_forget(waiting);
         TAILQ_REMOVE(&connection->waiting, waiting, link);
         if (waiting->type == WIRE_WATCH) {
                 connection->table->watches--;
@@ -222,6 +223,10 @@ static void ask_change(struct connection *connection, const struct wire_request 
                 waiting->wants = alloc_zeroed(1, sizeof(*waiting->wants));
                 *waiting->wants = change;
         }
+        if (request->type == WIRE_PREEMPT)
+                change.asker = connection->asker;
+        if (request->type == WIRE_PREEMPT && connection->table->rule_desk)
+                rules_recall_name(connection, &change.asker);
         if (request->type == WIRE_RELEASE)
                 forget_waiter(connection, request->token);
         origin = origin_of(connection, waiting);
@@ -453,6 +458,79 @@ static void answer_invite(struct connection *connection, const struct waiting *w
                 reject_piece(connection, waiting->tag, result.outcome, result.reason);
 }
 
+/* Why the client cannot change this rule. NULL: it may. */
+static const char *rule_problem(const struct connection *connection, const struct wire_request *request)
+{
+        const struct replica *replica = connection->table->daemon->replica;
+        char tag[PRINCIPAL_TAG_BYTES];
+
+        if (!is_operator(connection))
+                return not_an_operator;
+        if (replica_guest_tag(replica, tag))
+                return "this host is a guest of the cluster: run the command on a member that is no guest";
+        return rule_is_reserved(request->name.text) ? "names below " RULE_RESERVED " belong to root, and no rule changes that" : NULL;
+}
+
+static void ask_set_rule(struct connection *connection, const struct wire_request *request)
+{
+        struct admin_request admin = { .kind = ADMIN_RULE, .lock = request->name, .by = connection_principal(connection) };
+        const char *problem = rule_problem(connection, request);
+        struct replica_origin origin;
+
+        if (problem) {
+                reply_outcome(connection, request->tag, WIRE_REJECTED, problem);
+                return;
+        }
+        wire_request_who(request, admin.who);
+        origin = origin_of(connection, add_waiting(connection, request, false));
+        replica_admin(connection->table->daemon->replica, &origin, &admin, deadline_of(connection, request->deadline_ms));
+}
+
+/* A preview has all that any client was told before. */
+static void ask_about_rules(struct connection *connection, const struct wire_request *request)
+{
+        bool previews = request->type == WIRE_PREVIEW;
+        const char *problem = previews ? rule_problem(connection, request) : NULL;
+        struct replica_origin origin;
+        struct waiting *waiting;
+
+        if (problem) {
+                reject_piece(connection, request->tag, WIRE_REJECTED, problem);
+                return;
+        }
+        waiting = add_waiting(connection, request, true);
+        waiting->deadline = deadline_of(connection, request->deadline_ms);
+        if (previews)
+                rules_prepare_preview(waiting, request);
+        origin = origin_of(connection, waiting);
+        replica_read(connection->table->daemon->replica, &origin, request->min_index, request->consistent || previews, waiting->deadline);
+}
+
+/* The table is ready for it, if is_fresh. */
+static void answer_about_rules(struct connection *connection, struct waiting *waiting, bool is_fresh)
+{
+        const struct daemon *daemon = connection->table->daemon;
+        struct wire_result old;
+
+        outcome_of_admin(ADMIN_OLD_MEMBER, &old);
+        if (!is_fresh && waiting->type == WIRE_TEST_RULE) {
+                reply_outcome(connection, waiting->tag, WIRE_UNKNOWN, page_why_not(daemon, waiting->request->consistent));
+        } else if (!is_fresh) {
+                reject_piece(connection, waiting->tag, WIRE_UNKNOWN, page_why_not(daemon, waiting->type == WIRE_PREVIEW || waiting->request->consistent));
+        } else if (waiting->type == WIRE_RULES) {
+                rules_write(daemon, connection_out(connection), waiting->request);
+        } else if (waiting->type == WIRE_TEST_RULE) {
+                rules_test(waiting);
+                return;
+        } else if (replica_members(daemon->replica)->level < 4) {
+                reject_piece(connection, waiting->tag, old.outcome, old.reason);
+        } else {
+                rules_read_log(waiting);
+                return;
+        }
+        ask_forget(connection, waiting);
+}
+
 /* First the state is to be as new as what the client has seen. */
 static void ask_backup(struct connection *connection, const struct wire_request *request)
 {
@@ -522,6 +600,14 @@ bool ask_request(struct connection *connection, const struct wire_frame *frame)
                 return true;
         case WIRE_INVITE:
                 ask_invite(connection, &request);
+                return true;
+        case WIRE_SET_RULE:
+                ask_set_rule(connection, &request);
+                return true;
+        case WIRE_RULES:
+        case WIRE_PREVIEW:
+        case WIRE_TEST_RULE:
+                ask_about_rules(connection, &request);
                 return true;
         case WIRE_INVITES:
                 if (is_operator(connection))
@@ -634,6 +720,14 @@ void connection_answer(struct connection_table *table, const struct replica_answ
                 answer_assigned(connection, answer);
                 return;
         }
+        if (answer->kind == REPLICA_ANSWER_NAME) {
+                rules_name_user(waiting);
+                return;
+        }
+        if (waiting->type == WIRE_RULES || waiting->type == WIRE_PREVIEW || waiting->type == WIRE_TEST_RULE) {
+                answer_about_rules(connection, waiting, answer->outcome == LOCK_YES);
+                return;
+        }
         if (answer->kind == REPLICA_ANSWER_READ && has_rows(waiting->type)) {
                 waiting->fresh = answer->outcome == LOCK_YES;
                 queue_page(waiting);
@@ -733,6 +827,10 @@ void connection_history(struct connection_table *table, const struct read_reques
         daemon_want_turn(table->daemon);
         if (!connection)
                 return;
+        if (waiting->type == WIRE_PREVIEW) {
+                rules_take_log(waiting, event);
+                return;
+        }
         page_write_history(table->daemon, connection_out(connection), waiting->request, event);
         ask_forget(connection, waiting);
 }

@@ -8,7 +8,8 @@
  *   page.c      to checks and lists        about.c    about the node and its cluster
  *   history.c   from the log               backup.c and invite.c, to operators
  *
- * departed.c gives up the waits and holds of a process that has died. */
+ * departed.c gives up the waits and holds of a process that has died. rules.c answers about rules, with the names of
+ * users (names.c) and the preview of a change (preview.c). */
 #pragma once
 
 #include "dlockd/daemon.h"
@@ -24,6 +25,8 @@ void connection_answer(struct connection_table *table, const struct replica_answ
 void connection_backup(struct connection_table *table, const struct read_request *request, const struct store_event *event, const char *why);
 /* The store's answer to a history request; event NULL: it could not be read. */
 void connection_history(struct connection_table *table, const struct read_request *request, const struct store_event *event);
+/* Another node asks for the name of a user, or tells it. */
+void connection_user_message(struct connection_table *table, uint64_t from, const struct node_message *message);
 /* Sends what is queued, and takes requests that had to wait. Once per turn. */
 void connection_flush(struct connection_table *table);
 /* Closes connections that send no hello in time, or do not read. */

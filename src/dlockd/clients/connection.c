@@ -432,6 +432,7 @@ struct connection_table *connection_table_free(struct connection_table *table)
                         connection_close(table->slots[i].connection);
         table->watch = watch_table_free(table->watch);
         table->departed = departed_table_free(table->departed);
+        rules_done(table);
         accept_nobody(table);
         listen_close(&table->sockets);
         bytes_done(&table->holder);

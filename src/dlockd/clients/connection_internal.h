@@ -25,7 +25,8 @@ struct waiting {
         bool of_session;                     /* BOUND is one */
         struct lock_request *wants;          /* PREEMPT that is ready to wait: the same; NULL: it is not */
         struct watcher watcher;
-        uint64_t deadline;                   /* WATCH */
+        uint64_t deadline;                   /* WATCH, TEST_RULE, PREVIEW */
+        struct rule_wait *rule_wait;         /* it waits for the name of a user, or is a preview; else NULL */
         struct invite_code *code;            /* INVITE */
         unsigned codes;                      /* REMOVE: so many open ones were made on that node, */
         bool guest;                          /* and it is one */
@@ -55,6 +56,8 @@ struct connection {
         uint16_t version;                    /* of the protocol */
         struct client_id client;
         struct principal principal;
+        struct lock_asker asker;             /* without the user's name */
+        uid_t uid;                           /* of a client on this host */
         char address[LIMIT_IP_BYTES + 1];    /* of a client on another host; else "" */
         TAILQ_HEAD(, waiting) waiting;
         size_t waiting_count;
@@ -96,6 +99,7 @@ struct connection_table {
         size_t waiting_count;                /* of all connections */
         struct watch_table *watch;
         struct departed_table *departed;
+        struct rule_desk *rule_desk;         /* NULL: no rule has needed a name yet */
         size_t watches, awaits, unread_bytes;        /* of all connections */
         struct fair_queue readers;           /* connections with a backlog that may be taken */
         struct fair_queue pages, histories;  /* connections with room for their next page */
@@ -157,6 +161,22 @@ void host_find_user(struct connection *connection);
 struct principal connection_principal(const struct connection *connection);
 /* Writes the host of a local client into the request, until the next one. */
 void host_name_holder(struct connection *connection, struct wire_request *request);
+
+/* --- rules.c --- */
+
+/* Adds the user's name, if a rule needed it a moment ago. The table has a rule_desk. */
+void rules_recall_name(const struct connection *connection, struct lock_asker *asker);
+/* The replica needs the user's name for this request. */
+void rules_name_user(struct waiting *waiting);
+void rules_write(const struct daemon *daemon, struct bytes *out, const struct wire_request *request);
+/* Answers a TEST_RULE and forgets it, now or later. */
+void rules_test(struct waiting *waiting);
+/* The steps of a PREVIEW. The last page of the log leads to its answer. */
+void rules_prepare_preview(struct waiting *waiting, const struct wire_request *request);
+void rules_read_log(const struct waiting *waiting);
+void rules_take_log(struct waiting *waiting, const struct store_event *event);
+void rules_forget(struct waiting *waiting);
+void rules_done(struct connection_table *table);
 
 /* --- ask.c --- */
 

@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/socket.h>
 #include <sys/stat.h>
 #include <systemd/sd-id128.h>
 #include <unistd.h>
@@ -54,6 +55,14 @@ static void set_principal(struct principal *principal, const char *text)
         assert(valid);
 }
 
+static bool is_unix_socket(int fd)
+{
+        int family = AF_UNSPEC;
+        socklen_t size = sizeof(family);
+
+        return getsockopt(fd, SOL_SOCKET, SO_DOMAIN, &family, &size) == 0 && family == AF_UNIX;
+}
+
 void host_find_user(struct connection *connection)
 {
         char text[LIMIT_PRINCIPAL_BYTES + 1];
@@ -62,6 +71,9 @@ void host_find_user(struct connection *connection)
 
         switch (owner_of_peer(connection->stream.fd, &uid)) {
         case OWNER_LOCAL:
+                connection->uid = uid;
+                connection->asker.over_tcp = !is_unix_socket(connection->stream.fd);
+                connection->asker.runs_node = uid == geteuid();
                 /* The longest number leaves room for 39 bytes of the name. */
                 if (*tag)
                         (void)snprintf(text, sizeof(text), "uid:%u@%.39s.%s", (unsigned)uid,

@@ -55,7 +55,7 @@ const char *invite_problem(const struct daemon *daemon, const struct wire_reques
 
         if (!self)
                 return "this node is not a member of a cluster yet";
-        if (request->witness && is_for_leader(daemon, request->node))
+        if (request->witness && !request->is_stem && is_for_leader(daemon, request->node))
                 return "a witness cannot take the place of dlock-leader: remove that node with \"dlockctl remove\", "
                        "and invite the witness without a name";
         if (address_parse(daemon->address, 0, &address) && !address_is_local(&address) && !address_is_any(&address))
@@ -75,7 +75,10 @@ void invite_make(const struct daemon *daemon, const struct wire_request *request
         memcpy(ret_code->key, own_member(daemon)->key.bytes, sizeof(ret_code->key));
         memcpy(ret_code->secret, random, sizeof(ret_code->secret));
         *ret_invite = (struct raft_invite){ .until_cluster_ms = request->period_ms, .uses = request->limit, .witness = request->witness, .guest = request->guest };
-        memcpy(ret_invite->name, request->node, sizeof(ret_invite->name));
+        if (request->is_stem)
+                memcpy(ret_invite->stem, request->node, LIMIT_STEM_BYTES);
+        else
+                memcpy(ret_invite->name, request->node, sizeof(ret_invite->name));
         tls_digest(ret_code->secret, sizeof(ret_code->secret), &ret_invite->secret);
 }
 
@@ -120,9 +123,10 @@ void invite_write_list(const struct daemon *daemon, struct bytes *out, uint64_t 
 
                 if (!is_usable(daemon, invite))
                         continue;
-                size += (size_t)snprintf(text + size, LINE_BYTES, "%s %s %u %" PRIu64 " %s %.*s\n", raft_invite_id(&invite->secret, id),
+                size += (size_t)snprintf(text + size, LINE_BYTES, "%s %s %u %" PRIu64 " %s%s %.*s\n", raft_invite_id(&invite->secret, id),
                                          invite->guest ? "guest" : invite->witness ? "witness" : "voter", (unsigned)invite->uses, invite->until_cluster_ms - now,
-                                         invite->name[0] ? invite->name : "-", by->size > 0 ? (int)principal_said_size(by->text) : 1, by->size > 0 ? by->text : "-");
+                                         *invite->stem ? invite->stem : *invite->name ? invite->name : "-", *invite->stem ? "-*" : "",
+                                         by->size > 0 ? (int)principal_said_size(by->text) : 1, by->size > 0 ? by->text : "-");
         }
         page_write_text(daemon, out, tag, text, size);
 }

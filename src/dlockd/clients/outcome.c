@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "base/cleanup.h"
+#include "lock/rules.h"
 
 /* The answer that clients get for an outcome. explain() writes the texts that contain numbers or names. */
 struct telling {
@@ -32,6 +33,8 @@ static const struct telling changes[] = {
         [LOCK_ENDED] = { WIRE_NO, "the session or lease has ended" },
         [LOCK_BROKEN] = { WIRE_NO, "an operator broke the lock" },
         [LOCK_OLD_MEMBER] = { WIRE_REJECTED, "a member of the cluster runs an older version that cannot do this: upgrade it first" },
+        [LOCK_FORBIDDEN] = { WIRE_REJECTED, "" },
+        [LOCK_NAMELESS] = { WIRE_UNKNOWN, "a rule needs the name of this user, and the node could not look it up in time" },
         [LOCK_GUEST] = { WIRE_REJECTED, "this host is a guest of the cluster: run the command on a member that is no guest" },
 };
 
@@ -53,6 +56,8 @@ static const struct telling admins[] = {
         [ADMIN_TOO_MANY_INVITES] = { WIRE_REJECTED, "16 codes are open, which is the limit: \"dlockctl invite --list\" shows them, and \"dlockctl invite --cancel\" cancels one" },
         [ADMIN_NO_SUCH_INVITE] = { WIRE_REJECTED, "no open code has this id; \"dlockctl invite --list\" lists them" },
         [ADMIN_CONNECTED] = { WIRE_REJECTED, "the node of this name is connected: stop it first, or invite without a name" },
+        [ADMIN_NO_SUCH_RULE] = { WIRE_NO, "" },
+        [ADMIN_TOO_MANY_RULES] = { WIRE_REJECTED, "the cluster has 256 rules, which is the limit: remove one first" },
         [ADMIN_NOT_LEADER] = { WIRE_UNKNOWN, "no leader in time" },
 };
 
@@ -137,6 +142,12 @@ static void explain(const struct daemon *daemon, enum wire_type type, const stru
                 break;
         case LOCK_FULL:
                 tell_limit(answer->token, result->reason);
+                break;
+        case LOCK_FORBIDDEN:
+                lock_rules_explain(lock_table_rules(replica_table(daemon->replica)), &answer->told, daemon->config.name, result->reason);
+                result->token = 0;
+                result->owner = (struct client_id){ .size = 0 };
+                result->holders = 1;
                 break;
         case LOCK_OTHER_TTL:
                 (void)snprintf(result->reason, sizeof(result->reason), "a renewal cannot change the time to live: expected %" PRIu64 ".%03" PRIu64 " s",

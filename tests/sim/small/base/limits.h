@@ -24,6 +24,9 @@
 #undef LIMIT_COMMIT_STREAK
 #define LIMIT_COMMIT_STREAK 1
 
+#undef LIMIT_RULES
+#define LIMIT_RULES 2
+
 /* Requests that wait. */
 #undef LIMIT_USER_AHEAD
 #define LIMIT_USER_AHEAD 2

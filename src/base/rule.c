@@ -1,0 +1,111 @@
+#include "base/rule.h"
+
+#include <stdio.h>
+#include <string.h>
+
+bool rule_covers(const char *rule, const char *lock)
+{
+        size_t size = strlen(rule);
+
+        return size > 0 && rule[size - 1] == '/' ? strncmp(rule, lock, size) == 0 : strcmp(rule, lock) == 0;
+}
+
+bool rule_is_reserved(const char *name)
+{
+        return strncmp(name, RULE_RESERVED, strlen(RULE_RESERVED)) == 0;
+}
+
+/* A user of a domain has "@" in its name, so the last one begins the hosts. */
+bool rule_take_word(const char **who, struct rule_word *ret_word)
+{
+        const char *text = *who;
+        size_t size = strcspn(text, " ");
+        const char *at = memrchr(text, '@', size);
+
+        *ret_word = (struct rule_word){ .user = text, .user_size = at ? (size_t)(at - text) : size };
+        if (at) {
+                ret_word->hosts = at + 1;
+                ret_word->hosts_size = size - ret_word->user_size - 1;
+        }
+        *who += size + (text[size] == ' ');
+        return size > 0;
+}
+
+/* After a mismatch only the last "*" takes one more letter, so no pattern takes long. */
+static bool matches(const char *pattern, const char *end, const char *text)
+{
+        const char *after_star = NULL, *taken = NULL;
+
+        while (*text) {
+                if (pattern < end && *pattern == '*') {
+                        after_star = ++pattern;
+                        taken = text;
+                } else if (pattern < end && *pattern == *text) {
+                        pattern++;
+                        text++;
+                } else if (after_star) {
+                        pattern = after_star;
+                        text = ++taken;
+                } else {
+                        return false;
+                }
+        }
+        while (pattern < end && *pattern == '*')
+                pattern++;
+        return pattern == end;
+}
+
+bool rule_word_has_host(const struct rule_word *word, const char *host, bool is_guest)
+{
+        return word->hosts_size == 0 ? !is_guest : *host && matches(word->hosts, word->hosts + word->hosts_size, host);
+}
+
+/* A number would name another user on each host. */
+static bool user_is_valid(const char *user, size_t size)
+{
+        struct client_id printable;
+
+        return client_id_set(&printable, user, size) && strcspn(printable.text, ",:*/") == size &&
+               strspn(printable.text, "0123456789") < size;
+}
+
+static bool hosts_are_valid(const char *hosts, size_t size)
+{
+        for (size_t i = 0; i < size; i++)
+                if (hosts[i] != '*' && !node_name_is_valid(hosts + i, 1))
+                        return false;
+        return size > 0 && size <= LIMIT_NODE_NAME_BYTES;
+}
+
+bool rule_who_is_valid(const char *who)
+{
+        size_t size = strnlen(who, LIMIT_RULE_BYTES + 1);
+        struct rule_word word;
+
+        if (size > LIMIT_RULE_BYTES || (size > 0 && who[size - 1] == ' '))
+                return false;
+        while (*who)
+                if (!rule_take_word(&who, &word) || (word.user_size > 0 && !user_is_valid(word.user, word.user_size)) ||
+                    (word.hosts && !hosts_are_valid(word.hosts, word.hosts_size)))
+                        return false;
+        return true;
+}
+
+const char *rule_who_for_people(const char *who, char *text, size_t size)
+{
+        size_t used = 0;
+
+        text[0] = 0;
+        while (*who) {
+                size_t word = strcspn(who, " "), rest = who[word] ? sizeof(", ...") : 1;
+                const char *comma = used > 0 ? ", " : "";
+
+                if (used + strlen(comma) + word + rest > size) {
+                        (void)snprintf(text + used, size - used, "%s...", comma);
+                        break;
+                }
+                used += (size_t)snprintf(text + used, size - used, "%s%.*s", comma, (int)word, who);
+                who += word + (who[word] == ' ');
+        }
+        return text;
+}

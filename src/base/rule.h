@@ -1,0 +1,32 @@
+/* rule.h - the text of a rule: which locks it covers, and whom it allows.
+ *
+ * "deploy/" covers all names that begin with it. A name without "/" at its end covers only that lock.
+ * A rule allows a list of words, with one space between them: "USER", "USER@HOSTS" or "@HOSTS". */
+#pragma once
+
+#include "base/name.h"
+
+/* The names of dlock's own locks begin with this. Their rules are built in. */
+#define RULE_RESERVED "dlock/"
+/* "root@db1": a user and a member. */
+#define RULE_BY_BYTES (LIMIT_PRINCIPAL_BYTES + 1 + LIMIT_NODE_NAME_BYTES)
+
+/* One word of a rule. Its texts are not zero-terminated. */
+struct rule_word {
+        const char *user, *hosts;
+        size_t user_size;                    /* 0: all users */
+        size_t hosts_size;                   /* 0: all hosts that are no guests */
+};
+
+bool rule_covers(const char *rule, const char *lock);
+bool rule_is_reserved(const char *name);
+
+/* Takes the first word of *who. False: there is none. */
+bool rule_take_word(const char **who, struct rule_word *ret_word);
+/* In the hosts of the word, "*" stands for any text. */
+bool rule_word_has_host(const struct rule_word *word, const char *host, bool is_guest);
+/* The empty list is valid. It stands for no rule. */
+bool rule_who_is_valid(const char *who);
+/* Writes "deploy, @web*", and ends with "..." if there is no room for all words. size is at least 8. Returns text. */
+#define RULE_WORDS_BYTES (2 * LIMIT_RULE_BYTES)
+const char *rule_who_for_people(const char *who, char *text, size_t size);

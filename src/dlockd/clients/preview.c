@@ -1,0 +1,271 @@
+#include "dlockd/clients/preview.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/alloc.h"
+#include "base/cleanup.h"
+#include "base/clock.h"
+#include "replica/users.h"
+
+/* The newest entries that are read: as many as a node keeps by default. */
+#define ENTRIES_MAX 100000
+/* Records of the table that are read, all in one turn. */
+#define RECORDS_MAX 50000
+#define TAKERS_MAX 1024
+
+/* A user of one node. */
+struct taker {
+        struct principal principal;
+        struct lock_asker asker;             /* node 0: not known */
+        uint64_t times, holds, last_wall_ms;
+};
+
+struct preview {
+        struct lock_rule rule;
+        uint64_t first, after;               /* of the log: the first entry that was read, and the last so far */
+        uint64_t last;                       /* applied when the preview began */
+        size_t records, count;
+        struct taker takers[TAKERS_MAX];
+};
+
+struct preview *preview_new(const struct lock_rule *rule, uint64_t applied)
+{
+        struct preview *preview = alloc_zeroed(1, sizeof(*preview));
+
+        preview->rule = *rule;
+        preview->rule.index = UINT64_MAX;
+        preview->after = applied - MIN(applied, (uint64_t)ENTRIES_MAX);
+        preview->first = preview->after + 1;
+        preview->last = applied;
+        return preview;
+}
+
+uint64_t preview_log_after(const struct preview *preview)
+{
+        return preview->after;
+}
+
+static const struct lock_rules *rules_of(const struct replica *replica)
+{
+        return lock_table_rules(replica_table(replica));
+}
+
+/* The rule covers the lock, and no longer one does. */
+static bool is_concerned(const struct preview *preview, const struct replica *replica, const char *lock)
+{
+        const struct lock_rule *rule;
+
+        if (!rule_covers(preview->rule.name.text, lock))
+                return false;
+        rule = lock_rules_find(rules_of(replica), lock, NULL);
+        return !rule || rule->name.size <= preview->rule.name.size;
+}
+
+/* asker NULL: of any node. Returns NULL if there are too many. */
+static struct taker *need_taker(struct preview *preview, const char *principal, const struct lock_asker *asker)
+{
+        struct taker *taker = preview->takers + preview->count;
+
+        while (taker-- > preview->takers)
+                if (strcmp(taker->principal.text, principal) == 0 &&
+                    (!asker || (taker->asker.node == asker->node && taker->asker.over_tcp == asker->over_tcp)))
+                        return taker;
+        if (preview->count == TAKERS_MAX)
+                return NULL;
+        taker = &preview->takers[preview->count++];
+        (void)principal_set(&taker->principal, principal, strlen(principal));
+        if (asker)
+                taker->asker = *asker;
+        return taker;
+}
+
+static void count_take(struct taker *taker, uint64_t wall_ms)
+{
+        if (!taker)
+                return;
+        taker->times++;
+        taker->last_wall_ms = MAX(taker->last_wall_ms, wall_ms);
+}
+
+static void take_entry(struct preview *preview, const struct replica *replica, const struct raft_entry *entry)
+{
+        enum lock_change_kind kind = (enum lock_change_kind)entry->kind;
+        struct lock_change change;
+        struct lock_asker asker;
+
+        if (!lock_change_wants(kind) || !lock_change_get(kind, entry->body, entry->size, &change))
+                return;
+        while (!is_concerned(preview, replica, change.name.text))
+                if (!names_view_take(&change.further, &change.name))
+                        return;
+        asker = (struct lock_asker){ .node = change.node, .over_tcp = change.over_tcp };
+        count_take(need_taker(preview, change.principal.text, &asker), entry->wall_ms);
+}
+
+/* A hold or a waiter. It counts as a take unless the log had its entry. */
+static void take_view(struct preview *preview, const struct lock_view *view, bool holds)
+{
+        struct taker *taker = need_taker(preview, view->principal, NULL);
+
+        preview->records++;
+        if (taker && ((view->waiter != 0 ? view->waiter : view->token) < preview->first || taker->times == 0))
+                count_take(taker, view->since_wall_ms);
+        if (taker)
+                taker->holds += holds;
+}
+
+static void take_holds(struct preview *preview, const struct replica *replica)
+{
+        const struct lock_table *table = replica_table(replica);
+        const struct lock_name *prefix = &preview->rule.name;
+        struct lock_view hold = { .name = "" }, waiter;
+        struct lock_name name = { .size = 0 };
+
+        while (preview->records++ < RECORDS_MAX &&
+               lock_table_next(table, prefix->text, prefix->size, name.text, name.size, hold.token, &hold)) {
+                bool is_first = hold.name_size != name.size || memcmp(hold.name, name.text, name.size) != 0;
+
+                (void)lock_name_set(&name, hold.name, hold.name_size);
+                if (!is_concerned(preview, replica, name.text))
+                        continue;
+                take_view(preview, &hold, true);
+                for (uint64_t after = 0; is_first && preview->records < RECORDS_MAX &&
+                                         lock_table_next_waiting(table, &name, after, &waiter); after = waiter.token)
+                        take_view(preview, &waiter, false);
+        }
+}
+
+/* A job that runs once a month has left a busy log, but its period is still there. */
+static void take_periods(struct preview *preview, const struct replica *replica)
+{
+        const struct lock_table *table = replica_table(replica);
+        uint64_t age_ms = replica_age_ms(replica);
+        struct lock_name name = preview->rule.name, after = name;
+        struct lock_period_view period;
+        bool found = lock_table_find_period(table, &name, &period);
+
+        do {
+                if (found && period.principal && period.token < preview->first &&
+                    is_concerned(preview, replica, name.text))
+                        count_take(need_taker(preview, period.principal, NULL),
+                                   clock_wall_ms() - (age_ms - MIN(age_ms, period.age_ms)));
+                found = lock_table_next_granted(table, &after, &name, &period);
+                after = name;
+        } while (found && rule_covers(preview->rule.name.text, name.text) && preview->records++ < 2 * RECORDS_MAX);
+}
+
+/* Older entries and the table name no node, and a host may have got another node since. */
+static void find_nodes(struct preview *preview, const struct raft_configuration *members)
+{
+        for (struct taker *taker = preview->takers; taker < preview->takers + preview->count; taker++) {
+                const struct raft_member *member = raft_configuration_find(members, taker->asker.node);
+
+                if (!member)
+                        member = users_find_member(members, taker->principal.text);
+                if (member)
+                        taker->asker.node = member->id;
+        }
+}
+
+void preview_take_log(struct preview *preview, const struct replica *replica, const struct store_event *event)
+{
+        for (size_t i = 0; event && i < event->entry_count; i++)
+                take_entry(preview, replica, event->entries[i]);
+        if (event && preview->after < preview->first)
+                preview->first = MAX(preview->first, event->log_first);
+        if (event && event->more && event->looked_until < preview->last) {
+                preview->after = event->looked_until;
+                return;
+        }
+        preview->after = UINT64_MAX;
+        take_holds(preview, replica);
+        take_periods(preview, replica);
+        find_nodes(preview, replica_members(replica));
+}
+
+/* --- judging --- */
+
+static uint32_t uid_of(const struct taker *taker)
+{
+        return (uint32_t)strtoul(taker->principal.text + MIN(strlen("uid:"), (size_t)taker->principal.size), NULL, 10);
+}
+
+/* The asker as a leader would see it. A user whose node has not told the name goes by its number. */
+static struct lock_asker asker_of(const struct taker *taker, const struct replica *replica, bool needs_name)
+{
+        const struct raft_member *member = raft_configuration_find(replica_members(replica), taker->asker.node);
+        struct lock_asker asker = taker->asker;
+
+        asker.host = member ? member->name : "";
+        if (principal_is_root(taker->principal.text))
+                (void)client_id_set(&asker.user, "root", strlen("root"));
+        else if (needs_name && asker.user.size == 0)
+                (void)client_id_set(&asker.user, taker->principal.text, principal_user_size(taker->principal.text));
+        return asker;
+}
+
+static const struct lock_rule *rule_afterwards(const struct preview *preview, const struct replica *replica)
+{
+        const char *name = preview->rule.name.text;
+
+        return *preview->rule.who ? &preview->rule : lock_rules_find(rules_of(replica), name, name);
+}
+
+bool preview_next_nameless(const struct preview *preview, const struct replica *replica, size_t *at,
+                           uint64_t *ret_node, uint32_t *ret_uid)
+{
+        while (*at < preview->count) {
+                const struct taker *taker = &preview->takers[(*at)++];
+                const struct lock_asker asker = asker_of(taker, replica, false);
+
+                if (!*asker.host ||
+                    lock_rule_judge(rule_afterwards(preview, replica), &taker->principal, &asker) != LOCK_NAMELESS)
+                        continue;
+                *ret_node = asker.node;
+                *ret_uid = uid_of(taker);
+                return true;
+        }
+        return false;
+}
+
+void preview_take_name(struct preview *preview, uint64_t node, uint32_t uid, const char *name)
+{
+        for (struct taker *taker = preview->takers; taker < preview->takers + preview->count; taker++)
+                if (taker->asker.node == node && uid_of(taker) == uid)
+                        (void)client_id_set(&taker->asker.user, name, strlen(name));
+}
+
+static void write_taker(const struct taker *taker, const struct lock_asker *asker, bool is_new, struct bytes *text)
+{
+        const char *principal = taker->principal.text, *host = principal + principal_user_size(principal);
+        bool over_tcp = asker->over_tcp || principal_is_remote(principal);
+        int host_size = (int)(principal + principal_said_size(principal) - host) - 1;
+        char line[2 * LIMIT_PRINCIPAL_BYTES + 96];
+
+        if (*asker->host && !principal_is_remote(principal)) {
+                host = asker->host;
+                host_size = (int)strlen(host);
+        } else {
+                host = host_size > 0 ? host + 1 : "-";
+                host_size = principal_is_remote(principal) ? (int)strlen(host) : MAX(host_size, 1);
+        }
+        (void)snprintf(line, sizeof(line), "%d %" PRIu64 " %" PRIu64 " %" PRIu64 " %s %.*s\n", is_new, taker->times,
+                       taker->last_wall_ms, taker->holds, over_tcp ? "*" : asker->user.text, host_size, host);
+        bytes_put(text, line, strlen(line));
+}
+
+void preview_write(const struct preview *preview, const struct replica *replica, struct bytes *text)
+{
+        const struct lock_rule *before = lock_rules_find(rules_of(replica), preview->rule.name.text, NULL);
+
+        for (const struct taker *taker = preview->takers; taker < preview->takers + preview->count; taker++) {
+                const struct lock_asker asker = asker_of(taker, replica, true);
+                bool was_removed = asker.node != 0 && !*asker.host;
+
+                if (was_removed || lock_rule_judge(rule_afterwards(preview, replica), &taker->principal, &asker) == LOCK_YES)
+                        continue;
+                write_taker(taker, &asker, lock_rule_judge(before, &taker->principal, &asker) == LOCK_YES, text);
+        }
+}

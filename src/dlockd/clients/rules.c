@@ -1,0 +1,311 @@
+/* rules.c - answers about rules, and the requests that wait for the name of a user. */
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/alloc.h"
+#include "base/clock.h"
+#include "dlockd/clients/connection_internal.h"
+#include "dlockd/clients/names.h"
+#include "dlockd/clients/outcome.h"
+#include "dlockd/clients/page.h"
+#include "dlockd/clients/preview.h"
+
+/* Between two looks at the requests that wait. Other nodes are asked again each time. */
+#define AGAIN_MS 50
+/* How long a preview waits for other nodes. */
+#define PREVIEW_NAMES_MS 3000
+
+struct rule_wait {
+        TAILQ_ENTRY(rule_wait) link;
+        struct waiting *waiting;
+        struct preview *preview;             /* WIRE_PREVIEW */
+};
+
+/* A node has this from the first time that it needs a name. */
+struct rule_desk {
+        struct connection_table *table;
+        struct user_names *names;
+        struct loop_source *timer;
+        TAILQ_HEAD(, rule_wait) waits;
+};
+
+static void go_on(void *context);
+
+static void on_timer(void *context, uint32_t events)
+{
+        (void)events;
+        go_on(context);
+}
+
+static struct rule_desk *desk_of(struct connection_table *table)
+{
+        struct rule_desk *desk = table->rule_desk;
+
+        if (!desk) {
+                desk = table->rule_desk = alloc_zeroed(1, sizeof(*desk));
+                desk->table = table;
+                TAILQ_INIT(&desk->waits);
+        }
+        /* After a failure, the next request tries again. */
+        if (!desk->timer)
+                (void)loop_add_timer(table->daemon->loop, on_timer, desk, &desk->timer);
+        if (!desk->names)
+                desk->names = user_names_new(table->daemon->loop, go_on, desk);
+        return desk;
+}
+
+void rules_done(struct connection_table *table)
+{
+        if (!table->rule_desk)
+                return;
+        user_names_free(table->rule_desk->names);
+        loop_source_free(table->rule_desk->timer);
+        free(table->rule_desk);
+}
+
+static bool find_name(struct connection_table *table, uid_t uid, struct client_id *ret_name)
+{
+        struct user_names *names = desk_of(table)->names;
+
+        return names && user_names_find(names, uid, clock_monotonic_ms(), ret_name);
+}
+
+void rules_recall_name(const struct connection *connection, struct lock_asker *asker)
+{
+        const struct user_names *names = connection->table->rule_desk->names;
+
+        if (names)
+                (void)user_names_recall(names, connection->uid, connection->table->now, &asker->user);
+}
+
+static void look_again_soon(const struct rule_desk *desk)
+{
+        if (desk->timer && !TAILQ_EMPTY(&desk->waits))
+                loop_timer_set(desk->timer, clock_monotonic_ms() + AGAIN_MS);
+}
+
+static void park(struct waiting *waiting)
+{
+        struct rule_desk *desk = desk_of(waiting->connection->table);
+        bool is_first = TAILQ_EMPTY(&desk->waits);
+
+        if (waiting->rule_wait)
+                return;
+        waiting->rule_wait = alloc_zeroed(1, sizeof(*waiting->rule_wait));
+        waiting->rule_wait->waiting = waiting;
+        TAILQ_INSERT_TAIL(&desk->waits, waiting->rule_wait, link);
+        if (is_first)
+                look_again_soon(desk);
+}
+
+void rules_forget(struct waiting *waiting)
+{
+        if (!waiting->rule_wait)
+                return;
+        TAILQ_REMOVE(&waiting->connection->table->rule_desk->waits, waiting->rule_wait, link);
+        free(waiting->rule_wait->preview);
+        free(TAKE_POINTER(waiting->rule_wait));
+}
+
+/* --- a request for a lock --- */
+
+void rules_name_user(struct waiting *waiting)
+{
+        const struct connection *connection = waiting->connection;
+        struct client_id name;
+
+        if (!find_name(connection->table, connection->uid, &name)) {
+                park(waiting);
+                return;
+        }
+        rules_forget(waiting);
+        replica_name_user(connection->table->daemon->replica, connection->id, &name);
+        daemon_want_turn(connection->table->daemon);
+}
+
+/* --- the rules, and what they mean for the client --- */
+
+static void put_rule(struct bytes *text, const struct lock_rule *rule)
+{
+        char line[sizeof(*rule) + 32];
+
+        (void)snprintf(line, sizeof(line), "%" PRIu64 "\t%s\t%s\t%s\n", rule->wall_ms, *rule->by ? rule->by : "-",
+                       rule->who, rule->name.text);
+        bytes_put(text, line, strlen(line));
+}
+
+void rules_write(const struct daemon *daemon, struct bytes *out, const struct wire_request *request)
+{
+        const struct lock_rules *rules = lock_table_rules(replica_table(daemon->replica));
+        const struct lock_rule *rule = lock_rules_find(rules, request->name.text, NULL);
+        struct bytes text = { 0 };
+
+        if (rule)
+                put_rule(&text, rule);
+        for (size_t i = 0; i < rules->count && request->name.size == 0; i++)
+                put_rule(&text, rules->sorted[i]);
+        page_write_text(daemon, out, request->tag, (const char *)text.data, text.size);
+        bytes_done(&text);
+}
+
+/* False: the name of the user is needed first. */
+static bool judge(const struct waiting *waiting, struct lock_answer *ret_answer)
+{
+        const struct connection *connection = waiting->connection;
+        struct replica *replica = connection->table->daemon->replica;
+        struct lock_request request = { .kind = LOCK_CHANGE_PREEMPT, .name = waiting->request->name,
+                                        .principal = connection_principal(connection), .asker = connection->asker };
+
+        *ret_answer = replica_try_rules(replica, &request);
+        if (ret_answer->outcome == LOCK_NAMELESS && find_name(connection->table, connection->uid, &request.asker.user))
+                *ret_answer = replica_try_rules(replica, &request);
+        return ret_answer->outcome != LOCK_NAMELESS && ret_answer->outcome != LOCK_LATER;
+}
+
+void rules_test(struct waiting *waiting)
+{
+        struct connection *connection = waiting->connection;
+        struct replica_answer answer;
+        struct wire_result result;
+
+        if (!judge(waiting, &answer.told)) {
+                if (clock_monotonic_ms() < waiting->deadline) {
+                        park(waiting);
+                        return;
+                }
+                answer.told = (struct lock_answer){ .outcome = LOCK_NAMELESS };
+        }
+        outcome_of_change(connection->table->daemon, WIRE_PREEMPT, &answer, &result);
+        result.tag = waiting->tag;
+        wire_write_result(connection_out(connection), &result);
+        ask_forget(connection, waiting);
+}
+
+/* --- the names of other hosts' users --- */
+
+/* Two nodes that do not vote have no link (D1), so the leader passes the message on. */
+static void send_to(struct daemon *daemon, uint64_t node, const struct node_message *message)
+{
+        const struct raft *raft = replica_raft(daemon->replica);
+        uint64_t next = raft_is_linked(raft, node) ? node : raft_leader(raft);
+        struct bytes bytes = { 0 };
+
+        if (next == 0 || next == raft_id(raft))
+                return;
+        node_message_put(&bytes, message);
+        peer_hub_send_node(daemon->hub, next, bytes.data, bytes.size);
+        bytes_done(&bytes);
+}
+
+void connection_user_message(struct connection_table *table, uint64_t from, const struct node_message *message)
+{
+        struct daemon *daemon = table->daemon;
+        const struct raft *raft = replica_raft(daemon->replica);
+        bool is_reply = *message->name;
+        uint64_t to = is_reply ? message->id : message->node;
+        struct node_message reply = *message;
+        struct rule_wait *wait;
+        struct client_id name;
+
+        /* K4: a guest asks nothing, and speaks only of its own users. */
+        if (!replica_believes(daemon->replica, from) && !(is_reply && message->node == from))
+                return;
+        if (to != raft_id(raft)) {
+                if (raft_role(raft) == RAFT_LEADER)
+                        send_to(daemon, to, message);
+        } else if (is_reply) {
+                TAILQ_FOREACH(wait, &desk_of(table)->waits, link)
+                        if (wait->preview)
+                                preview_take_name(wait->preview, message->node, message->uid, message->name);
+        } else if (find_name(table, message->uid, &name)) {
+                memcpy(reply.name, name.text, sizeof(reply.name));
+                send_to(daemon, message->id, &reply);
+        }
+}
+
+/* --- previews --- */
+
+/* True: a name is still missing. */
+static bool ask_names(struct connection_table *table, struct preview *preview)
+{
+        struct replica *replica = table->daemon->replica;
+        struct node_message message = { .kind = NODE_USER, .id = raft_id(replica_raft(replica)) };
+        struct client_id name;
+        bool is_missing = false;
+
+        for (size_t at = 0; preview_next_nameless(preview, replica, &at, &message.node, &message.uid);) {
+                if (message.node == message.id && find_name(table, message.uid, &name)) {
+                        preview_take_name(preview, message.node, message.uid, name.text);
+                        continue;
+                }
+                if (message.node != message.id)
+                        send_to(table->daemon, message.node, &message);
+                is_missing = true;
+        }
+        return is_missing;
+}
+
+static void finish_preview(struct waiting *waiting)
+{
+        struct connection *connection = waiting->connection;
+        const struct daemon *daemon = connection->table->daemon;
+        struct preview *preview = waiting->rule_wait->preview;
+        struct bytes text = { 0 };
+
+        if (preview_log_after(preview) != UINT64_MAX ||
+            (ask_names(connection->table, preview) && clock_monotonic_ms() < waiting->deadline))
+                return;
+        preview_write(preview, daemon->replica, &text);
+        page_write_text(daemon, connection_out(connection), waiting->tag, (const char *)text.data, text.size);
+        bytes_done(&text);
+        ask_forget(connection, waiting);
+}
+
+void rules_read_log(const struct waiting *waiting)
+{
+        const struct read_request read = { .kind = READ_HISTORY, .connection = waiting->connection->id,
+                                           .tag = (uint64_t)(uintptr_t)waiting };
+        struct daemon *daemon = waiting->connection->table->daemon;
+
+        store_read_history(daemon->store, daemon_read_cookie(daemon, &read), NULL,
+                           preview_log_after(waiting->rule_wait->preview), LIMIT_PAGE_ROWS);
+}
+
+void rules_prepare_preview(struct waiting *waiting, const struct wire_request *request)
+{
+        struct lock_rule rule = { .name = request->name };
+
+        wire_request_who(request, rule.who);
+        park(waiting);
+        waiting->rule_wait->preview = preview_new(&rule, replica_applied(waiting->connection->table->daemon->replica));
+}
+
+void rules_take_log(struct waiting *waiting, const struct store_event *event)
+{
+        struct preview *preview = waiting->rule_wait->preview;
+
+        preview_take_log(preview, waiting->connection->table->daemon->replica, event);
+        waiting->deadline = clock_monotonic_ms() + PREVIEW_NAMES_MS;
+        if (preview_log_after(preview) != UINT64_MAX)
+                rules_read_log(waiting);
+        else
+                finish_preview(waiting);
+}
+
+static void go_on(void *context)
+{
+        struct rule_desk *desk = context;
+
+        for (struct rule_wait *wait = TAILQ_FIRST(&desk->waits), *next; wait; wait = next) {
+                next = TAILQ_NEXT(wait, link);
+                if (wait->preview)
+                        finish_preview(wait->waiting);
+                else if (wait->waiting->type == WIRE_TEST_RULE)
+                        rules_test(wait->waiting);
+                else
+                        rules_name_user(wait->waiting);
+        }
+        look_again_soon(desk);
+        daemon_want_turn(desk->table->daemon);
+}

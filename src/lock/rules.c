@@ -1,0 +1,308 @@
+#include "lock/rules.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/alloc.h"
+#include "lock/record.h"
+
+/* First byte of an entry and of a record. */
+#define RULE_FORMAT 1
+
+#define BUILT_IN(number, lock, allowed) { .name = { sizeof(lock) - 1, lock }, .who = allowed, .index = (number) }
+
+/* G4. Every host runs the alarm of jobs and can be drained, also a guest. The longest names come last. */
+static const struct lock_rule built_in[LOCK_RULES_BUILT_IN] = {
+        BUILT_IN(0, RULE_RESERVED, "root"),
+        BUILT_IN(1, RULE_RESERVED "alarm/", "root@*"),
+        BUILT_IN(2, RULE_RESERVED "drained", "root@*"),
+};
+
+const struct lock_rules *lock_table_rules(const struct lock_table *table)
+{
+        return &table->rules;
+}
+
+void lock_rules_done(struct lock_rules *rules)
+{
+        while (rules->count > 0)
+                free(rules->sorted[--rules->count]);
+}
+
+/* --- finding --- */
+
+/* The rule with this name, or NULL. *ret_place: where it is in the order, or would be. */
+static struct lock_rule *seek(const struct lock_rules *rules, const char *name, size_t size, size_t *ret_place)
+{
+        size_t low = 0, high = rules->count;
+
+        while (low < high) {
+                size_t middle = (low + high) / 2;
+                struct lock_rule *rule = rules->sorted[middle];
+                int order = memcmp(name, rule->name.text, MIN(size, (size_t)rule->name.size));
+
+                if (order == 0 && size == rule->name.size) {
+                        *ret_place = middle;
+                        return rule;
+                }
+                if (order < 0 || (order == 0 && size < rule->name.size))
+                        high = middle;
+                else
+                        low = middle + 1;
+        }
+        *ret_place = low;
+        return NULL;
+}
+
+const struct lock_rule *lock_rules_named(const struct lock_rules *rules, const struct lock_name *name)
+{
+        size_t place;
+
+        return seek(rules, name->text, name->size, &place);
+}
+
+const struct lock_rule *lock_rules_find(const struct lock_rules *rules, const char *lock, const char *except)
+{
+        size_t whole = strlen(lock), place;
+
+        for (size_t i = rule_is_reserved(lock) ? LOCK_RULES_BUILT_IN : 0; i-- > 0;)
+                if (rule_covers(built_in[i].name.text, lock))
+                        return &built_in[i];
+        for (size_t size = whole; size > 0; size--) {
+                const struct lock_rule *rule = NULL;
+
+                if (size == whole || lock[size - 1] == '/')
+                        rule = seek(rules, lock, size, &place);
+                if (rule && !(except && strcmp(rule->name.text, except) == 0))
+                        return rule;
+        }
+        return NULL;
+}
+
+/* --- deciding --- */
+
+/* A process on this host that uses TCP may be a proxy, which asks for anybody. */
+static bool is_over_tcp(const struct principal *principal, const struct lock_asker *asker)
+{
+        return asker->over_tcp || strncmp(principal->text, "uid:", 4) != 0;
+}
+
+static const char *user_of(const struct lock_rule *rule, const struct principal *principal,
+                           const struct lock_asker *asker)
+{
+        bool is_built_in = rule->index < LOCK_RULES_BUILT_IN;
+
+        return principal_is_root(principal->text) || (is_built_in && asker->runs_node) ? "root" : asker->user.text;
+}
+
+enum lock_outcome lock_rule_judge(const struct lock_rule *rule, const struct principal *principal,
+                                  const struct lock_asker *asker)
+{
+        bool is_guest = principal_is_guest(principal->text);
+        const char *who, *user;
+        struct rule_word word;
+
+        if (!rule || (principal_is_root(principal->text) && !is_guest))      /* G2 */
+                return LOCK_YES;
+        if (is_over_tcp(principal, asker))
+                return LOCK_FORBIDDEN;
+        user = user_of(rule, principal, asker);
+        for (who = rule->who; rule_take_word(&who, &word);) {
+                bool has_user = word.user_size == 0 ||
+                                (strncmp(user, word.user, word.user_size) == 0 && user[word.user_size] == 0);
+
+                if (has_user && rule_word_has_host(&word, asker->host, is_guest))
+                        return LOCK_YES;
+        }
+        return *user ? LOCK_FORBIDDEN : LOCK_NAMELESS;
+}
+
+static struct lock_answer refusal_of(const struct lock_rule *rule, const struct lock_request *request,
+                                     enum lock_outcome outcome)
+{
+        struct lock_answer answer = { .outcome = outcome, .token = rule->index };
+        const char *user = principal_is_root(request->principal.text) ? "root" : request->asker.user.text;
+
+        if (!is_over_tcp(&request->principal, &request->asker))
+                (void)client_id_set(&answer.owner, user, strlen(user));
+        return answer;
+}
+
+struct lock_answer lock_rules_judge(const struct lock_rules *rules, const struct lock_request *request)
+{
+        struct names_view further = request->further;
+        struct lock_name name = request->name;
+
+        do {
+                const struct lock_rule *rule = lock_rules_find(rules, name.text, NULL);
+                enum lock_outcome outcome = lock_rule_judge(rule, &request->principal, &request->asker);
+
+                if (rules->in_flight.size > 0 && rule_covers(rules->in_flight.text, name.text))
+                        return (struct lock_answer){ .outcome = LOCK_LATER };
+                if (outcome != LOCK_YES)
+                        return refusal_of(rule, request, outcome);
+        } while (names_view_take(&further, &name));
+        return (struct lock_answer){ .outcome = LOCK_YES };
+}
+
+static const struct lock_rule *find_index(const struct lock_rules *rules, uint64_t index)
+{
+        for (size_t i = 0; i < rules->count; i++)
+                if (rules->sorted[i]->index == index)
+                        return rules->sorted[i];
+        return index < LOCK_RULES_BUILT_IN ? &built_in[index] : NULL;
+}
+
+/* So many bytes of a reason show whom the rule allows, however long the names are. */
+#define ALLOWED_BYTES 32
+
+void lock_rules_explain(const struct lock_rules *rules, const struct lock_answer *answer, const char *host,
+                        char reason[LIMIT_REASON_BYTES + 1])
+{
+        const struct lock_rule *rule = find_index(rules, answer->token);
+        const size_t size = LIMIT_REASON_BYTES + 1;
+        size_t used, shown;
+
+        if (answer->owner.size > 0)
+                used = (size_t)snprintf(reason, size, "%.48s on %.64s may not take it. ", answer->owner.text, host);
+        else
+                used = (size_t)snprintf(reason, size, "a client over TCP may not take it. ");
+        if (!rule) {
+                (void)snprintf(reason + used, size - used, "The rule has changed since then");
+                return;
+        }
+        shown = MIN((size_t)rule->name.size, size - used - ALLOWED_BYTES - sizeof("Rule ... allows: "));
+        while (!name_is_clean_utf8(rule->name.text, shown))
+                shown--;
+        used += (size_t)snprintf(reason + used, size - used, "Rule %.*s%s allows: ", (int)shown, rule->name.text,
+                                 shown < rule->name.size ? "..." : "");
+        (void)rule_who_for_people(rule->who, reason + used, size - used);
+}
+
+/* --- changing --- */
+
+static void code_rule(struct codec codec, struct lock_rule *rule)
+{
+        uint8_t format = RULE_FORMAT;
+
+        codec_u8(codec, &format);
+        codec_lock_name(codec, false, &rule->name);
+        codec_text16(codec, rule->who, sizeof(rule->who));
+        codec_text8(codec, rule->by, sizeof(rule->by));
+        codec_check(codec, format == RULE_FORMAT && !rule_is_reserved(rule->name.text) && rule_who_is_valid(rule->who));
+        codec_check(codec, *rule->by && name_is_clean_utf8(rule->by, strlen(rule->by)) && !strchr(rule->by, ' '));
+}
+
+void lock_rule_put(struct bytes *bytes, const struct lock_rule *rule)
+{
+        code_rule((struct codec){ .out = bytes }, (struct lock_rule *)rule);
+}
+
+bool lock_rule_get(const void *body, size_t size, struct lock_rule *ret_rule)
+{
+        struct bytes_reader reader = bytes_reader_of(body, size);
+
+        *ret_rule = (struct lock_rule){ .index = 0 };
+        code_rule((struct codec){ .in = &reader }, ret_rule);
+        return bytes_reader_finished(&reader);
+}
+
+void lock_table_expect_rule(struct lock_table *table, const struct lock_name *name)
+{
+        table->rules.in_flight = name ? *name : (struct lock_name){ .size = 0 };
+        table->rules.is_active = name || table->rules.count > 0;
+}
+
+static void add(struct lock_rules *rules, size_t place, const struct lock_rule *rule)
+{
+        struct lock_rule **sorted = &rules->sorted[place];
+
+        memmove(sorted + 1, sorted, (rules->count++ - place) * sizeof(*sorted));
+        *sorted = rules->slots[rule->slot] = alloc_zeroed(1, sizeof(*rule));
+        **sorted = *rule;
+        rules->is_active = true;
+}
+
+/* A rule that came and went between two bases leaves nothing to delete. */
+static void mark_dirty(struct lock_rules *rules, unsigned slot)
+{
+        rules->dirty_count -= rules->dirty[slot];
+        rules->dirty[slot] = rules->slots[slot] || rules->persisted[slot];
+        rules->dirty_count += rules->dirty[slot];
+}
+
+void lock_table_apply_rule(struct lock_table *table, const struct lock_moment *moment, const struct lock_rule *rule)
+{
+        struct lock_rules *rules = &table->rules;
+        struct lock_rule fresh = *rule;
+        size_t place;
+        struct lock_rule *old = seek(rules, rule->name.text, rule->name.size, &place);
+
+        if (old) {
+                memmove(&rules->sorted[place], &rules->sorted[place + 1], (--rules->count - place) * sizeof(old));
+                rules->slots[old->slot] = NULL;
+                mark_dirty(rules, old->slot);
+                free(old);
+        }
+        if (*rule->who && rules->count < LIMIT_RULES) {
+                fresh.index = moment->index;
+                fresh.wall_ms = moment->wall_ms;
+                for (fresh.slot = 0; rules->slots[fresh.slot];)
+                        fresh.slot++;
+                add(rules, place, &fresh);
+                mark_dirty(rules, fresh.slot);
+        }
+        lock_table_expect_rule(table, NULL);
+}
+
+/* --- records --- */
+
+static void code_record(struct codec codec, struct lock_rule *rule)
+{
+        code_rule(codec, rule);
+        codec_u64(codec, &rule->index);
+        codec_u64(codec, &rule->wall_ms);
+}
+
+bool lock_rules_take_image(struct lock_rules *rules, struct lock_image *image)
+{
+        struct lock_rule *rule;
+        unsigned slot = 0;
+
+        if (rules->dirty_count == 0)
+                return false;
+        while (!rules->dirty[slot])
+                slot++;
+        rules->dirty[slot] = false;
+        rules->dirty_count--;
+        rule = rules->slots[slot];
+        rules->persisted[slot] = rule != NULL;
+        image->kind = LOCK_IMAGE_PROMISE;
+        image->deleted = !rule;
+        image->number = rule ? rule->index : 0;
+        (void)snprintf(image->key, sizeof(image->key), LOCK_RULE_KEY "%u", slot);
+        (void)snprintf(image->label, sizeof(image->label), "%s", rule ? rule->name.text : "");
+        bytes_clear(&image->body);
+        if (rule)
+                code_record((struct codec){ .out = &image->body }, rule);
+        return true;
+}
+
+bool lock_rules_load(struct lock_rules *rules, const char *key, const char *label, uint64_t number, const void *body,
+                     size_t size)
+{
+        struct bytes_reader reader = bytes_reader_of(body, size);
+        struct lock_rule rule = { .slot = (unsigned)strtoul(key + strlen(LOCK_RULE_KEY), NULL, 10) % LIMIT_RULES };
+        char own_key[32];
+        size_t place;
+
+        (void)snprintf(own_key, sizeof(own_key), LOCK_RULE_KEY "%u", rule.slot);
+        code_record((struct codec){ .in = &reader }, &rule);
+        if (!bytes_reader_finished(&reader) || strcmp(key, own_key) != 0 || strcmp(label, rule.name.text) != 0 ||
+            number != rule.index || !*rule.who || rules->slots[rule.slot] ||
+            seek(rules, rule.name.text, rule.name.size, &place))
+                return false;
+        add(rules, place, &rule);
+        rules->persisted[rule.slot] = true;
+        return true;
+}

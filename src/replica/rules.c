@@ -1,0 +1,67 @@
+/* rules.c - an operator sets a rule, and the rules learn which host asks. */
+#include "lock/rules.h"
+
+#include <stdio.h>
+
+#include "replica/internal.h"
+
+/* node: that has forwarded the question, or 0. */
+static const char *name_of(const struct replica *replica, uint64_t node)
+{
+        const struct raft_member *member = replica_find_member(replica, node != 0 ? node : raft_id(replica->raft));
+
+        return member ? member->name : "";
+}
+
+/* G2: the link has proved the key of the node, so its name does not depend on what a client says. Below feature level
+ * 4, other nodes could not read a refusal, and the entries name no node. */
+void replica_find_host(const struct replica *replica, uint64_t node, struct lock_request *request)
+{
+        bool is_known = request->kind == LOCK_CHANGE_PREEMPT && raft_configuration(replica->raft)->level >= 4;
+
+        request->asker.node = !is_known ? 0 : node != 0 ? node : raft_id(replica->raft);
+        request->asker.host = NULL;
+        if (is_known && lock_rules_may_cover(lock_table_rules(replica->table), request))
+                request->asker.host = name_of(replica, node);
+}
+
+struct lock_answer replica_try_rules(const struct replica *replica, struct lock_request *request)
+{
+        replica_find_host(replica, 0, request);
+        if (!request->asker.host)
+                return (struct lock_answer){ .outcome = LOCK_YES };
+        return lock_rules_judge(lock_table_rules(replica->table), request);
+}
+
+static uint64_t propose(struct replica *replica, uint64_t node, const struct admin_request *request)
+{
+        const char *user = principal_is_root(request->by.text) ? "root" : request->by.text;
+        struct lock_rule rule = { .name = request->lock };
+        struct bytes *body = &replica->change_body;
+
+        memcpy(rule.who, request->who, sizeof(rule.who));
+        (void)snprintf(rule.by, sizeof(rule.by), "%.*s@%s", (int)principal_user_size(user), user, name_of(replica, node));
+        bytes_clear(body);
+        lock_rule_put(body, &rule);
+        lock_table_expect_rule(replica->table, &rule.name);
+        return raft_propose(replica->raft, RAFT_ENTRY_RULE, body->data, body->size);
+}
+
+/* One rule is in flight at a time, so the table tells whether there is room. */
+enum admin_outcome replica_set_rule(struct replica *replica, uint64_t node, const struct admin_request *request,
+                                    uint64_t *index)
+{
+        const struct lock_rules *rules = lock_table_rules(replica->table);
+        bool exists = lock_rules_named(rules, &request->lock);
+
+        if (*index != 0)
+                return replica->applied >= *index ? ADMIN_DONE : 0;
+        if (!replica_may_decide(replica) || rules->in_flight.size > 0)
+                return 0;
+        if (!exists && !*request->who)
+                return ADMIN_NO_SUCH_RULE;
+        if (!exists && rules->count == LIMIT_RULES)
+                return ADMIN_TOO_MANY_RULES;
+        *index = propose(replica, node, request);
+        return 0;
+}
