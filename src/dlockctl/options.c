@@ -67,6 +67,10 @@ static const struct known_option {
                  "a duration from 1s to 24h") },
         { OPTION(COMMAND_LOCK | COMMAND_RUN, "once-per", VALUE_DURATION, IN(period_ms), DLOCK_PERIOD_MIN, DLOCK_PERIOD_MAX,
                  "a duration from 1s to 366d, such as 50min or 23h") },
+        { OPTION(COMMAND_RUN, "every", VALUE_DURATION, IN(every_ms), DLOCK_PERIOD_MIN, DLOCK_PERIOD_MAX,
+                 "a duration from 1s to 366d, such as 1h or 1d") },
+        { OPTION(COMMAND_RUN, "until-success", VALUE_FLAG, IN(until_success)) },
+        { OPTION(COMMAND_RUN, "once-for", VALUE_POINTER, IN(once_for), .expected = "a word, such as a version") },
         { OPTION(COMMAND_RUN | COMMAND_HOLD, "also", VALUE_OWN, .parse = parse_lock) },
         { OPTION(COMMAND_RUN | COMMAND_HOLD, "kill-after", VALUE_DURATION, IN(kill_after_ms), 0, DLOCK_TTL_MAX,
                  "a duration such as 500ms, 5s or 1min") },
@@ -454,6 +458,9 @@ static void go_on(struct reader *reader)
                         has_value = optional_argument;
                 if (known->value.name)
                         *option++ = (struct option){ known->value.name, has_value, NULL, code_of(known) };
+                /* This abbreviation is older than --once-for. */
+                if (known->value.name && strcmp(known->value.name, "once-per") == 0)
+                        *option++ = (struct option){ "once", has_value, NULL, code_of(known) };
                 if (known->letter)
                         *letter++ = known->letter;
                 if (known->letter && has_value == required_argument)

@@ -56,6 +56,10 @@ struct tool {
         /* run */
         int64_t kill_after_ms;               /* also hold; -1: not given */
         uint64_t hold_at_least_ms;           /* 0: no longer than the command */
+        uint64_t every_ms;                   /* 0: not given */
+        const char *once_for;                /* NULL: not given */
+        bool until_success;
+        bool waits_for_job;                  /* wait_ms follows from these two, and not from --wait */
         const char *on_lost;                 /* NULL: not given */
         int conflict_code;                   /* -1: not given */
 

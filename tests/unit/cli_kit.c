@@ -90,7 +90,7 @@ static const char *const names[] = {
         [WIRE_PREEMPT] = "preempt", [WIRE_RELEASE] = "release", [WIRE_CHECK] = "check", [WIRE_LIST] = "list", [WIRE_HISTORY] = "history", [WIRE_CANCEL] = "cancel",
         [WIRE_SHOW] = "show", [WIRE_RENEW] = "renew", [WIRE_AWAIT] = "await", [WIRE_KEEP] = "keep", [WIRE_BEGIN] = "begin", [WIRE_BREAK] = "break", [WIRE_EVICT] = "evict", [WIRE_QUEUE] = "queue", [WIRE_WATCH] = "watch",
         [WIRE_STATUS] = "status", [WIRE_MEMBERS] = "members", [WIRE_RESET_PERIOD] = "reset-period", [WIRE_INVITE] = "invite", [WIRE_LINKS] = "links",
-        [WIRE_INVITES] = "invites", [WIRE_CANCEL_INVITE] = "cancel-invite", [WIRE_METRICS] = "metrics",
+        [WIRE_INVITES] = "invites", [WIRE_CANCEL_INVITE] = "cancel-invite", [WIRE_METRICS] = "metrics", [WIRE_JOBS] = "jobs",
 };
 
 static void add_request(const struct wire_request *request)
@@ -253,7 +253,8 @@ static void say_reply(const struct cli_reply *reply, uint64_t tag)
                 say_state(reply->state, tag);
                 return;
         }
-        if (reply->to == WIRE_INVITE || reply->to == WIRE_LINKS || reply->to == WIRE_INVITES || reply->to == WIRE_METRICS) {
+        if (reply->to == WIRE_INVITE || reply->to == WIRE_LINKS || reply->to == WIRE_INVITES || reply->to == WIRE_METRICS ||
+            reply->to == WIRE_JOBS) {
                 say_text(reply, tag);
                 return;
         }

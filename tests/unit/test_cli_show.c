@@ -439,9 +439,9 @@ END_TEST
 
 START_TEST(reset_period_without_a_grant_is_a_no)
 {
-        cli_run("reset-period job", TO(SHOW, YES), ROSTER);
+        cli_run("reset-period job", TO(SHOW, YES), ROSTER, TO(JOBS, YES, .text = ""));
         cli_said(1, "job: no grant counts for --once-per\n");
-        cli_run("--json reset-period job", TO(SHOW, YES), ROSTER);
+        cli_run("--json reset-period job", TO(SHOW, YES), ROSTER, TO(JOBS, YES, .text = ""));
         cli_said(1, "{\"reset\":false,\"lock\":\"job\",\"owner\":null,\"token\":null}\n");
         /* Nodes of 1.0.0 do not tell of such a grant. */
         cli_run("reset-period job", TO(SHOW, YES), TO(MEMBERS, YES, .MEMBERS({ .id = 1, .name = "leader", .voter = true, .level = 1 })));

@@ -4,7 +4,10 @@
 #include <inttypes.h>
 #include <sys/timerfd.h>
 #include <time.h>
+#include <unistd.h>
 
+#include "base/journal.h"
+#include "base/random.h"
 #include "dlockctl/who.h"
 
 #define TTL_MS 30000
@@ -61,6 +64,37 @@ void lease_set_timer(int timer, uint64_t at_ms)
         const struct itimerspec at = { .it_value = { .tv_sec = (time_t)(at_ms / 1000), .tv_nsec = (long)(at_ms % 1000) * 1000000 + 1 } };
 
         (void)timerfd_settime(timer, TFD_TIMER_ABSTIME, &at, NULL);
+}
+
+/* --- jobs --- */
+
+/* The high half of this byte is the version of a UUID. */
+#define VERSION_BYTE 6
+
+void lease_make_client(bool is_job, char client[ID128_TEXT_BYTES])
+{
+        struct id128 id = id128_random();
+
+        if (is_job)
+                id.bytes[VERSION_BYTE] = (uint8_t)((id.bytes[VERSION_BYTE] & 0x0f) | 0x80);
+        (void)id128_format(id, client);
+}
+
+bool lease_is_of_job(const char *client)
+{
+        struct id128 id;
+
+        return client && id128_parse(client, &id) && id.bytes[VERSION_BYTE] >> 4 == 8;
+}
+
+bool lease_is_heard(void)
+{
+        return isatty(STDERR_FILENO) || journal_has_stderr();
+}
+
+bool lease_is_silent(const struct tool *tool)
+{
+        return tool->every_ms != 0 && !lease_is_heard();
 }
 
 /* --- who holds it --- */

@@ -44,6 +44,14 @@ int lease_plan_times(const struct tool *tool, bool kills_at_once, struct lease_t
 /* Writes "NAME is held by ..., for 3 min". row: of a SHOW. */
 void lease_tell_holder(const char *lock, const struct dlock_row *row, char *text, size_t size);
 
+/* A run of a job has a client id that is a UUID of version 8. So others know it for one, also before its BEGIN. */
+void lease_make_client(bool is_job, char client[ID128_TEXT_BYTES]);
+bool lease_is_of_job(const char *client);
+/* Standard error is a terminal or the journal. Otherwise cron may mail every line. */
+bool lease_is_heard(void);
+/* With --every, cron gets no line about the cluster or other hosts: the alarm tells when the job is late. */
+bool lease_is_silent(const struct tool *tool);
+
 /* --- lease_get.c --- */
 
 /* The locks of run or hold, from the first request to the release. */
@@ -64,7 +72,10 @@ struct lease {
         uint64_t end_ms;                     /* of the wait for the present answer; UINT64_MAX: the timeout of the request ends it */
 
         bool at_begin;                       /* lease_begin uses up the period of --once-per. False: older nodes did so when they granted the lock */
-        bool in_vain;                        /* for lease_release: nothing was run, so the period is not used up */
+        bool stands_in;                      /* lease_get asks without the period, and only lease_begin has it */
+        bool was_refused_by_job;             /* lease_get: a run of a job had the lock */
+        uint64_t ending;                     /* for lease_release: how the run ended, as period_ms of a release */
+        bool is_unheard;                     /* lease_release failed, and another attempt may succeed */
         bool was_held;                       /* lease_release: one of them was held until then */
         struct waiting waiting;
         int code;                            /* why they were not acquired: the exit status, and a line for people, or "" */
@@ -74,7 +85,9 @@ struct lease {
 /* 1: acquired. 0: not acquired, and code and text say why. -ECANCELED: not acquired in time. Else -errno: no such request can succeed. */
 int lease_get(struct lease *lease, uint64_t wait_ms, struct dlock_answer *ret_answer);
 /* After the grant: may the command begin? False: code and text say why not. */
-bool lease_begin(struct lease *lease, uint64_t token);
+bool lease_begin(struct lease *lease, uint64_t token, uint64_t period_ms);
+/* As dlock_ask, but it calls pause. -ECANCELED: there was no answer until end_ms. */
+int lease_ask(struct lease *lease, const struct dlock_request *request, struct dlock_answer *ret_answer);
 /* Closes the session, or if that is 0, releases each lock by the token; token 0: whatever the client holds. True: it holds them no longer. False:
  * *ret_reason says why, and is valid until the next request. timeout_ms 0: the usual timeout. */
 bool lease_release(struct lease *lease, uint64_t token, uint64_t session, uint32_t timeout_ms, const char **ret_reason);

@@ -45,8 +45,7 @@ static int pause_for(struct waiting *waiting, int timeout_ms)
         return 0;
 }
 
-/* -ECANCELED: there was no answer until end_ms. Else -errno, and the handle has the error. */
-static int ask(struct lease *lease, const struct dlock_request *request, struct dlock_answer *ret_answer)
+int lease_ask(struct lease *lease, const struct dlock_request *request, struct dlock_answer *ret_answer)
 {
         struct waiting *waiting = &lease->waiting;
 
@@ -55,7 +54,7 @@ static int ask(struct lease *lease, const struct dlock_request *request, struct 
         waiting->tool = lease->tool;
         waiting->dlock = lease->dlock;
         waiting->lock = lease->lock;
-        waiting->tells_at_once = !lease->runs && lease->is_queued;
+        waiting->tells_at_once = lease->is_queued && (!lease->runs || (lease->stands_in && lease_is_heard()));
         waiting->pause = pause_for;
         waiting->data = lease;
         return waiting_for(waiting, request, ret_answer);
@@ -76,11 +75,12 @@ bool lease_release(struct lease *lease, uint64_t token, uint64_t session, uint32
         lease->unwanted = true;
         lease->was_held = false;
         for (size_t i = 0; (lock = tool_lock_of(lease->tool, lease->lock, i)) && (session == 0 || i == 0); i++) {
-                const struct dlock_request one = { .operation = DLOCK_OP_RELEASE, .lock = lock, .token = token, .period_ms = lease->at_begin && lease->in_vain ? DLOCK_PERIOD_UNUSED : 0, .timeout_ms = timeout_ms };
+                const struct dlock_request one = { .operation = DLOCK_OP_RELEASE, .lock = lock, .token = token, .period_ms = lease->ending, .timeout_ms = timeout_ms };
                 const struct dlock_request all = { .operation = DLOCK_OP_CLOSE, .session = session, .timeout_ms = timeout_ms };
-                int r = ask(lease, session == 0 ? &one : &all, &answer);
+                int r = lease_ask(lease, session == 0 ? &one : &all, &answer);
 
                 *ret_reason = why_no_answer(lease, r, &answer);
+                lease->is_unheard = r == 0 && (answer.outcome == DLOCK_UNKNOWN || answer.outcome == DLOCK_UNREACHABLE);
                 if (r < 0 || !is_answered(&answer))
                         return false;
                 lease->was_held = lease->was_held || answer.outcome == DLOCK_YES;
@@ -106,7 +106,7 @@ bool lease_reset_period(struct lease *lease, uint64_t token, const char **ret_re
         struct dlock_answer answer;
 
         for (;;) {
-                int r = ask(lease, &request, &answer);
+                int r = lease_ask(lease, &request, &answer);
 
                 *ret_reason = why_no_answer(lease, r, &answer);
                 if (r < 0 || !is_answered(&answer))
@@ -143,7 +143,7 @@ static bool look_at(struct lease *lease, const char *lock, char *text, size_t si
         char words[80];
 
         text[0] = 0;
-        if (lease->unwanted || ask(lease, &request, &answer) < 0 || !is_answered(&answer))
+        if (lease->unwanted || lease_ask(lease, &request, &answer) < 0 || !is_answered(&answer))
                 return false;
         if (answer.count > 0)
                 lease_tell_holder(lock, answer.rows, text, size);
@@ -161,7 +161,7 @@ static void tell_skip(struct lease *lease)
         char age[48], left[48];
 
         conclude(lease, EXIT_SUCCESS, "%s: skipped: the last run began less than %s ago", lease->label, tool_duration(period_ms, age));
-        if (ask(lease, &request, &answer) < 0 || !is_answered(&answer) || answer.count == 0 || answer.rows->held_ms >= period_ms)
+        if (lease_ask(lease, &request, &answer) < 0 || !is_answered(&answer) || answer.count == 0 || answer.rows->held_ms >= period_ms)
                 return;
         age_ms = answer.rows->held_ms;
         left_ms = period_ms - age_ms < (uint64_t)answer.rows->expires_ms ? period_ms - age_ms : (uint64_t)answer.rows->expires_ms;
@@ -188,6 +188,7 @@ static void tell_why_not(struct lease *lease, const struct dlock_answer *answer)
         bool several = lease->tool->further_count > 0;
         char words[80];
 
+        lease->was_refused_by_job = lease_is_of_job(answer->owner);
         if (answer->owner && client && strcmp(answer->owner, client) == 0) {
                 /* An earlier request was granted, but its answer was lost. */
                 conclude(lease, LEASE_EXIT_HELD, "%s", "");
@@ -219,13 +220,13 @@ static void be_unsure(struct lease *lease, uint64_t begin_ms)
                  released ? "" : "; if a lease was granted, it expires within ", released ? "" : tool_duration(lease->times->ttl_ms, duration));
 }
 
-bool lease_begin(struct lease *lease, uint64_t token)
+bool lease_begin(struct lease *lease, uint64_t token, uint64_t period_ms)
 {
-        const struct dlock_request request = { .operation = DLOCK_OP_BEGIN, .lock = lease->lock, .token = token, .period_ms = lease->tool->period_ms };
+        const struct dlock_request request = { .operation = DLOCK_OP_BEGIN, .lock = lease->lock, .token = token, .period_ms = period_ms };
         struct dlock_answer answer;
-        int r = lease->at_begin ? ask(lease, &request, &answer) : 0;
+        int r = lease_ask(lease, &request, &answer);
 
-        if (!lease->at_begin || (r == 0 && answer.outcome == DLOCK_YES))
+        if (r == 0 && answer.outcome == DLOCK_YES)
                 return true;
         if (r == 0 && is_too_soon(&answer))
                 tell_skip(lease);
@@ -250,12 +251,12 @@ int lease_get(struct lease *lease, uint64_t wait_ms, struct dlock_answer *ret_an
         lease->unwanted = false;
         lease->at_begin = lease->runs && tool->period_ms != 0;
         if (lease->at_begin)
-                request.period_ms |= DLOCK_PERIOD_AT_BEGIN;
-        r = ask(lease, &request, ret_answer);
-        if (r == 0 && lease->at_begin && ret_answer->outcome == DLOCK_REJECTED) {
+                request.period_ms = lease->stands_in ? 0 : request.period_ms | DLOCK_PERIOD_AT_BEGIN;
+        r = lease_ask(lease, &request, ret_answer);
+        if (r == 0 && lease->at_begin && !lease->stands_in && ret_answer->outcome == DLOCK_REJECTED) {
                 lease->at_begin = false;             /* an older node, or member */
                 request.period_ms = tool->period_ms;
-                r = ask(lease, &request, ret_answer);
+                r = lease_ask(lease, &request, ret_answer);
         }
         conclude(lease, LEASE_EXIT_FAILED, "%s", r < 0 && r != -ECANCELED ? dlock_get_error(lease->dlock) : "");
         if (r == -ECANCELED)

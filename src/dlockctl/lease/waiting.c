@@ -51,8 +51,19 @@ bool waiting_is_news(struct waiting *waiting, const char *text)
 
 static void tell(struct waiting *waiting, const char *text)
 {
-        if (waiting_is_news(waiting, text) && !waiting->tool->quiet)
+        if (waiting_is_news(waiting, text) && !waiting->tool->quiet && !lease_is_silent(waiting->tool))
                 (void)tool_fail(0, "waiting: %s", text);
+}
+
+/* The holder is another run of this job, or this run, whose grant is on its way. */
+static void tell_run(struct waiting *waiting, const struct dlock_row *row)
+{
+        char duration[48];
+
+        if (strcmp(row->owner, dlock_get_client(waiting->dlock)) != 0 && waiting_is_news(waiting, row->owner) &&
+            !waiting->tool->quiet)
+                (void)tool_fail(0, "%s: %s runs it for %s; waiting", row->lock, row->host,
+                                tool_duration(row->held_ms, duration));
 }
 
 /* Asks for one lock after the other, until one is not free. */
@@ -74,6 +85,8 @@ static void hear(struct waiting *waiting, const struct dlock_answer *answer)
                 tell(waiting, trouble);
         } else if (!waiting->acquires) {
                 return;
+        } else if (answer->count > 0 && waiting->tool->until_success && lease_is_of_job(answer->owner)) {
+                tell_run(waiting, answer->rows);
         } else if (answer->count > 0) {
                 lease_tell_holder(answer->lock, answer->rows, text, sizeof(text));
                 tell(waiting, text);

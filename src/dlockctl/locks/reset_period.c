@@ -2,11 +2,13 @@
 #include <unistd.h>
 
 #include "locks.h"
+#include "report/jobs.h"
 
 const char reset_period_details[] =
         "\n"
         "The cluster forgets the last run that --once-per counts for lock NAME. So the\n"
         "next request with --once-per can acquire the lock now. A held lock stays held.\n"
+        "A job keeps only its runs: it is not late, and may run again for the same word.\n"
         "Only root, the user of the nodes, and the user who acquired the lock can do\n"
         "this, and only through the Unix socket of a node.\n"
         "\n"
@@ -36,11 +38,19 @@ static int tell(const struct tool *tool, const char *lock, const char *owner, ui
         return token != 0 ? EXIT_YES : EXIT_NO;
 }
 
+/* A job can be late after its period is over. */
+static void note_expected(const struct job *job, void *token)
+{
+        if (job->expect_ms != 0)
+                *(uint64_t *)token = job->period_token;
+}
+
 int command_reset_period(struct tool *tool, char **operands)
 {
         struct dlock_request request = { .operation = DLOCK_OP_LAST_GRANT, .lock = operands[0], .consistent = 1 };
         char owner[DLOCK_CLIENT_MAX + 1] = "";
         struct dlock_answer answer;
+        uint64_t token = 0;
         int code = tool_open(tool);
 
         if (code)
@@ -49,10 +59,19 @@ int command_reset_period(struct tool *tool, char **operands)
         /* A node of version 1.0.0 does not report such a grant. */
         if (code == EXIT_NO && tool_refuse_old_member(tool, 2))
                 return EXIT_USAGE;
-        if (code)
-                return code == EXIT_NO ? tell(tool, operands[0], "", 0) : code;
-        (void)snprintf(owner, sizeof(owner), "%s", answer.owner);
-        request = (struct dlock_request){ .operation = DLOCK_OP_RESET_PERIOD, .lock = operands[0], .token = answer.token, .note = tool->reason, .pid = (uint32_t)getppid() };
+        if (code > EXIT_NO)
+                return code;
+        if (code == EXIT_YES) {
+                token = answer.token;
+                (void)snprintf(owner, sizeof(owner), "%s", answer.owner);
+        } else if (jobs_ask(tool->dlock, operands[0], true, note_expected, &token, &answer) < 0) {
+                return tool_call_failed(tool);
+        } else if (answer.outcome != DLOCK_YES && answer.outcome != DLOCK_REJECTED) {
+                return tool_outcome(&answer);
+        }
+        if (token == 0)
+                return tell(tool, operands[0], "", 0);
+        request = (struct dlock_request){ .operation = DLOCK_OP_RESET_PERIOD, .lock = operands[0], .token = token, .note = tool->reason, .pid = (uint32_t)getppid() };
         code = tool_request(tool, &request, &answer);
         return code ? code : tell(tool, operands[0], owner, request.token);
 }

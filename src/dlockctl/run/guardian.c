@@ -14,6 +14,7 @@
 #include "base/clock.h"
 #include "dlockctl/lease/spawn.h"
 #include "dlockctl/lease/tree.h"
+#include "job.h"
 #include "run.h"
 #include "signals.h"
 
@@ -22,6 +23,8 @@
 #define BRIEF_US 5000
 /* For a release after a signal to end. */
 #define HURRY_MS 1000
+/* Between two releases of a job that no node has heard. */
+#define REPEAT_MS 200
 
 enum stage {
         STAGE_RUNNING,
@@ -34,6 +37,7 @@ struct guardian {
         const struct run_plan *plan;
         struct tree tree;
         struct lease lease;
+        struct run_job job;
         struct dlock_hold *hold;
         int front, signals, timer;
         bool alone;                          /* the front has ended */
@@ -67,6 +71,13 @@ static void conclude(struct guardian *guardian, int code, const char *format, ..
         va_start(values, format);
         (void)vsnprintf(guardian->report.text, sizeof(guardian->report.text), format, values);
         va_end(values);
+}
+
+/* Whichever process releases the lock of a job tells the cluster how the run ended. */
+static void set_ending(const struct guardian *guardian, uint64_t ending)
+{
+        if (guardian->lease.at_begin)
+                atomic_store(&guardian->plan->shared->ending, ending);
 }
 
 /* --- the front --- */
@@ -190,6 +201,7 @@ static void note_problem(struct guardian *guardian, int r)
         const struct run_plan *plan = guardian->plan;
 
         guardian->in_vain = true;
+        set_ending(guardian, DLOCK_PERIOD_UNUSED);
         if (r == -ECANCELED)
                 conclude(guardian, LEASE_EXIT_UNKNOWN, "%s: the lock was granted too late, and nothing was run", plan->label);
         else
@@ -374,6 +386,7 @@ static void start(struct guardian *guardian)
                 return;
         }
         complete_environment(guardian);
+        set_ending(guardian, DLOCK_RUN_STOPPED);
         spawn_begin(&guardian->process);
         guardian->command = guardian->process.pid;
         /* The other two look at the deadline from now on. */
@@ -383,6 +396,11 @@ static void start(struct guardian *guardian)
 }
 
 /* --- the command runs --- */
+
+static int status_of(const struct guardian *guardian)
+{
+        return WIFSIGNALED(guardian->status) ? 128 + WTERMSIG(guardian->status) : WEXITSTATUS(guardian->status);
+}
 
 /* The signal that killed the command may have gone to all the others, too. It must not count as a second one that shortens the release. */
 static void note_end(struct guardian *guardian)
@@ -395,10 +413,14 @@ static void note_end(struct guardian *guardian)
         guardian->ended = true;
         if (r < 0)
                 note_problem(guardian, r);
-        if (guardian->stage != STAGE_RUNNING || guardian->alone)
+        if (guardian->stage != STAGE_RUNNING)
                 return;
-        signals_wait_for_front(guardian->plan, stop_at_ms(guardian));
+        if (!guardian->alone)
+                signals_wait_for_front(guardian->plan, stop_at_ms(guardian));
         hear_front(guardian);
+        /* A signal that killed both the front and the command has stopped the run. */
+        if (r >= 0 && !(guardian->alone && WIFSIGNALED(guardian->status)))
+                set_ending(guardian, DLOCK_RUN_EXITED + (uint64_t)status_of(guardian));
 }
 
 /* Returns when all processes have ended. */
@@ -412,11 +434,6 @@ static void watch(struct guardian *guardian)
                 decide(guardian);
                 wait_for_something(guardian);
         }
-}
-
-static int status_of(const struct guardian *guardian)
-{
-        return WIFSIGNALED(guardian->status) ? 128 + WTERMSIG(guardian->status) : WEXITSTATUS(guardian->status);
 }
 
 /* --hold-at-least: hosts whose clocks are late must not find the lock free. The lease is renewed meanwhile. */
@@ -488,22 +505,44 @@ static void pause_request(struct lease *lease, int timeout_ms)
         lease->unwanted = lease->unwanted || guardian->alone;
 }
 
+/* Without its status, another host would run the job again, or the job would be late. A signal ends the attempts. */
+static bool repeat_release(struct guardian *guardian, uint64_t token, const char **ret_reason)
+{
+        struct lease *lease = &guardian->lease;
+
+        while (!lease_release(lease, token, 0, 0, ret_reason)) {
+                if (!lease->is_unheard || guardian->alone || guardian->told_to_end)
+                        return false;
+                (void)poll(NULL, 0, REPEAT_MS);
+                hear_front(guardian);
+        }
+        return true;
+}
+
 static void return_lock(struct guardian *guardian, uint64_t token)
 {
         uint64_t now_ms = clock_boottime_ms(), deadline_ms = dlock_hold_get_deadline(guardian->hold), left_ms = deadline_ms > now_ms ? deadline_ms - now_ms : 0;
         uint32_t timeout_ms = guardian->plan->tool->timeout_ms ? guardian->plan->tool->timeout_ms : DLOCK_TIMEOUT_DEFAULT;
+        uint64_t ending = atomic_load(&guardian->plan->shared->ending);
+        bool has_status = ending >= DLOCK_RUN_EXITED && ending < DLOCK_RUN_STOPPED;
+        bool repeats = has_status && (guardian->plan->tool->every_ms != 0 || guardian->lease.stands_in), released;
         const char *reason;
         char duration[48];
 
         guardian->hold = dlock_hold_free(guardian->hold);
-        guardian->lease.in_vain = guardian->in_vain;
+        guardian->lease.ending = ending;
         guardian->told_to_end = false;
         /* A release need not take longer than the rest of the lease, which may have expired. */
-        if (guardian->lost && left_ms == 0)
+        if (guardian->lost && left_ms == 0 && !repeats)
                 return;
         if (left_ms < timeout_ms)
                 timeout_ms = left_ms > 0 ? (uint32_t)left_ms : 1;
-        if (lease_release(&guardian->lease, token, atomic_load(&guardian->plan->shared->session), timeout_ms, &reason) || guardian->lost || *guardian->report.text)
+        if (repeats)
+                released = repeat_release(guardian, token, &reason);
+        else
+                released = lease_release(&guardian->lease, token, atomic_load(&guardian->plan->shared->session),
+                                         timeout_ms, &reason);
+        if (released || guardian->lost || *guardian->report.text)
                 return;
         conclude(guardian, guardian->report.code, "%s: the lock could not be released: %s; its lease expires within %s", guardian->plan->label, reason,
                  tool_duration(guardian->plan->times.ttl_ms, duration));
@@ -534,7 +573,7 @@ static void serve(struct guardian *guardian)
         struct dlock_answer answer;
         uint64_t token;
 
-        if (lease_get(&guardian->lease, plan->tool->wait_ms, &answer) <= 0) {
+        if (!run_job_acquire(&guardian->job, &answer)) {
                 spawn_abandon(&guardian->process);
                 conclude(guardian, guardian->lease.code, "%s", guardian->lease.text);
                 return;
@@ -550,7 +589,8 @@ static void serve(struct guardian *guardian)
                 (void)lease_release(&guardian->lease, token, atomic_load(&plan->shared->session), 0, &ignored);
                 return;
         }
-        if (lease_begin(&guardian->lease, token)) {
+        set_ending(guardian, DLOCK_PERIOD_UNUSED);
+        if (run_job_begin(&guardian->job, token)) {
                 start(guardian);
         } else {
                 spawn_abandon(&guardian->process);
@@ -597,7 +637,7 @@ static int open_all(struct guardian *guardian, const struct tree *tree)
 int run_guard(const struct run_plan *plan, const struct tree *tree, int front)
 {
         struct guardian guardian = {
-                .plan = plan, .front = front, .signals = -1, .timer = -1,
+                .plan = plan, .front = front, .signals = -1, .timer = -1, .job = { .lease = &guardian.lease },
                 .lease = { .tool = plan->tool, .lock = plan->lock, .label = plan->label, .times = &plan->times, .pid = (uint32_t)plan->front, .runs = true, .pause = pause_request, .data = &guardian },
         };
 
@@ -605,6 +645,7 @@ int run_guard(const struct run_plan *plan, const struct tree *tree, int front)
         (void)setpgid(0, 0);
         if (open_all(&guardian, tree) >= 0)
                 serve(&guardian);
+        guardian.report.is_routine = guardian.job.is_routine;
         guardian.report.is_brief = was_brief();
         /* Somebody waits for this report. The end of the process frees everything else. */
         if (!guardian.alone)

@@ -11,7 +11,6 @@
 #include <unistd.h>
 
 #include "base/clock.h"
-#include "base/journal.h"
 #include "base/message.h"
 #include "dlockctl/lease/spawn.h"
 #include "dlockctl/lease/tree.h"
@@ -103,6 +102,7 @@ bool run_give_back(const struct run_plan *plan, char *text, size_t size)
 
         if (tool_make_handle(plan->tool, plan->client, &lease.dlock, text, size) < 0)
                 return false;
+        lease.ending = atomic_load(&plan->shared->ending);
         /* Without this, the dead guardian could still be granted the lock. Closing its session also releases a lock that it got meanwhile. */
         done = (token != 0 || plan->tool->wait_ms == 0 || find_place(plan, lease.dlock, &session, &reason)) && lease_release(&lease, token, session, 0, &reason);
         /* Nodes may not have decided about the request of the guardian. */
@@ -149,7 +149,7 @@ static int take_over(struct front *front, bool died)
 /* That another host did the job is no news, and cron mails all that a job prints. */
 static void tell_skip(const struct tool *tool, const char *text)
 {
-        if (!tool->quiet && (isatty(STDERR_FILENO) || journal_has_stderr()))
+        if (!tool->quiet && lease_is_heard())
                 (void)tool_fail(0, "%s", text);
         else
                 syslog(LOG_USER | LOG_INFO, "%s", text);
@@ -160,7 +160,10 @@ static int end(struct front *front, const struct run_report *report)
         bool refused = (report->code == LEASE_EXIT_HELD || report->code == LEASE_EXIT_TIMED_OUT) && !front->held;
         int code = refused && front->plan.tool->conflict_code >= 0 ? front->plan.tool->conflict_code : report->code;
 
-        if (*report->text && report->code == LEASE_EXIT_LOST)
+        if (*report->text && lease_is_silent(front->plan.tool) &&
+            (report->is_routine || report->code == LEASE_EXIT_LOST || report->code == LEASE_EXIT_UNKNOWN))
+                syslog(LOG_USER | LOG_WARNING, "%s", report->text);
+        else if (*report->text && report->code == LEASE_EXIT_LOST)
                 (void)tool_fail_explained(LEASE_EXIT_LOST, MESSAGE_LOCK_LOST, "%s", report->text);
         else if (*report->text && report->code == EXIT_SUCCESS && !front->held)
                 tell_skip(front->plan.tool, report->text);

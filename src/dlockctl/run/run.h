@@ -7,7 +7,8 @@
  *   watcher (watcher.c)        A child of neither. Ends the command's cgroup (cgroup.c) if both are dead or hang.
  *
  * The guardian stops the command if the front dies or the lock is lost. The front does so if the guardian dies or
- * hangs. run_plan.c reads the options, and relay.c passes the command's notifications on to systemd. */
+ * hangs. run_plan.c reads the options, job.c finds out whether a job is due, and relay.c passes the command's
+ * notifications on to systemd. */
 #pragma once
 
 #include <errno.h>
@@ -44,6 +45,7 @@ struct run_shared {
         _Atomic uint64_t token;              /* 0: not granted yet */
         _Atomic uint64_t session;            /* of a lease of several locks; else 0 */
         _Atomic uint64_t deadline_ms;        /* CLOCK_BOOTTIME; each renewal moves it */
+        _Atomic uint64_t ending;             /* of a job: what a release says now, as period_ms of the request */
         _Atomic int code;                    /* exit status of the command, from RUN_KEPT on */
         _Atomic uint64_t canary_ms[SIGNALS_COUNT]; /* when the canary got the signal of this number; 0: never, or the front has seen it */
         _Atomic bool passing_on;             /* the front has signals that it has not sent to the guardian yet */
@@ -85,6 +87,7 @@ enum run_news {
 struct run_report {
         enum run_news news;
         bool is_brief;                       /* RUN_ENDS: the command and its children used hardly any processor time */
+        bool is_routine;                     /* the text is no news for cron */
         int code;                            /* to exit with in the end */
         char text[1024];                     /* for standard error in the end; "": nothing */
 };
@@ -127,7 +130,7 @@ static inline enum run_exit run_exit_of(int problem)
 }
 
 /* Fills plan from the options. 0, or the exit status after a line on standard error. */
-int run_make_plan(struct run_plan *plan, const struct tool *tool, char **operands);
+int run_make_plan(struct run_plan *plan, struct tool *tool, char **operands);
 
 /* The main function of the guardian. tree: as the front looked at it. front: its end of a SOCK_SEQPACKET. Nobody reads the exit status. */
 int run_guard(const struct run_plan *plan, const struct tree *tree, int front);

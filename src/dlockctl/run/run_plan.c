@@ -7,9 +7,9 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "base/random.h"
 #include "base/text.h"
 #include "dlockctl/lease/spawn.h"
+#include "job.h"
 #include "run.h"
 
 const char run_details[] =
@@ -31,6 +31,11 @@ const char run_details[] =
         "                          ends sooner\n"
         "  --once-per TIME         skip the command and exit 0 if a run with --once-per\n"
         "                          began within TIME (1s to 366d)\n"
+        "  --every TIME            run it on one host every TIME; exit 0 if another host\n"
+        "                          runs it or did so. Without a success, the job is late\n"
+        "  --until-success         with --every or --once-per: wait while another host\n"
+        "                          runs it, and stand in if that run fails\n"
+        "  --once-for WORD         the same, once for WORD instead of once in a period\n"
         "  --on-lost ACTION        if the lock is lost, send SIGTERM first (TERM, the\n"
         "                          default), send SIGKILL at once (KILL), or run ACTION\n"
         "                          in a shell first; $DLOCK_PID is the command's process\n"
@@ -45,7 +50,7 @@ const char run_details[] =
         "\n"
         "Exit status: that of the command, 128+N if signal N ended it, or\n"
         "  118  not acquired within the time of --wait\n"
-        "  119  held by another client\n"
+        "  119  held by another client, or three runs in a row failed\n"
         "  120  lost: the command was stopped\n"
         "  121  outcome unknown: the command was not run\n"
         "  122  no server could be reached\n"
@@ -125,7 +130,7 @@ static int refuse_command(char **operands, int problem)
                          problem == ENOENT && strchr(command, ' ') ? "; expected the command without quotes, or after sh -c" : "");
 }
 
-int run_make_plan(struct run_plan *plan, const struct tool *tool, char **operands)
+int run_make_plan(struct run_plan *plan, struct tool *tool, char **operands)
 {
         struct sigaction child;
         static char label[TOOL_LABEL_SIZE], program[PATH_MAX];
@@ -136,11 +141,13 @@ int run_make_plan(struct run_plan *plan, const struct tool *tool, char **operand
                 return tool_fail(LEASE_EXIT_FAILED, "run does not accept --json: standard output is that of the command");
         if (tool->on_lost && plan->on_lost == tool->on_lost && names_signal(plan->on_lost))
                 return tool_fail(LEASE_EXIT_FAILED, "invalid --on-lost %s: expected TERM, KILL or a shell command, such as 'kill -HUP $DLOCK_PID'", plan->on_lost);
-        code = lease_plan_times(tool, run_kills_at_once(plan), &plan->times);
+        code = run_job_plan(tool);
+        if (code == 0)
+                code = lease_plan_times(tool, run_kills_at_once(plan), &plan->times);
         if (code)
                 return code;
         /* A new client id, so that two jobs of one user exclude each other. */
-        (void)id128_format(id128_random(), plan->client);
+        lease_make_client(tool->period_ms != 0, plan->client);
         /* After the lock was granted, this would use up the period of --once-per for all hosts. */
         code = spawn_look_up(plan->command[0], program);
         if (code < 0)

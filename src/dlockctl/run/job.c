@@ -1,0 +1,267 @@
+#include "job.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <syslog.h>
+
+#include "base/clock.h"
+#include "base/fields.h"
+#include "report/jobs.h"
+
+/* For reads whose answer is only printed. */
+#define LOOK_MS 2000
+/* Between two reads while the cluster is away. */
+#define AGAIN_MS 500
+
+#define conclude(lease, status, ...) \
+        ((lease)->code = (status), (void)snprintf((lease)->text, sizeof((lease)->text), __VA_ARGS__))
+
+/* --- options --- */
+
+static const char *find_problem(const struct tool *tool)
+{
+        const char *word = tool->once_for;
+
+        if ((tool->period_ms != 0) + (tool->every_ms != 0) + (word != NULL) > 1)
+                return "contradictory options: expected one of --every, --once-per and --once-for";
+        if (word && tool->note)
+                return "contradictory options: expected one of --once-for and --note, because the word is the note";
+        if (word && (strlen(word) > DLOCK_NOTE_MAX || !name_is_clean_utf8(word, strlen(word))))
+                return "invalid --once-for: expected up to 255 bytes of UTF-8 without control characters";
+        if (tool->until_success && tool->period_ms == 0 && tool->every_ms == 0 && !word)
+                return "--until-success without a period: expected --every or --once-per";
+        if ((tool->until_success || word) && (tool->slots > 1 || tool->further_count > 0))
+                return "--until-success and --once-for need one exclusive lock: expected no --shared, --slots or --also";
+        return NULL;
+}
+
+int run_job_plan(struct tool *tool)
+{
+        const char *problem = find_problem(tool);
+
+        if (problem)
+                return tool_fail(LEASE_EXIT_FAILED, "%s", problem);
+        if (tool->every_ms != 0)
+                tool->period_ms = run_period_ms(RUN_EVERY, tool->every_ms);
+        if (tool->once_for) {
+                tool->note = tool->once_for;
+                tool->period_ms = DLOCK_PERIOD_MAX;
+                tool->until_success = true;
+        }
+        tool->waits_for_job = tool->until_success && tool->wait_ms == 0 && !tool->tries;
+        if (tool->waits_for_job)
+                tool->wait_ms = DLOCK_WAIT_FOREVER;
+        return 0;
+}
+
+/* --- reading --- */
+
+/* YES: ret_job is the job, with run_count 0 if there is none. Otherwise the lease has the code and the text. */
+static enum dlock_outcome read_job(struct lease *lease, bool consistent, uint32_t timeout_ms, struct job *ret_job)
+{
+        struct dlock_request request = jobs_request(lease->lock, NULL);
+        struct dlock_answer answer;
+        const char *text;
+        int r;
+
+        request.consistent = consistent;
+        request.timeout_ms = timeout_ms;
+        r = lease_ask(lease, &request, &answer);
+        if (r < 0) {
+                conclude(lease, LEASE_EXIT_FAILED, "%s", dlock_get_error(lease->dlock));
+                return DLOCK_NO;
+        }
+        text = answer.data;
+        if (!jobs_next(&text, ret_job))
+                *ret_job = (struct job){ .run_count = 0 };
+        if (answer.outcome == DLOCK_UNREACHABLE)
+                conclude(lease, LEASE_EXIT_UNREACHABLE, "%s", answer.reason);
+        else if (answer.outcome != DLOCK_YES)
+                conclude(lease, answer.outcome == DLOCK_REJECTED ? LEASE_EXIT_FAILED : LEASE_EXIT_UNKNOWN,
+                         "%s: nothing was run: %s", lease->label, answer.reason);
+        return answer.outcome;
+}
+
+/* --wait outlasts an outage. *wait_ms becomes the rest of it. */
+static enum dlock_outcome read_first(struct lease *lease, uint64_t *wait_ms, struct job *ret_job)
+{
+        uint64_t begin_ms = clock_boottime_ms(), passed_ms;
+        enum dlock_outcome outcome;
+
+        for (;;) {
+                outcome = read_job(lease, true, 0, ret_job);
+                passed_ms = clock_boottime_ms() - begin_ms;
+                if ((outcome != DLOCK_UNKNOWN && outcome != DLOCK_UNREACHABLE) || lease->unwanted ||
+                    lease->tool->waits_for_job || passed_ms >= *wait_ms)
+                        break;
+                lease->pause(lease, AGAIN_MS);
+        }
+        if (*wait_ms != 0 && *wait_ms != DLOCK_WAIT_FOREVER)
+                *wait_ms = passed_ms < *wait_ms ? *wait_ms - passed_ms : 1;
+        return outcome;
+}
+
+/* NULL: none of its runs succeeded. */
+static const struct job_run *find_success(const struct job *job)
+{
+        for (size_t i = 0; i < job->run_count; i++)
+                if (job->runs[i].result == JOB_OK)
+                        return &job->runs[i];
+        return NULL;
+}
+
+static void conclude_done(struct lease *lease, const struct job_run *run)
+{
+        const char *word = lease->tool->once_for;
+        char took[48];
+
+        conclude(lease, EXIT_SUCCESS, "%s: %s did it%s%s, in %s", lease->label, run->host, word ? " for " : "",
+                 word ? word : "", tool_duration((uint64_t)run->took_ms, took));
+}
+
+/* False: the job needs no run now. */
+static bool is_wanted(struct run_job *run, const struct job *job)
+{
+        struct lease *lease = run->lease;
+        const struct tool *tool = lease->tool;
+        const struct job_run *success = find_success(job);
+        bool is_same = tool->once_for ? job->once_for && strcmp(job->note, tool->once_for) == 0
+                                      : job->period_passed_ms < tool->period_ms;
+        bool counts = is_same && job->period_left_ms > 0 && job->period_token == job->runs->token;
+        char left[48];
+
+        run->has_failed = counts && job->runs->result != JOB_OK;
+        /* A run may last longer than its period. Those who waited for it are done all the same. */
+        if (success && ((counts && success == job->runs) || (!tool->once_for && success->token > run->succeeded))) {
+                conclude_done(lease, success);
+                return false;
+        }
+        if (!run->has_failed || job->pause_left_ms == 0)
+                return true;
+        run->is_routine = true;
+        conclude(lease, LEASE_EXIT_HELD,
+                 "%s: not run: %u runs in a row failed, the last on %s; it may run again in %s, or after dlockctl "
+                 "reset-period", lease->label, job->failures, job->runs->host, tool_duration(job->pause_left_ms, left));
+        return false;
+}
+
+/* --- who has the lock --- */
+
+enum keeper { KEEPER_NONE, KEEPER_RUN, KEEPER_OTHER };
+
+/* text: of a run. An older dlockctl is known by its grant, which has used up the period. */
+static enum keeper find_keeper(struct lease *lease, char *text, size_t size)
+{
+        struct dlock_request request = { .operation = DLOCK_OP_SHOW, .lock = lease->lock, .timeout_ms = LOOK_MS };
+        struct dlock_answer answer;
+        char duration[48];
+        uint64_t token;
+
+        if (lease_ask(lease, &request, &answer) < 0 || answer.count == 0)
+                return KEEPER_NONE;
+        (void)snprintf(text, size, "%s: skipped: %s runs it for %s", lease->label, answer.rows->host,
+                       tool_duration(answer.rows->held_ms, duration));
+        if (lease_is_of_job(answer.owner))
+                return KEEPER_RUN;
+        token = answer.token;
+        request.operation = DLOCK_OP_LAST_GRANT;
+        return lease_ask(lease, &request, &answer) == 0 && answer.token == token ? KEEPER_RUN : KEEPER_OTHER;
+}
+
+/* --every: it is no failure that another host runs the job. Any other holder is reported. */
+static void excuse_holder(struct lease *lease)
+{
+        char text[sizeof(lease->text)];
+        enum keeper keeper = find_keeper(lease, text, sizeof(text));
+
+        if (keeper == KEEPER_RUN)
+                conclude(lease, EXIT_SUCCESS, "%s", text);
+        else if (keeper == KEEPER_NONE && lease->was_refused_by_job)
+                conclude(lease, EXIT_SUCCESS, "%s: skipped: another host ran it just now", lease->label);
+}
+
+/* --- the steps --- */
+
+static void warn(const struct lease *lease, const char *text)
+{
+        if (lease_is_silent(lease->tool))
+                syslog(LOG_USER | LOG_WARNING, "%s: %s", lease->label, text);
+        else
+                (void)tool_fail(0, "%s: %s", lease->label, text);
+}
+
+/* False: the lock is not to be asked for. */
+static bool prepare_stand_in(struct run_job *run, uint64_t *wait_ms)
+{
+        struct lease *lease = run->lease;
+        const struct tool *tool = lease->tool;
+        char ignored[1];
+        struct job job;
+        enum dlock_outcome outcome = read_first(lease, wait_ms, &job);
+
+        if (outcome == DLOCK_REJECTED && !tool->once_for) {
+                warn(lease, "--until-success has no effect while a node runs an older version");
+                *wait_ms = tool->waits_for_job ? 0 : *wait_ms;
+                return true;
+        }
+        if (outcome != DLOCK_YES || lease->unwanted)
+                return false;
+        lease->stands_in = true;
+        run->succeeded = find_success(&job) ? find_success(&job)->token : 0;
+        if (!is_wanted(run, &job))
+                return false;
+        /* Behind a forgotten lock, a new waiter would stand in silence each night. */
+        if (tool->every_ms != 0 && tool->waits_for_job && find_keeper(lease, ignored, sizeof(ignored)) == KEEPER_OTHER)
+                *wait_ms = 0;
+        return true;
+}
+
+bool run_job_acquire(struct run_job *run, struct dlock_answer *ret_answer)
+{
+        struct lease *lease = run->lease;
+        uint64_t wait_ms = lease->tool->wait_ms;
+        int r;
+
+        if (lease->tool->until_success && !prepare_stand_in(run, &wait_ms))
+                return false;
+        r = lease_get(lease, wait_ms, ret_answer);
+        if (r == 0 && lease->tool->every_ms != 0 && lease->at_begin && !lease->unwanted &&
+            (lease->code == LEASE_EXIT_HELD || lease->code == LEASE_EXIT_TIMED_OUT))
+                excuse_holder(lease);
+        return r > 0;
+}
+
+/* Cron mails this line, because no alarm will tell of this job. */
+static void look_for_record(struct lease *lease)
+{
+        struct job job;
+
+        if (read_job(lease, false, LOOK_MS, &job) == DLOCK_YES && job.run_count == 0)
+                (void)tool_fail(0, "%s: nobody watches this job, and no host stands in: the limit of jobs is reached",
+                                lease->label);
+}
+
+bool run_job_begin(struct run_job *run, uint64_t token)
+{
+        struct lease *lease = run->lease;
+        const struct tool *tool = lease->tool;
+        uint64_t period_ms = tool->every_ms != 0 ? tool->every_ms | DLOCK_RUN_EVERY : tool->period_ms;
+        struct job job;
+
+        if (!lease->at_begin)
+                return true;
+        if (lease->stands_in) {
+                period_ms |= tool->once_for ? DLOCK_RUN_ONCE_FOR : DLOCK_RUN_UNTIL_SUCCESS;
+                if (read_job(lease, false, 0, &job) != DLOCK_YES || !is_wanted(run, &job))
+                        return false;
+        }
+        if (!lease_begin(lease, token, period_ms)) {
+                /* The leader's clock may be a moment behind that of this node. */
+                if (lease->code == EXIT_SUCCESS && run->has_failed)
+                        conclude(lease, LEASE_EXIT_HELD, "%s: not run: too many runs in a row failed", lease->label);
+                return false;
+        }
+        if (tool->every_ms != 0 || (lease->stands_in && !tool->once_for))
+                look_for_record(lease);
+        return true;
+}

@@ -1,0 +1,379 @@
+"""dlockctl run for jobs: how a run ends, what the cluster remembers of it, and who stands in."""
+import concurrent.futures
+import contextlib
+import fcntl
+import json
+import os
+import re
+import shutil
+import signal
+import subprocess
+import threading
+
+from kinds import takes_long
+from nodes import BUILD, DLOCKCTL, DLOCKD, PATIENCE, Cluster, wait_until
+from test_install import make
+from test_rescue import restore
+from test_run import HELD, LOST, NOT_FOUND, UNKNOWN, UNREACHABLE, USAGE, Run, environment_of, one_line, run, waiters
+from test_tool import tool
+
+PLAIN = ("--once-per", "20h")
+STANDS_IN = ("--once-per", "20h", "--until-success")
+EVERY = ("--every", "1d")
+FOR_WORD = ("--once-for", "v4.2.0")
+# It prints its process, and exits with the status that it reads.
+ASKS = ("sh", "-c", "echo $$; read status; exit $status")
+ECHO = ("echo", "done")
+DONE, SKIPPED = (0, "done\n", ""), (0, "", "")
+
+
+def job_of(cluster, name="job"):
+    """None: there is no such job, or no node can tell."""
+    status, out, _ = tool(cluster, "--json", "jobs", name)
+    return json.loads(out) if status == 0 else None
+
+
+def expect_runs(cluster, *expected, name="job"):
+    """Each as (result, status), newest first."""
+    def runs():
+        return [(each["result"], each["status"]) for each in (job_of(cluster, name) or {"runs": []})["runs"]]
+
+    wait_until(lambda: runs() == list(expected), lambda: f"{name} has the runs {expected}, not {runs()}")
+
+
+@contextlib.contextmanager
+def running(cluster, *options, name="job"):
+    with Run(cluster, *options, name, *ASKS, stdin=subprocess.PIPE) as job:
+        job.pids = [int(job.process.stdout.readline())]
+        yield job
+
+
+@contextlib.contextmanager
+def waiting(cluster, *options, name="job", **more):
+    """Another host waits in the queue."""
+    with Run(cluster, *options, name, *ECHO, **more) as other:
+        wait_until(lambda: waiters(cluster, name) == 1, "the other host waits")
+        yield other
+
+
+def each_kind(cluster, end_run, result, *options):
+    """Ends the first run of a plain job, and of two others for which a host stands in."""
+    with running(cluster, *PLAIN, *options, name="plain") as job:
+        end_run(job, "plain")
+    expect_runs(cluster, result, name="plain")
+    assert run(cluster, "--wait", *PLAIN, "plain", *ECHO) == SKIPPED
+    for name, kind in (("period", STANDS_IN), ("word", FOR_WORD)):
+        with running(cluster, *kind, *options, name=name) as job, waiting(cluster, *kind, name=name) as other:
+            end_run(job, name)
+            assert other.finish() == (SKIPPED if result == ("ok", 0) else DONE)
+        expect_runs(cluster, *[("ok", 0), result][result == ("ok", 0):], name=name)
+        assert run(cluster, *kind, name, *ECHO) == SKIPPED
+
+
+def exits_with(status):
+    def end_run(job, _):
+        assert job.finish_with(f"{status}\n") == (status, "", "")
+    return end_run
+
+
+def journal_of(cluster, name):
+    """Options for Run, whose standard error then counts as the journal."""
+    file = open(cluster.directory / name, "w")  # noqa: SIM115
+    status = os.fstat(file.fileno())
+    return {"stderr": file, "environment": environment_of(cluster, JOURNAL_STREAM=f"{status.st_dev}:{status.st_ino}")}
+
+
+def stop_majority(cluster):
+    """The node that dlockctl asks goes on."""
+    for node in cluster.nodes[:2]:
+        node.kill()
+
+
+def start_majority(cluster):
+    for node in cluster.nodes[:2]:
+        node.start()
+    wait_until(lambda: tool(cluster, "check", "--consistent", "any")[0] == 1, "the majority is back")
+
+
+def test_after_a_success_the_waiting_hosts_exit_with_0():
+    with Cluster(followers=0) as cluster:
+        each_kind(cluster, exits_with(0), ("ok", 0))
+
+
+def test_after_another_status_or_a_signal_the_next_host_runs_it():
+    with Cluster(followers=0) as cluster:
+        each_kind(cluster, exits_with(3), ("failed", 3))
+        assert "status 3" in tool(cluster, "history", "plain")[1]
+        assert run(cluster, *STANDS_IN, "job", "sh", "-c", "kill -9 $$")[0] == 137
+        assert run(cluster, *STANDS_IN, "job", *ECHO) == DONE
+        expect_runs(cluster, ("ok", 0), ("failed", 137))
+
+
+def test_a_command_that_cannot_be_run_is_no_run():
+    with Cluster(followers=0) as cluster:
+        # Only execve(2) finds out, after the BEGIN.
+        broken = cluster.directory / "broken"
+        broken.write_text("#!/no/such/interpreter\n")
+        broken.chmod(0o755)
+        for name, kind in (("plain", PLAIN), ("period", STANDS_IN), ("job", FOR_WORD)):
+            assert run(cluster, *kind, name, broken)[0] == NOT_FOUND
+            assert job_of(cluster, name) is None
+            assert run(cluster, *kind, name, *ECHO) == DONE
+        assert run(cluster, "--once-for", "v5", "job", broken)[0] == NOT_FOUND
+        assert run(cluster, *FOR_WORD, "job", *ECHO) == SKIPPED
+        assert run(cluster, "--once-for", "v5", "job", *ECHO) == DONE
+        expect_runs(cluster, ("ok", 0), ("ok", 0))
+
+
+def test_a_run_is_stopped_if_dlockctl_is_killed():
+    for victim in (lambda job: job.process.pid, Run.guardian):
+        def kill(job, _, victim=victim):
+            os.kill(victim(job), signal.SIGKILL)
+            job.wait_until_dead()
+            job.process.stderr.read()
+            wait_until(lambda: job_of(job.cluster, _)["runs"][-1]["result"] != "runs", "the lock is released")
+
+        with Cluster(followers=0) as cluster:
+            each_kind(cluster, kill, ("stopped", None))
+
+
+def test_a_run_is_stopped_if_its_lock_is_broken():
+    for how in ((), ("--now",)):
+        def take_away(job, name, how=how):
+            assert tool(job.cluster, "break", *how, "--reason", "a test", name)[0] == 0
+            assert job.process.wait(PATIENCE) == LOST
+
+        with Cluster(followers=0) as cluster:
+            each_kind(cluster, take_away, ("stopped", None), "--lock-delay", "0")
+
+
+def processes_of(job):
+    """Front, guardian, watcher and command: all that have the environment of this run."""
+    found = []
+    for pid in filter(str.isdigit, os.listdir("/proc")):
+        with contextlib.suppress(OSError), open(f"/proc/{pid}/environ", "rb") as file:
+            if f"HOST={job.cluster.directory}".encode() in file.read():
+                found.append(int(pid))
+    return found
+
+
+def test_a_run_is_lost_if_its_host_dies():
+    with Cluster(followers=0) as cluster:
+        environment = environment_of(cluster, HOST=str(cluster.directory))
+        with contextlib.ExitStack() as stack:
+            jobs = [stack.enter_context(Run(cluster, *kind, "--ttl", "6s", "--lock-delay", "100ms", name, *ASKS,
+                                            stdin=subprocess.PIPE, environment=environment))
+                    for name, kind in (("plain", PLAIN), ("job", STANDS_IN))]
+            assert all(job.process.stdout.readline() for job in jobs)
+            other = stack.enter_context(waiting(cluster, *STANDS_IN))
+            for number in (signal.SIGSTOP, signal.SIGKILL):
+                for pid in processes_of(jobs[0]):
+                    with contextlib.suppress(ProcessLookupError):
+                        os.kill(pid, number)
+            assert other.finish() == DONE
+        expect_runs(cluster, ("ok", 0), ("lost", None))
+        expect_runs(cluster, ("lost", None), name="plain")
+        assert run(cluster, "--wait", *PLAIN, "plain", *ECHO) == SKIPPED
+
+
+def test_without_a_majority_at_the_start_nothing_is_used_up():
+    kinds = {"plain": PLAIN, "period": STANDS_IN, "word": FOR_WORD, "every": (*EVERY, "--until-success")}
+    with Cluster() as cluster:
+        stop_majority(cluster)
+        for name, kind in kinds.items():
+            status, out, error = run(cluster, "--timeout", "500ms", "--ttl", "2s", *kind, name, *ECHO)
+            assert status in (UNKNOWN, UNREACHABLE) and not out, (name, status, out, error)
+            assert one_line(error) or (name == "every" and status == UNKNOWN), error
+            assert not (error and name == "every" and status == UNKNOWN), f"cron mails {error}"
+        with Run(cluster, "--timeout", "500ms", "--wait", *FOR_WORD, "patient", *ECHO) as patient:
+            start_majority(cluster)
+            patient.finish()
+        for name, kind in kinds.items():
+            assert run(cluster, "--wait", *kind, name, *ECHO)[:2] == DONE[:2]
+            expect_runs(cluster, ("ok", 0), name=name)
+
+
+def test_without_a_majority_a_run_is_stopped_and_the_next_host_runs_it():
+    with Cluster() as cluster, running(cluster, *STANDS_IN, "--ttl", "6s", "--lock-delay", "0") as job:
+        with waiting(cluster, *STANDS_IN) as other:
+            stop_majority(cluster)
+            assert job.process.wait(PATIENCE) == LOST
+            job.wait_until_dead()
+            start_majority(cluster)
+            assert other.finish()[:2] == DONE[:2]
+        # Nobody heard the release.
+        expect_runs(cluster, ("ok", 0), ("lost", None))
+
+
+def test_without_a_majority_at_the_end_the_release_is_repeated_until_it_is_heard():
+    short = ("--timeout", "3s", "--ttl", "5min")
+    with Cluster() as cluster, contextlib.ExitStack() as stack:
+        jobs = {name: stack.enter_context(running(cluster, *kind, *short, name=name))
+                for name, kind in (("period", STANDS_IN), ("word", FOR_WORD), ("every", EVERY), ("plain", PLAIN))}
+        other = stack.enter_context(waiting(cluster, *FOR_WORD, name="word"))
+        stop_majority(cluster)
+        for job in jobs.values():
+            job.process.stdin.write("0\n")
+            job.process.stdin.flush()
+        status, _, error = jobs.pop("plain").finish()
+        assert status == 0 and "could not be released" in error, (status, error)
+        assert all(job.process.poll() is None for job in jobs.values())
+        start_majority(cluster)
+        for name, job in jobs.items():
+            assert job.finish()[:2] == (0, "")
+            expect_runs(cluster, ("ok", 0), name=name)
+        assert other.finish()[:2] == (0, "")
+
+
+def test_after_three_failures_the_others_exit_with_119_until_a_reset():
+    with Cluster(followers=0) as cluster:
+        for kind in (STANDS_IN, FOR_WORD, (*EVERY, "--until-success")):
+            assert run(cluster, *kind, kind[0][2:], "false") == (1, "", "")
+            assert run(cluster, *kind, kind[0][2:], "false") == (1, "", "")
+            with running(cluster, *kind, name=kind[0][2:]) as job, waiting(cluster, *kind, name=kind[0][2:]) as other:
+                job.finish_with("1\n")
+                status, out, error = other.finish()
+            assert (status, out) == (HELD, "") and ("3 runs in a row failed" in error) == (kind[0] != "--every"), error
+            assert tool(cluster, "reset-period", kind[0][2:])[0] == 0
+            assert run(cluster, *kind, kind[0][2:], *ECHO) == DONE
+            expect_runs(cluster, ("ok", 0), *[("failed", 1)] * 3, name=kind[0][2:])
+
+
+def test_hosts_that_waited_for_a_run_longer_than_its_period_are_done_too():
+    kind = ("--once-per", "1s", "--until-success")
+    with Cluster(followers=0) as cluster, running(cluster, *kind) as job, waiting(cluster, *kind) as other:
+        wait_until(lambda: job_of(cluster)["took_ms"] > 1500, "the period is over")
+        job.finish_with("0\n")
+        assert other.finish() == SKIPPED
+
+
+def test_every_is_quiet_about_other_runs_but_reports_other_holders():
+    with Cluster(followers=0) as cluster:
+        with running(cluster, *EVERY) as job:
+            assert run(cluster, *EVERY, "job", *ECHO) == SKIPPED
+            assert run(cluster, *PLAIN, "job", *ECHO)[0] == HELD
+            job.finish_with("3\n")
+        assert run(cluster, *EVERY, "job", *ECHO) == SKIPPED
+        assert job_of(cluster)["expect_ms"] == 86400000
+        assert re.search(r"again in (19 h|20 h)", tool(cluster, "show", "job")[1])
+        assert tool(cluster, "lock", "forgotten")[0] == 0
+        for more in ((), ("--until-success",)):
+            status, out, error = run(cluster, *EVERY, *more, "forgotten", *ECHO)
+            assert (status, out) == (HELD, "") and one_line(error) and "is held by" in error, (status, out, error)
+        # An older dlockctl uses up the period with its grant.
+        assert tool(cluster, "lock", *PLAIN, "older")[0] == 0
+        assert run(cluster, *EVERY, "older", *ECHO) == SKIPPED
+
+
+def test_a_late_job_is_no_longer_expected_after_a_reset():
+    with Cluster(followers=0) as cluster:
+        assert run(cluster, "--every", "1s", "job", *ECHO) == DONE
+        wait_until(lambda: job_of(cluster)["late"], "the job is late")
+        assert tool(cluster, "reset-period", "job")[0] == 0
+        assert not job_of(cluster)["late"]
+        expect_runs(cluster, ("ok", 0))
+        assert tool(cluster, "reset-period", "job")[0] == 1
+
+
+def test_options_that_contradict_each_other_are_refused():
+    with Cluster(followers=0) as cluster:
+        for options in ((*EVERY, *PLAIN), (*FOR_WORD, *EVERY), (*FOR_WORD, "--note", "why"), ("--until-success",),
+                        (*STANDS_IN, "--shared"), (*FOR_WORD, "--also", "b"), ("--once-for", "a\nb")):
+            status, out, error = run(cluster, *options, "job", *ECHO)
+            assert (status, out) == (USAGE, "") and one_line(error), (options, status, out, error)
+        assert run(cluster, "--once", "20h", "job", *ECHO) == DONE
+
+
+def test_a_migration_on_five_nodes_runs_once_and_the_others_go_on_after_its_end():
+    with Cluster(followers=4) as cluster, running(cluster, *FOR_WORD) as first, contextlib.ExitStack() as stack:
+        others = []
+        for node in cluster.nodes[:4]:
+            journal = journal_of(cluster, f"{node.name}.journal")
+            stack.enter_context(journal["stderr"])
+            others.append(stack.enter_context(Run(cluster, "--server", node.address, *FOR_WORD, "job", *ECHO, **journal)))
+        journals = [cluster.directory / f"{node.name}.journal" for node in cluster.nodes[:4]]
+        wait_until(lambda: waiters(cluster) == 4 and all(each.read_text() for each in journals), "four hosts wait")
+        assert all(other.process.poll() is None for other in others)
+        assert first.finish_with("0\n") == (0, "", "")
+        assert [other.finish()[:2] for other in others] == [(0, "")] * 4
+        for journal in journals:
+            lines = journal.read_text().splitlines()
+            assert re.fullmatch(r"dlockctl: job: \S+ runs it for .*; waiting", lines[0]), lines
+            assert re.fullmatch(r"dlockctl: job: \S+ did it for v4\.2\.0, in .*", lines[-1]), lines
+            assert len(lines) == 2, lines
+        expect_runs(cluster, ("ok", 0))
+
+
+def test_a_backup_has_the_jobs():
+    with Cluster(followers=0) as cluster:
+        assert run(cluster, *FOR_WORD, "job", *ECHO) == DONE
+        wait_until(lambda: cluster.leader.sql("SELECT * FROM period"), "the job is in the base")
+        assert tool(cluster, "backup", cluster.directory / "backup.db")[0] == 0
+        cluster.leader.stop()
+        shutil.rmtree(cluster.leader.data)
+        cluster.leader.data.mkdir()
+        assert restore(cluster.leader, cluster.directory / "backup.db", "--accept-loss")[0] == 0
+        cluster.leader.start()
+        tool(cluster, "forget-cluster")
+        expect_runs(cluster, ("ok", 0))
+        assert run(cluster, *FOR_WORD, "job", *ECHO) == SKIPPED
+
+
+def programs_of_level_3():
+    """The directory with dlockd and dlockctl of the last release."""
+    with open(BUILD / "released.lock", "w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        make("released-3-programs")
+    return BUILD / "released-3/build"
+
+
+@takes_long
+def test_an_upgrade_loses_no_run_and_doubles_none():
+    old, stop, rounds = programs_of_level_3(), threading.Event(), []
+    cluster = Cluster()
+    for node in cluster.nodes:
+        node.program = old / "dlockd"
+
+    def cron(program, kind, name):
+        """It tries again if nothing was run."""
+        servers = ",".join(node.address for node in cluster.nodes)
+        command = [program, "run", "--server", servers, *kind, name, "sh", "-c", f"echo {name} >>$D/ran"]
+        wait_until(lambda: subprocess.run(command, env=environment_of(cluster), capture_output=True,
+                                          check=False).returncode == 0, f"{name} is done")
+
+    def nights():
+        hosts = ((old / "dlockctl", PLAIN), (DLOCKCTL, EVERY), (DLOCKCTL, (*EVERY, "--until-success")))
+        with concurrent.futures.ThreadPoolExecutor(3) as pool:
+            while not stop.is_set():
+                name = f"job-{len(rounds)}"
+                list(pool.map(lambda host, name=name: cron(*host, name), hosts))
+                rounds.append(name)
+
+    def wait_for_nights():
+        count = len(rounds)
+        wait_until(lambda: len(rounds) >= count + 5 or work.done(), "jobs run")
+
+    with cluster, running(cluster, *EVERY, "--ttl", "5min") as long_job, concurrent.futures.ThreadPoolExecutor(1) as pool:
+        work = pool.submit(nights)
+        try:
+            for node in cluster.nodes:
+                status, _, error = run(cluster, *FOR_WORD, "migrate", *ECHO)
+                assert status == USAGE and "older version" in error, (status, error)
+                status, out, error = run(cluster, *STANDS_IN, node.name, *ECHO)
+                assert (status, out) == DONE[:2] and "has no effect" in error, (status, out, error)
+                wait_for_nights()
+                node.stop()
+                node.program = DLOCKD
+                node.start()
+                wait_until(node.is_ready, f"{node.name} is back")
+            wait_until(lambda: all(node.configuration()[0] == 4 for node in cluster.nodes), "all know level 4")
+            wait_for_nights()
+        finally:
+            stop.set()
+        work.result()
+        assert run(cluster, *EVERY, "job", *ECHO) == SKIPPED
+        assert long_job.finish_with("0\n") == (0, "", "")
+        for name in ("job", rounds[0], cluster.leader.name):
+            assert run(cluster, *EVERY, "--until-success", name, *ECHO) == SKIPPED
+        assert (cluster.directory / "ran").read_text().split() == rounds
+        assert run(cluster, *FOR_WORD, "migrate", *ECHO) == DONE
