@@ -86,19 +86,23 @@ def follow_the_first_steps(hosts):
     return seconds
 
 
+def runs(hosts):
+    """A host for each time that it ran the script."""
+    return [host for host in hosts for _ in host.run("cat /var/log/backups", check=False).stdout.split()]
+
+
 def let_the_night_come(hosts):
     """Cron starts the job on every host, and one runs it. That host."""
-    def runs():
-        return [host for host in hosts for _ in host.run("cat /var/log/backups", check=False).stdout.split()]
-
     def has_ended(host):
         return "session closed" in host.out("journalctl -t CRON")
 
     for host in hosts:
         host.run("sed -i 's/^30 2 /* * /' /etc/cron.d/backup")
     wait_until(lambda: all(map(has_ended, hosts)), "cron to start the job on every host", 300)
-    (runner_host,) = runs()
-    return runner_host
+    for host in hosts:
+        host.run("systemctl stop cron")
+    (ran_on,) = runs(hosts)
+    return ran_on
 
 
 def test(labs):
@@ -121,8 +125,7 @@ def test(labs):
     first.power_cut()
     job = second.read("/etc/cron.d/backup").partition(" root ")[2]
     type_in(second, f"dlockctl reset-period backup\n{job}\ndlockctl status")
-    wait_until(lambda: sum(len(host.run("cat /var/log/backups", check=False).stdout.split()) for host in (second, third))
-               == 1 + (ran_on is not first), "the second run")
+    assert len(runs([second])) == 1 + (ran_on is second)
     assert sum(seconds.values()) < SECONDS_MAX, seconds
 
 

@@ -67,9 +67,10 @@ static bool is_reachable_at(const char *wanted, char *choices, size_t size)
         (void)getifaddrs(&all);
         for (const struct ifaddrs *each = all; each; each = each->ifa_next) {
                 struct address own = { .kind = ADDRESS_TCP };
+                int family = each->ifa_addr ? each->ifa_addr->sa_family : AF_UNSPEC;
 
                 /* A link-local address has the name of its interface behind a percent sign. */
-                if (!each->ifa_addr || (each->ifa_addr->sa_family != AF_INET && each->ifa_addr->sa_family != AF_INET6) ||
+                if ((family != AF_INET && family != AF_INET6) ||
                     getnameinfo(each->ifa_addr, sizeof(struct sockaddr_in6), own.host, sizeof(own.host), NULL, 0,
                                 NI_NUMERICHOST) != 0 || strchr(own.host, '%') || address_is_local(&own))
                         continue;
@@ -88,7 +89,8 @@ static int read_address(const char *text, struct address *ret_address)
 
         if (is_reachable_at(is_numeric ? ret_address->host : "", choices, sizeof(choices)))
                 return EXIT_YES;
-        return tool_fail(EXIT_USAGE, "invalid address %s: expected an IP address of this host that others can reach%s%s",
+        return tool_fail(EXIT_USAGE,
+                         "invalid address %s: expected an IP address of this host that others can reach%s%s",
                          text, *choices ? ", such as " : ", but this host has none", choices);
 }
 
@@ -169,7 +171,8 @@ static int refuse_node(unsigned number, const struct node *node)
         struct address address;
         bool is_trial = address_parse(node->peers, JOIN_PORT, &address) && address_is_local(&address);
 
-        return tool_fail(EXIT_USAGE, "this host has a node already, %s on %s: %s", units_of(number).service, node->peers,
+        return tool_fail(EXIT_USAGE, "this host has a node already, %s on %s: %s",
+                         units_of(number).service, node->peers,
                          is_trial ? "end this trial first, as man dlock-cluster shows"
                                   : "run \"dlockctl invite\" to add hosts to its cluster");
 }
@@ -205,7 +208,8 @@ static int refuse_former_cluster(const struct node *leader)
                 line[strcspn(line, "\n")] = 0;
                 if (address_parse(line, 0, &member) && address_is_plain(&member) && !address_is_local(&member))
                         return tool_fail(EXIT_USAGE, "this host was in a cluster with %s: run \"dlockctl invite "
-                                                     "leader\" there, or delete %s for a new cluster", member.host, path);
+                                                     "leader\" there, or delete %s for a new cluster",
+                                         member.host, path);
         }
         return EXIT_YES;
 }
