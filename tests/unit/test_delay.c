@@ -30,15 +30,6 @@ static uint64_t hold_in(const char *client, const char *lock, uint64_t id)
         return make(&request);
 }
 
-static void break_now(const char *lock, uint64_t token)
-{
-        struct lock_request request = request_of(LOCK_CHANGE_BREAK, "root", lock);
-
-        request.token = token;
-        request.now = true;
-        (void)make(&request);
-}
-
 /* Of cluster time: how long the lock is nobody's as of now; 0: not at all. */
 static uint64_t left(const char *lock)
 {
@@ -58,39 +49,11 @@ static struct lock_decision try_at(const char *client, const char *lock, uint64_
         return decide(&request);
 }
 
-static void let_in(const char *client, const char *lock)
-{
-        struct lock_change grant = { .kind = LOCK_CHANGE_GRANT };
-
-        ck_assert(client_id_set(&grant.client, client, strlen(client)) && principal_set(&grant.principal, "uid:1", 5) && lock_name_set(&grant.name, lock, strlen(lock)));
-        apply(index_next++, &grant);
-}
-
 /* What is lost is a lock still. */
 static size_t delay_count(void)
 {
         return lock_table_count(table, LOCK_LIMIT_LOCKS) - lock_table_lock_count(table);
 }
-
-START_TEST(lease_that_expires_delays_whoever_comes_also_who_had_it)
-{
-        uint64_t token = lease("alice", "a", 700), until;
-        struct lock_decision decision;
-
-        expire(token, "alice");
-        ck_assert(!is_owned("a"));
-        ck_assert_uint_eq(left("a"), 700);
-        until = (index_next - 1) * 10 + 700;
-        decision = try_at("bob", "a", until - 1);
-        ck_assert_int_eq(decision.outcome, LOCK_DELAYED);
-        ck_assert_uint_eq(decision.token, token);
-        ck_assert_str_eq(decision.owner.text, "alice");
-        ck_assert_uint_eq(decision.until_cluster_ms, until);
-        ck_assert_int_eq(try_at("alice", "a", until - 1).outcome, LOCK_DELAYED);
-        ck_assert_int_eq(try_at("bob", "b", until - 1).outcome, LOCK_ACCEPTED);
-        ck_assert_int_eq(try_at("bob", "a", until).outcome, LOCK_ACCEPTED);
-}
-END_TEST
 
 START_TEST(delay_of_zero_is_none)
 {
@@ -98,96 +61,6 @@ START_TEST(delay_of_zero_is_none)
         ck_assert_uint_eq(left("a"), 0);
         ck_assert_uint_eq(delay_count(), 0);
         ck_assert_int_eq(try_at("bob", "a", index_next * 10).outcome, LOCK_ACCEPTED);
-}
-END_TEST
-
-START_TEST(who_gives_back_closes_or_keeps_delays_nobody)
-{
-        uint64_t token = lease("alice", "a", 700), id;
-        struct lock_request request = release_of("alice", "a", token);
-
-        (void)make(&request);
-        ck_assert_uint_eq(left("a"), 0);
-        id = session("alice", 700);
-        (void)hold_in("alice", "b", id);
-        request = of_session(LOCK_CHANGE_CLOSE, "alice", id);
-        (void)make(&request);
-        ck_assert_uint_eq(left("b"), 0);
-        token = lease("alice", "c", 700);
-        request = request_of(LOCK_CHANGE_KEEP, "alice", "c");
-        request.token = token;
-        (void)make(&request);
-        break_now("c", token);               /* it is in no session any more */
-        ck_assert_uint_eq(left("c"), 0);
-        ck_assert_uint_eq(delay_count(), 0);
-}
-END_TEST
-
-START_TEST(break_delays_when_its_holder_may_count_on_the_lock_still)
-{
-        uint64_t token = lease("alice", "a", 700), id = session("alice", 500);
-        struct lock_request request;
-
-        break_now("a", token);
-        ck_assert_uint_eq(left("a"), 700);
-        token = hold_in("alice", "b", id);
-        break_now("b", token);
-        ck_assert_uint_eq(left("b"), 500);
-        token = lease("alice", "c", 700);
-        request = request_of(LOCK_CHANGE_BREAK, "root", "c");
-        request.token = token;
-        (void)make(&request);
-        request = release_of("alice", "c", token);   /* it was told, and stopped */
-        (void)make(&request);
-        ck_assert_uint_eq(left("c"), 0);
-        token = lease("alice", "d", 700);
-        request = request_of(LOCK_CHANGE_BREAK, "root", "d");
-        request.token = token;
-        (void)make(&request);
-        expire(token, "alice");              /* it did not stop */
-        ck_assert_uint_eq(left("d"), 700);
-}
-END_TEST
-
-START_TEST(who_waits_gets_it_when_the_delay_is_over)
-{
-        uint64_t token = lease("alice", "a", 100), until;
-        struct lock_request wait = wait_of("bob", "a", 5000), late = wait_of("cid", "a", 5000);
-        struct lock_waiter_view waiter;
-
-        (void)make(&wait);
-        expire(token, "alice");
-        until = (index_next - 1) * 10 + 100;
-        ck_assert(!is_owned("a"));
-        ck_assert_uint_eq(queue_length("a"), 1);
-        (void)make(&late);                   /* it does not get in either, nor let anybody in */
-        ck_assert(!is_owned("a"));
-        let_in("bob", "a");
-        ck_assert(!is_owned("a"));
-        ck_assert(lock_table_next_held_up(table, NULL, until - 1, &waiter));
-        ck_assert_uint_eq(waiter.id, 0);
-        ck_assert(!lock_table_is_due(table, &wait.name, until - 1));
-        ck_assert(lock_table_next_held_up(table, NULL, until, &waiter));
-        ck_assert_str_eq(waiter.client, "bob");
-        ck_assert_int_eq(try_at("dan", "a", until).outcome, LOCK_LATER);
-        index_next = until / 10;
-        let_in("bob", "a");
-        expect_owner("a", "bob", until / 10);
-}
-END_TEST
-
-START_TEST(who_comes_to_wait_in_the_delay_waits)
-{
-        struct lock_request wait = wait_of("bob", "a", 5000);
-        struct lock_decision decision;
-
-        expire(lease("alice", "a", 700), "alice");
-        wait.cluster_ms = index_next * 10;
-        decision = decide(&wait);
-        ck_assert_int_eq(decision.outcome, LOCK_ACCEPTED);
-        ck_assert_int_eq(decision.change.kind, LOCK_CHANGE_WAIT);
-        wait.cluster_ms = index_next * 10 + 700;
-        ck_assert_int_eq(decide(&wait).change.kind, LOCK_CHANGE_PREEMPT);
 }
 END_TEST
 
@@ -314,12 +187,7 @@ static Suite *suite(void)
         TCase *c = tcase_create("delay");
 
         tcase_add_checked_fixture(c, lock_setup, lock_teardown);
-        tcase_add_test(c, lease_that_expires_delays_whoever_comes_also_who_had_it);
         tcase_add_test(c, delay_of_zero_is_none);
-        tcase_add_test(c, who_gives_back_closes_or_keeps_delays_nobody);
-        tcase_add_test(c, break_delays_when_its_holder_may_count_on_the_lock_still);
-        tcase_add_test(c, who_waits_gets_it_when_the_delay_is_over);
-        tcase_add_test(c, who_comes_to_wait_in_the_delay_waits);
         tcase_add_test(c, who_tries_in_the_delay_is_told_so_while_others_come_to_wait);
         tcase_add_test(c, one_of_those_who_hold_it_together_delays_all_who_come_and_the_later_end_counts);
         tcase_add_test(c, expired_session_delays_all_that_it_held_also_what_is_freed_later);

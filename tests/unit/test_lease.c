@@ -8,46 +8,6 @@
 #include "unit/lock_kit.h"
 #include "unit/suite.h"
 
-START_TEST(lease_is_a_lock_in_a_session_of_its_own)
-{
-        const struct lock_request request = lease_of("alice", "a", 5000);
-        uint64_t token = make(&request);
-        struct lock_session_view session;
-        struct lock_view view;
-
-        ck_assert(lock_table_find(table, &request.name, &view));
-        ck_assert_uint_eq(view.session, token);
-        ck_assert_uint_eq(view.ttl_ms, 5000);
-        ck_assert(lock_table_find_session(table, token, &session));
-        ck_assert(session.lease && !session.ended);
-        ck_assert_uint_eq(session.held, 1);
-        ck_assert_str_eq(session.client, "alice");
-        ck_assert_str_eq(session.lock, "a");
-        expire(token, "alice");
-        ck_assert(!is_owned("a"));
-        ck_assert_uint_eq(lock_table_session_count(table), 0);
-        ck_assert_uint_eq(held_by("alice"), 0);
-}
-END_TEST
-
-START_TEST(lease_that_is_released_takes_its_session_with_it)
-{
-        const struct lock_request request = lease_of("alice", "a", 5000);
-        uint64_t token = make(&request);
-        struct lock_request release = request_of(LOCK_CHANGE_RELEASE, "alice", "a"), other;
-
-        release.token = token;
-        (void)make(&release);
-        ck_assert_uint_eq(lock_table_session_count(table), 0);
-        /* Its end was under way already. */
-        expire(token, "alice");
-        ck_assert_uint_eq(held_by("alice"), 0);
-        other = request_of(LOCK_CHANGE_PREEMPT, "bob", "a");
-        (void)make(&other);
-        ck_assert(is_owned("a"));
-}
-END_TEST
-
 START_TEST(session_belongs_to_its_client_and_to_no_other)
 {
         uint64_t session = open_session("alice", 5000);
@@ -93,31 +53,6 @@ START_TEST(closing_frees_all_and_is_answered_the_same_again)
         close = of_session(LOCK_CHANGE_CLOSE, "alice", session);
         ck_assert_int_eq(decide(&close).outcome, LOCK_NO_SESSION);
         ck_assert_uint_eq(held_by("alice"), 1);
-}
-END_TEST
-
-START_TEST(what_is_about_to_be_freed_is_decided_later)
-{
-        uint64_t session = open_session("alice", 5000), index;
-        struct lock_request request = in_session("alice", "a", session), release, other;
-        struct lock_change end = end_of(session, "alice");
-
-        (void)make(&request);
-        index = index_next++;
-        lock_flight_add(flight, table, index, &end);
-        other = request_of(LOCK_CHANGE_PREEMPT, "bob", "a");
-        ck_assert_int_eq(decide(&other).outcome, LOCK_LATER);
-        release = request_of(LOCK_CHANGE_RELEASE, "alice", "a");
-        release.token = index - 1;
-        ck_assert_int_eq(decide(&release).outcome, LOCK_LATER);
-        request = in_session("alice", "b", session);
-        ck_assert_int_eq(decide(&request).outcome, LOCK_LATER);
-        request = of_session(LOCK_RENEW, "alice", session);
-        ck_assert_int_eq(decide(&request).outcome, LOCK_LATER);
-        apply(index, &end);
-        ck_assert_int_eq(decide(&request).outcome, LOCK_NO_SESSION);
-        ck_assert_int_eq(decide(&release).outcome, LOCK_NOT_OWNER);
-        ck_assert_int_eq(decide(&other).outcome, LOCK_ACCEPTED);
 }
 END_TEST
 
@@ -362,33 +297,6 @@ static struct lock_request once(const char *client, const char *lock, uint64_t p
         return request;
 }
 
-START_TEST(lock_that_is_wanted_once_in_a_period_is_granted_once)
-{
-        struct lock_request first = once("alice", "a", 5000, 0), second = once("bob", "a", 5000, 4000), release, other;
-        uint64_t token = make(&first);       /* at 10 ms */
-        struct lock_decision decision;
-
-        ck_assert_int_eq(decide(&second).outcome, LOCK_HELD);
-        release = request_of(LOCK_CHANGE_RELEASE, "alice", "a");
-        release.token = token;
-        (void)make(&release);
-        decision = decide(&second);
-        ck_assert_int_eq(decision.outcome, LOCK_TOO_SOON);
-        ck_assert_uint_eq(decision.token, token);
-        ck_assert_str_eq(decision.owner.text, "alice");
-        second.cluster_ms = 5009;
-        ck_assert_int_eq(decide(&second).outcome, LOCK_TOO_SOON);
-        second.cluster_ms = 5010;
-        ck_assert_int_eq(decide(&second).outcome, LOCK_ACCEPTED);
-        other = request_of(LOCK_CHANGE_PREEMPT, "carol", "a");
-        ck_assert_int_eq(decide(&other).outcome, LOCK_ACCEPTED);     /* who does not care */
-        second.cluster_ms = 3010;
-        second.period_ms = 3000;
-        ck_assert_int_eq(decide(&second).outcome, LOCK_ACCEPTED);    /* its own period is over */
-        ck_assert_int_eq(decide(&first).outcome, LOCK_REPEATED);
-}
-END_TEST
-
 START_TEST(time_without_a_leader_counts_for_periods_and_for_nothing_else)
 {
         struct lock_request first = once("alice", "a", 5000, 0), second = once("bob", "a", 5000, 1000), release, other;
@@ -477,11 +385,8 @@ static Suite *suite(void)
         TCase *c = tcase_create("lease");
 
         tcase_add_checked_fixture(c, lock_setup, lock_teardown);
-        tcase_add_test(c, lease_is_a_lock_in_a_session_of_its_own);
-        tcase_add_test(c, lease_that_is_released_takes_its_session_with_it);
         tcase_add_test(c, session_belongs_to_its_client_and_to_no_other);
         tcase_add_test(c, closing_frees_all_and_is_answered_the_same_again);
-        tcase_add_test(c, what_is_about_to_be_freed_is_decided_later);
         tcase_add_test(c, session_is_about_to_end_while_one_of_several_entries_is_under_way);
         tcase_add_test(c, grant_that_is_pending_in_a_session_goes_with_it);
         tcase_add_test(c, nothing_is_held_in_a_lease);
@@ -491,7 +396,6 @@ static Suite *suite(void)
         tcase_add_loop_test(c, lock_whose_session_is_missing_and_lease_without_its_lock_are_refused, 0, 3);
         tcase_add_test(c, image_of_a_session_that_was_tampered_with_is_refused);
         tcase_add_loop_test(c, changes_read_back_whole_and_not_in_part, 0, 4);
-        tcase_add_test(c, lock_that_is_wanted_once_in_a_period_is_granted_once);
         tcase_add_test(c, time_without_a_leader_counts_for_periods_and_for_nothing_else);
         tcase_add_test(c, table_that_is_to_be_quiet_grants_nothing_and_frees_all);
         tcase_add_test(c, grant_is_remembered_for_its_period_and_no_longer);

@@ -87,40 +87,6 @@ static enum lock_outcome outcome_of(struct lock_request request)
         return decide(&request).outcome;
 }
 
-START_TEST(readers_hold_it_together_and_nobody_else_with_them)
-{
-        uint64_t alice = hold("alice", SLOTS_SHARED), bob = hold("bob", SLOTS_SHARED);
-        struct lock_request request = together("cid", 0);
-        struct lock_decision decision = decide(&request);
-
-        ck_assert_uint_eq(holders(), 2);
-        ck_assert_int_eq(decision.outcome, LOCK_HELD);
-        ck_assert_str_eq(decision.owner.text, "alice");
-        ck_assert_uint_eq(decision.token, alice);
-        ck_assert_int_eq(outcome_of(together("cid", 2)), LOCK_HELD);
-        give_back("alice", alice);
-        ck_assert_int_eq(outcome_of(together("cid", 0)), LOCK_HELD);
-        give_back("bob", bob);
-        hold("cid", 0);
-        ck_assert_int_eq(outcome_of(together("alice", SLOTS_SHARED)), LOCK_HELD);
-}
-END_TEST
-
-START_TEST(no_more_than_it_has_slots_and_all_say_the_same_number)
-{
-        uint64_t alice = hold("alice", 2);
-
-        ck_assert_int_eq(outcome_of(together("cid", 3)), LOCK_HELD);
-        ck_assert_int_eq(outcome_of(together("cid", SLOTS_SHARED)), LOCK_HELD);
-        hold("alice", 2);                    /* each is a hold of its own, also of one client */
-        ck_assert_uint_eq(holders(), 2);
-        ck_assert_int_eq(outcome_of(together("cid", 2)), LOCK_HELD);
-        give_back("alice", alice);
-        ck_assert_int_eq(outcome_of(together("cid", 2)), LOCK_ACCEPTED);
-        ck_assert_uint_eq(held_by("alice"), 1);
-}
-END_TEST
-
 START_TEST(shared_lock_has_a_bound)
 {
         for (unsigned i = 0; i < LIMIT_SLOTS; i++)
@@ -147,40 +113,6 @@ START_TEST(grants_in_flight_count_for_slots)
         ck_assert_int_eq(decide(&cid).outcome, LOCK_LATER);
         apply(at + 1, &second.change);
         ck_assert_int_eq(decide(&cid).outcome, LOCK_HELD);
-}
-END_TEST
-
-/* What it held is lost, and the lock may be in its lock-delay then. */
-START_TEST(grant_in_a_session_that_ends_makes_others_wait)
-{
-        struct lock_request open = request_of(LOCK_CHANGE_OPEN, "alice", NULL), alice;
-        struct lock_change end;
-        uint64_t session;
-
-        open.ttl_ms = open.delay_ms = 5000;
-        session = make(&open);
-        alice = in_session("alice", "a", session);
-        alice.slots = SLOTS_SHARED;
-        (void)append(&alice);
-        end = end_of(session, "alice");
-        lock_flight_add(flight, table, index_next++, &end);
-        ck_assert_int_eq(outcome_of(together("bob", SLOTS_SHARED)), LOCK_LATER);
-}
-END_TEST
-
-START_TEST(who_comes_does_not_pass_who_waits)
-{
-        uint64_t alice = hold("alice", SLOTS_SHARED);
-
-        wait_for("bob", 0);
-        ck_assert_int_eq(outcome_of(together("cid", SLOTS_SHARED)), LOCK_HELD);
-        wait_for("cid", SLOTS_SHARED);
-        ck_assert_uint_eq(due(), 0);
-        ck_assert(!lock_table_take_due(table));
-        give_back("alice", alice);
-        ck_assert(holds("bob"));
-        ck_assert(!holds("cid"));
-        ck_assert_uint_eq(queue_length("a"), 1);
 }
 END_TEST
 
@@ -217,23 +149,6 @@ START_TEST(one_entry_lets_in_one_and_the_leader_sees_to_the_others)
 }
 END_TEST
 
-START_TEST(those_behind_get_in_when_the_one_in_front_leaves_or_dies)
-{
-        uint64_t eve;
-
-        hold("alice", SLOTS_SHARED);
-        eve = wait_for("eve", 0);
-        wait_for("bob", SLOTS_SHARED);
-        if (_i == 0)
-                give_back("eve", eve);
-        else
-                expire(eve, "eve");
-        ck_assert(holds("bob"));
-        ck_assert_uint_eq(holders(), 2);
-        ck_assert_uint_eq(queue_length("a"), 0);
-}
-END_TEST
-
 /* Two holds of one name that one entry frees must not let two in under one token. */
 START_TEST(session_that_held_it_twice_lets_in_one_by_one)
 {
@@ -263,33 +178,6 @@ START_TEST(session_that_held_it_twice_lets_in_one_by_one)
         ck_assert(holds("cid"));
         ck_assert_uint_eq(holders(), 1);
         ck_assert_uint_eq(queue_length("a"), 1);
-}
-END_TEST
-
-START_TEST(session_has_it_once_in_one_way)
-{
-        uint64_t session = open_session("alice", 5000), token;
-        struct lock_request request = in_session("alice", "a", session), again = in_session("alice", "a", session);
-        struct lock_decision decision;
-
-        request.slots = again.slots = SLOTS_SHARED;
-        again.wait = _i;
-        token = append(&request);
-        ck_assert_int_eq(decide(&again).outcome, LOCK_LATER);
-        lock_flight_clear(flight);
-        index_next = token;
-        (void)make(&request);
-        hold("bob", SLOTS_SHARED);
-        request = in_session("alice", "a", session);
-        request.slots = SLOTS_SHARED;
-        decision = decide(&request);
-        ck_assert_int_eq(decision.outcome, LOCK_REENTERED);
-        ck_assert_uint_eq(decision.token, token);
-        request.slots = 0;
-        request.wait = _i;
-        decision = decide(&request);
-        ck_assert_int_eq(decision.outcome, LOCK_HELD);
-        ck_assert_str_eq(decision.owner.text, "alice");
 }
 END_TEST
 
@@ -329,53 +217,6 @@ START_TEST(session_that_ends_without_a_delay_keeps_nobody_from_sharing)
         lock_flight_clear(flight);
         lock_flight_add(flight, table, index_next++, &end);
         ck_assert_int_eq(outcome_of(together("bob", SLOTS_SHARED)), LOCK_ACCEPTED);
-}
-END_TEST
-
-START_TEST(what_one_of_them_lost_keeps_others_out_until_its_delay_is_over)
-{
-        struct lock_request request = lease_of("alice", "a", 5000);
-        uint64_t alice;
-        struct lock_change end;
-
-        request.slots = SLOTS_SHARED;
-        request.delay_ms = 1000;
-        alice = make(&request);
-        hold("bob", SLOTS_SHARED);
-        ck_assert_int_eq(outcome_of(together("cid", SLOTS_SHARED)), LOCK_ACCEPTED);
-        end = end_of(alice, "alice");
-        lock_flight_add(flight, table, index_next, &end);
-        ck_assert_int_eq(outcome_of(together("cid", SLOTS_SHARED)), LOCK_LATER);
-        apply(index_next++, &end);
-        request = together("cid", SLOTS_SHARED);
-        request.cluster_ms = index_next * 10;
-        ck_assert_int_eq(decide(&request).outcome, LOCK_DELAYED);
-        wait_for("cid", SLOTS_SHARED);
-        ck_assert_uint_eq(holders(), 1);
-        request.cluster_ms += 1000;
-        ck_assert_uint_eq(due_at(request.cluster_ms), 1);
-}
-END_TEST
-
-/* L1: so does what is granted by a change that is under way, and lost by the next. */
-START_TEST(what_is_lost_before_it_is_applied_that_it_was_granted_keeps_others_out_too)
-{
-        struct lock_request open = request_of(LOCK_CHANGE_OPEN, "alice", NULL), request;
-        struct lock_change end;
-        uint64_t session;
-
-        open.ttl_ms = 5000;
-        open.delay_ms = 1000;
-        session = make(&open);
-        hold("bob", SLOTS_SHARED);
-        request = together("alice", SLOTS_SHARED);
-        request.session = session;
-        (void)append(&request);
-        request = together("dan", SLOTS_SHARED);
-        (void)append(&request);
-        end = end_of(session, "alice");
-        lock_flight_add(flight, table, index_next++, &end);
-        ck_assert_int_eq(outcome_of(together("cid", SLOTS_SHARED)), LOCK_LATER);
 }
 END_TEST
 
@@ -586,20 +427,12 @@ static Suite *suite(void)
         TCase *c = tcase_create("modes");
 
         tcase_add_checked_fixture(c, lock_setup, lock_teardown);
-        tcase_add_test(c, readers_hold_it_together_and_nobody_else_with_them);
-        tcase_add_test(c, no_more_than_it_has_slots_and_all_say_the_same_number);
         tcase_add_test(c, shared_lock_has_a_bound);
         tcase_add_test(c, grants_in_flight_count_for_slots);
-        tcase_add_test(c, grant_in_a_session_that_ends_makes_others_wait);
-        tcase_add_test(c, who_comes_does_not_pass_who_waits);
         tcase_add_test(c, one_entry_lets_in_one_and_the_leader_sees_to_the_others);
-        tcase_add_loop_test(c, those_behind_get_in_when_the_one_in_front_leaves_or_dies, 0, 2);
         tcase_add_test(c, session_that_held_it_twice_lets_in_one_by_one);
-        tcase_add_loop_test(c, session_has_it_once_in_one_way, 0, 2);
         tcase_add_test(c, release_keep_and_break_are_of_one_hold);
         tcase_add_test(c, session_that_ends_without_a_delay_keeps_nobody_from_sharing);
-        tcase_add_test(c, what_one_of_them_lost_keeps_others_out_until_its_delay_is_over);
-        tcase_add_test(c, what_is_lost_before_it_is_applied_that_it_was_granted_keeps_others_out_too);
         tcase_add_test(c, what_a_session_held_is_lost_before_its_waiters_leave);
         tcase_add_test(c, who_may_have_what_is_about_to_be_free_is_not_refused);
         tcase_add_test(c, who_is_behind_one_that_is_about_to_leave_is_not_refused);

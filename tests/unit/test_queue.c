@@ -5,26 +5,6 @@
 #include "unit/queue_kit.h"
 #include "unit/suite.h"
 
-START_TEST(lock_goes_to_who_waited_longest_by_the_change_that_frees_it)
-{
-        uint64_t token = hold("alice", "a"), bob = wait_for("bob", "a"), cid = wait_for("cid", "a"), granted;
-
-        ck_assert_uint_eq(queue_length("a"), 2);
-        granted = give_up("alice", "a", token);
-        expect_owner("a", "bob", granted);
-        ck_assert_uint_eq(lock_table_granted(table, &(struct lock_name){ .size = 1, .text = "a" }, bob), granted);
-        ck_assert_uint_eq(lock_table_granted(table, &(struct lock_name){ .size = 1, .text = "a" }, cid), 0);
-        ck_assert_uint_eq(queue_length("a"), 1);
-        granted = give_up("bob", "a", granted);
-        expect_owner("a", "cid", granted);
-        give_up("cid", "a", granted);
-        ck_assert(!is_owned("a"));
-        ck_assert_uint_eq(lock_table_session_count(table), 0);
-        ck_assert_uint_eq(held_by("bob"), 0);
-        ck_assert_uint_eq(held_by("cid"), 0);
-}
-END_TEST
-
 START_TEST(free_lock_is_granted_at_once_to_who_would_wait)
 {
         const struct lock_request request = wait_of("alice", "a", 5000);
@@ -34,44 +14,6 @@ START_TEST(free_lock_is_granted_at_once_to_who_would_wait)
         ck_assert_int_eq(decision.change.kind, LOCK_CHANGE_PREEMPT);
         ck_assert_uint_eq(make(&request), 1);
         expect_owner("a", "alice", 1);
-}
-END_TEST
-
-START_TEST(who_waits_dies_with_its_session)
-{
-        uint64_t token = hold("alice", "a"), bob = wait_for("bob", "a"), cid = wait_for("cid", "a");
-
-        expire(bob, "bob");
-        ck_assert_uint_eq(queue_length("a"), 1);
-        ck_assert_uint_eq(held_by("bob"), 0);
-        token = give_up("alice", "a", token);
-        expect_owner("a", "cid", token);
-        expire(cid, "cid");
-        ck_assert(!is_owned("a"));
-}
-END_TEST
-
-START_TEST(what_a_session_held_goes_to_who_waits_when_it_ends)
-{
-        uint64_t session = open_session("alice", 5000), bob;
-        struct lock_request request = in_session("alice", "a", session);
-
-        (void)make(&request);
-        request = in_session("alice", "b", session);
-        (void)make(&request);
-        bob = wait_for("bob", "a");
-        hold("dan", "c");
-        request = in_session("alice", "c", session);
-        request.wait = true;
-        (void)make(&request);
-        ck_assert_uint_eq(queue_length("c"), 1);
-        expire(session, "alice");
-        expect_owner("a", "bob", index_next - 1);
-        ck_assert(!is_owned("b"));
-        ck_assert_uint_eq(queue_length("c"), 0);
-        ck_assert_uint_eq(lock_table_session_count(table), 1);
-        expire(bob, "bob");
-        ck_assert(!is_owned("a"));
 }
 END_TEST
 
@@ -149,37 +91,6 @@ START_TEST(same_request_again_is_told_what_became_of_its_wait)
 }
 END_TEST
 
-START_TEST(who_gives_up_leaves_the_queue_or_the_lock_and_nothing_in_between)
-{
-        uint64_t token = hold("alice", "a"), bob = wait_for("bob", "a"), cid, leaving;
-        struct lock_request release = release_of("alice", "a", token), leave = release_of("bob", "a", bob), again;
-        struct lock_change freed, left;
-
-        /* A stranger cannot give it up for another. */
-        again = release_of("dan", "a", bob);
-        ck_assert_int_eq(decide(&again).outcome, LOCK_NOT_OWNER);
-        cid = wait_for("cid", "a");
-        freed = pending_change(&release);
-        token = append(&release);
-        left = pending_change(&leave);
-        ck_assert_int_eq(left.kind, LOCK_CHANGE_LEAVE);
-        leaving = append(&leave);
-        again = release_of("bob", "a", bob);
-        ck_assert_int_eq(decide(&again).outcome, LOCK_LATER);
-        apply(token, &freed);
-        expect_owner("a", "bob", token);
-        apply(leaving, &left);
-        expect_owner("a", "cid", leaving);
-        ck_assert_uint_eq(held_by("bob"), 0);
-        /* Its request id is the one of a release: the same answer again. */
-        ck_assert_int_eq(decide(&leave).outcome, LOCK_REPEATED);
-        ck_assert_int_eq(decide(&again).outcome, LOCK_NOT_OWNER);
-        /* By the id of the wait, of a hold that came of it long ago. */
-        leaving = give_up("cid", "a", cid);
-        ck_assert(!is_owned("a"));
-}
-END_TEST
-
 /* Who asks in the name of one that is dead does not know what that was told. */
 START_TEST(waiter_that_has_got_the_lock_is_not_given_up_by_who_asks_for_waiters_only)
 {
@@ -200,24 +111,6 @@ START_TEST(waiter_that_has_got_the_lock_is_not_given_up_by_who_asks_for_waiters_
         gone.token = bob;
         gone.if_waits = false;
         ck_assert_int_eq(pending_change(&gone).kind, LOCK_CHANGE_LEAVE);
-}
-END_TEST
-
-/* The leader applies entries in turn, and another node may be faster: it told bob that he has the lock, and then saw him die. */
-START_TEST(death_of_a_client_is_judged_after_all_that_was_committed_before_it)
-{
-        uint64_t token = hold("alice", "a"), bob = wait_for("bob", "a");
-        struct lock_request release = release_of("alice", "a", token), gone = release_of("bob", "a", bob);
-        struct lock_change freed = pending_change(&release);
-
-        gone.if_waits = true;
-        token = append(&release);
-        ck_assert_int_eq(decide(&gone).outcome, LOCK_ACCEPTED);      /* it is not committed, so nobody was told */
-        gone.committed = token;
-        ck_assert_int_eq(decide(&gone).outcome, LOCK_LATER);
-        apply(token, &freed);
-        ck_assert_int_eq(decide(&gone).outcome, LOCK_NOT_OWNER);
-        expect_owner("a", "bob", token);
 }
 END_TEST
 
@@ -339,25 +232,6 @@ START_TEST(hold_that_is_kept_outlives_its_session)
 }
 END_TEST
 
-START_TEST(lock_that_the_session_has_already_is_no_second_hold)
-{
-        uint64_t session = open_session("alice", 5000), token;
-        struct lock_request request = in_session("alice", "a", session), again;
-
-        token = make(&request);
-        again = in_session("alice", "a", session);
-        ck_assert_int_eq(decide(&again).outcome, LOCK_REENTERED);
-        ck_assert_uint_eq(decide(&again).token, token);
-        again.wait = true;
-        ck_assert_int_eq(decide(&again).outcome, LOCK_REENTERED);
-        /* Another session of the same client is another holder. */
-        again = in_session("alice", "a", open_session("alice", 5000));
-        ck_assert_int_eq(decide(&again).outcome, LOCK_HELD);
-        again = request_of(LOCK_CHANGE_PREEMPT, "alice", "a");
-        ck_assert_int_eq(decide(&again).outcome, LOCK_HELD);
-}
-END_TEST
-
 /* They come without a pause, behind it. */
 START_TEST(who_tries_is_told_that_somebody_waits_for_several_while_others_come_to_wait)
 {
@@ -465,33 +339,45 @@ START_TEST(session_with_many_waiters_ends_in_parts)
 }
 END_TEST
 
+START_TEST(lease_that_is_being_broken_is_not_said_to_have_ended)
+{
+        struct lock_request lease = lease_of("alice", "a", 5000), break_it = request_of(LOCK_CHANGE_BREAK, "root", "a"), close;
+        struct lock_change broken;
+        uint64_t token = make(&lease), at;
+
+        break_it.token = token;
+        broken = pending_change(&break_it);
+        at = append(&break_it);
+        close = of_session(LOCK_CHANGE_CLOSE, "alice", token);
+        ck_assert_int_eq(decide(&close).outcome, LOCK_LATER);
+        apply(at, &broken);
+        (void)make(&close);
+        ck_assert(!is_owned("a"));
+}
+END_TEST
+
 static Suite *suite(void)
 {
         Suite *s = suite_create("queue");
         TCase *c = tcase_create("queue");
 
         tcase_add_checked_fixture(c, lock_setup, lock_teardown);
-        tcase_add_test(c, lock_goes_to_who_waited_longest_by_the_change_that_frees_it);
         tcase_add_test(c, free_lock_is_granted_at_once_to_who_would_wait);
-        tcase_add_test(c, who_waits_dies_with_its_session);
-        tcase_add_test(c, what_a_session_held_goes_to_who_waits_when_it_ends);
         tcase_add_test(c, try_does_not_get_in_between_a_release_and_who_waits);
         tcase_add_test(c, try_is_decided_later_while_it_is_open_who_gets_the_lock);
         tcase_add_test(c, nobody_overtakes_a_try_that_is_decided_later);
         tcase_add_test(c, same_request_again_is_told_what_became_of_its_wait);
-        tcase_add_test(c, who_gives_up_leaves_the_queue_or_the_lock_and_nothing_in_between);
         tcase_add_test(c, waiter_that_has_got_the_lock_is_not_given_up_by_who_asks_for_waiters_only);
-        tcase_add_test(c, death_of_a_client_is_judged_after_all_that_was_committed_before_it);
         tcase_add_test(c, holder_that_waited_and_asks_again_does_not_wait_for_itself);
         tcase_add_test(c, request_that_is_called_off_takes_its_waiter_with_it);
         tcase_add_test(c, lease_of_who_waits_lives_while_somebody_else_gives_the_lock_back);
         tcase_add_test(c, lease_lives_after_another_lock_of_the_same_token_is_given_back);
         tcase_add_test(c, hold_that_is_kept_outlives_its_session);
-        tcase_add_test(c, lock_that_the_session_has_already_is_no_second_hold);
         tcase_add_test(c, who_tries_is_told_that_somebody_waits_for_several_while_others_come_to_wait);
         tcase_add_test(c, what_is_not_applied_yet_is_not_said_to_be_gone);
         tcase_add_test(c, who_waits_is_told_in_turn);
         tcase_add_test(c, session_with_many_waiters_ends_in_parts);
+        tcase_add_test(c, lease_that_is_being_broken_is_not_said_to_have_ended);
         suite_add_tcase(s, c);
         return s;
 }

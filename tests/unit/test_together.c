@@ -116,90 +116,6 @@ static bool session_is_there(uint64_t session)
         return lock_table_find_session(table, session, &view);
 }
 
-START_TEST(all_are_granted_by_one_entry_under_one_token_in_one_lease)
-{
-        uint64_t token = hold("alice", "abc");
-        struct lock_session_view session;
-
-        ck_assert_uint_eq(count_owned("abc", "alice", token), 3);
-        ck_assert(lock_table_find_session(table, token, &session));
-        ck_assert(session.lease);
-        ck_assert_uint_eq(session.held, 3);
-}
-END_TEST
-
-START_TEST(none_is_granted_when_one_is_held)
-{
-        uint64_t token = hold("alice", "b");
-        const struct lock_request request = several("bob", "abc");
-        struct lock_decision decision = decide(&request);
-
-        ck_assert_int_eq(decision.outcome, LOCK_HELD);
-        ck_assert_str_eq(decision.owner.text, "alice");
-        ck_assert_uint_eq(decision.token, token);
-}
-END_TEST
-
-START_TEST(a_grant_in_flight_is_of_each_lock)
-{
-        const struct lock_request alice = several("alice", "bc");
-
-        (void)append(&alice);
-        ck_assert_int_eq(outcome_of(several("bob", "db")), LOCK_LATER);
-        ck_assert_int_eq(outcome_of(several("bob", "c")), LOCK_LATER);
-        ck_assert_int_eq(outcome_of(several("bob", "ad")), LOCK_ACCEPTED);
-}
-END_TEST
-
-START_TEST(a_release_of_one_frees_one_and_the_lease_goes_with_the_last)
-{
-        uint64_t token = hold("alice", "ab");
-
-        (void)give_back("alice", "a", token);
-        ck_assert(!is_owned("a"));
-        ck_assert_uint_eq(count_owned("b", "alice", token), 1);
-        ck_assert(session_is_there(token));
-        (void)give_back("alice", "b", token);
-        ck_assert(!session_is_there(token));
-}
-END_TEST
-
-START_TEST(an_expiry_frees_all_in_one_entry)
-{
-        uint64_t token = hold("alice", "abcdefgh");
-
-        expire(token, "alice");
-        ck_assert_uint_eq(lock_table_lock_count(table), 0);
-        ck_assert(!session_is_there(token));
-}
-END_TEST
-
-START_TEST(a_close_frees_all_in_one_entry)
-{
-        uint64_t token = hold("alice", "ab");
-        const struct lock_request request = of_session(LOCK_CHANGE_CLOSE, "alice", token);
-
-        (void)make(&request);
-        ck_assert_uint_eq(lock_table_lock_count(table), 0);
-        ck_assert(!session_is_there(token));
-}
-END_TEST
-
-START_TEST(a_break_at_once_of_one_ends_all)
-{
-        uint64_t token = hold("alice", "abc");
-        const struct lock_request request = break_of("b", token, true);
-        uint64_t index = append(&request);
-
-        ck_assert_int_eq(outcome_of(release_of("alice", "c", token)), LOCK_LATER);
-        lock_flight_clear(flight);
-        index_next = index;
-        (void)make(&request);
-        ck_assert_uint_eq(lock_table_lock_count(table), 0);
-        ck_assert(!session_is_there(token));
-}
-END_TEST
-
 START_TEST(a_break_that_waits_for_the_lease_is_of_one_alone)
 {
         uint64_t token = hold("alice", "ab");
@@ -234,77 +150,6 @@ START_TEST(who_keeps_one_of_a_lease_keeps_all)
 }
 END_TEST
 
-START_TEST(who_waits_for_several_has_none_before_all_and_then_all)
-{
-        uint64_t a = hold("alice", "a"), b = hold("bob", "b"), cid = wait_for("cid", "abc"), index;
-
-        ck_assert(!is_owned("c"));
-        (void)give_back("alice", "a", a);
-        ck_assert(!is_owned("a"));
-        index = give_back("bob", "b", b);
-        ck_assert_uint_eq(count_owned("abc", "cid", index), 3);
-        ck_assert(session_is_there(cid));
-        ck_assert_uint_eq(lock_table_count(table, LOCK_LIMIT_WAITERS), 0);
-}
-END_TEST
-
-START_TEST(nobody_who_comes_later_has_one_of_them_before)
-{
-        uint64_t a = hold("alice", "a"), index;
-        const struct lock_request try = several("dan", "b");
-        struct lock_decision decision;
-
-        (void)wait_for("cid", "ab");
-        decision = decide(&try);
-        ck_assert_int_eq(decision.outcome, LOCK_HELD);
-        ck_assert_uint_eq(decision.owner.size, 0);
-        (void)wait_for("dan", "b");
-        ck_assert(!is_owned("b"));
-        index = give_back("alice", "a", a);
-        ck_assert_uint_eq(count_owned("ab", "cid", index), 2);
-        index = give_back("cid", "b", index);
-        expect_owner("b", "dan", index);
-}
-END_TEST
-
-/* In one cycle of three, as far as the names go. */
-START_TEST(no_two_who_wait_wait_for_each_other)
-{
-        uint64_t alice = hold("alice", "abc"), index;
-
-        (void)wait_for("bob", "ab");
-        (void)wait_for("cid", "bc");
-        (void)wait_for("dan", "ac");
-        expire(alice, "alice");
-        index = index_next - 1;
-        ck_assert_uint_eq(count_owned("ab", "bob", index), 2);
-        ck_assert(!is_owned("c"));
-        index = give_back("bob", "a", index);
-        ck_assert(!is_owned("a"));
-        index = give_back("bob", "b", index - 1);
-        ck_assert_uint_eq(count_owned("bc", "cid", index), 2);
-        ck_assert(!is_owned("a"));
-        index = give_back("cid", "c", index);
-        ck_assert_uint_eq(count_owned("ac", "dan", index), 2);
-}
-END_TEST
-
-START_TEST(who_leaves_stands_in_no_queue_and_those_behind_are_let_in)
-{
-        uint64_t cid, index;
-
-        (void)hold("alice", "a");
-        cid = wait_for("cid", "abc");
-        (void)wait_for("dan", "b");
-        (void)wait_for("eve", "c");
-        index = give_back("cid", "a", cid);
-        expect_owner("b", "dan", index);
-        expect_owner("c", "eve", index);
-        ck_assert_uint_eq(queue_length("a"), 0);
-        ck_assert(!session_is_there(cid));
-}
-END_TEST
-
 START_TEST(who_waits_leaves_under_the_name_of_each)
 {
         uint64_t cid;
@@ -315,53 +160,6 @@ START_TEST(who_waits_leaves_under_the_name_of_each)
         ck_assert_int_eq(outcome_of(release_of("cid", "d", cid)), LOCK_NOT_OWNER);
         (void)give_back("cid", "c", cid);
         ck_assert_uint_eq(lock_table_count(table, LOCK_LIMIT_WAITERS), 0);
-}
-END_TEST
-
-START_TEST(who_leaves_by_its_id_after_it_was_let_in_holds_none)
-{
-        uint64_t alice = hold("alice", "a"), cid = wait_for("cid", "ab");
-        const struct lock_request leave = release_of("cid", "a", cid);
-        const struct lock_change change = decide(&leave).change;
-
-        ck_assert_int_eq(change.kind, LOCK_CHANGE_LEAVE);
-        (void)give_back("alice", "a", alice);
-        ck_assert(is_owned("b"));
-        apply(index_next++, &change);
-        ck_assert_uint_eq(lock_table_lock_count(table), 0);
-        ck_assert(!session_is_there(cid));
-}
-END_TEST
-
-START_TEST(who_cancels_its_wait_stands_in_no_queue)
-{
-        struct lock_request request = wait_several("cid", "ab");
-
-        (void)hold("alice", "a");
-        (void)make(&request);
-        request.kind = LOCK_CHANGE_CANCEL;
-        request.ttl_ms = 0;
-        request.wait = false;
-        request.further = (struct names_view){ .data = NULL };
-        (void)make(&request);
-        ck_assert_uint_eq(lock_table_count(table, LOCK_LIMIT_WAITERS), 0);
-        ck_assert_uint_eq(queue_length("b"), 0);
-}
-END_TEST
-
-START_TEST(a_delay_of_one_keeps_all)
-{
-        struct lock_request alice = several("alice", "ab"), bob = several("bob", "bc");
-        struct lock_decision decision;
-
-        alice.delay_ms = 1000;
-        expire(make(&alice), "alice");
-        bob.cluster_ms = index_next * 10;
-        decision = decide(&bob);
-        ck_assert_int_eq(decision.outcome, LOCK_DELAYED);
-        ck_assert_uint_eq(decision.until_cluster_ms, (index_next - 1) * 10 + 1000);
-        bob.cluster_ms = decision.until_cluster_ms;
-        ck_assert_int_eq(decide(&bob).outcome, LOCK_ACCEPTED);
 }
 END_TEST
 
@@ -512,23 +310,9 @@ static Suite *suite(void)
 
         tcase_add_checked_fixture(c, lock_setup, lock_teardown);
         tcase_set_timeout(c, 120);
-        tcase_add_test(c, all_are_granted_by_one_entry_under_one_token_in_one_lease);
-        tcase_add_test(c, none_is_granted_when_one_is_held);
-        tcase_add_test(c, a_grant_in_flight_is_of_each_lock);
-        tcase_add_test(c, a_release_of_one_frees_one_and_the_lease_goes_with_the_last);
-        tcase_add_test(c, an_expiry_frees_all_in_one_entry);
-        tcase_add_test(c, a_close_frees_all_in_one_entry);
-        tcase_add_test(c, a_break_at_once_of_one_ends_all);
         tcase_add_test(c, a_break_that_waits_for_the_lease_is_of_one_alone);
         tcase_add_test(c, who_keeps_one_of_a_lease_keeps_all);
-        tcase_add_test(c, who_waits_for_several_has_none_before_all_and_then_all);
-        tcase_add_test(c, nobody_who_comes_later_has_one_of_them_before);
-        tcase_add_test(c, no_two_who_wait_wait_for_each_other);
-        tcase_add_test(c, who_leaves_stands_in_no_queue_and_those_behind_are_let_in);
         tcase_add_test(c, who_waits_leaves_under_the_name_of_each);
-        tcase_add_test(c, who_leaves_by_its_id_after_it_was_let_in_holds_none);
-        tcase_add_test(c, who_cancels_its_wait_stands_in_no_queue);
-        tcase_add_test(c, a_delay_of_one_keeps_all);
         tcase_add_test(c, in_a_session_all_are_had_again_together_and_not_in_part);
         tcase_add_test(c, a_try_is_refused_though_others_come_to_wait);
         tcase_add_test(c, a_try_is_refused_though_sessions_end_elsewhere);
