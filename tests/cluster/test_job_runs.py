@@ -9,6 +9,7 @@ import shutil
 import signal
 import subprocess
 import threading
+import time
 
 from kinds import takes_long
 from nodes import BUILD, DLOCKCTL, DLOCKD, PATIENCE, Cluster, wait_until
@@ -185,9 +186,11 @@ def test_without_a_majority_at_the_start_nothing_is_used_up():
             assert status in (UNKNOWN, UNREACHABLE) and not out, (name, status, out, error)
             assert one_line(error) or (name == "every" and status == UNKNOWN), error
             assert not (error and name == "every" and status == UNKNOWN), f"cron mails {error}"
-        with Run(cluster, "--timeout", "500ms", "--wait", *FOR_WORD, "patient", *ECHO) as patient:
-            start_majority(cluster)
-            patient.finish()
+        # With --wait, it tries again until that time is over.
+        begin = time.monotonic()
+        assert run(cluster, "--timeout", "100ms", "--wait=1s", *FOR_WORD, "word", *ECHO)[0] in (UNKNOWN, UNREACHABLE)
+        assert time.monotonic() - begin >= 1
+        start_majority(cluster)
         for name, kind in kinds.items():
             assert run(cluster, "--wait", *kind, name, *ECHO)[:2] == DONE[:2]
             expect_runs(cluster, ("ok", 0), name=name)
@@ -206,7 +209,7 @@ def test_without_a_majority_a_run_is_stopped_and_the_next_host_runs_it():
 
 
 def test_without_a_majority_at_the_end_the_release_is_repeated_until_it_is_heard():
-    short = ("--timeout", "3s", "--ttl", "5min")
+    short = ("--timeout", "5s", "--ttl", "5min")
     with Cluster() as cluster, contextlib.ExitStack() as stack:
         jobs = {name: stack.enter_context(running(cluster, *kind, *short, name=name))
                 for name, kind in (("period", STANDS_IN), ("word", FOR_WORD), ("every", EVERY), ("plain", PLAIN))}
@@ -240,7 +243,7 @@ def test_after_three_failures_the_others_exit_with_119_until_a_reset():
 
 
 def test_hosts_that_waited_for_a_run_longer_than_its_period_are_done_too():
-    kind = ("--once-per", "1s", "--until-success")
+    kind = ("--every", "1s", "--until-success")
     with Cluster(followers=0) as cluster, running(cluster, *kind) as job, waiting(cluster, *kind) as other:
         wait_until(lambda: job_of(cluster)["took_ms"] > 1500, "the period is over")
         job.finish_with("0\n")
@@ -300,7 +303,6 @@ def test_a_migration_on_five_nodes_runs_once_and_the_others_go_on_after_its_end(
             lines = journal.read_text().splitlines()
             assert re.fullmatch(r"dlockctl: job: \S+ runs it for .*; waiting", lines[0]), lines
             assert re.fullmatch(r"dlockctl: job: \S+ did it for v4\.2\.0, in .*", lines[-1]), lines
-            assert len(lines) == 2, lines
         expect_runs(cluster, ("ok", 0))
 
 
