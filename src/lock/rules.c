@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/alloc.h"
+#include "base/parse.h"
 #include "lock/record.h"
 
 /* First byte of an entry and of a record. */
@@ -190,7 +191,7 @@ static void code_rule(struct codec codec, struct lock_rule *rule)
         codec_text16(codec, rule->who, sizeof(rule->who));
         codec_text8(codec, rule->by, sizeof(rule->by));
         codec_check(codec, format == RULE_FORMAT && !rule_is_reserved(rule->name.text) && rule_who_is_valid(rule->who));
-        codec_check(codec, *rule->by && name_is_clean_utf8(rule->by, strlen(rule->by)) && !strchr(rule->by, ' '));
+        codec_check(codec, *rule->by && name_is_clean_utf8(rule->by, strlen(rule->by)));
 }
 
 void lock_rule_put(struct bytes *bytes, const struct lock_rule *rule)
@@ -292,10 +293,13 @@ bool lock_rules_load(struct lock_rules *rules, const char *key, const char *labe
                      size_t size)
 {
         struct bytes_reader reader = bytes_reader_of(body, size);
-        struct lock_rule rule = { .slot = (unsigned)strtoul(key + strlen(LOCK_RULE_KEY), NULL, 10) % LIMIT_RULES };
+        struct lock_rule rule = { .slot = 0 };
         char own_key[32];
+        uint64_t slot;
         size_t place;
 
+        if (parse_u64(key + strlen(LOCK_RULE_KEY), &slot) && slot < LIMIT_RULES)
+                rule.slot = (unsigned)slot;
         (void)snprintf(own_key, sizeof(own_key), LOCK_RULE_KEY "%u", rule.slot);
         code_record((struct codec){ .in = &reader }, &rule);
         if (!bytes_reader_finished(&reader) || strcmp(key, own_key) != 0 || strcmp(label, rule.name.text) != 0 ||

@@ -1,0 +1,149 @@
+/* lock/rules and base/rule: the texts, the search and the records. tests/sim/scenarios/rules.txt has the decisions. */
+#include <check.h>
+#include <stdio.h>
+
+#include "base/cleanup.h"
+#include "lock/rules.h"
+#include "unit/suite.h"
+
+static struct lock_table *table;
+static uint64_t last_index;
+
+static void setup(void)
+{
+        table = lock_table_new();
+        last_index = 10;
+}
+
+static void teardown(void)
+{
+        lock_table_free(table);
+}
+
+static void set(const char *name, const char *who)
+{
+        struct lock_rule rule = { .by = "root@db1" };
+
+        ck_assert(lock_name_set(&rule.name, name, strlen(name)));
+        (void)snprintf(rule.who, sizeof(rule.who), "%s", who);
+        lock_table_apply_rule(table, &(struct lock_moment){ .index = ++last_index }, &rule);
+}
+
+static const char *rule_for(const char *lock, const char *except)
+{
+        const struct lock_rule *rule = lock_rules_find(lock_table_rules(table), lock, except);
+
+        return rule ? rule->name.text : "";
+}
+
+START_TEST(longest_rule_wins_among_256)
+{
+        char name[32];
+
+        for (unsigned i = 0; i < LIMIT_RULES - 4; i++) {
+                (void)snprintf(name, sizeof(name), "%u/", i * 37 % 256);
+                set(name, "ann");
+        }
+        set("a/b/", "ann");
+        set("a/", "ann");
+        set("a/b", "ann");
+        set("dlock", "ann");
+        ck_assert_str_eq(rule_for("a/b/c/d", NULL), "a/b/");
+        ck_assert_str_eq(rule_for("a/b/", NULL), "a/b/");
+        ck_assert_str_eq(rule_for("a/b/", "a/b/"), "a/");
+        ck_assert_str_eq(rule_for("a/b", NULL), "a/b");
+        ck_assert_str_eq(rule_for("a/bc", NULL), "a/");
+        ck_assert_str_eq(rule_for("a", NULL), "");
+        ck_assert_str_eq(rule_for("ab/c", NULL), "");
+        ck_assert_str_eq(rule_for("74/x", NULL), "74/");
+        ck_assert_str_eq(rule_for("dlock/drained/x", NULL), "dlock/");
+        ck_assert_str_eq(rule_for("dlock/alarm/mail", NULL), "dlock/alarm/");
+}
+END_TEST
+
+START_TEST(star_stands_for_any_text_of_a_host)
+{
+        static const struct {
+                const char *word, *host;
+                bool matches;
+        } cases[] = {
+                { "@web*", "web", true }, { "@web*", "web-12", true }, { "@web*", "myweb", false },
+                { "@web", "web1", false }, { "@*a*b", "aabab", true }, { "@*a*b", "aaba", false },
+                { "@*", "", false }, { "ann@example.org@db1", "db1", true },
+        };
+        struct rule_word word;
+
+        for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+                const char *who = cases[i].word;
+
+                ck_assert(rule_who_is_valid(who) && rule_take_word(&who, &word));
+                ck_assert_msg(rule_word_has_host(&word, cases[i].host, true) == cases[i].matches, "case %zu", i);
+        }
+}
+END_TEST
+
+START_TEST(malformed_words_are_no_rule)
+{
+        static const char *const wrong[] = { " ann", "ann ", "ann  bob", "@", "ann@", "1000", "uid:1", "a,b", "*", "a\tb" };
+
+        for (size_t i = 0; i < ARRAY_SIZE(wrong); i++)
+                ck_assert_msg(!rule_who_is_valid(wrong[i]), "%s", wrong[i]);
+}
+END_TEST
+
+START_TEST(refusal_with_the_longest_names_still_says_whom_the_rule_allows)
+{
+        char name[LIMIT_LOCK_NAME_BYTES + 1] = "", host[LIMIT_NODE_NAME_BYTES + 1] = "", who[LIMIT_RULE_BYTES + 1] = "ann";
+        struct lock_answer answer = { .outcome = LOCK_FORBIDDEN, .token = last_index + 1 };
+        char reason[LIMIT_REASON_BYTES + 1];
+
+        for (size_t size = 0; size + 2 < sizeof(name); size += 2)
+                memcpy(name + size, "\xc3\xa4", 3);
+        for (size_t size = 3; size + 4 < sizeof(who); size += 4)
+                memcpy(who + size, " bob", 5);
+        memset(host, 'h', (size_t)_i * 9);
+        ck_assert(client_id_set(&answer.owner, memset((char[64]){ 0 }, 'u', 64), 64));
+        set(name, who);
+        lock_rules_explain(lock_table_rules(table), &answer, host, reason);
+        ck_assert(name_is_clean_utf8(reason, strlen(reason)));
+        ck_assert_ptr_nonnull(strstr(reason, "... allows: ann, bob, "));
+        ck_assert_str_eq(reason + strlen(reason) - 5, ", ...");
+        set(name, "");
+        lock_rules_explain(lock_table_rules(table), &answer, host, reason);
+        ck_assert_ptr_nonnull(strstr(reason, "may not take it. The rule has changed"));
+}
+END_TEST
+
+START_TEST(record_loads_only_whole_and_once)
+{
+        struct lock_table *copy = lock_table_new();
+        struct lock_image image = { .body = { 0 } };
+
+        set("a/", "ann @web*");
+        ck_assert(lock_table_take_image(table, &image));
+        for (size_t size = 0; size < image.body.size; size++)
+                ck_assert(!lock_table_load(copy, image.kind, image.key, image.label, image.number, image.body.data, size));
+        ck_assert(!lock_table_load(copy, image.kind, "rule 256", "a/", image.number, image.body.data, image.body.size));
+        ck_assert(!lock_table_load(copy, image.kind, image.key, "b/", image.number, image.body.data, image.body.size));
+        ck_assert(lock_table_load(copy, image.kind, image.key, "a/", image.number, image.body.data, image.body.size));
+        ck_assert(!lock_table_load(copy, image.kind, "rule 1", "a/", image.number, image.body.data, image.body.size));
+        ck_assert_str_eq(lock_rules_find(lock_table_rules(copy), "a/b", NULL)->who, "ann @web*");
+        bytes_done(&image.body);
+        lock_table_free(copy);
+}
+END_TEST
+
+int main(void)
+{
+        Suite *suite = suite_create("lock/rules");
+        TCase *tests = tcase_create("rules");
+
+        tcase_add_checked_fixture(tests, setup, teardown);
+        tcase_add_test(tests, longest_rule_wins_among_256);
+        tcase_add_test(tests, star_stands_for_any_text_of_a_host);
+        tcase_add_test(tests, malformed_words_are_no_rule);
+        tcase_add_loop_test(tests, refusal_with_the_longest_names_still_says_whom_the_rule_allows, 0, 8);
+        tcase_add_test(tests, record_loads_only_whole_and_once);
+        suite_add_tcase(suite, tests);
+        return run_suite(suite);
+}
