@@ -89,29 +89,48 @@ static void count_take(struct taker *taker, uint64_t wall_ms)
         taker->last_wall_ms = MAX(taker->last_wall_ms, wall_ms);
 }
 
+static bool is_held_by(const struct lock_table *table, const struct lock_name *name, uint64_t index)
+{
+        struct lock_view hold;
+
+        return lock_table_find_hold(table, name, index, &hold) ? hold.waiter == 0 || hold.waiter == index
+                                                               : lock_table_granted(table, name, index) != 0;
+}
+
 static void take_entry(struct preview *preview, const struct replica *replica, const struct raft_entry *entry)
 {
         enum lock_change_kind kind = (enum lock_change_kind)entry->kind;
         struct lock_change change;
-        struct lock_asker asker;
+        struct taker *taker = NULL;
 
         if (!lock_change_wants(kind) || !lock_change_get(kind, entry->body, entry->size, &change))
                 return;
-        while (!is_concerned(preview, replica, change.name.text))
-                if (!names_view_take(&change.further, &change.name))
-                        return;
-        asker = (struct lock_asker){ .node = change.node, .over_tcp = change.over_tcp };
-        count_take(need_taker(preview, change.principal.text, &asker), entry->wall_ms);
+        do {
+                const struct lock_asker asker = { .node = change.node, .over_tcp = change.over_tcp };
+
+                if (!is_concerned(preview, replica, change.name.text))
+                        continue;
+                taker = need_taker(preview, change.principal.text, &asker);
+                if (taker)
+                        taker->holds += is_held_by(replica_table(replica), &change.name, entry->index);
+        } while (names_view_take(&change.further, &change.name));
+        count_take(taker, entry->wall_ms);
 }
 
-/* A hold or a waiter. It counts as a take unless the log had its entry. */
+static bool was_read(const struct preview *preview, uint64_t index)
+{
+        return index >= preview->first && index <= preview->after;
+}
+
+/* A hold or a waiter, unless the log had its entry. */
 static void take_view(struct preview *preview, const struct lock_view *view, bool holds)
 {
-        struct taker *taker = need_taker(preview, view->principal, NULL);
+        struct taker *taker = NULL;
 
         preview->records++;
-        if (taker && ((view->waiter != 0 ? view->waiter : view->token) < preview->first || taker->times == 0))
-                count_take(taker, view->since_wall_ms);
+        if (!was_read(preview, view->waiter != 0 ? view->waiter : view->token))
+                taker = need_taker(preview, view->principal, NULL);
+        count_take(taker, view->since_wall_ms);
         if (taker)
                 taker->holds += holds;
 }
@@ -147,7 +166,7 @@ static void take_periods(struct preview *preview, const struct replica *replica)
         bool found = lock_table_find_period(table, &name, &period);
 
         do {
-                if (found && period.principal && period.token < preview->first &&
+                if (found && period.principal && !was_read(preview, period.token) &&
                     is_concerned(preview, replica, name.text))
                         count_take(need_taker(preview, period.principal, NULL),
                                    clock_wall_ms() - (age_ms - MIN(age_ms, period.age_ms)));
@@ -175,14 +194,14 @@ void preview_take_log(struct preview *preview, const struct replica *replica, co
                 take_entry(preview, replica, event->entries[i]);
         if (event && preview->after < preview->first)
                 preview->first = MAX(preview->first, event->log_first);
-        if (event && event->more && event->looked_until < preview->last) {
+        if (event)
                 preview->after = event->looked_until;
+        if (event && event->more && preview->after < preview->last)
                 return;
-        }
-        preview->after = UINT64_MAX;
         take_holds(preview, replica);
         take_periods(preview, replica);
         find_nodes(preview, replica_members(replica));
+        preview->after = UINT64_MAX;
 }
 
 /* --- judging --- */
