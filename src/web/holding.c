@@ -157,7 +157,7 @@ static void on_acquired(const struct dlock_answer *answer, void *context)
 
         if (holding_has_left(holding)) {
                 holding_undo(holding, answer->outcome == DLOCK_YES ? answer->token : 0);
-        } else if (answer->outcome == DLOCK_REJECTED && who_rename(holding->client)) {
+        } else if (answer->outcome == DLOCK_REJECTED && !DLOCK_IS_FORBIDDEN(answer) && who_rename(holding->client)) {
                 holding_acquire(holding);
         } else if (answer->outcome == DLOCK_YES || answer->outcome == DLOCK_NO) {
                 holding->decided(answer, holding);

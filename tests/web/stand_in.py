@@ -104,6 +104,7 @@ class StandIn:
         self.majority, self.no_grants, self.problem = True, None, None
         self.warnings = []
         self.locks, self.queues = [], {}        # held locks by name; waiters of a lock
+        self.rules = []
         self.services = {"services": [], "drained": [], "incomplete": False}
         self.jobs = []                          # None: the node is of version 1.0.0
         self.times = {}                         # histograms: {name: {limit in seconds: count}}
@@ -184,6 +185,8 @@ class StandIn:
     def answer(self, path, query):
         if self.problem:
             return 503, {"type": "about:blank", "title": "Service Unavailable", "status": 503, "detail": self.problem}
+        if path == "/v1/rules":
+            return 200, {"rules": self.rules}
         if path == "/v1/services":
             return 200, self.services
         if path == "/v1/jobs":

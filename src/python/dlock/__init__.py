@@ -18,12 +18,12 @@ The module works in uWSGI, and with eventlet and gevent. If the program closes a
 are lost, and it can acquire new ones.
 """
 from ._engine import Hold, use
-from ._errors import Error, Held, Lost, Unknown, Unreachable
+from ._errors import Error, Held, Lost, Refused, Unknown, Unreachable
 from ._locks import Lock, fence
 from ._reports import Change, Holder, Status, Watch, check, locks, status
 
 __all__ = [
-    "Change", "Error", "Held", "Hold", "Holder", "Lock", "Lost", "Status", "Unknown", "Unreachable", "Watch", "check", "fence", "lock", "locks", "status",
+    "Change", "Error", "Held", "Hold", "Holder", "Lock", "Lost", "Refused", "Status", "Unknown", "Unreachable", "Watch", "check", "fence", "lock", "locks", "status",
     "use", "watch",
 ]
 
@@ -31,5 +31,5 @@ lock = Lock
 watch = Watch
 
 # As users name them, in tracebacks and help().
-for _each in (Change, Error, Held, Hold, Holder, Lock, Lost, Status, Unknown, Unreachable, Watch, check, fence, locks, status, use):
+for _each in (Change, Error, Held, Hold, Holder, Lock, Lost, Refused, Status, Unknown, Unreachable, Watch, check, fence, locks, status, use):
     _each.__module__ = __name__

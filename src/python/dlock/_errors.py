@@ -19,6 +19,10 @@ class Held(Error):
         self.owner, self.token = owner, token
 
 
+class Refused(Error):
+    """A rule does not let this user take the lock. The text names the rule, and whom it allows: see dlock-rules(7)."""
+
+
 class Unreachable(Error):
     """No server was reached, and nothing has happened."""
 
@@ -36,4 +40,6 @@ def failure(answer: Answer, label: str) -> Error:
     reason = f"{label}: {text(answer.reason)}"
     if answer.outcome == _library.NO:
         return Held(f"{label}: held by {text(answer.owner)}", text(answer.owner), int(answer.token)) if answer.owner else Held(reason)
+    if answer.outcome == _library.REJECTED and answer.holders:  # DLOCK_IS_FORBIDDEN
+        return Refused(f"{label}: refused: {text(answer.reason)}")
     return {_library.UNKNOWN: Unknown, _library.UNREACHABLE: Unreachable}.get(answer.outcome, Error)(reason)

@@ -14,7 +14,7 @@ function render() {
     clearTimeout(planned);
     planned = 0;
     shown = Date.now();
-    for (const part of [showVerdict, showJobs, showNodes, showServices, showBlocked, showLocks, showTimes, showChanges, showFooter])
+    for (const part of [showVerdict, showJobs, showNodes, showRules, showServices, showBlocked, showLocks, showTimes, showChanges, showFooter])
         part();
     if (by('lock').open)
         showOpened();
@@ -27,7 +27,7 @@ function wake() {
         deafen();
         return;
     }
-    for (const each of [clusterLoad, jobsLoad, servicesLoad, locksLoad, blockedLoad, timesLoad])
+    for (const each of [clusterLoad, jobsLoad, servicesLoad, rulesLoad, locksLoad, blockedLoad, timesLoad])
         each.now();
     listen();
     openLock();

@@ -1,0 +1,20 @@
+// rules.js - who may take which locks. The card is hidden while there is no rule.
+
+let rules = [];
+
+const rulesLoad = new Repeated(async (signal) => {
+    ({ rules } = await ask('v1/rules', {}, signal));
+}, 5 * SECOND);
+
+function ruleRow({ locks, who, set_by: setBy, set_wall_ms: since }) {
+    const name = element('th', foreign(locks));
+    const author = element('td', foreign(setBy));
+    name.scope = 'row';
+    author.title = `since ${clock(since)}`;
+    return keyed(locks, element('tr', name, element('td', foreign(who.join(', '))), author));
+}
+
+function showRules() {
+    by('rules').hidden = !rules.length;
+    show(by('rules').querySelector('tbody'), ...rules.map(ruleRow));
+}
