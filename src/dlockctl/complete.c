@@ -10,6 +10,7 @@
 #include "base/cleanup.h"
 #include "help.h"
 #include "report/jobs.h"
+#include "report/rules.h"
 #include "tool.h"
 #include "who.h"
 
@@ -224,6 +225,31 @@ static void offer_nodes(struct line *line)
                 offer(line, answer.members[i].name, answer.members[i].address);
 }
 
+static void offer_rules(struct line *line)
+{
+        struct dlock_answer answer;
+        struct reported_rule rule;
+        char who[RULE_WORDS_BYTES];
+
+        if (tool_open(&line->tool) != 0 ||
+            dlock_ask(line->tool.dlock, &(struct dlock_request){ .operation = DLOCK_OP_RULES }, &answer) < 0)
+                return;
+        for (const char *text = answer.data; rules_next(&text, &rule);)
+                offer(line, rule.name, rule_who_for_people(rule.who, who, sizeof(who)));
+}
+
+/* In a rule, hosts follow an "@". */
+static void offer_hosts(struct line *line)
+{
+        const char *at = strrchr(line->typed, '@');
+
+        if (!at)
+                return;
+        line->head_size = (int)(at + 1 - line->typed);
+        line->typed = at + 1;
+        offer_nodes(line);
+}
+
 static void offer_servers(struct line *line)
 {
         glob_t found;
@@ -297,6 +323,7 @@ static void offer_for(struct line *line, const char *word, size_t size)
                 { "COMMAND", offer_command_line }, { "COMMAND...", offer_command_line }, { "[COMMAND...]", offer_command_line },
                 { "[COMMAND]", offer_commands },
                 { "ADDRESS[,ADDRESS...]", offer_servers },
+                { "[NAME", offer_rules }, { "WHO...]", offer_hosts },
                 { "ACTION", offer_signals },
                 { "[VERB", offer_verbs }, { "UNIT]", offer_units },
         };

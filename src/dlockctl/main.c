@@ -10,6 +10,7 @@
 #include "cluster/cluster.h"
 #include "complete.h"
 #include "jobs/jobs.h"
+#include "locks/allow.h"
 #include "locks/locks.h"
 #include "service/service.h"
 #include "tool.h"
@@ -111,6 +112,8 @@ static const struct command commands[] = {
         { "join", "ADDRESS CODE", 2, INT_MAX, "Let this host join a cluster", join_details, command_join, COMMAND_JOIN, .changes = true },
         { "transfer", "NODE", 1, 1, "Make a node the leader", transfer_details, command_transfer, .changes = true },
         { "remove", "NODE", 1, 1, "Remove a node from the cluster", remove_details, command_remove, COMMAND_REMOVE, .changes = true },
+        { "allow", "[NAME WHO...]", 0, INT_MAX, "Say who may take which locks", allow_details, command_allow, COMMAND_ALLOW,
+          .changes = true },
         { "break", "NAME", 1, 1, "Take a lock away from its holder", break_details, command_break, COMMAND_BREAK, .changes = true },
         { "evict", "USER", 1, 1, "Take away everything that a user holds", evict_details, command_evict, COMMAND_EVICT, .changes = true },
         { "reset-period", "NAME", 1, 1, "Let --once-per acquire a lock again now", reset_period_details, command_reset_period, COMMAND_RESET_PERIOD, .changes = true },

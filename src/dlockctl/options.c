@@ -102,6 +102,7 @@ static const struct known_option {
         { OPTION(INVITES, "uses", VALUE_NUMBER, IN(uses), 1, LIMIT_MEMBERS) },
         { OPTION(COMMAND_INVITE, "witness", VALUE_FLAG), .take = take_role },
         { OPTION(COMMAND_INVITE, "guest", VALUE_FLAG), .take = take_role },
+        { OPTION(COMMAND_INVITE, "name", VALUE_POINTER, IN(stem), .expected = "what the names of the new nodes begin with") },
         { OPTION(COMMAND_INVITE, "list", VALUE_FLAG, IN(lists)) },
         { OPTION(COMMAND_INVITE, "cancel", VALUE_POINTER, IN(cancelled),
                  .expected = "the id of a code, as --list shows it, or all") },
@@ -117,6 +118,9 @@ static const struct known_option {
         { OPTION(COMMAND_FENCE, "into", VALUE_POINTER, IN(into)) },
         { OPTION(COMMAND_BREAK | COMMAND_EVICT | COMMAND_RESET_PERIOD, "reason", VALUE_POINTER, IN(reason),
                  .expected = "why you take the lock away") },
+        { OPTION(COMMAND_ALLOW, "yes", VALUE_FLAG, IN(yes)) },
+        { OPTION(COMMAND_ALLOW, "remove", VALUE_FLAG, IN(removes)) },
+        { OPTION(COMMAND_ALLOW, "test", VALUE_FLAG, IN(tests)) },
         { OPTION(COMMAND_BREAK, "now", VALUE_FLAG, IN(now)) },
         { OPTION(COMMAND_BACKUP, "force", VALUE_FLAG, IN(force)) },
         { OPTION(COMMAND_BENCH, "clients", VALUE_POINTER, IN(clients)) },
@@ -175,6 +179,7 @@ static const struct {
         const char *meant;                   /* NULL: dlockctl has no such command, and none that is spelled like it is meant */
         const char *typed;
 } words_elsewhere[] = {
+        { "allow", " acl auth deny grant permit role rule rules " },
         { "backup", " dump export save snapshot " },
         { "break", " force force-release force-unlock forceunlock kill revoke steal " },
         { "create", " bootstrap init setup " },

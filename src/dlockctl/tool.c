@@ -87,6 +87,8 @@ int tool_outcome(const struct dlock_answer *answer)
 {
         const char *at = *answer->server ? " at " : "";
 
+        if (DLOCK_IS_FORBIDDEN(answer))
+                return tool_fail(EXIT_FORBIDDEN, "%s: refused: %s", answer->lock, answer->reason);
         switch (answer->outcome) {
         case DLOCK_YES:
                 return EXIT_YES;
@@ -120,6 +122,7 @@ int tool_catch_signals(sigset_t *ret_set)
 
 int tool_ask(struct tool *tool, const char *lock, const struct tool_question *question)
 {
+        char label[TOOL_LABEL_SIZE];
         struct dlock_answer answer;
         int code = tool->dlock ? 0 : tool_open(tool);
 
@@ -127,6 +130,8 @@ int tool_ask(struct tool *tool, const char *lock, const struct tool_question *qu
                 return code;
         if (question->call(tool, lock, &answer) < 0)
                 return tool_call_failed(tool);
+        if (DLOCK_IS_FORBIDDEN(&answer))
+                answer.lock = tool_label(tool, lock, label);
         code = tool_outcome(&answer);
         if (code <= EXIT_NO && question->judge)
                 code = question->judge(tool, &answer);

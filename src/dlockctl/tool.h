@@ -20,6 +20,7 @@ enum tool_exit {
         EXIT_USAGE = 2,                      /* usage, or something on this side: no client id, an answer that cannot be written */
         EXIT_UNKNOWN = 3,                    /* also: it has happened, but that cannot be written */
         EXIT_UNREACHABLE = 4,
+        EXIT_FORBIDDEN = 125,                /* a rule does not let this user take the lock */
         EXIT_USAGE_BESIDE = 125,             /* usage, where other statuses are those of a command that is run */
 };
 
@@ -86,12 +87,14 @@ struct tool {
 
         /* invite */
         const char *role;                    /* "witness" or "guest"; NULL: not given */
+        const char *stem;                    /* what the names of the new nodes begin with; NULL: not given */
         uint32_t uses;                       /* 0: not given */
         bool lists;                          /* shows the open codes instead */
         const char *cancelled;               /* cancels this one instead; NULL: not given */
 
         bool print;                          /* join, service add: changes nothing */
         bool dry_run;                        /* remove: changes nothing */
+        bool yes, removes, tests;            /* allow */
         bool keys;                           /* members */
         bool all;                            /* help */
 
@@ -130,6 +133,7 @@ enum command_kind {
         COMMAND_SERVICE = 1 << 24,
         COMMAND_DRAIN = 1 << 25,
         COMMAND_JOBS = 1 << 26,
+        COMMAND_ALLOW = 1 << 27,
 };
 
 struct command {

@@ -96,7 +96,10 @@ static bool has_answer(struct turns *turns, int r, const struct dlock_answer *an
 
         if (r == 0 && (answer->outcome == DLOCK_YES || answer->outcome == DLOCK_NO))
                 return true;
-        (void)snprintf(reason, sizeof(reason), "dlock does not answer: %.200s", r < 0 ? dlock_get_error(turns->dlock) : answer->reason);
+        if (r == 0 && DLOCK_IS_FORBIDDEN(answer))
+                (void)snprintf(reason, sizeof(reason), "%.40s: refused: %.200s", answer->lock, answer->reason);
+        else
+                (void)snprintf(reason, sizeof(reason), "dlock does not answer: %.200s", r < 0 ? dlock_get_error(turns->dlock) : answer->reason);
         say(turns, reason);
         return false;
 }
@@ -365,7 +368,18 @@ static bool await_answer(struct dlock *dlock, struct dlock_answer *ret_answer)
         return false;
 }
 
-/* Waits in the queue, and looks after the hosts in front meanwhile. 0: there was no grant. */
+/* The refusal was told. Returns when a rule refuses no longer, or the reboot was cancelled. */
+static void wait_for_rule(struct turns *turns)
+{
+        const struct dlock_request request = { .operation = DLOCK_OP_TEST_RULE, .lock = turns->settings->lock };
+        struct dlock_answer answer;
+
+        do
+                (void)sleep(1);
+        while (is_needed() && dlock_ask(turns->dlock, &request, &answer) == 0 && DLOCK_IS_FORBIDDEN(&answer));
+}
+
+/* Waits in the queue, and looks after the hosts in front meanwhile. 0: there was no grant, and it is time to try again. */
 static uint64_t wait_for_turn(struct turns *turns)
 {
         char note[HEALTH_TEXT_BYTES];
@@ -381,8 +395,13 @@ static uint64_t wait_for_turn(struct turns *turns)
         while (id > 0 && !await_answer(turns->dlock, &answer))
                 if (find_holds(turns, &holds))
                         say(turns, *holds.late ? holds.late : "waits for its turn");
-        if (!has_answer(turns, id < 0 ? (int)id : 0, &answer) || answer.outcome != DLOCK_YES)
+        if (!has_answer(turns, id < 0 ? (int)id : 0, &answer) || answer.outcome != DLOCK_YES) {
+                if (DLOCK_IS_FORBIDDEN(&answer))
+                        wait_for_rule(turns);
+                else
+                        (void)sleep(PAUSE_S);
                 return 0;
+        }
         turns->record.token = answer.token;
         return answer.token;
 }
@@ -423,10 +442,8 @@ static void try_reboot(struct turns *turns, uint64_t token)
         find_obstacle(turns, token, reason);
         if (!*reason && token == 0) {
                 token = wait_for_turn(turns);
-                if (token == 0) {
-                        (void)sleep(PAUSE_S);
+                if (token == 0)
                         return;
-                }
                 (void)sleep(LOSS_S);
                 find_obstacle(turns, token, reason); /* the wait may have been long, and the last host may have been lost just now */
         }

@@ -91,6 +91,7 @@ static const char *const names[] = {
         [WIRE_SHOW] = "show", [WIRE_RENEW] = "renew", [WIRE_AWAIT] = "await", [WIRE_KEEP] = "keep", [WIRE_BEGIN] = "begin", [WIRE_BREAK] = "break", [WIRE_EVICT] = "evict", [WIRE_QUEUE] = "queue", [WIRE_WATCH] = "watch",
         [WIRE_STATUS] = "status", [WIRE_MEMBERS] = "members", [WIRE_RESET_PERIOD] = "reset-period", [WIRE_INVITE] = "invite", [WIRE_LINKS] = "links",
         [WIRE_INVITES] = "invites", [WIRE_CANCEL_INVITE] = "cancel-invite", [WIRE_METRICS] = "metrics", [WIRE_JOBS] = "jobs",
+        [WIRE_RULES] = "rules",
 };
 
 static void add_request(const struct wire_request *request)

@@ -84,14 +84,14 @@ START_TEST(show_tells_all_that_is_known_of_a_holder)
                     "          2. last, for 1.2 s, shared; uid:1000: weekly\n"
                     "as of entry 30, leader heard 12 ms ago\n");
         cli_run("--json show --consistent db", held, queue);
-        cli_asked("show db consistent\nqueue db consistent\n");
+        cli_asked("show db consistent\nqueue db consistent\nrules db\n");
         cli_said(0, "{\"lock\":\"db\",\"owner\":\"ann\",\"token\":7,\"held_ms\":4200,\"since_wall_ms\":1700000000000,\"session\":7,\"ttl_ms\":3600000,\"lock_delay_ms\":37000,"
                     "\"expires_ms\":30000,\"lease\":true,\"broken\":false,\"user\":\"uid:1000\",\"host\":\"web1\",\"host_verified\":true,\"unit\":\"app.service\",\"pid\":123,\"note\":\"nightly\",\"waiting\":2,"
                     "\"slots\":1,\"holders\":[{\"owner\":\"ann\",\"token\":7,\"held_ms\":4200,\"since_wall_ms\":1700000000000,\"session\":7,\"ttl_ms\":3600000,\"lock_delay_ms\":37000,"
                     "\"expires_ms\":30000,\"lease\":true,\"broken\":false,\"user\":\"uid:1000\",\"host\":\"web1\",\"host_verified\":true,\"unit\":\"app.service\",\"pid\":123,\"note\":\"nightly\"}],\"free_in_ms\":null,\"last\":null,\"once_per_free_in_ms\":null,"
                     "\"queue\":[{\"owner\":\"next\",\"waiter\":8,\"waiting_ms\":3200,\"since_wall_ms\":1700000000000,\"session\":8,\"ttl_ms\":20000,\"slots\":1,\"user\":\"uid:1000\","
                     "\"host\":\"web2\",\"host_verified\":false,\"unit\":null,\"pid\":null,\"note\":null},{\"owner\":\"last\",\"waiter\":9,\"waiting_ms\":1200,\"since_wall_ms\":1700000000000,\"session\":9,"
-                    "\"ttl_ms\":10000,\"slots\":\"shared\",\"user\":\"uid:1000\",\"host\":null,\"host_verified\":null,\"unit\":null,\"pid\":null,\"note\":\"weekly\"}],\"index\":30,\"leader_age_ms\":12}\n");
+                    "\"ttl_ms\":10000,\"slots\":\"shared\",\"user\":\"uid:1000\",\"host\":null,\"host_verified\":null,\"unit\":null,\"pid\":null,\"note\":\"weekly\"}],\"rule\":null,\"index\":30,\"leader_age_ms\":12}\n");
 }
 END_TEST
 
@@ -146,7 +146,7 @@ START_TEST(show_tells_all_who_hold_a_lock_together)
                     "  user    uid:1000\n"
                     "  queue   1. w, for 0.0 s; uid:1000\n"
                     "as of entry 30, leader heard 12 ms ago\n");
-        cli_asked("show db\nshow db after-token=8\nqueue db\n");
+        cli_asked("show db\nshow db after-token=8\nqueue db\nrules db\n");
         cli_run("--json show db", first, second, queue);
         cli_said_json(0, "{'owner':'ann','token':7,'slots':'shared','waiting':1}");
 }
@@ -161,7 +161,7 @@ START_TEST(show_of_a_free_lock_is_a_no)
         cli_said(1, "db: free (as of entry 30, leader heard 12 ms ago)\n");
         cli_run("--json show db", TO(SHOW, YES), TO(QUEUE, YES), NO_LAST);
         cli_said_json(1, "{'lock':'db','owner':null,'token':null,'slots':null,'broken':null,'holders':[],'free_in_ms':null,'waiting':0,'queue':[],'last':null,'once_per_free_in_ms':null}");
-        cli_asked("show db\nqueue db\nhistory db\nshow db last-grant\n");
+        cli_asked("show db\nqueue db\nhistory db\nshow db last-grant\nrules db\n");
         cli_run("show db", TO(SHOW, YES, .free_in_ms = 599000), TO(QUEUE, YES), NO_LAST);
         cli_said(1, "db: free in 9 min 59 s (lock-delay) (as of entry 30, leader heard 12 ms ago)\n");
         cli_run("--json show db", TO(SHOW, YES, .free_in_ms = 599000), TO(QUEUE, YES), NO_LAST);

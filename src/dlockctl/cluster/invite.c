@@ -30,6 +30,7 @@ const char invite_details[] =
         "  --witness               the new nodes vote, but serve no clients\n"
         "  --guest                 the new nodes serve the users of their own hosts only,\n"
         "                          and never vote or lead\n"
+        "  --name WORD             call the new nodes WORD-1, WORD-2 and so on\n"
         "  -q, --quiet             print only the code\n"
         "  --list                  list the codes that can still be used, by their ids\n"
         "  --cancel ID             cancel the code with this id, or all codes\n"
@@ -202,7 +203,7 @@ static int cancel_code(struct tool *tool)
 
 static bool has_wishes(const struct tool *tool, char **operands)
 {
-        return operands[0] || tool->role || tool->uses || tool->for_ms >= 0;
+        return operands[0] || tool->stem || tool->role || tool->uses || tool->for_ms >= 0;
 }
 
 /* --- a new code --- */
@@ -224,7 +225,8 @@ int command_invite(struct tool *tool, char **operands)
         int64_t for_ms = tool->for_ms >= 0 ? tool->for_ms : HOUR_MS;
         const struct dlock_request request = {
                 .operation = DLOCK_OP_INVITE,
-                .node = operands[0],
+                .node = tool->stem ? tool->stem : operands[0],
+                .exact = tool->stem != NULL,
                 .note = tool->role,
                 .limit = tool->uses ? tool->uses : 1,
                 .period_ms = (uint64_t)for_ms,
@@ -236,6 +238,8 @@ int command_invite(struct tool *tool, char **operands)
 
         if ((tool->lists || tool->cancelled) && (has_wishes(tool, operands) || (tool->lists && tool->cancelled)))
                 return tool_fail(EXIT_USAGE, "contradictory options: expected %s alone", tool->lists ? "--list" : "--cancel");
+        if (tool->stem && operands[0])
+                return tool_fail(EXIT_USAGE, "contradictory options: expected --name or NODE");
         r = tool_open(tool);
         if (r)
                 return r;
@@ -253,7 +257,7 @@ int command_invite(struct tool *tool, char **operands)
         if (!answer.data || !fields_get(answer.data, "code", code, sizeof(code)) || !fields_get(answer.data, "address", address, sizeof(address)))
                 return tool_fail(EXIT_UNKNOWN, "the node at %s gave no code", answer.server);
         (void)fields_get(answer.data, "id", id, sizeof(id));
-        look_at_members(tool, request.node);
+        look_at_members(tool, operands[0]);
         print_invite(tool, request.limit, for_ms, shorten(address, &parsed), code, id);
         return EXIT_YES;
 }

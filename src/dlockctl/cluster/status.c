@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "cluster.h"
+#include "dlockctl/locks/allow.h"
 #include "dlockctl/service/marks.h"
 #include "dlockctl/service/service.h"
 
@@ -16,7 +17,7 @@ const char status_details[] =
         "--json: node, role (leader, candidate, follower, learner, joining, removed),\n"
         "term, commit, applied, leader, leader_age_ms, cluster, log_first, log_last,\n"
         "locks, voters, members, version, server, majority, voters_connected, no_grants,\n"
-        "host, leader_host, guest, may_fail, warnings, drained.\n";
+        "host, leader_host, guest, may_fail, warnings, rules, drained.\n";
 
 static void print_text(const char *label, const char *text)
 {
@@ -124,9 +125,11 @@ int command_status(struct tool *tool, char **operands)
                 struct json_object *object = tool_json_status(kept, members ? members : &members_none);
 
                 json_object_object_add(object, "drained", json_object_new_boolean(is_drained));
+                allow_show_names(tool, object);
                 tool_put_json(object);
         } else {
                 print_status(kept->status, kept->server, members ? members : &members_none);
+                allow_show_names(tool, NULL);
                 if (is_drained)
                         print_drained(&mark);
         }

@@ -82,7 +82,8 @@ struct lease {
         char text[1024];
 };
 
-/* 1: acquired. 0: not acquired, and code and text say why. -ECANCELED: not acquired in time. Else -errno: no such request can succeed. */
+/* 1: acquired. 0: not acquired, and code and text say why. -ECANCELED: not acquired in time. Else -errno: no such request can succeed.
+ * A request that may wait tells of a refusal by a rule once, and waits for the rule to change. */
 int lease_get(struct lease *lease, uint64_t wait_ms, struct dlock_answer *ret_answer);
 /* After the grant: may the command begin? False: code and text say why not. */
 bool lease_begin(struct lease *lease, uint64_t token, uint64_t period_ms);

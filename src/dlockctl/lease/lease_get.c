@@ -4,6 +4,7 @@
 #include <stdarg.h>
 #include <string.h>
 
+#include "base/cleanup.h"
 #include "base/clock.h"
 #include "base/text.h"
 #include "callers.h"
@@ -14,6 +15,8 @@
 #define HURRY_MS 2000
 /* Between two looks at the clock when the caller waits for the answer only until end_ms. */
 #define PAUSE_MS 100
+/* Between two looks at a rule that refuses. */
+#define RULE_MS 500
 /* The shortest period, and a lease that lasts until it is released. */
 #define PERIOD_MS 1000
 #define PERIOD_TTL_MS 10000
@@ -236,7 +239,7 @@ bool lease_begin(struct lease *lease, uint64_t token, uint64_t period_ms)
         return false;
 }
 
-int lease_get(struct lease *lease, uint64_t wait_ms, struct dlock_answer *ret_answer)
+static int get_once(struct lease *lease, uint64_t wait_ms, struct dlock_answer *ret_answer)
 {
         const struct tool *tool = lease->tool;
         struct dlock_request request = { .operation = DLOCK_OP_PREEMPT, .lock = lease->lock, .ttl_ms = lease->times->ttl_ms, .lock_delay_ms = lease->times->lock_delay_ms, .period_ms = tool->period_ms,
@@ -253,7 +256,7 @@ int lease_get(struct lease *lease, uint64_t wait_ms, struct dlock_answer *ret_an
         if (lease->at_begin)
                 request.period_ms = lease->stands_in ? 0 : request.period_ms | DLOCK_PERIOD_AT_BEGIN;
         r = lease_ask(lease, &request, ret_answer);
-        if (r == 0 && lease->at_begin && !lease->stands_in && ret_answer->outcome == DLOCK_REJECTED) {
+        if (r == 0 && lease->at_begin && !lease->stands_in && ret_answer->outcome == DLOCK_REJECTED && !DLOCK_IS_FORBIDDEN(ret_answer)) {
                 lease->at_begin = false;             /* an older node, or member */
                 request.period_ms = tool->period_ms;
                 r = lease_ask(lease, &request, ret_answer);
@@ -281,4 +284,51 @@ int lease_get(struct lease *lease, uint64_t wait_ms, struct dlock_answer *ret_an
                 return 0;
         }
         return 0;
+}
+
+static bool is_forbidden(struct lease *lease)
+{
+        struct dlock_request request = { .operation = DLOCK_OP_TEST_RULE, .timeout_ms = LOOK_MS };
+        struct dlock_answer answer;
+
+        for (size_t i = 0; (request.lock = tool_lock_of(lease->tool, lease->lock, i)); i++)
+                if (lease_ask(lease, &request, &answer) == 0 && DLOCK_IS_FORBIDDEN(&answer))
+                        return true;
+        return false;
+}
+
+/* Only the own node is asked meanwhile. False: the wait is over. */
+static bool wait_for_rule(struct lease *lease, uint64_t end_ms)
+{
+        do {
+                uint64_t next_ms = MIN(clock_boottime_ms() + RULE_MS, end_ms), now_ms;
+
+                lease->is_queued = false;
+                lease->end_ms = UINT64_MAX;
+                while (!lease->unwanted && (now_ms = clock_boottime_ms()) < next_ms) {
+                        (void)dlock_process(lease->dlock);
+                        (void)pause_for(&lease->waiting, (int)(next_ms - now_ms));
+                }
+                if (lease->unwanted || next_ms == end_ms)
+                        return false;
+        } while (is_forbidden(lease));
+        return !lease->unwanted;
+}
+
+int lease_get(struct lease *lease, uint64_t wait_ms, struct dlock_answer *ret_answer)
+{
+        uint64_t end_ms = wait_ms == DLOCK_WAIT_FOREVER ? UINT64_MAX : clock_boottime_ms() + wait_ms, now_ms;
+        int r = get_once(lease, wait_ms, ret_answer);
+
+        while (r == 0 && wait_ms > 0 && !lease->tool->waits_for_job && DLOCK_IS_FORBIDDEN(ret_answer)) {
+                if (strcmp(lease->waiting.told, lease->text) != 0)
+                        (void)tool_fail(0, "%s", lease->text);
+                (void)waiting_is_news(&lease->waiting, lease->text);
+                conclude(lease, LEASE_EXIT_FAILED, "%s", "");
+                if (!wait_for_rule(lease, end_ms))
+                        break;
+                now_ms = clock_boottime_ms();
+                r = get_once(lease, end_ms == UINT64_MAX ? wait_ms : MAX(end_ms, now_ms + 1) - now_ms, ret_answer);
+        }
+        return r;
 }

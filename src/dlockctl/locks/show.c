@@ -1,6 +1,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "allow.h"
 #include "base/cleanup.h"
 #include "break.h"
 #include "dlockctl/who.h"
@@ -22,7 +23,7 @@ const char show_details[] =
         "lock_delay_ms, expires_ms, lease, broken, user, host, host_verified, unit, pid,\n"
         "note, waiting, slots, holders (an object for each), free_in_ms, last (owner,\n"
         "user, host, host_verified, token, since_wall_ms and until_wall_ms of the last\n"
-        "hold), once_per_free_in_ms, queue, index, leader_age_ms.\n";
+        "hold), once_per_free_in_ms, queue, rule, index, leader_age_ms.\n";
 
 /* The most waiters that a person is shown. */
 #define QUEUE_SHOWN 20
@@ -304,6 +305,7 @@ static int show_all(struct tool *tool, struct dlock_request *request, struct jso
         show_queue(tool, request->lock, *object);
         if (first_code == EXIT_NO)
                 show_last(tool, request->lock, index, *object);
+        allow_show_rule(tool, request->lock, *object);
         if (tool->json)
                 end_json(*object, index, leader_age_ms);
         else if (first_code == EXIT_YES)

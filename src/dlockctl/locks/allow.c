@@ -1,0 +1,311 @@
+#include "allow.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/clock.h"
+#include "base/parse.h"
+#include "base/text.h"
+#include "report/rules.h"
+
+/* More are only counted. */
+#define TAKERS_SHOWN 20
+#define HOSTS_SHOWN 4
+
+const char allow_details[] =
+        "\n"
+        "Sets the rule for NAME: only WHO may take that lock, or with a / at its end all\n"
+        "locks below it. The longest rule wins. Without operands, it lists the rules.\n"
+        "WHO is USER, USER@HOSTS or @HOSTS. HOSTS is the name of a member, with * for any\n"
+        "text. USER alone does not count on guests. See dlock-rules(7).\n"
+        "\n"
+        "  --yes                   change the rule even if recent users would be refused\n"
+        "  --remove                remove the rule for NAME\n"
+        "  --test                  tell whether you may take the lock NAME (125: no)\n"
+        "\n"
+        "--json: locks, who, set_by, set_wall_ms, in one object per rule. For a change:\n"
+        "locks, who, changed, refused, other_holders. With --test: lock, allowed, reason.\n";
+
+/* --- who would be refused --- */
+
+struct taker {
+        bool is_new;                         /* the present rule allows it */
+        uint64_t times, last_wall_ms, holds;
+        char user[65], host[65];
+};
+
+static bool next_taker(const char **text, struct taker *ret_taker)
+{
+        const char *end = *text ? strchr(*text, '\n') : NULL;
+        char is_new, times[24], last[24], holds[24];
+
+        if (!end || sscanf(*text, "%c %23s %23s %23s %64s %64s", &is_new, times, last, holds, ret_taker->user,
+                           ret_taker->host) != 6)
+                return false;
+        *text = end + 1;
+        ret_taker->is_new = is_new == '1';
+        return parse_u64(times, &ret_taker->times) && parse_u64(last, &ret_taker->last_wall_ms) &&
+               parse_u64(holds, &ret_taker->holds);
+}
+
+struct change {
+        const char *name;
+        char who[LIMIT_RULE_BYTES + 1];      /* "": the rule is removed */
+        const char *takers;                  /* the text of DLOCK_OP_PREVIEW */
+        uint64_t refused, holds;             /* takers that the change refuses; holds of all who may not take them */
+};
+
+static void count_takers(struct change *change)
+{
+        struct taker taker;
+
+        for (const char *text = change->takers; next_taker(&text, &taker);) {
+                change->refused += taker.is_new;
+                change->holds += taker.holds;
+        }
+}
+
+/* "alice on db1 (12 times, last 3 min ago)" */
+static void print_taker(const struct taker *taker)
+{
+        uint64_t now = clock_wall_ms(), ago_ms = now > taker->last_wall_ms ? now - taker->last_wall_ms : 0;
+        bool over_tcp = strcmp(taker->user, "*") == 0;
+        char ago[48];
+
+        tool_print(stdout, over_tcp ? "clients over TCP" : taker->user);
+        if (strcmp(taker->host, "-") != 0) {
+                (void)printf(over_tcp ? " from " : " on ");
+                tool_print(stdout, taker->host);
+        }
+        (void)tool_duration(ago_ms < 120000 ? ago_ms : ago_ms - ago_ms % 60000, ago);
+        if (taker->times == 1)
+                (void)printf(" (1 time, last %s ago)", ago);
+        else
+                (void)printf(" (%" PRIu64 " times, last %s ago)", taker->times, ago);
+}
+
+static void print_preview(const struct change *change)
+{
+        struct taker taker;
+        unsigned shown = 0;
+
+        (void)printf("Not changed yet. These took such locks lately, and would be refused: ");
+        for (const char *text = change->takers; shown < TAKERS_SHOWN && next_taker(&text, &taker);) {
+                if (!taker.is_new)
+                        continue;
+                (void)printf("%s", shown++ > 0 ? ", " : "");
+                print_taker(&taker);
+        }
+        if (change->refused > shown)
+                (void)printf(" and %" PRIu64 " more", change->refused - shown);
+        (void)printf(".\n%s repeat the command with --yes.\n", *change->who ? "Add them, or" : "To go on,");
+}
+
+static void put_change(const struct change *change, bool changed)
+{
+        struct json_object *object = json_object_new_object(), *refused = json_object_new_array();
+        struct taker taker;
+
+        for (const char *text = change->takers; next_taker(&text, &taker);) {
+                struct json_object *one;
+
+                if (!taker.is_new)
+                        continue;
+                one = json_object_new_object();
+                json_object_object_add(one, "user", tool_json_text(strcmp(taker.user, "*") == 0 ? NULL : taker.user));
+                json_object_object_add(one, "host", tool_json_text(strcmp(taker.host, "-") == 0 ? NULL : taker.host));
+                json_object_object_add(one, "times", json_object_new_uint64(taker.times));
+                json_object_object_add(one, "last_wall_ms", json_object_new_uint64(taker.last_wall_ms));
+                (void)json_object_array_add(refused, one);
+        }
+        json_object_object_add(object, "locks", json_object_new_string(change->name));
+        json_object_object_add(object, "who", rules_json_who(change->who));
+        json_object_object_add(object, "changed", json_object_new_boolean(changed));
+        json_object_object_add(object, "refused", refused);
+        json_object_object_add(object, "other_holders", json_object_new_uint64(change->holds));
+        tool_put_json(object);
+}
+
+/* --- what a rule means --- */
+
+/* What stands before item number at of "a, b and c". */
+static const char *separator(size_t at, size_t count)
+{
+        return at == 0 ? "" : at + 1 == count ? " and " : ", ";
+}
+
+static int compare_names(const void *a, const void *b)
+{
+        return strverscmp(*(const char *const *)a, *(const char *const *)b);
+}
+
+/* "web1 and web2". False: no member has such a name. */
+static bool print_hosts(const struct rule_word *word, const struct dlock_answer *members)
+{
+        const char *names[LIMIT_MEMBERS];
+        size_t count = 0;
+
+        if (word->hosts_size == 1 && *word->hosts == '*') {
+                (void)printf("all hosts");
+                return true;
+        }
+        for (size_t i = 0; i < members->count && count < LIMIT_MEMBERS; i++)
+                if (!members->members[i].witness && rule_word_has_host(word, members->members[i].name, false))
+                        names[count++] = members->members[i].name;
+        qsort(names, count, sizeof(names[0]), compare_names);
+        if (count == 0)
+                (void)printf("%.*s", (int)word->hosts_size, word->hosts);
+        for (size_t i = 0; i < count && i < HOSTS_SHOWN; i++)
+                (void)printf("%s%s", separator(i, count), names[i]);
+        if (count > HOSTS_SHOWN)
+                (void)printf(" and %zu more", count - HOSTS_SHOWN);
+        return count > 0;
+}
+
+/* "deploy and all users of web1 and web2". Adds to unknown the hosts that no member has. */
+static void print_who(const struct tool *tool, const char *who, char unknown[RULE_WORDS_BYTES])
+{
+        struct dlock_answer members;
+        struct rule_word word;
+        size_t count = 0;
+        bool knows_members = dlock_members(tool->dlock, &members) == 0 && members.outcome == DLOCK_YES;
+
+        if (!knows_members)
+                members.count = 0;
+        for (const char *rest = who; rule_take_word(&rest, &word);)
+                count++;
+        for (size_t at = 0; rule_take_word(&who, &word); at++) {
+                (void)printf("%s%.*s%s", separator(at, count), (int)word.user_size, word.user,
+                             word.user_size == 0 ? "all users of " : word.hosts_size > 0 ? " on " : "");
+                if (word.hosts_size > 0 && !print_hosts(&word, &members) && knows_members)
+                        text_add(unknown, RULE_WORDS_BYTES, "%s%.*s", *unknown ? ", " : "", (int)word.hosts_size,
+                                 word.hosts);
+        }
+}
+
+/* rules: the text of the rule that covers the name now. */
+static void print_change(const struct tool *tool, const struct change *change, const char *rules)
+{
+        const char *what = change->name[strlen(change->name) - 1] == '/' ? "these locks" : "this lock";
+        struct reported_rule rule = { .who = "" };
+        char unknown[RULE_WORDS_BYTES] = "";
+        const char *who = *change->who || !rules_next(&rules, &rule) ? change->who : rule.who;
+
+        tool_print(stdout, change->name);
+        (void)printf(": %s", *change->who ? "" : "the rule is removed, so ");
+        if (*who) {
+                (void)printf("only ");
+                print_who(tool, who, unknown);
+        }
+        (void)printf("%s may take %s.", *who ? "" : "everybody", what);
+        if (change->holds == 1)
+                (void)printf(" 1 other holder keeps its lock until it releases it.");
+        else if (change->holds > 1)
+                (void)printf(" %" PRIu64 " other holders keep their locks until they release them.", change->holds);
+        (void)printf("\n");
+        (void)fflush(stdout);
+        if (*unknown && *change->who)
+                (void)tool_fail(0, "no member is called %s yet: \"dlockctl members\" lists the names of hosts", unknown);
+}
+
+/* --- the command --- */
+
+/* Words may also have commas between them, as the list of rules shows them. 0, or the exit status. */
+static int read_who(char **operands, char who[LIMIT_RULE_BYTES + 1])
+{
+        char *rest;
+
+        for (; *operands; operands++)
+                for (char *word = strtok_r(*operands, ", ", &rest); word; word = strtok_r(NULL, ", ", &rest)) {
+                        if (strlen(who) + (*who != 0) + strlen(word) > LIMIT_RULE_BYTES)
+                                return tool_fail(EXIT_USAGE, "too many users and hosts: expected up to %d bytes of them",
+                                                 LIMIT_RULE_BYTES);
+                        if (!rule_who_is_valid(word))
+                                return tool_fail(EXIT_USAGE, "invalid user or hosts %s: expected USER, USER@HOSTS or "
+                                                 "@HOSTS, with a user's name and not its number", word);
+                        text_add(who, LIMIT_RULE_BYTES + 1, "%s%s", *who ? " " : "", word);
+                }
+        return 0;
+}
+
+static int change_rule(struct tool *tool, struct change *change)
+{
+        struct dlock_request request = { .operation = DLOCK_OP_PREVIEW, .lock = change->name, .note = change->who };
+        _cleanup_answer_ struct dlock_answer *preview = NULL;
+        struct dlock_answer answer;
+        int code = tool_request(tool, &request, &answer);
+
+        if (code)
+                return code;
+        preview = dlock_answer_keep(tool->dlock);
+        change->takers = preview->data;
+        count_takers(change);
+        if (change->refused > 0 && !tool->yes) {
+                if (tool->json)
+                        put_change(change, false);
+                else
+                        print_preview(change);
+                return EXIT_NO;
+        }
+        request.operation = DLOCK_OP_SET_RULE;
+        code = tool_request(tool, &request, &answer);
+        if (code == EXIT_NO)
+                return tool_fail(EXIT_NO, "%s: there is no rule of this name: \"dlockctl allow\" lists them", change->name);
+        if (code)
+                return code;
+        /* After this read, the node has the new rule for the next command. */
+        request = (struct dlock_request){ .operation = DLOCK_OP_RULES, .lock = change->name, .consistent = 1 };
+        if (dlock_ask(tool->dlock, &request, &answer) < 0)
+                answer.data = NULL;
+        if (tool->json)
+                put_change(change, true);
+        else
+                print_change(tool, change, answer.data);
+        return EXIT_YES;
+}
+
+static int test(struct tool *tool, const char *lock)
+{
+        const struct dlock_request request = { .operation = DLOCK_OP_TEST_RULE, .lock = lock, .consistent = 1 };
+        struct json_object *object;
+        struct dlock_answer answer = { .outcome = DLOCK_UNKNOWN };
+        int code = tool_request(tool, &request, &answer);
+
+        if (code != EXIT_YES && !DLOCK_IS_FORBIDDEN(&answer))
+                return code;
+        if (tool->json) {
+                object = json_object_new_object();
+                json_object_object_add(object, "lock", json_object_new_string(lock));
+                json_object_object_add(object, "allowed", json_object_new_boolean(code == EXIT_YES));
+                json_object_object_add(object, "reason", tool_json_text(answer.reason));
+                tool_put_json(object);
+        } else if (code == EXIT_YES) {
+                tool_print(stdout, lock);
+                (void)printf(": you may take it\n");
+        }
+        return code;
+}
+
+int command_allow(struct tool *tool, char **operands)
+{
+        struct change change = { .name = operands[0] };
+        bool sets = change.name && !tool->tests && !tool->removes;
+        int code = sets ? read_who(operands + 1, change.who) : 0;
+
+        if (code)
+                return code;
+        if (tool->tests && tool->removes)
+                return tool_fail(EXIT_USAGE, "contradictory options: expected --test or --remove");
+        if ((tool->tests || tool->removes) && (!change.name || operands[1]))
+                return tool_fail(EXIT_USAGE, "expected one NAME with %s", tool->tests ? "--test" : "--remove");
+        if (sets && !*change.who)
+                return tool_fail(EXIT_USAGE, "missing users or hosts: expected dlockctl allow NAME WHO...");
+        if (sets && *change.name && change.name[strlen(change.name) - 1] == '*')
+                return tool_fail(EXIT_USAGE, "%s: a rule has no * in its name: expected a / at its end for all locks "
+                                 "below it", change.name);
+        code = tool_open(tool);
+        if (code)
+                return code;
+        return !change.name ? allow_list(tool) : tool->tests ? test(tool, change.name) : change_rule(tool, &change);
+}

@@ -1,0 +1,116 @@
+#include <string.h>
+
+#include "allow.h"
+#include "base/cleanup.h"
+#include "report/rules.h"
+
+/* For a question whose answer is not needed. */
+#define LOOK_MS 2000u
+#define GAP 3
+#define NAMES_SHOWN 4
+
+/* NULL: the node does not tell. */
+static const char *ask_rules(const struct tool *tool, const char *lock, bool consistent)
+{
+        const struct dlock_request request = { .operation = DLOCK_OP_RULES, .lock = lock, .consistent = consistent,
+                                               .timeout_ms = tool->timeout_ms ? MIN(tool->timeout_ms, LOOK_MS) : LOOK_MS };
+        struct dlock_answer answer;
+
+        if (dlock_ask(tool->dlock, &request, &answer) < 0 || answer.outcome != DLOCK_YES)
+                return NULL;
+        return answer.data ? answer.data : "";
+}
+
+static int width_of(const char *text)
+{
+        int width = 0, columns;
+
+        for (; *text; width += columns)
+                text += tool_measure_letter(text, &columns);
+        return width;
+}
+
+static void print_row(const int widths[2], const char *name, const char *who, const char *by)
+{
+        tool_print_column(name, widths[0] + GAP);
+        tool_print_column(who, *by ? widths[1] + GAP : 0);
+        tool_print(stdout, by);
+        (void)printf("\n");
+}
+
+static void print_table(const char *text)
+{
+        int widths[2] = { width_of("others"), width_of("MAY BE TAKEN BY") };
+        char who[RULE_WORDS_BYTES], by[RULE_BY_BYTES + 64], when[48];
+        struct reported_rule rule;
+
+        for (const char *rest = text; rules_next(&rest, &rule);) {
+                widths[0] = MAX(widths[0], width_of(rule.name));
+                widths[1] = MAX(widths[1], width_of(rule_who_for_people(rule.who, who, sizeof(who))));
+        }
+        print_row(widths, "LOCKS", "MAY BE TAKEN BY", "SET BY");
+        while (rules_next(&text, &rule)) {
+                (void)snprintf(by, sizeof(by), "%s, %.10s", rule.by, tool_time(rule.wall_ms, when));
+                print_row(widths, rule.name, rule_who_for_people(rule.who, who, sizeof(who)), by);
+        }
+        print_row(widths, "others", "everybody", "");
+}
+
+/* The list has a rule that was set on another host just now. Without a majority, it is what the node knows. */
+int allow_list(struct tool *tool)
+{
+        const char *text = ask_rules(tool, NULL, true);
+        struct dlock_answer answer;
+        struct reported_rule rule;
+
+        if (!text) {
+                int code = tool_request(tool, &(struct dlock_request){ .operation = DLOCK_OP_RULES }, &answer);
+
+                if (code)
+                        return code;
+                text = answer.data;
+        }
+        if (!tool->json)
+                print_table(text);
+        while (tool->json && rules_next(&text, &rule))
+                tool_put_json(rules_json_one(&rule));
+        return EXIT_YES;
+}
+
+void allow_show_rule(const struct tool *tool, const char *lock, struct json_object *object)
+{
+        const char *text = ask_rules(tool, lock, false);
+        struct reported_rule rule;
+        char who[RULE_WORDS_BYTES];
+        bool exists = rules_next(&text, &rule);
+
+        if (object) {
+                json_object_object_add(object, "rule", exists ? rules_json_one(&rule) : NULL);
+        } else if (exists) {
+                (void)printf("  %-8s", "rule");
+                tool_print(stdout, rule.name);
+                (void)printf(" allows: %s\n", rule_who_for_people(rule.who, who, sizeof(who)));
+        }
+}
+
+void allow_show_names(const struct tool *tool, struct json_object *object)
+{
+        const char *text = ask_rules(tool, NULL, false);
+        struct reported_rule rule;
+        unsigned count = 0;
+
+        if (object) {
+                json_object_object_add(object, "rules", text ? rules_json(text) : NULL);
+                return;
+        }
+        for (const char *rest = text; rules_next(&rest, &rule);)
+                count++;
+        if (count == 0)
+                return;
+        (void)printf("%-9s%u", "rules", count);
+        for (unsigned i = 0; i < NAMES_SHOWN && rules_next(&text, &rule); i++) {
+                (void)printf("%s", i == 0 ? ", for " : ", ");
+                tool_print(stdout, rule.name);
+        }
+        (void)printf("%s (dlockctl allow lists them)\n", count > NAMES_SHOWN ? ", ..." : "");
+}
