@@ -1,4 +1,5 @@
 """Which host holds a lock: nodes tell their own, and mark what only a client says."""
+import functools
 import json
 import socket
 import struct
@@ -8,14 +9,15 @@ from asking import give_back, history, shown, take
 from hosts import Hosts
 from kinds import needs_root
 from nodes import Cluster, wait_until
+from test_guard import NOBODY, as_user
 from test_tool import tool
 
 
-def take_from(node, name, host, verified=False):
+def take_from(node, name, host, verified=False, unit=""):
     """A client acquires the lock, and reports this host."""
     with node.client(f"client-of-{name}") as client:
         body = wire.request_body(wire.PREEMPT, wire.DEADLINE_MS, name, client.handle, 1)
-        holder = bytes([2 if verified else 1]) + wire.text8("") + wire.text8(host) + wire.text8("") + struct.pack("<I", 1)
+        holder = bytes([2 if verified else 1]) + wire.text8("") + wire.text8(host) + wire.text8(unit) + struct.pack("<I", 1)
         assert wire.Result(client.ask(wire.PREEMPT, body[:-2] + struct.pack("<H", len(holder)) + holder, wire.RESULT)).outcome == wire.YES
 
 
@@ -34,6 +36,18 @@ def test_a_local_user_cannot_appear_as_one_of_another_host():
                     assert where(shown(cluster, name, server=reader.address)) == (socket.gethostname(), True)
                 assert where(history(cluster, name)[0]) == (socket.gethostname(), True)
         assert "db1" not in tool(cluster, "list", "--wide")[1]
+
+
+@needs_root
+def test_a_user_who_reports_the_unit_of_a_hold_is_marked():
+    hold, longest = "dlock-hold@app.service", "dlock-hold@" + "ü" * 122
+    with Cluster(followers=0) as cluster:
+        cluster.directory.chmod(0o755)
+        take_from(cluster.leader, "root", "", unit=hold)
+        for name, unit in (("short", hold), ("long", longest), ("other", "app.service")):
+            as_user(NOBODY, functools.partial(take_from, cluster.leader, name, "", unit=unit))
+        units = [shown(cluster, name)["unit"] for name in ("root", "short", "long", "other")]
+        assert units == [hold, hold + "?", longest[:-1] + "?", "app.service"], units
 
 
 @needs_root

@@ -31,6 +31,15 @@ def test_packages_install_work_and_leave_nothing(labs):
     a.run("systemctl start app", bound=BOUND_S)
     assert a.is_active("dlock-hold@app.service", "app.service") and a.ok("dlockctl check app")
 
+    # The lease is long, because this machine may be slow.
+    a.write("/etc/systemd/system/app-2.service", "[Service]\nExecStart=sleep infinity\n")
+    a.write("/etc/systemd/system/dlock-hold@app-2.service.d/slow.conf", "[Service]\nEnvironment='OPTIONS=--ttl 10min'\n")
+    slow = f"dlockctl --timeout {BOUND_S}s"
+    assert "app-2 runs on this host" in a.out(f"{slow} service add app-2", bound=BOUND_S)
+    assert "app-2: stays here" in a.run(f"{slow} drain", check=False, bound=BOUND_S).stdout
+    assert "goes on running" in a.out(f"{slow} undrain && {slow} service remove app-2", bound=BOUND_S)
+    a.run("systemctl stop app-2 && rm -r /etc/systemd/system/*app-2.service*")
+
     a.install_debs(list((BUILD / "deb").glob("python3-dlock_*.deb")))
     assert a.out(["python3", "-c", f"import dlock; print(dlock.lock('python', timeout={BOUND_S}).acquire().lock)"], bound=BOUND_S) == "python"
 
