@@ -87,8 +87,9 @@ def settle(hosts, ill=()):
 
 def moved(watcher, since, away_from):
     """Waits until the service starts on another host. Returns (that time, that host)."""
-    return wait_until(lambda: next((start for start in watcher.starts if start[0] > since and start[1] is not away_from),
-                                   None), f"the service to leave {away_from.name}")
+    def found():
+        return [start for start in watcher.starts if start[0] > since and start[1] is not away_from]
+    return wait_until(found, f"the service to leave {away_from.name}")[0]
 
 
 def signal_all(host, number):

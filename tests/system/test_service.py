@@ -6,7 +6,7 @@ import os
 import random
 import time
 
-from dlock import BUILD, NO, NODES, REFUSED, ask, debs, is_led, wait_for_voters
+from dlock import BUILD, NO, REFUSED, ask, debs, is_led, wait_for_voters
 from lab import wait_until
 from services import HOLD, LOCK, NAME, Watcher, listed, moved, paused, redis_hosts, runs_on, settle
 from test_guides import section, type_in
@@ -45,7 +45,8 @@ def refusals_change_nothing(a):
     a.run(["dlockctl", "lock", LOCK])
     refused(a, f"dlockctl service add {NAME}", NO, "another client holds")
     a.run(["dlockctl", "unlock", LOCK])
-    a.write(f"{UNITS}/dlock-hold@.service.d/site.conf", "[Service]\nEnvironment='OPTIONS=--note \"a b\" --kill-after 6s'\n")
+    a.write(f"{UNITS}/dlock-hold@.service.d/site.conf",
+            "[Service]\nEnvironment='OPTIONS=--note \"a b\" --kill-after 6s'\n")
     a.run("systemctl daemon-reload")
     refused(a, f"dlockctl service add {NAME}", REFUSED, "or --ttl 22 s or more")
     a.run(f"rm -r {UNITS}/dlock-hold@.service.d && systemctl daemon-reload")
@@ -72,6 +73,7 @@ def one_command_sets_it_up(a, b, c):
 
 def drain_moves_it_and_lasts(watcher, a, b, c):
     drain, undrain = section("dlock-services", "MOVE IT AWAY")
+    b.run(f"systemctl stop {NAME}")  # which does not run there, and must start all the same
     begin = time.time()
     assert type_in(a, drain).startswith(f"{NAME}: b has it after ")
     within("drain", moved(watcher, begin, a)[0] - begin, 2.5)
@@ -97,7 +99,7 @@ def a_user_cannot_pass_for_a_hold(hosts):
     one, two, three = settle(hosts)
     for host in (two, three):
         host.run("dlockctl drain")
-    two.run("loginctl enable-linger alice && systemctl start user@$(id -u alice)")
+    two.run("systemctl start user@$(id -u alice)")
     manager = "XDG_RUNTIME_DIR=/run/user/$(id -u)"
     two.run(f"{manager} systemd-run -q --user --unit {HOLD} dlockctl hold {LOCK}", user="alice")
     wait_until(lambda: listed(one).get("blocked"), "her unit to wait")
@@ -114,8 +116,8 @@ def a_user_cannot_pass_for_a_hold(hosts):
 def drain_restarts_an_older_hold(hosts):
     one = settle(hosts)[0]
     one.push(debs(BUILD / "released-3/build", ["dlockctl"])[0], "/var/tmp/old.deb")
-    one.run(f"set -e; dpkg-deb -x /var/tmp/old.deb /var/tmp/old; cd /usr/bin; mv dlockctl new; cp /var/tmp/old/usr/bin/dlockctl .;"
-            f"systemctl restart --no-block {HOLD}")
+    one.run("set -e; dpkg-deb -x /var/tmp/old.deb /var/tmp/old; cd /usr/bin; mv dlockctl new;"
+            f"cp /var/tmp/old/usr/bin/dlockctl .; systemctl restart --no-block {HOLD}")
     wait_until(lambda: one.unit(HOLD, "ActiveState") == "activating" and "is held" in one.unit(HOLD, "StatusText"),
                "the older program to wait")
     one.run("mv /usr/bin/new /usr/bin/dlockctl")
@@ -170,8 +172,8 @@ def a_failing_check_moves_it_once(watcher, hosts):
         """While the check fails ten more times."""
         starts = len(watcher.starts)
         for _ in range(10):
-            host.run(f"rm /run/dlock-check/{NAME}.seen; touch /run/dlock-check/{NAME}.seen", check=False)
-            wait_until(lambda: host.ok(f"test /run/dlock-check/{NAME} -nt /run/dlock-check/{NAME}.seen"), "a failure")
+            host.run("touch /run/seen")
+            wait_until(lambda: host.ok(f"test /run/dlock-check/{NAME} -nt /run/seen"), "a failure")
         assert len(watcher.starts) == starts and runs_on(host)
 
     one, two, three = settle(hosts)
@@ -213,6 +215,11 @@ def remove_leaves_the_unit_as_it_was(hosts, before):
     assert [state_of(host) for host in hosts] == before
 
 
+def let_lead(hosts, node):
+    wait_until(lambda: hosts[0].ok(["dlockctl", "transfer", node]), f"{node} to lead")
+    wait_until(lambda: all((is_led(host) or {}).get("leader") == node for host in hosts), "all hosts to know that")
+
+
 # --- tests --------------------------------------------------------------------------------------------------------
 
 
@@ -236,16 +243,14 @@ test_a_real_service_from_add_to_remove.takes_long = True
 def test_another_host_has_the_lock_within_15_seconds_of_a_power_cut(labs):
     """In every second trial the host also leads the cluster."""
     lab, hosts = redis_hosts(labs)
-    nodes = {host: node.removeprefix("dlock-").removesuffix(".service").replace("@", "-") for host, node in zip(hosts, NODES)}
+    nodes = dict(zip(hosts, ("leader", "follower-1", "follower-2"), strict=True))
     for host in hosts:
         host.run(["dlockctl", "service", "add", NAME])
     with Watcher(hosts) as watcher:
         for trial in range(TRIALS):
             one, two, three = settle(hosts)
             leader = (one, two, one, three)[trial % 4]
-            wait_until(lambda: one.ok(["dlockctl", "transfer", nodes[leader]]), f"{leader.name} to lead")
-            for host in hosts:
-                wait_until(lambda: (is_led(host) or {}).get("leader") == nodes[leader], f"{host.name} to know it")
+            let_lead(hosts, nodes[leader])
             # At any moment between two renewals.
             time.sleep(random.uniform(0, 3.5))
             lab.cut(one)

@@ -17,6 +17,7 @@
 
 #define HEAD "# Written by \"dlockctl service add\". \"dlockctl service remove\" deletes this file.\n"
 #define TIMES "[Service]\nEnvironment=\"SERVICE=" SERVICE_TIMES "\"\n"
+#define WANTED "%i.service dlock-check@%i.service"
 #define CHECK_BYTES_MAX 4096
 /* For the hold to get the lock or a place in the queue. */
 #define PATIENCE_MS 30000
@@ -61,7 +62,7 @@ static int check_unit(const struct setup *setup)
         const char *unit = setup->units[PART_SERVICE], *value = systemctl_get(unit, "LoadState");
 
         if (strcmp(value, "not-found") == 0)
-                return tool_fail(EXIT_USAGE, "this host has no unit %s: expected the name of an installed service", unit);
+                return tool_fail(EXIT_USAGE, "this host has no unit %s: expected an installed service", unit);
         if (strcmp(value, "loaded") != 0)
                 return tool_fail(EXIT_USAGE, "systemd cannot start %s: its state is %s", unit, value);
         if (strncmp(setup->lock, "dlock/", strlen("dlock/")) == 0)
@@ -105,8 +106,8 @@ static int check_lock(struct add *add)
              !strchr(answer.rows->unit, '?')) || !add->ran)
                 return EXIT_YES;
         if (answer.count > 0)
-                return tool_fail(EXIT_NO, "%s would stop, because another client holds the lock %s: \"dlockctl show %s\" "
-                                 "names it", setup->name, setup->lock, setup->lock);
+                return tool_fail(EXIT_NO, "%s would stop, because another client holds the lock %s: "
+                                 "\"dlockctl show %s\" names it", setup->name, setup->lock, setup->lock);
         if (add->is_drained)
                 return tool_fail(EXIT_NO, "%s would stop, because this host is drained: run \"dlockctl undrain\", or "
                                  "add the service on another host first", setup->name);
@@ -119,11 +120,12 @@ static int check_lock(struct add *add)
 static void add_escaped(char text[SERVICE_TEXT_BYTES], const char *value)
 {
         for (; *value; value++) {
+                const char *escape = *value == '%' ? "%" : strchr("\\\"", *value) ? "\\" : "";
+
                 if (*value == '\n' || *value == '\t')
                         text_add(text, SERVICE_TEXT_BYTES, "\\%c", *value == '\n' ? 'n' : 't');
                 else
-                        text_add(text, SERVICE_TEXT_BYTES, "%s%c", *value == '%' ? "%" : strchr("\\\"", *value) ? "\\" : "",
-                                 *value);
+                        text_add(text, SERVICE_TEXT_BYTES, "%s%c", escape, *value);
         }
 }
 
@@ -132,15 +134,16 @@ static void compose(struct add *add)
         const struct tool *tool = add->tool;
         const struct setup *setup = add->setup;
         const char *hold = setup->units[PART_HOLD];
+        const char *wanted = tool->address_count > 0 ? WANTED " dlock-address@%i.service" : WANTED;
         char *text = add->texts[PART_SERVICE];
 
         text_add(text, SERVICE_TEXT_BYTES, HEAD "%s%s[Unit]\nBindsTo=%s\nAfter=%s\n",
                  *setup->links ? "# It also puts these links back.\n" : "", setup->links, hold, hold);
 
-        text = add->texts[PART_HOLD];
-        text_add(text, SERVICE_TEXT_BYTES, HEAD "[Unit]\nWants=%s %s%s%s\n" TIMES, setup->units[PART_SERVICE],
-                 setup->units[PART_CHECK], tool->address_count > 0 ? " " : "",
-                 tool->address_count > 0 ? setup->units[PART_ADDRESS] : "");
+        /* On a host that waits, "systemctl stop" of the service cancels the job of Wants=. The host would then hold the
+         * lock and run nothing. So the hold also starts the units when it gets the lock. */
+        text_add(add->texts[PART_HOLD], SERVICE_TEXT_BYTES,
+                 HEAD "[Unit]\nWants=%s\n" TIMES "ExecStartPost=-+systemctl start --no-block %s\n", wanted, wanted);
 
         text = add->texts[PART_CHECK];
         if (tool->service_check) {
@@ -299,8 +302,9 @@ static int conclude(struct add *add)
                              has_failed ? "has failed" : "runs",
                              service->next.count > 0 ? "" : " Run the same command on the others.");
         else
-                service_tell(add->tool, setup, parts_of(add), holder ? holder->name : NULL, "%s runs %s%s%s. This host %s.",
-                             setup->name, holder ? "on " : "nowhere now", holder ? holder->name : "",
+                service_tell(add->tool, setup, parts_of(add), holder ? holder->name : NULL,
+                             "%s runs %s%s%s. This host %s.", setup->name,
+                             holder ? "on " : "nowhere now", holder ? holder->name : "",
                              !add->ran ? "" : holder ? ", so it was stopped here" : ", and was stopped here",
                              add->is_drained ? "is drained" : place == service->next.all ? "is next" : "waits in line");
         return has_failed ? EXIT_NO : EXIT_YES;

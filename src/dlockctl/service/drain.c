@@ -170,8 +170,8 @@ static void tell(struct drain *drain, const struct service *service, const char 
 /* A service may take its own time to stop. If its hold has just ended, the next reading shows that. */
 static bool is_leaving(const struct service *service, struct progress *progress)
 {
-        const char *state = systemd_runs() ? systemctl_get(hold_of(service, (char[SERVICE_UNIT_BYTES]){ 0 }), "ActiveState")
-                                           : "active";
+        char unit[SERVICE_UNIT_BYTES];
+        const char *state = systemd_runs() ? systemctl_get(hold_of(service, unit), "ActiveState") : "active";
 
         if (strcmp(state, "deactivating") == 0)
                 return true;
@@ -255,7 +255,7 @@ static int follow(struct drain *drain)
 /* Without a new reason, a host that is drained keeps the old one. */
 static int write_mark(const char *reason, struct mark *ret_mark)
 {
-        char text[DLOCK_NOTE_MAX + 2];
+        char text[DLOCK_NOTE_MAX + 2], path[PATH_MAX];
         int r;
 
         if (mark_is_drained(ret_mark) && (!reason || strcmp(reason, ret_mark->reason) == 0))
@@ -266,7 +266,7 @@ static int write_mark(const char *reason, struct mark *ret_mark)
         (void)mkdir(join_config_directory(), 0755);
         r = file_replace(join_config_directory(), MARK_DRAINED, text, strlen(text), 0644);
         if (r < 0)
-                return tool_fail(EXIT_USAGE, "cannot write %s: %s", mark_drained_path((char[PATH_MAX]){ 0 }), strerror(-r));
+                return tool_fail(EXIT_USAGE, "cannot write %s: %s", mark_drained_path(path), strerror(-r));
         return EXIT_YES;
 }
 
@@ -296,7 +296,7 @@ int command_drain(struct tool *tool, _unused_ char **operands)
         if (marked)
                 return marked;
         if (code > EXIT_NO)
-                return tool_fail(EXIT_UNKNOWN, "this host is drained, but may still run services: run this command again");
+                return tool_fail(EXIT_UNKNOWN, "this host is drained, but may still run services: run drain again");
         return code;
 }
 

@@ -26,7 +26,8 @@ static bool set_name(struct setup *setup, const char *unit)
                 return false;
         (void)snprintf(setup->name, sizeof(setup->name), "%.*s", (int)size, unit);
         for (enum part part = 0; part < PARTS; part++)
-                (void)snprintf(setup->units[part], SERVICE_UNIT_BYTES, "%s%.200s.service", templates[part], setup->name);
+                (void)snprintf(setup->units[part], SERVICE_UNIT_BYTES, "%s%.200s.service", templates[part],
+                               setup->name);
         links_recall(setup);
         return services_lock_of(setup->name, setup->lock);
 }

@@ -103,7 +103,8 @@ static bool needs_systemctl(const struct setup *setup)
         struct stat status;
 
         (void)snprintf(path, sizeof(path), SERVICES_UNITS "/%s", setup->units[PART_SERVICE]);
-        if (!*setup->links || links_have(setup, "dlock-hold@") || (lstat(path, &status) == 0 && S_ISLNK(status.st_mode)))
+        if (!*setup->links || links_have(setup, "dlock-hold@") ||
+            (lstat(path, &status) == 0 && S_ISLNK(status.st_mode)))
                 return false;
         (void)snprintf(path, sizeof(path), "/etc/init.d/%s", setup->name);
         return access(path, F_OK) == 0;
