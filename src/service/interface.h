@@ -6,7 +6,7 @@
 
 #include "base/floating.h"
 
-/* Adds the address, or sets its lifetime. The kernel deletes it after seconds, or up to a second later. Programs can
+/* Adds the address, or sets its lifetime. The kernel deletes it after seconds, or somewhat later. Programs can
  * bind to it at once. 0 or -errno. */
 int interface_add(const struct floating *floating, uint32_t seconds);
 /* 0, also if the address was not there. Else -errno. */

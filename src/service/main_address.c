@@ -5,7 +5,7 @@
  *
  *    0.0 s   the hold sends a renewal, which moves the deadline to 9.9 s
  *    0.2 s   this program reads the record, and sets a lifetime of 8 s
- *    8.2 s   without another renewal, the kernel deletes the address, at 9.2 s at the latest
+ *    8.2 s   without another renewal, the kernel deletes the address, up to a second late
  *   13.0 s   after the lock-delay, another host gets the lock */
 #include <errno.h>
 #include <signal.h>
@@ -19,7 +19,7 @@
 #include "interface.h"
 
 #define LOOK_MS 200                          /* between two looks at the record and for deleted addresses */
-#define KERNEL_MS 1000                       /* the kernel can delete an address this much too late */
+#define KERNEL_MS 1000                       /* the kernel looks at lifetimes at most this often */
 #define EXIT_USAGE 2
 
 struct addresses {
@@ -39,12 +39,13 @@ static uint64_t read_deadline_ms(const char *record)
         return deadline_ms;
 }
 
-/* The longest lifetime, in seconds, that an address can get now. */
+/* The longest lifetime, in seconds, that an address can get now. A timer of the kernel can be an eighth too late. */
 static uint32_t lifetime_until(uint64_t deadline_ms)
 {
-        uint64_t begin_ms = clock_boottime_ms() + KERNEL_MS;
+        uint64_t now_ms = clock_boottime_ms(), left_ms = deadline_ms > now_ms ? deadline_ms - now_ms : 0;
+        uint64_t late_ms = left_ms / 8 > KERNEL_MS ? left_ms / 8 : KERNEL_MS;
 
-        return deadline_ms > begin_ms ? (uint32_t)((deadline_ms - begin_ms) / 1000) : 0;
+        return left_ms > late_ms ? (uint32_t)((left_ms - late_ms) / 1000) : 0;
 }
 
 static int follow_deadline(const struct floating *floating, uint64_t deadline_ms)

@@ -83,7 +83,7 @@ def network(cluster):
 def test_addresses_leave_a_host_that_hangs_before_the_next_host_has_the_lock(seconds):
     def hold_on(host):
         environment = {**environment_of(cluster), "RUNTIME_DIRECTORY": str(host.directory)}
-        return Hold(cluster, "--ttl", f"{3 + seconds}s", "app", environment=environment)
+        return Hold(cluster, "--ttl", f"{3 + seconds}s", "--lock-delay", "2s", "app", environment=environment)
 
     with Cluster(followers=0) as cluster, network(cluster) as (one, two, neighbour), hold_on(one) as first:
         assert "app: held" in first.line()
@@ -114,16 +114,16 @@ def test_addresses_follow_the_record_come_back_when_deleted_and_go_at_a_stop():
         keeper = host.keep()
         four, six = (host.addresses()[address] for address in FLOATING)
         assert (four["prefixlen"], six["prefixlen"]) == (32, 128) and "tentative" not in six, (four, six)
-        assert all(900 < seconds < 999 for seconds in lifetimes()), lifetimes()
+        assert all(700 < seconds < 875 for seconds in lifetimes()), lifetimes()
         listens = f"import socket; socket.create_server(('{FLOATING[1]}', 80), family=socket.AF_INET6)"
         assert host.run(sys.executable, "-IS", "-c", listens).returncode == 0
         assert [host.ip(f"route get {to}")[0]["prefsrc"] for to in ("192.0.2.101", "2001:db8::101")] \
             == ["192.0.2.1", "2001:db8::1"], "outgoing connections use the host's own address"
 
         host.write_record(2000)
-        wait_until(lambda: min(lifetimes()) > 1900, "a renewal extends them")
+        wait_until(lambda: min(lifetimes()) > 1500, "a renewal extends them")
         host.write_record(500)
-        wait_until(lambda: max(lifetimes()) < 499, "a lock that was broken shortens them")
+        wait_until(lambda: max(lifetimes()) < 438, "a lock that was broken shortens them")
         for address in (f"{FLOATING[0]}/32", f"{FLOATING[1]}/128"):
             host.ip(f"address delete {address} dev lan")
             wait_until(lambda: host.floating() == FLOATING, f"{address} is back")
