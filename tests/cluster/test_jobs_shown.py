@@ -1,0 +1,88 @@
+"""dlockctl jobs: what people and scripts see of real runs."""
+import json
+import re
+import socket
+import subprocess
+
+from nodes import STEADY, Cluster, wait_until
+from test_run import Run, run
+from test_tool import tool
+
+HOST = socket.gethostname()
+RUN_FIELDS = {"token", "host", "since_wall_ms", "took_ms", "result", "status"}
+FIELDS = RUN_FIELDS | {"job", "unit", "late", "expect_ms", "succeeded_wall_ms", "runs"}
+
+
+def jobs(cluster):
+    """Their JSON, by name."""
+    status, out, error = tool(cluster, "jobs", "--json")
+    assert (status, error) == (0, ""), (status, out, error)
+    return {job["job"]: job for job in map(json.loads, out.splitlines())}
+
+
+def make_late(cluster, *names, command="true"):
+    for name in names:
+        run(cluster, "--every", "2s", "--", name, command)
+    wait_until(lambda: set(names) <= {name for name, job in jobs(cluster).items() if job["late"]}, f"{names} are late")
+
+
+def cells(text):
+    return [re.split(" {2,}", line) for line in text.splitlines()]
+
+
+def test_the_table_and_the_json_tell_how_each_job_last_ran():
+    with Cluster(followers=0, settings=STEADY) as cluster:
+        assert tool(cluster, "jobs")[1].startswith("No job has run yet.") and jobs(cluster) == {}
+        run(cluster, "no-job", "true")
+        run(cluster, "--every", "1d", "backup", "true")
+        run(cluster, "--once-per", "1h", "import", "sh", "-c", "exit 3")
+        run(cluster, "--once-for", "v1", "migrate", "sleep", "0.01")
+        with Run(cluster, "--once-for", "v2", "migrate", "sh", "-c", "echo begun; read line", stdin=subprocess.PIPE) as job:
+            assert job.process.stdout.readline() == "begun\n"
+            status, out, _ = tool(cluster, "jobs", "--check")
+            found = jobs(cluster)
+            assert "\nFor: v2\n" in tool(cluster, "jobs", "migrate")[1]
+        title, *rows = cells(out)
+        assert status == 0 and title == ["JOB", "LAST RUN", "ON", "TOOK", "RESULT"], out
+        assert [re.sub(r"[\d.]+", "0", " | ".join(row).replace(HOST, "host").replace("yesterday", "today")) for row in rows] == [
+            "backup | today 0:0 | host | 0 s | ok",
+            "import | today 0:0 | host | 0 s | failed, status 0",
+            "migrate | now | host | 0 s | runs, usually for 0 s"], out
+        assert all(each.keys() == FIELDS and each["runs"][0].keys() == RUN_FIELDS for each in found.values()), found
+        assert [(each["result"], each["status"], each["expect_ms"], bool(each["succeeded_wall_ms"]), len(each["runs"]))
+                for each in found.values()] == [("ok", 0, 86400000, True, 1), ("failed", 3, None, False, 1), ("runs", None, None, True, 2)]
+        assert tool(cluster, "--complete", "jobs", "i")[1] == "import\tfailed\n"
+        assert tool(cluster, "--complete", "reset-period", "b")[1] == "backup\tok\n"
+
+
+def test_one_job_shows_its_runs_and_a_command_that_repeats_it():
+    name = "-it's late"
+    with Cluster(followers=0, settings=STEADY) as cluster:
+        run(cluster, "--every", "1d", "other", "true")
+        run(cluster, "--every", "1d", "--", name, "true")
+        tool(cluster, "reset-period", "--", name)
+        make_late(cluster, name, command="false")
+        status, out, _ = tool(cluster, "jobs", "--", name)
+        title, newer, older, (late,), (output,), (repeat,) = cells(out)
+        assert status == 0 and title == ["RUN", "STARTED", "ON", "TOOK", "RESULT"], out
+        assert [int(newer[0]), int(older[0])] == [each["token"] for each in jobs(cluster)[name]["runs"]], out
+        assert (newer[4], older[4]) == ("failed, status 1", "ok") and output.startswith(f"Output: on {HOST}, "), out
+        assert re.fullmatch(r"Late: no success for \d+ s, expected every 2 s", late), out
+        assert repeat == "Repeat: dlockctl reset-period -- '-it'\\''s late', then start it on any host"
+        status, out, _ = tool(cluster, "jobs", "--check")
+        assert status == 1 and "failed, status 1; late\n" in out, out
+        assert tool(cluster, "jobs", "--check", "other")[0] == 0
+        tool(cluster, "reset-period", "--", name)
+        assert tool(cluster, "jobs", "--check")[0] == 0
+        assert tool(cluster, "jobs", "none")[:2] == (1, "")
+        assert tool(cluster, "jobs", "--alarm", "other")[0] == 2
+
+
+def test_without_a_majority_the_list_says_so_and_a_check_does_not_pass():
+    with Cluster() as cluster:
+        run(cluster, "--every", "1d", "backup", "true")
+        wait_until(lambda: "backup" in jobs(cluster), "the follower knows the job")
+        for node in cluster.nodes[:2]:
+            node.kill()
+        wait_until(lambda: "\nNo majority: " in tool(cluster, "jobs")[1], "the list warns")
+        assert tool(cluster, "--timeout", "200ms", "jobs", "--check")[0] in (3, 4)
