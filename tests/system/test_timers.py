@@ -3,15 +3,13 @@ import concurrent.futures
 import json
 import os
 import random
-import re
 import time
 
-from dlock import AT, FOLLOWER_2, NODES, SOCKETS, UNREACHABLE, ask, owner, three_hosts
+from dlock import AT, NODES, ask, three_hosts
 from lab import Host, wait_until
 from test_guides import section
 
 SECONDS = float(os.environ.get("TIMERS_SECONDS", "180"))
-EXAMPLES = "/usr/share/doc/dlockctl/examples"
 # The times of the examples, made short: timers fire every INTERVAL_S.
 PERIOD_S, INTERVAL_S, TTL_S = 5, 2, 6
 # For another leader, and the lease of a host that lost its power while it had the lock; of a loaded machine.
@@ -48,9 +46,6 @@ def grants(host, lock, kind="preempt"):
     return [row for row in rows if row["kind"] == kind]
 
 
-# --- dlockctl run ------------------------------------------------------------------------
-
-
 def start_timer(host):
     """As dlock-jobs(7) says; then with the times of this test."""
     write_job(host, "/usr/local/sbin/backup")
@@ -60,7 +55,7 @@ def start_timer(host):
     assert host.ok(["grep", "-qxF", "--", job.strip(), "/etc/systemd/system/backup.service"])
     verified = host.run("systemd-analyze verify --man=no backup.service backup.timer", check=False)
     assert verified.returncode == 0 and not (verified.stdout + verified.stderr).strip(), verified.stdout + verified.stderr
-    edit(host, "/etc/systemd/system/backup.service", ("--once-per 20h", f"--ttl {TTL_S}s --once-per {PERIOD_S}s"), ("RestartSec=1min", "RestartSec=1s"),
+    edit(host, "/etc/systemd/system/backup.service", ("--every 1d", f"--ttl {TTL_S}s --every {PERIOD_S * 1200}ms"), ("RestartSec=1min", "RestartSec=1s"),
          ("[Unit]\n", "[Unit]\nStartLimitIntervalSec=0\n"))
     edit(host, "/etc/systemd/system/backup.timer", ("*-*-* 02:30:00", f"*:*:0/{INTERVAL_S}\nAccuracySec=100ms"))
     host.run("systemctl daemon-reload")
@@ -217,66 +212,3 @@ def test_the_judge_of_these_runs_sees_what_is_wrong(_):
     assert longest_gap(granted, 999.0, 1040.0, CutsThatWere(without_majority=[(1020.0, 1030.0)])) == 8
     assert longest_gap(granted, 999.0, 1050.0, CutsThatWere(without_majority=[(1020.0, 1030.0), (1035.0, 1036.0)])) == 10
     assert fails(assert_once_at_least, 20, CutsThatWere()) and not fails(assert_once_at_least, 18, CutsThatWere())
-
-
-# --- ExecCondition= ------------------------------------------------------------------------
-
-SKIPPED_S = 16
-
-
-def write_report(host):
-    write_job(host, "/usr/local/sbin/report")
-    host.write("/etc/systemd/system/report.service", "[Unit]\nStartLimitIntervalSec=0\n[Service]\nType=oneshot\nExecStart=/usr/local/sbin/report\n")
-    # While it waits, what became of the service last is remembered.
-    host.write("/etc/systemd/system/report.timer", "[Timer]\nOnCalendar=2199-01-01\n")
-    host.run(f"mkdir /etc/systemd/system/report.service.d && cp {EXAMPLES}/once.conf /etc/systemd/system/report.service.d/")
-    edit(host, "/etc/systemd/system/report.service.d/once.conf", ("--ttl 1h --once-per 20h", f"--ttl 15s --once-per {SKIPPED_S}s"), ("=50min", "=12s"), ("=1min", "=1s"))
-    host.run("systemctl daemon-reload && systemctl start report.timer")
-
-
-def start_report(*hosts):
-    """The results of the services, which were started at once."""
-    for process in [host.start(["systemctl", "start", "report.service"]) for host in hosts]:
-        assert process.wait(120) == 0, process.stderr.read()
-    for host in hosts:
-        assert host.unit("report.service", "ActiveState") == "inactive" and host.out("systemctl --failed --no-legend") == ""
-    return [host.unit("report.service", "Result") for host in hosts]
-
-
-def said(host):
-    return host.out("journalctl -q --no-pager -o short-monotonic -u report.service")
-
-
-def seconds(text):
-    number, unit = re.fullmatch(r"(\d+)(s|min|h)", text).groups()
-    return int(number) * {"s": 1, "min": 60, "h": 3600}[unit]
-
-
-def test_with_an_exec_condition_the_service_runs_on_one_host_and_is_skipped_on_the_others(labs):
-    lab, (a, b, c) = three_hosts(labs)
-    times = dict(re.findall(r"^(?:.* --)?(ttl|once-per|TimeoutStartSec|TimeoutStopSec)[ =](\w+)", a.read(f"{EXAMPLES}/once.conf").replace(" --once-per", "\n --once-per"), re.M))
-    assert seconds(times["TimeoutStartSec"]) + seconds(times["TimeoutStopSec"]) < 0.99 * seconds(times["ttl"]) < seconds(times["once-per"]), times
-    assert section("dlock-jobs", "Without changing ExecStart=")[0].strip() in a.read(f"{EXAMPLES}/once.conf")
-    lab.each(write_report)
-    results = sorted(start_report(b, c))
-    assert results == ["exec-condition", "success"], (results, said(b), said(c))
-    ran = runs(b) + runs(c)
-    assert len(ran) == 1 and owner(a, "report") is not None  # nobody gives it back
-    assert ask(a, "show", "report")[1]["ttl_ms"] == 15000
-    # When asking takes longer than the period, it runs anew; the log tells whether it was time.
-    none_ran = ["exec-condition"] * 3
-    wait_until(lambda: start_report(b, c, a) == none_ran, "all to be skipped")
-    wait_until(lambda: "success" in start_report(c, b, a), "the next period")
-    wait_until(lambda: start_report(b, c, a) == none_ran, "all to be skipped again")
-    granted = grants(a, "report")
-    assert len(granted) >= 2 and len(runs(a) + runs(b) + runs(c)) == len(granted), granted
-    for one, two in zip(granted, granted[1:]):
-        assert SKIPPED_S * 1000 <= two["cluster_ms"] - one["cluster_ms"], granted
-    # Nor does it run when nobody can be asked, which is no failure either.
-    c.run(["systemctl", "stop", *SOCKETS[FOLLOWER_2], FOLLOWER_2])
-    time.sleep(SKIPPED_S)
-    assert ask(c, "status")[0] == UNREACHABLE and start_report(c) == ["exec-condition"]
-    assert wait_until(lambda: "success" in start_report(b, a), "a host that has a node")
-
-
-test_with_an_exec_condition_the_service_runs_on_one_host_and_is_skipped_on_the_others.takes_long = True
