@@ -111,14 +111,11 @@ static void fill_pointers(struct event *event)
         event->event.size = event->data.size;
 }
 
-void store_process(struct store *store, void (*handler)(void *context, const struct store_event *event), void *context)
+void store_take_results(struct store *store, store_handler *handler, void *context)
 {
         struct event_list taken = TAILQ_HEAD_INITIALIZER(taken);
         struct event *event;
-        eventfd_t count;
 
-        /* First the counter, then the list: what is posted in between wakes again. */
-        (void)!eventfd_read(store->event_fd, &count);
         (void)pthread_mutex_lock(&store->event_mutex);
         TAILQ_CONCAT(&taken, &store->events, next);
         (void)pthread_mutex_unlock(&store->event_mutex);
@@ -128,4 +125,13 @@ void store_process(struct store *store, void (*handler)(void *context, const str
                 handler(context, &event->event);
                 event_free(event);
         }
+}
+
+void store_process(struct store *store, store_handler *handler, void *context)
+{
+        eventfd_t count;
+
+        /* First the counter, then the list: what is posted in between wakes again. */
+        (void)!eventfd_read(store->event_fd, &count);
+        store_take_results(store, handler, context);
 }

@@ -100,9 +100,11 @@ struct store_batch {
 uint64_t store_write(struct store *store, const struct store_batch *batch);
 
 /* A caller that can wait for the disk spares two wake-ups: of the writer thread, and its own. True: the writer has nothing to do, and leaves what is
- * written from here on to store_work. This blocks, and may run in another thread. Call store_process afterwards: store_fd does not tell. */
+ * written from here on to store_work. This blocks, and may run in another thread. Call store_take_results afterwards: store_fd does not tell. */
 bool store_claim(struct store *store);
 void store_work(struct store *store);
+/* Call this many times a second. After a write, no other program can write until two calls have none between. */
+void store_tick(struct store *store);
 
 /* Snapshot being received: begin empties the staging table; each chunk is a run of records as
  * store_snapshot_* produced them; install replaces all state by the staged records, sets base,
@@ -166,8 +168,11 @@ struct store_event {
 /* Readable when store_process has something. */
 int store_fd(const struct store *store);
 
+typedef void store_handler(void *context, const struct store_event *event);
 /* Calls handler once per finished piece of work, in order of completion. Pointers in the event are valid during the call. */
-void store_process(struct store *store, void (*handler)(void *context, const struct store_event *event), void *context);
+void store_process(struct store *store, store_handler *handler, void *context);
+/* The same without a system call. store_fd stays readable, so wait for it with EPOLLET. */
+void store_take_results(struct store *store, store_handler *handler, void *context);
 
 /* Bytes of the database and of its write-ahead log. Asks the kernel, which has them in memory. 0: there is no such file. */
 void store_sizes(const struct store *store, uint64_t *ret_database, uint64_t *ret_wal);

@@ -1,0 +1,153 @@
+/* store: the system calls of a transaction, and what other programs see of the locks that it keeps. */
+#include <sqlite3.h>
+#include <stdatomic.h>
+
+#include "unit/store_kit.h"
+
+static int (*real_fcntl)(int fd, int command, ...);
+static ssize_t (*real_pwrite)(int fd, const void *data, size_t size, off_t offset);
+static atomic_uint fcntls, pwrites;
+static uint64_t last;
+
+/* Nothing in these tests makes SQLite pass another argument than a pointer. */
+static int count_fcntl(int fd, int command, void *argument)
+{
+        fcntls++;
+        return real_fcntl(fd, command, argument);
+}
+
+static ssize_t count_pwrite(int fd, const void *data, size_t size, off_t offset)
+{
+        pwrites++;
+        return real_pwrite(fd, data, size, offset);
+}
+
+/* Returns the former function. */
+static sqlite3_syscall_ptr exchange(const char *name, sqlite3_syscall_ptr function)
+{
+        sqlite3_vfs *vfs = sqlite3_vfs_find(NULL);
+        sqlite3_syscall_ptr former = vfs->xGetSystemCall(vfs, name);
+
+        ck_assert_msg(former, "SQLite has no %s", name);
+        ck_assert_int_eq(vfs->xSetSystemCall(vfs, name, function), SQLITE_OK);
+        return former;
+}
+
+static void write_here(struct store *store, uint64_t entries)
+{
+        static struct seen seen;
+        uint64_t token;
+
+        ck_assert(store_claim(store));
+        token = append(store, 1, last + 1, last + entries, NULL);
+        last += entries;
+        store_work(store);
+        store_take_results(store, keep, &seen);
+        ck_assert_uint_eq(seen.token, token);
+}
+
+static struct store *open_and_write(void)
+{
+        struct store *store = open_store();
+
+        last = 0;
+        write_here(store, 1);
+        return store;
+}
+
+static bool another_may_write(void)
+{
+        sqlite3 *handle = NULL;
+        char path[128];
+        int rc;
+
+        ck_assert_int_eq(sqlite3_open(path_of("dlock.db", path), &handle), SQLITE_OK);
+        rc = sqlite3_exec(handle, "UPDATE meta SET vote = vote + 1", NULL, NULL, NULL);
+        ck_assert_int_eq(sqlite3_close(handle), SQLITE_OK);
+        return rc == SQLITE_OK;
+}
+
+START_TEST(a_transaction_in_a_stream_is_one_write_and_takes_no_lock)
+{
+        sqlite3_vfs *vfs = sqlite3_vfs_find(NULL);
+        const char *pwrite_name = vfs->xGetSystemCall(vfs, "pwrite64") ? "pwrite64" : "pwrite";
+        struct store *store = open_and_write();
+
+        real_fcntl = (__typeof__(real_fcntl))exchange("fcntl", (sqlite3_syscall_ptr)count_fcntl);
+        real_pwrite = (__typeof__(real_pwrite))exchange(pwrite_name, (sqlite3_syscall_ptr)count_pwrite);
+        for (unsigned i = 0; i < 50; i++) {
+                write_here(store, 16);
+                store_tick(store);
+        }
+        (void)exchange("fcntl", (sqlite3_syscall_ptr)real_fcntl);
+        (void)exchange(pwrite_name, (sqlite3_syscall_ptr)real_pwrite);
+        ck_assert_uint_eq(fcntls, 0);
+        ck_assert_uint_eq(pwrites, 50);
+        store_close(store);
+}
+END_TEST
+
+START_TEST(readers_see_each_commit_while_the_locks_are_kept)
+{
+        struct store *store = open_and_write();
+
+        for (uint64_t entries = 1; entries <= 4096; entries *= 8) {
+                write_here(store, entries);
+                ck_assert_int_eq(ask("dlock.db", "SELECT count(*) FROM log"), (long long)last);
+        }
+        ck_assert_int_eq(ask("dlock.db", "SELECT integrity_check = 'ok' FROM pragma_integrity_check"), 1);
+        store_close(store);
+}
+END_TEST
+
+START_TEST(another_program_may_write_when_the_store_is_idle)
+{
+        struct store *store = open_and_write();
+
+        for (unsigned i = 1; i <= 2; i++) {
+                store_tick(store);
+                ck_assert(!another_may_write());
+                store_tick(store);
+                ck_assert(another_may_write());
+                write_here(store, 1);
+                ck_assert_int_eq(ask("dlock.db", "SELECT vote FROM meta"), i);
+        }
+        store_close(store);
+        ck_assert(another_may_write());
+}
+END_TEST
+
+/* First the write fails, then the sync. */
+START_TEST(a_failed_write_of_the_caller_is_reported_and_loses_nothing_earlier)
+{
+        struct store *store = open_and_write();
+        struct loaded loaded = {};
+        static struct seen seen;
+
+        ck_assert(store_claim(store));
+        (void)append(store, 1, 2, 2, NULL);
+        break_disk(_i, true);
+        store_work(store);
+        ck_assert(mend_disk());
+        store_take_results(store, keep, &seen);
+        ck_assert_uint_eq(seen.token, 0);
+        ck_assert_uint_gt(seen.failed, 0);
+        ck_assert(!store_claim(store));
+        store_close(store);
+        store = open_and_load(&loaded);
+        ck_assert_uint_ge(loaded.content.log_last, 1);
+        store_close(store);
+}
+END_TEST
+
+int main(void)
+{
+        Suite *s = suite_create("store: calls");
+        TCase *c = add_case(s, "calls");
+
+        tcase_add_test(c, a_transaction_in_a_stream_is_one_write_and_takes_no_lock);
+        tcase_add_test(c, readers_see_each_commit_while_the_locks_are_kept);
+        tcase_add_test(c, another_program_may_write_when_the_store_is_idle);
+        tcase_add_loop_test(c, a_failed_write_of_the_caller_is_reported_and_loses_nothing_earlier, 0, 2);
+        return run_suite(s);
+}
