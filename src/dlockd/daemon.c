@@ -124,7 +124,7 @@ static bool votes(const struct daemon *daemon)
 
 /* The other nodes wait for entries and acknowledgements, so these go out before anything else is done. A leader that only tells them how far is
  * committed answers its clients first. True: this thread is to write the entries, and then takes the turn again. */
-static bool replicate(struct daemon *daemon)
+static bool replicate(struct daemon *daemon, bool may_write)
 {
         const struct raft *raft = replica_raft(daemon->replica);
         bool they_wait, writes_here;
@@ -132,7 +132,7 @@ static bool replicate(struct daemon *daemon)
         replica_turn(daemon->replica);
         they_wait = raft_role(raft) != RAFT_LEADER || replica_effects(daemon->replica)->raft->persist_id != 0;
         /* Nobody waits for the disk of a learner. */
-        writes_here = !daemon->stopping && votes(daemon) && daemon_claim_store(daemon);
+        writes_here = may_write && !daemon->stopping && votes(daemon) && daemon_claim_store(daemon);
         carry_out(daemon);
         if (they_wait)
                 peer_hub_send(daemon->hub);
@@ -197,8 +197,6 @@ static void sleep_until_tick(struct daemon *daemon)
         loop_on_wake(daemon->loop, until > next_tick(daemon) ? on_wake : NULL, daemon);
 }
 
-static void on_turn(void *context, uint32_t events);
-
 static void write_here(void *context)
 {
         const struct daemon *daemon = context;
@@ -206,26 +204,21 @@ static void write_here(void *context)
         store_work(daemon->store);
 }
 
-static void on_written(void *context)
-{
-        daemon_take_results(context);
-        on_turn(context, 0);
-}
+static void on_written(void *context);
 
 /* P5: nothing is answered, and nothing sent, that the disk refused. */
-static void on_turn(void *context, uint32_t events)
+static void take_turn(struct daemon *daemon, bool may_write)
 {
-        struct daemon *daemon = context;
-
-        (void)events;
         if (daemon->failed)
                 return;
         look_at_clock(daemon);
         daemon_members_turn(daemon);
         replica_tick(daemon->replica, daemon->now, clock_wall_ms());
-        if (replicate(daemon)) {
+        if (replicate(daemon, may_write)) {
                 loop_work(daemon->loop, write_here, on_written, daemon);
-                return;
+                /* The leader waits for a follower's write, but a leader's clients have their answers before its own. */
+                if (raft_role(replica_raft(daemon->replica)) != RAFT_LEADER)
+                        return;
         }
         apply(daemon);
         metrics_end_turn(daemon);
@@ -235,6 +228,18 @@ static void on_turn(void *context, uint32_t events)
         if (replica_has_more(daemon->replica))
                 daemon_want_turn(daemon);
         sleep_until_tick(daemon);
+}
+
+static void on_turn(void *context, _unused_ uint32_t events)
+{
+        take_turn(context, true);
+}
+
+/* The sockets are read before this thread writes again. */
+static void on_written(void *context)
+{
+        daemon_take_results(context);
+        take_turn(context, false);
 }
 
 static void on_timer(void *context, uint32_t events)

@@ -22,7 +22,7 @@
 
 /* After a snapshot that could not be made, until the next. */
 #define SNAPSHOT_AGAIN_MS 1000
-/* A follower writes in the thread of its loop up to this many entries at once, if its last write took less than this time. */
+/* A node writes in the thread of its loop only if its last write took less than this time, and only so many entries. */
 #define HERE_ENTRIES 256
 #define HERE_NS 2000000
 /* Of a disk that is slow is said no more than this often, unless it has become twice as slow. */
@@ -276,7 +276,8 @@ int daemon_open_store(struct daemon *daemon)
                 failure_say(daemon->level_found > RAFT_FEATURE_LEVEL ? MESSAGE_OUTDATED : MESSAGE_DISK_FAILED, error);
                 return r;
         }
-        return loop_add_io(daemon->loop, store_fd(daemon->store), EPOLLIN, daemon_on_store, daemon, &daemon->store_source);
+        return loop_add_io(daemon->loop, store_fd(daemon->store), EPOLLIN | EPOLLET, daemon_on_store, daemon,
+                           &daemon->store_source);
 }
 
 /* A cluster of one begins: its id, this node as the only voter. Blocks on the disk, once in a cluster's life. */
@@ -397,9 +398,10 @@ static void write_stages(struct daemon *daemon, const struct raft_effects *raft)
                 push_in_flight(daemon, &(struct in_flight){ .token = token, .staged = true });
 }
 
-/* Whoever needs it still does, and a disk without room has none a moment later: it is asked again, but not at once. */
 void daemon_storage_tick(struct daemon *daemon)
 {
+        store_tick(daemon->store);
+        /* A snapshot that failed is made again after a pause, because a full disk is still full a moment later. */
         if (daemon->snapshot_again == 0 || daemon->now < daemon->snapshot_again)
                 return;
         daemon->snapshot_again = 0;
@@ -427,16 +429,18 @@ void daemon_drop_reads(struct daemon *daemon)
                 drop_read(LIST_FIRST(&daemon->reads));
 }
 
-/* The leader waits for a follower's write. Waking the writer thread, and being woken by it, takes as long as a quick disk. A leader goes on with its clients
- * meanwhile, and what is more than entries takes longer. */
+/* Waking the writer thread, and being woken by it, takes as long as a quick disk. Snapshots take longer than entries.
+ * A leader with more than one entry in flight has other clients, who should not wait for its disk. */
 bool daemon_claim_store(struct daemon *daemon)
 {
+        const struct raft *raft = replica_raft(daemon->replica);
         const struct replica_effects *effects = replica_effects(daemon->replica);
-        const struct raft_effects *raft = effects->raft;
-        bool has_entries = raft->persist_id != 0 && raft->first <= raft->last;
+        uint64_t first = effects->raft->first, last = effects->raft->last;
+        bool are_few = raft_role(raft) == RAFT_LEADER ? last == raft_commit(raft) + 1 : last - first < HERE_ENTRIES;
 
-        return daemon->disk_is_quick && raft_role(replica_raft(daemon->replica)) == RAFT_FOLLOWER && has_entries && raft->last - raft->first < HERE_ENTRIES &&
-               raft->stage_count == 0 && !effects->joined && loop_may_work(daemon->loop) && store_claim(daemon->store);
+        return daemon->disk_is_quick && effects->raft->persist_id != 0 && first <= last && are_few &&
+               effects->raft->stage_count == 0 && !effects->joined && loop_may_work(daemon->loop) &&
+               store_claim(daemon->store);
 }
 
 void daemon_carry_out_storage(struct daemon *daemon, const struct replica_effects *effects)
@@ -564,7 +568,7 @@ static void on_event(void *context, const struct store_event *event)
 
 void daemon_take_results(struct daemon *daemon)
 {
-        store_process(daemon->store, on_event, daemon);
+        store_take_results(daemon->store, on_event, daemon);
 }
 
 void daemon_on_store(void *context, uint32_t events)

@@ -74,3 +74,17 @@ def test_leases_are_renewed_while_the_disks_of_all_followers_hang():
         for disk in disks:
             disk.heal()
         assert wire.Result(wire.Reader(bob.receive()[2])).outcome == wire.YES
+
+
+def test_locks_are_granted_while_the_disk_of_the_leader_hangs():
+    """The leader writes in the thread of its event loop, too, and the followers are a majority without it."""
+    cluster = Cluster(settings=STEADY)
+    disk = Disk(DISK, cluster.directory / "leader.disk", cluster.leader.data)
+    cluster.leader.environment.update({**disk.environment, "ASAN_OPTIONS": "verify_asan_link_order=0"})
+    with cluster, cluster.leader.client("alice") as alice:
+        for turn in range(40):
+            if turn == 20:
+                disk.stall(3600)
+            assert alice.preempt("lock").outcome == wire.YES and alice.release("lock").outcome == wire.YES
+        assert cluster.leader.status()["role"] == "leader"
+        disk.heal()
