@@ -1,4 +1,6 @@
-"""make bench-peers: the same load on dlock, Redis, ZooKeeper and etcd. Prints tables for README.md, and plots them: peers.py SECONDS ROUNDS PLOT.svg
+"""make bench-peers: the same load on dlock, Redis, ZooKeeper and etcd. Prints tables for README.md, and plots them.
+
+peers.py SECONDS ROUNDS PLOT.svg PEER...
 
 In every round each service gets each load, one service right after the other, so that what else the machine does affects all alike.
 """
@@ -6,53 +8,62 @@ import collections
 import contextlib
 import json
 import os
+import shutil
 import statistics
 import subprocess
 import sys
 import tempfile
 
-from services import LOAD_PROGRAMS, Copies, Dlock, Etcd, Redis, ZooKeeper
-from usage import processor_seconds
+from services import LOAD_PROGRAMS, PEERS, Dlock
+from usage import SystemCalls, processor_seconds
 
 CLIENTS = (1, 16, 64, 256)
 WAITERS = 16
+LEADERS = ("dlock", "Redis")
 LOADS = [(f"{clients}", clients, "own") for clients in CLIENTS] + [(f"1 lock, {WAITERS} waiters", WAITERS + 1, "contended")]
 
-Result = collections.namedtuple("Result", "rate p50 p99 server load busy")
+Result = collections.namedtuple("Result", "rate p50 p99 server leader calls load busy")
 
 
-def measure(service, clients: int, kind: str, seconds: int, state: str) -> Result:
-    """server, load: processor time of an operation in us. busy: the part of one processor that the load used."""
+def measure(service, clients: int, kind: str, seconds: int, state: str, counts: bool) -> Result:
+    """server, leader, load: processor time of an operation in us. busy: the part of one processor that the load used.
+    calls: the leader's system calls for an operation, if counts is true and perf can count them."""
+    leader = service.leader_pid()
     command = [LOAD_PROGRAMS / f"load_{service.load}", service.leader(), str(clients), str(seconds), kind]
     os.sync()
     with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, env={**os.environ, "XDG_STATE_HOME": state}) as process:
         if process.stdout.readline() != "ready\n":
             sys.exit(f"{service.name}: the load of {clients} clients did not begin")
-        before = sum(map(processor_seconds, service.pids()))
-        process.stdin.write("\n")
-        process.stdin.flush()
-        line = process.stdout.readline()
-        used = sum(map(processor_seconds, service.pids())) - before
+        with SystemCalls(leader, counts) as calls:
+            before = {pid: processor_seconds(pid) for pid in service.pids()}
+            process.stdin.write("\n")
+            process.stdin.flush()
+            line = process.stdout.readline()
+            used = {pid: processor_seconds(pid) - before[pid] for pid in before}
     if process.returncode:
         sys.exit(f"{service.name}: the load of {clients} clients failed")
     told = json.loads(line)
     count = told["operations"]
-    return Result(count / seconds, told["p50_us"], told["p99_us"], 1e6 * used / count, 1e6 * told["load_seconds"] / count, told["load_seconds"] / seconds)
+    return Result(count / seconds, told["p50_us"], told["p99_us"], 1e6 * sum(used.values()) / count,
+                  1e6 * used[leader] / count, calls.count and calls.count / count,
+                  1e6 * told["load_seconds"] / count, told["load_seconds"] / seconds)
 
 
-def measure_all(services: list, seconds: int, rounds: int) -> dict[tuple[str, str], list[Result]]:
-    """By load and service, a result for each round. The first round counts for nothing: Java compiles while it runs."""
-    results = collections.defaultdict(list)
+def measure_all(services: list, seconds: int, rounds: int) -> tuple[dict[tuple[str, str], list[Result]], dict]:
+    """By load and service: a result for each round, and the system calls.
+    The first round does not count, because Java compiles while it runs. The last one counts only calls, which takes time."""
+    results, calls = collections.defaultdict(list), {}
     with tempfile.TemporaryDirectory(prefix="dlock-bench-") as state:
-        for number in range(rounds + 1):
+        for number in range(rounds + 2):
             for title, clients, kind in LOADS:
                 first = number % len(services)
                 for service in services[first:] + services[:first]:
-                    result = measure(service, clients, kind, seconds, state)
-                    if number > 0:
-                        results[title, service.name].append(result)
-            print(f"round {number} of {rounds}", file=sys.stderr, flush=True)
-    return results
+                    if number <= rounds:
+                        results[title, service.name].append(measure(service, clients, kind, seconds, state, False))
+                    elif service.name in LEADERS:
+                        calls[title, service.name] = measure(service, clients, kind, seconds, state, True).calls
+            print(f"round {number + 1} of {rounds + 2}", file=sys.stderr, flush=True)
+    return {key: each[1:] for key, each in results.items()}, calls
 
 
 def median(results: list[Result], field: str) -> float:
@@ -83,6 +94,22 @@ def show(results: dict[tuple[str, str], list[Result]], names: list[str], seconds
     table("Processor time of an operation in us, all servers + the load (in brackets: the part of one core that the load used):", names, processor)
 
 
+def show_leader(results: dict[tuple[str, str], list[Result]], calls: dict) -> None:
+    def cell(load, column):
+        name, _, what = column.partition(", ")
+        if name == "ratio":
+            pairs = zip(*(results[load, each] for each in LEADERS))
+            return f"{statistics.median(own.leader / other.leader for own, other in pairs):.2f}"
+        if what == "us":
+            return f"{median(results[load, name], 'leader'):.1f}"
+        return f"{calls[load, name]:.1f}" if calls[load, name] else "-"
+
+    table("Processor time and system calls of an operation, of dlock's leader and of Redis:",
+          ["dlock, us", "Redis, us", "ratio", "dlock, calls", "Redis, calls"], cell)
+    if not all(calls.values()):
+        print("\nTo count system calls, install linux-perf and run this as root.")
+
+
 def plot(results: dict[tuple[str, str], list[Result]], names: list[str], file: str) -> None:
     """Throughput and 99th percentile against the number of clients."""
     rows = [[clients, *(median(results[str(clients), name], field) for field in ("rate", "p99") for name in names)] for clients in CLIENTS]
@@ -102,11 +129,16 @@ def plot(results: dict[tuple[str, str], list[Result]], names: list[str], file: s
 def main() -> None:
     seconds, rounds = map(int, sys.argv[1:3])
     with contextlib.ExitStack() as stack:
-        services = [stack.enter_context(service()) for service in (Dlock, Redis, ZooKeeper, Etcd, Copies)]
+        services = [stack.enter_context(service()) for service in (Dlock, *(PEERS[peer] for peer in sys.argv[4:]))]
         names = [service.name for service in services]
-        results = measure_all(services, seconds, rounds)
+        results, calls = measure_all(services, seconds, rounds)
     show(results, names, seconds, rounds)
-    plot(results, names, sys.argv[3])
+    if "Redis" in names:
+        show_leader(results, calls)
+    if shutil.which("gnuplot"):
+        plot(results, names, sys.argv[3])
+    else:
+        print("\nFor a plot, install gnuplot-nox.", file=sys.stderr)
 
 
 if __name__ == "__main__":

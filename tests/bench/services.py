@@ -1,6 +1,6 @@
 """dlock and the services that make bench-peers compares it with: each on loopback, on free ports, in a directory of its own.
 
-Run as a program, it says which Debian packages they need and this machine does not have.
+Run as a program, it says which Debian packages are missing for the named peers: services.py PEER...
 """
 import contextlib
 import json
@@ -18,12 +18,10 @@ from nodes import BUILD, Cluster, Port, wait_until
 LOAD_PROGRAMS = BUILD / "tests"
 ZOOKEEPER_JAR = "/usr/share/java/zookeeper.jar"
 PACKAGES = {
-    "redis-server": "/usr/bin/redis-server",
-    "zookeeper": ZOOKEEPER_JAR,
-    "etcd-server": "/usr/bin/etcd",
-    "libzookeeper-st-dev": "/usr/include/zookeeper/zookeeper.h",
-    "libnghttp2-dev": "/usr/include/nghttp2/nghttp2.h",
-    "gnuplot-nox": "/usr/bin/gnuplot",
+    "redis": {"redis-server": "/usr/bin/redis-server"},
+    "zookeeper": {"zookeeper": ZOOKEEPER_JAR, "libzookeeper-st-dev": "/usr/include/zookeeper/zookeeper.h"},
+    "etcd": {"etcd-server": "/usr/bin/etcd", "libnghttp2-dev": "/usr/include/nghttp2/nghttp2.h"},
+    "copies": {},
 }
 
 
@@ -43,6 +41,10 @@ class Dlock:
     def leader(self) -> str:
         """Where it takes clients."""
         return next(node.tcp for node in self.cluster.nodes if node.status()["role"] == "leader")
+
+    def leader_pid(self) -> int:
+        leader = self.leader()
+        return next(node.process.pid for node in self.cluster.nodes if node.tcp == leader)
 
 
 class Service:
@@ -88,6 +90,9 @@ class Service:
                 if self.leads(address):
                     return address
         return None
+
+    def leader_pid(self) -> int:
+        return self.processes[self.addresses.index(self.leader())].pid
 
     def command(self, number: int, data: pathlib.Path) -> list[str]:
         raise NotImplementedError
@@ -160,8 +165,14 @@ class Etcd(Service):
         return status.get("leader") == status["header"]["member_id"]
 
 
+PEERS = {peer.name.lower(): peer for peer in (Redis, ZooKeeper, Etcd, Copies)}
+
+
 def main() -> None:
-    if missing := [package for package, file in PACKAGES.items() if not pathlib.Path(file).exists()]:
+    if not set(sys.argv[1:]) <= set(PEERS):
+        sys.exit(f"PEERS can name: {' '.join(PEERS)}")
+    files = {package: file for peer in sys.argv[1:] for package, file in PACKAGES[peer].items()}
+    if missing := [package for package, file in files.items() if not pathlib.Path(file).exists()]:
         sys.exit(f"make bench-peers needs: apt-get install {' '.join(missing)}")
 
 
