@@ -45,7 +45,6 @@ while read -r header place; do
 done <<END
 gnutls/ src/net/tls.c
 sqlite3.h src/store/
-systemd/sd-event.h src/net/loop.c
 ini.h src/config/reader.c
 microhttpd.h src/web/
 END
