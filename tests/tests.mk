@@ -295,12 +295,12 @@ $(BUILD)/released-3/Makefile: COMMIT := 598ac9e
 $(BUILD)/released/Makefile $(BUILD)/released-3/Makefile:
 	@mkdir -p $(@D)
 	@git archive $(COMMIT) | tar -x -m -C $(@D)
-.PHONY: released-dlockd released-deb released-3-deb
+.PHONY: released-dlockd released-deb released-3-deb released-3-programs
 released-dlockd released-deb: $(BUILD)/released/Makefile
-released-3-deb: $(BUILD)/released-3/Makefile
-released-dlockd released-deb released-3-deb:
+released-3-deb released-3-programs: $(BUILD)/released-3/Makefile
+released-dlockd released-deb released-3-deb released-3-programs:
 	@env -u MAKEFLAGS -u CPPFLAGS -u CFLAGS -u LDFLAGS -u SANITIZE DEB_BUILD_OPTIONS=nocheck \
-		make --no-print-directory -j$$(nproc) -C $(<D) BUILD=build $(if $(filter %-deb,$@),deb,build/dlockd)
+		make --no-print-directory -j$$(nproc) -C $(<D) BUILD=build $(if $(filter %-deb,$@),deb,build/dlockd $(if $(filter %-programs,$@),build/dlockctl))
 
 cluster: $(BUILD)/dlockd $(BUILD)/dlockctl $(BUILD)/dlock-web $(BUILD)/dlock-reboot $(SERVICE_PROGRAMS) $(BUILD)/tests/holder $(BUILD)/tests/client_1 $(BUILD)/tests/filtered $(FAULTS) next
 	BUILD=$(BUILD) python3 tests/cluster/run.py $(WORDS)

@@ -15,6 +15,11 @@ static bool begins_run(struct sim *sim, const struct words *words)
         return begins(sim, words, words->c->periods[words->lock], 0);
 }
 
+static bool begins_once(struct sim *sim, const struct words *words)
+{
+        return begins(sim, words, words->number, 0);
+}
+
 static bool begins_until_success(struct sim *sim, const struct words *words)
 {
         return begins(sim, words, words->number, RUN_EVERY | RUN_UNTIL_SUCCESS);
@@ -64,6 +69,7 @@ static bool has_runs(struct sim *sim, const struct words *words)
 
 const struct sentence sentences_job[] = {
         { "C begins its run with L at node N", DO, begins_run },
+        { "C begins L once in # ms at node N", DO, begins_once },
         { "C begins L every # ms until success at node N", DO, begins_until_success },
         { "C begins L for its word at node N", DO, begins_for_word },
         { "C gives L back in vain through node N", DO, ends_in_vain },

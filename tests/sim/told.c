@@ -276,7 +276,8 @@ static void check_full(struct sim *sim, const struct sim_client *client, const s
 {
         uint64_t limit = answer->token & (LOCK_LIMIT_OF_USER - 1);
 
-        if (lock_limit_most((enum lock_limit)limit, answer->token != limit) > SIM_ENTRIES)
+        if (limit == LOCK_LIMIT_JOBS ? LIMIT_JOBS / LIMIT_USERS > SIM_LOCKS
+                                     : lock_limit_most((enum lock_limit)limit, answer->token != limit) > SIM_ENTRIES)
                 sim_fail(sim, "client %u was told that limit %" PRIu64 " is reached, and it cannot be", client->number, limit);
 }
 
