@@ -154,6 +154,8 @@ def row_of(columns):
     further = tuple(reader.text() for _ in range(reader.number("B"))) if kind in (PREEMPT, WAIT) else ()
     if kind in (PREEMPT, OPEN, WAIT, BREAK):
         reader.take(reader.number("H"))      # who holds it, for people
+    if kind in (PREEMPT, WAIT) and reader.at < len(body):
+        reader.take(9)                       # from level 4 on: the node that was asked, and whether over TCP
     if kind == EXPIRE:
         lock_name = reader.text()
     reader.end()
