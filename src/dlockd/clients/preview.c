@@ -7,6 +7,7 @@
 #include "base/alloc.h"
 #include "base/cleanup.h"
 #include "base/clock.h"
+#include "dlockd/clients/host.h"
 #include "replica/users.h"
 
 /* The newest entries that are read: as many as a node keeps by default. */
@@ -175,16 +176,38 @@ static void take_periods(struct preview *preview, const struct replica *replica)
         } while (found && rule_covers(preview->rule.name.text, name.text) && preview->records++ < 2 * RECORDS_MAX);
 }
 
-/* Older entries and the table name no node, and a host may have got another node since. */
-static void find_nodes(struct preview *preview, const struct raft_configuration *members)
+/* The same user, on a node that is a member now. NULL: there is none. */
+static struct taker *find_twin(struct preview *preview, const struct taker *taker,
+                               const struct raft_configuration *members)
 {
-        for (struct taker *taker = preview->takers; taker < preview->takers + preview->count; taker++) {
-                const struct raft_member *member = raft_configuration_find(members, taker->asker.node);
+        for (struct taker *twin = preview->takers; twin < preview->takers + preview->count; twin++)
+                if (principal_equal(&twin->principal, &taker->principal) &&
+                    twin->asker.over_tcp == taker->asker.over_tcp && raft_configuration_find(members, twin->asker.node))
+                        return twin;
+        return NULL;
+}
 
-                if (!member)
-                        member = users_find_member(members, taker->principal.text);
-                if (member)
+/* Older entries and the table name no node, and a host may have got another node since. */
+static void find_nodes(struct preview *preview, const struct raft_configuration *members, uint64_t own_id)
+{
+        for (size_t i = preview->count; i-- > 0;) {
+                struct taker *taker = &preview->takers[i], *twin;
+                const struct raft_member *member;
+
+                if (raft_configuration_find(members, taker->asker.node))
+                        continue;
+                twin = find_twin(preview, taker, members);
+                member = users_find_member(members, taker->principal.text);
+                if (twin) {
+                        twin->times += taker->times;
+                        twin->holds += taker->holds;
+                        twin->last_wall_ms = MAX(twin->last_wall_ms, taker->last_wall_ms);
+                        *taker = preview->takers[--preview->count];
+                } else if (member) {
                         taker->asker.node = member->id;
+                } else if (principal_is_of_machine(taker->principal.text, host_machine())) {
+                        taker->asker.node = own_id;  /* members that joined before level 4 have told no machine id */
+                }
         }
 }
 
@@ -200,7 +223,7 @@ void preview_take_log(struct preview *preview, const struct replica *replica, co
                 return;
         take_holds(preview, replica);
         take_periods(preview, replica);
-        find_nodes(preview, replica_members(replica));
+        find_nodes(preview, replica_members(replica), raft_id(replica_raft((struct replica *)replica)));
         preview->after = UINT64_MAX;
 }
 
