@@ -49,7 +49,7 @@ static bool is_by_operator(const struct raft_entry *entry)
 
         if (entry->kind != RAFT_ENTRY_RESET_PERIOD)
                 return entry->kind == RAFT_ENTRY_CONFIGURATION || entry->kind == RAFT_ENTRY_BREAK ||
-                       entry->kind == RAFT_ENTRY_EVICT;
+                       entry->kind == RAFT_ENTRY_EVICT || entry->kind == RAFT_ENTRY_RULE;
         if (!lock_change_get(LOCK_CHANGE_RESET_PERIOD, entry->body, entry->size, &change) ||
             principal_is_guest(change.principal.text))
                 return false;

@@ -52,7 +52,7 @@ static const char *const texts[STATEMENT_COUNT] = {
         [STATEMENT_GRANTED_HISTORY] = HISTORY_OF("log", OR_GRANTS_IT),
 
         [STATEMENT_AUDIT_CANDIDATES] = "SELECT " LOG_COLUMNS " FROM log WHERE idx > ?1 AND idx <= ?2"
-                                       " AND kind IN ('configuration', 'break', 'evict', 'reset-period')",
+                                       " AND kind IN ('configuration', 'break', 'evict', 'reset-period', 'rule')",
         [STATEMENT_AUDIT_COPY] = "INSERT OR REPLACE INTO audit SELECT " LOG_COLUMNS " FROM log WHERE idx = ?1",
         [STATEMENT_AUDIT_TRIM] = "DELETE FROM audit WHERE (kind = 'evict') = ?1 AND idx <= " AUDIT_SURPLUS("idx"),
         [STATEMENT_AUDIT_CLEAR] = "DELETE FROM audit",

@@ -138,6 +138,7 @@ def test_rules_outlast_a_recovery_and_a_restore():
         allow(cluster, "gone", "bob")
         allow(cluster, "a/", "bob")
         wait_until(lambda: len(leader.sql("SELECT * FROM promise WHERE what LIKE 'rule %'")) == 2, "a base")
+        assert leader.sql("SELECT lock FROM audit WHERE kind = 'rule'") == [("gone",), ("a/",)]
         allow(cluster, "--remove", "gone")
         allow(cluster, "b", "@web*")
         rules, file = allow(cluster), backup(cluster, "backup")

@@ -26,7 +26,7 @@ def three_hosts(labs):
     lab.each(install)
     web1, db1, web2 = lab.hosts
     for number, host in enumerate(lab.hosts):
-        host.run(f"useradd -m -u {2000 + number} deploy && useradd -m -u {2001 + number} alice")
+        host.run(f"useradd -m -u {2000 + number} deploy && usermod -u {2001 + number} alice")
     set_ini(web1, "leader.ini", node__name="web1")
     create(web1)
     type_in(db1, invite(web1, "dlockctl invite db1"))
