@@ -7,10 +7,12 @@ import os
 import re
 import shutil
 import signal
+import struct
 import subprocess
 import threading
 import time
 
+import wire
 from kinds import takes_long
 from nodes import BUILD, DLOCKCTL, DLOCKD, PATIENCE, Cluster, wait_until
 from test_install import make
@@ -24,6 +26,7 @@ EVERY = ("--every", "1d")
 FOR_WORD = ("--once-for", "v4.2.0")
 # It prints its process, and exits with the status that it reads.
 ASKS = ("sh", "-c", "echo $$; read status; exit $status")
+WIRE_BEGIN = 29
 ECHO = ("echo", "done")
 DONE, SKIPPED = (0, "done\n", ""), (0, "", "")
 
@@ -293,7 +296,8 @@ def test_a_migration_on_five_nodes_runs_once_and_the_others_go_on_after_its_end(
         for node in cluster.nodes[:4]:
             journal = journal_of(cluster, f"{node.name}.journal")
             stack.enter_context(journal["stderr"])
-            others.append(stack.enter_context(Run(cluster, "--server", node.address, *FOR_WORD, "job", *ECHO, **journal)))
+            other = Run(cluster, "--server", node.address, *FOR_WORD, "job", *ECHO, **journal)
+            others.append(stack.enter_context(other))
         journals = [cluster.directory / f"{node.name}.journal" for node in cluster.nodes[:4]]
         wait_until(lambda: waiters(cluster) == 4 and all(each.read_text() for each in journals), "four hosts wait")
         assert all(other.process.poll() is None for other in others)
@@ -319,6 +323,24 @@ def test_a_backup_has_the_jobs():
         tool(cluster, "forget-cluster")
         expect_runs(cluster, ("ok", 0))
         assert run(cluster, *FOR_WORD, "job", *ECHO) == SKIPPED
+
+
+@takes_long
+def test_all_of_10000_jobs_are_listed_and_a_further_one_says_that_nobody_watches_it():
+    most = 10000 if os.geteuid() == 0 else 2500
+    names = [f"job/{number:05}" for number in range(most)]
+    with Cluster(followers=0) as cluster, cluster.leader.client() as client:
+        for name in names:
+            token = client.change(wire.PREEMPT, name).token
+            body = wire.request_body(wire.KEEP, 0, name, os.urandom(16), 1, token=token)
+            begun = client.ask(WIRE_BEGIN, body + struct.pack("<QH", 86400000, 0), wire.RESULT)
+            assert wire.Result(begun).outcome == wire.YES
+        assert [json.loads(line)["job"] for line in tool(cluster, "--json", "jobs")[1].splitlines()] == names
+        status, out, error = run(cluster, *EVERY, "further", *ECHO)
+        assert (status, out) == DONE[:2] and one_line(error) and "nobody watches" in error, (status, out, error)
+        assert run(cluster, *EVERY, "--until-success", "further", *ECHO) == SKIPPED
+        status, out, error = run(cluster, *FOR_WORD, "migrate", *ECHO)
+        assert (status, out) == (USAGE, "") and f"at most {most} jobs" in error, (status, out, error)
 
 
 def programs_of_level_3():
@@ -355,7 +377,8 @@ def test_an_upgrade_loses_no_run_and_doubles_none():
         count = len(rounds)
         wait_until(lambda: len(rounds) >= count + 5 or work.done(), "jobs run")
 
-    with cluster, running(cluster, *EVERY, "--ttl", "5min") as long_job, concurrent.futures.ThreadPoolExecutor(1) as pool:
+    pool = concurrent.futures.ThreadPoolExecutor(1)
+    with cluster, running(cluster, *EVERY, "--ttl", "5min") as long_job, pool:
         work = pool.submit(nights)
         try:
             for node in cluster.nodes:

@@ -31,7 +31,7 @@ static const char *find_problem(const struct tool *tool)
         if (tool->until_success && tool->period_ms == 0 && tool->every_ms == 0 && !word)
                 return "--until-success without a period: expected --every or --once-per";
         if ((tool->until_success || word) && (tool->slots > 1 || tool->further_count > 0))
-                return "--until-success and --once-for need one exclusive lock: expected no --shared, --slots or --also";
+                return "--until-success and --once-for need one exclusive lock: expected no --shared, --slots, --also";
         return NULL;
 }
 
