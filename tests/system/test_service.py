@@ -194,9 +194,12 @@ def a_failing_check_moves_it_once(watcher, hosts):
     three.run("touch /run/ill")
     wait_until(lambda: is_ill(three), "the check to fail on the last host too")
     stays(three)
+    # After ten minutes, a host gets another try.
+    one.run(f"touch -d '-10 minutes' /run/dlock-check/{NAME}")
+    assert settle(hosts, ill=[two, three])[0] is one
     # An ill host is better than none.
-    three.run(f"systemctl stop {HOLD}")
-    host = wait_until(lambda: next((host for host in (one, two) if runs_on(host)), None), "an ill host to take it")
+    one.run(f"systemctl stop {HOLD}")
+    host = wait_until(lambda: next((host for host in (two, three) if runs_on(host)), None), "an ill host to take it")
     host.run("rm /run/ill")
     wait_until(lambda: not is_ill(host), "a success to delete the mark")
     for each in hosts:
@@ -213,6 +216,17 @@ def remove_leaves_the_unit_as_it_was(hosts, before):
     assert "goes on running" in two.out(f"dlockctl service remove {NAME}")
     assert two.unit(NAME, "MainPID") == process and not listed(two) and ask(two, "check", "--consistent", LOCK)[0] == NO
     assert [state_of(host) for host in hosts] == before
+
+
+def options_of_the_site_win(a, b, c):
+    for host in (a, b, c):
+        host.write(f"{UNITS}/dlock-hold@.service.d/site.conf", "[Service]\nEnvironment='OPTIONS=--slots 2 --ttl 20s'\n")
+        host.run(f"systemctl daemon-reload && dlockctl service add {NAME}")
+    assert [runs_on(host) for host in (a, b, c)] == [True, True, False] and ask(a, "show", LOCK)[1]["ttl_ms"] == 20000
+    assert a.out("dlockctl drain").startswith(f"{NAME}: c has it after ")
+    # Nobody waits now, but another host shares the lock.
+    assert b.out("dlockctl drain").startswith(f"{NAME}: c has it after ") and not runs_on(b)
+    assert c.run("dlockctl drain", check=False).returncode == NO and runs_on(c)
 
 
 def let_lead(hosts, node):
@@ -235,6 +249,7 @@ def test_a_real_service_from_add_to_remove(labs):
         faults_never_run_it_twice(lab, watcher, hosts)
         a_failing_check_moves_it_once(watcher, hosts)
         remove_leaves_the_unit_as_it_was(hosts, before)
+    options_of_the_site_win(*hosts)
 
 
 test_a_real_service_from_add_to_remove.takes_long = True
