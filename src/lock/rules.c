@@ -218,7 +218,7 @@ static void add(struct lock_rules *rules, size_t place, const struct lock_rule *
 {
         struct lock_rule **sorted = &rules->sorted[place];
 
-        memmove(sorted + 1, sorted, (rules->count++ - place) * sizeof(*sorted));
+        memmove(sorted + 1, sorted, (rules->count++ - place) * sizeof(struct lock_rule *));
         *sorted = rules->slots[rule->slot] = alloc_zeroed(1, sizeof(*rule));
         **sorted = *rule;
         rules->is_active = true;
@@ -240,7 +240,8 @@ void lock_table_apply_rule(struct lock_table *table, const struct lock_moment *m
         struct lock_rule *old = seek(rules, rule->name.text, rule->name.size, &place);
 
         if (old) {
-                memmove(&rules->sorted[place], &rules->sorted[place + 1], (--rules->count - place) * sizeof(old));
+                memmove(&rules->sorted[place], &rules->sorted[place + 1],
+                        (--rules->count - place) * sizeof(struct lock_rule *));
                 rules->slots[old->slot] = NULL;
                 mark_dirty(rules, old->slot);
                 free(old);

@@ -40,7 +40,8 @@ static uint64_t propose(struct replica *replica, uint64_t node, const struct adm
         struct bytes *body = &replica->change_body;
 
         memcpy(rule.who, request->who, sizeof(rule.who));
-        (void)snprintf(rule.by, sizeof(rule.by), "%.*s@%s", (int)principal_user_size(user), user, name_of(replica, node));
+        (void)snprintf(rule.by, sizeof(rule.by), "%.*s@%s", (int)principal_user_size(user), user,
+                       name_of(replica, node));
         bytes_clear(body);
         lock_rule_put(body, &rule);
         lock_table_expect_rule(replica->table, &rule.name);

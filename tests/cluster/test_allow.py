@@ -72,18 +72,20 @@ def test_a_rule_shows_whom_it_would_refuse_and_then_refuses_them():
         out = allow(cluster, "--yes", "deploy/", "deploy", "@*-1")
         assert out == ("deploy/: only deploy and all users of follower-1 may take these locks. "
                        "1 other holder keeps its lock until it releases it.\n"), out
-        assert re.fullmatch(r"LOCKS     MAY BE TAKEN BY   SET BY\ndeploy/   deploy, @\*-1      \S+@follower-2, [0-9-]{10}\n"
+        assert re.fullmatch(r"LOCKS     MAY BE TAKEN BY   SET BY\n"
+                            r"deploy/   deploy, @\*-1      \S+@follower-2, [0-9-]{10}\n"
                             r"others    everybody\n", allow(cluster, server=one))
 
         refused = 125, "", refusal("deploy/a", "follower-2", "deploy/", "deploy, @*-1")
         for words in (("run", "-E", "0", "deploy/a", "true"), ("run", "--once-per", "1h", "deploy/a", "true"),
                       ("lock", "--shared", "deploy/a"), ("lock", "--wait", "deploy/a"), ("hold", "--try", "deploy/a"),
                       ("run", "--every", "1h", "--until-success", "deploy/a", "true"),
-                      ("run", "--once-for", "v1", "deploy/a", "true"), ("run", "--wait=100ms", "deploy/a", "true"), ("allow", "--test", "deploy/a")):
+                      ("run", "--once-for", "v1", "deploy/a", "true"), ("run", "--wait=100ms", "deploy/a", "true"),
+                      ("allow", "--test", "deploy/a")):
             assert as_user(cluster, *words) == refused, words
         assert as_user(cluster, "lock", "a", "deploy/a") == (125, "", refused[2].replace("deploy/a", "a, deploy/a"))
         assert as_user(cluster, "allow", "--test", "deploy/a", server=one)[:2] == (0, "deploy/a: you may take it\n")
-        assert "a client over TCP may not take it" in as_user(cluster, "lock", "deploy/b", server=cluster.nodes[1].tcp)[2]
+        assert "a client over TCP may not" in as_user(cluster, "lock", "deploy/b", server=cluster.nodes[1].tcp)[2]
         assert as_user(cluster, "unlock", "deploy/a")[0] == 0
 
         assert "  rule    deploy/ allows: deploy, @*-1\n" in tool(cluster, "show", "deploy/a")[1]
@@ -94,7 +96,8 @@ def test_a_rule_shows_whom_it_would_refuse_and_then_refuses_them():
         assert json.loads(tool(cluster, "--json", "show", "deploy/a")[1])["rule"] == rule
         assert history(cluster, "deploy/")[-1]["detail"].endswith("@follower-2 allowed deploy, @*-1")
 
-        assert allow(cluster, "--remove", "deploy/") == "deploy/: the rule is removed, so everybody may take these locks.\n"
+        out = allow(cluster, "--remove", "deploy/")
+        assert out == "deploy/: the rule is removed, so everybody may take these locks.\n", out
         assert as_user(cluster, "run", "deploy/a", "true")[0] == 0
         assert tool(cluster, "allow", "--remove", "deploy/")[0] == 1
 

@@ -59,9 +59,10 @@ static void find_host(struct sim *sim, uint64_t node, char host[LIMIT_NODE_NAME_
         (void)snprintf(host, LIMIT_NODE_NAME_BYTES + 1, "%s", member ? member->name : "");
         for (uint64_t at = sim->committed_last; !*host && at > 0; at--) {
                 const struct raft_entry *entry = sim->committed[at];
-                struct raft_configuration *former =
-                        entry->kind == RAFT_ENTRY_CONFIGURATION ? raft_configuration_get(at, entry->body, entry->size) : NULL;
+                struct raft_configuration *former = NULL;
 
+                if (entry->kind == RAFT_ENTRY_CONFIGURATION)
+                        former = raft_configuration_get(at, entry->body, entry->size);
                 member = former ? raft_configuration_find(former, node) : NULL;
                 if (member)
                         memcpy(host, member->name, sizeof(member->name));
@@ -76,7 +77,9 @@ static const char *user_of(const struct lock_change *change)
 
         if (principal_is_root(principal->text))
                 return "root";
-        return users[(principal_is_guest(principal->text) ? change->client.text[1] : principal->text[principal->size - 1]) - '0'];
+        if (principal_is_guest(principal->text))
+                return users[change->client.text[1] - '0'];
+        return users[principal->text[principal->size - 1] - '0'];
 }
 
 static void check_grant(struct sim *sim, const struct raft_entry *entry)
@@ -93,9 +96,10 @@ static void check_grant(struct sim *sim, const struct raft_entry *entry)
                 if (!find_rule(sim, change.name.text, entry->index, &rule))
                         continue;
                 find_host(sim, change.node, host);
-                if (change.over_tcp || !allows(&rule, user_of(&change), host, principal_is_guest(change.principal.text)))
-                        sim_fail(sim, "G1: %s on %s gets %s at %" PRIu64 ", against the rule %s: %s", user_of(&change), host,
-                                 change.name.text, entry->index, rule.name.text, rule.who);
+                if (change.over_tcp ||
+                    !allows(&rule, user_of(&change), host, principal_is_guest(change.principal.text)))
+                        sim_fail(sim, "G1: %s on %s gets %s at %" PRIu64 ", against the rule %s: %s", user_of(&change),
+                                 host, change.name.text, entry->index, rule.name.text, rule.who);
         } while (names_view_take(&change.further, &change.name));
 }
 
@@ -120,7 +124,8 @@ void rules_commit(struct sim *sim, const struct raft_entry *entry)
 void rules_check_refusal(struct sim *sim, const struct sim_client *client, const struct replica_answer *answer)
 {
         const char *user = client->is_root ? "root" : users[client->number];
-        const struct raft_member *member = raft_configuration_find(sim->configuration, sim->nodes[client->node].disk.node);
+        const struct raft_member *member =
+                raft_configuration_find(sim->configuration, sim->nodes[client->node].disk.node);
         const char *host = member && client->copies <= 1 ? member->name : "";
         struct names_view further = client->request.further;
         struct lock_name name = client->request.name;
@@ -133,7 +138,8 @@ void rules_check_refusal(struct sim *sim, const struct sim_client *client, const
                     (client->over_tcp || !allows(&rule, user, host, *client->guest_tag)))
                         return;
         while (names_view_take(&further, &name));
-        sim_fail(sim, "G1: client %u is refused, but the rules as of %" PRIu64 " allow it", client->number, answer->index);
+        sim_fail(sim, "G1: client %u is refused, but the rules as of %" PRIu64 " allow it", client->number,
+                 answer->index);
 }
 
 /* --- nodes and operators --- */
@@ -171,7 +177,8 @@ static void set_rule(struct sim *sim, struct sim_node *asked, const char *name, 
 void rules_next(struct sim *sim)
 {
         static const char *const names[] = { "lock/", "lock/", "lock/a", "lock/b", "lock/d" };
-        static const char *const allowed[] = { "", "", "ann", "bob cid eve", "@n1", "@n2 @n3 dan", "ann@n* bob@*2", "@*" };
+        static const char *const allowed[] = { "", "", "ann", "bob cid eve", "@n1", "@n2 @n3 dan",
+                                               "ann@n* bob@*2", "@*" };
         const struct lock_rules *rules = lock_table_rules(sim->truth);
         struct sim_node *asked;
 
@@ -179,7 +186,8 @@ void rules_next(struct sim *sim)
                 return;
         asked = &sim->nodes[sim_random(sim, sim->node_count)];
         for (unsigned i = 0; sim->faults && i < 2; i++)
-                set_rule(sim, asked, names[sim_random(sim, ARRAY_SIZE(names))], allowed[sim_random(sim, ARRAY_SIZE(allowed))]);
+                set_rule(sim, asked, names[sim_random(sim, ARRAY_SIZE(names))],
+                         allowed[sim_random(sim, ARRAY_SIZE(allowed))]);
         if (!sim->faults && rules->count > 0)
                 set_rule(sim, asked, rules->sorted[0]->name.text, "");
 }

@@ -44,7 +44,8 @@ def test_the_examples_of_rules(labs):
     assert status == 1 and re.findall(r"(\w+ on \w+) \(", out) == ["deploy on web2", "alice on db1"], out
     status, out = says(db1, ALLOW)
     assert status == 1 and re.fullmatch(
-        r"Not changed yet\. These took such locks lately, and would be refused: alice on db1 \(12 times, last .* ago\)\.\n"
+        r"Not changed yet\. These took such locks lately, and would be refused: "
+        r"alice on db1 \(12 times, last .* ago\)\.\n"
         r"Add them, or repeat the command with --yes\.\n", out), out
     assert says(db1, ALLOW.replace("allow", "allow --yes")) == (
         0, "deploy/: only deploy and all users of web1 and web2 may take these locks. "
@@ -60,7 +61,8 @@ def test_the_examples_of_rules(labs):
     assert says(db1, RUN, "alice") == says(db1, "dlockctl allow --test deploy/shop", "alice") == refused
     for host, user in (db1, "deploy"), (db1, None), (web1, "alice"), (web2, "alice"):
         host.run(RUN, user=user)
-    assert says(web2, "dlockctl run reboot true", "alice") == refusal("reboot", "alice", "web2", "reboot allows: root@*")
+    assert says(web2, "dlockctl run reboot true", "alice") == refusal(
+        "reboot", "alice", "web2", "reboot allows: root@*")
     web2.run("dlockctl run reboot true")
     db1.run("dlockctl unlock deploy/held", user="alice")
 

@@ -84,7 +84,8 @@ END_TEST
 
 START_TEST(malformed_words_are_no_rule)
 {
-        static const char *const wrong[] = { " ann", "ann ", "ann  bob", "@", "ann@", "1000", "uid:1", "a,b", "*", "a\tb" };
+        static const char *const wrong[] = { " ann", "ann ", "ann  bob", "@", "ann@", "1000", "uid:1",
+                                             "a,b", "*", "a\tb" };
 
         for (size_t i = 0; i < ARRAY_SIZE(wrong); i++)
                 ck_assert_msg(!rule_who_is_valid(wrong[i]), "%s", wrong[i]);
@@ -93,7 +94,8 @@ END_TEST
 
 START_TEST(refusal_with_the_longest_names_still_says_whom_the_rule_allows)
 {
-        char name[LIMIT_LOCK_NAME_BYTES + 1] = "", host[LIMIT_NODE_NAME_BYTES + 1] = "", who[LIMIT_RULE_BYTES + 1] = "ann";
+        char name[LIMIT_LOCK_NAME_BYTES + 1] = "", host[LIMIT_NODE_NAME_BYTES + 1] = "";
+        char who[LIMIT_RULE_BYTES + 1] = "ann";
         struct lock_answer answer = { .outcome = LOCK_FORBIDDEN, .token = last_index + 1 };
         char reason[LIMIT_REASON_BYTES + 1];
 
@@ -122,7 +124,7 @@ START_TEST(record_loads_only_whole_and_once)
         set("a/", "ann @web*");
         ck_assert(lock_table_take_image(table, &image));
         for (size_t size = 0; size < image.body.size; size++)
-                ck_assert(!lock_table_load(copy, image.kind, image.key, image.label, image.number, image.body.data, size));
+                ck_assert(!lock_table_load(copy, image.kind, image.key, "a/", image.number, image.body.data, size));
         ck_assert(!lock_table_load(copy, image.kind, "rule 256", "a/", image.number, image.body.data, image.body.size));
         ck_assert(!lock_table_load(copy, image.kind, image.key, "b/", image.number, image.body.data, image.body.size));
         ck_assert(lock_table_load(copy, image.kind, image.key, "a/", image.number, image.body.data, image.body.size));

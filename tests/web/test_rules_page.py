@@ -10,7 +10,8 @@ def test_the_card_lists_the_rules_and_is_hidden_without_any():
         wait_until(lambda: any("rules" in path for path in web.asked), "the page asks")
         assert page.run("document.querySelector('#rules').hidden")
         web.rules = [{"locks": locks, "who": who, "set_by": "root@db1", "set_wall_ms": 1}
-                     for locks, who in (("deploy/", ["deploy", "@web*"]), (HOSTILE[0], ["bob"]), ("x" * 255, ["y" * 64] * 7))]
+                     for locks, who in (("deploy/", ["deploy", "@web*"]), (HOSTILE[0], ["bob"]),
+                                        ("x" * 255, ["y" * 64] * 7))]
         page.run("document.dispatchEvent(new Event('visibilitychange'))")
         page.wait_for("#rules", "deploy/\tdeploy, @web*\troot@db1")
         page.wait_for("#rules", HOSTILE[0])

@@ -206,7 +206,8 @@ static void print_change(const struct tool *tool, const struct change *change, c
         (void)printf("\n");
         (void)fflush(stdout);
         if (*unknown && *change->who)
-                (void)tool_fail(0, "no member is called %s yet: \"dlockctl members\" lists the names of hosts", unknown);
+                (void)tool_fail(0, "no member is called %s yet: \"dlockctl members\" lists the names of hosts",
+                                unknown);
 }
 
 /* --- the command --- */
@@ -219,7 +220,7 @@ static int read_who(char **operands, char who[LIMIT_RULE_BYTES + 1])
         for (; *operands; operands++)
                 for (char *word = strtok_r(*operands, ", ", &rest); word; word = strtok_r(NULL, ", ", &rest)) {
                         if (strlen(who) + (*who != 0) + strlen(word) > LIMIT_RULE_BYTES)
-                                return tool_fail(EXIT_USAGE, "too many users and hosts: expected up to %d bytes of them",
+                                return tool_fail(EXIT_USAGE, "too many users and hosts: expected up to %d bytes",
                                                  LIMIT_RULE_BYTES);
                         if (!rule_who_is_valid(word))
                                 return tool_fail(EXIT_USAGE, "invalid user or hosts %s: expected USER, USER@HOSTS or "
@@ -251,7 +252,8 @@ static int change_rule(struct tool *tool, struct change *change)
         request.operation = DLOCK_OP_SET_RULE;
         code = tool_request(tool, &request, &answer);
         if (code == EXIT_NO)
-                return tool_fail(EXIT_NO, "%s: there is no rule of this name: \"dlockctl allow\" lists them", change->name);
+                return tool_fail(EXIT_NO, "%s: there is no rule of this name: \"dlockctl allow\" lists them",
+                                 change->name);
         if (code)
                 return code;
         /* After this read, the node has the new rule for the next command. */

@@ -301,12 +301,13 @@ static void write_taker(const struct taker *taker, const struct lock_asker *aske
 void preview_write(const struct preview *preview, const struct replica *replica, struct bytes *text)
 {
         const struct lock_rule *before = lock_rules_find(rules_of(replica), preview->rule.name.text, NULL);
+        const struct lock_rule *after = rule_afterwards(preview, replica);
 
         for (const struct taker *taker = preview->takers; taker < preview->takers + preview->count; taker++) {
                 const struct lock_asker asker = asker_of(taker, replica, true);
                 bool was_removed = asker.node != 0 && !*asker.host;
 
-                if (was_removed || lock_rule_judge(rule_afterwards(preview, replica), &taker->principal, &asker) == LOCK_YES)
+                if (was_removed || lock_rule_judge(after, &taker->principal, &asker) == LOCK_YES)
                         continue;
                 write_taker(taker, &asker, lock_rule_judge(before, &taker->principal, &asker) == LOCK_YES, text);
         }

@@ -31,5 +31,6 @@ lock = Lock
 watch = Watch
 
 # As users name them, in tracebacks and help().
-for _each in (Change, Error, Held, Hold, Holder, Lock, Lost, Refused, Status, Unknown, Unreachable, Watch, check, fence, locks, status, use):
+for _each in (Change, Error, Held, Hold, Holder, Lock, Lost, Refused, Status, Unknown, Unreachable, Watch,
+              check, fence, locks, status, use):
     _each.__module__ = __name__
