@@ -55,7 +55,7 @@ static void must(bool worked, const char *what)
 
 static sqlite3_stmt *open_log(const char *file)
 {
-        sqlite3_stmt *insert;
+        sqlite3_stmt *insert = NULL;
         sqlite3 *database;
 
         must(sqlite3_open(file, &database) == SQLITE_OK &&
