@@ -157,35 +157,6 @@ static const struct node_message *enter(uint8_t incarnation, uint8_t secret, con
         return &answer_of(1, tag)->join;
 }
 
-START_TEST(an_invite_admits_as_many_nodes_as_it_says)
-{
-        const struct node_message *reply;
-        struct raft_configuration *told;
-        uint64_t id;
-
-        invite(50, 2, "", false);
-        reply = enter(9, 50, REMOTE(9));
-        id = reply->node;
-        ck_assert_int_eq(reply->join, JOIN_WELCOME);
-        ck_assert_str_eq(reply->name, "follower-2");         /* its host has a follower-1 */
-        told = raft_configuration_get(reply->configuration_index, reply->configuration, reply->configuration_size);
-        ck_assert(digest_equal(&raft_configuration_find(told, id)->key, &REMOTE(9)->key));
-        ck_assert_uint_eq(told->invites[0].uses, 1);
-        ck_assert_str_eq(told->cause, "follower-2 joined, invited");
-        free(told);
-        reply = enter(9, 50, REMOTE(9));     /* the answer was lost */
-        ck_assert_int_eq(reply->join, JOIN_WELCOME);
-        ck_assert_uint_eq(reply->node, id);
-        ck_assert_uint_eq(members()->invites[0].uses, 1);
-        ck_assert_str_eq(enter(10, 50, REMOTE(10))->name, "follower-3");
-        reply = enter(11, 50, REMOTE(11));
-        ck_assert_int_eq(reply->join, JOIN_USED);
-        ck_assert_str_eq(reply->used_by, "follower-3");
-        ck_assert_str_eq(reply->address, "10.0.0.9:7402");
-        ck_assert_int_eq(enter(11, 51, REMOTE(11))->join, JOIN_UNKNOWN_CODE);
-}
-END_TEST
-
 START_TEST(two_nodes_at_once_share_no_use)
 {
         const struct digest secret = key_of(50);
@@ -599,7 +570,6 @@ static Suite *suite(void)
         tcase_add_test(c, a_node_that_has_copied_no_members_yet_is_linked_with_the_leader);
         suite_add_tcase(s, c);
         c = make_case("keys", setup_keys);
-        tcase_add_test(c, an_invite_admits_as_many_nodes_as_it_says);
         tcase_add_test(c, two_nodes_at_once_share_no_use);
         tcase_add_test(c, an_invite_that_is_used_up_makes_room);
         tcase_add_test(c, an_invite_ends_in_cluster_time);

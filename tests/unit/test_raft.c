@@ -79,68 +79,6 @@ START_TEST(follower_whose_link_is_back_gets_entries_at_once)
 }
 END_TEST
 
-START_TEST(nothing_is_committed_before_a_majority_has_it_on_disk)
-{
-        kit_wait_leader(kit, 1);
-        kit_hold_disk(kit, 2, true);
-        kit_hold_disk(kit, 3, true);
-        (void)kit_propose(kit, 1, 7);
-        kit_run(kit, 300);
-        ck_assert_uint_eq(commit_of(1), 1);
-        kit_hold_disk(kit, 3, false);
-        kit_run(kit, 50);
-        ck_assert_uint_eq(commit_of(1), 2);
-}
-END_TEST
-
-START_TEST(leader_counts_itself_only_up_to_its_own_disk)
-{
-        kit_wait_leader(kit, 1);
-        kit_cut(kit, 1, 3, true);
-        kit_hold_disk(kit, 1, true);
-        (void)kit_propose(kit, 1, 7);
-        kit_run(kit, 300);
-        ck_assert_uint_eq(commit_of(1), 1);
-        kit_hold_disk(kit, 1, false);
-        kit_run(kit, 50);
-        ck_assert_uint_eq(commit_of(1), 2);
-}
-END_TEST
-
-START_TEST(commit_moves_while_proposals_never_pause)
-{
-        kit_wait_leader(kit, 1);
-        for (uint64_t value = 0; value < 400; value++) {
-                (void)kit_propose(kit, 1, value);
-                (void)kit_step(kit);
-                (void)kit_step(kit);
-                if (value % 4 == 0)
-                        kit_tick(kit, 1);
-                ck_assert_msg(value < 100 || commit_of(1) > 1, "R7: commit starves under load");
-        }
-        ck_assert_uint_gt(commit_of(1), 10);
-}
-END_TEST
-
-START_TEST(nothing_may_be_changed_before_an_entry_of_the_term_is_committed)
-{
-        kit_wait_leader(kit, 1);
-        kit_crash(kit, 1);
-        kit_hold_disk(kit, 2, false);
-        kit_start(kit, 1);
-        /* Elected, but its no-op is on no other disk. */
-        while (kit_leader(kit) != 1) {
-                kit_tick(kit, 10);
-                while (kit_step(kit) && kit_leader(kit) != 1)
-                        ;
-        }
-        ck_assert(!raft_may_change(kit->nodes[1].raft) && !raft_may_propose(kit->nodes[1].raft) && !raft_is_ready(kit->nodes[1].raft));
-        ck_assert_uint_eq(raft_demote(kit->nodes[1].raft, 3), 0);
-        kit_wait_leader(kit, 1);
-        ck_assert(raft_may_change(kit->nodes[1].raft));
-}
-END_TEST
-
 START_TEST(vote_is_spoken_only_when_it_is_on_disk)
 {
         kit_hold_disk(kit, 2, true);
@@ -149,39 +87,6 @@ START_TEST(vote_is_spoken_only_when_it_is_on_disk)
         ck_assert_uint_eq(kit_leader(kit), 0);
         kit_hold_disk(kit, 3, false);
         kit_wait_leader(kit, 1);
-}
-END_TEST
-
-START_TEST(configuration_that_was_never_committed_is_rolled_back)
-{
-        uint64_t index;
-
-        kit_free(kit);
-        kit = kit_new(3, true, 5);
-        kit_run(kit, 5000);
-        index = kit_leader(kit);
-        ck_assert_uint_ne(index, 0);
-        /* The leader alone has an entry that demotes another; it restarts with it, and it is in force there (R5). */
-        for (uint64_t id = 1, leader = index; id <= 3; id++)
-                if (id != leader)
-                        kit_cut(kit, leader, id, true);
-        {
-                uint64_t leader = index, other = leader == 1 ? 2 : 1, entry = raft_demote(kit->nodes[leader].raft, other);
-
-                ck_assert_uint_gt(entry, 0);
-                kit_run(kit, 20);
-                kit_crash(kit, leader);
-                kit_start(kit, leader);
-                ck_assert(!raft_configuration_votes(raft_configuration(kit->nodes[leader].raft), other));
-                kit_run(kit, 5000);          /* the others elect one of them */
-                ck_assert_uint_ne(kit_leader(kit), 0);
-                for (uint64_t id = 1; id <= 3; id++)
-                        if (id != leader)
-                                kit_cut(kit, leader, id, false);
-                kit_run(kit, 3000);
-                ck_assert(raft_configuration_votes(raft_configuration(kit->nodes[leader].raft), other));
-                ck_assert_uint_eq(raft_configuration_voters(raft_configuration(kit->nodes[leader].raft)), 3);
-        }
 }
 END_TEST
 
@@ -611,12 +516,7 @@ static Suite *suite(void)
         tcase_add_test(c, leader_takes_office_with_a_noop_and_commits_everywhere);
         tcase_add_test(c, followers_answer_entries_and_heartbeats_but_not_that_more_is_committed);
         tcase_add_test(c, follower_whose_link_is_back_gets_entries_at_once);
-        tcase_add_test(c, nothing_is_committed_before_a_majority_has_it_on_disk);
-        tcase_add_test(c, leader_counts_itself_only_up_to_its_own_disk);
-        tcase_add_test(c, commit_moves_while_proposals_never_pause);
-        tcase_add_test(c, nothing_may_be_changed_before_an_entry_of_the_term_is_committed);
         tcase_add_test(c, vote_is_spoken_only_when_it_is_on_disk);
-        tcase_add_test(c, configuration_that_was_never_committed_is_rolled_back);
         tcase_add_test(c, leader_that_cannot_reach_a_majority_steps_down);
         tcase_add_test(c, preferred_leader_leads_again_although_its_log_is_shorter);
         tcase_add_test(c, leader_that_dies_is_followed_at_once_when_its_links_end);

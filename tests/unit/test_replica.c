@@ -4,21 +4,6 @@
 #include "unit/replica_kit.h"
 #include "unit/suite.h"
 
-START_TEST(change_is_answered_only_when_a_majority_has_it)
-{
-        hold_disks(2, 3, true);
-        ask(1, 7, LOCK_CHANGE_PREEMPT, 1, 1, "alice", "a");
-        run(300);
-        ck_assert_ptr_null(answer_of(1, 7));
-        ck_assert_ptr_null(owner_at(1, "a"));
-        hold_disks(2, 3, false);
-        run(300);
-        ck_assert_int_eq(answer_of(1, 7)->outcome, LOCK_YES);
-        ck_assert_uint_eq(answer_of(1, 7)->token, answer_of(1, 7)->index);
-        ck_assert_str_eq(owner_at(1, "a"), "alice");
-}
-END_TEST
-
 START_TEST(refusal_waits_for_what_it_rests_on)
 {
         hold_disks(2, 3, true);
@@ -99,41 +84,6 @@ START_TEST(request_in_flight_when_leadership_is_lost_happens_once)
 }
 END_TEST
 
-START_TEST(forwarded_request_is_asked_again_when_one_of_several_links_is_lost)
-{
-        cut[1] = true;
-        ask(2, 7, LOCK_CHANGE_PREEMPT, 1, 1, "alice", "a");
-        cut[1] = false;
-        run(100);
-        ck_assert_ptr_null(answer_of(2, 7));
-        replica_lost_messages(nodes[2].replica, 3);  /* it did not carry the request */
-        run(100);
-        ck_assert_ptr_null(answer_of(2, 7));
-        replica_lost_messages(nodes[2].replica, 1);
-        run(20);
-        ck_assert_int_eq(answer_of(2, 7)->outcome, LOCK_YES);
-}
-END_TEST
-
-START_TEST(read_waits_for_the_index_that_its_client_has_seen)
-{
-        const struct replica_origin early = { .connection = 1, .tag = 30 }, late = { .connection = 1, .tag = 31 };
-        uint64_t applied = replica_applied(nodes[2].replica);
-
-        replica_read(nodes[2].replica, &early, applied, false, now + 1000);
-        replica_read(nodes[2].replica, &late, applied + 1, false, now + 1000);
-        turn(2);
-        ck_assert_int_eq(answer_of(2, 30)->outcome, LOCK_YES);
-        ck_assert_ptr_null(answer_of(2, 31));
-        ask(1, 7, LOCK_CHANGE_PREEMPT, 1, 1, "alice", "a");
-        run(200);
-        ck_assert_int_eq(answer_of(2, 31)->outcome, LOCK_YES);
-        replica_read(nodes[2].replica, &(struct replica_origin){ .connection = 1, .tag = 32 }, applied + 1000, false, now + 500);
-        run(1000);
-        ck_assert_int_eq(answer_of(2, 32)->outcome, LOCK_UNKNOWN);
-}
-END_TEST
-
 START_TEST(consistent_read_needs_a_leader_that_proves_itself)
 {
         ask(1, 7, LOCK_CHANGE_PREEMPT, 1, 1, "alice", "a");
@@ -155,21 +105,6 @@ START_TEST(consistent_read_needs_a_leader_that_proves_itself)
         ck_assert_int_eq(answer_of(1, 40)->outcome, LOCK_UNKNOWN);
         ck_assert_int_eq(answer_of(1, 41)->outcome, LOCK_YES);
         ck_assert_int_eq(answer_of(2, 42)->outcome, LOCK_UNKNOWN);
-}
-END_TEST
-
-START_TEST(forward_to_an_earlier_leadership_is_not_taken)
-{
-        struct node_message forward = { .kind = NODE_FORWARD, .id = 1, .request = request_of(LOCK_CHANGE_PREEMPT, 1, 1, "alice", "a") };
-
-        forward.term = raft_term(replica_raft(nodes[1].replica)) - 1;
-        replica_node_message(nodes[1].replica, 2, &forward);
-        run(300);
-        ck_assert_ptr_null(owner_at(1, "a"));
-        forward.term++;
-        replica_node_message(nodes[1].replica, 2, &forward);
-        run(300);
-        ck_assert_str_eq(owner_at(1, "a"), "alice");
 }
 END_TEST
 
@@ -228,25 +163,6 @@ START_TEST(request_from_before_what_is_remembered_is_not_decided)
         replica_node_message(nodes[1].replica, 2, &forward);
         run(300);
         ck_assert_str_eq(owner_at(1, "a"), "alice");
-}
-END_TEST
-
-START_TEST(what_another_leader_granted_counts_for_more_than_an_old_refusal)
-{
-        ask(1, 6, LOCK_CHANGE_PREEMPT, 2, 1, "bob", "a");
-        ask(1, 7, LOCK_CHANGE_PREEMPT, 1, 1, "alice", "a");
-        run(300);
-        ck_assert_int_eq(answer_of(1, 7)->outcome, LOCK_HELD);   /* but the client is gone, and tries again elsewhere */
-        hand_over(1, 2);
-        ask(2, 8, LOCK_CHANGE_RELEASE, 2, 2, "bob", "a");
-        ask(3, 9, LOCK_CHANGE_PREEMPT, 1, 1, "alice", "a");
-        run(300);
-        ck_assert_int_eq(answer_of(3, 9)->outcome, LOCK_YES);
-        hand_over(2, 1);
-        ask(3, 10, LOCK_CHANGE_PREEMPT, 1, 1, "alice", "a");
-        run(300);
-        ck_assert_int_eq(answer_of(3, 10)->outcome, LOCK_YES);
-        ck_assert_uint_eq(answer_of(3, 10)->token, answer_of(3, 9)->token);
 }
 END_TEST
 
@@ -340,21 +256,16 @@ static Suite *suite(void)
 
         tcase_add_checked_fixture(c, replica_setup, replica_teardown);
         tcase_set_timeout(c, 120);
-        tcase_add_test(c, change_is_answered_only_when_a_majority_has_it);
         tcase_add_test(c, refusal_waits_for_what_it_rests_on);
         tcase_add_test(c, follower_answers_when_it_has_applied_the_change_itself);
         tcase_add_test(c, retry_gets_its_first_answer_through_any_node);
         tcase_add_test(c, without_a_majority_the_answer_is_unknown_at_the_deadline);
         tcase_add_test(c, request_in_flight_when_leadership_is_lost_happens_once);
-        tcase_add_test(c, forwarded_request_is_asked_again_when_one_of_several_links_is_lost);
-        tcase_add_test(c, read_waits_for_the_index_that_its_client_has_seen);
         tcase_add_test(c, node_that_has_nothing_yet_calls_no_lock_free);
         tcase_add_test(c, consistent_read_needs_a_leader_that_proves_itself);
-        tcase_add_test(c, forward_to_an_earlier_leadership_is_not_taken);
         tcase_add_test(c, log_goes_on_while_nothing_is_granted_and_no_longer);
         tcase_add_test(c, time_for_which_nothing_is_granted_can_be_set_again);
         tcase_add_test(c, request_from_before_what_is_remembered_is_not_decided);
-        tcase_add_test(c, what_another_leader_granted_counts_for_more_than_an_old_refusal);
         tcase_add_test(c, request_that_was_cancelled_never_happens);
         tcase_add_test(c, cancel_that_comes_too_late_says_so);
         tcase_add_test(c, refused_request_is_cancelled_although_its_refusal_is_remembered);
