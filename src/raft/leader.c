@@ -344,7 +344,8 @@ void raft_member_asks(struct raft *raft, uint64_t node)
 
 static bool must_tell_commit(const struct raft *raft, const struct progress *progress)
 {
-        return progress->commit_sent < raft->commit && (raft_commit_due(raft) == 0 || raft->now < progress->asks_until_ms);
+        return progress->commit_sent < raft->commit &&
+               (raft_commit_due(raft) == 0 || raft->now < progress->asks_until_ms);
 }
 
 static void flush_replicate(struct raft *raft, struct progress *progress)

@@ -51,7 +51,7 @@ def measure(service, clients: int, kind: str, seconds: int, state: str, counts: 
 
 def measure_all(services: list, seconds: int, rounds: int) -> tuple[dict[tuple[str, str], list[Result]], dict]:
     """By load and service: a result for each round, and the system calls.
-    The first round does not count, because Java compiles while it runs. The last one counts only calls, which takes time."""
+    The first round does not count, because Java compiles while it runs. The last one counts only calls."""
     results, calls = collections.defaultdict(list), {}
     with tempfile.TemporaryDirectory(prefix="dlock-bench-") as state:
         for number in range(rounds + 2):

@@ -24,7 +24,8 @@ class SystemCalls:
     def __enter__(self):
         if self.is_wanted:
             # perf starts the command when it counts, and prints the count when the command has ended.
-            command = ["perf", "stat", "-x,", "-e", "raw_syscalls:sys_enter", "-p", str(self.pid), "sh", "-c", "echo; cat"]
+            command = ["perf", "stat", "-x,", "-e", "raw_syscalls:sys_enter", "-p", str(self.pid),
+                       "sh", "-c", "echo; cat"]
             self.perf = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE)
             self.perf.stdout.readline()
         return self

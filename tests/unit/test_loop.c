@@ -111,9 +111,11 @@ static void mute_both(void *context, uint32_t events)
 
 START_TEST(a_ready_source_is_not_called_after_it_was_freed_or_muted)
 {
+        loop_handler handler = _i ? free_both : mute_both;
+
         begin(end_at_second_call);
         for (size_t i = 0; i < 2; i++)
-                ck_assert_int_eq(loop_add_io(loop, pipes[i][0], EPOLLIN, _i ? free_both : mute_both, "d", &sources[i]), 0);
+                ck_assert_int_eq(loop_add_io(loop, pipes[i][0], EPOLLIN, handler, "d", &sources[i]), 0);
         run_and_expect("dTT");
 }
 END_TEST
