@@ -25,7 +25,8 @@ def tool(cluster, *arguments, server=None, user=None, **environment):
     if user:
         # The tree may be in a home that others may not look into.
         program = cluster.directory / "dlockctl"
-        shutil.copy(DLOCKCTL, cluster.directory)
+        if not program.exists():
+            shutil.copy(DLOCKCTL, program)
     home = cluster.directory / f"home-{user or 0}"
     home.mkdir(exist_ok=True)
     if user:
