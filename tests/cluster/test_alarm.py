@@ -76,6 +76,10 @@ def test_one_host_tells_each_late_job_once_and_then_that_all_is_well():
         run(cluster, "--every", "1d", "backup", "true")
         assert [subject for subject, _ in alarms.look()] == ["All jobs are well again"]
         assert alarms.look() == []
+        # A word from the future does not silence later alarms.
+        run(cluster, "--once-for", "9" * 18, "dlock/alarm/mail", "true")
+        make_late(cluster, "report")
+        assert len(alarms.look()) == 1
 
 
 @needs_root

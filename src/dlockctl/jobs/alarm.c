@@ -28,7 +28,7 @@
 #define ALARM_USER "dlock-watch"
 /* A program that hangs must not keep the other hosts from sending the message. */
 #define PROGRAM_TIMEOUT "2m"
-/* A message names so many jobs. */
+/* The most jobs that a message names. */
 #define NAMED_MAX 20
 #define LINE_SIZE 1024
 #define WORDS_MAX 32
@@ -38,6 +38,7 @@ struct news {
         char lock[sizeof("dlock/alarm/") + NAME_MAX];
         char last_word[LIMIT_NOTE_BYTES + 1];        /* of the program's last run; "": it never ran */
         enum job_result last_result;
+        uint64_t age_ms;                             /* of the cluster, when that run was read */
         size_t late;                                 /* number of late jobs */
         struct job named[NAMED_MAX];                 /* those that became late last, newest first */
 };
@@ -70,10 +71,11 @@ static void on_job(const struct job *job, void *data)
         if (job->once_for && strcmp(job->name, news->lock) == 0) {
                 (void)snprintf(news->last_word, sizeof(news->last_word), "%s", job->note);
                 news->last_result = job->runs[0].result;
+                news->age_ms = job->age_ms;
         }
 }
 
-/* A run that has not ended may still fail, so this host stands by for it. */
+/* True: the program has a message to send. If its last run has not ended, that may fail, so this host stands by. */
 static bool is_due(const struct news *news)
 {
         uint64_t told_ms;
@@ -84,7 +86,8 @@ static bool is_due(const struct news *news)
                 return true;
         if (!parse_u64(news->last_word, &told_ms))
                 return news->late > 0;
-        return news->late == 0 || news->named[0].late_age_ms > told_ms;
+        /* No alarm has a word from the future. Such a word must not silence all later alarms. */
+        return news->late == 0 || news->named[0].late_age_ms > told_ms || told_ms > news->age_ms;
 }
 
 /* --- the message --- */
@@ -184,7 +187,7 @@ static int run_to_end(const struct command_line *line)
         return WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
 }
 
-/* The words before a program. Names of jobs come from all users, so root never runs it. */
+/* Adds the words that drop root. A program gets names of jobs, and every user can choose those. */
 static void change_user(struct command_line *line)
 {
         if (getpwnam(ALARM_USER)) {
@@ -197,7 +200,7 @@ static void change_user(struct command_line *line)
             "env", "USER=nobody", "LOGNAME=nobody", "HOME=/nonexistent");
 }
 
-/* People learn this when they set the alarm up, and not when they need it. */
+/* Each start checks the program, so a wrong mode shows before the first job is late. */
 static bool can_run(const char *path)
 {
         struct command_line line = { 0 };
