@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/cleanup.h"
+#include "base/rule.h"
 #include "lock/record.h"
 
 /* Root of a member's host may act for everybody, and that of a guest's for the users of its host; over insecure TCP nobody can be told apart. */
@@ -510,17 +511,18 @@ static void decide_keep(const struct lock_table *table, const struct lock_flight
                 accept_if_there_is_room(table, flight, request, LOCK_CHANGE_KEEP, view.token, decision);    /* it can be asked for again and again */
 }
 
-/* The limit that keeps a BEGIN from making a new job if more are on their way; 0: none. */
+/* The limit that a new job would exceed; 0: none. more: the number of new jobs that may be in flight. */
 static uint64_t find_job_limit(const struct lock_table *table, const struct lock_request *request, size_t more)
 {
         const struct lock_record *lock = lock_table_get_hold(table, &request->name, request->token);
         const struct period_record *period = lock_table_get_period(table, &request->name);
         const char *user = lock->account->principal.text;
+        bool is_root = principal_is_root(user) && !principal_is_guest(user);
 
-        if (period && period->job)
+        /* An alarm is a job, and other jobs must not crowd it out. */
+        if ((period && period->job) || (is_root && rule_is_reserved(request->name.text)))
                 return 0;
-        if ((!principal_is_root(user) || principal_is_guest(user)) &&
-            lock_account_payer(lock->account)->counts[LOCK_LIMIT_JOBS] + more >= LIMIT_JOBS / LIMIT_USERS)
+        if (!is_root && lock_account_payer(lock->account)->counts[LOCK_LIMIT_JOBS] + more >= LIMIT_JOBS / LIMIT_USERS)
                 return LOCK_LIMIT_OF_USER | LOCK_LIMIT_JOBS;
         return table->job_count + more >= LIMIT_JOBS ? LOCK_LIMIT_JOBS : 0;
 }

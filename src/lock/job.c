@@ -78,15 +78,18 @@ bool lock_job_load(struct lock_table *table, struct period_record *period, struc
         return true;
 }
 
-/* Names like webhook/ID run once, and must not pile up. */
 static uint64_t kept_ms(const struct period_record *period, const struct lock_job *job)
 {
-        if (job->state.expect_ms != 0 || (job->state.kind & RUN_ONCE_FOR))
-                return LIMIT_JOB_WATCHED_MS;
+        uint64_t late_ms = job->state.expect_ms + job->state.expect_ms / 8;
+
+        /* A yearly job must stay long enough to become late. */
+        if (late_ms != 0 || (job->state.kind & RUN_ONCE_FOR))
+                return MAX(LIMIT_JOB_WATCHED_MS, late_ms + LIMIT_JOB_KEPT_MS);
+        /* Names like webhook/ID run once, and must not pile up. */
         return job->run_count == 1 && period->end_ms != 0 ? 2 * (period->end_ms - period->age_ms) : LIMIT_JOB_KEPT_MS;
 }
 
-/* The holders of job may point into the old bytes, so they are not valid afterwards. */
+/* This frees the old bytes, into which the holders in job may point. */
 static void write_job(struct lock_table *table, struct period_record *period, struct lock_job *job)
 {
         struct bytes bytes = { 0 };

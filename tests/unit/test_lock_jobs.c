@@ -159,6 +159,16 @@ START_TEST(job_is_forgotten_after_its_time)
 }
 END_TEST
 
+START_TEST(yearly_job_is_late_for_40_days_before_it_is_forgotten)
+{
+        run("job", 360 * DAY_MS, RUN_EVERY, RUN_EXITED);
+        pass((405 + 40) * DAY_MS - 1);
+        ck_assert(is_job("job"));
+        pass(1);
+        ck_assert(!is_job("job"));
+}
+END_TEST
+
 START_TEST(job_is_not_forgotten_while_it_runs)
 {
         uint64_t token = acquire("job");
@@ -193,6 +203,9 @@ START_TEST(jobs_beyond_the_limits_have_only_a_period)
         user = "uid:1001";
         run("of-another-user", DAY_MS, RUN_EVERY, RUN_EXITED);
         ck_assert(is_job("of-another-user") == (_i == 0));
+        user = "uid:0";
+        run("dlock/alarm/mail", DAY_MS, RUN_ONCE_FOR | RUN_UNTIL_SUCCESS, RUN_EXITED);
+        ck_assert(is_job("dlock/alarm/mail"));
 }
 END_TEST
 
@@ -268,6 +281,7 @@ int main(void)
         tcase_set_timeout(tests, 120);
         tcase_add_test(tests, job_keeps_its_last_30_runs_over_a_restart);
         tcase_add_loop_test(tests, job_is_forgotten_after_its_time, 0, 4);
+        tcase_add_test(tests, yearly_job_is_late_for_40_days_before_it_is_forgotten);
         tcase_add_test(tests, job_is_not_forgotten_while_it_runs);
         tcase_add_loop_test(tests, jobs_beyond_the_limits_have_only_a_period, 0, 2);
         tcase_add_test(tests, ten_thousand_jobs_with_30_runs_take_less_than_12_mib);
