@@ -170,8 +170,10 @@ def test_a_run_is_lost_if_its_host_dies():
                     for name, kind in (("plain", PLAIN), ("job", STANDS_IN))]
             assert all(job.process.stdout.readline() for job in jobs)
             other = stack.enter_context(waiting(cluster, *STANDS_IN))
+            # The fronts die last. Otherwise the kernel wakes their orphaned guardians, which release the locks.
+            fronts = [job.process.pid for job in jobs]
             for number in (signal.SIGSTOP, signal.SIGKILL):
-                for pid in processes_of(jobs[0]):
+                for pid in sorted(processes_of(jobs[0]), key=fronts.__contains__):
                     with contextlib.suppress(ProcessLookupError):
                         os.kill(pid, number)
             assert other.finish() == DONE
