@@ -2,13 +2,14 @@
 #include "lock/job.h"
 
 #include <assert.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/alloc.h"
 #include "lock/record.h"
 
-/* A job whose time is over stays for this much longer while it runs. */
+/* A running job is not forgotten. The table looks at it again after this time. */
 #define RUNNING_KEPT_MS 60000
 
 /* --- records --- */
@@ -210,6 +211,7 @@ static void prepare_undo(const struct period_record *period, struct lock_job *jo
 
 static void add_run(const struct lock_table *table, struct lock_job *job, const struct lock_record *lock)
 {
+        const char *user = lock->account->principal.text;
         struct holder holder;
 
         job->run_count = MIN(job->run_count + 1, (uint64_t)LIMIT_JOB_RUNS);
@@ -218,6 +220,8 @@ static void add_run(const struct lock_table *table, struct lock_job *job, const 
         job->state.holder = lock_record_holder(lock);
         (void)holder_get(job->state.holder, &holder);
         (void)memcpy(job->runs->host, holder.host, sizeof(holder.host));
+        (void)snprintf(job->runs->user, sizeof(job->runs->user), "%s%.*s", principal_is_guest(user) ? "guest " : "",
+                       (int)principal_user_size(user), user);
 }
 
 void lock_job_begin(struct lock_table *table, const struct lock_fields *begin)

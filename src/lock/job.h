@@ -12,6 +12,7 @@ struct lock_run {
         uint64_t took_ms;                    /* from the grant to the end */
         uint64_t end;                        /* RUN_STOPPED, or RUN_EXITED plus the status; 0: none */
         char host[LIMIT_HOST_BYTES + 1];
+        char user[LIMIT_PRINCIPAL_BYTES + 1]; /* "uid:1000", "guest uid:0" or "tcp" */
 };
 
 /* What a BEGIN changes, beside the period and the runs. Times are ages of the cluster. */
@@ -40,7 +41,7 @@ struct lock_job {
 struct lock_job_view {
         struct lock_name name;
         struct lock_period_view period;      /* end_age_ms 0: it was reset */
-        bool is_forgotten;                   /* its time is over, and the next entry removes it */
+        bool is_forgotten;                   /* it is too old, and the next entry removes it */
         uint64_t pause_end_ms;               /* no retry begins before this age */
         struct lock_job job;
 };

@@ -1,4 +1,5 @@
-/* job_image.c - a job as bytes, in memory and on disk. A run takes about 14 bytes, and each host is named once. */
+/* job_image.c - a job as bytes, in memory and on disk. A run takes about 15 bytes. Each name is stored once. */
+#include <stddef.h>
 #include <string.h>
 
 #include "lock/job.h"
@@ -28,21 +29,21 @@ static void code_state(struct codec codec, struct lock_job_state *state)
         code_number(codec, &state->changed_ms);
 }
 
-/* The number of the first run on the same host. If that is this run, the name follows. */
-static void code_host(struct codec codec, struct lock_run *runs, size_t number)
+/* A host or user is the number of the first run that has it. If that is this run, the text follows. */
+static void code_text(struct codec codec, struct lock_run *runs, size_t number, size_t offset, size_t size)
 {
-        char *host = runs[number].host;
+        char *text = (char *)&runs[number] + offset;
         uint8_t first = 0;
 
-        while (codec.out && strcmp(runs[first].host, host) != 0)
+        while (codec.out && strcmp((char *)&runs[first] + offset, text) != 0)
                 first++;
         codec_u8(codec, &first);
         if (first < number) {
-                (void)memcpy(host, runs[first].host, sizeof(runs->host));
+                (void)memcpy(text, (char *)&runs[first] + offset, size);
                 return;
         }
-        codec_text8(codec, host, sizeof(runs->host));
-        codec_check(codec, first == number && name_is_clean_utf8(host, strlen(host)));
+        codec_text8(codec, text, size);
+        codec_check(codec, first == number && name_is_clean_utf8(text, strlen(text)));
 }
 
 void lock_job_code(struct codec codec, struct lock_job *job)
@@ -68,6 +69,7 @@ void lock_job_code(struct codec codec, struct lock_job *job)
                 code_number(codec, &run->took_ms);
                 code_number(codec, &run->end);
                 codec_check(codec, run->end == 0 || run_is_end(run->end));
-                code_host(codec, job->runs, i);
+                code_text(codec, job->runs, i, offsetof(struct lock_run, host), sizeof(run->host));
+                code_text(codec, job->runs, i, offsetof(struct lock_run, user), sizeof(run->user));
         }
 }

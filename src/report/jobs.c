@@ -59,6 +59,7 @@ static void read_run(struct line *line, struct job_run *run)
         take_text(line, end, sizeof(end));
         run->status = (uint8_t)take_number(line);
         take_text(line, run->host, sizeof(run->host));
+        take_text(line, run->user, sizeof(run->user));
         if (strcmp(end, "exited") == 0) {
                 run->result = run->status == 0 ? JOB_OK : JOB_FAILED;
                 return;
@@ -126,6 +127,14 @@ const char *job_result_name(enum job_result result)
         };
 
         return names[result];
+}
+
+bool job_run_is_foreign(const struct job *job, const struct job_run *run)
+{
+        for (size_t i = 0; i < job->run_count; i++)
+                if (strcmp(job->runs[i].user, "uid:0") == 0)
+                        return strcmp(run->user, "uid:0") != 0;
+        return false;
 }
 
 bool jobs_next(const char **text, struct job *ret_job)

@@ -25,6 +25,7 @@ struct job_run {
         enum job_result result;
         int status;                          /* OK, FAILED: the exit status, or 128 + signal; else -1 */
         char host[LIMIT_HOST_BYTES + 1];
+        char user[LIMIT_PRINCIPAL_BYTES + 1]; /* "uid:1000", "guest uid:0" or "tcp" */
 };
 
 /* An age is a time on the cluster's own clock. It never falls, and a wrong wall clock does not change it. */
@@ -51,6 +52,9 @@ struct job {
 
 /* "ok", "failed", "stopped", "lost" or "runs". */
 const char *job_result_name(enum job_result result);
+
+/* True: root has run this job, and another user began this run. Without a rule, every user can take every name. */
+bool job_run_is_foreign(const struct job *job, const struct job_run *run);
 
 /* Reads the first job of *text, and moves *text behind it. False: there is none, or the text is malformed. */
 bool jobs_next(const char **text, struct job *ret_job);

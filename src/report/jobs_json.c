@@ -15,8 +15,12 @@ struct json_object *jobs_json(const struct job *job)
 {
         struct json_object *object = json_object_new_object(), *runs = json_object_new_array();
 
-        for (size_t i = 0; i < job->run_count; i++)
-                (void)json_object_array_add(runs, add_run(json_object_new_object(), &job->runs[i]));
+        for (size_t i = 0; i < job->run_count; i++) {
+                struct json_object *run = add_run(json_object_new_object(), &job->runs[i]);
+
+                json_object_object_add(run, "user", json_object_new_string(job->runs[i].user));
+                (void)json_object_array_add(runs, run);
+        }
         json_object_object_add(object, "job", json_object_new_string(job->name));
         (void)add_run(object, &job->runs[0]);
         json_object_object_add(object, "unit", tool_json_text(job->unit));

@@ -4,6 +4,7 @@ import re
 import socket
 import subprocess
 
+from kinds import needs_root
 from nodes import STEADY, Cluster, wait_until
 from test_run import Run, run
 from test_tool import tool
@@ -48,11 +49,27 @@ def test_the_table_and_the_json_tell_how_each_job_last_ran():
             "backup | today 0:0 | host | 0 s | ok",
             "import | today 0:0 | host | 0 s | failed, status 0",
             "migrate | now | host | 0 s | runs, usually for 0 s"], out
-        assert all(each.keys() == FIELDS and each["runs"][0].keys() == RUN_FIELDS for each in found.values()), found
+        assert all(each.keys() == FIELDS and each["runs"][0].keys() == RUN_FIELDS | {"user"}
+                   for each in found.values()), found
         assert [(each["result"], each["status"], each["expect_ms"], bool(each["succeeded_wall_ms"]), len(each["runs"]))
                 for each in found.values()] == [("ok", 0, 86400000, True, 1), ("failed", 3, None, False, 1), ("runs", None, None, True, 2)]
+        assert tool(cluster, "jobs", "--check", "")[:2] == (2, "")
         assert tool(cluster, "--complete", "jobs", "i")[1] == "import\tfailed\n"
         assert tool(cluster, "--complete", "reset-period", "b")[1] == "backup\tok\n"
+
+
+@needs_root
+def test_a_run_of_another_user_in_a_job_of_root_names_that_user():
+    with Cluster(followers=0, settings=STEADY) as cluster:
+        run(cluster, "--once-for", "v1", "migrate", "false")
+        for name in ("migrate", "own"):
+            assert tool(cluster, "run", "--once-for", "v1", name, "true", user=1000)[0] == 0
+        assert [row[-1] for row in cells(tool(cluster, "jobs")[1])[1:]] == ["ok, by uid:1000", "ok"]
+        cluster.leader.stop()
+        cluster.leader.start()
+        wait_until(lambda: tool(cluster, "jobs", "--check")[0] == 0, "the node is back")
+        assert [row[-1] for row in cells(tool(cluster, "jobs", "migrate")[1])[1:3]] == ["ok, by uid:1000", "failed, status 1"]
+        assert [each["user"] for each in jobs(cluster)["migrate"]["runs"]] == ["uid:1000", "uid:0"]
 
 
 def test_one_job_shows_its_runs_and_a_command_that_repeats_it():

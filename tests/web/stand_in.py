@@ -49,7 +49,8 @@ def job(name, results, minutes=1, late=False, hours_ago=5):
              "took_ms": None if result == "lost" else minutes * (60000 + day * 7 % 5 * 1500) * (3 if result == "runs" else 1),
              "result": result, "status": {"ok": 0, "failed": 1}.get(result)} for day, result in enumerate(results.split())]
     succeeded = next((run["since_wall_ms"] + run["took_ms"] for run in runs if run["result"] == "ok"), None)
-    return {"job": name, **runs[0], "unit": None, "late": late, "expect_ms": 86400000, "succeeded_wall_ms": succeeded, "runs": runs}
+    return {"job": name, **runs[0], "unit": None, "late": late, "expect_ms": 86400000, "succeeded_wall_ms": succeeded,
+            "runs": [{**run, "user": "uid:0"} for run in runs]}
 
 
 class Many:

@@ -13,12 +13,13 @@ def test_the_card_comes_first_with_each_result_and_a_late_job_is_the_headline():
     def change(web):
         invent_jobs(web)
         web.jobs += [job(name, "ok") for name in (HOSTILE[0], "x" * 255)]
+        next(each for each in web.jobs if each["job"] == "cleanup")["runs"][0]["user"] = "uid:1000"
 
     with opened(change, width=360) as (web, page):
         page.wait_for("h1", "1 job is late")
         page.wait_for("#verdict[data-level=warning]", "certificates has had no success for 2 days.")
         assert names(page) == ["certificates", HOSTILE[0], "backup/database", "cleanup", "import", "report/weekly", "x" * 255]
-        assert page.text("#jobs .result").splitlines() == ["failed, status 1; late", "ok", "ok", "stopped", "lost", "runs, usually for 9 min", "ok"]
+        assert page.text("#jobs .result").splitlines() == ["failed, status 1; late", "ok", "ok", "stopped, by uid:1000", "lost", "runs, usually for 9 min", "ok"]
         assert page.run("[...document.querySelectorAll('#jobs svg')].map((bars) => bars.children.length)") == [12, 1, 30, 3, 21, 5, 1]
         assert page.run("document.querySelector('#jobs').offsetTop == document.querySelector('main').offsetTop")
         assert page.run("document.documentElement.scrollWidth") <= 360

@@ -10,7 +10,7 @@
 #include "dlockctl/tool.h"
 #include "report/jobs.h"
 
-#define JOBS_WORDS_SIZE 48
+#define JOBS_WORDS_SIZE 64
 /* A quote in a name takes four bytes. */
 #define JOBS_QUOTED_SIZE (4 * LIMIT_LOCK_NAME_BYTES + 8)
 
@@ -33,7 +33,7 @@ const char *jobs_took(int64_t ms, char buffer[JOBS_WORDS_SIZE]);
 const char *jobs_span(uint64_t ms, char buffer[JOBS_WORDS_SIZE]);
 /* What follows "every": "day", "6 hours", "90 s" */
 const char *jobs_interval(uint64_t ms, char buffer[JOBS_WORDS_SIZE]);
-/* "ok", "failed, status 1", "runs, usually for 9 min" */
+/* "ok", "failed, status 1", "runs, usually for 9 min", "ok, by uid:1000" */
 const char *jobs_result(const struct job *job, const struct job_run *run, char buffer[JOBS_WORDS_SIZE]);
 /* A name as the last word of a command line in a shell. */
 const char *jobs_quote(const char *name, char buffer[JOBS_QUOTED_SIZE]);

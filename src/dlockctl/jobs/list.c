@@ -153,6 +153,8 @@ int command_jobs(struct tool *tool, char **operands)
 
         if (tool->alarm && (listing.name || tool->check || tool->json))
                 return tool_fail(EXIT_USAGE, "--alarm is about all jobs: expected no name, --check or --json with it");
+        if (listing.name && !*listing.name)
+                return tool_fail(EXIT_USAGE, "the name is empty: expected the name of a job, or none for all jobs");
         code = tool_open(tool);
         if (code)
                 return code;

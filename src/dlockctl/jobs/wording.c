@@ -98,6 +98,8 @@ const char *jobs_result(const struct job *job, const struct job_run *run, char b
                 text_add(buffer, JOBS_WORDS_SIZE, ", status %d", run->status);
         if (run->result == JOB_RUNS && job->usual_ms > 0)
                 text_add(buffer, JOBS_WORDS_SIZE, ", usually for %s", jobs_took((int64_t)job->usual_ms, usual));
+        if (job_run_is_foreign(job, run))
+                text_add(buffer, JOBS_WORDS_SIZE, ", by %s", run->user);
         return buffer;
 }
 

@@ -32,8 +32,9 @@ static void put_run(struct bytes *text, const struct lock_table *table, const st
         bool is_held = run->end == 0 && lock_table_find_hold(table, name, run->token, &hold);
         const char *end = run->end == RUN_STOPPED ? "stopped" : run->end != 0 ? "exited" : is_held ? "held" : "gone";
 
-        put_line(text, "run\t%" PRIu64 "\t%" PRIu64 "\t%" PRIu64 "\t%s\t%u\t%s\n", run->token, run->wall_ms,
-                 is_held ? time_between(hold.since_age_ms, age_ms) : run->took_ms, end, (uint8_t)run->end, run->host);
+        put_line(text, "run\t%" PRIu64 "\t%" PRIu64 "\t%" PRIu64 "\t%s\t%u\t%s\t%s\n", run->token, run->wall_ms,
+                 is_held ? time_between(hold.since_age_ms, age_ms) : run->took_ms, end, (uint8_t)run->end, run->host,
+                 run->user);
 }
 
 static void put_job(struct bytes *text, const struct lock_table *table, const struct lock_job_view *view,

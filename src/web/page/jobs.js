@@ -46,12 +46,13 @@ function runTook(run) {
     return run.result === 'runs' ? lasting(run.took_ms, jobs.at) : duration(run.took_ms);
 }
 
-/** "ok", "failed, status 1", "runs, usually for 9 min" */
+/** "ok", "failed, status 1", "runs, usually for 9 min". In a job of root, it names any other user. */
 function runResult(run, runs) {
     const usual = runs.filter((each) => each.result === 'ok').map((each) => each.took_ms).sort((a, b) => a - b);
+    const who = run.user !== 'uid:0' && runs.some((each) => each.user === 'uid:0') ? `, by ${run.user}` : '';
     if (run.result === 'runs' && usual.length)
-        return `runs, usually for ${duration(usual[usual.length >> 1])}`;
-    return run.result === 'failed' ? `failed, status ${run.status}` : run.result;
+        return `runs, usually for ${duration(usual[usual.length >> 1])}${who}`;
+    return `${run.result === 'failed' ? `failed, status ${run.status}` : run.result}${who}`;
 }
 
 /** The newest run is on the right, and the height is its duration. A run without success also has a mark below. */
@@ -77,7 +78,7 @@ function jobRow(job) {
         element('td.when', job.result === 'runs' ? 'now' : dayAndTime(job.since_wall_ms)),
         element('td', element('span.who', foreign(job.host ?? '\u2013'))),
         element('td.number', runTook(job)),
-        element(`td.result.state.${isWell ? 'good' : 'bad'}`, `${runResult(job, job.runs)}${job.late ? '; late' : ''}`),
+        element(`td.result.state.${isWell ? 'good' : 'bad'}`, `${runResult(job.runs[0], job.runs)}${job.late ? '; late' : ''}`),
         element('td.runs', runBars(job.runs))));
 }
 
