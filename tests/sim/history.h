@@ -71,3 +71,5 @@ struct holding *history_hold_at(const struct history *history, unsigned lock, ui
 bool history_holds_at(const struct history *history, unsigned lock, uint64_t index, const char *owner);
 /* One more may have it so, as far as those are concerned who have it. */
 bool history_has_room(const struct history *history, unsigned lock, uint64_t index, uint16_t slots);
+/* Fails the run if the table and the model differ after this entry. */
+void history_compare(struct sim *sim, const struct raft_entry *entry);
