@@ -82,7 +82,7 @@ def exits_with(status):
 
 def journal_of(cluster, name):
     """Options for Run, whose standard error then counts as the journal."""
-    file = open(cluster.directory / name, "w")  # noqa: SIM115
+    file = open(cluster.directory / name, "w")
     status = os.fstat(file.fileno())
     return {"stderr": file, "environment": environment_of(cluster, JOURNAL_STREAM=f"{status.st_dev}:{status.st_ino}")}
 
@@ -151,32 +151,26 @@ def test_a_run_is_stopped_if_its_lock_is_broken():
             each_kind(cluster, take_away, ("stopped", None), "--lock-delay", "0")
 
 
-def processes_of(job):
-    """Front, guardian, watcher and command: all that have the environment of this run."""
-    found = []
+def signal_host(cluster, number):
+    """Sends the signal to front, guardian, watcher and command of each run that has HOST in its environment."""
     for pid in filter(str.isdigit, os.listdir("/proc")):
         with contextlib.suppress(OSError), open(f"/proc/{pid}/environ", "rb") as file:
-            if f"HOST={job.cluster.directory}".encode() in file.read():
-                found.append(int(pid))
-    return found
+            if f"HOST={cluster.directory}".encode() in file.read():
+                os.kill(int(pid), number)
 
 
 def test_a_run_is_lost_if_its_host_dies():
-    with Cluster(followers=0) as cluster:
+    with Cluster(followers=0) as cluster, contextlib.ExitStack() as stack:
         environment = environment_of(cluster, HOST=str(cluster.directory))
-        with contextlib.ExitStack() as stack:
-            jobs = [stack.enter_context(Run(cluster, *kind, "--ttl", "6s", "--lock-delay", "100ms", name, *ASKS,
-                                            stdin=subprocess.PIPE, environment=environment))
-                    for name, kind in (("plain", PLAIN), ("job", STANDS_IN))]
-            assert all(job.process.stdout.readline() for job in jobs)
-            other = stack.enter_context(waiting(cluster, *STANDS_IN))
-            # The fronts die last. Otherwise the kernel wakes their orphaned guardians, which release the locks.
-            fronts = [job.process.pid for job in jobs]
-            for number in (signal.SIGSTOP, signal.SIGKILL):
-                for pid in sorted(processes_of(jobs[0]), key=fronts.__contains__):
-                    with contextlib.suppress(ProcessLookupError):
-                        os.kill(pid, number)
-            assert other.finish() == DONE
+        stack.callback(signal_host, cluster, signal.SIGKILL)
+        jobs = [stack.enter_context(Run(cluster, *kind, "--ttl", "6s", "--lock-delay", "100ms", name, *ASKS,
+                                        stdin=subprocess.PIPE, environment=environment))
+                for name, kind in (("plain", PLAIN), ("job", STANDS_IN))]
+        assert all(job.process.stdout.readline() for job in jobs)
+        other = stack.enter_context(waiting(cluster, *STANDS_IN))
+        # If they were killed one by one, the last of them would release the lock.
+        signal_host(cluster, signal.SIGSTOP)
+        assert other.finish() == DONE
         expect_runs(cluster, ("ok", 0), ("lost", None))
         expect_runs(cluster, ("lost", None), name="plain")
         assert run(cluster, "--wait", *PLAIN, "plain", *ECHO) == SKIPPED
