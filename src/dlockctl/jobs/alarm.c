@@ -135,7 +135,7 @@ static void write_text(const struct news *news, char *text, size_t size)
         char line[LINE_SIZE], name[JOBS_QUOTED_SIZE] = "NAME";
 
         if (news->late == 0) {
-                text_add(text, size, "No job is late any more.\nLook: dlockctl jobs");
+                text_add(text, size, "All jobs are on time again.\nLook: dlockctl jobs");
                 return;
         }
         for (size_t i = 0; i < MIN(news->late, (size_t)NAMED_MAX); i++) {
