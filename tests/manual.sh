@@ -1,7 +1,7 @@
 #!/bin/bash
-# What is written about the programs against what they are: every key of the ini files with what it accepts, every command,
-# option and function has its place in the manual and the list of symbols; the header is C and C++ by itself,
-# and the example of the library's page can be built as pkg-config says.
+# What is written about the programs against what they are: every command, option and function has its place in the
+# manual and the list of symbols; the header is C and C++ by itself, and the example of the library's page can be
+# built as pkg-config says.
 set -eu
 build=${BUILD:-build} cc=${CC:-cc} man=packaging/man
 scratch=$(mktemp -d)
@@ -19,25 +19,6 @@ expect() { # WHAT COMMAND...
                 failed=$((failed + 1))
         fi
 }
-
-# --- dlock.ini(5): a key stands in its section, with what its comment in etc/ accepts ---
-for role in leader follower; do
-        section='' accepted=''
-        while IFS= read -r line; do
-                case $line in
-                '['*) section=$line ;;
-                '; Accepted: '*) accepted=${line#; } accepted=${accepted%.} ;;
-                ?*' = '*)
-                        key=${line%% = *}
-                        awk -v section=".Ss $section" -v key=".It Cm $key" '
-                                /^\.S[hs] /            { inside = $0 == section }
-                                /^\.(It|El)/           { here = inside && $0 == key }
-                                here' $man/dlock.ini.5 >"$scratch/paragraph"
-                        expect "dlock.ini(5) does not tell of $key in $section what $role.ini does: $accepted" grep -qF -- "$accepted" "$scratch/paragraph"
-                        ;;
-                esac
-        done <"etc/$role.ini"
-done
 
 # systemctl stops one unit after the other. A connection to a socket that is left starts the service again.
 stops_sockets_first() { ! grep -rnE 'systemctl (stop|disable --now) .*\.service .*\.socket' README.md $man; }

@@ -50,18 +50,16 @@ static const char *const defaults_title[] = {
 
 void config_print_defaults(enum config_role role, FILE *file)
 {
-        char accepted[VALUE_EXPECTED_BYTES];
         const char *section = NULL;
 
-        (void)fprintf(file, "%s; See dlock.ini(5).\n\n", defaults_title[role]);
+        (void)fprintf(file, "%s; dlock.ini(5) has the accepted values.\n\n", defaults_title[role]);
         for (size_t i = 0; i < config_keys_count; i++) {
                 const struct config_key *key = &config_keys[i];
 
                 if (!key->defaults[role])
                         continue;
                 print_section(key, &section, file);
-                (void)fprintf(file, "; %s.\n; Accepted: %s.\n%s = %s\n", key->meaning,
-                              value_describe(&key->value, accepted), key->value.name, key->defaults[role]);
+                (void)fprintf(file, "; %s.\n%s = %s\n", key->meaning, key->value.name, key->defaults[role]);
         }
 }
 

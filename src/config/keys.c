@@ -24,7 +24,7 @@ const struct config_key config_keys[] = {
           "Name of this node in status lines and logs",
           { "leader", "follower-%i" }, &config_kind_name, .expands = true, .needs_restart = true },
         { KEY("node", "directory", VALUE_TEXT, directory, .expected = DIRECTORY_EXPECTED),
-          "Directory of the database. auto: $STATE_DIRECTORY, which systemd sets, or else a directory in /var/lib/dlock",
+          "Directory of the database. auto: the unit's state directory in /var/lib/dlock",
           BOTH("auto"), &config_kind_directory, .expands = true, .needs_restart = true },
         { KEY("node", "witness", VALUE_FLAG, witness),
           "A witness votes and stores all locks, but serves no clients. This is fixed when the node joins",
@@ -32,25 +32,25 @@ const struct config_key config_keys[] = {
 
         { KEY("listen", "clients", VALUE_OWN, clients,
               LIST_OF(CONFIG_LISTEN_MAX, "socket paths and numeric addresses")),
-          "Addresses where clients connect",
+          "Socket paths and IP addresses where clients connect, separated by commas",
           { "/run/dlock/leader.sock, 127.0.0.1:7401", "/run/dlock/follower-%i.sock, 127.77.0.%i:7401" },
           &config_kind_addresses, .port = INI_PORT_CLIENTS, .numeric = true, .expands = true, .needs_restart = true },
         { KEY("listen", "peers", VALUE_OWN, peers, .expected = "a numeric address, such as 127.0.0.1:7402"),
-          "Address where the other nodes connect", { "127.0.0.1:7402", "127.77.0.%i:7402" },
+          "IP address and port where the other nodes connect", { "127.0.0.1:7402", "127.77.0.%i:7402" },
           &config_kind_address, .port = INI_PORT_PEERS, .numeric = true, .expands = true, .needs_restart = true },
         { KEY("listen", "allow_insecure", VALUE_FLAG, allow_insecure),
-          "Let clients on other hosts connect by TCP, which is not encrypted, and let nodes on other hosts join without an invite",
+          "yes: other hosts may use locks over unencrypted TCP, and join without an invite",
           .defaults = BOTH("no") },
 
         { KEY("peer", "advertise", VALUE_OWN, advertise, .expected = "none, or a host name or address"),
-          "Address that the other nodes use for this one. none: the address in peers, or the local address of a connection if that is 0.0.0.0 or [::]",
+          "Host name or address that the other nodes use for this one. none: use peers",
           BOTH("none"), &config_kind_advertise, .port = INI_PORT_PEERS, .expands = true, .needs_restart = true },
 
         { KEY("cluster", "join", VALUE_OWN, join, LIST_OF(CONFIG_JOIN_MAX, "host names or addresses")),
           "Members to ask for admission at the first start. One that answers is enough",
           { "none", "127.0.0.1:7402" }, &config_kind_addresses, .port = INI_PORT_PEERS },
         { KEY("cluster", "bootstrap", VALUE_WORD, bootstrap_now, .expected = "auto or now", words_bootstrap),
-          "When a leader with an empty directory makes a new cluster. auto: after 3 s without contact to a cluster, if join is none. now: at once",
+          "When this node makes a new cluster. auto: if join is none and no member connects in 3 s. now: at once",
           .defaults = { "auto", NULL } },
         { KEY("cluster", "max_voters", VALUE_NUMBER, max_voters, 1, LIMIT_VOTERS),
           "Maximum number of voting nodes; further nodes replicate without a vote", .defaults = BOTH("5") },
@@ -67,7 +67,8 @@ const struct config_key config_keys[] = {
           "Log entries to keep for the history and for followers that were away", .defaults = BOTH("100000") },
 
         { KEY("diagnostics", "level", VALUE_WORD, log_level, DIAG_ERROR, .expected = LEVEL_EXPECTED, words_level),
-          "Least urgent messages to write to the journal", .defaults = BOTH("info") },
+          "Least urgent messages to write to the journal: error, warning, notice, info or debug",
+          .defaults = BOTH("info") },
 };
 const size_t config_keys_count = ARRAY_SIZE(config_keys);
 static_assert(ARRAY_SIZE(config_keys) <= CONFIG_KEYS_MAX, "struct config_settings has room for every row");

@@ -9,6 +9,7 @@
 
 #include "base/cleanup.h"
 #include "config/host.h"
+#include "config/keys.h"
 #include "config/settings.h"
 #include "unit/suite.h"
 
@@ -547,6 +548,31 @@ START_TEST(shipped_files_have_every_key_at_its_default)
 }
 END_TEST
 
+START_TEST(the_manual_has_every_key_with_what_it_accepts)
+{
+        static char page[65536];
+        _cleanup_fclose_ FILE *file = fopen("packaging/man/dlock.ini.5", "re");
+
+        ck_assert_ptr_nonnull(file);
+        ck_assert_uint_lt(fread(page, 1, sizeof(page) - 1, file), sizeof(page) - 1);
+        for (size_t i = 0; i < config_keys_count; i++) {
+                const struct value *value = &config_keys[i].value;
+                char words[VALUE_EXPECTED_BYTES + 32], accepted[VALUE_EXPECTED_BYTES];
+                const char *section, *item, *found;
+
+                (void)snprintf(words, sizeof(words), "\n.Ss [%s]\n", value->section);
+                section = strstr(page, words);
+                ck_assert_msg(section, "dlock.ini(5) has no [%s]", value->section);
+                (void)snprintf(words, sizeof(words), "\n.It Cm %s\n", value->name);
+                item = strstr(section, words);
+                ck_assert_msg(item && item < strstr(section, "\n.El"), "[%s] lacks %s", value->section, value->name);
+                (void)snprintf(words, sizeof(words), "\nAccepted: %s.\n", value_describe(value, accepted));
+                found = strstr(item, words);
+                ck_assert_msg(found && found == strstr(item, "\nAccepted: "), "%s lacks:%s", value->name, words);
+        }
+}
+END_TEST
+
 START_TEST(keys_that_need_a_restart_are_named)
 {
         struct config before;
@@ -616,6 +642,7 @@ static Suite *suite(void)
         tcase_add_test(c, comments_spaces_and_a_missing_last_newline_are_fine);
         tcase_add_test(c, printed_settings_are_read_back);
         tcase_add_test(c, shipped_files_have_every_key_at_its_default);
+        tcase_add_test(c, the_manual_has_every_key_with_what_it_accepts);
         tcase_add_test(c, keys_that_need_a_restart_are_named);
         tcase_add_test(c, host_is_known_by_the_keys_of_its_nodes);
         suite_add_tcase(s, c);
