@@ -125,11 +125,11 @@ int command_status(struct tool *tool, char **operands)
                 struct json_object *object = tool_json_status(kept, members ? members : &members_none);
 
                 json_object_object_add(object, "drained", json_object_new_boolean(is_drained));
-                allow_show_names(tool, object);
+                allow_show_names(tool, kept->status, object);
                 tool_put_json(object);
         } else {
                 print_status(kept->status, kept->server, members ? members : &members_none);
-                allow_show_names(tool, NULL);
+                allow_show_names(tool, kept->status, NULL);
                 if (is_drained)
                         print_drained(&mark);
         }

@@ -11,4 +11,4 @@ int allow_list(struct tool *tool);
 /* These add to what show and status print, or to their JSON unless object is NULL. Without a rule
  * they print nothing. */
 void allow_show_rule(const struct tool *tool, const char *lock, struct json_object *object);
-void allow_show_names(const struct tool *tool, struct json_object *object);
+void allow_show_names(const struct tool *tool, const struct dlock_status *status, struct json_object *object);

@@ -94,9 +94,10 @@ void allow_show_rule(const struct tool *tool, const char *lock, struct json_obje
         }
 }
 
-void allow_show_names(const struct tool *tool, struct json_object *object)
+/* Without a leader, a node that has just started lets reads wait. A status must not wait for that. */
+void allow_show_names(const struct tool *tool, const struct dlock_status *status, struct json_object *object)
 {
-        const char *text = ask_rules(tool, NULL, false);
+        const char *text = *status->leader ? ask_rules(tool, NULL, false) : NULL;
         struct reported_rule rule;
         unsigned count = 0;
 
