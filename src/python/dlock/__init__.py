@@ -23,8 +23,8 @@ from ._locks import Lock, fence
 from ._reports import Change, Holder, Status, Watch, check, locks, status
 
 __all__ = [
-    "Change", "Error", "Held", "Hold", "Holder", "Lock", "Lost", "Refused", "Status", "Unknown", "Unreachable", "Watch", "check", "fence", "lock", "locks", "status",
-    "use", "watch",
+    "Change", "Error", "Held", "Hold", "Holder", "Lock", "Lost", "Refused", "Status", "Unknown", "Unreachable", "Watch", "check", "fence", "lock", "locks",
+    "status", "use", "watch",
 ]
 
 lock = Lock
