@@ -30,8 +30,13 @@ USER = 65534 if IS_ROOT else None
 NAME = pwd.getpwuid(USER or os.geteuid()).pw_name
 
 
+def try_allow(cluster, *words, server=None):
+    """A preview waits for the names of other nodes for half of the timeout."""
+    return tool(cluster, "--timeout", lasting(30), "allow", *words, server=server)
+
+
 def allow(cluster, *words, server=None):
-    status, out, error = tool(cluster, "allow", *words, server=server)
+    status, out, error = try_allow(cluster, *words, server=server)
     assert status == 0, (out, error)
     return out
 
@@ -64,7 +69,7 @@ def test_a_rule_shows_whom_it_would_refuse_and_then_refuses_them():
         for words in ("run", "deploy/a", "true"), ("lock", "deploy/a"), ("run", "other", "true"):
             assert as_user(cluster, *words)[0] == 0
         assert as_user(cluster, "run", "deploy/b", "true", server=one)[0] == 0
-        status, out, _ = tool(cluster, "allow", "deploy/", "deploy", "@*-1", server=cluster.leader.address)
+        status, out, _ = try_allow(cluster, "deploy/", "deploy", "@*-1", server=cluster.leader.address)
         assert status == 1 and re.fullmatch(
             rf"Not changed yet\. These took such locks lately, and would be refused: {re.escape(NAME)} on follower-2 "
             r"\(2 times, last .* ago\)\.\nAdd them, or repeat the command with --yes\.\n", out), out
@@ -217,7 +222,7 @@ def test_guests_are_numbered_and_their_root_needs_their_name():
         one, two = (join(cluster, number, code) for number in (2, 3))
         leader = cluster.leader.address
         assert as_user(cluster, "run", "a", "true", server=one)[0] == 0
-        assert f"refused: {NAME} on web-1 (1 time" in tool(cluster, "allow", "a", NAME, server=leader)[1]
+        assert f"refused: {NAME} on web-1 (1 time" in try_allow(cluster, "a", NAME, server=leader)[1]
         allow(cluster, "--yes", "a", "root", "root@web-2", server=leader)
         assert tool(cluster, "lock", "a", server=one)[2] == refusal("a", "web-1", "a", "root, root@web-2", "root")
         assert tool(cluster, "lock", "a", server=two)[0] == 0

@@ -13,8 +13,6 @@
 
 /* Between two looks at the requests that wait. Other nodes are asked again each time. */
 #define AGAIN_MS 50
-/* How long a preview waits for other nodes. */
-#define PREVIEW_NAMES_MS 3000
 
 struct rule_wait {
         TAILQ_ENTRY(rule_wait) link;
@@ -286,11 +284,13 @@ void rules_take_log(struct waiting *waiting, const struct store_event *event)
         struct preview *preview = waiting->rule_wait->preview;
 
         preview_take_log(preview, waiting->connection->table->daemon->replica, event);
-        waiting->deadline = clock_monotonic_ms() + PREVIEW_NAMES_MS;
-        if (preview_log_after(preview) != UINT64_MAX)
+        if (preview_log_after(preview) != UINT64_MAX) {
                 rules_read_log(waiting);
-        else
-                finish_preview(waiting);
+                return;
+        }
+        /* Other nodes have half of the time that is left to tell their names. One that is down never does. */
+        waiting->deadline = (clock_monotonic_ms() + waiting->deadline) / 2;
+        finish_preview(waiting);
 }
 
 static void go_on(void *context)
