@@ -8,7 +8,7 @@ const char reset_period_details[] =
         "\n"
         "The cluster forgets the last run that --once-per counts for lock NAME. So the\n"
         "next request with --once-per can acquire the lock now. A held lock stays held.\n"
-        "A job keeps only its runs: it is not late, and may run again for the same word.\n"
+        "A job keeps its runs. It is no longer late, and may run again for the same word.\n"
         "Only root, the user of the nodes, and the user who acquired the lock can do\n"
         "this, and only through the Unix socket of a node.\n"
         "\n"

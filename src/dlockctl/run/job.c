@@ -8,9 +8,9 @@
 #include "base/fields.h"
 #include "report/jobs.h"
 
-/* For reads whose answer is only printed. */
+/* The timeout of a read whose answer is only printed. */
 #define LOOK_MS 2000
-/* Between two reads while the cluster is away. */
+/* The pause between two reads that the cluster does not answer. */
 #define AGAIN_MS 500
 
 #define conclude(lease, status, ...) \
@@ -82,7 +82,7 @@ static enum dlock_outcome read_job(struct lease *lease, bool consistent, uint32_
         return answer.outcome;
 }
 
-/* --wait outlasts an outage. *wait_ms becomes the rest of it. */
+/* With --wait, it reads again until the cluster answers. The time for that is taken from *wait_ms. */
 static enum dlock_outcome read_first(struct lease *lease, uint64_t *wait_ms, struct job *ret_job)
 {
         uint64_t begin_ms = clock_boottime_ms(), passed_ms;
@@ -131,7 +131,7 @@ static bool is_wanted(struct run_job *run, const struct job *job)
         char left[48];
 
         run->has_failed = counts && job->runs->result != JOB_OK;
-        /* A run may last longer than its period. Those who waited for it are done all the same. */
+        /* A run may outlast its period. Its success still counts for the hosts that waited for it. */
         if (success && ((counts && success == job->runs) || (!tool->once_for && success->token > run->succeeded))) {
                 conclude_done(lease, success);
                 return false;
@@ -149,7 +149,7 @@ static bool is_wanted(struct run_job *run, const struct job *job)
 
 enum keeper { KEEPER_NONE, KEEPER_RUN, KEEPER_OTHER };
 
-/* text: of a run. An older dlockctl is known by its grant, which has used up the period. */
+/* text gets the line for a skip. A holder also counts as a run if its grant used up the period, as in 1.0.0. */
 static enum keeper find_keeper(struct lease *lease, char *text, size_t size)
 {
         struct dlock_request request = { .operation = DLOCK_OP_SHOW, .lock = lease->lock, .timeout_ms = LOOK_MS };
@@ -210,7 +210,7 @@ static bool prepare_stand_in(struct run_job *run, uint64_t *wait_ms)
         run->succeeded = find_success(&job) ? find_success(&job)->token : 0;
         if (!is_wanted(run, &job))
                 return false;
-        /* Behind a forgotten lock, a new waiter would stand in silence each night. */
+        /* Do not wait for a holder that is no run. It may be a forgotten lock, and cron should mail that. */
         if (tool->every_ms != 0 && tool->waits_for_job && find_keeper(lease, ignored, sizeof(ignored)) == KEEPER_OTHER)
                 *wait_ms = 0;
         return true;
