@@ -558,7 +558,7 @@ static void apply_break(struct lock_table *table, const struct lock_moment *mome
 /* A waiter that came too soon may now be next. */
 static void apply_reset_period(struct lock_table *table, const struct lock_change *change)
 {
-        lock_period_reset(table, &change->name, change->token);
+        lock_period_reset(table, &change->name, change->token, &change->principal);
         if (table->waiter_count > 0)
                 look_after(table, &change->name);
 }
@@ -578,7 +578,7 @@ static void apply_evict(struct lock_table *table, const struct lock_moment *mome
                 return;
         }
         if (period && period->token == change->token)
-                lock_period_forget(table, period);
+                lock_period_evict(table, period);
         lock = lock_table_get_hold(table, &change->name, change->token);
         if (lock)
                 free_lock(table, moment, lock);

@@ -11,6 +11,7 @@
 
 /* A running job is not forgotten. The table looks at it again after this time. */
 #define RUNNING_KEPT_MS 60000
+#define ROOT "uid:0"
 
 /* --- records --- */
 
@@ -114,7 +115,7 @@ static bool is_running(const struct lock_table *table, const struct period_recor
         return period->job && lock_table_get_hold(table, &name, period->token);
 }
 
-void lock_period_forget(struct lock_table *table, struct period_record *period)
+static void forget(struct lock_table *table, struct period_record *period)
 {
         lock_table_drop_period(table, period);
         lock_table_bury(table, &period->record);
@@ -123,7 +124,7 @@ void lock_period_forget(struct lock_table *table, struct period_record *period)
 void lock_period_expire(struct lock_table *table, struct period_record *period)
 {
         if (!is_running(table, period)) {
-                lock_period_forget(table, period);
+                forget(table, period);
                 return;
         }
         lock_table_move_period(table, period, age_now_ms(table) + RUNNING_KEPT_MS);
@@ -174,6 +175,13 @@ bool lock_job_may_begin(const struct lock_table *table, const struct lock_fields
 
 /* --- changes --- */
 
+static void charge(struct lock_table *table, struct period_record *period, const struct principal *user)
+{
+        lock_account_take(&table->accounts, period->account, LOCK_LIMIT_JOBS, period->job != NULL);
+        lock_table_charge(table, &period->account, user, LOCK_LIMIT_PERIODS);
+        lock_account_add(period->account, LOCK_LIMIT_JOBS, period->job != NULL);
+}
+
 struct period_record *lock_period_use(struct lock_table *table, const struct lock_record *lock,
                                       const struct lock_name *name, uint64_t period_ms)
 {
@@ -182,9 +190,7 @@ struct period_record *lock_period_use(struct lock_table *table, const struct loc
 
         if (!period)
                 period = lock_table_add_period(table, name, 0);
-        lock_account_take(&table->accounts, period->account, LOCK_LIMIT_JOBS, period->job != NULL);
-        lock_table_charge(table, &period->account, &lock->account->principal, LOCK_LIMIT_PERIODS);
-        lock_account_add(period->account, LOCK_LIMIT_JOBS, period->job != NULL);
+        charge(table, period, &lock->account->principal);
         period->names_user = table->names_users || period->job;
         period->client = lock->owner->id;
         period->token = lock->token;
@@ -209,9 +215,16 @@ static void prepare_undo(const struct period_record *period, struct lock_job *jo
         job->undo.end_ms = period->end_ms;
 }
 
+/* As a run names its user. Returns user. */
+static const char *user_of(const struct principal *principal, char user[LIMIT_PRINCIPAL_BYTES + 1])
+{
+        (void)snprintf(user, LIMIT_PRINCIPAL_BYTES + 1, "%s%.*s", principal_is_guest(principal->text) ? "guest " : "",
+                       (int)principal_user_size(principal->text), principal->text);
+        return user;
+}
+
 static void add_run(const struct lock_table *table, struct lock_job *job, const struct lock_record *lock)
 {
-        const char *user = lock->account->principal.text;
         struct holder holder;
 
         job->run_count = MIN(job->run_count + 1, (uint64_t)LIMIT_JOB_RUNS);
@@ -220,8 +233,7 @@ static void add_run(const struct lock_table *table, struct lock_job *job, const 
         job->state.holder = lock_record_holder(lock);
         (void)holder_get(job->state.holder, &holder);
         (void)memcpy(job->runs->host, holder.host, sizeof(holder.host));
-        (void)snprintf(job->runs->user, sizeof(job->runs->user), "%s%.*s", principal_is_guest(user) ? "guest " : "",
-                       (int)principal_user_size(user), user);
+        (void)user_of(&lock->account->principal, job->runs->user);
 }
 
 void lock_job_begin(struct lock_table *table, const struct lock_fields *begin)
@@ -299,7 +311,7 @@ void lock_job_end(struct lock_table *table, const struct lock_record *lock, cons
                 number++;
         if (number == job.run_count) {
                 if (end == RUN_IN_VAIN)
-                        lock_period_reset(table, name, lock->token);
+                        lock_period_reset(table, name, lock->token, NULL);
         } else if (end == RUN_IN_VAIN) {
                 undo_run(table, period, &job, number);
         } else if (run_is_end(end)) {
@@ -308,7 +320,17 @@ void lock_job_end(struct lock_table *table, const struct lock_record *lock, cons
         }
 }
 
-void lock_period_reset(struct lock_table *table, const struct lock_name *name, uint64_t token)
+/* Every user can get a grant and reset it. That leaves no run, so it must not end the alarm of another user's job. */
+static bool may_end_watch(const struct period_record *period, const struct lock_job *job, const struct principal *by)
+{
+        char user[LIMIT_PRINCIPAL_BYTES + 1];
+
+        return by && (strcmp(user_of(by, user), ROOT) == 0 ||
+                      (period->account && strcmp(user_of(&period->account->principal, user), job->runs->user) == 0));
+}
+
+void lock_period_reset(struct lock_table *table, const struct lock_name *name, uint64_t token,
+                       const struct principal *by)
 {
         struct period_record *period = lock_table_get_period(table, name);
         struct lock_job job;
@@ -316,13 +338,42 @@ void lock_period_reset(struct lock_table *table, const struct lock_name *name, u
         if (!period || period->token != token)
                 return;
         if (!read_job(period, &job)) {
-                lock_period_forget(table, period);
+                forget(table, period);
                 return;
         }
         period->age_ms = period->end_ms = 0;
-        job.state.expect_ms = job.state.failures = 0;
+        job.state.failures = 0;
+        if (may_end_watch(period, &job, by))
+                job.state.expect_ms = 0;
         job.can_undo = false;
         write_job(table, period, &job);
+}
+
+/* True: the job has a run of root, and not only of the evicted user on one host. */
+static bool outlasts_eviction(const struct period_record *period)
+{
+        char user[LIMIT_PRINCIPAL_BYTES + 1];
+        struct lock_job job;
+        bool evicts_root = period->account && strcmp(user_of(&period->account->principal, user), ROOT) == 0;
+
+        (void)read_job(period, &job);
+        for (const struct lock_run *run = job.runs; run < job.runs + job.run_count; run++)
+                if (strcmp(run->user, ROOT) == 0 && (!evicts_root || strcmp(run->host, job.runs->host) != 0))
+                        return true;
+        return false;
+}
+
+void lock_period_evict(struct lock_table *table, struct period_record *period)
+{
+        static const struct principal root = { sizeof(ROOT) - 1, ROOT };
+        const struct lock_name name = name_of(period);
+
+        if (!outlasts_eviction(period)) {
+                forget(table, period);
+                return;
+        }
+        charge(table, period, &root);
+        lock_period_reset(table, &name, period->token, NULL);
 }
 
 /* --- reading --- */

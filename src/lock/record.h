@@ -333,10 +333,12 @@ void lock_table_bury(struct lock_table *table, struct record *record);
 /* The period of the lock counts this hold from now on. period_ms 0: the present period goes on. */
 struct period_record *lock_period_use(struct lock_table *table, const struct lock_record *lock,
                                       const struct lock_name *name, uint64_t period_ms);
-/* The period no longer counts, if it is that of this token. A job keeps only its runs. */
-void lock_period_reset(struct lock_table *table, const struct lock_name *name, uint64_t token);
-/* Removes the period with its job. */
-void lock_period_forget(struct lock_table *table, struct period_record *period);
+/* The period no longer counts, if it is that of this token. A job keeps its runs. by: the user who asked for the reset,
+ * which may also end the expectation of a success; NULL: nobody asked. */
+void lock_period_reset(struct lock_table *table, const struct lock_name *name, uint64_t token,
+                       const struct principal *by);
+/* The user of the period is evicted. A job that root also ran stays, and is charged to root. */
+void lock_period_evict(struct lock_table *table, struct period_record *period);
 /* The same at its forget_ms, unless the job still runs. */
 void lock_period_expire(struct lock_table *table, struct period_record *period);
 void lock_period_view(const struct period_record *period, struct lock_period_view *ret_view);

@@ -10,6 +10,7 @@
 
 #include "base/alloc.h"
 #include "base/cleanup.h"
+#include "lock/job.h"
 #include "replica/internal.h"
 #include "replica/users.h"
 
@@ -234,6 +235,21 @@ static bool may_reset(const struct admin_request *request, const struct lock_per
                (period->principal && !principal_is_remote(request->by.text) && principal_is_same_user(request->by.text, period->principal));
 }
 
+/* False: a reset would change nothing. A job can still be late after another user's reset, and root can end that. */
+static bool find_to_reset(const struct replica *replica, const struct admin_request *request,
+                          struct lock_period_view *ret_period)
+{
+        struct lock_job_view view;
+
+        if (lock_table_find_period(replica->table, &request->lock, ret_period))
+                return true;
+        if (!principal_is_root(request->by.text) || principal_is_guest(request->by.text) ||
+            !lock_table_find_job(replica->table, &request->lock, 0, &view))
+                return false;
+        *ret_period = view.period;
+        return view.job.state.expect_ms != 0;
+}
+
 /* The token names the grant. So a second leader that is asked forgets no grant that came later. */
 static enum admin_outcome reset_period(struct replica *replica, struct waiting_admin *admin)
 {
@@ -243,7 +259,7 @@ static enum admin_outcome reset_period(struct replica *replica, struct waiting_a
                 admin->applied = raft_last(replica->raft);
         if (!replica_may_decide(replica) || replica->applied < admin->applied)
                 return 0;
-        if (!lock_table_find_period(replica->table, &admin->request.lock, &period) || period.token != admin->request.token)
+        if (!find_to_reset(replica, &admin->request, &period) || period.token != admin->request.token)
                 return ADMIN_DONE;
         if (!may_reset(&admin->request, &period) &&
             !(period.principal && users_inherits(raft_configuration(replica->raft), admin->request.by.text, period.principal)))

@@ -68,8 +68,26 @@ def test_a_run_of_another_user_in_a_job_of_root_names_that_user():
         cluster.leader.stop()
         cluster.leader.start()
         wait_until(lambda: tool(cluster, "jobs", "--check")[0] == 0, "the node is back")
-        assert [row[-1] for row in cells(tool(cluster, "jobs", "migrate")[1])[1:3]] == ["ok, by uid:1000", "failed, status 1"]
+        rows = cells(tool(cluster, "jobs", "migrate")[1])
+        assert [row[-1] for row in rows[1:3]] == ["ok, by uid:1000", "failed, status 1"]
         assert [each["user"] for each in jobs(cluster)["migrate"]["runs"]] == ["uid:1000", "uid:0"]
+
+
+@needs_root
+def test_a_job_of_root_stays_late_if_another_user_resets_a_grant_or_is_evicted():
+    with Cluster(followers=0, settings=STEADY) as cluster:
+        make_late(cluster, "backup", "import")
+        for words in (("lock", "--once-per", "1s", "backup"), ("unlock", "backup"), ("reset-period", "backup"),
+                      ("run", "--once-per", "1s", "import", "false"), ("run", "--every", "1d", "own", "true"),
+                      ("reset-period", "own")):
+            assert tool(cluster, *words, user=1000)[0] == ("false" in words), words
+        assert jobs(cluster)["own"]["expect_ms"] is None
+        assert tool(cluster, "run", "--every", "1d", "own", "true", user=1000)[0] == 0
+        assert tool(cluster, "evict", "uid:1000", "--reason", "test")[0] == 0
+        assert {name: job["late"] for name, job in jobs(cluster).items()} == {"backup": True, "import": True}
+        for name in ("backup", "import"):
+            assert tool(cluster, "reset-period", name)[0] == 0
+        assert tool(cluster, "jobs", "--check")[0] == 0
 
 
 def test_one_job_shows_its_runs_and_a_command_that_repeats_it():
