@@ -19,7 +19,8 @@ def test_the_card_comes_first_with_each_result_and_a_late_job_is_the_headline():
         page.wait_for("h1", "1 job is late")
         page.wait_for("#verdict[data-level=warning]", "certificates has had no success for 2 days.")
         assert names(page) == ["certificates", HOSTILE[0], "backup/database", "cleanup", "import", "report/weekly", "x" * 255]
-        assert page.text("#jobs .result").splitlines() == ["failed, status 1; late", "ok", "ok", "stopped, by uid:1000", "lost", "runs, usually for 9 min", "ok"]
+        assert page.text("#jobs .result").splitlines() == [
+            "failed, status 1; late", "ok", "ok", "stopped, by uid:1000", "lost", "runs, usually for 9 min", "ok"]
         assert page.run("[...document.querySelectorAll('#jobs svg')].map((bars) => bars.children.length)") == [12, 1, 30, 3, 21, 5, 1]
         assert page.run("document.querySelector('#jobs').offsetTop == document.querySelector('main').offsetTop")
         assert page.run("document.documentElement.scrollWidth") <= 360
