@@ -1,7 +1,6 @@
 #include "dlockd/clients/names.h"
 
 #include <assert.h>
-#include <errno.h>
 #include <fcntl.h>
 #include <pthread.h>
 #include <pwd.h>
@@ -16,9 +15,8 @@
 #include "base/cleanup.h"
 #include "base/clock.h"
 
-/* A name counts for so long, and a request waits for so long before the last name counts again. */
+/* A name counts only for this long, even if the name service fails: the number may belong to another user by then. */
 #define FRESH_MS 1000
-#define PATIENCE_MS 1000
 /* Users whose last name is kept. */
 #define USERS_MAX 256
 #define THREADS_MAX 16
@@ -27,7 +25,6 @@
 struct lookup {
         int fd;
         uid_t uid;
-        bool has_failed;                     /* the name service did not answer */
         struct client_id name;
 };
 
@@ -35,7 +32,7 @@ struct known {
         uid_t uid;
         struct client_id name;               /* size 0: no lookup has ended yet */
         uint64_t found_ms;
-        uint64_t began_ms;                   /* of the lookup that runs; 0: none does */
+        bool is_running;                     /* a thread is looking the name up */
 };
 
 struct user_names {
@@ -52,9 +49,8 @@ static void *look_up(void *context)
         _cleanup_free_ struct lookup *lookup = context;
         struct passwd entry, *found = NULL;
         char buffer[16384];
-        int r = getpwuid_r(lookup->uid, &entry, buffer, sizeof(buffer), &found);
 
-        lookup->has_failed = r != 0 && r != ENOENT;
+        (void)getpwuid_r(lookup->uid, &entry, buffer, sizeof(buffer), &found);
         if (!found || !client_id_set(&lookup->name, found->pw_name, strlen(found->pw_name))) {
                 (void)snprintf(buffer, sizeof(buffer), "uid:%u", (unsigned)lookup->uid);
                 (void)client_id_set(&lookup->name, buffer, strlen(buffer));
@@ -81,10 +77,9 @@ static void on_found(void *context, uint32_t events)
         while (recv(names->fds[0], &lookup, sizeof(lookup), MSG_DONTWAIT) == sizeof(lookup)) {
                 struct known *known = find(names, lookup.uid);
 
-                if (!lookup.has_failed || known->name.size == 0)
-                        known->name = lookup.name;
+                known->name = lookup.name;
                 known->found_ms = clock_monotonic_ms();
-                known->began_ms = 0;
+                known->is_running = false;
                 names->threads--;
         }
         names->found(names->context);
@@ -112,7 +107,7 @@ struct user_names *user_names_free(struct user_names *names)
         return NULL;
 }
 
-/* In a full list, the user takes the place of the oldest name. */
+/* If the list is full, the new user replaces the one whose name is oldest. */
 static struct known *add(struct user_names *names, uid_t uid)
 {
         struct known *place = names->count < USERS_MAX ? &names->users[names->count++] : NULL;
@@ -120,7 +115,7 @@ static struct known *add(struct user_names *names, uid_t uid)
 
         static_assert(THREADS_MAX < USERS_MAX, "some user has no lookup");
         for (struct known *known = names->users; is_full && known < names->users + USERS_MAX; known++)
-                if (known->began_ms == 0 && (!place || known->found_ms < place->found_ms))
+                if (!known->is_running && (!place || known->found_ms < place->found_ms))
                         place = known;
         assert(place);
         *place = (struct known){ .uid = uid };
@@ -128,7 +123,7 @@ static struct known *add(struct user_names *names, uid_t uid)
 }
 
 /* After a failure, the caller asks again. */
-static void begin(struct user_names *names, struct known *known, uint64_t now)
+static void begin(struct user_names *names, struct known *known)
 {
         struct lookup *lookup = alloc_zeroed(1, sizeof(*lookup));
         pthread_t thread;
@@ -137,7 +132,7 @@ static void begin(struct user_names *names, struct known *known, uint64_t now)
         lookup->fd = fcntl(names->fds[1], F_DUPFD_CLOEXEC, 0);
         if (lookup->fd >= 0 && pthread_create(&thread, NULL, look_up, lookup) == 0) {
                 (void)pthread_detach(thread);
-                known->began_ms = now;
+                known->is_running = true;
                 names->threads++;
                 return;
         }
@@ -150,9 +145,7 @@ bool user_names_recall(const struct user_names *names, uid_t uid, uint64_t now, 
 {
         const struct known *known = find(names, uid);
 
-        if (!known || known->name.size == 0)
-                return false;
-        if (now >= known->found_ms + FRESH_MS && (known->began_ms == 0 || now < known->began_ms + PATIENCE_MS))
+        if (!known || known->name.size == 0 || now >= known->found_ms + FRESH_MS)
                 return false;
         *ret_name = known->name;
         return true;
@@ -165,7 +158,7 @@ bool user_names_find(struct user_names *names, uid_t uid, uint64_t now, struct c
         if (user_names_recall(names, uid, now, ret_name))
                 return true;
         known = find(names, uid);
-        if (names->threads < THREADS_MAX && (!known || known->began_ms == 0))
-                begin(names, known ? known : add(names, uid), now);
+        if (names->threads < THREADS_MAX && (!known || !known->is_running))
+                begin(names, known ? known : add(names, uid));
         return false;
 }

@@ -1,6 +1,7 @@
 /* names.h - the names of this host's users, without waiting for a name service.
  *
- * Each lookup has a thread, because getpwuid(3) can wait long for LDAP. A user without a name is "uid:1000". */
+ * Each lookup has a thread, because getpwuid(3) can wait long for LDAP.
+ * If a user has no name, or the lookup fails, the name is "uid:1000". No rule can allow that name. */
 #pragma once
 
 #include <sys/types.h>
@@ -17,5 +18,5 @@ struct user_names *user_names_free(struct user_names *names);
 
 /* The name, if it was looked up a moment ago. Otherwise false, and *ret_name is untouched. */
 bool user_names_recall(const struct user_names *names, uid_t uid, uint64_t now, struct client_id *ret_name);
-/* The same, but it begins a lookup if it returns false. While the name service fails, the last name counts. */
+/* The same, but it begins a lookup if it returns false. */
 bool user_names_find(struct user_names *names, uid_t uid, uint64_t now, struct client_id *ret_name);
