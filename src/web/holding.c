@@ -5,6 +5,7 @@
 
 #include "base/alloc.h"
 #include "base/cleanup.h"
+#include "base/text.h"
 #include "web/outcome.h"
 
 static LIST_HEAD(, holding) holdings;
@@ -151,13 +152,26 @@ void holding_undo(struct holding *holding, uint64_t token)
         cluster_undo(holding->cluster, holding->client, names, token, on_undone, holding);
 }
 
+/* The answer has only the first lock, and the rule may be that of another. */
+static void refuse_by_rule(struct holding *holding, const struct dlock_answer *answer)
+{
+        char detail[(DLOCK_LOCKS_MAX + 2) * (DLOCK_NAME_MAX + 2)] = "";
+
+        for (size_t i = 0; i < holding->lock_count; i++)
+                text_add(detail, sizeof(detail), "%s%s", i > 0 ? ", " : "", holding->locks[i]);
+        text_add(detail, sizeof(detail), ": refused: %s", answer->reason);
+        holding_refuse(holding, 403, "refused", detail);
+}
+
 static void on_acquired(const struct dlock_answer *answer, void *context)
 {
         struct holding *holding = context;
 
         if (holding_has_left(holding)) {
                 holding_undo(holding, answer->outcome == DLOCK_YES ? answer->token : 0);
-        } else if (answer->outcome == DLOCK_REJECTED && !DLOCK_IS_FORBIDDEN(answer) && who_rename(holding->client)) {
+        } else if (DLOCK_IS_FORBIDDEN(answer)) {
+                refuse_by_rule(holding, answer);
+        } else if (answer->outcome == DLOCK_REJECTED && who_rename(holding->client)) {
                 holding_acquire(holding);
         } else if (answer->outcome == DLOCK_YES || answer->outcome == DLOCK_NO) {
                 holding->decided(answer, holding);

@@ -1,7 +1,6 @@
 #include "web/outcome.h"
 
 #include <errno.h>
-#include <stdio.h>
 #include <string.h>
 
 void outcome_answer_later(struct server_request *request, const char *kind, const char *detail)
@@ -12,13 +11,6 @@ void outcome_answer_later(struct server_request *request, const char *kind, cons
 
 void outcome_answer(struct server_request *request, const struct dlock_answer *answer)
 {
-        char detail[2 * DLOCK_NAME_MAX];
-
-        if (DLOCK_IS_FORBIDDEN(answer)) {
-                (void)snprintf(detail, sizeof(detail), "%s: refused: %s", answer->lock, answer->reason);
-                server_problem(request, 403, "refused", detail);
-                return;
-        }
         switch (answer->outcome) {
         case DLOCK_UNREACHABLE:
                 outcome_answer_later(request, "unreachable", answer->reason);
