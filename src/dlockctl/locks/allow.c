@@ -9,7 +9,7 @@
 #include "base/text.h"
 #include "report/rules.h"
 
-/* More are only counted. */
+/* Further users and hosts are counted, but not named. */
 #define TAKERS_SHOWN 20
 #define HOSTS_SHOWN 4
 
@@ -30,7 +30,7 @@ const char allow_details[] =
 /* --- who would be refused --- */
 
 struct taker {
-        bool is_new;                         /* the present rule allows it */
+        bool is_new;                         /* only the change refuses this user */
         uint64_t times, last_wall_ms, holds;
         char user[65], host[65];
 };
@@ -53,7 +53,8 @@ struct change {
         const char *name;
         char who[LIMIT_RULE_BYTES + 1];      /* "": the rule is removed */
         const char *takers;                  /* the text of DLOCK_OP_PREVIEW */
-        uint64_t refused, holds;             /* takers that the change refuses; holds of all who may not take them */
+        uint64_t refused;                    /* takers who are allowed now, but not after the change */
+        uint64_t holds;                      /* locks whose holders could not take them again */
 };
 
 static void count_takers(struct change *change)
@@ -163,7 +164,7 @@ static bool print_hosts(const struct rule_word *word, const struct dlock_answer 
         return count > 0;
 }
 
-/* "deploy and all users of web1 and web2". Adds to unknown the hosts that no member has. */
+/* "deploy and all users of web1 and web2". Hosts that match no member are added to unknown. */
 static void print_who(const struct tool *tool, const char *who, char unknown[RULE_WORDS_BYTES])
 {
         struct dlock_answer members;
@@ -212,19 +213,36 @@ static void print_change(const struct tool *tool, const struct change *change, c
 
 /* --- the command --- */
 
-/* Words may also have commas between them, as the list of rules shows them. 0, or the exit status. */
+/* NULL: the word is fine. Some words are valid names of users, but whoever types them means something else. */
+static const char *problem_of(const char *word)
+{
+        size_t digits = strspn(word, "0123456789");
+
+        if (strcmp(word, "everybody") == 0 || strcmp(word, "*") == 0)
+                return "expected '@*' for all users of all hosts";
+        if (*word == '%')
+                return "expected the names of users, because rules have no groups";
+        if (rule_who_is_valid(word))
+                return NULL;
+        if (digits > 0 && (word[digits] == 0 || word[digits] == '@'))
+                return "expected the name of the user, because numbers differ between hosts";
+        return "expected USER, USER@HOSTS or @HOSTS, where only HOSTS may contain *";
+}
+
+/* Also accepts commas between words, because the list of rules prints them. Returns 0, or the exit status. */
 static int read_who(char **operands, char who[LIMIT_RULE_BYTES + 1])
 {
         char *rest;
 
         for (; *operands; operands++)
                 for (char *word = strtok_r(*operands, ", ", &rest); word; word = strtok_r(NULL, ", ", &rest)) {
+                        const char *problem = problem_of(word);
+
                         if (strlen(who) + (*who != 0) + strlen(word) > LIMIT_RULE_BYTES)
                                 return tool_fail(EXIT_USAGE, "too many users and hosts: expected up to %d bytes",
                                                  LIMIT_RULE_BYTES);
-                        if (!rule_who_is_valid(word))
-                                return tool_fail(EXIT_USAGE, "invalid user or hosts %s: expected USER, USER@HOSTS or "
-                                                 "@HOSTS, with a user's name and not its number", word);
+                        if (problem)
+                                return tool_fail(EXIT_USAGE, "invalid user or hosts %s: %s", word, problem);
                         text_add(who, LIMIT_RULE_BYTES + 1, "%s%s", *who ? " " : "", word);
                 }
         return 0;
@@ -303,9 +321,9 @@ int command_allow(struct tool *tool, char **operands)
                 return tool_fail(EXIT_USAGE, "expected one NAME with %s", tool->tests ? "--test" : "--remove");
         if (sets && !*change.who)
                 return tool_fail(EXIT_USAGE, "missing users or hosts: expected dlockctl allow NAME WHO...");
-        if (sets && *change.name && change.name[strlen(change.name) - 1] == '*')
-                return tool_fail(EXIT_USAGE, "%s: a rule has no * in its name: expected a / at its end for all locks "
-                                 "below it", change.name);
+        if (sets && strchr(change.name, '*'))
+                return tool_fail(EXIT_USAGE, "%s: the name of a rule cannot contain *: end it with / to cover all "
+                                 "locks below it", change.name);
         code = tool_open(tool);
         if (code)
                 return code;
