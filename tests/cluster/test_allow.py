@@ -110,7 +110,8 @@ def test_a_rule_shows_whom_it_would_refuse_and_then_refuses_them():
 def test_what_is_no_rule_is_refused_in_one_line():
     with Cluster(followers=0) as cluster:
         for words in (("a",), ("a/*", "bob"), ("a", "1000"), ("a", "bob@"), ("a", "*"), ("a", "@a/b"), ("a", "x" * 65),
-                      ("a", *["y" * 60] * 9), ("", "bob"), ("--test",), ("--remove", "a", "bob"), ("dlock/x", "bob")):
+                      ("a", *["y" * 60] * 9), ("", "bob"), ("--test",), ("--remove", "a", "bob"), ("dlock/x", "bob"),
+                      ("a/*/", "bob"), ("a*/b", "bob"), ("a", "everybody"), ("a", "%admin")):
             status, out, error = tool(cluster, "allow", *words)
             assert (status, out, error.count("\n")) == (2, "", 1), (words, error)
         assert "no member is called web* yet" in tool(cluster, "allow", "a", "bob, @web*")[2]
@@ -182,19 +183,19 @@ def test_only_root_changes_rules_and_takes_the_locks_of_dlock():
 def test_a_hanging_name_service_delays_only_the_requests_that_need_a_name():
     cluster = Cluster(followers=0, settings=STEADY)
     passwd = cluster.directory / "passwd"
-    passwd.write_text("root:x:0:0::/:/bin/sh\n")
+    passwd.write_text(f"root:x:0:0::/:/bin/sh\nann:x:{USER}:{USER}::/:/bin/sh\n")
     cluster.leader.prefix = ["unshare", "--mount", "sh", "-c", 'mount --bind "$0" /etc/passwd && exec "$@"', passwd]
     with cluster:
         allow(cluster, "a", "ann")
-        # To open a pipe waits for a writer.
+        assert as_user(cluster, "run", "a", "true")[0] == 0
+        # Opening a pipe blocks until it has a writer.
         os.mkfifo(cluster.directory / "pipe")
         node = ["nsenter", "--mount", f"--target={cluster.leader.process.pid}"]
         subprocess.run([*node, "mount", "--bind", cluster.directory / "pipe", "/etc/passwd"], check=True)
-        status, _, error = as_user(cluster, "--timeout", "1s", "allow", "--test", "a")
-        assert status == 3, error
+        # The number may belong to another user by now.
+        wait_until(lambda: as_user(cluster, "--timeout", "2s", "allow", "--test", "a")[0] == 3, "the old name expires")
         assert as_user(cluster, "run", "b", "true")[0] == 0
         with waiter(cluster, "--timeout", lasting(30), "run", "a", "true") as run:
-            passwd.write_text(f"ann:x:{USER}:{USER}::/:/bin/sh\n")
             subprocess.run([*node, "umount", "--lazy", "/etc/passwd"], check=True)
             os.close(os.open(cluster.directory / "pipe", os.O_WRONLY))
             assert run.finish()[0] in (0, 125)       # the lookup that hung has failed
@@ -314,6 +315,7 @@ def test_python_and_http_tell_a_refusal_in_the_same_words():
         with web:
             answer = web.acquire("a")
             assert (answer.status, answer.json()["detail"]) == (403, words)
+            assert web.acquire("free", also=["a"]).json()["detail"] == f"free, {words}"
             answer = web.ask("LOCK", "/terraform/shop", info())
             assert answer.status == 403 and "Rule terraform/ allows: bob" in answer.json()["detail"]
             assert [rule["locks"] for rule in web.get("/v1/rules")["rules"]] == ["a", "terraform/"]
