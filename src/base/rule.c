@@ -15,7 +15,7 @@ bool rule_is_reserved(const char *name)
         return strncmp(name, RULE_RESERVED, strlen(RULE_RESERVED)) == 0;
 }
 
-/* A user of a domain has "@" in its name, so the last one begins the hosts. */
+/* The name of a domain user contains "@", so the hosts begin after the last "@". */
 bool rule_take_word(const char **who, struct rule_word *ret_word)
 {
         const char *text = *who;

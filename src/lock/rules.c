@@ -154,7 +154,7 @@ static const struct lock_rule *find_index(const struct lock_rules *rules, uint64
         return index < LOCK_RULES_BUILT_IN ? &built_in[index] : NULL;
 }
 
-/* So many bytes of a reason show whom the rule allows, however long the names are. */
+/* A reason keeps at least this many bytes for whom the rule allows, even if the names are long. */
 #define ALLOWED_BYTES 32
 
 void lock_rules_explain(const struct lock_rules *rules, const struct lock_answer *answer, const char *host,

@@ -32,14 +32,14 @@ void lock_rules_done(struct lock_rules *rules);
 
 /* --- deciding --- */
 
-/* False: no rule covers a lock of this request, which is all that a cluster without rules has to find out. */
+/* False: no rule covers a lock of this request. A cluster without rules pays only for this check. */
 static inline bool lock_rules_may_cover(const struct lock_rules *rules, const struct lock_request *request)
 {
         return rules->is_active || request->further.count > 0 ||
                memcmp(request->name.text, RULE_RESERVED, sizeof(RULE_RESERVED) - 1) == 0;
 }
 
-/* G1: the longest rule that covers the lock. except: the name of a rule that does not count, or NULL. NULL: none. */
+/* G1: the longest rule that covers the lock. Skips the rule named except, if given. NULL: there is none. */
 const struct lock_rule *lock_rules_find(const struct lock_rules *rules, const char *lock, const char *except);
 /* NULL: there is no such rule. */
 const struct lock_rule *lock_rules_named(const struct lock_rules *rules, const struct lock_name *name);

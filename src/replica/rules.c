@@ -1,11 +1,11 @@
-/* rules.c - an operator sets a rule, and the rules learn which host asks. */
+/* rules.c - sets rules, and finds the host that a request comes from. */
 #include "lock/rules.h"
 
 #include <stdio.h>
 
 #include "replica/internal.h"
 
-/* node: that has forwarded the question, or 0. */
+/* node: the member that forwarded the question, or 0 for this node. */
 static const char *name_of(const struct replica *replica, uint64_t node)
 {
         const struct raft_member *member = replica_find_member(replica, node != 0 ? node : raft_id(replica->raft));

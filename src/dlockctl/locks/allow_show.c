@@ -4,12 +4,12 @@
 #include "base/cleanup.h"
 #include "report/rules.h"
 
-/* For a question whose answer is not needed. */
+/* The timeout of a question that the command can do without. */
 #define LOOK_MS 2000u
 #define GAP 3
 #define NAMES_SHOWN 4
 
-/* NULL: the node does not tell. */
+/* NULL: the node gave no answer. */
 static const char *ask_rules(const struct tool *tool, const char *lock, bool consistent)
 {
         uint32_t timeout_ms = tool->timeout_ms ? MIN(tool->timeout_ms, LOOK_MS) : LOOK_MS;
@@ -57,7 +57,7 @@ static void print_table(const char *text)
         print_row(widths, "others", "everybody", "");
 }
 
-/* The list has a rule that was set on another host just now. Without a majority, it is what the node knows. */
+/* A consistent read includes a rule that another host has just set. Without a majority, the node's copy is listed. */
 int allow_list(struct tool *tool)
 {
         const char *text = ask_rules(tool, NULL, true);

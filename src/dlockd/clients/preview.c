@@ -123,7 +123,7 @@ static bool was_read(const struct preview *preview, uint64_t index)
         return index >= preview->first && index <= preview->after;
 }
 
-/* A hold or a waiter, unless the log had its entry. */
+/* Counts a hold or a waiter, unless its entry in the log was counted. */
 static void take_view(struct preview *preview, const struct lock_view *view, bool holds)
 {
         struct taker *taker = NULL;
@@ -157,7 +157,7 @@ static void take_holds(struct preview *preview, const struct replica *replica)
         }
 }
 
-/* A job that runs once a month has left a busy log, but its period is still there. */
+/* A busy log no longer has the entry of a monthly job, but the table still has its period. */
 static void take_periods(struct preview *preview, const struct replica *replica)
 {
         const struct lock_table *table = replica_table(replica);
@@ -187,7 +187,7 @@ static struct taker *find_twin(struct preview *preview, const struct taker *take
         return NULL;
 }
 
-/* Older entries and the table name no node, and a host may have got another node since. */
+/* Finds each taker's node. Older entries and the table name none, and a host's node may have been replaced. */
 static void find_nodes(struct preview *preview, const struct raft_configuration *members, uint64_t own_id)
 {
         for (size_t i = preview->count; i-- > 0;) {

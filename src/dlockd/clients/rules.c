@@ -11,7 +11,7 @@
 #include "dlockd/clients/page.h"
 #include "dlockd/clients/preview.h"
 
-/* Between two looks at the requests that wait. Other nodes are asked again each time. */
+/* Waiting requests are checked at this interval. Each check asks the other nodes again. */
 #define AGAIN_MS 50
 
 struct rule_wait {
@@ -20,7 +20,7 @@ struct rule_wait {
         struct preview *preview;             /* WIRE_PREVIEW */
 };
 
-/* A node has this from the first time that it needs a name. */
+/* Created when the node first needs the name of a user. */
 struct rule_desk {
         struct connection_table *table;
         struct user_names *names;
