@@ -12,7 +12,6 @@
 
 /* A command that is not done by then hangs. Each of its milliseconds costs the test a few system calls. */
 #define LONGEST_MS 600000
-#define REPLIES_MAX 16
 #define WORDS_MAX 32
 
 int dlockctl_main(int argc, char **argv);
@@ -23,7 +22,8 @@ static struct {
         size_t answered;
 } *told;
 
-static const char *line_run;
+/* Each failure begins with the place of the command, if it is in a transcript, and with the command. */
+static char place_run[256], line_run[1300];
 static int status_seen;
 static char out_seen[65536], err_seen[8192];
 
@@ -56,13 +56,13 @@ static void look_at_timer(void)
 
 /* --- the node, in the child --- */
 
-static const struct cli_reply *replies_left[REPLIES_MAX];
+static const struct cli_reply *replies_left[CLI_REPLIES_MAX];
 static size_t reply_count;
 static struct client_id client;
 static struct pending {
         const struct cli_reply *reply;       /* NULL: the place is free */
         uint64_t tag, at_ms;
-} pending[REPLIES_MAX];
+} pending[CLI_REPLIES_MAX];
 
 static void add(const char *format, ...) _printf_(1, 2);
 static void add(const char *format, ...)
@@ -91,8 +91,21 @@ static const char *const names[] = {
         [WIRE_SHOW] = "show", [WIRE_RENEW] = "renew", [WIRE_AWAIT] = "await", [WIRE_KEEP] = "keep", [WIRE_BEGIN] = "begin", [WIRE_BREAK] = "break", [WIRE_EVICT] = "evict", [WIRE_QUEUE] = "queue", [WIRE_WATCH] = "watch",
         [WIRE_STATUS] = "status", [WIRE_MEMBERS] = "members", [WIRE_RESET_PERIOD] = "reset-period", [WIRE_INVITE] = "invite", [WIRE_LINKS] = "links",
         [WIRE_INVITES] = "invites", [WIRE_CANCEL_INVITE] = "cancel-invite", [WIRE_METRICS] = "metrics", [WIRE_JOBS] = "jobs",
-        [WIRE_RULES] = "rules",
+        [WIRE_RULES] = "rules", [WIRE_CLOSE] = "close", [WIRE_REMOVE] = "remove",
 };
+
+enum wire_type cli_request_type(const char *name)
+{
+        for (size_t type = 0; type < ARRAY_SIZE(names); type++)
+                if (names[type] && strcmp(names[type], name) == 0)
+                        return (enum wire_type)type;
+        return 0;
+}
+
+bool cli_is_answered_by_text(enum wire_type to)
+{
+        return to == WIRE_INVITE || to == WIRE_LINKS || to == WIRE_INVITES || to == WIRE_METRICS || to == WIRE_JOBS;
+}
 
 static void add_request(const struct wire_request *request)
 {
@@ -254,8 +267,7 @@ static void say_reply(const struct cli_reply *reply, uint64_t tag)
                 say_state(reply->state, tag);
                 return;
         }
-        if (reply->to == WIRE_INVITE || reply->to == WIRE_LINKS || reply->to == WIRE_INVITES || reply->to == WIRE_METRICS ||
-            reply->to == WIRE_JOBS) {
+        if (cli_is_answered_by_text(reply->to)) {
                 say_text(reply, tag);
                 return;
         }
@@ -313,7 +325,7 @@ static bool go_on_with_node(void)
         struct wire_frame frame;
         struct wire_hello hello;
 
-        for (struct pending *place = pending; place < pending + REPLIES_MAX; place++)
+        for (struct pending *place = pending; place < pending + CLI_REPLIES_MAX; place++)
                 if (place->reply && clock_ms >= place->at_ms) {
                         const struct cli_reply *reply = place->reply;
 
@@ -392,6 +404,11 @@ static void read_back(int file, char *buffer, size_t size)
         (void)close(file);
 }
 
+void cli_place(const char *file, unsigned line)
+{
+        (void)snprintf(place_run, sizeof(place_run), "\n%s:%u: ", file, line);
+}
+
 void cli_run_with(const char *line, const struct cli_reply *replies)
 {
         int out = memfd_create("stdout", MFD_CLOEXEC), err = memfd_create("stderr", MFD_CLOEXEC), status;
@@ -399,13 +416,13 @@ void cli_run_with(const char *line, const struct cli_reply *replies)
         wordexp_t words;
         pid_t child;
 
-        line_run = line;
+        (void)snprintf(line_run, sizeof(line_run), "%sdlockctl %s", place_run, line);
         (void)snprintf(whole, sizeof(whole), "dlockctl %s", line);
-        ck_assert_int_eq(wordexp(whole, &words, WRDE_NOCMD | WRDE_UNDEF), 0);
+        ck_assert_msg(wordexp(whole, &words, WRDE_NOCMD | WRDE_UNDEF) == 0, "%s: expected words of a shell", line_run);
         ck_assert_uint_le(words.we_wordc, WORDS_MAX);
         *told = (typeof(*told)){ .answered = 0 };
         for (reply_count = 0; replies[reply_count].to != 0; reply_count++) {
-                ck_assert_uint_lt(reply_count, REPLIES_MAX);
+                ck_assert_uint_lt(reply_count, CLI_REPLIES_MAX);
                 replies_left[reply_count] = &replies[reply_count];
         }
         (void)fflush(NULL);
@@ -418,17 +435,17 @@ void cli_run_with(const char *line, const struct cli_reply *replies)
         status_seen = WIFSIGNALED(status) ? -WTERMSIG(status) : WEXITSTATUS(status);
         read_back(out, out_seen, sizeof(out_seen));
         read_back(err, err_seen, sizeof(err_seen));
-        ck_assert_msg(told->answered == reply_count, "dlockctl %s: %zu of %zu replies were asked for; status %d, requests:\n%s%s%s", line, told->answered, reply_count, status_seen, told->asked, out_seen, err_seen);
+        ck_assert_msg(told->answered == reply_count, "%s: %zu of %zu replies were asked for; status %d, requests:\n%s%s%s", line_run, told->answered, reply_count, status_seen, told->asked, out_seen, err_seen);
 }
 
 static void expect_text(const char *what, const char *text, const char *expected)
 {
-        ck_assert_msg(strcmp(text, expected) == 0, "dlockctl %s: %s is\n%sand not\n%s(status %d)\n%s", line_run, what, text, expected, status_seen, text == err_seen ? "" : err_seen);
+        ck_assert_msg(strcmp(text, expected) == 0, "%s: %s is\n%sand not\n%s(status %d)\n%s", line_run, what, text, expected, status_seen, text == err_seen ? "" : err_seen);
 }
 
 static void expect_status(int status)
 {
-        ck_assert_msg(status_seen == status, "dlockctl %s: the exit status is %d and not %d\n%s%s", line_run, status_seen, status, out_seen, err_seen);
+        ck_assert_msg(status_seen == status, "%s: the exit status is %d and not %d\n%s%s", line_run, status_seen, status, out_seen, err_seen);
 }
 
 void cli_said(int status, const char *out)
@@ -440,7 +457,7 @@ void cli_said(int status, const char *out)
 
 void cli_printed(int status, const char *text)
 {
-        ck_assert_msg(strstr(out_seen, text), "dlockctl %s: standard output is\n%sand has not\n%s", line_run, out_seen, text);
+        ck_assert_msg(strstr(out_seen, text), "%s: standard output is\n%sand has not\n%s", line_run, out_seen, text);
         expect_text("standard error", err_seen, "");
         expect_status(status);
 }
@@ -449,7 +466,7 @@ void cli_warned(const char *text)
 {
         char *end = strchr(err_seen, '\n'), *found = strstr(err_seen, text);
 
-        ck_assert_msg(end && found && found < end, "dlockctl %s: standard error is\n%sand its first line has not\n%s\n(status %d)\n%s", line_run, err_seen, text, status_seen, out_seen);
+        ck_assert_msg(end && found && found < end, "%s: standard error is\n%sand its first line has not\n%s\n(status %d)\n%s", line_run, err_seen, text, status_seen, out_seen);
         (void)memmove(err_seen, end + 1, strlen(end + 1) + 1);
 }
 
@@ -485,7 +502,7 @@ void cli_said_json(int status, const char *lines)
         while (*seen && *expected) {
                 struct json_object *one = json_tokener_parse(seen), *other = json_tokener_parse(expected);
 
-                ck_assert_msg(other && json_object_is_type(one, json_type_object) && has_all(one, other), "dlockctl %s: standard output is\n%sand has not\n%s\n", line_run, out_seen, expected);
+                ck_assert_msg(other && json_object_is_type(one, json_type_object) && has_all(one, other), "%s: standard output is\n%sand has not\n%s\n", line_run, out_seen, expected);
                 (void)json_object_put(one);
                 (void)json_object_put(other);
                 seen = strchrnul(seen, '\n');
@@ -493,7 +510,7 @@ void cli_said_json(int status, const char *lines)
                 expected = strchrnul(expected, '\n');
                 expected += *expected != 0;
         }
-        ck_assert_msg(!*seen && !*expected, "dlockctl %s: standard output is\n%sand not as many lines as\n%s\n", line_run, out_seen, lines);
+        ck_assert_msg(!*seen && !*expected, "%s: standard output is\n%sand not as many lines as\n%s\n", line_run, out_seen, lines);
         expect_status(status);
 }
 
@@ -524,6 +541,7 @@ TCase *cli_case(Suite *suite)
 
         tcase_add_checked_fixture(tests, begin, finish);
         tcase_set_timeout(tests, 120);
+        check_set_max_msg_size(65536);
         suite_add_tcase(suite, tests);
         return tests;
 }

@@ -56,6 +56,7 @@ struct cli_reply {
 
 #define CLI_SELF "(self)"
 #define CLI_INDEX 30
+#define CLI_REPLIES_MAX 16
 /* When the first request is sent, on CLOCK_BOOTTIME. */
 #define CLI_BEGIN_MS 1000000
 
@@ -82,6 +83,12 @@ void cli_warned(const char *text);
 void cli_failed(int status, const char *text);
 /* The requests, one a line: "preempt db ttl=5000 delay=1050". Renewals that no reply is for are left out. */
 void cli_asked(const char *requests);
+
+/* For transcripts: failures name this place from now on. */
+void cli_place(const char *file, unsigned line);
+/* The type of the request that cli_asked calls so. 0: there is none. */
+enum wire_type cli_request_type(const char *name);
+bool cli_is_answered_by_text(enum wire_type to);
 
 /* The suite of a program: its tests follow by tcase_add_test. */
 TCase *cli_case(Suite *suite);
