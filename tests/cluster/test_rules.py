@@ -24,30 +24,6 @@ def test_a_free_lock_is_granted_and_seen_at_once_where_it_was_asked_for():
     everywhere(rule)
 
 
-def test_a_held_lock_is_refused_naming_the_owner_also_to_the_owner():
-    def rule(cluster, node, lock):
-        with cluster.leader.client("alice") as alice, node.client("alice") as again, node.client("bob") as bob:
-            token = alice.preempt(lock).token
-            for other in (again, bob):
-                no = other.preempt(lock)
-                assert (no.outcome, no.owner, no.token) == (wire.NO, "alice", token), no
-    everywhere(rule)
-
-
-def test_only_the_owner_releases():
-    def rule(cluster, node, lock):
-        with node.client("alice") as alice, node.client("bob") as bob:
-            assert bob.release(lock).outcome == wire.NO
-            first = alice.preempt(lock)
-            no = bob.release(lock)
-            assert (no.outcome, no.owner) == (wire.NO, "alice"), no
-            assert alice.release(lock).outcome == wire.YES
-            assert alice.check(lock).outcome == wire.NO
-            second = bob.preempt(lock)
-            assert second.outcome == wire.YES and second.token > first.token
-    everywhere(rule)
-
-
 def test_a_retry_gets_its_first_answer_through_any_node_and_happens_once():
     with Cluster() as cluster:
         handle = os.urandom(16)

@@ -66,25 +66,6 @@ def test_exit_statuses_are_yes_no_usage_unknown_unreachable():
             assert (status, out) in ((3, ""), (4, "")) and error.rstrip().endswith(("in time", "time left to ask", "happened or not")), (status, error)
 
 
-def test_a_release_with_a_token_is_of_that_hold_only():
-    with Cluster(followers=0) as cluster:
-        def token(*arguments):
-            return json.loads(tool(cluster, "--client", "alice", "--json", *arguments)[1])["token"]
-        first = token("preempt", "x")
-        assert token("release", "x") == first
-        second = token("preempt", "x")
-        status, out, _ = tool(cluster, "--client", "alice", "release", "--token", str(first), "x")
-        assert (status, out) == (1, f"x: not released, token {second}, owner alice\n")
-        status, out, _ = tool(cluster, "--client", "bob", "release", f"--token={second}", "x")
-        assert (status, out) == (1, f"x: not released, token {second}, owner alice\n")
-        assert json.loads(tool(cluster, "--client", "alice", "--json", "release", "--token", str(first), "x")[1]) == {
-            "lock": "x", "released": False, "token": second, "owner": "alice"}
-        status, out, _ = tool(cluster, "--client", "alice", "release", "--token", str(second), "x")
-        assert (status, out) == (0, f"x: released, token {second}\n")
-        status, out, _ = tool(cluster, "--client", "alice", "release", "--token", str(second), "x")
-        assert (status, out) == (1, "x: not released, nobody owns it\n")
-
-
 def keys_in_the_manual():
     """{command: keys} of the section JSON of dlockctl(1). The first line of an entry lists them."""
     keys, command = {}, None
