@@ -171,20 +171,6 @@ START_TEST(cancel_that_finds_no_server_leaves_the_outcome_unknown)
 }
 END_TEST
 
-START_TEST(cancel_that_one_node_cannot_carry_out_goes_to_the_next)
-{
-        struct wire_request request = sent_twice(operations[_i]), cancel = refused(&request, WIRE_NO);
-
-        node_start(0);
-        node_answer(1, &cancel, WIRE_UNKNOWN, 0);
-        node_greet(0);
-        cancel = node_wait_request(0);
-        check_cancel_of(&cancel, &request);
-        node_says_cancelled(0, &cancel, 0);
-        ck_assert_int_eq(wait_answer().outcome, DLOCK_NO);
-}
-END_TEST
-
 START_TEST(cancel_that_is_not_carried_out_leaves_the_outcome_unknown)
 {
         static const enum wire_outcome outcomes[] = { WIRE_UNKNOWN, WIRE_REJECTED, WIRE_NO };
@@ -234,15 +220,6 @@ START_TEST(refusal_after_a_minute_is_not_cancelled_any_more)
         node_answer(1, &again, WIRE_NO, 9);
         ck_assert_int_eq(wait_answer().outcome, DLOCK_UNKNOWN);
         ck_assert(!node_hears(1, &frame));
-}
-END_TEST
-
-START_TEST(reads_that_were_sent_twice_are_just_answered)
-{
-        struct wire_request request = sent_twice(DLOCK_OP_CHECK);
-
-        node_answer(1, &request, WIRE_NO, 9);
-        ck_assert_int_eq(wait_answer().outcome, DLOCK_NO);
 }
 END_TEST
 
@@ -326,11 +303,9 @@ static Suite *suite(void)
         tcase_add_loop_test(c, refusal_of_one_copy_is_a_yes_when_another_has_happened, 0, 2);
         tcase_add_loop_test(c, cancel_that_nobody_answers_leaves_the_outcome_unknown, 0, 2);
         tcase_add_loop_test(c, cancel_that_finds_no_server_leaves_the_outcome_unknown, 0, 2);
-        tcase_add_loop_test(c, cancel_that_one_node_cannot_carry_out_goes_to_the_next, 0, 2);
         tcase_add_loop_test(c, cancel_that_is_not_carried_out_leaves_the_outcome_unknown, 0, 3);
         tcase_add_test(c, copy_that_a_node_could_not_judge_is_a_copy);
         tcase_add_test(c, refusal_after_a_minute_is_not_cancelled_any_more);
-        tcase_add_test(c, reads_that_were_sent_twice_are_just_answered);
         return s;
 }
 

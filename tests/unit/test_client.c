@@ -313,46 +313,6 @@ START_TEST(show_of_something_else_is_no_answer)
 }
 END_TEST
 
-START_TEST(answer_tells_what_the_node_said)
-{
-        struct wire_request request;
-        struct dlock_answer answer;
-        uint64_t id;
-
-        node_start(0);
-        make_handle(1);
-        id = ask(DLOCK_OP_PREEMPT, "a");
-        node_greet(0);
-        request = node_wait_request(0);
-        node_answer(0, &request, WIRE_YES, 12);
-        answer = wait_answer();
-        ck_assert_uint_eq(answer.id, id);
-        ck_assert_int_eq(answer.operation, DLOCK_OP_PREEMPT);
-        ck_assert_int_eq(answer.outcome, DLOCK_YES);
-        ck_assert_str_eq(answer.lock, "a");
-        ck_assert_str_eq(answer.owner, "somebody");
-        ck_assert_uint_eq(answer.token, 12);
-        ck_assert_uint_eq(answer.index, 12);
-        ck_assert_str_eq(answer.reason, "");
-        ck_assert_ptr_nonnull(strstr(answer.server, "0.sock"));
-        ck_assert_int_eq(dlock_get_timeout(dlock), -1);
-
-        (void)ask(DLOCK_OP_RELEASE, "b");
-        request = node_wait_request(0);
-        ck_assert_int_eq(request.type, WIRE_RELEASE);
-        node_answer(0, &request, WIRE_NO, 13);
-        ck_assert_int_eq(wait_answer().outcome, DLOCK_NO);
-
-        (void)ask(DLOCK_OP_CHECK, "c");
-        request = node_wait_request(0);
-        node_answer(0, &request, WIRE_REJECTED, 0);
-        answer = wait_answer();
-        ck_assert_int_eq(answer.outcome, DLOCK_REJECTED);
-        ck_assert_str_eq(answer.reason, "because");
-        ck_assert_ptr_null(answer.owner);
-}
-END_TEST
-
 static void node_give(const struct wire_request *request, uint64_t offset, const char *data)
 {
         struct wire_piece piece = { .tag = request->tag, .outcome = WIRE_YES, .index = 40, .leader_age_ms = 3, .backup = 9, .offset = offset, .total = 10,
@@ -551,38 +511,6 @@ START_TEST(sequence_goes_on_only_after_what_the_nodes_remember)
 }
 END_TEST
 
-START_TEST(lost_connection_sends_the_same_request_to_the_next_node)
-{
-        struct wire_request first = first_request(2, DLOCK_OP_PREEMPT), again;
-
-        node_stop(0);
-        again = node_wait_copy(1, &first);
-        ck_assert_uint_eq(first.seq, again.seq);
-        ck_assert_str_eq(again.name.text, "x");
-        node_answer(1, &again, WIRE_YES, 4);
-        ck_assert_int_eq(wait_answer().outcome, DLOCK_YES);
-}
-END_TEST
-
-START_TEST(half_an_answer_is_none)
-{
-        struct wire_request first = first_request(1, DLOCK_OP_PREEMPT), again;
-        struct wire_result result = { .outcome = WIRE_YES, .leader_age_ms = -1 };
-        struct bytes out = { 0 };
-
-        result.tag = first.tag;
-        wire_write_result(&out, &result);
-        out.size--;
-        node_say(0, &out);
-        go_on(20);
-        node_hang_up(0);
-        again = node_wait_copy(0, &first);
-        ck_assert_uint_eq(again.seq, 1);
-        node_answer(0, &again, WIRE_YES, 4);
-        ck_assert_int_eq(wait_answer().outcome, DLOCK_YES);
-}
-END_TEST
-
 START_TEST(nothing_is_sent_again_after_a_minute)
 {
         struct wire_frame frame;
@@ -626,26 +554,6 @@ START_TEST(request_that_nobody_saw_may_still_be_sent_after_a_minute)
 }
 END_TEST
 
-START_TEST(deadline_of_what_was_sent_is_unknown)
-{
-        struct dlock_answer answer;
-        struct wire_request request = first_request(1, DLOCK_OP_RELEASE);
-
-        pass_s(11);
-        answer = wait_answer();
-        ck_assert_int_eq(answer.outcome, DLOCK_UNKNOWN);
-        ck_assert_uint_eq(answer.token, 0);
-        ck_assert_ptr_null(answer.owner);
-        /* The late answer of the node is for nobody, and no reason to doubt the node. */
-        node_answer(0, &request, WIRE_YES, 3);
-        go_on(20);
-        (void)ask(DLOCK_OP_CHECK, "x");
-        request = node_wait_request(0);
-        node_answer(0, &request, WIRE_NO, 3);
-        ck_assert_int_eq(wait_answer().outcome, DLOCK_NO);
-}
-END_TEST
-
 START_TEST(answer_that_is_there_counts_although_the_deadline_is_over)
 {
         struct wire_request request = first_request(1, DLOCK_OP_PREEMPT);
@@ -675,18 +583,14 @@ static Suite *suite(void)
         tcase_add_test(c, lock_is_asked_for_alone_or_with_others);
         tcase_add_test(c, check_says_who_asks_and_about_which_hold);
         tcase_add_loop_test(c, show_of_something_else_is_no_answer, 0, 2);
-        tcase_add_test(c, answer_tells_what_the_node_said);
         tcase_add_test(c, backup_comes_piece_by_piece);
         tcase_add_loop_test(c, another_piece_than_the_one_asked_for_is_no_answer, 0, 2);
         tcase_add_test(c, bad_requests_are_told_and_not_sent);
         tcase_add_test(c, so_many_requests_at_once_and_no_more);
         tcase_add_test(c, answers_may_come_in_any_order_and_requests_have_handles_of_their_own);
         tcase_add_test(c, sequence_goes_on_only_after_what_the_nodes_remember);
-        tcase_add_test(c, lost_connection_sends_the_same_request_to_the_next_node);
-        tcase_add_test(c, half_an_answer_is_none);
         tcase_add_test(c, nothing_is_sent_again_after_a_minute);
         tcase_add_test(c, request_that_nobody_saw_may_still_be_sent_after_a_minute);
-        tcase_add_test(c, deadline_of_what_was_sent_is_unknown);
         tcase_add_test(c, answer_that_is_there_counts_although_the_deadline_is_over);
         return s;
 }

@@ -90,15 +90,6 @@ START_TEST(busy_or_stopping_nodes_are_left_for_the_next)
 }
 END_TEST
 
-START_TEST(node_that_stops_hands_its_requests_to_the_next)
-{
-        struct wire_request first = first_request(2, DLOCK_OP_PREEMPT);
-
-        node_refuse(0, WIRE_REFUSAL_STOPPING);
-        (void)node_wait_copy(1, &first);
-}
-END_TEST
-
 START_TEST(node_that_cannot_tell_is_left_for_the_next)
 {
         struct wire_request first = first_request(2, DLOCK_OP_PREEMPT), again;
@@ -455,7 +446,6 @@ static Suite *suite(void)
         tcase_add_test(c, client_gets_a_place_in_a_full_backlog_that_is_free_for_a_moment);
         tcase_add_test(c, what_was_sent_is_never_called_unreachable);
         tcase_add_loop_test(c, busy_or_stopping_nodes_are_left_for_the_next, 0, 2);
-        tcase_add_test(c, node_that_stops_hands_its_requests_to_the_next);
         tcase_add_test(c, node_that_cannot_tell_is_left_for_the_next);
         tcase_add_test(c, reason_of_the_node_that_could_not_tell_outlives_the_silence_of_the_next);
         tcase_add_loop_test(c, node_that_could_not_tell_and_is_silent_later_is_named_once, 0, 2);

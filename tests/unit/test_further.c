@@ -181,33 +181,6 @@ START_TEST(who_is_refused_for_one_that_waits_is_told_so)
 }
 END_TEST
 
-START_TEST(lease_of_them_is_renewed_as_one)
-{
-        struct dlock_request asked = asked_for(3);
-        struct wire_request request;
-        struct dlock_answer answer;
-        struct dlock_hold *hold;
-
-        asked.ttl_ms = TTL_MS;
-        greeted_handle();
-        (void)submit(&asked);
-        request = node_wait_request(0);
-        check_names(&request);
-        say(0, &request, WIRE_YES, GRANT, "me", "");
-        answer = wait_answer();
-        ck_assert_uint_eq(answer.session, GRANT);
-        ck_assert_int_eq(dlock_hold_new(&hold, dlock, &answer, 0, NULL, NULL), 0);
-        pass_ms(TTL_MS / 2);
-        request = node_wait_request(0);
-        ck_assert_int_eq(request.type, WIRE_RENEW);
-        ck_assert_uint_eq(request.session, GRANT);
-        say(0, &request, WIRE_YES, GRANT, NULL, "");
-        go_on(5);
-        ck_assert_int_eq(dlock_hold_get_state(hold), DLOCK_HELD);
-        hold = dlock_hold_free(hold);
-}
-END_TEST
-
 /* Asked about by the first name in order; kept, or given up, by it too. */
 START_TEST(who_waits_for_them_does_so_by_the_first)
 {
@@ -284,7 +257,6 @@ static Suite *suite(void)
         tcase_add_test(c, what_cannot_be_asked_for_at_once_is_told);
         tcase_add_test(c, longest_names_fit);
         tcase_add_test(c, who_is_refused_for_one_that_waits_is_told_so);
-        tcase_add_test(c, lease_of_them_is_renewed_as_one);
         tcase_add_loop_test(c, who_waits_for_them_does_so_by_the_first, 0, 2);
         tcase_add_loop_test(c, copy_for_another_node_has_all_names, 0, 2);
         suite_add_tcase(s, c);

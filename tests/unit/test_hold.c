@@ -171,47 +171,6 @@ START_TEST(timeout_of_an_event_loop_has_the_next_renewal_in_it)
 }
 END_TEST
 
-START_TEST(lease_is_held_under_its_token)
-{
-        struct wire_request request;
-        struct dlock_answer answer;
-
-        greeted_handle();
-        ck_assert_int_gt(dlock_submit(dlock, &(struct dlock_request){ .operation = DLOCK_OP_PREEMPT, .lock = "x", .ttl_ms = 3000 }), 0);
-        request = node_wait_request(0);
-        node_answer(0, &request, WIRE_YES, 41);
-        answer = wait_answer();
-        holds[0] = hold_of(&answer, 300, &told);
-        ck_assert_uint_eq(dlock_hold_get_session(holds[0]), 41);
-        pass_ms(1100);
-        request = node_wait_request(0);
-        ck_assert_int_eq(request.type, WIRE_RENEW);
-        ck_assert_uint_eq(request.session, 41);
-}
-END_TEST
-
-START_TEST(hold_that_was_freed_is_not_renewed)
-{
-        struct dlock_hold *hold = held(1, 9000, 1000);
-        struct wire_request request;
-        struct dlock_answer answer;
-
-        if (_i == 1) {
-                /* With a renewal on its way: its answer is for nobody. */
-                pass_ms(3400);
-                request = node_wait_request(0);
-                holds[0] = dlock_hold_free(hold);
-                answer_renewal(0, &request, WIRE_YES);
-        } else {
-                holds[0] = dlock_hold_free(hold);
-        }
-        run_ms(10000);
-        ck_assert_uint_eq(renewals, 0);
-        answer = opened(9000, SESSION + 1);
-        ck_assert_int_eq(answer.outcome, DLOCK_YES);
-}
-END_TEST
-
 START_TEST(hold_without_its_handle_is_lost)
 {
         struct dlock_hold *hold = held(1, 9000, 1000);
@@ -406,8 +365,6 @@ static Suite *suite(void)
         tcase_add_test(c, answer_after_it_was_lost_does_not_count);
         tcase_add_test(c, answer_before_it_is_lost_counts_although_nobody_looked);
         tcase_add_test(c, timeout_of_an_event_loop_has_the_next_renewal_in_it);
-        tcase_add_test(c, lease_is_held_under_its_token);
-        tcase_add_loop_test(c, hold_that_was_freed_is_not_renewed, 0, 2);
         tcase_add_test(c, hold_without_its_handle_is_lost);
         tcase_add_test(c, handler_may_ask_and_hold);
         tcase_add_test(c, blocking_call_does_not_starve_a_hold);

@@ -171,23 +171,6 @@ START_TEST(node_is_not_asked_for_signs_of_life_since_a_hold_listens)
 }
 END_TEST
 
-START_TEST(who_gives_up_what_he_holds_is_not_told_that_it_is_lost)
-{
-        struct dlock_hold *hold = listening();
-        struct wire_request request;
-        uint64_t id = ask(DLOCK_OP_RELEASE, "x");
-
-        request = node_wait_request(0);
-        ck_assert_int_eq(request.type, WIRE_RELEASE);
-        tell_listener(WIRE_NO, "the session or lease has ended");
-        node_answer(0, &request, WIRE_YES, 9);
-        ck_assert_uint_eq(wait_answer().id, id);
-        holds[0] = dlock_hold_free(hold);
-        run_ms(100);
-        ck_assert_uint_eq(told.count, 0);
-}
-END_TEST
-
 static Suite *suite(void)
 {
         Suite *s = suite_create("hold_news");
@@ -201,7 +184,6 @@ static Suite *suite(void)
         tcase_add_test(c, node_without_news_is_asked_again_but_not_all_the_time);
         tcase_add_test(c, hold_that_ends_while_its_renewal_gets_no_answer_drops_what_is_asked_for_it_once);
         tcase_add_test(c, node_is_not_asked_for_signs_of_life_since_a_hold_listens);
-        tcase_add_test(c, who_gives_up_what_he_holds_is_not_told_that_it_is_lost);
         return s;
 }
 

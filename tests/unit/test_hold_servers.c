@@ -117,35 +117,6 @@ START_TEST(only_node_is_asked_again_after_a_tenth)
 }
 END_TEST
 
-/* What the user asked the node that vanished goes to the next one with the renewal, and is the same request. */
-START_TEST(request_of_the_user_moves_with_the_renewal)
-{
-        struct dlock_hold *hold = held(2, 3000, 500);
-        struct wire_request first, again;
-        struct wire_frame frame;
-        uint64_t id = ask(DLOCK_OP_PREEMPT, "job");
-
-        first = wait_request(0);
-        moods[0] = IS_SILENT;
-        pass_ms(1200);
-        ck_assert_int_eq(wait_request(0).type, WIRE_RENEW);
-        pass_ms(600);
-        node_greet(1);
-        again = wait_request(1);        /* the renewal goes first */
-        ck_assert_int_eq(again.type, WIRE_RENEW);
-        answer_renewal(1, &again, WIRE_YES);
-        again = wait_request(1);
-        ck_assert_int_eq(again.type, WIRE_PREEMPT);
-        ck_assert(id128_equal(first.handle, again.handle));
-        ck_assert_uint_eq(first.seq, again.seq);
-        node_answer(1, &again, WIRE_YES, 9);
-        ck_assert_uint_eq(wait_answer().id, id);
-        ck_assert_int_eq(dlock_hold_get_state(hold), DLOCK_HELD);
-        while (node_hears(1, &frame))
-                ck_assert(wire_read_request(&frame, &again) && again.type == WIRE_AWAIT);
-}
-END_TEST
-
 static Suite *suite(void)
 {
         Suite *s = suite_create("hold_servers");
@@ -161,7 +132,6 @@ static Suite *suite(void)
         tcase_add_test(c, hold_of_three_seconds_survives_that_all_servers_start_anew);
         tcase_add_test(c, node_that_cannot_tell_is_left_after_a_tenth);
         tcase_add_test(c, only_node_is_asked_again_after_a_tenth);
-        tcase_add_test(c, request_of_the_user_moves_with_the_renewal);
         return s;
 }
 

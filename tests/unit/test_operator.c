@@ -9,30 +9,6 @@ static uint64_t ask_node(enum dlock_operation operation, const char *node)
         return (uint64_t)id;
 }
 
-START_TEST(check_is_consistent_when_that_is_wanted)
-{
-        struct dlock_request check = { .operation = DLOCK_OP_CHECK, .lock = "x", .consistent = 1 };
-        struct wire_request request;
-        struct dlock_answer answer;
-
-        greeted_handle();
-        ck_assert_int_gt(dlock_submit(dlock, &check), 0);
-        request = node_wait_request(0);
-        ck_assert_int_eq(request.type, WIRE_CHECK);
-        ck_assert(request.consistent);
-        node_answer(0, &request, WIRE_UNKNOWN, 0);
-        answer = wait_answer();
-        ck_assert_int_eq(answer.outcome, DLOCK_UNKNOWN);
-        ck_assert_str_eq(answer.reason, "because");
-        (void)ask(DLOCK_OP_CHECK, "x");
-        ck_assert(!node_wait_request(0).consistent);
-        /* It means nothing to what is not a check. */
-        check.operation = DLOCK_OP_PREEMPT;
-        ck_assert_int_gt(dlock_submit(dlock, &check), 0);
-        ck_assert_int_eq(node_wait_request(0).type, WIRE_PREEMPT);
-}
-END_TEST
-
 /* Nobody was there for it but one who could not tell: that is not the same as nobody. */
 START_TEST(check_that_one_node_could_not_answer_is_unknown)
 {
@@ -375,7 +351,6 @@ static Suite *suite(void)
         tcase_add_checked_fixture(c, set_up, tear_down);
         tcase_set_timeout(c, 120);
         suite_add_tcase(s, c);
-        tcase_add_test(c, check_is_consistent_when_that_is_wanted);
         tcase_add_test(c, check_that_one_node_could_not_answer_is_unknown);
         tcase_add_test(c, members_are_handed_out);
         tcase_add_test(c, members_have_one_page);

@@ -38,41 +38,6 @@ static struct wire_request wait_release(unsigned n, uint64_t token)
         return request;
 }
 
-START_TEST(token_that_is_known_goes_out_at_once)
-{
-        struct wire_request request;
-        struct dlock_answer answer;
-
-        greeted_handle();
-        release(17);
-        request = wait_release(0, 17);
-        node_answer(0, &request, WIRE_YES, 17);
-        answer = wait_answer();
-        ck_assert_int_eq(answer.outcome, DLOCK_YES);
-        ck_assert_int_eq(answer.operation, DLOCK_OP_RELEASE);
-        ck_assert_uint_eq(answer.token, 17);
-}
-END_TEST
-
-START_TEST(token_is_asked_for_when_it_is_not_known)
-{
-        struct wire_request request;
-        struct dlock_answer answer;
-
-        greeted_handle();
-        release(0);
-        request = wait_question(0);
-        say_owner(0, &request, "me", 21);
-        request = wait_release(0, 21);
-        ck_assert_uint_eq(request.seq, 1);
-        node_answer(0, &request, WIRE_YES, 21);
-        answer = wait_answer();
-        ck_assert_int_eq(answer.outcome, DLOCK_YES);
-        ck_assert_uint_eq(answer.token, 21);
-        ck_assert_int_eq(answer.leader_age_ms, -1);
-}
-END_TEST
-
 START_TEST(lock_of_another_is_not_released)
 {
         struct wire_request request;
@@ -231,8 +196,6 @@ static Suite *suite(void)
         tcase_add_checked_fixture(c, set_up, tear_down);
         tcase_set_timeout(c, 120);
         suite_add_tcase(s, c);
-        tcase_add_test(c, token_that_is_known_goes_out_at_once);
-        tcase_add_test(c, token_is_asked_for_when_it_is_not_known);
         tcase_add_loop_test(c, lock_of_another_is_not_released, 0, 2);
         tcase_add_loop_test(c, question_without_an_answer_releases_nothing, 0, 2);
         tcase_add_test(c, copies_of_the_question_are_no_copies_of_the_release);

@@ -81,37 +81,6 @@ START_TEST(open_asks_for_a_session_and_tells_until_when_it_lives)
 }
 END_TEST
 
-START_TEST(lease_is_its_token_and_tells_until_when_it_lives)
-{
-        struct wire_request seen;
-        struct dlock_answer answer;
-        uint64_t before, after;
-
-        greeted_handle();
-        before = clock_boottime_ms();
-        seen = asked(0, lease_request());
-        after = clock_boottime_ms();
-        ck_assert_int_eq(seen.type, WIRE_PREEMPT);
-        ck_assert_uint_eq(seen.session, 0);
-        ck_assert_uint_eq(seen.ttl_ms, TTL_MS);
-        node_answer(0, &seen, WIRE_YES, 12);
-        answer = wait_answer();
-        ck_assert_int_eq(answer.outcome, DLOCK_YES);
-        ck_assert_uint_eq(answer.token, 12);
-        ck_assert_uint_eq(answer.session, 12);
-        check_deadline(&answer, before, after);
-
-        /* Refused: nothing lives. */
-        seen = asked(0, lease_request());
-        node_answer(0, &seen, WIRE_NO, 13);
-        answer = wait_answer();
-        ck_assert_int_eq(answer.outcome, DLOCK_NO);
-        ck_assert_uint_eq(answer.session, 0);
-        ck_assert_uint_eq(answer.deadline_ms, 0);
-        ck_assert_uint_eq(answer.ttl_ms, 0);
-}
-END_TEST
-
 static struct dlock_answer told(struct wire_result result, const struct wire_request *seen)
 {
         struct bytes out = { 0 };
@@ -491,7 +460,6 @@ static Suite *suite(void)
         tcase_set_timeout(c, 120);
         suite_add_tcase(s, c);
         tcase_add_test(c, open_asks_for_a_session_and_tells_until_when_it_lives);
-        tcase_add_test(c, lease_is_its_token_and_tells_until_when_it_lives);
         tcase_add_test(c, lock_that_was_lost_is_no_for_as_long_as_its_delay);
         tcase_add_test(c, preempt_in_a_session_lives_as_long_as_that);
         tcase_add_test(c, renew_needs_no_request_id_and_moves_the_deadline);

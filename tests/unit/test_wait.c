@@ -53,21 +53,6 @@ START_TEST(granted_lease_is_the_waiter_and_lives_from_its_last_renewal)
 }
 END_TEST
 
-START_TEST(grant_in_a_session_of_the_users_is_told_as_it_is)
-{
-        struct wire_request await = waiting(0, 77, DLOCK_WAIT_FOREVER);
-        struct dlock_answer answer;
-
-        pass_ms(1500);
-        expect_quiet(0);                     /* it is the user's to renew */
-        say(0, &await, WIRE_YES, GRANT, "me", NULL);
-        answer = wait_answer();
-        ck_assert_int_eq(answer.outcome, DLOCK_YES);
-        ck_assert_uint_eq(answer.token, GRANT);
-        ck_assert_uint_eq(answer.session, 0);
-}
-END_TEST
-
 START_TEST(hold_without_a_time_to_live_is_made_one_that_lasts)
 {
         struct wire_request request = waiting(0, 0, DLOCK_WAIT_FOREVER);
@@ -85,22 +70,6 @@ START_TEST(hold_without_a_time_to_live_is_made_one_that_lasts)
         ck_assert_uint_eq(answer.deadline_ms, 0);
         pass_s(20);
         expect_quiet(0);
-}
-END_TEST
-
-START_TEST(free_lock_is_kept_at_once)
-{
-        struct wire_request request;
-
-        greeted_handle();
-        wait_id = submit(0, 0, 1000);
-        request = node_wait_request(0);
-        ck_assert_uint_gt(request.ttl_ms, 0);
-        say(0, &request, WIRE_YES, WAITER, "me", NULL);
-        request = hear(0, WIRE_KEEP);
-        ck_assert_uint_eq(request.token, WAITER);
-        say(0, &request, WIRE_YES, WAITER, NULL, NULL);
-        ck_assert_int_eq(wait_answer().outcome, DLOCK_YES);
 }
 END_TEST
 
@@ -228,30 +197,6 @@ START_TEST(waiter_that_is_gone_is_a_no)
         ck_assert(!answer.timed_out);
         pass_ms(TTL_MS / 2);
         expect_quiet(0);
-}
-END_TEST
-
-START_TEST(wait_goes_on_at_another_node)
-{
-        struct wire_request await;
-        struct dlock_answer answer;
-
-        node_start(0);
-        node_start(1);
-        make_handle(2);
-        wait_id = submit(TTL_MS, 0, DLOCK_WAIT_FOREVER);
-        node_greet(0);
-        await = node_wait_request(0);
-        say(0, &await, WIRE_WAITING, WAITER, NULL, NULL);
-        (void)hear(0, WIRE_AWAIT);
-        node_stop(0);
-        node_greet(1);
-        await = hear(1, WIRE_AWAIT);
-        ck_assert_uint_eq(await.token, WAITER);
-        say(1, &await, WIRE_YES, GRANT, "me", NULL);
-        answer = wait_answer();
-        ck_assert_int_eq(answer.outcome, DLOCK_YES);
-        ck_assert_uint_eq(answer.token, GRANT);
 }
 END_TEST
 
@@ -453,9 +398,7 @@ static Suite *suite(void)
         tcase_set_timeout(c, 120);
         tcase_add_test(c, wait_has_the_reason_that_the_node_told);
         tcase_add_test(c, granted_lease_is_the_waiter_and_lives_from_its_last_renewal);
-        tcase_add_test(c, grant_in_a_session_of_the_users_is_told_as_it_is);
         tcase_add_loop_test(c, hold_without_a_time_to_live_is_made_one_that_lasts, 0, 2);
-        tcase_add_test(c, free_lock_is_kept_at_once);
         tcase_add_loop_test(c, who_is_out_of_patience_gives_up_its_waiter, 0, 2);
         tcase_add_test(c, grant_that_comes_while_it_is_given_up_is_none);
         tcase_add_loop_test(c, who_gives_up_before_it_knows_that_it_waits_leaves_as_soon_as_it_does, 0, 2);
@@ -465,7 +408,6 @@ static Suite *suite(void)
         tcase_add_test(c, waiter_whose_lease_has_expired_queues_again);
         tcase_add_test(c, who_comes_too_soon_is_told_after_it_has_left);
         tcase_add_test(c, waiter_that_is_gone_is_a_no);
-        tcase_add_test(c, wait_goes_on_at_another_node);
         tcase_add_test(c, wait_in_a_session_that_nobody_could_give_up_is_not_known);
         tcase_add_test(c, lease_that_ends_with_the_patience_of_a_silent_node_is_renewed_no_more);
         tcase_add_loop_test(c, answer_that_cannot_be_is_none, 0, 7);

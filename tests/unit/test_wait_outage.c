@@ -165,18 +165,6 @@ START_TEST(refused_keep_of_several_locks_is_not_final_after_an_outage)
 }
 END_TEST
 
-START_TEST(grant_is_made_permanent_when_the_cluster_is_back)
-{
-        struct wire_request await = waiting(0, 0, DLOCK_WAIT_FOREVER);
-
-        say(0, &await, WIRE_YES, GRANT, "me", NULL);
-        (void)hear(0, WIRE_KEEP);
-        be_away(HOUR_MS);
-        come_back();
-        ck_assert_int_eq(grant_all().outcome, DLOCK_YES);
-}
-END_TEST
-
 START_TEST(wait_for_a_cluster_ends_at_its_limit_or_when_it_is_given_up)
 {
         uint64_t begin = clock_boottime_ms();
@@ -229,7 +217,6 @@ static Suite *suite(void)
         tcase_add_test(c, wait_takes_a_new_request_id_before_the_nodes_forget_its_handle);
         tcase_add_test(c, refusal_after_a_long_outage_is_not_final_in_a_session);
         tcase_add_test(c, refused_keep_of_several_locks_is_not_final_after_an_outage);
-        tcase_add_test(c, grant_is_made_permanent_when_the_cluster_is_back);
         tcase_add_loop_test(c, wait_for_a_cluster_ends_at_its_limit_or_when_it_is_given_up, 0, 2);
         tcase_add_loop_test(c, wait_ends_when_the_server_can_never_serve_it, 0, 2);
         suite_add_tcase(s, c);

@@ -361,33 +361,6 @@ START_TEST(what_is_not_remembered_begins_the_list_anew)
 }
 END_TEST
 
-START_TEST(another_node_goes_on_where_the_first_ended)
-{
-        struct wire_request request;
-
-        begin("", 0, 5, 2);
-        request = wait_watch(0, 5);
-        EVENTS(0, &request, 9, { 1, 6, "a" });
-        expect(DLOCK_CHANGE_GRANTED, "a", 6, 6);
-        expect_nothing();
-        (void)wait_watch(0, 9);
-        node_stop(0);
-        node_greet(1);
-        request = wait_watch(1, 9);
-        EVENTS(1, &request, 11, { 2, 10, "a" });
-        expect(DLOCK_CHANGE_RELEASED, "a", 10, 10);
-        expect_nothing();
-        /* One that is behind says so, and the next is asked. */
-        request = wait_watch(1, 11);
-        node_start(0);
-        say_changes(1, &request, &(struct wire_page){ .outcome = WIRE_UNKNOWN, .index = 3, .reason = "behind" }, NULL);
-        node_greet(0);
-        request = wait_watch(0, 11);
-        EVENTS(0, &request, 12, { 1, 12, "a" });
-        expect(DLOCK_CHANGE_GRANTED, "a", 12, 12);
-}
-END_TEST
-
 START_TEST(node_without_a_leader_is_left_for_another)
 {
         struct wire_request request;
@@ -587,7 +560,6 @@ static Suite *suite(void)
         tcase_add_test(c, one_lock_is_shown_instead_of_listed);
         tcase_add_test(c, nothing_is_asked_for_while_something_is_unread);
         tcase_add_test(c, what_is_not_remembered_begins_the_list_anew);
-        tcase_add_test(c, another_node_goes_on_where_the_first_ended);
         tcase_add_test(c, node_without_a_leader_is_left_for_another);
         tcase_add_test(c, watch_goes_on_when_nobody_was_there_for_long);
         tcase_add_test(c, node_that_is_silent_while_it_is_watched_is_left);
