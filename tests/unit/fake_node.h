@@ -211,17 +211,37 @@ static inline struct wire_request node_wait_copy(unsigned n, const struct wire_r
         return copy;
 }
 
+static inline void node_reply(unsigned n, const struct wire_request *request, struct wire_result result)
+{
+        struct bytes out = { 0 };
+
+        result.tag = request->tag;
+        wire_write_result(&out, &result);
+        node_say(n, &out);
+}
+
+/* owner and reason may be NULL. */
+static inline void node_tell(unsigned n, const struct wire_request *request, enum wire_outcome outcome, uint64_t token,
+                             const char *owner, const char *reason)
+{
+        struct wire_result result = { .outcome = outcome, .token = token, .index = 20, .leader_age_ms = -1 };
+
+        if (owner)
+                ck_assert(client_id_set(&result.owner, owner, strlen(owner)));
+        (void)snprintf(result.reason, sizeof(result.reason), "%s", reason ? reason : "");
+        node_reply(n, request, result);
+}
+
 static inline void node_answer(unsigned n, const struct wire_request *request, enum wire_outcome outcome, uint64_t index)
 {
-        struct wire_result result = { .tag = request->tag, .outcome = outcome, .token = outcome == WIRE_YES ? index : 3, .index = index, .leader_age_ms = -1 };
-        struct bytes out = { 0 };
+        struct wire_result result = { .outcome = outcome, .token = outcome == WIRE_YES ? index : 3, .index = index,
+                                      .leader_age_ms = -1 };
 
         if (outcome != WIRE_UNKNOWN && outcome != WIRE_REJECTED)
                 ck_assert(client_id_set(&result.owner, "somebody", 8));
         else
                 (void)strcpy(result.reason, "because");
-        wire_write_result(&out, &result);
-        node_say(n, &out);
+        node_reply(n, request, result);
 }
 
 static inline void node_refuse(unsigned n, enum wire_refusal_code code)
@@ -256,12 +276,24 @@ static inline uint64_t ask(enum dlock_operation operation, const char *lock)
         return (uint64_t)id;
 }
 
-/* Starts nodes and makes a handle of them, whose first request has reached node 0. */
-static inline struct wire_request first_request(unsigned servers, enum dlock_operation operation)
+static inline void start_nodes_and_handle(unsigned servers)
 {
         for (unsigned n = 0; n < servers; n++)
                 node_start(n);
         make_handle(servers);
+}
+
+/* Submits a request, and returns what node 0 gets. */
+static inline struct wire_request node_gets(struct dlock_request request)
+{
+        ck_assert_msg(dlock_submit(dlock, &request) > 0, "%s", dlock_get_error(dlock));
+        return node_wait_request(0);
+}
+
+/* Starts nodes and makes a handle of them, whose first request has reached node 0. */
+static inline struct wire_request first_request(unsigned servers, enum dlock_operation operation)
+{
+        start_nodes_and_handle(servers);
         (void)ask(operation, "x");
         node_greet(0);
         return node_wait_request(0);
@@ -290,6 +322,23 @@ static inline void go_on(int ms)
                 ck_assert_int_eq(dlock_next(dlock, &answer), 0);
                 (void)poll(NULL, 0, 1);
         }
+}
+
+/* The client takes no answer from what node 0 has said. Returns its request on a new connection. */
+static inline struct wire_request node_is_asked_again(void)
+{
+        go_on(20);
+        node_hang_up(0);
+        node_greet(0);
+        return node_wait_request(0);
+}
+
+static inline void node_hears_nothing(unsigned n)
+{
+        struct wire_frame frame;
+
+        go_on(5);
+        ck_assert(!node_hears(n, &frame));
 }
 
 static inline int remove_one(const char *path, const struct stat *status _unused_, int kind _unused_, struct FTW *walk _unused_)

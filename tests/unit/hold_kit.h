@@ -30,13 +30,8 @@ static struct wire_request listened;
 
 static inline void answer_renewal(unsigned n, const struct wire_request *request, enum wire_outcome outcome)
 {
-        struct wire_result result = { .tag = request->tag, .outcome = outcome, .token = outcome == WIRE_YES ? request->session : 0, .index = 5, .leader_age_ms = -1 };
-        struct bytes out = { 0 };
-
-        if (outcome == WIRE_UNKNOWN)
-                (void)strcpy(result.reason, "no leader");
-        wire_write_result(&out, &result);
-        node_say(n, &out);
+        node_tell(n, request, outcome, outcome == WIRE_YES ? request->session : 0, NULL,
+                  outcome == WIRE_UNKNOWN ? "no leader" : NULL);
 }
 
 static inline void count_renewal(unsigned n)
@@ -149,8 +144,7 @@ static inline struct dlock_answer opened(uint32_t ttl_ms, uint64_t session)
 {
         struct wire_request request;
 
-        ck_assert_int_gt(dlock_submit(dlock, &(struct dlock_request){ .operation = DLOCK_OP_OPEN, .ttl_ms = ttl_ms }), 0);
-        request = node_wait_request(0);
+        request = node_gets((struct dlock_request){ .operation = DLOCK_OP_OPEN, .ttl_ms = ttl_ms });
         node_answer(0, &request, WIRE_YES, session);
         return wait_answer();
 }

@@ -14,15 +14,6 @@ static struct wire_request sent_twice(enum dlock_operation operation)
         return node_wait_copy(1, &first);
 }
 
-static void node_says_cancelled(unsigned n, const struct wire_request *request, uint64_t token)
-{
-        struct wire_result result = { .tag = request->tag, .outcome = WIRE_YES, .token = token, .index = 20, .leader_age_ms = -1 };
-        struct bytes out = { 0 };
-
-        wire_write_result(&out, &result);
-        node_say(n, &out);
-}
-
 static void check_cancel_of(const struct wire_request *cancel, const struct wire_request *request)
 {
         ck_assert_int_eq(cancel->type, WIRE_CANCEL);
@@ -50,15 +41,13 @@ START_TEST(refusal_of_the_only_copy_is_told_at_once)
         static const enum wire_outcome outcomes[] = { WIRE_NO, WIRE_REJECTED };
         static const enum dlock_outcome seen[] = { DLOCK_NO, DLOCK_REJECTED };
         struct wire_request request;
-        struct wire_frame frame;
 
         greeted_handle();
         (void)ask(operations[_i / 2], "x");
         request = node_wait_request(0);
         node_answer(0, &request, outcomes[_i % 2], 9);
         ck_assert_int_eq(wait_answer().outcome, seen[_i % 2]);
-        go_on(5);
-        ck_assert(!node_hears(0, &frame));
+        node_hears_nothing(0);
 }
 END_TEST
 
@@ -70,7 +59,7 @@ START_TEST(refusal_of_one_copy_is_told_when_no_copy_can_happen)
         ck_assert_int_eq(request.type, types[_i]);
         cancel = refused(&request, WIRE_NO);
         go_on(5);
-        node_says_cancelled(1, &cancel, 0);
+        node_tell(1, &cancel, WIRE_YES, 0, NULL, NULL);
         answer = wait_answer();
         ck_assert_int_eq(answer.operation, operations[_i]);
         ck_assert_int_eq(answer.outcome, DLOCK_NO);
@@ -94,7 +83,7 @@ START_TEST(rejection_of_one_copy_is_told_when_no_copy_can_happen)
         struct wire_request request = sent_twice(operations[_i]), cancel = refused(&request, WIRE_REJECTED);
         struct dlock_answer answer;
 
-        node_says_cancelled(1, &cancel, 0);
+        node_tell(1, &cancel, WIRE_YES, 0, NULL, NULL);
         answer = wait_answer();
         ck_assert_int_eq(answer.outcome, DLOCK_REJECTED);
         ck_assert_str_eq(answer.reason, "because");
@@ -107,7 +96,7 @@ START_TEST(refusal_of_one_copy_is_a_yes_when_another_has_happened)
         struct wire_request request = sent_twice(operations[_i]), cancel = refused(&request, WIRE_NO);
         struct dlock_answer answer;
 
-        node_says_cancelled(1, &cancel, 17);
+        node_tell(1, &cancel, WIRE_YES, 17, NULL, NULL);
         answer = wait_answer();
         ck_assert_int_eq(answer.outcome, DLOCK_YES);
         ck_assert_uint_eq(answer.token, 17);
@@ -197,7 +186,7 @@ START_TEST(copy_that_a_node_could_not_judge_is_a_copy)
         node_greet(1);
         again = node_wait_request(1);
         cancel = refused(&again, WIRE_NO);
-        node_says_cancelled(1, &cancel, 0);
+        node_tell(1, &cancel, WIRE_YES, 0, NULL, NULL);
         ck_assert_int_eq(wait_answer().outcome, DLOCK_NO);
 }
 END_TEST
@@ -207,9 +196,7 @@ START_TEST(refusal_after_a_minute_is_not_cancelled_any_more)
         struct wire_request first, again;
         struct wire_frame frame;
 
-        node_start(1);
-        node_start(0);
-        make_handle(2);
+        start_nodes_and_handle(2);
         ck_assert_int_eq(dlock_set_timeout(dlock, 600000), 0);
         (void)ask(DLOCK_OP_PREEMPT, "x");
         node_greet(0);
@@ -265,7 +252,7 @@ START_TEST(unknown_request_can_be_cancelled_until_a_node_is_certain)
         /* Long after it was asked for. */
         pass_s(3600);
         cancel = cancelled(&doubt, &request);
-        node_says_cancelled(0, &cancel, _i == 0 ? 0 : 17);
+        node_tell(0, &cancel, WIRE_YES, _i == 0 ? 0 : 17, NULL, NULL);
         answer = wait_answer();
         ck_assert_int_eq(answer.outcome, _i == 0 ? DLOCK_NO : DLOCK_YES);
         ck_assert_uint_eq(answer.token, _i == 0 ? 0 : 17);

@@ -8,8 +8,7 @@ START_TEST(request_carries_all_that_the_node_needs)
         struct wire_hello hello;
         struct wire_request request;
 
-        node_start(0);
-        make_handle(1);
+        start_nodes_and_handle(1);
         (void)ask(DLOCK_OP_PREEMPT, "db/backup");
         hello = node_wait_hello(0);
         ck_assert_uint_eq(hello.version_min, WIRE_VERSION_MIN);
@@ -38,8 +37,7 @@ START_TEST(preempt_says_who_will_hold_the_lock_and_what_for)
 
         ck_assert_int_eq(gethostname(host, sizeof(host)), 0);
         greeted_handle();
-        ck_assert_int_gt(dlock_submit(dlock, &request), 0);
-        seen = node_wait_request(0);
+        seen = node_gets(request);
         ck_assert(holder_get(seen.holder, &holder));
         ck_assert_str_eq(holder.note, "nightly");
         ck_assert_str_eq(holder.host, host);
@@ -49,8 +47,7 @@ START_TEST(preempt_says_who_will_hold_the_lock_and_what_for)
 
         /* On behalf of another process. */
         request = (struct dlock_request){ .operation = DLOCK_OP_PREEMPT, .lock = "b", .pid = (uint32_t)getppid() };
-        ck_assert_int_gt(dlock_submit(dlock, &request), 0);
-        seen = node_wait_request(0);
+        seen = node_gets(request);
         ck_assert(holder_get(seen.holder, &holder));
         ck_assert_str_eq(holder.note, "");
         ck_assert_uint_eq(holder.pid, (uint32_t)getppid());
@@ -120,8 +117,7 @@ START_TEST(show_tells_who_holds_the_lock)
         struct dlock_answer answer;
 
         greeted_handle();
-        ck_assert_int_gt(dlock_submit(dlock, &request), 0);
-        seen = node_wait_request(0);
+        seen = node_gets(request);
         ck_assert_int_eq(seen.type, WIRE_SHOW);
         ck_assert(seen.consistent);
         show_rows(&seen, "a", 1);
@@ -152,8 +148,7 @@ static struct wire_request ask_show(uint64_t after_token)
 {
         struct dlock_request request = { .operation = DLOCK_OP_SHOW, .lock = "a", .after_token = after_token };
 
-        ck_assert_int_gt(dlock_submit(dlock, &request), 0);
-        return node_wait_request(0);
+        return node_gets(request);
 }
 
 START_TEST(show_tells_page_by_page_who_holds_a_lock_together)
@@ -189,21 +184,36 @@ START_TEST(show_tells_page_by_page_who_holds_a_lock_together)
 }
 END_TEST
 
-/* What would let a reader of pages go round in circles. */
-START_TEST(page_of_holds_out_of_order_is_no_answer)
+static const struct {
+        const char *lock;
+        uint64_t after, token, distance;
+        uint16_t count, holders, slots;
+        bool more;
+} wrong_holds[] = {
+        { "b", 0, 12, 0, 1, 1, 0, false },   /* another lock */
+        { "a", 0, 12, 0, 2, 1, 0, false },   /* the same hold twice */
+        { "a", 13, 13, 1, 2, 3, 3, true },   /* with these a reader of pages would never end */
+        { "a", 13, 14, 0, 2, 3, 3, true },
+        { "a", 13, 14, 0, 0, 3, 3, true },
+};
+
+START_TEST(page_of_wrong_holds_is_no_answer)
 {
-        const struct wire_row first = { .holders = 3, .slots = 3, .token = _i == 0 ? 13 : 14 };
+        const struct wire_row first = { .holders = wrong_holds[_i].holders, .slots = wrong_holds[_i].slots,
+                                        .token = wrong_holds[_i].token };
         struct wire_request seen;
+        struct dlock_answer answer;
 
         greeted_handle();
-        seen = ask_show(13);
-        show_holds(&seen, "a", &first, _i == 2 ? 0 : 2, _i == 0 ? 1 : 0, true);
-        node_hang_up(0);
-        node_greet(0);
-        seen = node_wait_request(0);
-        ck_assert_uint_eq(seen.after_token, 13);
+        seen = ask_show(wrong_holds[_i].after);
+        show_holds(&seen, wrong_holds[_i].lock, &first, wrong_holds[_i].count, wrong_holds[_i].distance,
+                   wrong_holds[_i].more);
+        seen = node_is_asked_again();
+        ck_assert_uint_eq(seen.after_token, wrong_holds[_i].after);
         show_rows(&seen, "a", 0);
-        ck_assert_int_eq(wait_answer().outcome, DLOCK_NO);
+        answer = wait_answer();
+        ck_assert_int_eq(answer.outcome, DLOCK_NO);
+        ck_assert_ptr_null(answer.rows);
 }
 END_TEST
 
@@ -217,8 +227,7 @@ START_TEST(list_goes_on_after_a_name_or_after_a_hold_of_it)
         struct wire_request seen;
 
         greeted_handle();
-        ck_assert_int_gt(dlock_submit(dlock, &request), 0);
-        seen = node_wait_request(0);
+        seen = node_gets(request);
         ck_assert_int_eq(seen.type, WIRE_LIST);
         if (lists[_i].after)
                 ck_assert_uint_eq(seen.after_token, lists[_i].sent);
@@ -233,8 +242,7 @@ START_TEST(a_node_of_version_1_is_asked_for_all_locks_instead_of_those_with_wait
         struct wire_request seen;
 
         greeted_handle();
-        ck_assert_int_gt(dlock_submit(dlock, &request), 0);
-        seen = node_wait_request(0);
+        seen = node_gets(request);
         ck_assert(!seen.exact);
         ck_assert_uint_eq(seen.limit, 7);
         request.operation = DLOCK_OP_HISTORY;
@@ -255,8 +263,7 @@ START_TEST(lock_is_asked_for_alone_or_with_others)
         greeted_handle();
         for (unsigned i = 0; i < ARRAY_SIZE(modes); i++) {
                 request.slots = modes[i].asked;
-                ck_assert_int_gt(dlock_submit(dlock, &request), 0);
-                seen = node_wait_request(0);
+                seen = node_gets(request);
                 ck_assert_uint_eq(seen.slots, modes[i].sent);
                 node_answer(0, &seen, WIRE_YES, 12 + i);
                 ck_assert_int_eq(wait_answer().outcome, DLOCK_YES);
@@ -273,43 +280,19 @@ START_TEST(check_says_who_asks_and_about_which_hold)
 {
         struct dlock_request request = { .operation = DLOCK_OP_CHECK, .lock = "a", .token = 14 };
         struct wire_result result = { .outcome = WIRE_YES, .token = 14, .index = 30, .leader_age_ms = 4, .slots = 3, .holders = 2 };
-        struct bytes out = { 0 };
         struct wire_request seen;
         struct dlock_answer answer;
 
         greeted_handle();
-        ck_assert_int_gt(dlock_submit(dlock, &request), 0);
-        seen = node_wait_request(0);
+        seen = node_gets(request);
         ck_assert_str_eq(seen.client.text, "me");
         ck_assert_uint_eq(seen.token, 14);
-        result.tag = seen.tag;
         ck_assert(client_id_set(&result.owner, "me", 2));
-        wire_write_result(&out, &result);
-        node_say(0, &out);
+        node_reply(0, &seen, result);
         answer = wait_answer();
         ck_assert_uint_eq(answer.token, 14);
         ck_assert_uint_eq(answer.slots, 3);
         ck_assert_uint_eq(answer.holders, 2);
-}
-END_TEST
-
-/* Of another lock, or twice the same hold: no answer. The connection is given up, and another one asks again. */
-START_TEST(show_of_something_else_is_no_answer)
-{
-        struct wire_request seen;
-        struct dlock_answer answer;
-
-        greeted_handle();
-        (void)ask(DLOCK_OP_SHOW, "a");
-        seen = node_wait_request(0);
-        show_rows(&seen, _i == 0 ? "b" : "a", _i == 0 ? 1 : 2);
-        node_hang_up(0);
-        node_greet(0);
-        seen = node_wait_request(0);
-        show_rows(&seen, "a", 0);
-        answer = wait_answer();
-        ck_assert_int_eq(answer.outcome, DLOCK_NO);
-        ck_assert_ptr_null(answer.rows);     /* nothing is left of what was no answer */
 }
 END_TEST
 
@@ -368,10 +351,7 @@ START_TEST(another_piece_than_the_one_asked_for_is_no_answer)
         greeted_handle();
         request = ask_backup(9, 4);
         node_give(&request, wrong[_i].offset, wrong[_i].data);
-        go_on(20);
-        node_hang_up(0);
-        node_greet(0);                       /* it has come back, and asks again */
-        request = node_wait_request(0);
+        request = node_is_asked_again();
         ck_assert_uint_eq(request.offset, 4);
         node_give(&request, 4, "pieces");
         ck_assert_int_eq(wait_answer().outcome, DLOCK_YES);
@@ -421,8 +401,7 @@ START_TEST(so_many_requests_at_once_and_no_more)
 {
         struct dlock_request request = { .operation = DLOCK_OP_PREEMPT, .lock = "x" };
 
-        node_start(0);
-        make_handle(1);
+        start_nodes_and_handle(1);
         for (int i = 0; i < 1024; i++)
                 ck_assert_int_gt(dlock_submit(dlock, &request), 0);
         ck_assert_int_eq(dlock_submit(dlock, &request), -EAGAIN);
@@ -445,8 +424,7 @@ START_TEST(answers_may_come_in_any_order_and_requests_have_handles_of_their_own)
         struct wire_request a, b;
         struct dlock_answer answer;
 
-        node_start(0);
-        make_handle(1);
+        start_nodes_and_handle(1);
         first = ask(DLOCK_OP_PREEMPT, "a");
         second = ask(DLOCK_OP_PREEMPT, "b");
         node_greet(0);
@@ -516,8 +494,7 @@ START_TEST(nothing_is_sent_again_after_a_minute)
         struct wire_frame frame;
         struct dlock_answer answer;
 
-        node_start(0);
-        make_handle(1);
+        start_nodes_and_handle(1);
         ck_assert_int_eq(dlock_set_timeout(dlock, 3600000), 0);
         (void)ask(DLOCK_OP_PREEMPT, "x");
         (void)ask(DLOCK_OP_CHECK, "x");
@@ -577,12 +554,11 @@ static Suite *suite(void)
         tcase_add_test(c, a_kept_answer_outlasts_later_answers_and_the_handle);
         tcase_add_test(c, show_tells_who_holds_the_lock);
         tcase_add_test(c, show_tells_page_by_page_who_holds_a_lock_together);
-        tcase_add_loop_test(c, page_of_holds_out_of_order_is_no_answer, 0, 3);
+        tcase_add_loop_test(c, page_of_wrong_holds_is_no_answer, 0, ARRAY_SIZE(wrong_holds));
         tcase_add_loop_test(c, list_goes_on_after_a_name_or_after_a_hold_of_it, 0, 3);
         tcase_add_test(c, a_node_of_version_1_is_asked_for_all_locks_instead_of_those_with_waiters);
         tcase_add_test(c, lock_is_asked_for_alone_or_with_others);
         tcase_add_test(c, check_says_who_asks_and_about_which_hold);
-        tcase_add_loop_test(c, show_of_something_else_is_no_answer, 0, 2);
         tcase_add_test(c, backup_comes_piece_by_piece);
         tcase_add_loop_test(c, another_piece_than_the_one_asked_for_is_no_answer, 0, 2);
         tcase_add_test(c, bad_requests_are_told_and_not_sent);

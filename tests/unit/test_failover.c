@@ -58,8 +58,7 @@ START_TEST(what_was_sent_is_never_called_unreachable)
 {
         struct dlock_answer answer;
 
-        node_start(0);
-        make_handle(1);
+        start_nodes_and_handle(1);
         (void)ask(DLOCK_OP_PREEMPT, "x");
         (void)ask(DLOCK_OP_CHECK, "x");
         node_greet(0);
@@ -79,9 +78,7 @@ END_TEST
 
 START_TEST(busy_or_stopping_nodes_are_left_for_the_next)
 {
-        node_start(0);
-        node_start(1);
-        make_handle(2);
+        start_nodes_and_handle(2);
         (void)ask(DLOCK_OP_PREEMPT, "x");
         (void)node_wait_hello(0);
         node_refuse(0, _i == 0 ? WIRE_REFUSAL_BUSY : WIRE_REFUSAL_STOPPING);
@@ -147,34 +144,13 @@ START_TEST(node_that_could_not_tell_and_is_silent_later_is_named_once)
 }
 END_TEST
 
-START_TEST(silent_node_is_asked_how_it_is_and_then_left)
-{
-        struct wire_request first, ping;
-
-        node_start(0);
-        node_start(1);
-        make_handle(2);
-        ck_assert_int_eq(dlock_set_timeout(dlock, 60000), 0);
-        (void)ask(DLOCK_OP_PREEMPT, "x");
-        node_greet(0);
-        first = node_wait_request(0);
-        pass_s(3);
-        ping = node_wait_request(0);
-        ck_assert_int_eq(ping.type, WIRE_STATUS);
-        pass_s(3);
-        (void)node_wait_copy(1, &first);
-}
-END_TEST
-
-START_TEST(slow_node_that_says_how_it_is_is_kept)
+START_TEST(slow_node_is_asked_how_it_is_and_left_only_if_it_does_not_say)
 {
         struct wire_request first, ping;
         struct wire_state state = { .node = "n", .role = "follower", .version = "1" };
         struct bytes out = { 0 };
 
-        node_start(0);
-        node_start(1);
-        make_handle(2);
+        start_nodes_and_handle(2);
         ck_assert_int_eq(dlock_set_timeout(dlock, 60000), 0);
         (void)ask(DLOCK_OP_PREEMPT, "x");
         node_greet(0);
@@ -183,6 +159,11 @@ START_TEST(slow_node_that_says_how_it_is_is_kept)
                 pass_s(3);
                 ping = node_wait_request(0);
                 ck_assert_int_eq(ping.type, WIRE_STATUS);
+                if (_i == 1) {
+                        pass_s(3);
+                        (void)node_wait_copy(1, &first);
+                        return;
+                }
                 state.tag = ping.tag;
                 wire_write_state(&out, &state);
                 node_say(0, &out);
@@ -195,9 +176,7 @@ END_TEST
 
 START_TEST(node_that_takes_connections_only_is_left_for_the_next)
 {
-        node_start(0);
-        node_start(1);
-        make_handle(2);
+        start_nodes_and_handle(2);
         (void)ask(DLOCK_OP_PREEMPT, "x");
         (void)node_wait_hello(0);
         pass_s(2);
@@ -208,8 +187,7 @@ END_TEST
 
 START_TEST(only_server_gets_all_the_time_to_say_hello)
 {
-        node_start(0);
-        make_handle(1);
+        start_nodes_and_handle(1);
         ck_assert_int_eq(dlock_set_timeout(dlock, 60000), 0);
         (void)ask(DLOCK_OP_PREEMPT, "x");
         (void)node_wait_hello(0);
@@ -286,8 +264,7 @@ START_TEST(first_cluster_is_pinned_and_another_is_refused)
         struct wire_hello hello;
         char text[ID128_TEXT_BYTES], kept[ID128_TEXT_BYTES];
 
-        node_start(0);
-        make_handle(1);
+        start_nodes_and_handle(1);
         ck_assert_int_eq(dlock_get_cluster(dlock, kept, sizeof(kept)), -ENOENT);
         (void)ask(DLOCK_OP_CHECK, "x");
         node_greet(0);
@@ -389,8 +366,7 @@ END_TEST
 
 START_TEST(node_without_a_cluster_is_good_enough_for_a_newcomer)
 {
-        node_start(0);
-        make_handle(1);
+        start_nodes_and_handle(1);
         (void)ask(DLOCK_OP_PREEMPT, "x");
         (void)node_wait_hello(0);
         node_welcome(0, (struct id128){ 0 }, NULL);
@@ -403,8 +379,7 @@ START_TEST(id_is_assigned_when_it_is_wanted)
         struct wire_request request;
         struct wire_hello hello;
 
-        node_start(0);
-        make_handle(1);
+        start_nodes_and_handle(1);
         ck_assert_int_eq(dlock_set_client(dlock, ""), 0);
         ck_assert_ptr_null(dlock_get_client(dlock));
         /* A read needs none. */
@@ -449,8 +424,7 @@ static Suite *suite(void)
         tcase_add_test(c, node_that_cannot_tell_is_left_for_the_next);
         tcase_add_test(c, reason_of_the_node_that_could_not_tell_outlives_the_silence_of_the_next);
         tcase_add_loop_test(c, node_that_could_not_tell_and_is_silent_later_is_named_once, 0, 2);
-        tcase_add_test(c, silent_node_is_asked_how_it_is_and_then_left);
-        tcase_add_test(c, slow_node_that_says_how_it_is_is_kept);
+        tcase_add_loop_test(c, slow_node_is_asked_how_it_is_and_left_only_if_it_does_not_say, 0, 2);
         tcase_add_test(c, node_that_takes_connections_only_is_left_for_the_next);
         tcase_add_test(c, only_server_gets_all_the_time_to_say_hello);
         tcase_add_loop_test(c, idle_connection_that_ended_is_replaced_unnoticed, 0, 2);

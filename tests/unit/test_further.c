@@ -20,18 +20,6 @@ static uint64_t submit(const struct dlock_request *request)
         return (uint64_t)id;
 }
 
-static void say(unsigned n, const struct wire_request *request, enum wire_outcome outcome, uint64_t token, const char *owner, const char *reason)
-{
-        struct wire_result result = { .tag = request->tag, .outcome = outcome, .token = token, .index = 20, .leader_age_ms = -1 };
-        struct bytes out = { 0 };
-
-        if (owner)
-                ck_assert(client_id_set(&result.owner, owner, strlen(owner)));
-        (void)strcpy(result.reason, reason);
-        wire_write_result(&out, &result);
-        node_say(n, &out);
-}
-
 /* In order, whatever order they were named in. */
 static void check_names(struct wire_request *request)
 {
@@ -54,8 +42,7 @@ START_TEST(names_are_asked_for_in_order_and_answered_by_the_first_that_was_named
         struct dlock_answer answer;
 
         greeted_handle();
-        (void)submit(&asked);
-        request = node_wait_request(0);
+        request = node_gets(asked);
         check_names(&request);
         node_answer(0, &request, WIRE_YES, GRANT);
         answer = wait_answer();
@@ -64,8 +51,7 @@ START_TEST(names_are_asked_for_in_order_and_answered_by_the_first_that_was_named
         ck_assert_uint_eq(answer.token, GRANT);
         /* The next one, in the memory of this, is about one. */
         asked.further_count = 0;
-        (void)submit(&asked);
-        request = node_wait_request(0);
+        request = node_gets(asked);
         ck_assert_str_eq(request.name.text, "c");
         ck_assert_uint_eq(request.further.count, 0);
         node_answer(0, &request, WIRE_YES, GRANT + 1);
@@ -82,8 +68,7 @@ START_TEST(other_requests_are_about_one_lock)
         asked.operation = operations[_i];
         asked.token = 5;
         greeted_handle();
-        (void)submit(&asked);
-        request = node_wait_request(0);
+        request = node_gets(asked);
         ck_assert_str_eq(request.name.text, "c");
         ck_assert_uint_eq(request.further.count, 0);
 }
@@ -127,8 +112,7 @@ START_TEST(what_cannot_be_asked_for_at_once_is_told)
         asked.further = many;
         asked.further_count = DLOCK_LOCKS_MAX - 1;
         asked.slots = 1;
-        (void)submit(&asked);
-        request = node_wait_request(0);
+        request = node_gets(asked);
         ck_assert_uint_eq(request.further.count, DLOCK_LOCKS_MAX - 1);
         ck_assert_str_eq(request.name.text, "1");
 }
@@ -149,8 +133,7 @@ START_TEST(longest_names_fit)
                         further[i - 1] = names[i];
         }
         greeted_handle();
-        (void)submit(&asked);
-        request = node_wait_request(0);
+        request = node_gets(asked);
         ck_assert_uint_eq(request.further.count, DLOCK_LOCKS_MAX - 1);
         ck_assert_str_eq(request.name.text, names[DLOCK_LOCKS_MAX - 1]);
 }
@@ -158,23 +141,22 @@ END_TEST
 
 START_TEST(who_is_refused_for_one_that_waits_is_told_so)
 {
+        const char *reserved = "it is free, but reserved for an earlier waiter that also waits for other locks";
         struct dlock_request asked = asked_for(3);
         struct wire_request request;
         struct dlock_answer answer;
 
         greeted_handle();
-        (void)submit(&asked);
-        request = node_wait_request(0);
-        say(0, &request, WIRE_NO, 0, NULL, "it is free, but reserved for an earlier waiter that also waits for other locks");
+        request = node_gets(asked);
+        node_tell(0, &request, WIRE_NO, 0, NULL, reserved);
         answer = wait_answer();
         ck_assert_int_eq(answer.outcome, DLOCK_NO);
         ck_assert_str_eq(answer.lock, "c");
         ck_assert_ptr_null(answer.owner);
         ck_assert_uint_eq(answer.token, 0);
-        ck_assert_str_eq(answer.reason, "it is free, but reserved for an earlier waiter that also waits for other locks");
-        (void)submit(&asked);
-        request = node_wait_request(0);
-        say(0, &request, WIRE_NO, 3, "bob", "");
+        ck_assert_str_eq(answer.reason, reserved);
+        request = node_gets(asked);
+        node_tell(0, &request, WIRE_NO, 3, "bob", "");
         answer = wait_answer();
         ck_assert_str_eq(answer.owner, "bob");
         ck_assert_str_eq(answer.reason, "");
@@ -195,7 +177,7 @@ START_TEST(who_waits_for_them_does_so_by_the_first)
         request = node_wait_request(0);
         check_names(&request);
         ck_assert(request.wait);
-        say(0, &request, WIRE_WAITING, WAITER, NULL, "");
+        node_tell(0, &request, WIRE_WAITING, WAITER, NULL, "");
         request = node_wait_request(0);
         ck_assert_int_eq(request.type, WIRE_AWAIT);
         ck_assert_str_eq(request.name.text, "a");
@@ -203,12 +185,12 @@ START_TEST(who_waits_for_them_does_so_by_the_first)
         if (_i)
                 ck_assert_int_eq(dlock_give_up(dlock, id), 0);
         else
-                say(0, &request, WIRE_YES, GRANT, "me", "");
+                node_tell(0, &request, WIRE_YES, GRANT, "me", "");
         request = node_wait_request(0);
         ck_assert_int_eq(request.type, _i ? WIRE_RELEASE : WIRE_KEEP);
         ck_assert_str_eq(request.name.text, "a");
         ck_assert_uint_eq(request.token, _i ? WAITER : GRANT);
-        say(0, &request, WIRE_YES, request.token, NULL, "");
+        node_tell(0, &request, WIRE_YES, request.token, NULL, "");
         answer = wait_answer();
         ck_assert_uint_eq(answer.id, id);
         ck_assert_int_eq(answer.outcome, _i ? DLOCK_NO : DLOCK_YES);
@@ -223,9 +205,7 @@ START_TEST(copy_for_another_node_has_all_names)
         struct wire_request first, again, cancel;
         struct dlock_answer answer;
 
-        node_start(0);
-        node_start(1);
-        make_handle(2);
+        start_nodes_and_handle(2);
         (void)submit(&asked);
         node_greet(0);
         first = node_wait_request(0);
@@ -233,11 +213,11 @@ START_TEST(copy_for_another_node_has_all_names)
         node_stop(0);
         again = node_wait_copy(1, &first);
         check_names(&again);
-        say(1, &again, WIRE_NO, 3, "bob", "");
+        node_tell(1, &again, WIRE_NO, 3, "bob", "");
         cancel = node_wait_request(1);
         ck_assert_int_eq(cancel.type, WIRE_CANCEL);
         ck_assert_str_eq(cancel.name.text, "a");
-        say(1, &cancel, WIRE_YES, _i ? GRANT : 0, NULL, "");
+        node_tell(1, &cancel, WIRE_YES, _i ? GRANT : 0, NULL, "");
         answer = wait_answer();
         ck_assert_int_eq(answer.outcome, _i ? DLOCK_YES : DLOCK_NO);
         ck_assert_str_eq(answer.lock, "c");

@@ -3,12 +3,7 @@
 
 static void tell_listener(enum wire_outcome outcome, const char *reason)
 {
-        struct wire_result result = { .tag = listened.tag, .outcome = outcome, .token = outcome == WIRE_WAITING ? listened.token : 0, .index = 5, .leader_age_ms = -1 };
-        struct bytes out = { 0 };
-
-        (void)strcpy(result.reason, reason);
-        wire_write_result(&out, &result);
-        node_say(0, &out);
+        node_tell(0, &listened, outcome, outcome == WIRE_WAITING ? listened.token : 0, NULL, reason);
         listened = (struct wire_request){ 0 };
 }
 

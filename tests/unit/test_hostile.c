@@ -8,8 +8,7 @@
 
 static struct wire_request greeted_request(enum dlock_operation operation)
 {
-        node_start(0);
-        make_handle(1);
+        start_nodes_and_handle(1);
         ck_assert_int_eq(dlock_set_timeout(dlock, 3000), 0);
         (void)ask(operation, operation == DLOCK_OP_STATUS ? NULL : "x");
         node_greet(0);
@@ -44,8 +43,7 @@ START_TEST(rows_of_a_list_are_handed_out)
         struct wire_request request;
         struct dlock_answer answer;
 
-        node_start(0);
-        make_handle(1);
+        start_nodes_and_handle(1);
         ck_assert_int_gt(dlock_submit(dlock, &list), 0);
         node_greet(0);
         request = node_wait_request(0);
@@ -173,36 +171,24 @@ static void expect_left(void)
         (void)node_wait_request(0);
 }
 
-START_TEST(pages_that_never_end_are_not_believed)
-{
-        struct wire_request request = greeted_request(DLOCK_OP_LIST);
-        struct wire_page page = { .tag = request.tag, .outcome = WIRE_YES, .more = true };
+static const struct {
+        struct dlock_request request;
+        struct wire_page page;
+} wrong_rows[] = {
+        { { .operation = DLOCK_OP_LIST, .lock = "x" }, { .outcome = WIRE_YES, .more = true } },
+        { { .operation = DLOCK_OP_LIST, .limit = 3 }, { .outcome = WIRE_YES, .count = 4 } },
+        { { .operation = DLOCK_OP_CHECK, .lock = "x" }, { .outcome = WIRE_YES, .count = 1 } },
+        { { .operation = DLOCK_OP_HISTORY, .lock = "x" }, { .outcome = WIRE_YES, .count = 1 } },
+        { { .operation = DLOCK_OP_STATUS }, { .outcome = WIRE_YES, .count = 1 } },
+};
 
-        say_rows(&request, &page, 0);
-        expect_left();
-}
-END_TEST
-
-START_TEST(more_rows_than_were_asked_for_are_not_believed)
+START_TEST(rows_that_were_not_asked_for_are_not_believed)
 {
-        struct dlock_request list = { .operation = DLOCK_OP_LIST, .limit = 3 };
         struct wire_request request;
 
-        node_start(0);
-        make_handle(1);
-        ck_assert_int_gt(dlock_submit(dlock, &list), 0);
-        node_greet(0);
-        request = node_wait_request(0);
-        say_rows(&request, &(struct wire_page){ .outcome = WIRE_YES, .count = 4 }, 4);
-        expect_left();
-}
-END_TEST
-
-START_TEST(rows_in_place_of_a_result_are_not_believed)
-{
-        struct wire_request request = greeted_request(_i == 0 ? DLOCK_OP_CHECK : _i == 1 ? DLOCK_OP_HISTORY : DLOCK_OP_STATUS);
-
-        say_rows(&request, &(struct wire_page){ .outcome = WIRE_YES, .count = 1 }, 1);
+        greeted_handle();
+        request = node_gets(wrong_rows[_i].request);
+        say_rows(&request, &wrong_rows[_i].page, wrong_rows[_i].page.count);
         expect_left();
 }
 END_TEST
@@ -244,8 +230,7 @@ START_TEST(welcome_that_never_comes_right_is_unreachable)
         struct dlock_answer answer;
         struct bytes out = { 0 };
 
-        node_start(0);
-        make_handle(1);
+        start_nodes_and_handle(1);
         (void)ask(DLOCK_OP_PREEMPT, "x");
         for (int i = 0; i < PATIENCE_MS; i++) {
                 ck_assert_int_eq(dlock_process(dlock), 0);
@@ -271,8 +256,7 @@ START_TEST(damaged_answers_do_no_harm)
         struct dlock_request list = { .operation = DLOCK_OP_LIST };
         unsigned seed = 1 + (unsigned)_i;
 
-        node_start(0);
-        make_handle(1);
+        start_nodes_and_handle(1);
         ck_assert_int_eq(dlock_set_timeout(dlock, 3600000), 0);
         for (int i = 0; i < 200; i++) {
                 struct wire_page page = { .outcome = WIRE_YES, .count = 2 };
@@ -392,8 +376,7 @@ START_TEST(descriptor_wakes_for_all_that_there_is_to_do)
         bool answered = false;
         int fd, wakes = 0;
 
-        node_start(0);
-        make_handle(1);
+        start_nodes_and_handle(1);
         fd = dlock_get_fd(dlock);
         (void)ask(DLOCK_OP_PREEMPT, "x");
         ck_assert_int_eq(dlock_get_timeout(dlock), 0);
@@ -463,8 +446,7 @@ START_TEST(handle_may_be_freed_at_any_moment)
 {
         struct wire_request request;
 
-        node_start(0);
-        make_handle(1);
+        start_nodes_and_handle(1);
         (void)ask(DLOCK_OP_PREEMPT, "x");
         (void)ask(DLOCK_OP_PREEMPT, "y");
         if (_i == 0)
@@ -496,9 +478,7 @@ static Suite *suite(void)
         tcase_add_test(c, whole_pages_of_rows_are_handed_out);
         tcase_add_test(c, events_of_history_are_handed_out);
         tcase_add_test(c, status_is_handed_out);
-        tcase_add_test(c, pages_that_never_end_are_not_believed);
-        tcase_add_test(c, more_rows_than_were_asked_for_are_not_believed);
-        tcase_add_loop_test(c, rows_in_place_of_a_result_are_not_believed, 0, 3);
+        tcase_add_loop_test(c, rows_that_were_not_asked_for_are_not_believed, 0, ARRAY_SIZE(wrong_rows));
         tcase_add_test(c, result_in_place_of_rows_is_not_believed);
         tcase_add_test(c, request_of_a_node_is_not_believed);
         tcase_add_loop_test(c, frame_that_is_too_long_is_left_at_its_length, 0, 2);

@@ -87,10 +87,7 @@ START_TEST(members_have_one_page)
         request = node_wait_request(0);
         say_members(&request, two_members, 2, true);
         /* Not a node to believe: it is asked anew. */
-        go_on(20);
-        node_hang_up(0);
-        node_greet(0);
-        request = node_wait_request(0);
+        request = node_is_asked_again();
         say_members(&request, two_members, 0, false);
         ck_assert_uint_eq(wait_answer().count, 0);
 }
@@ -152,8 +149,7 @@ START_TEST(wishes_that_were_sent_are_never_called_unreachable)
 {
         struct dlock_answer answer;
 
-        node_start(0);
-        make_handle(1);
+        start_nodes_and_handle(1);
         (void)ask_node(wishes[_i], "follower-1");
         node_greet(0);
         (void)node_wait_request(0);
@@ -172,9 +168,7 @@ START_TEST(rejection_of_a_wish_that_was_asked_before)
         struct wire_request request;
         struct dlock_answer answer;
 
-        node_start(0);
-        node_start(1);
-        make_handle(2);
+        start_nodes_and_handle(2);
         (void)ask_node(wishes[_i], "follower-1");
         node_greet(0);
         (void)node_wait_request(0);
@@ -238,8 +232,7 @@ START_TEST(reset_period_names_the_grant_that_it_forgets)
         struct dlock_request find = { .operation = DLOCK_OP_LAST_GRANT, .lock = "job", .consistent = 1 }, reset = { .operation = DLOCK_OP_RESET_PERIOD, .lock = "job" };
         struct dlock_answer answer;
 
-        node_start(0);
-        make_handle(1);
+        start_nodes_and_handle(1);
         last_grant = 12;
         while_blocked = serve_reset;
         ck_assert_int_eq(dlock_ask(dlock, &reset, &answer), -EINVAL);
@@ -270,8 +263,7 @@ START_TEST(invite_says_who_may_join)
         struct dlock_answer answer;
 
         greeted_handle();
-        ck_assert_int_gt(dlock_submit(dlock, &wish), 0);
-        request = node_wait_request(0);
+        request = node_gets(wish);
         ck_assert(request.type == WIRE_INVITE && request.guest && !request.witness && !*request.node);
         ck_assert_uint_eq(request.limit, 20);
         ck_assert_uint_eq(request.period_ms, 5000);
@@ -308,10 +300,7 @@ START_TEST(text_that_is_cut_is_refused)
         request = node_wait_request(0);
         ck_assert_int_eq(request.type, WIRE_LINKS);
         say_text(&request, "1 none - -\n", 12);
-        go_on(5);
-        node_hang_up(0);
-        node_greet(0);               /* it asks again, on another connection */
-        request = node_wait_request(0);
+        request = node_is_asked_again();
         say_text(&request, "1 none - -\n", 11);
         ck_assert_str_eq(wait_answer().data, "1 none - -\n");
 }
@@ -320,8 +309,6 @@ END_TEST
 /* It takes the request for malformed. */
 START_TEST(old_node_has_no_metrics)
 {
-        const struct wire_refusal refusal = { .code = WIRE_REFUSAL_PROTOCOL, .cluster = cluster, .reason = "a request is malformed" };
-        struct bytes out = { 0 };
         struct dlock_answer answer;
         uint64_t metrics;
 
@@ -330,8 +317,7 @@ START_TEST(old_node_has_no_metrics)
         ck_assert_int_eq(node_wait_request(0).type, WIRE_METRICS);
         (void)ask(DLOCK_OP_CHECK, "x");
         ck_assert_int_eq(node_wait_request(0).type, WIRE_CHECK);
-        wire_write_refusal(&out, &refusal);
-        node_say(0, &out);
+        node_refuse(0, WIRE_REFUSAL_PROTOCOL);
         answer = wait_answer();
         ck_assert_uint_eq(answer.id, metrics);
         ck_assert_int_eq(answer.outcome, DLOCK_REJECTED);

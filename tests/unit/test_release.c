@@ -1,16 +1,6 @@
 /* The client library with releases, each of one hold: who does not say which is asked for the token first. */
 #include "unit/fake_node.h"
 
-static void say_owner(unsigned n, const struct wire_request *request, const char *owner, uint64_t token)
-{
-        struct wire_result result = { .tag = request->tag, .outcome = WIRE_YES, .token = token, .index = 30, .leader_age_ms = 4 };
-        struct bytes out = { 0 };
-
-        ck_assert(client_id_set(&result.owner, owner, strlen(owner)));
-        wire_write_result(&out, &result);
-        node_say(n, &out);
-}
-
 static void release(uint64_t token)
 {
         ck_assert_int_gt(dlock_submit(dlock, &(struct dlock_request){ .operation = DLOCK_OP_RELEASE, .lock = "x", .token = token }), 0);
@@ -42,44 +32,40 @@ START_TEST(lock_of_another_is_not_released)
 {
         struct wire_request request;
         struct dlock_answer answer;
-        struct wire_frame frame;
 
         greeted_handle();
         release(0);
         request = wait_question(0);
         if (_i == 0)
-                say_owner(0, &request, "another", 22);
+                node_tell(0, &request, WIRE_YES, 22, "another", NULL);
         else
                 node_answer(0, &request, WIRE_NO, 30);
         answer = wait_answer();
         ck_assert_int_eq(answer.outcome, DLOCK_NO);
         if (_i == 0)
                 ck_assert_str_eq(answer.owner, "another");
-        go_on(5);
-        ck_assert(!node_hears(0, &frame));
+        node_hears_nothing(0);
 }
 END_TEST
 
-/* Nothing was released: that is no outcome of a release that nobody knows. But who has the lock nobody knows either. */
+/* The node cannot tell, is gone, or is silent. */
 START_TEST(question_without_an_answer_releases_nothing)
 {
+        static const char *const reasons[] = { "because", "", "nothing was released" };
         struct wire_request request;
         struct dlock_answer answer;
 
         greeted_handle();
         release(0);
         request = wait_question(0);
-        if (_i == 0) {
+        if (_i == 0)
                 node_answer(0, &request, WIRE_UNKNOWN, 0);
-                answer = wait_answer();
-                ck_assert_int_eq(answer.outcome, DLOCK_UNKNOWN);
-                ck_assert_ptr_nonnull(strstr(answer.reason, "because"));
-        } else {
+        if (_i == 1)
                 node_stop(0);
-                pass_s(11);
-                answer = wait_answer();
-                ck_assert_int_eq(answer.outcome, DLOCK_UNREACHABLE);
-        }
+        pass_s(_i == 0 ? 0 : 11);
+        answer = wait_answer();
+        ck_assert_int_eq(answer.outcome, _i == 1 ? DLOCK_UNREACHABLE : DLOCK_UNKNOWN);
+        ck_assert_ptr_nonnull(strstr(answer.reason, reasons[_i]));
         ck_assert_ptr_null(strstr(answer.reason, "may have happened"));
 }
 END_TEST
@@ -88,16 +74,14 @@ START_TEST(copies_of_the_question_are_no_copies_of_the_release)
 {
         struct wire_request request;
 
-        node_start(0);
-        node_start(1);
-        make_handle(2);
+        start_nodes_and_handle(2);
         release(0);
         node_greet(0);
         (void)wait_question(0);
         node_stop(0);
         node_greet(1);
         request = wait_question(1);
-        say_owner(1, &request, "me", 21);
+        node_tell(1, &request, WIRE_YES, 21, "me", NULL);
         request = wait_release(1, 21);
         node_answer(1, &request, WIRE_NO, 30);   /* the only copy: nothing to cancel */
         ck_assert_int_eq(wait_answer().outcome, DLOCK_NO);
@@ -108,13 +92,11 @@ START_TEST(release_that_was_found_is_sent_again_as_it_is)
 {
         struct wire_request request, again;
 
-        node_start(0);
-        node_start(1);
-        make_handle(2);
+        start_nodes_and_handle(2);
         release(0);
         node_greet(0);
         request = wait_question(0);
-        say_owner(0, &request, "me", 21);
+        node_tell(0, &request, WIRE_YES, 21, "me", NULL);
         request = wait_release(0, 21);
         node_stop(0);
         node_greet(1);
@@ -142,25 +124,10 @@ START_TEST(release_that_was_found_late_has_a_new_handle)
         release(0);
         request = wait_question(0);
         pass_s(_i ? 1200 : 10);
-        say_owner(0, &request, "me", 21);
+        node_tell(0, &request, WIRE_YES, 21, "me", NULL);
         request = wait_release(0, 21);
         ck_assert(id128_equal(request.handle, handle) == (_i == 0));
         ck_assert_uint_eq(request.seq, _i ? 1 : 2);
-}
-END_TEST
-
-START_TEST(question_without_an_answer_in_time_says_that_nothing_was_released)
-{
-        struct dlock_answer answer;
-
-        greeted_handle();
-        ck_assert_int_eq(dlock_set_timeout(dlock, 1000), 0);
-        release(0);
-        (void)wait_question(0);
-        pass_s(1);
-        answer = wait_answer();
-        ck_assert_int_eq(answer.outcome, DLOCK_UNKNOWN);
-        ck_assert_ptr_nonnull(strstr(answer.reason, "nothing was released"));
 }
 END_TEST
 
@@ -169,16 +136,14 @@ START_TEST(what_a_node_said_of_the_question_is_not_said_of_the_release)
         struct wire_request request;
         struct dlock_answer answer;
 
-        node_start(0);
-        node_start(1);
-        make_handle(2);
+        start_nodes_and_handle(2);
         release(0);
         node_greet(0);
         request = wait_question(0);
         node_answer(0, &request, WIRE_UNKNOWN, 0);
         node_greet(1);
         request = wait_question(1);
-        say_owner(1, &request, "me", 21);
+        node_tell(1, &request, WIRE_YES, 21, "me", NULL);
         (void)wait_release(1, 21);
         pass_s(11);
         answer = wait_answer();
@@ -197,11 +162,10 @@ static Suite *suite(void)
         tcase_set_timeout(c, 120);
         suite_add_tcase(s, c);
         tcase_add_loop_test(c, lock_of_another_is_not_released, 0, 2);
-        tcase_add_loop_test(c, question_without_an_answer_releases_nothing, 0, 2);
+        tcase_add_loop_test(c, question_without_an_answer_releases_nothing, 0, 3);
         tcase_add_test(c, copies_of_the_question_are_no_copies_of_the_release);
         tcase_add_test(c, release_that_was_found_is_sent_again_as_it_is);
         tcase_add_loop_test(c, release_that_was_found_late_has_a_new_handle, 0, 2);
-        tcase_add_test(c, question_without_an_answer_in_time_says_that_nothing_was_released);
         tcase_add_test(c, what_a_node_said_of_the_question_is_not_said_of_the_release);
         return s;
 }

@@ -33,12 +33,6 @@ static void submit(struct dlock_request request)
         ck_assert_msg(dlock_submit(dlock, &request) > 0, "%s", dlock_get_error(dlock));
 }
 
-static struct wire_request asked(unsigned n, struct dlock_request request)
-{
-        submit(request);
-        return node_wait_request(n);
-}
-
 /* The answer was sent for between two moments, and no earlier one is told. */
 static void check_deadline(const struct dlock_answer *answer, uint64_t sent_after, uint64_t sent_before)
 {
@@ -58,7 +52,7 @@ START_TEST(open_asks_for_a_session_and_tells_until_when_it_lives)
         greeted_handle();
         request.note = "worker";
         before = clock_boottime_ms();
-        seen = asked(0, request);
+        seen = node_gets(request);
         after = clock_boottime_ms();
         ck_assert_int_eq(seen.type, WIRE_OPEN);
         ck_assert_str_eq(seen.client.text, "me");
@@ -81,16 +75,6 @@ START_TEST(open_asks_for_a_session_and_tells_until_when_it_lives)
 }
 END_TEST
 
-static struct dlock_answer told(struct wire_result result, const struct wire_request *seen)
-{
-        struct bytes out = { 0 };
-
-        result.tag = seen->tag;
-        wire_write_result(&out, &result);
-        node_say(0, &out);
-        return wait_answer();
-}
-
 /* Nobody owns it: whoever had it is named for people only. */
 START_TEST(lock_that_was_lost_is_no_for_as_long_as_its_delay)
 {
@@ -101,24 +85,26 @@ START_TEST(lock_that_was_lost_is_no_for_as_long_as_its_delay)
 
         greeted_handle();
         request.lock_delay_ms = 700;
-        seen = asked(0, request);
+        seen = node_gets(request);
         ck_assert_uint_eq(seen.delay_ms, 700);
-        answer = told(delayed, &seen);
+        node_reply(0, &seen, delayed);
+        answer = wait_answer();
         ck_assert_int_eq(answer.outcome, DLOCK_NO);
         ck_assert_uint_eq(answer.free_in_ms, 4200);
         ck_assert_uint_eq(answer.token, 5);
         ck_assert_ptr_null(answer.owner);
         ck_assert_str_eq(answer.reason, "free in 4.2 s");
 
-        seen = asked(0, (struct dlock_request){ .operation = DLOCK_OP_CHECK, .lock = "x" });
+        seen = node_gets((struct dlock_request){ .operation = DLOCK_OP_CHECK, .lock = "x" });
         ck_assert_uint_eq(seen.delay_ms, 0);
-        answer = told((struct wire_result){ .outcome = WIRE_NO, .leader_age_ms = 1, .free_in_ms = 300 }, &seen);
+        node_reply(0, &seen, (struct wire_result){ .outcome = WIRE_NO, .leader_age_ms = 1, .free_in_ms = 300 });
+        answer = wait_answer();
         ck_assert_uint_eq(answer.free_in_ms, 300);
         ck_assert_str_eq(answer.reason, "");
 
         request = open_request();
         request.lock_delay_ms = DLOCK_LOCK_DELAY_MAX;
-        seen = asked(0, request);
+        seen = node_gets(request);
         ck_assert_uint_eq(seen.delay_ms, DLOCK_LOCK_DELAY_MAX);
 }
 END_TEST
@@ -130,7 +116,7 @@ START_TEST(preempt_in_a_session_lives_as_long_as_that)
         struct dlock_answer answer;
 
         greeted_handle();
-        seen = asked(0, request);
+        seen = node_gets(request);
         ck_assert_uint_eq(seen.session, SESSION);
         ck_assert_uint_eq(seen.ttl_ms, 0);
         node_answer(0, &seen, WIRE_YES, 80);
@@ -140,7 +126,7 @@ START_TEST(preempt_in_a_session_lives_as_long_as_that)
         ck_assert_uint_eq(answer.session, 0);
         ck_assert_uint_eq(answer.deadline_ms, 0);
         /* A plain one names none. */
-        seen = asked(0, (struct dlock_request){ .operation = DLOCK_OP_PREEMPT, .lock = "x" });
+        seen = node_gets((struct dlock_request){ .operation = DLOCK_OP_PREEMPT, .lock = "x" });
         ck_assert_uint_eq(seen.session, 0);
         ck_assert_uint_eq(seen.ttl_ms, 0);
 }
@@ -154,7 +140,7 @@ START_TEST(renew_needs_no_request_id_and_moves_the_deadline)
 
         greeted_handle();
         before = clock_boottime_ms();
-        seen = asked(0, renew_request());
+        seen = node_gets(renew_request());
         after = clock_boottime_ms();
         ck_assert_int_eq(seen.type, WIRE_RENEW);
         ck_assert_str_eq(seen.client.text, "me");
@@ -167,7 +153,7 @@ START_TEST(renew_needs_no_request_id_and_moves_the_deadline)
         check_deadline(&answer, before, after);
 
         /* Whoever does not say how long it lives is not told until when. */
-        seen = asked(0, (struct dlock_request){ .operation = DLOCK_OP_RENEW, .session = SESSION });
+        seen = node_gets((struct dlock_request){ .operation = DLOCK_OP_RENEW, .session = SESSION });
         pass_s(5);
         node_answer(0, &seen, WIRE_YES, SESSION);
         answer = wait_answer();
@@ -175,7 +161,7 @@ START_TEST(renew_needs_no_request_id_and_moves_the_deadline)
         ck_assert_uint_eq(answer.session, SESSION);
         ck_assert_uint_eq(answer.deadline_ms, 0);
 
-        seen = asked(0, renew_request());
+        seen = node_gets(renew_request());
         node_answer(0, &seen, WIRE_NO, 90);
         answer = wait_answer();
         ck_assert_int_eq(answer.outcome, DLOCK_NO);
@@ -192,7 +178,7 @@ START_TEST(close_is_asked_under_a_request_id)
         struct dlock_answer answer;
 
         greeted_handle();
-        seen = asked(0, close_request());
+        seen = node_gets(close_request());
         ck_assert_int_eq(seen.type, WIRE_CLOSE);
         ck_assert_str_eq(seen.client.text, "me");
         ck_assert(!id128_is_null(seen.handle));
@@ -211,9 +197,7 @@ static struct wire_request sent_twice(struct dlock_request request, struct wire_
 {
         struct wire_request again;
 
-        node_start(0);
-        node_start(1);
-        make_handle(2);
+        start_nodes_and_handle(2);
         submit(request);
         node_greet(0);
         *ret_first = node_wait_request(0);
@@ -261,14 +245,12 @@ START_TEST(refused_open_and_close_are_told_at_once_although_sent_twice)
         static const enum wire_outcome outcomes[] = { WIRE_NO, WIRE_REJECTED };
         static const enum dlock_outcome told[] = { DLOCK_NO, DLOCK_REJECTED };
         struct wire_request first, again;
-        struct wire_frame frame;
         uint64_t sent_before[2];
 
         again = sent_twice(_i / 2 == 0 ? open_request() : close_request(), &first, sent_before);
         node_answer(1, &again, outcomes[_i % 2], 9);
         ck_assert_int_eq(wait_answer().outcome, told[_i % 2]);
-        go_on(5);
-        ck_assert(!node_hears(1, &frame));
+        node_hears_nothing(1);
 }
 END_TEST
 
@@ -303,7 +285,7 @@ START_TEST(yes_after_the_time_to_live_is_unknown)
 
         greeted_handle();
         requests[_i].timeout_ms = 60000;
-        seen = asked(0, requests[_i]);
+        seen = node_gets(requests[_i]);
         pass_ms(LIFE_MS);
         node_answer(0, &seen, WIRE_YES, SESSION);
         answer = wait_answer();
@@ -321,18 +303,11 @@ START_TEST(yes_for_something_else_is_no_answer)
 {
         struct dlock_request requests[] = { renew_request(), open_request(), lease_request() };
         struct wire_request seen;
-        struct wire_result result = { .outcome = WIRE_YES, .token = _i == 0 ? SESSION + 1 : 0, .index = 20, .leader_age_ms = -1 };
-        struct bytes out = { 0 };
 
         greeted_handle();
-        seen = asked(0, requests[_i]);
-        result.tag = seen.tag;
-        wire_write_result(&out, &result);
-        node_say(0, &out);
-        go_on(5);
-        node_hang_up(0);
-        node_greet(0);
-        seen = node_wait_request(0);
+        seen = node_gets(requests[_i]);
+        node_tell(0, &seen, WIRE_YES, _i == 0 ? SESSION + 1 : 0, NULL, NULL);
+        seen = node_is_asked_again();
         node_answer(0, &seen, WIRE_YES, SESSION);
         ck_assert_int_eq(wait_answer().outcome, DLOCK_YES);
 }
@@ -344,7 +319,7 @@ START_TEST(open_and_close_that_nobody_answered_may_have_happened_and_a_renewal_i
         struct dlock_answer answer;
 
         greeted_handle();
-        (void)asked(0, requests[_i]);
+        (void)node_gets(requests[_i]);
         pass_s(11);
         answer = wait_answer();
         ck_assert_int_eq(answer.outcome, DLOCK_UNKNOWN);
@@ -360,7 +335,7 @@ START_TEST(renewal_is_not_awaited_from_servers_that_are_gone)
 
         request.timeout_ms = 3600000;
         greeted_handle();
-        (void)asked(0, request);
+        (void)node_gets(request);
         node_stop(0);
         answer = wait_answer();
         ck_assert_int_eq(answer.outcome, DLOCK_UNREACHABLE);
@@ -407,8 +382,7 @@ START_TEST(open_and_renew_ask_for_an_id_when_one_is_wanted)
 {
         struct wire_hello hello;
 
-        node_start(0);
-        make_handle(1);
+        start_nodes_and_handle(1);
         ck_assert_int_eq(dlock_set_client(dlock, ""), 0);
         submit(_i == 0 ? open_request() : renew_request());
         hello = node_wait_hello(0);
@@ -428,7 +402,7 @@ START_TEST(rows_tell_in_which_session_a_lock_is_held)
         size_t frame;
 
         greeted_handle();
-        seen = asked(0, (struct dlock_request){ .operation = DLOCK_OP_LIST });
+        seen = node_gets((struct dlock_request){ .operation = DLOCK_OP_LIST });
         page.tag = seen.tag;
         frame = wire_write_page_begin(&out, WIRE_ROWS, &page);
         for (unsigned i = 0; i < 2; i++) {

@@ -10,11 +10,11 @@ START_TEST(wait_has_the_reason_that_the_node_told)
         struct dlock_answer answer;
 
         ck_assert_str_eq(dlock_get_wait_reason(dlock, wait_id), "");
-        say(0, &await, WIRE_WAITING, WAITER, NULL, "nothing is granted yet");
+        node_tell(0, &await, WIRE_WAITING, WAITER, NULL, "nothing is granted yet");
         await = hear(0, WIRE_AWAIT);
         ck_assert_str_eq(dlock_get_wait_reason(dlock, wait_id), "nothing is granted yet");
         ck_assert_str_eq(dlock_get_wait_reason(dlock, wait_id + 1), "");
-        say(0, &await, WIRE_YES, GRANT, "me", NULL);
+        node_tell(0, &await, WIRE_YES, GRANT, "me", NULL);
         answer = wait_answer();
         ck_assert_int_eq(answer.outcome, DLOCK_YES);
         ck_assert_str_eq(answer.reason, "");
@@ -34,9 +34,9 @@ START_TEST(granted_lease_is_the_waiter_and_lives_from_its_last_renewal)
         renew = node_wait_request(0);
         ck_assert_int_eq(renew.type, WIRE_RENEW);
         ck_assert_uint_eq(renew.session, WAITER);
-        say(0, &renew, WIRE_YES, WAITER, NULL, NULL);
+        node_tell(0, &renew, WIRE_YES, WAITER, NULL, NULL);
         go_on(5);
-        say(0, &await, WIRE_YES, GRANT, "me", NULL);
+        node_tell(0, &await, WIRE_YES, GRANT, "me", NULL);
         answer = wait_answer();
         ck_assert_uint_eq(answer.id, wait_id);
         ck_assert_int_eq(answer.outcome, DLOCK_YES);
@@ -48,7 +48,7 @@ START_TEST(granted_lease_is_the_waiter_and_lives_from_its_last_renewal)
         ck_assert(!answer.timed_out);
         /* From here on it is the user's to renew. */
         pass_ms(TTL_MS / 2);
-        expect_quiet(0);
+        node_hears_nothing(0);
         ck_assert_int_eq(dlock_get_timeout(dlock), -1);
 }
 END_TEST
@@ -58,10 +58,10 @@ START_TEST(hold_without_a_time_to_live_is_made_one_that_lasts)
         struct wire_request request = waiting(0, 0, DLOCK_WAIT_FOREVER);
         struct dlock_answer answer;
 
-        say(0, &request, WIRE_YES, GRANT, "me", NULL);
+        node_tell(0, &request, WIRE_YES, GRANT, "me", NULL);
         request = hear(0, WIRE_KEEP);
         ck_assert_uint_eq(request.token, GRANT);
-        say(0, &request, _i ? WIRE_NO : WIRE_YES, GRANT, NULL, NULL);
+        node_tell(0, &request, _i ? WIRE_NO : WIRE_YES, GRANT, NULL, NULL);
         answer = wait_answer();
         ck_assert_int_eq(answer.outcome, _i ? DLOCK_NO : DLOCK_YES);
         ck_assert_uint_eq(answer.token, _i ? 0 : GRANT);
@@ -69,7 +69,7 @@ START_TEST(hold_without_a_time_to_live_is_made_one_that_lasts)
         ck_assert_uint_eq(answer.ttl_ms, 0);
         ck_assert_uint_eq(answer.deadline_ms, 0);
         pass_s(20);
-        expect_quiet(0);
+        node_hears_nothing(0);
 }
 END_TEST
 
@@ -94,7 +94,7 @@ START_TEST(grant_that_comes_while_it_is_given_up_is_none)
 
         ck_assert_int_eq(dlock_give_up(dlock, wait_id), 0);
         ck_assert_int_eq(dlock_give_up(dlock, wait_id), 0);
-        say(0, &await, WIRE_YES, GRANT, "me", NULL);
+        node_tell(0, &await, WIRE_YES, GRANT, "me", NULL);
         answer = leaves(0, WIRE_YES);
         ck_assert_int_eq(answer.outcome, DLOCK_NO);
         ck_assert(!answer.timed_out);
@@ -113,7 +113,7 @@ START_TEST(who_gives_up_before_it_knows_that_it_waits_leaves_as_soon_as_it_does)
                 ck_assert_int_eq(dlock_give_up(dlock, wait_id), 0);
         request = node_wait_request(0);
         ck_assert_int_eq(dlock_give_up(dlock, wait_id), 0);
-        say(0, &request, WIRE_WAITING, WAITER, NULL, NULL);
+        node_tell(0, &request, WIRE_WAITING, WAITER, NULL, NULL);
         ck_assert_int_eq(leaves(0, WIRE_YES).outcome, DLOCK_NO);
 }
 END_TEST
@@ -135,7 +135,7 @@ START_TEST(wait_ends_with_its_lease)
         pass_ms(TTL_MS / 2);
         renew = node_wait_request(0);
         ck_assert_int_eq(renew.type, WIRE_RENEW);
-        say(0, &renew, WIRE_NO, 0, NULL, "no such session");
+        node_tell(0, &renew, WIRE_NO, 0, NULL, "no such session");
         answer = leaves(0, WIRE_NO);
         ck_assert_int_eq(answer.outcome, DLOCK_NO);
         ck_assert_ptr_nonnull(strstr(answer.reason, "the wait ended"));
@@ -149,12 +149,12 @@ START_TEST(grant_that_is_told_late_needs_a_renewal)
         uint64_t asked;
 
         stop_clock();
-        say(0, &await, WIRE_YES, GRANT, "me", NULL);
+        node_tell(0, &await, WIRE_YES, GRANT, "me", NULL);
         pass_ms(TTL_MS);
         asked = clock_boottime_ms();
         renew = hear(0, WIRE_RENEW);
         go_on(5);
-        say(0, &renew, _i ? WIRE_NO : WIRE_YES, WAITER, NULL, NULL);
+        node_tell(0, &renew, _i ? WIRE_NO : WIRE_YES, WAITER, NULL, NULL);
         if (_i)
                 expect_new_place();
         else
@@ -166,7 +166,7 @@ START_TEST(waiter_whose_lease_has_expired_queues_again)
 {
         struct wire_request await = waiting(TTL_MS, 0, DLOCK_WAIT_FOREVER);
 
-        say(0, &await, WIRE_NO, 0, NULL, "no longer waiting");
+        node_tell(0, &await, WIRE_NO, 0, NULL, "no longer waiting");
         pass_ms(TTL_MS);
         expect_new_place();
 }
@@ -177,7 +177,7 @@ START_TEST(who_comes_too_soon_is_told_after_it_has_left)
         struct wire_request await = waiting(TTL_MS, 0, DLOCK_WAIT_FOREVER);
         struct dlock_answer answer;
 
-        say(0, &await, WIRE_NO, 5, NULL, "already granted within the period, to bob");
+        node_tell(0, &await, WIRE_NO, 5, NULL, "already granted within the period, to bob");
         answer = leaves(0, WIRE_YES);
         ck_assert_int_eq(answer.outcome, DLOCK_NO);
         ck_assert_uint_eq(answer.token, 5);
@@ -190,13 +190,13 @@ START_TEST(waiter_that_is_gone_is_a_no)
         struct wire_request await = waiting(TTL_MS, 0, DLOCK_WAIT_FOREVER);
         struct dlock_answer answer;
 
-        say(0, &await, WIRE_NO, 0, NULL, "no longer waiting");
+        node_tell(0, &await, WIRE_NO, 0, NULL, "no longer waiting");
         answer = wait_answer();
         ck_assert_int_eq(answer.outcome, DLOCK_NO);
         ck_assert_uint_eq(answer.token, 0);
         ck_assert(!answer.timed_out);
         pass_ms(TTL_MS / 2);
-        expect_quiet(0);
+        node_hears_nothing(0);
 }
 END_TEST
 
@@ -209,7 +209,7 @@ START_TEST(wait_in_a_session_that_nobody_could_give_up_is_not_known)
         (void)waiting(0, 77, 1000);
         pass_ms(1000);
         release = hear(0, WIRE_RELEASE);
-        say(0, &release, WIRE_UNKNOWN, 0, NULL, "no leader");
+        node_tell(0, &release, WIRE_UNKNOWN, 0, NULL, "no leader");
         answer = wait_answer();
         ck_assert_int_eq(answer.outcome, DLOCK_UNKNOWN);
         ck_assert_ptr_nonnull(strstr(answer.reason, "may still be granted"));
@@ -259,13 +259,13 @@ START_TEST(answer_that_cannot_be_is_none)
         };
         struct wire_request await = waiting(TTL_MS, 0, DLOCK_WAIT_FOREVER);
 
-        say(0, &await, lies[_i].outcome, lies[_i].token, lies[_i].owner, NULL);
+        node_tell(0, &await, lies[_i].outcome, lies[_i].token, lies[_i].owner, NULL);
         go_on(20);
         /* The node is left, and asked anew. */
         node_hang_up(0);
         node_greet(0);
         await = hear(0, WIRE_AWAIT);
-        say(0, &await, WIRE_YES, GRANT, "me", NULL);
+        node_tell(0, &await, WIRE_YES, GRANT, "me", NULL);
         ck_assert_int_eq(wait_answer().outcome, DLOCK_YES);
 }
 END_TEST
@@ -288,11 +288,8 @@ START_TEST(first_answer_that_cannot_be_is_none)
         greeted_handle();
         (void)submit(lies[_i].session ? 0 : TTL_MS, lies[_i].session, lies[_i].wait_ms);
         request = node_wait_request(0);
-        say(0, &request, lies[_i].outcome, lies[_i].token, "me", NULL);
-        go_on(20);
-        node_hang_up(0);
-        node_greet(0);
-        ck_assert_int_eq(node_wait_request(0).type, WIRE_PREEMPT);
+        node_tell(0, &request, lies[_i].outcome, lies[_i].token, "me", NULL);
+        ck_assert_int_eq(node_is_asked_again().type, WIRE_PREEMPT);
 }
 END_TEST
 
@@ -304,7 +301,7 @@ START_TEST(node_without_news_is_asked_now_and_then)
         unsigned asked = 1;
 
         stop_clock();
-        say(0, &await, WIRE_WAITING, WAITER, NULL, NULL);
+        node_tell(0, &await, WIRE_WAITING, WAITER, NULL, NULL);
         for (unsigned ms = 0; ms < 5000; ms += 50) {
                 pass_ms(50);
                 go_on(2);
@@ -312,7 +309,7 @@ START_TEST(node_without_news_is_asked_now_and_then)
                         continue;
                 ck_assert(wire_read_request(&frame, &await));
                 asked++;
-                say(0, &await, WIRE_WAITING, WAITER, NULL, NULL);
+                node_tell(0, &await, WIRE_WAITING, WAITER, NULL, NULL);
         }
         ck_assert_uint_ge(asked, 3);
         ck_assert_uint_le(asked, 12);
@@ -347,7 +344,7 @@ START_TEST(child_does_not_wait_for_its_parent)
         }
         ck_assert_int_eq(waitpid(child, &status, 0), child);
         ck_assert_int_eq(status, 0);
-        expect_quiet(0);
+        node_hears_nothing(0);
         ck_assert_int_eq(dlock_give_up(dlock, wait_id), 0);
         ck_assert_int_eq(leaves(0, WIRE_YES).outcome, DLOCK_NO);
 }
@@ -359,9 +356,7 @@ START_TEST(wait_that_was_called_off_too_late_goes_on)
         struct wire_request request;
         struct dlock_answer answer;
 
-        node_start(0);
-        node_start(1);
-        make_handle(2);
+        start_nodes_and_handle(2);
         wait_id = submit(_i ? 0 : TTL_MS, 0, DLOCK_WAIT_FOREVER);
         node_greet(0);
         (void)node_wait_request(0);
@@ -369,16 +364,16 @@ START_TEST(wait_that_was_called_off_too_late_goes_on)
         node_greet(1);
         request = node_wait_request(1);
         ck_assert_int_eq(request.type, WIRE_PREEMPT);
-        say(1, &request, WIRE_NO, 5, NULL, "already granted within the period, to bob");
+        node_tell(1, &request, WIRE_NO, 5, NULL, "already granted within the period, to bob");
         request = node_wait_request(1);
         ck_assert_int_eq(request.type, WIRE_CANCEL);
-        say(1, &request, WIRE_WAITING, WAITER, NULL, NULL);
+        node_tell(1, &request, WIRE_WAITING, WAITER, NULL, NULL);
         request = hear(1, WIRE_AWAIT);
-        say(1, &request, WIRE_YES, GRANT, "me", NULL);
+        node_tell(1, &request, WIRE_YES, GRANT, "me", NULL);
         if (_i) {
                 request = hear(1, WIRE_KEEP);
                 ck_assert_uint_eq(request.token, GRANT);
-                say(1, &request, WIRE_YES, GRANT, NULL, NULL);
+                node_tell(1, &request, WIRE_YES, GRANT, NULL, NULL);
         }
         answer = wait_answer();
         ck_assert_int_eq(answer.outcome, DLOCK_YES);

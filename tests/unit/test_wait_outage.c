@@ -36,7 +36,7 @@ static struct dlock_answer grant_all(void)
                         continue;
                 ck_assert(wire_read_request(&frame, &request));
                 ck_assert(request.type == WIRE_AWAIT || request.type == WIRE_RENEW || request.type == WIRE_KEEP);
-                say(0, &request, WIRE_YES, request.type == WIRE_RENEW ? WAITER : GRANT, "me", NULL);
+                node_tell(0, &request, WIRE_YES, request.type == WIRE_RENEW ? WAITER : GRANT, "me", NULL);
         }
         ck_abort_msg("no answer");
 }
@@ -73,14 +73,13 @@ START_TEST(wait_begins_while_no_node_is_there)
 {
         struct wire_request request;
 
-        node_start(0);
-        make_handle(1);
+        start_nodes_and_handle(1);
         wait_id = submit(kinds[_i].ttl_ms, kinds[_i].session, kinds[_i].wait_ms);
         be_away(HOUR_MS);
         ck_assert_ptr_nonnull(strstr(dlock_get_wait_reason(dlock, wait_id), "no server could be reached"));
         come_back();
         request = hear(0, WIRE_PREEMPT);
-        say(0, &request, WIRE_WAITING, WAITER, NULL, NULL);
+        node_tell(0, &request, WIRE_WAITING, WAITER, NULL, NULL);
         ck_assert_int_eq(grant_all().outcome, DLOCK_YES);
 }
 END_TEST
@@ -94,7 +93,7 @@ START_TEST(wait_without_an_answer_is_sent_again_under_its_request_id)
         greeted_handle();
         wait_id = submit(TTL_MS, 0, DLOCK_WAIT_FOREVER);
         first = node_wait_request(0);
-        say(0, &first, WIRE_UNKNOWN, 0, NULL, "no leader");
+        node_tell(0, &first, WIRE_UNKNOWN, 0, NULL, "no leader");
         request = hear(0, WIRE_PREEMPT);
         ck_assert(id128_equal(request.handle, first.handle) && request.seq == first.seq);
         ck_assert_str_eq(dlock_get_wait_reason(dlock, wait_id), "no leader");
@@ -102,7 +101,7 @@ START_TEST(wait_without_an_answer_is_sent_again_under_its_request_id)
         come_back();
         request = hear(0, WIRE_PREEMPT);
         ck_assert(id128_equal(request.handle, first.handle) && request.seq == first.seq);
-        say(0, &request, _i ? WIRE_YES : WIRE_WAITING, WAITER, "me", NULL);
+        node_tell(0, &request, _i ? WIRE_YES : WIRE_WAITING, WAITER, "me", NULL);
         answer = grant_all();
         ck_assert_int_eq(answer.outcome, DLOCK_YES);
         ck_assert_uint_gt(answer.deadline_ms, clock_boottime_ms() + TTL_MS / 2);
@@ -138,9 +137,9 @@ START_TEST(refusal_after_a_long_outage_is_not_final_in_a_session)
         be_away(HOUR_MS);
         come_back();
         request = hear(0, WIRE_PREEMPT);
-        say(0, &request, WIRE_REJECTED, 0, NULL, "limit reached");
+        node_tell(0, &request, WIRE_REJECTED, 0, NULL, "limit reached");
         request = hear(0, WIRE_CANCEL);
-        say(0, &request, WIRE_YES, 0, NULL, NULL);
+        node_tell(0, &request, WIRE_YES, 0, NULL, NULL);
         ck_assert_int_eq(wait_answer().outcome, DLOCK_UNKNOWN);
 }
 END_TEST
@@ -155,12 +154,12 @@ START_TEST(refused_keep_of_several_locks_is_not_final_after_an_outage)
         greeted_handle();
         ck_assert_int_gt(dlock_submit(dlock, &both), 0);
         request = hear(0, WIRE_PREEMPT);
-        say(0, &request, WIRE_YES, GRANT, "me", NULL);
+        node_tell(0, &request, WIRE_YES, GRANT, "me", NULL);
         (void)hear(0, WIRE_KEEP);
         be_away(HOUR_MS);
         come_back();
         request = hear(0, WIRE_KEEP);
-        say(0, &request, WIRE_NO, 0, NULL, NULL);
+        node_tell(0, &request, WIRE_NO, 0, NULL, NULL);
         ck_assert_int_eq(wait_answer().outcome, DLOCK_UNKNOWN);
 }
 END_TEST
@@ -169,8 +168,7 @@ START_TEST(wait_for_a_cluster_ends_at_its_limit_or_when_it_is_given_up)
 {
         uint64_t begin = clock_boottime_ms();
 
-        node_start(0);
-        make_handle(1);
+        start_nodes_and_handle(1);
         wait_id = submit(TTL_MS, 0, _i ? DLOCK_WAIT_FOREVER : 60000);
         be_away(59000);
         if (_i)
@@ -188,8 +186,7 @@ START_TEST(wait_ends_when_the_server_can_never_serve_it)
                 (void)waiting(TTL_MS, 0, DLOCK_WAIT_FOREVER);
                 node_hang_up(0);
         } else {
-                node_start(0);
-                make_handle(1);
+                start_nodes_and_handle(1);
                 wait_id = submit(TTL_MS, 0, DLOCK_WAIT_FOREVER);
         }
         for (int i = 0; i < 2; i++) {

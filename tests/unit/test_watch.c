@@ -106,9 +106,7 @@ static void expect_nothing(void)
 
 static void begin(const char *lock, int exact, uint64_t after, unsigned servers)
 {
-        for (unsigned n = 0; n < servers; n++)
-                node_start(n);
-        make_handle(servers);
+        start_nodes_and_handle(servers);
         ck_assert_int_eq(dlock_watch_new(&watch, dlock, lock, exact, after), 0);
         node_greet(0);
 }
@@ -137,8 +135,7 @@ START_TEST(question_and_answer_are_those_of_the_wire)
         struct dlock_answer answer;
 
         greeted_handle();
-        ck_assert_int_gt(dlock_submit(dlock, &asked), 0);
-        request = node_wait_request(0);
+        request = node_gets(asked);
         ck_assert_int_eq(request.type, WIRE_WATCH);
         ck_assert_str_eq(request.name.text, "db");
         ck_assert(request.exact);
@@ -154,8 +151,7 @@ START_TEST(question_and_answer_are_those_of_the_wire)
         ck_assert_uint_eq(answer.changes[2].after, 10);
         ck_assert_str_eq(answer.changes[3].owner, "ann");
         ck_assert_str_eq(dlock_change_name(answer.changes[3].kind), "freed");
-        ck_assert_int_gt(dlock_submit(dlock, &asked), 0);
-        request = node_wait_request(0);
+        request = node_gets(asked);
         say_changes(0, &request, &(struct wire_page){ .outcome = WIRE_NO, .index = 30, .log_first = 20, .reason = "gone" }, NULL);
         answer = wait_answer();
         ck_assert_int_eq(answer.outcome, DLOCK_NO);
@@ -198,10 +194,7 @@ START_TEST(page_out_of_order_is_not_believed)
         }
         request = node_wait_request(0);
         say_events(0, &request, 6, NULL, 0);              /* less than was seen */
-        go_on(5);
-        node_hang_up(0);
-        node_greet(0);
-        request = node_wait_request(0);
+        request = node_is_asked_again();
         say_events(0, &request, 8, NULL, 0);
         answer = wait_answer();
         ck_assert_int_eq(answer.outcome, DLOCK_YES);
@@ -287,36 +280,24 @@ START_TEST(holds_of_one_lock_are_told_each_on_its_page)
 }
 END_TEST
 
-START_TEST(list_of_one_page_is_complete_at_once_also_when_it_is_empty)
+/* A prefix without locks is listed, and one lock is shown. */
+START_TEST(list_of_one_page_is_complete_at_once)
 {
+        const char *name = _i ? "a" : "w/";
         struct wire_request request;
 
-        begin("w/", 0, 0, 1);
+        begin(name, _i, 0, 1);
         request = node_wait_request(0);
-        ck_assert_str_eq(request.name.text, "w/");
-        ROWS(0, &request, 10, false);
+        ck_assert_int_eq(request.type, _i ? WIRE_SHOW : WIRE_LIST);
+        ck_assert_str_eq(request.name.text, name);
+        ROWS(0, &request, 10, false, _i ? "a" : NULL);
+        if (_i)
+                expect(DLOCK_CHANGE_LISTED, "a", 10, 0);
         expect(DLOCK_CHANGE_COMPLETE, "", 10, 10);
         expect_nothing();
         request = wait_watch(0, 10);
-        ck_assert_str_eq(request.name.text, "w/");
-        ck_assert(!request.exact);
-}
-END_TEST
-
-START_TEST(one_lock_is_shown_instead_of_listed)
-{
-        struct wire_request request;
-
-        begin("a", 1, 0, 1);
-        request = node_wait_request(0);
-        ck_assert_int_eq(request.type, WIRE_SHOW);
-        ROWS(0, &request, 10, false, "a");
-        expect(DLOCK_CHANGE_LISTED, "a", 10, 0);
-        expect(DLOCK_CHANGE_COMPLETE, "", 10, 10);
-        expect_nothing();
-        request = wait_watch(0, 10);
-        ck_assert(request.exact);
-        ck_assert_str_eq(request.name.text, "a");
+        ck_assert_str_eq(request.name.text, name);
+        ck_assert_int_eq(request.exact, _i);
 }
 END_TEST
 
@@ -515,8 +496,7 @@ static struct dlock_answer observe(uint16_t who, uint32_t timeout_ms)
         struct dlock_answer answer;
 
         first_slots = who;
-        node_start(0);
-        make_handle(1);
+        start_nodes_and_handle(1);
         while_blocked = serve_observer;
         ck_assert_int_eq(dlock_observe(dlock, "a", 0, timeout_ms, &answer), 0);
         return answer;
@@ -556,8 +536,7 @@ static Suite *suite(void)
         tcase_add_test(c, page_out_of_order_is_not_believed);
         tcase_add_test(c, locks_are_listed_and_changes_follow_without_gap_or_repetition);
         tcase_add_loop_test(c, holds_of_one_lock_are_told_each_on_its_page, 0, 2);
-        tcase_add_test(c, list_of_one_page_is_complete_at_once_also_when_it_is_empty);
-        tcase_add_test(c, one_lock_is_shown_instead_of_listed);
+        tcase_add_loop_test(c, list_of_one_page_is_complete_at_once, 0, 2);
         tcase_add_test(c, nothing_is_asked_for_while_something_is_unread);
         tcase_add_test(c, what_is_not_remembered_begins_the_list_anew);
         tcase_add_test(c, node_without_a_leader_is_left_for_another);

@@ -10,18 +10,6 @@
 static uint64_t wait_id;
 static struct wire_request first;
 
-static inline void say(unsigned n, const struct wire_request *request, enum wire_outcome outcome, uint64_t token, const char *owner, const char *reason)
-{
-        struct wire_result result = { .tag = request->tag, .outcome = outcome, .token = token, .index = 20, .leader_age_ms = -1 };
-        struct bytes out = { 0 };
-
-        if (owner)
-                ck_assert(client_id_set(&result.owner, owner, strlen(owner)));
-        (void)snprintf(result.reason, sizeof(result.reason), "%s", reason ? reason : "");
-        wire_write_result(&out, &result);
-        node_say(n, &out);
-}
-
 /* The next request of that type; renewals before it are answered. */
 static inline struct wire_request hear(unsigned n, enum wire_type type)
 {
@@ -31,7 +19,7 @@ static inline struct wire_request hear(unsigned n, enum wire_type type)
                 if (request.type == type)
                         return request;
                 ck_assert_int_eq(request.type, WIRE_RENEW);
-                say(n, &request, WIRE_YES, request.session, NULL, NULL);
+                node_tell(n, &request, WIRE_YES, request.session, NULL, NULL);
         }
 }
 
@@ -54,7 +42,7 @@ static inline struct wire_request waiting(uint32_t ttl_ms, uint64_t session, uin
         first = request = node_wait_request(0);
         ck_assert_int_eq(request.type, WIRE_PREEMPT);
         ck_assert(request.wait);
-        say(0, &request, WIRE_WAITING, WAITER, NULL, NULL);
+        node_tell(0, &request, WIRE_WAITING, WAITER, NULL, NULL);
         request = hear(0, WIRE_AWAIT);
         ck_assert_uint_eq(request.token, WAITER);
         ck_assert_str_eq(request.name.text, "x");
@@ -68,21 +56,13 @@ static inline struct dlock_answer leaves(unsigned n, enum wire_outcome outcome)
         struct dlock_answer answer;
 
         ck_assert_uint_eq(request.token, WAITER);
-        say(n, &request, outcome, WAITER, NULL, outcome == WIRE_UNKNOWN ? "no leader" : NULL);
+        node_tell(n, &request, outcome, WAITER, NULL, outcome == WIRE_UNKNOWN ? "no leader" : NULL);
         answer = wait_answer();
         ck_assert_uint_eq(answer.id, wait_id);
         ck_assert_uint_eq(answer.session, 0);
         ck_assert_uint_eq(answer.deadline_ms, 0);
         ck_assert_ptr_null(answer.owner);
         return answer;
-}
-
-static inline void expect_quiet(unsigned n)
-{
-        struct wire_frame frame;
-
-        go_on(5);
-        ck_assert(!node_hears(n, &frame));
 }
 
 /* The next request is a wait with a new request id, and gets the lock. */
@@ -93,7 +73,7 @@ static inline void expect_new_place(void)
 
         ck_assert(request.wait);
         ck_assert(!id128_equal(request.handle, first.handle) || request.seq > first.seq);
-        say(0, &request, WIRE_YES, GRANT + 1, "me", NULL);
+        node_tell(0, &request, WIRE_YES, GRANT + 1, "me", NULL);
         answer = wait_answer();
         ck_assert_uint_eq(answer.id, wait_id);
         ck_assert_int_eq(answer.outcome, DLOCK_YES);
