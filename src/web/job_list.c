@@ -8,7 +8,7 @@
 #include "report/jobs.h"
 #include "web/cluster.h"
 
-/* For each page. Prometheus waits for 10 s, and other metrics are read before. */
+/* The timeout of each page. Prometheus waits for 10 s, and other metrics are read first. */
 #define PATIENCE_MS 3000
 
 struct job_list_wish {
@@ -17,7 +17,7 @@ struct job_list_wish {
         void *context;
 };
 
-/* Without a wish, there is no reading. */
+/* A reading exists only while a client waits for it. */
 static struct reading {
         LIST_HEAD(, job_list_wish) wishes;
         struct cluster *cluster;

@@ -12,7 +12,7 @@
 #include "web/merge.h"
 #include "web/outcome.h"
 
-/* Jobs of one answer, which take 4 KiB each. Also jobs with metrics: Prometheus keeps each name for weeks. */
+/* The most jobs in an answer, at 4 KiB each. It also limits the metrics: Prometheus keeps each name for weeks. */
 #define JOBS_MAX 1000
 
 static void put_text(struct bytes *out, const char *text)
@@ -127,23 +127,11 @@ static void on_job(const struct dlock_answer *answer, void *context)
                 server_problem(context, 404, "not-found", "No run of such a job is known.");
 }
 
-static void on_job_gone(_unused_ struct server_request *request, void *context)
-{
-        (void)cluster_forget(context);
-}
-
 void jobs_show(struct server_request *request)
 {
         const struct dlock_request question = jobs_request(request->name, NULL);
-        struct cluster_call *call;
-        int r = cluster_ask(request->cluster, NULL, &question, on_job, request, &call);
 
-        if (r < 0) {
-                outcome_failed(request, r);
-                return;
-        }
-        request->gone = on_job_gone;
-        request->context = call;
+        outcome_ask(request, &question, on_job);
 }
 
 /* --- metrics --- */

@@ -3,6 +3,8 @@
 #include <errno.h>
 #include <string.h>
 
+#include "base/cleanup.h"
+
 void outcome_answer_later(struct server_request *request, const char *kind, const char *detail)
 {
         server_set_header(request, "Retry-After", "1");
@@ -35,4 +37,22 @@ void outcome_failed(struct server_request *request, int error)
                 server_problem(request, 400, "bad-name", "The name of a lock has 1 to 255 bytes.");
         else
                 server_problem(request, 500, "failed", strerror(-error));
+}
+
+static void on_gone(_unused_ struct server_request *request, void *context)
+{
+        (void)cluster_forget(context);
+}
+
+void outcome_ask(struct server_request *request, const struct dlock_request *question, cluster_handler handler)
+{
+        struct cluster_call *call;
+        int r = cluster_ask(request->cluster, NULL, question, handler, request, &call);
+
+        if (r < 0) {
+                outcome_failed(request, r);
+                return;
+        }
+        request->gone = on_gone;
+        request->context = call;
 }

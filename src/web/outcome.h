@@ -2,6 +2,7 @@
 #pragma once
 
 #include "dlock.h"
+#include "web/cluster.h"
 #include "web/server.h"
 
 /* For an answer that is unknown, unreachable or rejected. */
@@ -10,3 +11,6 @@ void outcome_answer(struct server_request *request, const struct dlock_answer *a
 void outcome_failed(struct server_request *request, int error);
 /* Status 503, for what a client may send again at once, because that is safe here. */
 void outcome_answer_later(struct server_request *request, const char *kind, const char *detail);
+/* Asks the cluster, or answers the request if that fails. The handler gets the request as its context. It is not
+ * called after the client has left. */
+void outcome_ask(struct server_request *request, const struct dlock_request *question, cluster_handler handler);

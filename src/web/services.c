@@ -15,7 +15,7 @@ struct asker {
         struct server_request *request;
 };
 
-/* Without an asker there is none. */
+/* A reading exists only while a client waits for it. */
 static struct reading {
         LIST_HEAD(, asker) askers;
         struct cluster *cluster;
