@@ -208,6 +208,12 @@ void tool_print(FILE *file, const char *text)
         (void)print_plain(file, text);
 }
 
+void tool_print_line(const char *text)
+{
+        tool_print(stdout, text);
+        (void)putchar('\n');
+}
+
 void tool_print_column(const char *text, int width)
 {
         int columns = print_plain(stdout, text);

@@ -252,6 +252,8 @@ int tool_ask(struct tool *tool, const char *lock, const struct tool_question *qu
 size_t tool_measure_letter(const char *text, int *ret_columns);
 /* Text without what a terminal would obey. */
 void tool_print(FILE *file, const char *text);
+/* The same on standard output, then a newline. */
+void tool_print_line(const char *text);
 /* The same, then spaces up to width. */
 void tool_print_column(const char *text, int width);
 /* "3 s", "2 d 4 h". */

@@ -154,8 +154,7 @@ static void print_left_locks(struct json_object *locks)
         (void)printf("These locks have no lease, and their hosts were removed, so they stay held:\n");
         for (size_t i = 0; i < json_object_array_length(locks); i++) {
                 (void)printf("  ");
-                tool_print(stdout, json_object_get_string(json_object_array_get_idx(locks, i)));
-                (void)printf("\n");
+                tool_print_line(json_object_get_string(json_object_array_get_idx(locks, i)));
         }
         (void)printf("When nothing on those hosts needs them any more, free each with \"dlockctl break --reason TEXT NAME\".\n");
 }

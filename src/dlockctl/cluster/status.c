@@ -22,8 +22,7 @@ const char status_details[] =
 static void print_text(const char *label, const char *text)
 {
         (void)printf("%-9s", label);
-        tool_print(stdout, text);
-        (void)printf("\n");
+        tool_print_line(text);
 }
 
 static void print_node(const char *label, const char *name, const struct members *members)
@@ -34,8 +33,7 @@ static void print_node(const char *label, const char *name, const struct members
         (void)printf("%-9s", label);
         tool_print(stdout, name);
         (void)printf("%s", *host ? " on " : "");
-        tool_print(stdout, host);
-        (void)printf("\n");
+        tool_print_line(host);
 }
 
 /* In words, because a node that follows may be called "leader". */

@@ -22,8 +22,7 @@ int command_whoami(struct tool *tool, char **operands)
                 json_object_object_add(object, "cluster", tool_json_text(cluster));
                 tool_put_json(object);
         } else {
-                tool_print(stdout, client);
-                (void)printf("\n");
+                tool_print_line(client);
         }
         return EXIT_YES;
 }

@@ -41,12 +41,6 @@ int jobs_read(const struct tool *tool, const char *name, bool consistent,
         return code == EXIT_NO ? EXIT_YES : code;
 }
 
-static void print_line(const char *line)
-{
-        tool_print(stdout, line);
-        (void)putchar('\n');
-}
-
 static const char *host_of(const struct job_run *run)
 {
         return *run->host ? run->host : "-";
@@ -84,7 +78,7 @@ static void print_output(const struct job *job)
                          tool_time(job->runs[0].since_wall_ms, since));
         else
                 text_add(line, sizeof(line), "in the terminal or script that started it");
-        print_line(line);
+        tool_print_line(line);
 }
 
 static void print_job(const struct job *job)
@@ -97,12 +91,12 @@ static void print_job(const struct job *job)
                              jobs_interval(job->expect_ms, interval));
         if (*job->note) {
                 (void)printf("%s: ", job->once_for ? "For" : "Note");
-                print_line(job->note);
+                tool_print_line(job->note);
         }
         print_output(job);
         (void)snprintf(line, sizeof(line), "Repeat: dlockctl reset-period %s, then start it on any host",
                        jobs_quote(job->name, name));
-        print_line(line);
+        tool_print_line(line);
 }
 
 /* --- all jobs --- */
@@ -140,9 +134,9 @@ static void print_end(const struct listing *listing)
         struct dlock_answer answer;
 
         if (listing->count == 0)
-                print_line("No job has run yet. This makes one: dlockctl run --every 1d NAME -- COMMAND");
+                tool_print_line("No job has run yet. This makes one: dlockctl run --every 1d NAME -- COMMAND");
         if (dlock_status(dlock, &answer) == 0 && answer.outcome == DLOCK_YES && !*answer.status->leader)
-                print_line("No majority: this list may be old, and no job can begin now.");
+                tool_print_line("No majority: this list may be old, and no job can begin now.");
 }
 
 int command_jobs(struct tool *tool, char **operands)

@@ -35,8 +35,7 @@ static void print_row(const int widths[2], const char *name, const char *who, co
 {
         tool_print_column(name, widths[0] + GAP);
         tool_print_column(who, *by ? widths[1] + GAP : 0);
-        tool_print(stdout, by);
-        (void)printf("\n");
+        tool_print_line(by);
 }
 
 static void print_table(const char *text)

@@ -33,8 +33,7 @@ static void print_line(const char *title, const char *text)
         if (!*text)
                 return;
         (void)printf("  %-8s", title);
-        tool_print(stdout, text);
-        (void)printf("\n");
+        tool_print_line(text);
 }
 
 /* A lease has the id of its session. */
@@ -102,8 +101,7 @@ static void print_page(const struct tool *tool, const struct dlock_answer *answe
                 return;
         }
         if (first) {
-                tool_print(stdout, row->lock);
-                (void)printf("\n");
+                tool_print_line(row->lock);
                 if (row->slots != 0)
                         print_mode(row);
         }

@@ -15,8 +15,7 @@ static void print_answer(const struct tool *tool, const struct dlock_answer *ans
                 (void)printf(": not released, nobody owns it\n");
         } else {
                 (void)printf(": not released, token %" PRIu64 ", owner ", answer->token);
-                tool_print(stdout, answer->owner);
-                (void)printf("\n");
+                tool_print_line(answer->owner);
         }
 }
 

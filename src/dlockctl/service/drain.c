@@ -161,8 +161,7 @@ static void tell(struct drain *drain, const struct service *service, const char 
                 else
                         (void)snprintf(line, sizeof(line), "%s: %s has it after %s", service->name, host,
                                        tool_duration(after_ms, after));
-                tool_print(stdout, line);
-                (void)printf("\n");
+                tool_print_line(line);
         }
         (void)fflush(stdout);
 }

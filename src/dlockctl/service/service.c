@@ -164,8 +164,7 @@ void service_tell(const struct tool *tool, const struct setup *setup, unsigned p
         va_start(values, format);
         (void)vsnprintf(text, sizeof(text), format, values);
         va_end(values);
-        tool_print(stdout, text);
-        (void)printf("\n");
+        tool_print_line(text);
 }
 
 static const char *name_hosts(const struct service_hosts *hosts, const char *none, char text[SERVICE_TEXT_BYTES])
@@ -206,8 +205,7 @@ static void print_services(const struct services *services)
                 (void)snprintf(next, sizeof(next), "%s is drained for %s%s%s",
                                who_host(host->name, host->verified, hosts), service_age(host->held_ms, age),
                                *host->note ? ": " : "", host->note);
-                tool_print(stdout, next);
-                (void)printf("\n");
+                tool_print_line(next);
         }
 }
 

@@ -58,8 +58,7 @@ static void print_leader(const char *lock, const char *owner, const char *host, 
 
 static void print_note(const char *note)
 {
-        tool_print(stdout, note);
-        (void)printf("\n");
+        tool_print_line(note);
 }
 
 static void print_nobody(const struct tool *tool, const struct dlock_change *change)
