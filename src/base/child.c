@@ -39,6 +39,18 @@ pid_t child_start(const char *const *words, const int fds[3], short flags)
         return r == 0 ? pid : -r;
 }
 
+int child_wait(pid_t pid)
+{
+        int status;
+
+        if (pid < 0)
+                return pid;
+        while (waitpid(pid, &status, 0) < 0)
+                if (errno != EINTR)
+                        return -errno;
+        return WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
+}
+
 /* The last line of what a command prints. */
 struct tail {
         char line[CHILD_LINE_BYTES];       /* the one that is not complete yet */

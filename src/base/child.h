@@ -6,6 +6,8 @@
 /* Searches PATH for words[0]. fds become its standard input, output and error; -1 is /dev/null. flags are those of
  * posix_spawnattr_setflags(3). Returns the process, which the caller waits for, or -errno. */
 pid_t child_start(const char *const *words, const int fds[3], short flags);
+/* Takes the result of child_start. Returns the exit status, 128 plus the signal, or -errno. */
+int child_wait(pid_t pid);
 
 #define CHILD_LINE_BYTES 256
 

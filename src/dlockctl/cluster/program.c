@@ -4,7 +4,6 @@
 #include <fcntl.h>
 #include <string.h>
 #include <sys/mman.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include "base/child.h"
@@ -39,14 +38,10 @@ int program_run(char *const argv[], const char *input, char *output, size_t size
         pid = child_start((const char *const *)argv, (int[]){ in, out, ends[1] }, 0);
         (void)close(ends[1]);
         tell_lines(ends[0], argv[0]);
-        if (pid < 0)
-                return pid;
-        while (waitpid(pid, &status, 0) < 0)
-                if (errno != EINTR)
-                        return -errno;
-        if (output) {
+        status = child_wait(pid);
+        if (status >= 0 && output) {
                 got = pread(out, output, size - 1, 0);
                 output[got > 0 ? got : 0] = 0;
         }
-        return WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
+        return status;
 }

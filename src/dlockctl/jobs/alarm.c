@@ -14,7 +14,6 @@
 #include <pwd.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include "base/child.h"
@@ -22,6 +21,7 @@
 #include "base/parse.h"
 #include "base/plain.h"
 #include "base/text.h"
+#include "dlockctl/cluster/join.h"
 #include "jobs.h"
 
 #define WELL "well"
@@ -173,18 +173,9 @@ static void add_words(struct command_line *line, const char *const words[])
 
 #define ADD(line, ...) add_words(line, (const char *const[]){ __VA_ARGS__, NULL })
 
-/* Returns the exit status, or 128 plus the signal; -errno: it could not be started. */
 static int run_to_end(const struct command_line *line)
 {
-        pid_t pid = child_start(line->words, (int[]){ -1, STDOUT_FILENO, STDERR_FILENO }, 0);
-        int status;
-
-        if (pid < 0)
-                return pid;
-        while (waitpid(pid, &status, 0) < 0)
-                if (errno != EINTR)
-                        return -errno;
-        return WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
+        return child_wait(child_start(line->words, (int[]){ -1, STDOUT_FILENO, STDERR_FILENO }, 0));
 }
 
 /* Adds the words that drop root. A program gets names of jobs, and every user can choose those. */
@@ -264,14 +255,13 @@ static int is_wanted(const struct dirent *entry)
 
 int jobs_alarm(const struct tool *tool)
 {
-        const char *settings = getenv("DLOCK_CONFIG_DIR");
         char directory[PATH_MAX] = "";
         struct dirent **entries;
         int count, served = 0, worst = EXIT_YES;
 
         if (geteuid() != 0)
                 return tool_fail(EXIT_USAGE, "--alarm needs root, who owns the locks below dlock/");
-        text_add(directory, sizeof(directory), "%s/alarm.d", settings && *settings ? settings : "/etc/dlock");
+        text_add(directory, sizeof(directory), "%s/alarm.d", join_config_directory());
         count = scandir(directory, &entries, is_wanted, alphasort);
         if (count < 0 && errno == ENOENT)
                 return EXIT_YES;
