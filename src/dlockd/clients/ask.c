@@ -15,13 +15,10 @@
 #include "dlockd/clients/page.h"
 #include "net/owner.h"
 #include "replica/entry.h"
-#include "store/history.h"
 
 #define DEADLINE_DEFAULT_MS 10000
 /* How long who watches waits for this node to reach what the client has seen. */
 #define BEHIND_MS 3000
-/* A small page counts as so much of a turn. */
-#define PAGE_BYTES_MIN 1024
 
 /* The rows of the page that is asked for; 0: not a page. */
 static size_t rows_of(const struct wire_request *request)
@@ -88,13 +85,6 @@ static void forget_waiter(struct connection *connection, uint64_t id)
                 }
 }
 
-static void leave_pages(struct connection *connection, struct waiting *waiting)
-{
-        waiting->due = false;
-        TAILQ_REMOVE(&connection->pages, waiting, page_link);
-        fair_remove(&connection->pager);
-}
-
 /* The request leaves its place in the user's share. */
 static void count_out(struct connection *connection, struct waiting *waiting)
 {
@@ -107,7 +97,7 @@ static void count_out(struct connection *connection, struct waiting *waiting)
 void ask_forget(struct connection *connection, struct waiting *waiting)
 {
         if (waiting->due)
-                leave_pages(connection, waiting);
+                ask_leave_pages(connection, waiting);
         if (waiting->parked)
                 watch_remove(connection->table->watch, &waiting->watcher);
         rules_forget(waiting);
@@ -166,6 +156,15 @@ static struct replica_origin origin_of(const struct connection *connection, cons
 static uint64_t deadline_of(const struct connection *connection, uint32_t deadline_ms)
 {
         return connection->table->now + MIN(deadline_ms ? deadline_ms : (uint32_t)DEADLINE_DEFAULT_MS, (uint32_t)LIMIT_DEADLINE_MS);
+}
+
+/* Passes the request of an operator to the leader. */
+static void ask_leader(struct waiting *waiting, const struct admin_request *admin, uint32_t deadline_ms)
+{
+        const struct connection *connection = waiting->connection;
+        struct replica_origin origin = origin_of(connection, waiting);
+
+        replica_admin(connection->table->daemon->replica, &origin, admin, deadline_of(connection, deadline_ms));
 }
 
 static const enum lock_change_kind kinds[] = {
@@ -316,13 +315,6 @@ static struct waiting *waiting_of(struct watcher *watcher)
         return (struct waiting *)(void *)((char *)watcher - offsetof(struct waiting, watcher));
 }
 
-static void queue_page(struct waiting *waiting)
-{
-        waiting->due = true;
-        TAILQ_INSERT_TAIL(&waiting->connection->pages, waiting, page_link);
-        ask_offer_page(waiting->connection);
-}
-
 /* Otherwise it waits like a page of a list, until the client has read more. */
 static bool watch_has_room(struct watcher *watcher)
 {
@@ -330,7 +322,7 @@ static bool watch_has_room(struct watcher *watcher)
 
         if (flow_has_room(waiting->connection))
                 return true;
-        queue_page(waiting);
+        ask_queue_page(waiting);
         return false;
 }
 
@@ -363,7 +355,6 @@ static void ask_admin(struct connection *connection, const struct wire_request *
 {
         struct admin_request admin = { .kind = request->type == WIRE_TRANSFER ? ADMIN_TRANSFER : request->type == WIRE_REMOVE ? ADMIN_REMOVE : ADMIN_CANCEL_INVITE,
                                        .by = connection_principal(connection) };
-        struct replica_origin origin;
         struct waiting *waiting;
 
         if (!is_operator(connection)) {
@@ -374,23 +365,20 @@ static void ask_admin(struct connection *connection, const struct wire_request *
         waiting = add_waiting(connection, request, true);
         if (request->type == WIRE_REMOVE)
                 look_at_removed(connection->table->daemon, waiting);
-        origin = origin_of(connection, waiting);
-        replica_admin(connection->table->daemon->replica, &origin, &admin, deadline_of(connection, request->deadline_ms));
+        ask_leader(waiting, &admin, request->deadline_ms);
 }
 
 static void ask_eviction(struct connection *connection, const struct wire_request *request)
 {
         struct admin_request admin = { .kind = ADMIN_EVICT, .evicted = request->user, .by = connection_principal(connection),
                                        .holder_size = request->holder.size };
-        struct replica_origin origin;
 
         if (!is_operator(connection)) {
                 reply_outcome(connection, request->tag, WIRE_REJECTED, not_an_operator);
                 return;
         }
         memcpy(admin.holder, request->holder.data, request->holder.size);
-        origin = origin_of(connection, add_waiting(connection, request, false));
-        replica_admin(connection->table->daemon->replica, &origin, &admin, deadline_of(connection, request->deadline_ms));
+        ask_leader(add_waiting(connection, request, false), &admin, request->deadline_ms);
 }
 
 /* Everybody may ask: the leader looks whose grant it was. */
@@ -398,25 +386,10 @@ static void ask_reset_period(struct connection *connection, const struct wire_re
 {
         struct admin_request admin = { .kind = ADMIN_RESET_PERIOD, .lock = request->name, .token = request->token,
                                        .is_operator = is_operator(connection), .by = connection_principal(connection), .holder_size = request->holder.size };
-        struct replica_origin origin = origin_of(connection, add_waiting(connection, request, false));
 
         if (request->holder.size > 0)
                 memcpy(admin.holder, request->holder.data, request->holder.size);
-        replica_admin(connection->table->daemon->replica, &origin, &admin, deadline_of(connection, request->deadline_ms));
-}
-
-static void read_history(const struct connection *connection, const struct waiting *waiting)
-{
-        const struct wire_request *request = waiting->request;
-        const struct read_request read = { .kind = READ_HISTORY, .connection = connection->id, .tag = (uint64_t)(uintptr_t)waiting };
-        const char *lock = request->name.size ? request->name.text : NULL;
-        struct daemon *daemon = connection->table->daemon;
-        uint64_t cookie = daemon_read_cookie(daemon, &read), applied = replica_applied(daemon->replica);
-
-        if (request->exact)
-                store_read_exact_history(daemon->store, cookie, lock, request->after_index, applied, request->limit);
-        else
-                store_read_history(daemon->store, cookie, lock, request->after_index, request->limit);
+        ask_leader(add_waiting(connection, request, false), &admin, request->deadline_ms);
 }
 
 static void reject_piece(struct connection *connection, uint64_t tag, enum wire_outcome outcome, const char *reason)
@@ -433,7 +406,6 @@ static void ask_invite(struct connection *connection, const struct wire_request 
         const struct daemon *daemon = connection->table->daemon;
         char words[LIMIT_REASON_BYTES + 1];
         const char *problem = is_operator(connection) ? invite_problem(daemon, request, words) : not_an_operator;
-        struct replica_origin origin;
         struct waiting *waiting;
 
         if (problem) {
@@ -443,8 +415,7 @@ static void ask_invite(struct connection *connection, const struct wire_request 
         waiting = add_waiting(connection, request, false);
         waiting->code = alloc_zeroed(1, sizeof(*waiting->code));
         invite_make(daemon, request, waiting->code, &admin.invite);
-        origin = origin_of(connection, waiting);
-        replica_admin(daemon->replica, &origin, &admin, deadline_of(connection, request->deadline_ms));
+        ask_leader(waiting, &admin, request->deadline_ms);
 }
 
 static void answer_invite(struct connection *connection, const struct waiting *waiting, enum admin_outcome outcome)
@@ -475,18 +446,16 @@ static void ask_set_rule(struct connection *connection, const struct wire_reques
 {
         struct admin_request admin = { .kind = ADMIN_RULE, .lock = request->name, .by = connection_principal(connection) };
         const char *problem = rule_problem(connection, request);
-        struct replica_origin origin;
 
         if (problem) {
                 reply_outcome(connection, request->tag, WIRE_REJECTED, problem);
                 return;
         }
         wire_request_who(request, admin.who);
-        origin = origin_of(connection, add_waiting(connection, request, false));
-        replica_admin(connection->table->daemon->replica, &origin, &admin, deadline_of(connection, request->deadline_ms));
+        ask_leader(add_waiting(connection, request, false), &admin, request->deadline_ms);
 }
 
-/* A preview has all that any client was told before. */
+/* A preview is a consistent read, so that it includes every grant so far. */
 static void ask_about_rules(struct connection *connection, const struct wire_request *request)
 {
         bool previews = request->type == WIRE_PREVIEW;
@@ -506,7 +475,7 @@ static void ask_about_rules(struct connection *connection, const struct wire_req
         replica_read(connection->table->daemon->replica, &origin, request->min_index, request->consistent || previews, waiting->deadline);
 }
 
-/* The table is ready for it, if is_fresh. */
+/* is_fresh: the table is as new as the request demands. */
 static void answer_about_rules(struct connection *connection, struct waiting *waiting, bool is_fresh)
 {
         const struct daemon *daemon = connection->table->daemon;
@@ -730,7 +699,7 @@ void connection_answer(struct connection_table *table, const struct replica_answ
         }
         if (answer->kind == REPLICA_ANSWER_READ && has_rows(waiting->type)) {
                 waiting->fresh = answer->outcome == LOCK_YES;
-                queue_page(waiting);
+                ask_queue_page(waiting);
                 return;
         }
         if (answer->kind == REPLICA_ANSWER_READ && waiting->type == WIRE_WATCH && answer->outcome == LOCK_YES) {
@@ -760,81 +729,6 @@ void connection_answer(struct connection_table *table, const struct replica_answ
         ask_forget(connection, waiting);
 }
 
-void ask_offer_page(struct connection *connection)
-{
-        const struct waiting *waiting = TAILQ_FIRST(&connection->pages);
-
-        if (!waiting || !flow_has_room(connection))
-                return;
-        if (waiting->type == WIRE_HISTORY && waiting->fresh)
-                fair_add(&connection->table->histories, &connection->user->histories, &connection->pager);
-        else
-                fair_add(&connection->table->pages, &connection->user->pages, &connection->pager);
-}
-
-/* The page whose turn it is; NULL: there is none. A connection without room is offered again when its client reads. */
-static struct waiting *take_page(struct fair_queue *queue)
-{
-        struct fair_item *item;
-
-        while ((item = fair_take(queue))) {
-                struct connection *connection = FAIR_OWNER(item, struct connection, pager);
-                struct waiting *waiting = TAILQ_FIRST(&connection->pages);
-
-                if (!flow_has_room(connection))
-                        continue;
-                leave_pages(connection, waiting);
-                ask_offer_page(connection);
-                return waiting;
-        }
-        return NULL;
-}
-
-/* A page may have a thousand rows, so a turn writes only a few. The store gets one page of history at a time, because
- * it would read them in the order of their arrival. */
-void ask_write_pages(struct connection_table *table)
-{
-        struct waiting *waiting;
-        size_t written = 0;
-
-        while (written < LIMIT_PAGES_PER_TURN_BYTES && (waiting = take_page(&table->pages))) {
-                struct bytes *out = connection_out(waiting->connection);
-                size_t before = out->size;
-
-                if (waiting->parked) {
-                        watch_resume(table->watch, &waiting->watcher);
-                        continue;
-                }
-                if (waiting->type == WIRE_JOBS)
-                        page_write_jobs(table->daemon, out, waiting->request, waiting->fresh);
-                else
-                        page_write_read(table->daemon, out, waiting->request, waiting->fresh);
-                written += MAX(out->size - before, (size_t)PAGE_BYTES_MIN);
-                ask_forget(waiting->connection, waiting);
-        }
-        if (!table->reads_history && (waiting = take_page(&table->histories))) {
-                table->reads_history = true;
-                read_history(waiting->connection, waiting);
-        }
-}
-
-void connection_history(struct connection_table *table, const struct read_request *request, const struct store_event *event)
-{
-        struct connection *connection = connection_find(table, request->connection);
-        struct waiting *waiting = (struct waiting *)(uintptr_t)request->tag;
-
-        table->reads_history = false;
-        daemon_want_turn(table->daemon);
-        if (!connection)
-                return;
-        if (waiting->type == WIRE_PREVIEW) {
-                rules_take_log(waiting, event);
-                return;
-        }
-        page_write_history(table->daemon, connection_out(connection), waiting->request, event);
-        ask_forget(connection, waiting);
-}
-
 void connection_backup(struct connection_table *table, const struct read_request *request, const struct store_event *event, const char *why)
 {
         struct waiting *waiting = (struct waiting *)(uintptr_t)request->tag;
@@ -850,4 +744,3 @@ void connection_backup(struct connection_table *table, const struct read_request
         ask_forget(connection, waiting);
         daemon_want_turn(table->daemon);
 }
-

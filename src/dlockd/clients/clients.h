@@ -2,7 +2,7 @@
  *
  * connection.c accepts clients, whose sockets are all behind one epoll descriptor. host.c names their users and hosts.
  * flow.c reads the users in turn (fair.c), each within its share (share.c). ask.c gives each request to the replica or
- * the store, and keeps it until the answer. These files write the answers:
+ * the store, and keeps it until the answer. ask_pages.c lets long answers take turns. These files write the answers:
  *
  *   outcome.c   to changes                 watch.c    to watches
  *   page.c      to checks and lists        about.c    about the node and its cluster
