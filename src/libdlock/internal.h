@@ -320,11 +320,14 @@ struct dlock *watch_get_handle(const struct dlock_watch *watch);
 /* The handle is freed. */
 void watches_forget(struct dlock *dlock);
 
-/* request.c */
+/* request_fields.c. 0, or -errno with the error in the handle. */
+int request_set_fields(struct dlock *dlock, const struct dlock_request *asked, struct request *request);
 /* 0 or -EINVAL. */
 int request_set_name(struct dlock *dlock, struct lock_name *name, const char *text, const char *what, bool may_be_empty);
 /* period.c. 0, or -EINVAL with the error in the handle. */
 int request_set_period(struct dlock *dlock, const struct dlock_request *asked, struct request *request);
+
+/* request.c */
 /* Empty, on no list. NULL: out of memory. */
 struct request *request_new(struct dlock *dlock);
 /* Into the queue, with a slot and an id. 0, or -ENOMEM and it is still the caller's. */

@@ -1,0 +1,239 @@
+/* request_fields.c - checks what the caller asks for, and copies it into a request. */
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/cleanup.h"
+#include "base/clock.h"
+#include "libdlock/internal.h"
+
+/* How long an invite lasts. */
+#define INVITE_MS 3600000
+
+int request_set_name(struct dlock *dlock, struct lock_name *name, const char *text, const char *what, bool may_be_empty)
+{
+        if (may_be_empty && (!text || !*text))
+                return 0;
+        /* One byte too many is enough to know. */
+        if (!text || !lock_name_set(name, text, strnlen(text, DLOCK_NAME_MAX + 1)))
+                return set_error(dlock, -EINVAL, "invalid %s: expected %d to %d bytes of UTF-8 without control characters", what, may_be_empty ? 0 : 1,
+                                 DLOCK_NAME_MAX);
+        return 0;
+}
+
+static int set_node(struct dlock *dlock, char name[LIMIT_NODE_NAME_BYTES + 1], const char *text)
+{
+        size_t size = text ? strnlen(text, LIMIT_NODE_NAME_BYTES + 1) : 0;
+
+        if (!text || !node_name_is_valid(text, size))
+                return set_error(dlock, -EINVAL, "invalid node name: expected 1 to %d letters, digits, '.', '_' and '-'", LIMIT_NODE_NAME_BYTES);
+        (void)memcpy(name, text, size + 1);
+        return 0;
+}
+
+static int set_rule(struct dlock *dlock, const struct dlock_request *asked, struct request *request)
+{
+        const char *who = asked->note ? asked->note : "";
+
+        if (!rule_who_is_valid(who))
+                return set_error(dlock, -EINVAL, "invalid rule: expected up to %d bytes of USER, USER@HOSTS and @HOSTS", LIMIT_RULE_BYTES);
+        bytes_put(&request->holder_bytes, who, strlen(who) + 1);
+        request->who = request->holder_bytes.data;
+        request->who_size = strlen(who);
+        return request_set_name(dlock, &request->name, asked->lock, "lock name", false);
+}
+
+static int set_names(struct dlock *dlock, const struct dlock_request *asked, struct request *request)
+{
+        int r;
+
+        switch (asked->operation) {
+        case DLOCK_OP_PREEMPT:
+        case DLOCK_OP_RELEASE:
+        case DLOCK_OP_KEEP:
+        case DLOCK_OP_BREAK:
+        case DLOCK_OP_BEGIN:
+        case DLOCK_OP_NOTE:
+        case DLOCK_OP_CHECK:
+        case DLOCK_OP_SHOW:
+        case DLOCK_OP_QUEUE:
+        case DLOCK_OP_RESET_PERIOD:
+        case DLOCK_OP_LAST_GRANT:
+        case DLOCK_OP_TEST_RULE:
+                return request_set_name(dlock, &request->name, asked->lock, "lock name", false);
+        case DLOCK_OP_LIST:
+        case DLOCK_OP_JOBS:
+                r = request_set_name(dlock, &request->name, asked->lock,
+                                     asked->operation == DLOCK_OP_LIST ? "prefix of lock names" : "lock name", true);
+                return r < 0 ? r : request_set_name(dlock, &request->after, asked->after, "lock name", true);
+        case DLOCK_OP_SET_RULE:
+        case DLOCK_OP_PREVIEW:
+                return set_rule(dlock, asked, request);
+        case DLOCK_OP_RULES:
+        case DLOCK_OP_HISTORY:
+                return request_set_name(dlock, &request->name, asked->lock, "lock name", true);
+        case DLOCK_OP_WATCH:
+                return request_set_name(dlock, &request->name, asked->lock, asked->exact ? "lock name" : "prefix of lock names", !asked->exact);
+        case DLOCK_OP_TRANSFER:
+        case DLOCK_OP_REMOVE:
+        case DLOCK_OP_CANCEL_INVITE:
+                return set_node(dlock, request->node, asked->node);
+        case DLOCK_OP_EVICT:
+                if (!asked->node || !principal_set(&request->user, asked->node, strnlen(asked->node, LIMIT_PRINCIPAL_BYTES + 1)))
+                        return set_error(dlock, -EINVAL, "invalid user: expected one such as uid:1000, as dlockctl show prints it");
+                return 0;
+        case DLOCK_OP_INVITE:
+                return asked->node ? set_node(dlock, request->node, asked->node) : 0;
+        case DLOCK_OP_STATUS:
+        case DLOCK_OP_MEMBERS:
+        case DLOCK_OP_LINKS:
+        case DLOCK_OP_INVITES:
+        case DLOCK_OP_METRICS:
+        case DLOCK_OP_BACKUP:
+        case DLOCK_OP_OPEN:
+        case DLOCK_OP_CLOSE:
+        case DLOCK_OP_RENEW:
+                return 0;
+        }
+        return set_error(dlock, -EINVAL, "unknown operation");
+}
+
+static bool names_hold(const struct dlock_request *asked)
+{
+        return asked->operation == DLOCK_OP_KEEP || asked->operation == DLOCK_OP_BREAK || asked->operation == DLOCK_OP_BEGIN ||
+               asked->operation == DLOCK_OP_NOTE || asked->operation == DLOCK_OP_RESET_PERIOD;
+}
+
+/* Of fields that are not of its operation nothing is asked. */
+static int set_session(struct dlock *dlock, const struct dlock_request *asked, struct request *request)
+{
+        bool about_one = asked->operation == DLOCK_OP_CLOSE || asked->operation == DLOCK_OP_RENEW;
+        bool lives = asked->operation == DLOCK_OP_OPEN || asked->operation == DLOCK_OP_PREEMPT || asked->operation == DLOCK_OP_RENEW;
+        uint32_t ttl_ms = lives ? asked->ttl_ms : 0;
+
+        if (about_one && asked->session == 0)
+                return set_error(dlock, -EINVAL, "missing session: expected the session's id, or the token of a lease");
+        if (asked->operation == DLOCK_OP_PREEMPT && asked->session != 0 && ttl_ms != 0)
+                return set_error(dlock, -EINVAL, "conflicting session and time to live: expected only one of them");
+        if ((asked->operation == DLOCK_OP_OPEN || ttl_ms != 0) && (ttl_ms < DLOCK_TTL_MIN || ttl_ms > DLOCK_TTL_MAX))
+                return set_error(dlock, -EINVAL, "invalid time to live: expected %d ms to 24 hours", DLOCK_TTL_MIN);
+        request->delay_ms = lives && asked->operation != DLOCK_OP_RENEW ? asked->lock_delay_ms : 0;
+        if (request->delay_ms > DLOCK_LOCK_DELAY_MAX)
+                return set_error(dlock, -EINVAL, "invalid lock-delay: expected up to %d min", DLOCK_LOCK_DELAY_MAX / 60000);
+        if (request->delay_ms != 0 && ttl_ms == 0)
+                return set_error(dlock, -EINVAL, "lock-delay without a lease: expected a time to live for it");
+        request->slots = asked->operation == DLOCK_OP_PREEMPT && asked->slots != 1 ? (uint16_t)asked->slots : 0;
+        if (asked->operation == DLOCK_OP_PREEMPT && asked->slots > DLOCK_SLOTS_MAX && asked->slots != DLOCK_SHARED)
+                return set_error(dlock, -EINVAL, "invalid slots: expected 1 to %d, or DLOCK_SHARED", DLOCK_SLOTS_MAX);
+        if (names_hold(asked) && asked->token == 0)
+                return set_error(dlock, -EINVAL, "missing token: expected the token of the hold, from its grant");
+        request->wait_ms = asked->operation == DLOCK_OP_PREEMPT ? asked->wait_ms : 0;
+        request->wait = request->wait_ms > 0;
+        request->wait_until = request->wait_ms < UINT64_MAX / 2 ? clock_boottime_ms() + request->wait_ms : UINT64_MAX;
+        request->keeps = asked->operation == DLOCK_OP_PREEMPT && (request->wait_ms > 0 || asked->consistent) && ttl_ms == 0 && asked->session == 0;
+        if (request->keeps)
+                ttl_ms = WAIT_TTL_MS;
+        request->session = about_one || asked->operation == DLOCK_OP_PREEMPT ? asked->session : 0;
+        request->ttl_ms = ttl_ms;
+        return 0;
+}
+
+static int compare_names(const void *a, const void *b)
+{
+        return lock_name_compare(a, b);
+}
+
+/* All or nothing: in order, so that the first of them is not always the one that was named first. */
+static int set_further(struct dlock *dlock, const struct dlock_request *asked, struct request *request)
+{
+        struct lock_name names[DLOCK_LOCKS_MAX] = { request->name };
+        size_t count = asked->operation == DLOCK_OP_PREEMPT ? asked->further_count + 1 : 1;
+
+        if (count == 1)
+                return 0;
+        if (asked->further_count >= DLOCK_LOCKS_MAX)
+                return set_error(dlock, -EINVAL, "too many locks: expected up to %d at once", DLOCK_LOCKS_MAX);
+        if (request->slots != 0 || request->period_ms != 0)
+                return set_error(dlock, -EINVAL, "several locks with slots or a period: expected only exclusive locks without a period");
+        for (size_t i = 1; i < count; i++)
+                if (request_set_name(dlock, &names[i], asked->further[i - 1], "lock name", false) < 0)
+                        return -EINVAL;
+        qsort(names, count, sizeof(names[0]), compare_names);
+        request->asked_first = request->name;
+        request->name = names[0];
+        for (size_t i = 1; i < count; i++) {
+                if (lock_name_equal(&names[i], &names[i - 1]))
+                        return set_error(dlock, -EINVAL, "%s is named twice: expected each lock once", names[i].text);
+                lock_name_put(&request->further_bytes, &names[i]);
+        }
+        request->further = (struct names_view){ .data = request->further_bytes.data, .size = (uint16_t)request->further_bytes.size, .count = (uint8_t)(count - 1) };
+        return 0;
+}
+
+static int set_invite(struct dlock *dlock, const struct dlock_request *asked, struct request *request)
+{
+        const char *role = asked->note ? asked->note : "";
+
+        request->witness = strcmp(role, "witness") == 0;
+        request->guest = strcmp(role, "guest") == 0;
+        request->limit = (uint16_t)(asked->limit ? asked->limit : 1);
+        request->period_ms = asked->period_ms ? asked->period_ms : INVITE_MS;
+        if (*role && !request->witness && !request->guest)
+                return set_error(dlock, -EINVAL, "invalid role: expected witness or guest");
+        if (asked->limit > LIMIT_MEMBERS)
+                return set_error(dlock, -EINVAL, "invalid number of nodes: expected 1 to %d", LIMIT_MEMBERS);
+        request->is_stem = asked->exact && asked->node;
+        if (request->is_stem && strlen(asked->node) > LIMIT_STEM_BYTES)
+                return set_error(dlock, -EINVAL, "invalid name for new nodes: expected up to %d bytes", LIMIT_STEM_BYTES);
+        if (asked->node && !request->is_stem && request->limit != 1)
+                return set_error(dlock, -EINVAL, "invalid number of nodes: expected one to replace %s", asked->node);
+        if (request->period_ms > LIMIT_INVITE_MS)
+                return set_error(dlock, -EINVAL, "invalid time for an invite: expected up to 30 days");
+        return 0;
+}
+
+int request_set_fields(struct dlock *dlock, const struct dlock_request *asked, struct request *request)
+{
+        uint32_t waited = asked->operation == DLOCK_OP_LIST ? asked->limit & DLOCK_LIST_WAITED : 0;
+        uint32_t limit = asked->limit > waited ? asked->limit - waited : DLOCK_PAGE_MAX;
+        int r;
+
+        r = set_names(dlock, asked, request);
+        if (r == 0)
+                r = set_session(dlock, asked, request);
+        if (r == 0)
+                r = request_set_period(dlock, asked, request);
+        if (r == 0)
+                r = set_further(dlock, asked, request);
+        if (r < 0)
+                return r;
+        if (limit > DLOCK_PAGE_MAX)
+                return set_error(dlock, -EINVAL, "invalid limit: expected 1 to %d rows", DLOCK_PAGE_MAX);
+        if (asked->backup == 0 && asked->offset != 0)
+                return set_error(dlock, -EINVAL, "invalid offset: expected 0 for a new backup");
+        if (asked->timeout_ms > LIMIT_DEADLINE_MS)
+                return set_error(dlock, -EINVAL, "invalid timeout: expected 1 ms to 1 hour");
+        request->operation = asked->operation;
+        request->after_index = asked->after_index;
+        request->after_token = asked->operation == DLOCK_OP_LAST_GRANT ? WIRE_LAST_GRANT :
+                               asked->operation == DLOCK_OP_LIST && asked->after_token == 0 ? UINT64_MAX : asked->after_token;
+        request->limit = (uint16_t)limit;
+        request->finding = asked->operation == DLOCK_OP_RELEASE && asked->token == 0;
+        request->consistent = asked->consistent || request->finding;
+        request->exact = asked->operation == DLOCK_OP_LIST ? waited != 0 : asked->exact;
+        request->token = asked->operation == DLOCK_OP_RELEASE || asked->operation == DLOCK_OP_CHECK || names_hold(asked) ? asked->token : 0;
+        request->now = asked->now;
+        request->backup = asked->backup;
+        request->offset = asked->offset;
+        request->timeout_ms = asked->timeout_ms ? asked->timeout_ms : dlock->timeout_ms;
+        if (asked->operation == DLOCK_OP_INVITE && set_invite(dlock, asked, request) < 0)
+                return -EINVAL;
+        r = asked->operation == DLOCK_OP_PREEMPT || asked->operation == DLOCK_OP_OPEN || asked->operation == DLOCK_OP_BREAK ||
+                            asked->operation == DLOCK_OP_NOTE ||
+                            asked->operation == DLOCK_OP_EVICT || asked->operation == DLOCK_OP_RESET_PERIOD ? holder_describe(dlock, asked, request) : 0;
+        if (r == 0)
+                r = identity_load_cluster(dlock);
+        if (r == 0 && request_names_client(request))
+                r = identity_load_client(dlock);
+        return r;
+}
