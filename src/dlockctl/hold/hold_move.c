@@ -13,7 +13,7 @@
 #include "report/services.h"
 
 #define ANSWER_MS 1000
-/* An ill host that gets the lock back so soon runs the service. Otherwise it could run nowhere. */
+/* If an ill host gets the lock back within this time, it keeps it. Otherwise the service might run nowhere. */
 #define PASS_MS 60000
 
 bool hold_read_marks(struct hold *hold)
@@ -42,7 +42,7 @@ static bool wants_to_leave(const struct hold *hold)
         return hold->standing == HOLD_DRAINED || (hold->standing == HOLD_ILL && clock_boottime_ms() >= hold->stay_ms);
 }
 
-/* Consistent, so that a host that is cut off stops nothing for a waiter of the past. */
+/* The read is consistent. Otherwise a host that is cut off could stop its service for a waiter that has left. */
 static struct dlock_request question(const struct hold *hold, enum dlock_operation operation)
 {
         return (struct dlock_request){ .operation = operation, .lock = hold->record.lock, .consistent = true,

@@ -63,7 +63,7 @@ static void print_runs(const struct job *job)
         table_print(&table, 0);
 }
 
-/* dlock does not keep the output. The unit of the last run tells who has it. */
+/* dlock does not keep the output. The unit of the last run tells where it is. */
 static void print_output(const struct job *job)
 {
         const char *suffix = strrchr(job->unit, '.');

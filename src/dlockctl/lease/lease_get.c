@@ -15,7 +15,7 @@
 #define HURRY_MS 2000
 /* Between two looks at the clock when the caller waits for the answer only until end_ms. */
 #define PAUSE_MS 100
-/* Between two looks at a rule that refuses. */
+/* The pause between two checks whether a rule still refuses the lock. */
 #define RULE_MS 500
 /* The shortest period, and a lease that lasts until it is released. */
 #define PERIOD_MS 1000

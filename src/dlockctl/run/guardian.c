@@ -23,7 +23,7 @@
 #define BRIEF_US 5000
 /* For a release after a signal to end. */
 #define HURRY_MS 1000
-/* Between two releases of a job that no node has heard. */
+/* The pause before the release of a job is repeated, if no node has answered. */
 #define REPEAT_MS 200
 
 enum stage {

@@ -168,7 +168,7 @@ static enum keeper find_keeper(struct lease *lease, char *text, size_t size)
         return lease_ask(lease, &request, &answer) == 0 && answer.token == token ? KEEPER_RUN : KEEPER_OTHER;
 }
 
-/* --every: it is no failure that another host runs the job. Any other holder is reported. */
+/* With --every, a run on another host is a reason to skip. Any other holder is an error. */
 static void excuse_holder(struct lease *lease)
 {
         char text[sizeof(lease->text)];
@@ -190,7 +190,7 @@ static void warn(const struct lease *lease, const char *text)
                 (void)tool_fail(0, "%s: %s", lease->label, text);
 }
 
-/* False: the lock is not to be asked for. */
+/* False: the run ends without a request for the lock. */
 static bool prepare_stand_in(struct run_job *run, uint64_t *wait_ms)
 {
         struct lease *lease = run->lease;
@@ -231,7 +231,7 @@ bool run_job_acquire(struct run_job *run, struct dlock_answer *ret_answer)
         return r > 0;
 }
 
-/* Cron mails this line, because no alarm will tell of this job. */
+/* Warns if the cluster has no record of the job. No alarm covers such a job, so cron must mail the warning. */
 static void look_for_record(struct lease *lease)
 {
         struct job job;

@@ -228,7 +228,7 @@ static int wait_for_hold(struct add *add)
         }
 }
 
-/* Without Wants=, which would start the service at once while it is not bound. A failure changes nothing. */
+/* The first drop-in has no Wants=, which would start the service before it is bound. A failure changes nothing. */
 static int start_hold(struct add *add)
 {
         const struct setup *setup = add->setup;
@@ -271,11 +271,11 @@ static int bind_unit(struct add *add)
         /* systemd does not stop a unit that is bound to a hold that waits. From now on it would not start it. */
         if (code == EXIT_YES && runs(setup) && !systemctl_is(hold, "active"))
                 code = SYSTEMCTL("stop", unit);
-        /* Also for a hold that runs already: this gives the units that it wants their jobs. */
+        /* If the hold runs already, this still starts the units that it wants. */
         return code ? code : SYSTEMCTL("start", "--no-block", hold);
 }
 
-/* Such a unit would wait for the lock, and a boot ends only when no unit waits. */
+/* Other units that start the service would wait for the lock, and the boot would not finish. */
 static void warn_of_others(const struct setup *setup)
 {
         const char *unit = setup->units[PART_SERVICE], *others = systemctl_get(unit, "RequiredBy");

@@ -69,7 +69,7 @@ static int ask_as(const struct tool *tool, const char *client, const struct dloc
         return code;
 }
 
-/* Leaves one hold of this host, with this reason. NULL: none. */
+/* Makes this host hold the lock once, with the reason as its note. reason NULL: releases all its holds. */
 static int announce(const struct tool *tool, const struct view *view, const char *reason)
 {
         struct dlock_request request = { .operation = DLOCK_OP_RELEASE, .lock = SERVICES_DRAINED };
@@ -139,7 +139,7 @@ static void restart_former_holds(const struct view *view)
         }
 }
 
-/* host: that has the lock now, or NULL. problem NULL: it has moved. */
+/* host has the lock now, or is NULL. problem is NULL if the service has moved. */
 static void tell(struct drain *drain, const struct service *service, const char *host, const char *problem)
 {
         uint64_t after_ms = clock_boottime_ms() - drain->begin_ms;
@@ -198,7 +198,7 @@ static bool judge_held(struct drain *drain, const struct service *service, struc
         return true;
 }
 
-/* True: nothing more is to be awaited of this service. */
+/* True: the drain is finished with this service. */
 static bool judge(struct drain *drain, const struct service *service, struct progress *progress)
 {
         const struct service_host *other = view_find_other(&drain->view, &service->holders);
@@ -280,7 +280,7 @@ int command_drain(struct tool *tool, _unused_ char **operands)
                 return tool_fail(EXIT_USAGE, "invalid --reason: expected one line of up to %d bytes", DLOCK_NOTE_MAX);
         if (geteuid() != 0)
                 return tool_fail(EXIT_USAGE, "only root can drain a host");
-        /* First the reading, so that it has every service that is here. The file is written even without a cluster. */
+        /* Read the services before the file moves them away. Write the file even if the cluster does not answer. */
         code = view_open_all(tool, &drain.view);
         if (code == EXIT_YES)
                 code = catch_up(tool, &drain.view);
