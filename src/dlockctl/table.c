@@ -106,14 +106,14 @@ static void narrow(int widths[], size_t count, int room, int whole)
         }
 }
 
-static void print_row(const char *const texts[], const int widths[], size_t count)
+static void print_row(const char *const texts[], const int widths[], size_t count, int gap)
 {
         size_t last = count - 1;
 
         while (last > 0 && !*texts[last])
                 last--;
         for (size_t i = 0; i < last; i++)
-                print_text(texts[i], widths[i], widths[i] + GAP);
+                print_text(texts[i], widths[i], widths[i] + gap);
         print_text(texts[last], widths[last], 0);
         (void)printf("\n");
 }
@@ -121,7 +121,7 @@ static void print_row(const char *const texts[], const int widths[], size_t coun
 void table_print(struct table *table, int columns)
 {
         size_t count = column_count(table);
-        int widths[TABLE_COLUMNS_MAX], room = columns - GAP * (int)(count - 1);
+        int widths[TABLE_COLUMNS_MAX], gap = GAP + table->extra_gap, room = columns - gap * (int)(count - 1);
 
         assert(count > 0 && count <= TABLE_COLUMNS_MAX);
         for (size_t i = 0; i < count; i++)
@@ -135,11 +135,11 @@ void table_print(struct table *table, int columns)
         if (columns > 0)
                 narrow(widths, count, room, table->whole);
         if (table->count > 0)
-                print_row(table->titles, widths, count);
+                print_row(table->titles, widths, count, gap);
         for (size_t i = 0; i < table->count; i += count)
-                print_row((const char *const *)&table->texts[i], widths, count);
+                print_row((const char *const *)&table->texts[i], widths, count, gap);
         for (size_t i = 0; i < table->count; i++)
                 free(table->texts[i]);
         free(table->texts);
-        *table = (struct table){ .titles = table->titles, .whole = table->whole };
+        *table = (struct table){ .titles = table->titles, .whole = table->whole, .extra_gap = table->extra_gap };
 }

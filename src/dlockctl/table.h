@@ -10,6 +10,7 @@ struct table {
         char **texts;                        /* row by row */
         size_t count, capacity;              /* of texts */
         int whole;                           /* the column with this number, from 1, is never cut: a part of a time tells nothing */
+        int extra_gap;                       /* spaces between columns, beyond the usual two */
 };
 
 /* Returns the width of the terminal, or 0 if standard output is none. */

@@ -2,11 +2,11 @@
 
 #include "allow.h"
 #include "base/cleanup.h"
+#include "dlockctl/table.h"
 #include "report/rules.h"
 
 /* The timeout of a question that the command can do without. */
 #define LOOK_MS 2000u
-#define GAP 3
 #define NAMES_SHOWN 4
 
 /* NULL: the node gave no answer. */
@@ -22,38 +22,19 @@ static const char *ask_rules(const struct tool *tool, const char *lock, bool con
         return answer.data ? answer.data : "";
 }
 
-static int width_of(const char *text)
-{
-        int width = 0, columns;
-
-        for (; *text; width += columns)
-                text += tool_measure_letter(text, &columns);
-        return width;
-}
-
-static void print_row(const int widths[2], const char *name, const char *who, const char *by)
-{
-        tool_print_column(name, widths[0] + GAP);
-        tool_print_column(who, *by ? widths[1] + GAP : 0);
-        tool_print_line(by);
-}
-
 static void print_table(const char *text)
 {
-        int widths[2] = { width_of("others"), width_of("MAY BE TAKEN BY") };
+        static const char *const titles[] = { "LOCKS", "MAY BE TAKEN BY", "SET BY", NULL };
+        struct table table = { .titles = titles, .extra_gap = 1 };
         char who[RULE_WORDS_BYTES], by[RULE_BY_BYTES + 64], when[48];
         struct reported_rule rule;
 
-        for (const char *rest = text; rules_next(&rest, &rule);) {
-                widths[0] = MAX(widths[0], width_of(rule.name));
-                widths[1] = MAX(widths[1], width_of(rule_who_for_people(rule.who, who, sizeof(who))));
-        }
-        print_row(widths, "LOCKS", "MAY BE TAKEN BY", "SET BY");
         while (rules_next(&text, &rule)) {
                 (void)snprintf(by, sizeof(by), "%s, %.10s", rule.by, tool_time(rule.wall_ms, when));
-                print_row(widths, rule.name, rule_who_for_people(rule.who, who, sizeof(who)), by);
+                table_add(&table, (const char *[]){ rule.name, rule_who_for_people(rule.who, who, sizeof(who)), by });
         }
-        print_row(widths, "others", "everybody", "");
+        table_add(&table, (const char *[]){ "others", "everybody", "" });
+        table_print(&table, 0);
 }
 
 /* A consistent read includes a rule that another host has just set. Without a majority, the node's copy is listed. */
