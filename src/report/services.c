@@ -92,7 +92,7 @@ void services_free(struct services **services)
         *services = NULL;
 }
 
-const struct service *services_find(const struct services *services, const char *name)
+static struct service *find_service(const struct services *services, const char *name)
 {
         for (size_t i = 0; i < services->count; i++)
                 if (strcmp(services->all[i].name, name) == 0)
@@ -103,7 +103,7 @@ const struct service *services_find(const struct services *services, const char 
 /* With --also a service holds several locks. The one of its own name counts, else the first. */
 void services_add(struct services *services, const char *name, const char *lock)
 {
-        struct service *service = (struct service *)services_find(services, name);
+        struct service *service = find_service(services, name);
         char own[DLOCK_NAME_MAX + 1];
 
         if (service && (!services_lock_of(name, own) || strcmp(own, lock) != 0))
@@ -126,7 +126,7 @@ static void add_enabled(struct services *services)
         (void)glob(pattern, GLOB_NOSORT, NULL, &found);
         for (size_t i = 0; i < found.gl_pathc; i++)
                 if (find_instance(strrchr(found.gl_pathv[i], '/') + 1, "dlock-hold-boot@", name) &&
-                    !services_find(services, name) && services_lock_of(name, lock))
+                    !find_service(services, name) && services_lock_of(name, lock))
                         services_add(services, name, lock);
         globfree(&found);
 }

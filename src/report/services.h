@@ -69,8 +69,6 @@ bool services_next(struct services *services, struct dlock_request *ret_request)
 void services_take(struct services *services, const struct dlock_answer *answer);
 /* Completes the reading. Returns as dlock_ask does. *ret_answer is a yes, or the answer that ended the reading. */
 int services_ask(struct services *services, struct dlock *dlock, struct dlock_answer *ret_answer);
-/* NULL: no service of this name is listed. */
-const struct service *services_find(const struct services *services, const char *name);
 /* Before a reading: lists this service even if it runs nowhere. */
 void services_add(struct services *services, const char *name, const char *lock);
 
