@@ -101,6 +101,14 @@ groups:
           summary: "The write-ahead log of {{ $labels.node }} on {{ $labels.instance }} has {{ $value | humanize1024 }}B"
           action: "End the program that keeps the database open, such as sqlite3"
 
+      - alert: DlockJobLate
+        expr: max by (lock) (dlock_job_late) == 1
+        labels:
+          severity: warning
+        annotations:
+          summary: "The job {{ $labels.lock }} has had no success in the time that --every names"
+          action: "See how its last runs ended: dlockctl jobs"
+
       - alert: DlockLocksLost
         expr: increase(dlock_lock_changes_total{change="expired"}[10m]) > 10
         labels:

@@ -44,6 +44,8 @@ tests:
         values: '3x60'
       - series: 'dlock_lock_held_seconds{lock="backup"}'
         values: '0+60x60'
+      - series: 'dlock_job_late{lock="backup"}'
+        values: '0x60'
     promql_expr_test:
       - expr: count(ALERTS) or vector(0)
         eval_time: 1h
@@ -94,6 +96,8 @@ tests:
         values: '0+5x60'
       - series: 'dlock_lock_held_seconds{lock="backup"}'
         values: '90000+60x60'
+      - series: 'dlock_job_late{lock="backup"}'
+        values: '1x60'
     promql_expr_test:
       - expr: count by (alertname, severity) (ALERTS{alertstate="firing"})
         eval_time: 1h
@@ -117,6 +121,8 @@ tests:
           - labels: '{alertname="DlockManyConnections", severity="warning"}'
             value: 1
           - labels: '{alertname="DlockWalGrows", severity="warning"}'
+            value: 1
+          - labels: '{alertname="DlockJobLate", severity="warning"}'
             value: 1
           - labels: '{alertname="DlockLocksLost", severity="info"}'
             value: 1

@@ -153,6 +153,7 @@ class Prometheus:
 def test_prometheus_has_data_for_each_panel_and_alert():
     with Cluster() as cluster, Web(cluster, "[metrics]\nlocks = a\n") as web, Prometheus(cluster, web) as prometheus:
         take(cluster, "a")
+        assert tool(cluster, "run", "--every=1d", "job", "--", "true")[0] == 0
 
         def has_data(query, legend):
             assert tool(cluster, "--client", "second", "preempt", "a")[0] == 1     # a panel shows refusals
