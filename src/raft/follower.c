@@ -179,6 +179,11 @@ bool raft_hear_leader(struct raft *raft, const struct raft_message *message)
         raft->leader_contact_ms = raft->now;
         raft->heartbeat_due_ms = 0;
         raft->round_seen = MAX(raft->round_seen, message->round);
+        /* This leader may have begun at an earlier time than the last one reached. If this node kept the later time and
+         * then led, cluster time would jump, and lock-delays and periods would end early. */
+        if (raft->heard_term != message->term)
+                raft->heard_cluster_ms = 0;
+        raft->heard_term = message->term;
         if (message->kind == RAFT_APPEND)
                 raft->heard_cluster_ms = MAX(raft->heard_cluster_ms, message->cluster_ms);
         raft_election_arm(raft);

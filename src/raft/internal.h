@@ -127,7 +127,8 @@ struct raft {
         size_t progress_count;
         uint64_t term_start;
         uint64_t urgent_index;               /* of the last entry that is not about members or their addresses (C7) */
-        uint64_t cluster_origin_ms, leader_since_ms, heard_cluster_ms;
+        uint64_t cluster_origin_ms, leader_since_ms;
+        uint64_t heard_cluster_ms, heard_term;       /* the latest time that the leader of this term has told */
         uint64_t reads_out, reads_stale;     /* log requests not answered yet; those of an earlier leadership */
         struct {
                 uint64_t target;             /* 0: none */
