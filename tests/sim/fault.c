@@ -179,6 +179,7 @@ void fault_next(struct sim *sim)
 
         if (!sim->faults)
                 return;
+        wall_jump(sim, sim->wall.wrong);
         if (sim->stumbles && sim_chance(sim, 600)) {
                 stumble(sim);
                 sim_at(sim, sim->now + sim_between(sim, 5, 200) * MS, EVENT_FAULT, 0, 0, 0, NULL);

@@ -713,6 +713,7 @@ static void commit_age(struct sim *sim, const struct raft_entry *entry, const st
         ages[entry->index] = before ? ages[before->index] + entry->cluster_ms - before->cluster_ms : entry->cluster_ms;
         ages[entry->index] = MAX(ages[entry->index], raft_entry_age_ms(entry));
         lock_table_grow_old(sim->truth, entry->cluster_ms, raft_entry_age_ms(entry));
+        wall_check_age(sim, entry);
 }
 
 void history_commit(struct sim *sim, const struct raft_entry *entry)

@@ -9,12 +9,6 @@ uint64_t node_clock(const struct sim *sim, const struct sim_node *node)
         return node->clock_base + (sim->now - node->clock_origin) / MS * node->clock_rate / 1000;
 }
 
-/* In a random run it is another one after each start. */
-static uint64_t wall_clock(const struct sim *sim, const struct sim_node *node)
-{
-        return sim->script ? UINT64_C(1700000000000) + sim->now / MS + node->wall_ahead_ms : node_clock(sim, node) + 5;
-}
-
 void node_start(struct sim *sim, struct sim_node *node)
 {
         node->life++;
@@ -25,6 +19,7 @@ void node_start(struct sim *sim, struct sim_node *node)
                 node->level = MAX(node->level, sim->configuration->level);
         node->clock_base = 1000 + sim_random(sim, 1000000);
         node->clock_origin = sim->now;
+        wall_jump(sim, node);
         node->paused_until = 0;
         node->leaving = node->stopped = node->turn_wanted = false;
         node->reader_free = node->join_at = 0;

@@ -173,6 +173,7 @@ static void begin(struct sim *sim)
         }
         sim->tells_process = sim_chance(sim, 500);
         sim_trace(sim, "seed %" PRIu64 ": %u nodes, %s", sim->seed, sim->node_count, sim->ordered ? "links keep the order" : "links mix the order");
+        wall_begin(sim);
         for (unsigned i = 0; i < sim->node_count; i++) {
                 struct sim_node *node = &sim->nodes[i];
 

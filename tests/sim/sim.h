@@ -85,7 +85,7 @@ struct sim_node {
         struct disk disk;
         uint64_t clock_origin, clock_base;   /* local = base + (now - origin) * rate / 1000 */
         uint64_t clock_rate;
-        uint64_t wall_ahead_ms;              /* in a scenario: its wall clock is wrong by so much */
+        uint64_t wall_ahead_ms;              /* its wall clock is wrong by so much */
         uint64_t paused_until;
         bool turn_wanted, leaving, stopped;
         bool awake;                          /* in a scenario: its election timer runs */
@@ -212,6 +212,12 @@ struct sim {
         bool disks_get_lost;                 /* else members are removed */
         enum admin_outcome told;             /* what an operator was told last; 0: not yet */
         unsigned upgrade_per_1000;           /* of starts are with the program of the next level */
+        struct {
+                struct sim_node *wrong;      /* the only node with a wrong wall clock; NULL: all clocks are wrong */
+                uint64_t random;             /* a stream of its own */
+                uint64_t born_ms;            /* true time at which the cluster began */
+                uint64_t excused_ms;         /* age that the wrong clock added while its node was the only voter */
+        } wall;
 
         unsigned node_count;
         struct sim_node nodes[SIM_NODES];
@@ -269,6 +275,7 @@ struct sim {
 enum sim_count { COUNT_EVENTS, COUNT_COMMITTED, COUNT_YES, COUNT_NO, COUNT_UNKNOWN, COUNT_CRASHES, COUNT_SNAPSHOTS, COUNT_TERMS };
 
 /* world.c - time, chance, and the timeline */
+uint64_t sim_draw(uint64_t *stream);
 uint64_t sim_random(struct sim *sim, uint64_t below);
 bool sim_chance(struct sim *sim, unsigned per_1000);
 uint64_t sim_between(struct sim *sim, uint64_t low, uint64_t high);
@@ -346,6 +353,14 @@ struct sim_node *node_leader(struct sim *sim);
 bool node_keeps_leadership(const struct sim_node *node);
 /* Into the timeline. */
 void node_tell_all(struct sim *sim);
+
+/* wall.c - wall clocks */
+void wall_begin(struct sim *sim);
+uint64_t wall_clock(const struct sim *sim, const struct sim_node *node);
+/* The clock of this node may jump, if it is the wrong one. Accepts NULL. */
+void wall_jump(struct sim *sim, struct sim_node *node);
+/* After the commit of this entry. */
+void wall_check_age(struct sim *sim, const struct raft_entry *entry);
 
 /* client.c */
 void client_begin(struct sim *sim);

@@ -11,13 +11,19 @@
 #define TRACE_SHOWN 70
 
 /* splitmix64 (Steele, Lea, Flood, "Fast splittable pseudorandom number generators", 2014). */
-uint64_t sim_random(struct sim *sim, uint64_t below)
+uint64_t sim_draw(uint64_t *stream)
 {
-        uint64_t z = sim->random += UINT64_C(0x9e3779b97f4a7c15);
+        uint64_t z = *stream += UINT64_C(0x9e3779b97f4a7c15);
 
         z = (z ^ (z >> 30)) * UINT64_C(0xbf58476d1ce4e5b9);
         z = (z ^ (z >> 27)) * UINT64_C(0x94d049bb133111eb);
-        z ^= z >> 31;
+        return z ^ (z >> 31);
+}
+
+uint64_t sim_random(struct sim *sim, uint64_t below)
+{
+        uint64_t z = sim_draw(&sim->random);
+
         if (sim->script && below)
                 return 0;
         return below ? z % below : z;
