@@ -1,4 +1,4 @@
-/* job_image.c - a job as bytes, in memory and on disk. A run takes about 15 bytes. Each name is stored once. */
+/* job_image.c - a job as bytes, in memory and on disk. A run takes about 13 bytes. Each name is stored once. */
 #include <stddef.h>
 #include <string.h>
 
@@ -19,6 +19,15 @@ static void code_number(struct codec codec, uint64_t *field)
         *field = number;
 }
 
+/* The distance from another number. The lowest bit is its sign, because a wall clock can jump back. */
+static void code_distance(struct codec codec, uint64_t from, uint64_t *field)
+{
+        uint64_t distance = from - *field, number = (distance << 1) ^ (0 - (distance >> 63));
+
+        code_number(codec, &number);
+        *field = from - ((number >> 1) ^ (0 - (number & 1)));
+}
+
 static void code_state(struct codec codec, struct lock_job_state *state)
 {
         codec_holder(codec, &state->holder);
@@ -29,11 +38,13 @@ static void code_state(struct codec codec, struct lock_job_state *state)
         code_number(codec, &state->changed_ms);
 }
 
-/* A host or user is the number of the first run that has it. If that is this run, the text follows. */
+/* A host or user is the number of the first run that has it. If that is this run, the text follows.
+ * It leaves out the bytes with which it begins like the text of the run before it in the list. */
 static void code_text(struct codec codec, struct lock_run *runs, size_t number, size_t offset, size_t size)
 {
         char *text = (char *)&runs[number] + offset;
-        uint8_t first = 0;
+        const char *before = number > 0 ? (char *)&runs[number - 1] + offset : "";
+        uint8_t first = 0, same = 0;
 
         while (codec.out && strcmp((char *)&runs[first] + offset, text) != 0)
                 first++;
@@ -42,7 +53,13 @@ static void code_text(struct codec codec, struct lock_run *runs, size_t number, 
                 (void)memcpy(text, (char *)&runs[first] + offset, size);
                 return;
         }
-        codec_text8(codec, text, size);
+        while (codec.out && before[same] != 0 && before[same] == text[same])
+                same++;
+        codec_u8(codec, &same);
+        codec_check(codec, same <= strlen(before));
+        same = (uint8_t)strnlen(before, same);
+        (void)memcpy(text, before, same);
+        codec_text8(codec, text + same, size - same);
         codec_check(codec, first == number && name_is_clean_utf8(text, strlen(text)));
 }
 
@@ -64,8 +81,8 @@ void lock_job_code(struct codec codec, struct lock_job *job)
         for (size_t i = 0; i < job->run_count && i < LIMIT_JOB_RUNS; i++) {
                 struct lock_run *run = &job->runs[i];
 
-                code_number(codec, &run->token);
-                code_number(codec, &run->wall_ms);
+                code_distance(codec, i > 0 ? job->runs[i - 1].token : 0, &run->token);
+                code_distance(codec, i > 0 ? job->runs[i - 1].wall_ms : 0, &run->wall_ms);
                 code_number(codec, &run->took_ms);
                 code_number(codec, &run->end);
                 codec_check(codec, run->end == 0 || run_is_end(run->end));

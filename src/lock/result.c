@@ -194,6 +194,7 @@ static void copy_all(struct lock_table *table)
 
 void lock_table_rest(struct lock_table *table)
 {
+        lock_job_pack_all(table);
         if (table->result_count > COPIED_MAX)
                 return;
         copy_all(table);

@@ -115,7 +115,10 @@ START_TEST(job_keeps_its_last_30_runs_over_a_restart)
         struct lock_table *again = lock_table_new();
         struct lock_job_view view;
 
+        run_for_days("another", 2);
         run_for_days("backup", 32);
+        lock_table_rest(table);
+        ck_assert(is_job("another"));
         load_all(table, again);
         ck_assert(find(again, "backup", &view));
         ck_assert_uint_eq(view.job.run_count, 30);
@@ -124,6 +127,7 @@ START_TEST(job_keeps_its_last_30_runs_over_a_restart)
 
                 (void)snprintf(host, sizeof(host), "worker-%02u", 31 - i);
                 ck_assert_str_eq(view.job.runs[i].host, host);
+                ck_assert_uint_eq(view.job.runs[i].token, index_next - 3 * (i + 1));
                 ck_assert_uint_eq(view.job.runs[i].end, RUN_EXITED + (31 - i) % 2);
                 ck_assert_uint_eq(view.job.runs[i].took_ms, 12 * 60000);
         }
@@ -132,6 +136,32 @@ START_TEST(job_keeps_its_last_30_runs_over_a_restart)
         ck_assert_uint_eq(view.job.state.expect_ms, DAY_MS);
         ck_assert_uint_eq(view.period.end_age_ms - view.period.age_ms, 20 * HOUR_MS);
         lock_table_free(again);
+}
+END_TEST
+
+START_TEST(runs_keep_their_times_and_hosts_in_any_order)
+{
+        struct lock_job job = { .run_count = 5, .runs = {
+                { .token = 9, .wall_ms = 5, .host = "web1" },
+                { .token = 7, .wall_ms = UINT64_MAX, .host = "web10" },
+                { .token = 8, .wall_ms = 0, .host = "web" },
+                { .token = 1, .wall_ms = WALL_MS, .host = "" },
+                { .token = UINT64_MAX, .wall_ms = WALL_MS + 1, .host = "web10" },
+        } }, again = { .run_count = 0 };
+        struct bytes bytes = { 0 };
+        struct bytes_reader reader;
+
+        lock_job_code((struct codec){ .out = &bytes }, &job);
+        reader = bytes_reader_of(bytes.data, bytes.size);
+        lock_job_code((struct codec){ .in = &reader }, &again);
+        ck_assert(bytes_reader_finished(&reader));
+        ck_assert_uint_eq(again.runs[1].wall_ms, UINT64_MAX);
+        for (size_t i = 0; i < job.run_count; i++) {
+                ck_assert_uint_eq(again.runs[i].token, job.runs[i].token);
+                ck_assert_uint_eq(again.runs[i].wall_ms, job.runs[i].wall_ms);
+                ck_assert_str_eq(again.runs[i].host, job.runs[i].host);
+        }
+        bytes_done(&bytes);
 }
 END_TEST
 
@@ -221,8 +251,9 @@ static bool load(struct lock_table *into, const struct lock_image *image, size_t
         return lock_table_load(into, image->kind, image->key, image->label, image->number, image->body.data, size);
 }
 
-/* The image of one job is loaded under 10,000 names, as at the start of a node. */
-START_TEST(ten_thousand_jobs_with_30_runs_take_less_than_12_mib)
+/* The image of one job is loaded under 10,000 names, as at the start of a node.
+ * A node may grow by 12 MiB for them, and it also fills its caches. */
+START_TEST(ten_thousand_jobs_with_30_runs_take_less_than_9_mib)
 {
         struct lock_table *all = lock_table_new();
         struct lock_image image = { .kind = LOCK_IMAGE_LOCK };
@@ -235,8 +266,7 @@ START_TEST(ten_thousand_jobs_with_30_runs_take_less_than_12_mib)
                 (void)memcpy(image.body.data + 2, image.key, strlen(image.key));
                 ck_assert(load(all, &image, image.body.size));
         }
-        ck_assert_uint_le(mallinfo2().uordblks, before + (12 << 20));
-        ck_assert_uint_le(10000 * image.body.size, 12 << 20);
+        ck_assert_uint_le(mallinfo2().uordblks, before + (9 << 20));
         bytes_done(&image.body);
         lock_table_free(all);
 }
@@ -280,11 +310,12 @@ int main(void)
         tcase_add_checked_fixture(tests, setup, lock_teardown);
         tcase_set_timeout(tests, 120);
         tcase_add_test(tests, job_keeps_its_last_30_runs_over_a_restart);
+        tcase_add_test(tests, runs_keep_their_times_and_hosts_in_any_order);
         tcase_add_loop_test(tests, job_is_forgotten_after_its_time, 0, 4);
         tcase_add_test(tests, yearly_job_is_late_for_40_days_before_it_is_forgotten);
         tcase_add_test(tests, job_is_not_forgotten_while_it_runs);
         tcase_add_loop_test(tests, jobs_beyond_the_limits_have_only_a_period, 0, 2);
-        tcase_add_test(tests, ten_thousand_jobs_with_30_runs_take_less_than_12_mib);
+        tcase_add_test(tests, ten_thousand_jobs_with_30_runs_take_less_than_9_mib);
         tcase_add_test(tests, lock_without_a_begin_leaves_no_record);
         tcase_add_test(tests, cut_image_loads_only_where_older_versions_end_it);
         suite_add_tcase(suite, tests);
