@@ -2,6 +2,7 @@
 #include <stddef.h>
 #include <string.h>
 
+#include "base/cleanup.h"
 #include "lock/job.h"
 
 /* Seven bits in a byte, the lowest first. The highest bit says that another byte follows. */
@@ -57,7 +58,7 @@ static void code_text(struct codec codec, struct lock_run *runs, size_t number, 
                 same++;
         codec_u8(codec, &same);
         codec_check(codec, same <= strlen(before));
-        same = (uint8_t)strnlen(before, same);
+        same = (uint8_t)MIN(strlen(before), (size_t)same);
         (void)memcpy(text, before, same);
         codec_text8(codec, text + same, size - same);
         codec_check(codec, first == number && name_is_clean_utf8(text, strlen(text)));
