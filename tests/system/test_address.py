@@ -72,8 +72,7 @@ def test_addresses_move_with_a_service_whose_check_fails(labs):
     wait_until(lambda: serves(c, a), "the addresses are back")
 
     # Failures count at once only after a success.
-    a.write("/run/dlock-check/my-app", "", 0o666)
-    a.run("touch -d yesterday /run/dlock-check/my-app")
+    a.run("touch -d yesterday /run/old-mark && mv /run/old-mark /run/dlock-check/my-app")
     wait_until(lambda: not a.ok("test -e /run/dlock-check/my-app"), "a check succeeds")
     a.run("touch /etc/ill")
     wait_until(lambda: serves(c, b), "b serves both addresses")
