@@ -76,26 +76,26 @@ struct field {
 #define F(name) FIELD(struct cli_reply, name)
 static const struct field reply_fields[] = {
         F(token), F(owner), F(slots), F(holders), F(free_in_ms), F(reason), F(more), F(index), F(log_first),
-        F(leader_age_ms), F(after_ms), F(signal), F(stops), { NULL },
+        F(leader_age_ms), F(after_ms), F(signal), F(stops), { 0 },
 };
 #undef F
 #define F(name) FIELD(struct cli_row, name)
 static const struct field row_fields[] = {
         F(kind), F(entry), F(lock), F(owner), F(token), F(index), F(slots), F(holders), F(waiting), F(held_ms),
         F(session), F(ttl_ms), F(delay_ms), F(expires_ms), F(lease), F(broken), F(root), F(host), F(reported),
-        F(unit), F(pid), F(note), F(detail), { NULL },
+        F(unit), F(pid), F(note), F(detail), { 0 },
 };
 #undef F
 #define F(name) FIELD(struct wire_member, name)
 static const struct field member_fields[] = {
         F(id), F(name), F(address), F(voter), F(witness), F(preferred), F(leader), F(linked), F(away), F(match),
-        F(level), { NULL },
+        F(level), { 0 },
 };
 #undef F
 #define F(name) FIELD(struct wire_state, name)
 static const struct field state_fields[] = {
         F(node), F(role), F(leader), F(version), F(term), F(commit), F(applied), F(log_first), F(log_last), F(locks),
-        F(voters), F(members), F(leader_age_ms), { NULL },
+        F(voters), F(members), F(leader_age_ms), { 0 },
 };
 
 static int64_t number_of(const struct line *line, const char *word)
