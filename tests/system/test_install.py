@@ -46,7 +46,7 @@ def test_make_install_does_what_the_packages_do_and_make_uninstall_removes_it(la
         make_install(scratch)  # builds what it needs
     build = os.path.relpath(BUILD, ROOT)
     parts = [f"{build}/{name}" for name in os.listdir(BUILD) if name in ("obj", "lib", "man", "install") or name.startswith(("dlock", "libdlock"))]
-    parts += ["Makefile", "packaging", "src", "include", "etc", "systemd"]
+    parts += ["Makefile", "README.md", "packaging", "src", "include", "etc", "systemd"]
     archive = subprocess.run(["tar", "-C", ROOT, "-c", "--exclude=obj/tests", "--owner=0", "--group=0", *parts], capture_output=True, check=True).stdout
     lab.each(lambda host: bring_tree(host, archive))
     make = f"cd /var/tmp/dlock && MAKE=/var/tmp/make /var/tmp/make BUILD={build} PREFIX=/usr/local LOWDOWN=lowdown"
