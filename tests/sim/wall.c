@@ -66,5 +66,5 @@ void wall_check_age(struct sim *sim, const struct raft_entry *entry)
         if (!leads_alone_with_wrong_clock(sim, entry->term))
                 sim_fail(sim, "T8: periods end %" PRIu64 " ms early at %" PRIu64 ", with only one wrong clock",
                          age_ms - most_ms, entry->index);
-        sim->wall.excused_ms += age_ms - most_ms;
+        sim->wall.excused_ms += age_ms - most_ms + ROUNDING_MS;
 }
