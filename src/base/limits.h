@@ -60,7 +60,7 @@ static inline uint16_t slots_capacity(uint16_t slots)
 #define LIMIT_LOCKS_AT_ONCE 8
 /* Node names appear in every status line. */
 #define LIMIT_NODE_NAME_BYTES 64
-/* What the names of numbered nodes begin with: "-128" follows. */
+/* The name of a numbered node without its number, such as "-128". */
 #define LIMIT_STEM_BYTES 60
 /* "[ipv6%scope]:port", or a host name of DNS length and a port, or a socket path. */
 #define LIMIT_ADDRESS_BYTES 280

@@ -40,7 +40,7 @@ const char create_details[] =
         "\n"
         "--json: code, address, uses, expires_in_ms, id.\n";
 
-/* What the settings and the directory of a node of this host say. */
+/* A node of this host, as its settings and its directory describe it. */
 struct node {
         char peers[ADDRESS_BYTES], join[ADDRESS_BYTES], socket[JOIN_PATH_BYTES];
         bool has_database;

@@ -99,7 +99,7 @@ static void print_answer(const struct tool *tool, const struct members *members)
         }
 }
 
-/* Of a cluster that is being upgraded: the node that answers is new enough to be asked for links. */
+/* During an upgrade: whether the node that answers is new enough to list its links. */
 static bool is_upgraded(const struct tool *tool)
 {
         struct dlock_answer answer;

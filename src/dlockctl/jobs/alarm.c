@@ -33,7 +33,7 @@
 #define LINE_SIZE 1024
 #define WORDS_MAX 32
 
-/* What one program is to be told. */
+/* The message for one program. */
 struct news {
         char lock[sizeof("dlock/alarm/") + NAME_MAX];
         char last_word[LIMIT_NOTE_BYTES + 1];        /* of the program's last run; "": it never ran */

@@ -31,7 +31,7 @@ const char *jobs_when(uint64_t wall_ms, char buffer[JOBS_WORDS_SIZE]);
 const char *jobs_took(int64_t ms, char buffer[JOBS_WORDS_SIZE]);
 /* Rounded down: "90 s", "27 hours", "2 days" */
 const char *jobs_span(uint64_t ms, char buffer[JOBS_WORDS_SIZE]);
-/* What follows "every": "day", "6 hours", "90 s" */
+/* The words after "every": "day", "6 hours", "90 s" */
 const char *jobs_interval(uint64_t ms, char buffer[JOBS_WORDS_SIZE]);
 /* "ok", "failed, status 1", "runs, usually for 9 min", "ok, by uid:1000" */
 const char *jobs_result(const struct job *job, const struct job_run *run, char buffer[JOBS_WORDS_SIZE]);

@@ -130,7 +130,7 @@ static void put_change(const struct change *change, bool changed)
 
 /* --- what a rule means --- */
 
-/* What stands before item number at of "a, b and c". */
+/* The separator before an item of a list such as "a, b and c". */
 static const char *separator(size_t at, size_t count)
 {
         return at == 0 ? "" : at + 1 == count ? " and " : ", ";

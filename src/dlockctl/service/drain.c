@@ -36,7 +36,7 @@ const char drain_details[] =
 
 const char undrain_details[] = "\nRun it as root. Nothing moves back by itself. --json: drained.\n";
 
-/* What became of a service. */
+/* The state of one service during a drain. */
 struct progress {
         bool was_here, is_told;
         bool had_ended;                      /* at the last look, its hold was neither active nor stopping */

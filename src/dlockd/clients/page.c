@@ -27,7 +27,7 @@ static uint32_t free_in_ms(const struct daemon *daemon, const struct lock_name *
         return lock_table_find_delay(replica_table(daemon->replica), name, now, &delay) ? (uint32_t)MIN(delay.until_cluster_ms - now, (uint64_t)LIMIT_DELAY_MS) : 0;
 }
 
-/* Of those who hold it together: the hold that is asked about, or what the client that asks holds, or else the first. */
+/* Picks one hold of a shared lock: the one that the request names, or else that of the client, or else the first. */
 static bool find_asked(const struct lock_table *table, const struct wire_request *request, struct lock_view *ret_view)
 {
         if (request->token != 0 && lock_table_find_hold(table, &request->name, request->token, ret_view))
