@@ -45,10 +45,12 @@ static uint64_t true_ms(const struct raft_entry *entry)
         return (entry->wall_ms + MOST_HOURS * HOUR_MS - EPOCH_MS) % HOUR_MS;
 }
 
-static bool leads_alone_with_wrong_clock(const struct sim *sim, uint64_t term)
+/* The only voter may also have elected a node that has just given up its vote (M4). */
+static bool votes_alone_with_wrong_clock(const struct sim *sim, uint64_t term)
 {
         return raft_configuration_voters(sim->configuration) == 1 &&
-               sim->leader_of_term[term] == sim->wall.wrong->number + 1;
+               (sim->leader_of_term[term] == sim->wall.wrong->number + 1 ||
+                raft_configuration_votes(sim->configuration, sim->wall.wrong->disk.node));
 }
 
 /* history.c judges periods by the age, and the age must never be ahead of true time. It may lag, because a clock that
@@ -63,7 +65,7 @@ void wall_check_age(struct sim *sim, const struct raft_entry *entry)
         most_ms = (true_ms(entry) - sim->wall.born_ms) * fastest_rate / 1000 + ROUNDING_MS + sim->wall.excused_ms;
         if (age_ms <= most_ms)
                 return;
-        if (!leads_alone_with_wrong_clock(sim, entry->term))
+        if (!votes_alone_with_wrong_clock(sim, entry->term))
                 sim_fail(sim, "T8: periods end %" PRIu64 " ms early at %" PRIu64 ", with only one wrong clock",
                          age_ms - most_ms, entry->index);
         sim->wall.excused_ms += age_ms - most_ms + ROUNDING_MS;
