@@ -152,6 +152,7 @@ static bool may_be_done(const struct request *request, const struct wire_result 
 static void take_cancelled(struct dlock *dlock, struct request *request, const struct wire_result *result)
 {
         if (result->outcome == WIRE_YES && result->token == 0) {
+                request->answer = request->kept_answer;
                 finish(dlock, request, request->kept, request->kept_reason);
                 return;
         }

@@ -78,6 +78,7 @@ struct request {
         /* It was refused, and asked that no copy of it happens any more: what is said when that is certain. */
         bool cancelling;
         enum wire_outcome kept;
+        struct dlock_answer kept_answer;     /* a wait goes on after a cancel without an answer, which clears the answer */
 
         /* The answer, and what it points to. */
         struct dlock_answer answer;

@@ -299,6 +299,7 @@ void request_cancel(struct dlock *dlock, struct request *request, enum wire_outc
 {
         request->cancelling = true;
         request->kept = kept;
+        request->kept_answer = request->answer;
         (void)snprintf(request->kept_reason, sizeof(request->kept_reason), "%s", reason);
         request->moves = 0;
         requeue(dlock, request);

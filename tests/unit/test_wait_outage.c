@@ -127,6 +127,30 @@ START_TEST(wait_takes_a_new_request_id_before_the_nodes_forget_its_handle)
 END_TEST
 
 /* The first copy may be granted in the session at any time. */
+START_TEST(answer_keeps_its_token_while_the_cancel_of_other_copies_waits_for_the_cluster)
+{
+        struct wire_request request;
+        struct dlock_answer answer;
+
+        greeted_handle();
+        wait_id = submit(0, 77, DLOCK_WAIT_FOREVER);
+        (void)hear(0, WIRE_PREEMPT);
+        be_away(1000);
+        come_back();
+        request = hear(0, WIRE_PREEMPT);
+        node_tell(0, &request, WIRE_REENTERED, GRANT, "me", NULL);
+        (void)hear(0, WIRE_CANCEL);
+        be_away(30000);
+        come_back();
+        request = hear(0, WIRE_CANCEL);
+        node_tell(0, &request, WIRE_YES, 0, NULL, NULL);
+        answer = wait_answer();
+        ck_assert_int_eq(answer.outcome, DLOCK_REENTERED);
+        ck_assert_uint_eq(answer.token, GRANT);
+        ck_assert_str_eq(answer.owner, "me");
+}
+END_TEST
+
 START_TEST(refusal_after_a_long_outage_is_not_final_in_a_session)
 {
         struct wire_request request;
@@ -212,6 +236,7 @@ static Suite *suite(void)
         tcase_add_loop_test(c, wait_begins_while_no_node_is_there, 0, 4);
         tcase_add_loop_test(c, wait_without_an_answer_is_sent_again_under_its_request_id, 0, 2);
         tcase_add_test(c, wait_takes_a_new_request_id_before_the_nodes_forget_its_handle);
+        tcase_add_test(c, answer_keeps_its_token_while_the_cancel_of_other_copies_waits_for_the_cluster);
         tcase_add_test(c, refusal_after_a_long_outage_is_not_final_in_a_session);
         tcase_add_test(c, refused_keep_of_several_locks_is_not_final_after_an_outage);
         tcase_add_loop_test(c, wait_for_a_cluster_ends_at_its_limit_or_when_it_is_given_up, 0, 2);
