@@ -214,6 +214,9 @@ static void choose(struct sim *sim, struct sim_client *client)
                 /* What is over already: it must not take what came after. */
                 set_request(sim, client, LOCK_CHANGE_RELEASE, lock, client->number);
                 client->request.token = client->older[lock];
+                /* A client can have two holds of a shared lock, and hear of the earlier one last. */
+                if (client->request.token > client->tokens[lock])
+                        lease_let_go(client, lock);
         } else {
                 set_preempt(sim, client, lock);
         }
