@@ -190,6 +190,7 @@ def test_the_dashboard_is_as_grafana_documents_it():
 def test_alerts_and_dashboard_ask_for_metrics_that_exist():
     with Cluster() as cluster, Web(cluster, "[metrics]\nlocks = a\n") as web:
         take(cluster, "a", 'a"} 1', "a\\")
+        assert tool(cluster, "run", "--every=1d", "job", "--", "true")[0] == 0
         promtool("check", "metrics", text=text_of(web))
         names = read(web).keys()
         panels = json.loads(DASHBOARD.read_text(encoding="utf-8"))["panels"]
