@@ -104,7 +104,7 @@ static bool names_hold(const struct dlock_request *asked)
                asked->operation == DLOCK_OP_NOTE || asked->operation == DLOCK_OP_RESET_PERIOD;
 }
 
-/* Of fields that are not of its operation nothing is asked. */
+/* Fields that the operation does not use are not checked. */
 static int set_session(struct dlock *dlock, const struct dlock_request *asked, struct request *request)
 {
         bool about_one = asked->operation == DLOCK_OP_CLOSE || asked->operation == DLOCK_OP_RENEW;

@@ -15,7 +15,7 @@ struct lock_run {
         char user[LIMIT_PRINCIPAL_BYTES + 1]; /* "uid:1000", "guest uid:0" or "tcp" */
 };
 
-/* What a BEGIN changes, beside the period and the runs. Times are ages of the cluster. */
+/* The fields of a job that a BEGIN sets, beside the period and the runs. Times are ages of the cluster. */
 struct lock_job_state {
         struct holder_view holder;           /* of the last run */
         uint64_t kind;                       /* of the last run: RUN_UNTIL_SUCCESS and RUN_ONCE_FOR */

@@ -146,7 +146,7 @@ void raft_snapshot_made(struct raft *raft, uint64_t id, const struct raft_base *
 void raft_chunk_read(struct raft *raft, uint64_t node, uint64_t snapshot, uint64_t offset, const void *data, size_t size);
 /* A client reads this node's table: a learner that rests asks for the usual heartbeats again (C7). */
 void raft_end_rest(struct raft *raft);
-/* A member has asked this leader for one of its clients: it is told of commits at once for a timeout (C8). */
+/* A member has forwarded a request. For one election timeout, the leader tells it each commit at once (C8). */
 void raft_member_asks(struct raft *raft, uint64_t node);
 /* A member at last: the id the leader gave. */
 void raft_joined(struct raft *raft, uint64_t id);

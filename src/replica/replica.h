@@ -95,7 +95,7 @@ void replica_tick(struct replica *replica, uint64_t now, uint64_t wall);
 void replica_request(struct replica *replica, const struct replica_origin *origin, const struct lock_request *request, uint64_t deadline);
 /* All requests of the connection that wait for the name of its user go on. */
 void replica_name_user(struct replica *replica, uint64_t connection, const struct client_id *user);
-/* What the rules of this node's table say to a PREEMPT of one of its clients. It changes nothing. */
+/* Tests a PREEMPT of a client against the rules in this node's table, and changes nothing. */
 struct lock_answer replica_try_rules(const struct replica *replica, struct lock_request *request);
 /* Asks to read the table at min_index or later; consistent: and with everything that anybody was told before this call, which costs
  * a round of the leader. Answered by REPLICA_ANSWER_READ, in a turn in which the table is in that state. */

@@ -10,7 +10,7 @@
 #define WEB_HOSTS_MAX 16
 #define WEB_PREFIXES_MAX 16
 
-/* What other hosts may read: nothing, only the answers for load balancers, or everything. */
+/* Other hosts may read nothing, only the answers for load balancers, or everything. */
 enum web_remote { WEB_REMOTE_NO, WEB_REMOTE_HEALTH, WEB_REMOTE_YES };
 
 struct web_settings {

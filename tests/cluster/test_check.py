@@ -1,4 +1,4 @@
-"""dlock-check with commands. What it makes of the states of units needs systemd: tests/system/test_address.py."""
+"""dlock-check with commands. The states of units need systemd, so tests/system/test_address.py tests those."""
 import contextlib
 import os
 import pathlib

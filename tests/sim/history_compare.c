@@ -1,7 +1,7 @@
 /* history_compare.c - compares the shipped table of locks with the model of history.c. */
 #include "history.h"
 
-/* What an ended session held is freed in more than one step, and a delay begins when its lock is. */
+/* The locks of an ended session are freed in several steps. A delay begins when its lock is freed. */
 static void compare_delay(struct sim *sim, const struct raft_entry *entry, unsigned lock, const struct lock_name *name)
 {
         struct history *history = sim->history;

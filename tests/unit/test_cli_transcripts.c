@@ -20,7 +20,7 @@ static struct line {
 static const struct line *titles[1024];
 static size_t line_count, title_count;
 
-/* What the node says to the current command. */
+/* The replies of the node to the current command. */
 static struct {
         struct cli_reply replies[CLI_REPLIES_MAX + 1];
         struct parts {
