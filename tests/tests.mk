@@ -129,7 +129,7 @@ $(foreach test,$(UNIT_TESTS),$(foreach what,ROOMS OBJECTS KIT LIBS,\
 $(BUILD)/obj/tests/unit/%.o: ALL_CFLAGS += -O0 -U_FORTIFY_SOURCE
 
 define UNIT_TEST
-$$(BUILD)/tests/unit_$(1): $$(BUILD)/obj/tests/unit/test_$(1).o $$(BUILD)/obj/tests/unit/marks.o $$(patsubst %,$$(BUILD)/obj/tests/unit/%.o,$$(KIT_$(1))) $$(patsubst %,$$(BUILD)/obj/%.o,$$(OBJECTS_$(1))) $$(call rooms,$$(ROOMS_$(1)))
+$$(BUILD)/tests/unit_$(1): $$(BUILD)/obj/tests/unit/test_$(1).o $$(BUILD)/obj/tests/unit/suite.o $$(BUILD)/obj/tests/unit/marks.o $$(patsubst %,$$(BUILD)/obj/tests/unit/%.o,$$(KIT_$(1))) $$(patsubst %,$$(BUILD)/obj/%.o,$$(OBJECTS_$(1))) $$(call rooms,$$(ROOMS_$(1)))
 	@mkdir -p $$(@D)
 	$$(Q)$$(CC) $$(ALL_CFLAGS) $$(ALL_LDFLAGS) -o $$@ $$^ $$(LIBS_$(1)) $$(CHECK_LIBS) -Wl,--wrap=_mark_point
 endef
@@ -140,9 +140,8 @@ UNIT_RUNS := $(patsubst %,run-unit-%,$(UNIT_TESTS))
 .PHONY: unit-programs unit check $(UNIT_RUNS)
 unit-programs: $(UNIT_PROGRAMS)
 unit: $(UNIT_RUNS)
-# check's own 4 seconds for a test are few under sanitizers, on a machine that does other things, too.
 $(UNIT_RUNS): run-unit-%: $(BUILD)/tests/unit_%
-	@CK_DEFAULT_TIMEOUT=120 $< || { echo "error: $<: status $$?"; exit 1; }
+	@$< || { echo "error: $<: status $$?"; exit 1; }
 # Hundreds of short tests: a process and a leak check for each would take most of the time.
 run-unit-orders_pairs run-unit-raft: export CK_FORK := no
 

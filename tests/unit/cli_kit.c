@@ -514,7 +514,7 @@ void cli_said_json(int status, const char *lines)
         expect_status(status);
 }
 
-static void begin(void)
+void cli_begin(void)
 {
         char server[108];
 
@@ -529,19 +529,8 @@ static void begin(void)
         ck_assert_ptr_ne(told, MAP_FAILED);
 }
 
-static void finish(void)
+void cli_finish(void)
 {
         (void)munmap(told, sizeof(*told));
         tear_down();
-}
-
-TCase *cli_case(Suite *suite)
-{
-        TCase *tests = tcase_create("dlockctl");
-
-        tcase_add_checked_fixture(tests, begin, finish);
-        tcase_set_timeout(tests, 120);
-        check_set_max_msg_size(65536);
-        suite_add_tcase(suite, tests);
-        return tests;
 }

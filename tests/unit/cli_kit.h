@@ -90,5 +90,6 @@ void cli_place(const char *file, unsigned line);
 enum wire_type cli_request_type(const char *name);
 bool cli_is_answered_by_text(enum wire_type to);
 
-/* The suite of a program: its tests follow by tcase_add_test. */
-TCase *cli_case(Suite *suite);
+/* The fixture of all tests. */
+void cli_begin(void);
+void cli_finish(void);

@@ -470,13 +470,3 @@ long long ask(const char *name, const char *sql)
         ck_assert_int_eq(sqlite3_close(handle), SQLITE_OK);
         return number;
 }
-
-TCase *add_case(Suite *s, const char *name)
-{
-        TCase *c = tcase_create(name);
-
-        tcase_add_checked_fixture(c, make_directory, remove_directory);
-        tcase_set_timeout(c, 120);
-        suite_add_tcase(s, c);
-        return c;
-}

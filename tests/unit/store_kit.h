@@ -70,6 +70,7 @@ void write_file(const char *name, const void *data, size_t size, off_t offset);
 void take_backup(struct store *store, struct seen *seen);
 /* The number that a query of this file has for an answer. */
 long long ask(const char *name, const char *sql);
-/* A case whose every test has a directory of its own. */
-TCase *add_case(Suite *s, const char *name);
+/* A fixture: each test has a directory of its own. */
+void make_directory(void);
+void remove_directory(void);
 /* Returns the exit status. */

@@ -1,4 +1,4 @@
-/* suite.h - the end of every test program. */
+/* suite.h - the tests of a program. Each test registers itself, and suite.c runs them in the order of the file. */
 #pragma once
 
 #include <check.h>
@@ -9,42 +9,24 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-/* check's runner reads what a test asserts from a file without a name, which the test's own children inherit. A child that asserts too, and
- * is killed in the middle of a word, leaves there what the runner can't read: it ends then without a result of any test. So
- * children write to nowhere: what they find, they say by their status. */
-#define SUITE_FDS 64
+/* The block after this runs before main, in the order of the lines. Priorities up to 100 are the compiler's. */
+#define AT_START AT_START_OF(__LINE__)
+#define AT_START_OF(line) AT_START_NAMED(line)
+#define AT_START_NAMED(line) __attribute__((constructor(101 + (line)))) static void at_start_##line(void)
 
-static inline void suite_after_fork(void)
-{
-        static bool in_test, is_checks[SUITE_FDS];
-        int nowhere;
+/* A test that runs once for each _i with from <= _i < to. */
+#define TEST_LOOP(name, from, to) \
+        static const TTest *name; \
+        AT_START { tcase_add_loop_test(suite_case(), name, from, (int)(to)); } \
+        START_TEST(name)
+#define TEST(name) TEST_LOOP(name, 0, 1)
 
-        if (!in_test) {
-                for (int fd = STDERR_FILENO + 1; fd < SUITE_FDS; fd++) {
-                        struct stat status;
+/* These functions run before and after each test below, up to the next fixture. They may be NULL. */
+#define FIXTURE(set_up, tear_down) \
+        AT_START { tcase_add_checked_fixture(suite_new_case(), set_up, tear_down); }
+/* The same, but they run once for all of these tests. */
+#define SHARED_FIXTURE(set_up, tear_down) \
+        AT_START { tcase_add_unchecked_fixture(suite_new_case(), set_up, tear_down); }
 
-                        is_checks[fd] = fstat(fd, &status) == 0 && S_ISREG(status.st_mode) && status.st_nlink == 0;
-                }
-                in_test = true;
-                return;
-        }
-        nowhere = open("/dev/null", O_WRONLY | O_CLOEXEC);
-        for (int fd = STDERR_FILENO + 1; fd < SUITE_FDS; fd++)
-                if (is_checks[fd])
-                        (void)dup3(nowhere, fd, O_CLOEXEC);
-        (void)close(nowhere);
-}
-
-/* Runs and frees the suite; what main returns. */
-static inline int run_suite(Suite *suite)
-{
-        SRunner *runner = srunner_create(suite);
-        int failed;
-
-        if (srunner_fork_status(runner) == CK_FORK)
-                (void)pthread_atfork(NULL, NULL, suite_after_fork);
-        srunner_run_all(runner, CK_ENV);
-        failed = srunner_ntests_failed(runner);
-        srunner_free(runner);
-        return failed ? EXIT_FAILURE : EXIT_SUCCESS;
-}
+TCase *suite_case(void);
+TCase *suite_new_case(void);

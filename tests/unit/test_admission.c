@@ -68,7 +68,9 @@ static const struct node_message *join(uint64_t tag, uint8_t incarnation, const 
         return &answer_of(1, tag)->join;
 }
 
-START_TEST(joiner_gets_an_id_and_gets_it_again)
+FIXTURE(replica_setup, replica_teardown)
+
+TEST(joiner_gets_an_id_and_gets_it_again)
 {
         uint64_t id = join(40, 9, "new")->node;
 
@@ -78,9 +80,8 @@ START_TEST(joiner_gets_an_id_and_gets_it_again)
         ck_assert(id128_equal(answer_of(1, 41)->join.cluster, replica_cluster(nodes[1].replica)));
         ck_assert_str_eq(replica_address(nodes[2].replica, id), "127.0.0.1:9");
 }
-END_TEST
 
-START_TEST(name_of_a_connected_member_is_taken_and_of_a_lost_one_is_not)
+TEST(name_of_a_connected_member_is_taken_and_of_a_lost_one_is_not)
 {
         ck_assert_int_eq(join(40, 9, "b")->join, JOIN_NAME_TAKEN);
         cut[2] = true;
@@ -90,9 +91,8 @@ START_TEST(name_of_a_connected_member_is_taken_and_of_a_lost_one_is_not)
         ck_assert_int_eq(join(41, 9, "b")->join, JOIN_WELCOME);
         ck_assert_ptr_null(raft_configuration_find(raft_configuration(replica_raft(nodes[1].replica)), 2));
 }
-END_TEST
 
-START_TEST(follower_sends_a_joiner_to_the_leader)
+TEST(follower_sends_a_joiner_to_the_leader)
 {
         struct node_message message = { .kind = NODE_JOIN, .incarnation = { { 9 } }, .name = "new" };
 
@@ -102,9 +102,8 @@ START_TEST(follower_sends_a_joiner_to_the_leader)
         ck_assert_int_eq(answer_of(2, 40)->join.join, JOIN_ELSEWHERE);
         ck_assert_str_eq(answer_of(2, 40)->join.address, "127.0.0.1:7001");
 }
-END_TEST
 
-START_TEST(leader_says_where_it_is_before_it_lets_anybody_in)
+TEST(leader_says_where_it_is_before_it_lets_anybody_in)
 {
         struct directory_change change;
         const struct raft_entry *entry;
@@ -118,7 +117,6 @@ START_TEST(leader_says_where_it_is_before_it_lets_anybody_in)
         ck_assert_uint_eq(change.node, 1);
         ck_assert_str_eq(change.address, "127.0.0.1:8001");
 }
-END_TEST
 
 /* --- joining with an invite --- */
 
@@ -157,7 +155,9 @@ static const struct node_message *enter(uint8_t incarnation, uint8_t secret, con
         return &answer_of(1, tag)->join;
 }
 
-START_TEST(two_nodes_at_once_share_no_use)
+FIXTURE(setup_keys, replica_teardown)
+
+TEST(two_nodes_at_once_share_no_use)
 {
         const struct digest secret = key_of(50);
         struct node_message message = { .kind = NODE_ENTER, .invited = true };
@@ -173,9 +173,8 @@ START_TEST(two_nodes_at_once_share_no_use)
         ck_assert_int_ne(answer_of(1, 31)->join.join, JOIN_WELCOME);
         ck_assert_uint_eq(members()->count, NODES + 1);
 }
-END_TEST
 
-START_TEST(an_invite_that_is_used_up_makes_room)
+TEST(an_invite_that_is_used_up_makes_room)
 {
         const uint8_t begin = 100;
 
@@ -186,10 +185,11 @@ START_TEST(an_invite_that_is_used_up_makes_room)
         for (uint8_t i = 0; i <= LIMIT_INVITES; i++)
                 ck_assert_int_eq(raft_configuration_find_invite(members(), &(struct digest){ { begin + i } }) != NULL, i > 0);
 }
-END_TEST
+
+FIXTURE(setup_level_4, replica_teardown)
 
 /* It has a new key by then. */
-START_TEST(a_removed_host_does_not_return_with_its_invite)
+TEST(a_removed_host_does_not_return_with_its_invite)
 {
         entering_host = 70;
         invite(50, 4, "", false);
@@ -204,7 +204,6 @@ START_TEST(a_removed_host_does_not_return_with_its_invite)
         ck_assert_int_eq(enter(12, 50, REMOTE(12))->join, JOIN_WELCOME);
         ck_assert_int_eq(enter(13, 50, REMOTE(13))->join, JOIN_WELCOME);
 }
-END_TEST
 
 static const struct node_message *ask_with(struct node_message message, const struct link_proof *proof)
 {
@@ -225,7 +224,7 @@ static void lose(uint64_t node)
         replica_link(nodes[1].replica, node, 0, false);
 }
 
-START_TEST(an_offer_uses_no_invite_and_a_guest_cannot_choose_its_name)
+TEST(an_offer_uses_no_invite_and_a_guest_cannot_choose_its_name)
 {
         const struct node_message offer = { .invited = true, .wants_offer = true };
         const struct node_message named = { .invited = true, .wants_name = true, .name = "db1" };
@@ -239,18 +238,16 @@ START_TEST(an_offer_uses_no_invite_and_a_guest_cannot_choose_its_name)
         }
         ck_assert_str_eq(ask_with(named, REMOTE(9))->name, "follower-1");
 }
-END_TEST
 
-START_TEST(a_name_that_a_node_asks_for_replaces_nobody)
+TEST(a_name_that_a_node_asks_for_replaces_nobody)
 {
         invite(50, 1, "", false);
         lose(2);
         ck_assert_int_eq(ask_with((struct node_message){ .invited = true, .wants_name = true, .name = "b" }, REMOTE(9))->join,
                          JOIN_NAME_TAKEN);
 }
-END_TEST
 
-START_TEST(the_key_of_a_lost_member_signs_for_its_successor)
+TEST(the_key_of_a_lost_member_signs_for_its_successor)
 {
         const struct node_message message = { .invited = true };
 
@@ -261,18 +258,16 @@ START_TEST(the_key_of_a_lost_member_signs_for_its_successor)
         ck_assert_str_eq(ask_with(message, &(struct link_proof){ .key = key_of(9), .signer = key_of(2) })->name, "b");
         ck_assert_ptr_null(raft_configuration_find(members(), 2));
 }
-END_TEST
 
 /* The members of the kit listen on loopback. */
-START_TEST(another_host_takes_no_place_without_an_invite)
+TEST(another_host_takes_no_place_without_an_invite)
 {
         lose(2);
         run(3000);
         ck_assert_int_eq(ask_with((struct node_message){ .name = "b", .address = "127.0.0.1:9" }, REMOTE(9))->join, JOIN_NAME_TAKEN);
 }
-END_TEST
 
-START_TEST(invites_go_with_the_member_that_made_them)
+TEST(invites_go_with_the_member_that_made_them)
 {
         struct admin_request request = { .kind = ADMIN_INVITE, .invite = { .secret = key_of(51), .until_cluster_ms = 60000, .uses = 1 } };
 
@@ -286,17 +281,17 @@ START_TEST(invites_go_with_the_member_that_made_them)
         ck_assert_ptr_nonnull(raft_configuration_find_invite(members(), &(struct digest){ { 50 } }));
         ck_assert_ptr_null(raft_configuration_find_invite(members(), &(struct digest){ { 51 } }));
 }
-END_TEST
 
-START_TEST(an_invite_ends_in_cluster_time)
+FIXTURE(setup_keys, replica_teardown)
+
+TEST(an_invite_ends_in_cluster_time)
 {
         invite(50, 1, "", false);
         run(61000);
         ck_assert_int_eq(enter(9, 50, REMOTE(9))->join, JOIN_EXPIRED);
 }
-END_TEST
 
-START_TEST(a_node_on_another_host_needs_an_invite)
+TEST(a_node_on_another_host_needs_an_invite)
 {
         const struct node_message message = { .kind = NODE_ENTER, .incarnation = { { 9 } }, .name = "new" };
 
@@ -307,9 +302,8 @@ START_TEST(a_node_on_another_host_needs_an_invite)
         run(300);
         ck_assert_int_eq(answer_of(1, 30)->join.join, JOIN_WELCOME);
 }
-END_TEST
 
-START_TEST(a_new_node_takes_the_place_of_a_lost_one)
+TEST(a_new_node_takes_the_place_of_a_lost_one)
 {
         const struct node_message *reply;
 
@@ -323,17 +317,15 @@ START_TEST(a_new_node_takes_the_place_of_a_lost_one)
         ck_assert_int_eq(enter(2, 50, REMOTE(2))->join, JOIN_REVOKED);
         ck_assert_int_eq(enter(10, 50, REMOTE(10))->join, JOIN_USED);        /* there is one place */
 }
-END_TEST
 
-START_TEST(a_key_belongs_to_one_database)
+TEST(a_key_belongs_to_one_database)
 {
         invite(50, 3, "", false);
         ck_assert_int_eq(enter(9, 50, REMOTE(2))->join, JOIN_COPY);
         ck_assert_int_eq(enter(2, 50, REMOTE(9))->join, JOIN_COPY);
 }
-END_TEST
 
-START_TEST(the_leader_vouches_for_members_but_not_for_guests)
+TEST(the_leader_vouches_for_members_but_not_for_guests)
 {
         const struct digest key = key_of(9);
 
@@ -342,7 +334,6 @@ START_TEST(the_leader_vouches_for_members_but_not_for_guests)
         invite(51, 1, "", true);
         ck_assert(digest_is_null(&enter(10, 51, REMOTE(10))->key));
 }
-END_TEST
 
 /* --- linking --- */
 
@@ -351,7 +342,7 @@ static enum replica_verdict judge(uint64_t id, const struct link_proof *proof)
         return replica_judge(nodes[1].replica, id, (struct id128){ { (uint8_t)id } }, 3, proof);
 }
 
-START_TEST(a_member_is_linked_with_its_key_only)
+TEST(a_member_is_linked_with_its_key_only)
 {
         ck_assert_int_eq(judge(2, REMOTE(2)), REPLICA_LINK);
         ck_assert_int_eq(judge(2, &local), REPLICA_LINK);
@@ -366,9 +357,8 @@ START_TEST(a_member_is_linked_with_its_key_only)
         ck_assert_int_eq(judge(0, &local), REPLICA_LINK);
         ck_assert_int_eq(judge(0, &plain), REPLICA_PLAIN);
 }
-END_TEST
 
-START_TEST(a_node_that_is_not_known_yet_is_linked_if_a_member_signed_for_its_key)
+TEST(a_node_that_is_not_known_yet_is_linked_if_a_member_signed_for_its_key)
 {
         const struct link_proof by_member = { .key = key_of(9), .signer = key_of(2) }, by_stranger = { .key = key_of(9), .signer = key_of(9) };
 
@@ -381,19 +371,19 @@ START_TEST(a_node_that_is_not_known_yet_is_linked_if_a_member_signed_for_its_key
         ck_assert(raft_configuration_is_revoked(members(), &by_member.signer));
         ck_assert_int_eq(judge(1000000, &by_member), REPLICA_NOT_YET);
 }
-END_TEST
 
-START_TEST(before_level_3_links_are_as_in_the_first_release)
+FIXTURE(replica_setup, replica_teardown)
+
+TEST(before_level_3_links_are_as_in_the_first_release)
 {
         ck_assert_int_eq(judge(2, &plain), REPLICA_LINK);
         ck_assert_int_eq(judge(2, REMOTE(9)), REPLICA_LINK);
         ck_assert_int_eq(judge(0, &plain), REPLICA_LINK);
         ck_assert_int_eq(judge(1000000, &plain), REPLICA_LINK);
 }
-END_TEST
 
 /* The members of a young cluster are in its log, which the new node gets from the first entry on. */
-START_TEST(a_node_that_has_copied_no_members_yet_is_linked_with_the_leader)
+TEST(a_node_that_has_copied_no_members_yet_is_linked_with_the_leader)
 {
         struct replica *copying = make(3, &(struct raft_base){ .index = 0 });
         const struct raft_entry *entries[] = { &(struct raft_entry){ .index = 1, .term = 1, .kind = RAFT_ENTRY_NOOP } };
@@ -405,9 +395,10 @@ START_TEST(a_node_that_has_copied_no_members_yet_is_linked_with_the_leader)
         ck_assert_int_eq(replica_judge(copying, 1, (struct id128){ { 1 } }, 3, &plain), REPLICA_LINK);
         (void)replica_free(copying);
 }
-END_TEST
 
-START_TEST(each_member_tells_its_key_once)
+FIXTURE(setup_keys, replica_teardown)
+
+TEST(each_member_tells_its_key_once)
 {
         for (uint64_t id = 1; id <= NODES; id++)
                 ck_assert(digest_equal(&raft_configuration_find(members(), id)->key, &REMOTE((uint8_t)id)->key));
@@ -415,10 +406,9 @@ START_TEST(each_member_tells_its_key_once)
         run(300);
         ck_assert(digest_equal(&raft_configuration_find(members(), 2)->key, &REMOTE(2)->key));
 }
-END_TEST
 
 /* It may never be. */
-START_TEST(a_removal_counts_when_it_is_committed)
+TEST(a_removal_counts_when_it_is_committed)
 {
         cut[2] = cut[3] = true;
         ck_assert_uint_ne(raft_remove(replica_raft(nodes[1].replica), 3, ""), 0);
@@ -432,9 +422,8 @@ START_TEST(a_removal_counts_when_it_is_committed)
         ck_assert_int_eq(judge(3, REMOTE(3)), REPLICA_GONE);
         ck_assert_ptr_null(replica_next_member(nodes[1].replica, 2));
 }
-END_TEST
 
-START_TEST(a_member_that_was_away_hears_who_joined)
+TEST(a_member_that_was_away_hears_who_joined)
 {
         uint64_t id;
 
@@ -454,7 +443,6 @@ START_TEST(a_member_that_was_away_hears_who_joined)
         ck_assert_int_eq(replica_judge(nodes[2].replica, id, (struct id128){ { 9 } }, 3, REMOTE(8)), REPLICA_OTHER_KEY);
         ck_assert(!replica_hear_members(nodes[2].replica, 1000, "x", 1));
 }
-END_TEST
 
 /* --- guests --- */
 
@@ -471,7 +459,9 @@ static enum lock_outcome ask_as(uint64_t tag, const char *principal, enum lock_c
         return answer_of(3, tag)->outcome;
 }
 
-START_TEST(a_guest_speaks_for_its_own_users)
+FIXTURE(setup_guest, replica_teardown)
+
+TEST(a_guest_speaks_for_its_own_users)
 {
         char tag[PRINCIPAL_TAG_BYTES], user[64], root[64];
 
@@ -491,9 +481,8 @@ START_TEST(a_guest_speaks_for_its_own_users)
         ck_assert_int_eq(ask_as(16, user, LOCK_CHANGE_PREEMPT, "bob"), LOCK_YES);
         ck_assert_int_eq(ask_as(17, root, LOCK_CHANGE_RELEASE, "bob"), LOCK_YES);
 }
-END_TEST
 
-START_TEST(a_guest_is_no_operator)
+TEST(a_guest_is_no_operator)
 {
         static const enum admin_kind kinds[] = { ADMIN_TRANSFER, ADMIN_REMOVE, ADMIN_EVICT, ADMIN_INVITE };
         struct admin_request request = { .name = "b", .invite = { .until_cluster_ms = 1, .uses = 1 } };
@@ -508,9 +497,8 @@ START_TEST(a_guest_is_no_operator)
                 ck_assert_int_eq(answer_of(3, 20 + i)->admin, ADMIN_GUEST);
         }
 }
-END_TEST
 
-START_TEST(a_guest_deposes_nobody)
+TEST(a_guest_deposes_nobody)
 {
         const struct raft *raft = replica_raft(nodes[1].replica);
         struct raft_message message = { .kind = RAFT_APPEND_REPLY, .node = 3, .term = raft_term(raft) + 5 };
@@ -526,17 +514,15 @@ START_TEST(a_guest_deposes_nobody)
         ck_assert(replica_believes(nodes[1].replica, 2) && !replica_believes(nodes[1].replica, 3) && !replica_believes(nodes[1].replica, 1000000));
         ck_assert_int_eq(replica_judge(nodes[3].replica, 3, (struct id128){ { 3 } }, 3, REMOTE(3)), REPLICA_BOTH_GUESTS);
 }
-END_TEST
 
-START_TEST(a_guest_vouches_for_nobody)
+TEST(a_guest_vouches_for_nobody)
 {
         ck_assert_int_eq(judge(1000000, &(struct link_proof){ .key = key_of(9), .signer = key_of(3) }), REPLICA_NOT_YET);
         ck_assert_int_eq(judge(1000000, &(struct link_proof){ .key = key_of(9), .signer = key_of(2) }), REPLICA_LINK);
 }
-END_TEST
 
 /* Its links are up for a moment longer. */
-START_TEST(a_guest_that_was_removed_is_still_one)
+TEST(a_guest_that_was_removed_is_still_one)
 {
         struct admin_request request = { .kind = ADMIN_REMOVE, .name = "c" };
         struct raft_message message = { .kind = RAFT_APPEND_REPLY, .node = 3, .term = 1000 };
@@ -546,62 +532,4 @@ START_TEST(a_guest_that_was_removed_is_still_one)
         ck_assert_int_eq(answer_of(1, 20)->admin, ADMIN_DONE);
         ck_assert(replica_raft_message(nodes[1].replica, &message));
         ck_assert_int_eq(raft_role(replica_raft(nodes[1].replica)), RAFT_LEADER);
-}
-END_TEST
-
-static TCase *make_case(const char *name, SFun before)
-{
-        TCase *c = tcase_create(name);
-
-        tcase_add_checked_fixture(c, before, replica_teardown);
-        return c;
-}
-
-static Suite *suite(void)
-{
-        Suite *s = suite_create("admission");
-        TCase *c = make_case("level 1", replica_setup);
-
-        tcase_add_test(c, joiner_gets_an_id_and_gets_it_again);
-        tcase_add_test(c, name_of_a_connected_member_is_taken_and_of_a_lost_one_is_not);
-        tcase_add_test(c, follower_sends_a_joiner_to_the_leader);
-        tcase_add_test(c, leader_says_where_it_is_before_it_lets_anybody_in);
-        tcase_add_test(c, before_level_3_links_are_as_in_the_first_release);
-        tcase_add_test(c, a_node_that_has_copied_no_members_yet_is_linked_with_the_leader);
-        suite_add_tcase(s, c);
-        c = make_case("keys", setup_keys);
-        tcase_add_test(c, two_nodes_at_once_share_no_use);
-        tcase_add_test(c, an_invite_that_is_used_up_makes_room);
-        tcase_add_test(c, an_invite_ends_in_cluster_time);
-        tcase_add_test(c, a_node_on_another_host_needs_an_invite);
-        tcase_add_test(c, a_new_node_takes_the_place_of_a_lost_one);
-        tcase_add_test(c, a_key_belongs_to_one_database);
-        tcase_add_test(c, the_leader_vouches_for_members_but_not_for_guests);
-        tcase_add_test(c, a_member_is_linked_with_its_key_only);
-        tcase_add_test(c, a_node_that_is_not_known_yet_is_linked_if_a_member_signed_for_its_key);
-        tcase_add_test(c, each_member_tells_its_key_once);
-        tcase_add_test(c, a_removal_counts_when_it_is_committed);
-        tcase_add_test(c, a_member_that_was_away_hears_who_joined);
-        suite_add_tcase(s, c);
-        c = make_case("level 4", setup_level_4);
-        tcase_add_test(c, a_removed_host_does_not_return_with_its_invite);
-        tcase_add_test(c, an_offer_uses_no_invite_and_a_guest_cannot_choose_its_name);
-        tcase_add_test(c, a_name_that_a_node_asks_for_replaces_nobody);
-        tcase_add_test(c, the_key_of_a_lost_member_signs_for_its_successor);
-        tcase_add_test(c, another_host_takes_no_place_without_an_invite);
-        tcase_add_test(c, invites_go_with_the_member_that_made_them);
-        suite_add_tcase(s, c);
-        c = make_case("guests", setup_guest);
-        tcase_add_test(c, a_guest_speaks_for_its_own_users);
-        tcase_add_test(c, a_guest_is_no_operator);
-        tcase_add_test(c, a_guest_deposes_nobody);
-        tcase_add_test(c, a_guest_vouches_for_nobody);
-        tcase_add_test(c, a_guest_that_was_removed_is_still_one);
-        suite_add_tcase(s, c);
-        return s;
-}
-
-int main(void)
-{
-        return run_suite(suite());
 }

@@ -13,7 +13,7 @@
 #include "base/unit.h"
 #include "unit/suite.h"
 
-START_TEST(what_is_written_is_read_in_order)
+TEST(what_is_written_is_read_in_order)
 {
         struct bytes bytes = { 0 };
         struct bytes_reader reader;
@@ -41,9 +41,8 @@ START_TEST(what_is_written_is_read_in_order)
         ck_assert(bytes_reader_finished(&reader));
         bytes_done(&bytes);
 }
-END_TEST
 
-START_TEST(reader_is_bad_for_good_once_it_ran_out)
+TEST(reader_is_bad_for_good_once_it_ran_out)
 {
         struct bytes_reader reader = bytes_reader_of("\x01\x02\x03", 3);
 
@@ -53,9 +52,8 @@ START_TEST(reader_is_bad_for_good_once_it_ran_out)
         ck_assert_ptr_null(bytes_get(&reader, 1));
         ck_assert(!bytes_reader_finished(&reader));
 }
-END_TEST
 
-START_TEST(texts_and_blobs_longer_than_there_is_room_make_the_reader_bad)
+TEST(texts_and_blobs_longer_than_there_is_room_make_the_reader_bad)
 {
         struct bytes_reader reader = bytes_reader_of("\x04four", 5);
         char text[4];
@@ -73,9 +71,8 @@ START_TEST(texts_and_blobs_longer_than_there_is_room_make_the_reader_bad)
         (void)bytes_get_u8(&reader);
         ck_assert(bytes_reader_finished(&reader));
 }
-END_TEST
 
-START_TEST(bytes_grow_and_drop_from_the_front)
+TEST(bytes_grow_and_drop_from_the_front)
 {
         struct bytes bytes = { 0 };
 
@@ -87,7 +84,6 @@ START_TEST(bytes_grow_and_drop_from_the_front)
         bytes_done(&bytes);
         ck_assert_uint_eq(bytes.size, 0);
 }
-END_TEST
 
 /* --- who holds a lock --- */
 
@@ -98,7 +94,7 @@ static struct holder_view put_holder(struct bytes *bytes, const struct holder *h
         return (struct holder_view){ .data = bytes->data, .size = (uint16_t)bytes->size };
 }
 
-START_TEST(holder_is_read_as_written_and_not_in_part)
+TEST(holder_is_read_as_written_and_not_in_part)
 {
         struct holder holder = { .note = "nightly, J\xc3\xb6rg", .host = "web1", .unit = "backup.service", .pid = 4711 }, seen;
         struct bytes bytes = { 0 }, whole = { 0 };
@@ -125,9 +121,8 @@ START_TEST(holder_is_read_as_written_and_not_in_part)
         bytes_done(&bytes);
         bytes_done(&whole);
 }
-END_TEST
 
-START_TEST(holder_of_a_verified_host_is_also_written_for_older_programs)
+TEST(holder_of_a_verified_host_is_also_written_for_older_programs)
 {
         struct holder holder = { .host = "web1", .pid = 4711, .is_host_verified = true }, seen;
         uint8_t buffer[LIMIT_HOLDER_BYTES];
@@ -143,9 +138,8 @@ START_TEST(holder_of_a_verified_host_is_also_written_for_older_programs)
         ck_assert(holder_view_plain(view, buffer).data == view.data);
         bytes_done(&bytes);
 }
-END_TEST
 
-START_TEST(holder_has_limits_and_clean_texts)
+TEST(holder_has_limits_and_clean_texts)
 {
         struct holder holder = { .pid = UINT32_MAX }, seen;
         struct bytes bytes = { 0 };
@@ -168,10 +162,9 @@ START_TEST(holder_has_limits_and_clean_texts)
         ck_assert(!holder_get(view, &seen));
         bytes_done(&bytes);
 }
-END_TEST
 
 /* Long ones are looked at eight bytes at a time. */
-START_TEST(every_byte_is_judged_wherever_it_stands)
+TEST(every_byte_is_judged_wherever_it_stands)
 {
         for (unsigned value = 0; value <= UINT8_MAX; value++)
                 for (size_t at = 0; at < 19; at++) {
@@ -184,9 +177,8 @@ START_TEST(every_byte_is_judged_wherever_it_stands)
                         ck_assert_int_eq(client_id_set(&client, id, 19), value > ' ' && value <= '~');
                 }
 }
-END_TEST
 
-START_TEST(names_are_clean_utf8_in_its_shortest_form)
+TEST(names_are_clean_utf8_in_its_shortest_form)
 {
         static const char *const good[] = { "a", "\xc3\xa4", "\xe2\x82\xac", "\xf0\x9f\x94\x92", "\xf4\x8f\xbf\xbf", "a b/c" };
         static const char *const bad[] = { "\x1f", "\x7f", "a\nb", "\xc2\x80", "\xc2\x9f", "\xc0\x80", "\xc1\xbf", "\xe0\x80\x80", "\xed\xa0\x80", "\xf4\x90\x80\x80",
@@ -206,9 +198,8 @@ START_TEST(names_are_clean_utf8_in_its_shortest_form)
         ck_assert(lock_name_set(&name, longest, 255));
         ck_assert_uint_eq(name.size, 255);
 }
-END_TEST
 
-START_TEST(client_ids_are_printable_ascii_without_spaces)
+TEST(client_ids_are_printable_ascii_without_spaces)
 {
         struct client_id id = { 0 };
 
@@ -220,9 +211,8 @@ START_TEST(client_ids_are_printable_ascii_without_spaces)
         ck_assert(node_name_is_valid("follower-1.x_y", 14));
         ck_assert(!node_name_is_valid("a/b", 3) && !node_name_is_valid("", 0));
 }
-END_TEST
 
-START_TEST(numbers_are_decimal_and_whole)
+TEST(numbers_are_decimal_and_whole)
 {
         static const char *const bad[] = { "", "-1", "+1", " 1", "1 ", "1x", "0x1", "18446744073709551616", "99999999999999999999" };
         uint64_t value = 7;
@@ -233,9 +223,8 @@ START_TEST(numbers_are_decimal_and_whole)
         ck_assert(parse_u64("18446744073709551615", &value) && value == UINT64_MAX);
         ck_assert(parse_u64("0", &value) && value == 0);
 }
-END_TEST
 
-START_TEST(durations_have_units_and_do_not_overflow)
+TEST(durations_have_units_and_do_not_overflow)
 {
         static const struct {
                 const char *text;
@@ -253,9 +242,8 @@ START_TEST(durations_have_units_and_do_not_overflow)
         for (size_t i = 0; i < ARRAY_SIZE(good); i++)
                 ck_assert_msg(parse_duration_ms(good[i].text, &ms) && ms == good[i].ms, "%s: %llu", good[i].text, (unsigned long long)ms);
 }
-END_TEST
 
-START_TEST(addresses_are_paths_or_hosts_with_ports)
+TEST(addresses_are_paths_or_hosts_with_ports)
 {
         static const char *const bad[] = { "", "host", "host:", ":1", "host:0", "host:65536", "host:1x", "[::1", "[::1]", "[::1]:", "::1:1", "relative/path" };
         struct address address, again;
@@ -273,9 +261,8 @@ START_TEST(addresses_are_paths_or_hosts_with_ports)
         ck_assert(address_parse("127.1:1", 0, &address) && address_is_local(&address) && !address_is_numeric(&address));
         ck_assert(address_parse("0.0:1", 0, &address) && address_is_any(&address));
 }
-END_TEST
 
-START_TEST(addresses_have_one_reading)
+TEST(addresses_have_one_reading)
 {
         static const char *const good[] = { "10.0.0.1", "127.1", "10.1", "0.0.0.0", "100.200.30.40", "db.example", "db_1", "1a.example", "[::1]", "[fe80::1%eth0]" };
         static const char *const bad[] = { "127.77.011.1", "127.01", "010.1", "0x7f.1", "10.0.0", "10.0.0.256", "10.0.0.1.2", "7402", "127.", "-db", "db..example", "[::1::2]" };
@@ -286,9 +273,8 @@ START_TEST(addresses_have_one_reading)
         for (size_t i = 0; i < ARRAY_SIZE(bad); i++)
                 ck_assert_msg(address_parse(bad[i], 7401, &address) && !address_is_plain(&address), "%s", bad[i]);
 }
-END_TEST
 
-START_TEST(unit_of_a_process_is_the_innermost_one_of_its_cgroup)
+TEST(unit_of_a_process_is_the_innermost_one_of_its_cgroup)
 {
         static const struct {
                 const char *line, *unit;
@@ -319,9 +305,8 @@ START_TEST(unit_of_a_process_is_the_innermost_one_of_its_cgroup)
         (void)snprintf(longest, sizeof(longest), "0::/%0*d.service", LIMIT_UNIT_BYTES + 1 - (int)strlen(".service"), 0);
         ck_assert(!unit_parse(longest, unit));
 }
-END_TEST
 
-START_TEST(ids_have_one_canonical_form)
+TEST(ids_have_one_canonical_form)
 {
         char text[ID128_TEXT_BYTES];
         struct id128 id = id128_parse("01234567-89AB-cdef-0123-456789abcdef", &id) ? id : (struct id128){ { 0 } };
@@ -335,9 +320,8 @@ START_TEST(ids_have_one_canonical_form)
         ck_assert(id128_is_null((struct id128){ { 0 } }) && !id128_is_null(id));
         ck_assert(id128_equal(id, id) && !id128_equal(id, other) && id128_compare(other, (struct id128){ { 2 } }) < 0);
 }
-END_TEST
 
-START_TEST(users_are_told_apart_by_number_and_host)
+TEST(users_are_told_apart_by_number_and_host)
 {
         const char *user = "uid:998@web1.example.0000000a";
 
@@ -350,9 +334,8 @@ START_TEST(users_are_told_apart_by_number_and_host)
         ck_assert(!principal_is_meant("uid:998@web1", user) && !principal_is_meant("uid:99", user) && !principal_is_meant("uid:998@web1.example", "uid:998"));
         ck_assert(principal_is_meant("uid:998", "uid:998") && principal_is_meant("tcp", "tcp"));
 }
-END_TEST
 
-START_TEST(users_of_a_guest_are_told_apart_from_all_others)
+TEST(users_of_a_guest_are_told_apart_from_all_others)
 {
         char tag[PRINCIPAL_TAG_BYTES], other[PRINCIPAL_TAG_BYTES];
         const char *user = "uid:998@shop.g000000z";
@@ -365,10 +348,9 @@ START_TEST(users_of_a_guest_are_told_apart_from_all_others)
         ck_assert(!principal_is_same_user(user, "uid:998") && !principal_is_same_user("uid:998", user));
         ck_assert(principal_reaches("uid:0@shop.g000000z", user) && !principal_reaches("uid:0@shop.g000000z", "uid:998") && principal_reaches("uid:0", user));
 }
-END_TEST
 
 /* The freed pieces lie far apart. The next ones do not. */
-START_TEST(free_pieces_of_a_thread_lie_together_after_a_load)
+TEST(free_pieces_of_a_thread_lie_together_after_a_load)
 {
         enum { PIECES = 7, BYTES = 600, APART = 100000 };
         void *pieces[PIECES], *others[PIECES];
@@ -391,38 +373,4 @@ START_TEST(free_pieces_of_a_thread_lie_together_after_a_load)
                 free(pieces[i]);
                 free(others[i]);
         }
-}
-END_TEST
-
-static Suite *suite(void)
-{
-        Suite *s = suite_create("base");
-        TCase *c = tcase_create("base");
-
-        tcase_add_test(c, what_is_written_is_read_in_order);
-        tcase_add_test(c, reader_is_bad_for_good_once_it_ran_out);
-        tcase_add_test(c, texts_and_blobs_longer_than_there_is_room_make_the_reader_bad);
-        tcase_add_test(c, bytes_grow_and_drop_from_the_front);
-        tcase_add_test(c, holder_is_read_as_written_and_not_in_part);
-        tcase_add_test(c, holder_of_a_verified_host_is_also_written_for_older_programs);
-        tcase_add_test(c, holder_has_limits_and_clean_texts);
-        tcase_add_test(c, every_byte_is_judged_wherever_it_stands);
-        tcase_add_test(c, names_are_clean_utf8_in_its_shortest_form);
-        tcase_add_test(c, client_ids_are_printable_ascii_without_spaces);
-        tcase_add_test(c, numbers_are_decimal_and_whole);
-        tcase_add_test(c, durations_have_units_and_do_not_overflow);
-        tcase_add_test(c, addresses_are_paths_or_hosts_with_ports);
-        tcase_add_test(c, addresses_have_one_reading);
-        tcase_add_test(c, ids_have_one_canonical_form);
-        tcase_add_test(c, unit_of_a_process_is_the_innermost_one_of_its_cgroup);
-        tcase_add_test(c, users_are_told_apart_by_number_and_host);
-        tcase_add_test(c, users_of_a_guest_are_told_apart_from_all_others);
-        tcase_add_test(c, free_pieces_of_a_thread_lie_together_after_a_load);
-        suite_add_tcase(s, c);
-        return s;
-}
-
-int main(void)
-{
-        return run_suite(suite());
 }

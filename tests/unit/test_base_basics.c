@@ -14,7 +14,7 @@
 #include "base/text.h"
 #include "unit/suite.h"
 
-START_TEST(an_array_keeps_its_items_and_seldom_grows)
+TEST(an_array_keeps_its_items_and_seldom_grows)
 {
         size_t *items = NULL, capacity = 0, growths = 0;
 
@@ -35,9 +35,8 @@ START_TEST(an_array_keeps_its_items_and_seldom_grows)
                 ck_assert_uint_eq(items[i], i);
         free(items);
 }
-END_TEST
 
-START_TEST(a_text_is_cut_at_the_end_of_its_buffer)
+TEST(a_text_is_cut_at_the_end_of_its_buffer)
 {
         char text[12] = "\0bcdefghijk";
 
@@ -46,9 +45,8 @@ START_TEST(a_text_is_cut_at_the_end_of_its_buffer)
         ck_assert_str_eq(text_add(text, 8, "more"), "12, thr");
         ck_assert_str_eq(text + 8, "ijk");
 }
-END_TEST
 
-START_TEST(a_file_is_written_and_its_directory_synced)
+TEST(a_file_is_written_and_its_directory_synced)
 {
         char path[] = "/tmp/dlock-test-XXXXXX", text[8] = "";
         int fd = mkstemp(path);
@@ -62,9 +60,8 @@ START_TEST(a_file_is_written_and_its_directory_synced)
         ck_assert_int_eq(file_write(fd, "abc", 3), -EBADF);
         ck_assert_int_eq(file_sync_directory_of(text_add((char[64]){ 0 }, 64, "%s/file", path)), -ENOENT);
 }
-END_TEST
 
-START_TEST(a_child_gets_its_descriptors_and_its_group)
+TEST(a_child_gets_its_descriptors_and_its_group)
 {
         const char *const words[] = { "sh", "-c", "cat; echo out; echo error >&2; exit 3", NULL };
         char text[16] = "";
@@ -79,18 +76,4 @@ START_TEST(a_child_gets_its_descriptors_and_its_group)
         ck_assert_int_eq(read(ends[0], text, sizeof(text)), 4);
         ck_assert_str_eq(text, "out\n");
         ck_assert_int_eq(child_start((const char *[]){ "/nowhere", NULL }, (int[]){ -1, -1, -1 }, 0), -ENOENT);
-}
-END_TEST
-
-int main(void)
-{
-        Suite *s = suite_create("base_basics");
-        TCase *c = tcase_create("base_basics");
-
-        tcase_add_test(c, an_array_keeps_its_items_and_seldom_grows);
-        tcase_add_test(c, a_text_is_cut_at_the_end_of_its_buffer);
-        tcase_add_test(c, a_file_is_written_and_its_directory_synced);
-        tcase_add_test(c, a_child_gets_its_descriptors_and_its_group);
-        suite_add_tcase(s, c);
-        return run_suite(s);
 }

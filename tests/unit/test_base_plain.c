@@ -21,7 +21,7 @@ static const char *const texts[][2] = {
         { "db\u200d \U0001f468\u200d\U0001f469 \u2764\ufe0f", "db? \U0001f468\u200d\U0001f469 \u2764\ufe0f" },
 };
 
-START_TEST(hidden_characters_become_question_marks)
+TEST_LOOP(hidden_characters_become_question_marks, 0, sizeof(texts) / sizeof(texts[0]))
 {
         char text[64];
 
@@ -30,7 +30,6 @@ START_TEST(hidden_characters_become_question_marks)
         ck_assert_str_eq(text, texts[_i][1]);
         ck_assert(name_is_clean_utf8(text, strlen(text)));
 }
-END_TEST
 
 static char said[128];
 
@@ -42,27 +41,10 @@ static void keep(enum diag_level level, const char *text, const struct diag_fiel
         (void)snprintf(said, sizeof(said), "%s", text);
 }
 
-START_TEST(messages_have_plain_texts_only)
+TEST(messages_have_plain_texts_only)
 {
         diag_set_sink(keep);
         diag_info("preempt %s by ann", "a\u202eb\u200b");
         diag_set_sink(NULL);
         ck_assert_str_eq(said, "preempt a?b? by ann");
-}
-END_TEST
-
-static Suite *suite(void)
-{
-        Suite *s = suite_create("plain");
-        TCase *c = tcase_create("plain");
-
-        tcase_add_loop_test(c, hidden_characters_become_question_marks, 0, sizeof(texts) / sizeof(texts[0]));
-        tcase_add_test(c, messages_have_plain_texts_only);
-        suite_add_tcase(s, c);
-        return s;
-}
-
-int main(void)
-{
-        return run_suite(suite());
 }

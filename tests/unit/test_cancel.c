@@ -36,7 +36,9 @@ static struct wire_request refused(const struct wire_request *request, enum wire
         return cancel;
 }
 
-START_TEST(refusal_of_the_only_copy_is_told_at_once)
+FIXTURE(set_up, tear_down)
+
+TEST_LOOP(refusal_of_the_only_copy_is_told_at_once, 0, 4)
 {
         static const enum wire_outcome outcomes[] = { WIRE_NO, WIRE_REJECTED };
         static const enum dlock_outcome seen[] = { DLOCK_NO, DLOCK_REJECTED };
@@ -49,9 +51,8 @@ START_TEST(refusal_of_the_only_copy_is_told_at_once)
         ck_assert_int_eq(wait_answer().outcome, seen[_i % 2]);
         node_hears_nothing(0);
 }
-END_TEST
 
-START_TEST(refusal_of_one_copy_is_told_when_no_copy_can_happen)
+TEST_LOOP(refusal_of_one_copy_is_told_when_no_copy_can_happen, 0, 2)
 {
         struct wire_request request = sent_twice(operations[_i]), cancel, next;
         struct dlock_answer answer;
@@ -76,9 +77,8 @@ START_TEST(refusal_of_one_copy_is_told_when_no_copy_can_happen)
         ck_assert(id128_equal(next.handle, request.handle));
         ck_assert_uint_eq(next.seq, request.seq + 1);
 }
-END_TEST
 
-START_TEST(rejection_of_one_copy_is_told_when_no_copy_can_happen)
+TEST_LOOP(rejection_of_one_copy_is_told_when_no_copy_can_happen, 0, 2)
 {
         struct wire_request request = sent_twice(operations[_i]), cancel = refused(&request, WIRE_REJECTED);
         struct dlock_answer answer;
@@ -89,9 +89,8 @@ START_TEST(rejection_of_one_copy_is_told_when_no_copy_can_happen)
         ck_assert_str_eq(answer.reason, "because");
         ck_assert_ptr_null(answer.owner);
 }
-END_TEST
 
-START_TEST(refusal_of_one_copy_is_a_yes_when_another_has_happened)
+TEST_LOOP(refusal_of_one_copy_is_a_yes_when_another_has_happened, 0, 2)
 {
         struct wire_request request = sent_twice(operations[_i]), cancel = refused(&request, WIRE_NO);
         struct dlock_answer answer;
@@ -107,7 +106,6 @@ START_TEST(refusal_of_one_copy_is_a_yes_when_another_has_happened)
                 ck_assert_ptr_null(answer.owner);
         ck_assert_str_eq(answer.reason, "");
 }
-END_TEST
 
 /* And nothing of the refusal is left, nor of the handle. */
 static void check_unknown(const struct wire_request *request, const char *reason)
@@ -130,7 +128,7 @@ static void check_unknown(const struct wire_request *request, const char *reason
         ck_assert_uint_eq(next.seq, 1);
 }
 
-START_TEST(cancel_that_nobody_answers_leaves_the_outcome_unknown)
+TEST_LOOP(cancel_that_nobody_answers_leaves_the_outcome_unknown, 0, 2)
 {
         struct wire_request request = sent_twice(operations[_i]), cancel = refused(&request, WIRE_NO), again;
 
@@ -143,9 +141,8 @@ START_TEST(cancel_that_nobody_answers_leaves_the_outcome_unknown)
         pass_s(10);
         check_unknown(&request, "no answer from");
 }
-END_TEST
 
-START_TEST(cancel_that_finds_no_server_leaves_the_outcome_unknown)
+TEST_LOOP(cancel_that_finds_no_server_leaves_the_outcome_unknown, 0, 2)
 {
         struct wire_request request = sent_twice(operations[_i]);
 
@@ -158,9 +155,8 @@ START_TEST(cancel_that_finds_no_server_leaves_the_outcome_unknown)
         node_start(1);
         check_unknown(&request, "1.sock");
 }
-END_TEST
 
-START_TEST(cancel_that_is_not_carried_out_leaves_the_outcome_unknown)
+TEST_LOOP(cancel_that_is_not_carried_out_leaves_the_outcome_unknown, 0, 3)
 {
         static const enum wire_outcome outcomes[] = { WIRE_UNKNOWN, WIRE_REJECTED, WIRE_NO };
         struct wire_request request = sent_twice(DLOCK_OP_PREEMPT), cancel = refused(&request, WIRE_NO);
@@ -176,9 +172,8 @@ START_TEST(cancel_that_is_not_carried_out_leaves_the_outcome_unknown)
         }
         check_unknown(&request, _i == 2 ? "could not rule it out" : "because");
 }
-END_TEST
 
-START_TEST(copy_that_a_node_could_not_judge_is_a_copy)
+TEST(copy_that_a_node_could_not_judge_is_a_copy)
 {
         struct wire_request first = first_request(2, DLOCK_OP_PREEMPT), again, cancel;
 
@@ -189,9 +184,8 @@ START_TEST(copy_that_a_node_could_not_judge_is_a_copy)
         node_tell(1, &cancel, WIRE_YES, 0, NULL, NULL);
         ck_assert_int_eq(wait_answer().outcome, DLOCK_NO);
 }
-END_TEST
 
-START_TEST(refusal_after_a_minute_is_not_cancelled_any_more)
+TEST(refusal_after_a_minute_is_not_cancelled_any_more)
 {
         struct wire_request first, again;
         struct wire_frame frame;
@@ -208,7 +202,6 @@ START_TEST(refusal_after_a_minute_is_not_cancelled_any_more)
         ck_assert_int_eq(wait_answer().outcome, DLOCK_UNKNOWN);
         ck_assert(!node_hears(1, &frame));
 }
-END_TEST
 
 /* A request for "x" that ended "unknown". */
 static struct wire_request ended_unknown(uint64_t wait_ms, struct dlock_doubt *ret_doubt)
@@ -238,7 +231,7 @@ static struct wire_request cancelled(const struct dlock_doubt *doubt, const stru
         return cancel;
 }
 
-START_TEST(unknown_request_can_be_cancelled_until_a_node_is_certain)
+TEST_LOOP(unknown_request_can_be_cancelled_until_a_node_is_certain, 0, 2)
 {
         struct dlock_doubt doubt;
         struct wire_request request = ended_unknown(0, &doubt), cancel;
@@ -258,9 +251,8 @@ START_TEST(unknown_request_can_be_cancelled_until_a_node_is_certain)
         ck_assert_uint_eq(answer.token, _i == 0 ? 0 : 17);
         ck_assert(!dlock_get_doubt(dlock, &doubt));
 }
-END_TEST
 
-START_TEST(unknown_request_that_waits_leaves_the_queue)
+TEST(unknown_request_that_waits_leaves_the_queue)
 {
         struct dlock_doubt doubt;
         struct wire_request request = ended_unknown(5000, &doubt), cancel = cancelled(&doubt, &request), leave;
@@ -271,32 +263,4 @@ START_TEST(unknown_request_that_waits_leaves_the_queue)
         ck_assert_uint_eq(leave.token, 3);
         node_answer(0, &leave, WIRE_YES, 10);
         ck_assert_int_eq(wait_answer().outcome, DLOCK_NO);
-}
-END_TEST
-
-static Suite *suite(void)
-{
-        Suite *s = suite_create("cancel");
-        TCase *c = tcase_create("cancel");
-
-        tcase_add_checked_fixture(c, set_up, tear_down);
-        tcase_set_timeout(c, 120);
-        suite_add_tcase(s, c);
-        tcase_add_loop_test(c, unknown_request_can_be_cancelled_until_a_node_is_certain, 0, 2);
-        tcase_add_test(c, unknown_request_that_waits_leaves_the_queue);
-        tcase_add_loop_test(c, refusal_of_the_only_copy_is_told_at_once, 0, 4);
-        tcase_add_loop_test(c, refusal_of_one_copy_is_told_when_no_copy_can_happen, 0, 2);
-        tcase_add_loop_test(c, rejection_of_one_copy_is_told_when_no_copy_can_happen, 0, 2);
-        tcase_add_loop_test(c, refusal_of_one_copy_is_a_yes_when_another_has_happened, 0, 2);
-        tcase_add_loop_test(c, cancel_that_nobody_answers_leaves_the_outcome_unknown, 0, 2);
-        tcase_add_loop_test(c, cancel_that_finds_no_server_leaves_the_outcome_unknown, 0, 2);
-        tcase_add_loop_test(c, cancel_that_is_not_carried_out_leaves_the_outcome_unknown, 0, 3);
-        tcase_add_test(c, copy_that_a_node_could_not_judge_is_a_copy);
-        tcase_add_test(c, refusal_after_a_minute_is_not_cancelled_any_more);
-        return s;
-}
-
-int main(void)
-{
-        return run_suite(suite());
 }

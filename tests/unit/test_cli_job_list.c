@@ -17,7 +17,9 @@
         "run\t46500\t1699900000000\t730000\tstopped\t0\tweb2\tuid:0\n"                                  \
         "run\t46018\t1699820000000\t41000\texited\t0\tweb3\tuid:0\n"
 
-START_TEST(job_shows_its_runs_and_where_its_output_is)
+FIXTURE(cli_begin, cli_finish)
+
+TEST(job_shows_its_runs_and_where_its_output_is)
 {
         cli_run("jobs --check certificates", TO(JOBS, YES, .text = CERTIFICATES("certificates.service")));
         cli_said(1, "RUN    STARTED              ON    TOOK    RESULT\n"
@@ -34,7 +36,7 @@ START_TEST(job_shows_its_runs_and_where_its_output_is)
         cli_printed(0, "certificates  2023-11-14 22:13  web1  8 s   failed, status 1; late\n");
 }
 
-START_TEST(times_are_told_as_people_say_them)
+TEST(times_are_told_as_people_say_them)
 {
         char text[JOBS_WORDS_SIZE];
         uint64_t today_ms;
@@ -54,14 +56,4 @@ START_TEST(times_are_told_as_people_say_them)
         ck_assert_str_eq(jobs_span(DAY_MS + DAY_MS / 8, text), "27 hours");
         ck_assert_str_eq(jobs_interval(DAY_MS / 4, text), "6 hours");
         ck_assert_str_eq(jobs_interval(90000, text), "90 s");
-}
-
-int main(void)
-{
-        Suite *suite = suite_create("cli_job_list");
-        TCase *c = cli_case(suite);
-
-        tcase_add_test(c, job_shows_its_runs_and_where_its_output_is);
-        tcase_add_test(c, times_are_told_as_people_say_them);
-        return run_suite(suite);
 }

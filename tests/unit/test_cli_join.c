@@ -84,16 +84,17 @@ static void prepare(const char *name, const char *number, const char *role)
 #define ENDS_LEADER ENDS("dlock-leader", "dlock-leader-peer")
 #define STARTS(unit, peer) "daemon-reload\nis-active " unit "\nstop " unit ".socket " peer ".socket " unit "\nenable --now " unit "\n"
 
-START_TEST(join_sets_up_a_node_and_waits_for_its_vote)
+FIXTURE(cli_begin, cli_finish)
+
+TEST(join_sets_up_a_node_and_waits_for_its_vote)
 {
         prepare("follower-1", "1", "voter");
         cli_run("join 10.0.0.1 " CODE, TO(STATUS, YES, .state = &joins), TO(STATUS, YES, .state = &learns), TO(CHECK, NO), TO(STATUS, YES, .state = &votes));
         cli_said(0, "follower-1 has joined the cluster of leader (10.0.0.1); it listens on 10.0.0.2:7402 and votes\n");
         expect_file("calls", "--join=10.0.0.1:7402 code=" CODE "\n" ENDS_LEADER STARTS("dlock-follower@1", "dlock-follower-peer@1"));
 }
-END_TEST
 
-START_TEST(join_can_be_repeated)
+TEST(join_can_be_repeated)
 {
         prepare("follower-1", "1", "voter");
         for (int i = 0; i < 2; i++) {
@@ -103,38 +104,34 @@ START_TEST(join_can_be_repeated)
         cli_run("join --quiet 10.0.0.1 " CODE, TO(STATUS, YES, .state = &votes));
         cli_said(0, "");
 }
-END_TEST
 
-START_TEST(join_in_the_place_of_the_leader_starts_its_unit)
+TEST(join_in_the_place_of_the_leader_starts_its_unit)
 {
         prepare("leader", "0", "voter");
         cli_run("join 10.0.0.1 " CODE, TO(STATUS, YES, .state = &votes));
         cli_printed(0, "leader has joined the cluster of leader (10.0.0.1)");
         expect_file("calls", "--join=10.0.0.1:7402 code=" CODE "\n" STARTS("dlock-leader", "dlock-leader-peer"));
 }
-END_TEST
 
-START_TEST(guest_has_joined_when_it_has_caught_up)
+TEST(guest_has_joined_when_it_has_caught_up)
 {
         prepare("web-2", "1", "guest");
         cli_run("join db1.example:7500 " CODE, TO(STATUS, YES, .state = &learns), TO(CHECK, UNKNOWN, .reason = "behind"), TO(STATUS, YES, .state = &learns), TO(CHECK, NO));
         cli_printed(0, "it listens on 10.0.0.2:7402 and is a guest, which never votes\n");
         expect_file("calls", "--join=db1.example:7500 code=" CODE "\n" ENDS_LEADER STARTS("dlock-follower@1", "dlock-follower-peer@1"));
 }
-END_TEST
 
 /* It has no socket for clients. */
-START_TEST(witness_is_watched_through_systemd)
+TEST(witness_is_watched_through_systemd)
 {
         prepare("follower-1", "1", "witness");
         cli_run("join fd00::1 " CODE);
         cli_printed(0, "it listens on 10.0.0.2:7402 and votes\n");
         expect_file("calls", "--join=[fd00::1]:7402 code=" CODE "\n" ENDS_LEADER STARTS("dlock-follower@1", "dlock-follower-peer@1"));
 }
-END_TEST
 
 /* The cluster cannot tell whose key it is, and a second node would get a second vote. */
-START_TEST(stopped_node_with_a_key_from_systemd_is_left_alone)
+TEST(stopped_node_with_a_key_from_systemd_is_left_alone)
 {
         prepare("follower-1", "1", "voter");
         write_file("known-leader", "standing=keyless\nruns=no\n");
@@ -143,17 +140,15 @@ START_TEST(stopped_node_with_a_key_from_systemd_is_left_alone)
         cli_failed(2, "dlock-leader is stopped, and gets its key from systemd: run \"systemctl start dlock-leader\"");
         ck_assert_int_lt(access("calls", F_OK), 0);
 }
-END_TEST
 
-START_TEST(node_that_never_votes_ends_the_wait)
+TEST(node_that_never_votes_ends_the_wait)
 {
         prepare("follower-1", "1", "voter");
         cli_run("--timeout 5s join 10.0.0.1 " CODE, TO(STATUS, YES, .state = &joins));
         cli_failed(3, "follower-1 has joined, but does not take part yet: ");
 }
-END_TEST
 
-START_TEST(host_of_another_cluster_is_not_mixed)
+TEST(host_of_another_cluster_is_not_mixed)
 {
         prepare("follower-1", "1", "voter");
         write_file("answer", "name=follower-1\nnumber=1\nrole=voter\naddress=10.0.0.2:7402\nmember=leader\njoin=10.0.0.1:7402\ncluster=02000000-0000-0000-0000-000000000000\n");
@@ -163,7 +158,6 @@ START_TEST(host_of_another_cluster_is_not_mixed)
         cli_run("--server \"$DLOCK_SERVER\" join 10.0.0.1 " CODE, TO(STATUS, YES, .state = &votes), TO(STATUS, YES, .state = &votes));
         cli_printed(0, "and votes\n");
 }
-END_TEST
 
 #define KEY "61e44dbbd475d8d08366eed413c8bfe1ae7089836107ca1d9635c594e4cb3435"
 #define CODE_OF_KEY "C7J4V-EYMEQ-CD10V-6GYF3-MZ0YX-VQ42B-MGG"
@@ -173,7 +167,7 @@ END_TEST
 #define LINKS_HERE TO(LINKS, YES, .text = "1 encrypted " KEY " -\n4 this-host - -\n")
 
 /* As a tool that sets up many hosts does it, each time with a new code. */
-START_TEST(host_with_a_node_of_the_cluster_needs_no_other)
+TEST(host_with_a_node_of_the_cluster_needs_no_other)
 {
         prepare("follower-2", "2", "voter");
         cli_run("--server \"$DLOCK_SERVER\" join 10.0.0.1 " CODE_OF_KEY, TO(STATUS, YES, .state = &votes), MEMBERS_HERE, LINKS_HERE, TO(CHECK, NO));
@@ -184,10 +178,9 @@ START_TEST(host_with_a_node_of_the_cluster_needs_no_other)
         cli_said(0, "");
         ck_assert_int_lt(access("calls", F_OK), 0);
 }
-END_TEST
 
 /* A witness answers no clients, and a node that still copies the locks does not know the leader yet. dlockd has asked the cluster about them. */
-START_TEST(node_that_is_a_member_already_is_waited_for_and_stays_as_it_is)
+TEST(node_that_is_a_member_already_is_waited_for_and_stays_as_it_is)
 {
         prepare("follower-1", "1", "witness");
         write_file("answer", "here=yes\nname=follower-1\nnumber=1\nrole=witness\naddress=10.0.0.2:7402\nmember=leader\njoin=10.0.0.1:7402\n");
@@ -200,9 +193,8 @@ START_TEST(node_that_is_a_member_already_is_waited_for_and_stays_as_it_is)
         cli_said_json(0, "{'name':'follower-1','role':'voter','votes':true,'unit':null,'file':null}");
         expect_file("calls", "--join=10.0.0.1:7402 code=" CODE "\n--join=10.0.0.1:7402 code=" CODE "\n--join=10.0.0.1:7402 code=" CODE "\n");
 }
-END_TEST
 
-START_TEST(host_with_a_trial_does_not_use_up_the_code)
+TEST(host_with_a_trial_does_not_use_up_the_code)
 {
         prepare("follower-1", "1", "voter");
         cli_run("--server \"$DLOCK_SERVER\" join 10.0.0.1 " CODE, TO(STATUS, YES, .state = &votes), MEMBERS_AT("127.0.0."), LINKS_HERE);
@@ -210,10 +202,9 @@ START_TEST(host_with_a_trial_does_not_use_up_the_code)
                       "\"systemctl disable --now dlock-leader.socket dlock-leader-peer.socket dlock-leader\", and run this command again");
         ck_assert_int_lt(access("calls", F_OK), 0);
 }
-END_TEST
 
 /* It listens for an existing cluster for 3 s, and would make its own one while this host joins another. */
-START_TEST(node_that_was_started_a_moment_ago_is_asked_until_it_has_a_cluster)
+TEST(node_that_was_started_a_moment_ago_is_asked_until_it_has_a_cluster)
 {
         prepare("follower-1", "1", "voter");
         cli_run("--server \"$DLOCK_SERVER\" join 10.0.0.1 " CODE, TO(STATUS, YES, .state = &joins), TO(STATUS, YES, .state = &joins), TO(STATUS, YES, .state = &votes),
@@ -221,18 +212,16 @@ START_TEST(node_that_was_started_a_moment_ago_is_asked_until_it_has_a_cluster)
         cli_failed(2, "this host runs a cluster of its own, which its clients use: end it first");
         ck_assert_int_lt(access("calls", F_OK), 0);
 }
-END_TEST
 
-START_TEST(removed_node_is_not_waited_for)
+TEST(removed_node_is_not_waited_for)
 {
         prepare("follower-1", "1", "voter");
         cli_run("join 10.0.0.1 " CODE, TO(STATUS, YES, .state = &removed));
         cli_failed(2, "follower-1 was removed from the cluster: run \"systemctl disable --now dlock-follower@1.socket dlock-follower-peer@1.socket dlock-follower@1\" here, "
                       "\"dlockctl invite\" on a member, and join with the new code");
 }
-END_TEST
 
-START_TEST(join_fails_in_one_line)
+TEST(join_fails_in_one_line)
 {
         prepare("follower-1", "1", "voter");
         cli_run("join 10.0.0.1 K7Q4M-2XPRD-9TFHB-W3NCE-5JVA8-6HZ1T-XB0");
@@ -252,41 +241,11 @@ START_TEST(join_fails_in_one_line)
         cli_run("join 10.0.0.1 " CODE);
         cli_failed(2, "./dlockd is missing: install the package dlock-server, and run this command again");
 }
-END_TEST
 
-START_TEST(join_can_only_print_what_it_would_do)
+TEST(join_can_only_print_what_it_would_do)
 {
         prepare("follower-1", "1", "voter");
         cli_run("join --print 10.0.0.1 k7q4m 2xprd 9tfhb w3nce 5jva8 6hz1t xbj");
         cli_printed(0, "#   peers = ADDRESS:7402\n#   [cluster]\n#   join = 10.0.0.1:7402\n");
         ck_assert_int_lt(access("calls", F_OK), 0);
-}
-END_TEST
-
-static Suite *suite(void)
-{
-        Suite *s = suite_create("cli_join");
-        TCase *c = cli_case(s);
-
-        tcase_add_test(c, join_sets_up_a_node_and_waits_for_its_vote);
-        tcase_add_test(c, join_can_be_repeated);
-        tcase_add_test(c, join_in_the_place_of_the_leader_starts_its_unit);
-        tcase_add_test(c, guest_has_joined_when_it_has_caught_up);
-        tcase_add_test(c, witness_is_watched_through_systemd);
-        tcase_add_test(c, stopped_node_with_a_key_from_systemd_is_left_alone);
-        tcase_add_test(c, node_that_never_votes_ends_the_wait);
-        tcase_add_test(c, host_of_another_cluster_is_not_mixed);
-        tcase_add_test(c, host_with_a_node_of_the_cluster_needs_no_other);
-        tcase_add_test(c, node_that_is_a_member_already_is_waited_for_and_stays_as_it_is);
-        tcase_add_test(c, host_with_a_trial_does_not_use_up_the_code);
-        tcase_add_test(c, node_that_was_started_a_moment_ago_is_asked_until_it_has_a_cluster);
-        tcase_add_test(c, removed_node_is_not_waited_for);
-        tcase_add_test(c, join_fails_in_one_line);
-        tcase_add_test(c, join_can_only_print_what_it_would_do);
-        return s;
-}
-
-int main(void)
-{
-        return run_suite(suite());
 }

@@ -13,7 +13,9 @@ static const char text[] = "dlock_term{node=\"leader\"} 3\n"
                            "dlock_sync_seconds_sum{node=\"leader\"} 20.5\n"
                            "dlock_sync_seconds_count{node=\"leader\"} 100\n";
 
-START_TEST(percentile_is_the_limit_that_reaches_it)
+FIXTURE(cli_begin, cli_finish)
+
+TEST(percentile_is_the_limit_that_reaches_it)
 {
         struct samples_histogram sync, commit;
 
@@ -26,9 +28,8 @@ START_TEST(percentile_is_the_limit_that_reaches_it)
         samples_subtract(&sync, &sync);
         ck_assert(isnan(samples_percentile(&sync, 50)));
 }
-END_TEST
 
-START_TEST(sample_that_is_cut_is_left_out)
+TEST(sample_that_is_cut_is_left_out)
 {
         static const char *const broken[] = { "", "dlock_term", "dlock_term{node=\"leader\"}", "dlock_term{node=\"leader\"\n} 3", "dlock_term{node=\"lea", "# dlock_term{node=\"x\"} 3" };
         struct sample sample;
@@ -38,15 +39,4 @@ START_TEST(sample_that_is_cut_is_left_out)
 
                 ck_assert_msg(!samples_next(&rest, &sample), "%s", broken[i]);
         }
-}
-END_TEST
-
-int main(void)
-{
-        Suite *s = suite_create("cli_metrics");
-        TCase *c = cli_case(s);
-
-        tcase_add_test(c, percentile_is_the_limit_that_reaches_it);
-        tcase_add_test(c, sample_that_is_cut_is_left_out);
-        return run_suite(s);
 }

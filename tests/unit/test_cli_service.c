@@ -37,7 +37,9 @@ static bool has_successor(const char *letters, bool healthy)
         return services_has_successor(&queue, healthy);
 }
 
-START_TEST(a_service_goes_only_to_a_hold_that_is_next)
+FIXTURE(cli_begin, cli_finish)
+
+TEST(a_service_goes_only_to_a_hold_that_is_next)
 {
         static const struct {
                 const char *queue;
@@ -54,9 +56,8 @@ START_TEST(a_service_goes_only_to_a_hold_that_is_next)
                 ck_assert_msg(has_successor(cases[i].queue, true) == cases[i].if_ill, "ill: %s", cases[i].queue);
         }
 }
-END_TEST
 
-START_TEST(a_mark_is_the_first_line_of_a_regular_file)
+TEST(a_mark_is_the_first_line_of_a_regular_file)
 {
         char directory[] = "/tmp/dlock-marks-XXXXXX", path[PATH_MAX];
         struct mark mark;
@@ -71,15 +72,4 @@ START_TEST(a_mark_is_the_first_line_of_a_regular_file)
         ck_assert(mark_is_drained(&mark));
         ck_assert_str_eq(mark.reason, "new disk");
         ck_assert(unlink(path) == 0 && rmdir(directory) == 0 && unsetenv("DLOCK_CONFIG_DIR") == 0);
-}
-END_TEST
-
-int main(void)
-{
-        Suite *s = suite_create("cli_service");
-        TCase *c = cli_case(s);
-
-        tcase_add_test(c, a_service_goes_only_to_a_hold_that_is_next);
-        tcase_add_test(c, a_mark_is_the_first_line_of_a_regular_file);
-        return run_suite(s);
 }

@@ -309,26 +309,6 @@ static void set_variable(const struct line *line, const char *text)
         wordfree(&words);
 }
 
-START_TEST(transcript)
-{
-        const char *scratch = getenv("XDG_STATE_HOME"), *text;
-
-        ck_assert(scratch && chdir(scratch) == 0);
-        terminal = -1;
-        for (const struct line *line = titles[_i] + 1; *line->text; line++)
-                if (after(line, "$") || after(line, "$$"))
-                        line = play_command(line);
-                else if ((text = after(line, "terminal")))
-                        terminal = strcmp(text, "stdout") == 0 ? STDOUT_FILENO : STDERR_FILENO;
-                else if ((text = after(line, "export")))
-                        set_variable(line, text);
-                else if ((text = after(line, "sh")))
-                        REQUIRE(line, system(text) == 0, "it failed");
-                else
-                        REQUIRE(line, after(line, "#"), "unknown line");
-}
-END_TEST
-
 /* --- files --- */
 
 /* Turns \n, \t, \\ and \xHH into their bytes. */
@@ -401,15 +381,33 @@ static void read_file(const char *path)
         (void)fclose(file);
 }
 
-int main(void)
+AT_START
 {
-        Suite *suite = suite_create("cli_transcripts");
         static glob_t files;
 
         if (glob("tests/unit/cli/*.txt", 0, NULL, &files) != 0)
                 give_up("tests/unit/cli", 0, "no transcripts: run this program in the top of the tree");
         for (size_t i = 0; i < files.gl_pathc; i++)
                 read_file(files.gl_pathv[i]);
-        tcase_add_loop_test(cli_case(suite), transcript, 0, (int)title_count);
-        return run_suite(suite);
+}
+
+FIXTURE(cli_begin, cli_finish)
+
+TEST_LOOP(transcript, 0, title_count)
+{
+        const char *scratch = getenv("XDG_STATE_HOME"), *text;
+
+        ck_assert(scratch && chdir(scratch) == 0);
+        terminal = -1;
+        for (const struct line *line = titles[_i] + 1; *line->text; line++)
+                if (after(line, "$") || after(line, "$$"))
+                        line = play_command(line);
+                else if ((text = after(line, "terminal")))
+                        terminal = strcmp(text, "stdout") == 0 ? STDOUT_FILENO : STDERR_FILENO;
+                else if ((text = after(line, "export")))
+                        set_variable(line, text);
+                else if ((text = after(line, "sh")))
+                        REQUIRE(line, system(text) == 0, "it failed");
+                else
+                        REQUIRE(line, after(line, "#"), "unknown line");
 }

@@ -32,27 +32,17 @@ static void reader_stands_still(void)
         ck_assert_int_eq(write(STDOUT_FILENO, much, sizeof(much)), sizeof(much));
 }
 
-START_TEST(watch_whose_reader_has_gone_ends_well)
+FIXTURE(cli_begin, cli_finish)
+
+TEST(watch_whose_reader_has_gone_ends_well)
 {
         /* It ends at once, and not with the next change. */
         cli_run("watch", TO(LIST, YES), QUIET, { .to = WIRE_HELLO, .then = reader_goes, .after_ms = 3000 });
         cli_said(0, "(all locks held at entry 30; changes follow)\n");
 }
-END_TEST
 
-START_TEST(watch_whose_reader_stands_still_ends_when_it_is_told_to_stop)
+TEST(watch_whose_reader_stands_still_ends_when_it_is_told_to_stop)
 {
         cli_run("watch", TO(LIST, YES), TO(WATCH, YES, .index = 31, .then = reader_stands_still, .ROWS({ .kind = WIRE_CHANGE_GRANTED, .lock = "db", .owner = "ann", .token = 31, .index = 31 })), SIGNAL(SIGTERM, 3000));
         cli_said(0, "(all locks held at entry 30; changes follow)\n");
-}
-END_TEST
-
-int main(void)
-{
-        Suite *s = suite_create("cli_watch");
-        TCase *c = cli_case(s);
-
-        tcase_add_test(c, watch_whose_reader_has_gone_ends_well);
-        tcase_add_test(c, watch_whose_reader_stands_still_ends_when_it_is_told_to_stop);
-        return run_suite(s);
 }

@@ -3,7 +3,9 @@
 
 /* --- one request --- */
 
-START_TEST(request_carries_all_that_the_node_needs)
+FIXTURE(set_up, tear_down)
+
+TEST(request_carries_all_that_the_node_needs)
 {
         struct wire_hello hello;
         struct wire_request request;
@@ -26,9 +28,8 @@ START_TEST(request_carries_all_that_the_node_needs)
         ck_assert_uint_gt(request.deadline_ms, DLOCK_TIMEOUT_DEFAULT - 1500);
         ck_assert_uint_lt(request.deadline_ms, DLOCK_TIMEOUT_DEFAULT);
 }
-END_TEST
 
-START_TEST(preempt_says_who_will_hold_the_lock_and_what_for)
+TEST(preempt_says_who_will_hold_the_lock_and_what_for)
 {
         struct dlock_request request = { .operation = DLOCK_OP_PREEMPT, .lock = "a", .note = "nightly" };
         struct wire_request seen;
@@ -54,7 +55,6 @@ START_TEST(preempt_says_who_will_hold_the_lock_and_what_for)
         node_answer(0, &seen, WIRE_YES, 13);
         (void)wait_answer();
 }
-END_TEST
 
 /* The rows of an answer to show: of holds with tokens from row->token on, so far from each other. */
 static void show_holds(const struct wire_request *request, const char *lock, const struct wire_row *first, uint16_t count, uint64_t distance, bool more)
@@ -84,7 +84,7 @@ static void show_rows(const struct wire_request *request, const char *lock, uint
         show_holds(request, lock, &(struct wire_row){ .holders = 1, .token = 12, .held_ms = 5, .since_wall_ms = 6 }, count, 0, false);
 }
 
-START_TEST(a_kept_answer_outlasts_later_answers_and_the_handle)
+TEST(a_kept_answer_outlasts_later_answers_and_the_handle)
 {
         const char *const locks[] = { "a", "b", "c" };
         struct dlock_answer *kept[3];
@@ -108,9 +108,8 @@ START_TEST(a_kept_answer_outlasts_later_answers_and_the_handle)
         }
         ck_assert_ptr_null(dlock_answer_free(NULL));
 }
-END_TEST
 
-START_TEST(show_tells_who_holds_the_lock)
+TEST(show_tells_who_holds_the_lock)
 {
         struct dlock_request request = { .operation = DLOCK_OP_SHOW, .lock = "a", .consistent = 1 };
         struct wire_request seen;
@@ -142,7 +141,6 @@ START_TEST(show_tells_who_holds_the_lock)
         ck_assert_ptr_null(answer.owner);
         ck_assert_ptr_null(answer.rows);
 }
-END_TEST
 
 static struct wire_request ask_show(uint64_t after_token)
 {
@@ -151,7 +149,7 @@ static struct wire_request ask_show(uint64_t after_token)
         return node_gets(request);
 }
 
-START_TEST(show_tells_page_by_page_who_holds_a_lock_together)
+TEST(show_tells_page_by_page_who_holds_a_lock_together)
 {
         const struct wire_row first = { .holders = 3, .slots = SLOTS_SHARED, .token = 12 }, third = { .holders = 3, .slots = SLOTS_SHARED, .token = 14 };
         struct wire_request seen;
@@ -182,7 +180,6 @@ START_TEST(show_tells_page_by_page_who_holds_a_lock_together)
         show_rows(&seen, "a", 0);
         ck_assert_int_eq(wait_answer().outcome, DLOCK_NO);
 }
-END_TEST
 
 static const struct {
         const char *lock;
@@ -197,7 +194,7 @@ static const struct {
         { "a", 13, 14, 0, 0, 3, 3, true },
 };
 
-START_TEST(page_of_wrong_holds_is_no_answer)
+TEST_LOOP(page_of_wrong_holds_is_no_answer, 0, ARRAY_SIZE(wrong_holds))
 {
         const struct wire_row first = { .holders = wrong_holds[_i].holders, .slots = wrong_holds[_i].slots,
                                         .token = wrong_holds[_i].token };
@@ -215,9 +212,8 @@ START_TEST(page_of_wrong_holds_is_no_answer)
         ck_assert_int_eq(answer.outcome, DLOCK_NO);
         ck_assert_ptr_null(answer.rows);
 }
-END_TEST
 
-START_TEST(list_goes_on_after_a_name_or_after_a_hold_of_it)
+TEST_LOOP(list_goes_on_after_a_name_or_after_a_hold_of_it, 0, 3)
 {
         static const struct {
                 const char *after;
@@ -234,9 +230,8 @@ START_TEST(list_goes_on_after_a_name_or_after_a_hold_of_it)
         show_holds(&seen, "a", &(struct wire_row){ .holders = 2, .slots = 2, .token = 13 }, 2, 1, false);
         ck_assert_uint_eq(wait_answer().rows[1].token, 14);
 }
-END_TEST
 
-START_TEST(a_node_of_version_1_is_asked_for_all_locks_instead_of_those_with_waiters)
+TEST(a_node_of_version_1_is_asked_for_all_locks_instead_of_those_with_waiters)
 {
         struct dlock_request request = { .operation = DLOCK_OP_LIST, .limit = DLOCK_LIST_WAITED + 7 };
         struct wire_request seen;
@@ -248,9 +243,8 @@ START_TEST(a_node_of_version_1_is_asked_for_all_locks_instead_of_those_with_wait
         request.operation = DLOCK_OP_HISTORY;
         ck_assert_int_eq(dlock_submit(dlock, &request), -EINVAL);
 }
-END_TEST
 
-START_TEST(lock_is_asked_for_alone_or_with_others)
+TEST(lock_is_asked_for_alone_or_with_others)
 {
         static const struct {
                 uint32_t asked;
@@ -274,9 +268,8 @@ START_TEST(lock_is_asked_for_alone_or_with_others)
                 ck_assert_ptr_nonnull(strstr(dlock_get_error(dlock), "invalid slots: expected 1 to 4096"));
         }
 }
-END_TEST
 
-START_TEST(check_says_who_asks_and_about_which_hold)
+TEST(check_says_who_asks_and_about_which_hold)
 {
         struct dlock_request request = { .operation = DLOCK_OP_CHECK, .lock = "a", .token = 14 };
         struct wire_result result = { .outcome = WIRE_YES, .token = 14, .index = 30, .leader_age_ms = 4, .slots = 3, .holders = 2 };
@@ -294,7 +287,6 @@ START_TEST(check_says_who_asks_and_about_which_hold)
         ck_assert_uint_eq(answer.slots, 3);
         ck_assert_uint_eq(answer.holders, 2);
 }
-END_TEST
 
 static void node_give(const struct wire_request *request, uint64_t offset, const char *data)
 {
@@ -312,7 +304,7 @@ static struct wire_request ask_backup(uint64_t backup, uint64_t offset)
         return node_wait_request(0);
 }
 
-START_TEST(backup_comes_piece_by_piece)
+TEST(backup_comes_piece_by_piece)
 {
         struct wire_request request;
         struct dlock_answer answer;
@@ -338,9 +330,8 @@ START_TEST(backup_comes_piece_by_piece)
         ck_assert_mem_eq(answer.data, "pieces", 6);
         ck_assert_int_eq(dlock_submit(dlock, &(struct dlock_request){ .operation = DLOCK_OP_BACKUP, .offset = 4 }), -EINVAL);
 }
-END_TEST
 
-START_TEST(another_piece_than_the_one_asked_for_is_no_answer)
+TEST_LOOP(another_piece_than_the_one_asked_for_is_no_answer, 0, 2)
 {
         static const struct {
                 uint64_t offset;
@@ -356,9 +347,8 @@ START_TEST(another_piece_than_the_one_asked_for_is_no_answer)
         node_give(&request, 4, "pieces");
         ck_assert_int_eq(wait_answer().outcome, DLOCK_YES);
 }
-END_TEST
 
-START_TEST(bad_requests_are_told_and_not_sent)
+TEST(bad_requests_are_told_and_not_sent)
 {
         char name[DLOCK_NAME_MAX + 2];
         struct dlock_request request = { .operation = DLOCK_OP_PREEMPT };
@@ -395,9 +385,8 @@ START_TEST(bad_requests_are_told_and_not_sent)
         (void)ask(DLOCK_OP_CHECK, "x");
         ck_assert_int_eq(dlock_set_client(dlock, "third"), -EBUSY);
 }
-END_TEST
 
-START_TEST(so_many_requests_at_once_and_no_more)
+TEST(so_many_requests_at_once_and_no_more)
 {
         struct dlock_request request = { .operation = DLOCK_OP_PREEMPT, .lock = "x" };
 
@@ -416,9 +405,8 @@ START_TEST(so_many_requests_at_once_and_no_more)
                 (void)wait_answer();
         ck_assert_int_eq(dlock_get_timeout(dlock), -1);
 }
-END_TEST
 
-START_TEST(answers_may_come_in_any_order_and_requests_have_handles_of_their_own)
+TEST(answers_may_come_in_any_order_and_requests_have_handles_of_their_own)
 {
         uint64_t first = 0, second = 0;
         struct wire_request a, b;
@@ -439,7 +427,6 @@ START_TEST(answers_may_come_in_any_order_and_requests_have_handles_of_their_own)
         ck_assert_str_eq(answer.lock, "b");
         ck_assert_uint_eq(wait_answer().id, first);
 }
-END_TEST
 
 /* --- request ids --- */
 
@@ -454,7 +441,7 @@ static struct wire_request preempt_answered(enum wire_outcome outcome, enum dloc
         return request;
 }
 
-START_TEST(sequence_goes_on_only_after_what_the_nodes_remember)
+TEST(sequence_goes_on_only_after_what_the_nodes_remember)
 {
         struct wire_request first, next;
 
@@ -487,9 +474,8 @@ START_TEST(sequence_goes_on_only_after_what_the_nodes_remember)
         ck_assert(!id128_equal(first.handle, next.handle));
         ck_assert_uint_eq(next.seq, 1);
 }
-END_TEST
 
-START_TEST(nothing_is_sent_again_after_a_minute)
+TEST(nothing_is_sent_again_after_a_minute)
 {
         struct wire_frame frame;
         struct dlock_answer answer;
@@ -516,9 +502,8 @@ START_TEST(nothing_is_sent_again_after_a_minute)
         frame = node_wait(0);
         ck_assert_uint_eq(frame.type, WIRE_CHECK);
 }
-END_TEST
 
-START_TEST(request_that_nobody_saw_may_still_be_sent_after_a_minute)
+TEST(request_that_nobody_saw_may_still_be_sent_after_a_minute)
 {
         make_handle(1);
         ck_assert_int_eq(dlock_set_timeout(dlock, 3600000), 0);
@@ -529,49 +514,12 @@ START_TEST(request_that_nobody_saw_may_still_be_sent_after_a_minute)
         node_welcome(0, cluster, NULL);
         ck_assert_int_eq(node_wait_request(0).type, WIRE_PREEMPT);
 }
-END_TEST
 
-START_TEST(answer_that_is_there_counts_although_the_deadline_is_over)
+TEST(answer_that_is_there_counts_although_the_deadline_is_over)
 {
         struct wire_request request = first_request(1, DLOCK_OP_PREEMPT);
 
         node_answer(0, &request, WIRE_YES, 3);
         pass_s(3600);
         ck_assert_int_eq(wait_answer().outcome, DLOCK_YES);
-}
-END_TEST
-
-static Suite *suite(void)
-{
-        Suite *s = suite_create("client");
-        TCase *c = tcase_create("requests");
-
-        tcase_add_checked_fixture(c, set_up, tear_down);
-        tcase_set_timeout(c, 120);
-        suite_add_tcase(s, c);
-        tcase_add_test(c, request_carries_all_that_the_node_needs);
-        tcase_add_test(c, preempt_says_who_will_hold_the_lock_and_what_for);
-        tcase_add_test(c, a_kept_answer_outlasts_later_answers_and_the_handle);
-        tcase_add_test(c, show_tells_who_holds_the_lock);
-        tcase_add_test(c, show_tells_page_by_page_who_holds_a_lock_together);
-        tcase_add_loop_test(c, page_of_wrong_holds_is_no_answer, 0, ARRAY_SIZE(wrong_holds));
-        tcase_add_loop_test(c, list_goes_on_after_a_name_or_after_a_hold_of_it, 0, 3);
-        tcase_add_test(c, a_node_of_version_1_is_asked_for_all_locks_instead_of_those_with_waiters);
-        tcase_add_test(c, lock_is_asked_for_alone_or_with_others);
-        tcase_add_test(c, check_says_who_asks_and_about_which_hold);
-        tcase_add_test(c, backup_comes_piece_by_piece);
-        tcase_add_loop_test(c, another_piece_than_the_one_asked_for_is_no_answer, 0, 2);
-        tcase_add_test(c, bad_requests_are_told_and_not_sent);
-        tcase_add_test(c, so_many_requests_at_once_and_no_more);
-        tcase_add_test(c, answers_may_come_in_any_order_and_requests_have_handles_of_their_own);
-        tcase_add_test(c, sequence_goes_on_only_after_what_the_nodes_remember);
-        tcase_add_test(c, nothing_is_sent_again_after_a_minute);
-        tcase_add_test(c, request_that_nobody_saw_may_still_be_sent_after_a_minute);
-        tcase_add_test(c, answer_that_is_there_counts_although_the_deadline_is_over);
-        return s;
-}
-
-int main(void)
-{
-        return run_suite(suite());
 }

@@ -93,7 +93,9 @@ static void assert_prints_back(const struct config *printed, enum config_role ro
         ck_assert_str_eq(first, second);
 }
 
-START_TEST(without_files_all_is_default)
+FIXTURE(setup, teardown)
+
+TEST(without_files_all_is_default)
 {
         ck_assert_int_eq(config_load(directory, CONFIG_LEADER, 0, &config, error), 0);
         ck_assert_str_eq(config.name, "leader");
@@ -115,9 +117,8 @@ START_TEST(without_files_all_is_default)
         ck_assert_str_eq(config.peers.host, "127.77.0.7");
         ck_assert_uint_eq(config.join.count, 1);
 }
-END_TEST
 
-START_TEST(file_of_one_follower_replaces_keys_of_the_shared_one)
+TEST(file_of_one_follower_replaces_keys_of_the_shared_one)
 {
         static const char shared[] = "[node]\nname = n-%i\n[log]\nkeep_entries = 5\n", own[] = "[log]\nkeep_entries = 6\n";
 
@@ -130,17 +131,15 @@ START_TEST(file_of_one_follower_replaces_keys_of_the_shared_one)
         ck_assert_str_eq(config.name, "n-3");
         ck_assert_uint_eq(config.keep_entries, 5);
 }
-END_TEST
 
-START_TEST(state_directory_of_the_unit_is_the_default_directory)
+TEST(state_directory_of_the_unit_is_the_default_directory)
 {
         ck_assert_int_eq(setenv("STATE_DIRECTORY", "/srv/state", 1), 0);
         ck_assert_int_eq(config_load(directory, CONFIG_LEADER, 0, &config, error), 0);
         ck_assert_str_eq(config.directory, "/srv/state");
 }
-END_TEST
 
-START_TEST(values_are_taken_up_to_their_bounds)
+TEST(values_are_taken_up_to_their_bounds)
 {
         ck_assert_msg(load_leader("[cluster]\nmax_voters = 1\nmin_voters = 1\n[election]\ntimeout = 60s\nheartbeat = 20s\n[log]\nkeep_entries = 0\n") == 0,
                       "%s", error);
@@ -149,9 +148,8 @@ START_TEST(values_are_taken_up_to_their_bounds)
         ck_assert_uint_eq(config.heartbeat_ms, 20000);
         ck_assert_int_eq(load_leader("[election]\ntimeout = 100ms\nheartbeat = 10ms\n[log]\nkeep_entries = 100000000\n[cluster]\nmax_voters = 9\n"), 0);
 }
-END_TEST
 
-START_TEST(values_beyond_their_bounds_are_refused)
+TEST(values_beyond_their_bounds_are_refused)
 {
         assert_refused("[cluster]\nmax_voters = 0\n", 2, "max_voters");
         assert_refused("[cluster]\nmax_voters = 10\n", 2, "1 to 9");
@@ -173,9 +171,8 @@ START_TEST(values_beyond_their_bounds_are_refused)
         assert_refused("[listen]\nallow_insecure = yes\n[peer]\nadvertise = 0.0.0.0:7402\n", 4, "not the address of one host");
         assert_refused("[listen]\nallow_insecure = yes\n[cluster]\njoin = 10.0.0.1:7402, [0::0]:7402\n", 4, "invalid join [0::0]:7402: this is not");
 }
-END_TEST
 
-START_TEST(unknown_sections_and_keys_are_refused)
+TEST(unknown_sections_and_keys_are_refused)
 {
         assert_refused("[nodes]\n", 1, "[nodes]");
         assert_refused("[node]\nnames = x\n", 2, "names");
@@ -186,9 +183,8 @@ START_TEST(unknown_sections_and_keys_are_refused)
         assert_refused("[node]\nname = a\nname = b\n", 3, "name");
         assert_refused("[node\nname = a\n", 1, "expected [section]");
 }
-END_TEST
 
-START_TEST(lines_that_are_no_ini_are_refused)
+TEST(lines_that_are_no_ini_are_refused)
 {
         static const char zero[] = "[node]\nname = a\0b\n";
         char text[5000];
@@ -209,9 +205,8 @@ START_TEST(lines_that_are_no_ini_are_refused)
         (void)snprintf(text, sizeof(text), "[node]\nname = %04610d\n", 1);
         assert_refused(text, 2, "more than 4608 bytes");
 }
-END_TEST
 
-START_TEST(pipe_in_place_of_a_file_is_refused_at_once)
+TEST(pipe_in_place_of_a_file_is_refused_at_once)
 {
         char path[128];
 
@@ -224,9 +219,8 @@ START_TEST(pipe_in_place_of_a_file_is_refused_at_once)
         ck_assert_msg(config_load(directory, CONFIG_LEADER, 0, &config, error) == 0, "%s", error);
         ck_assert_int_eq(unlink(path), 0);
 }
-END_TEST
 
-START_TEST(nothing_of_a_long_line_is_lost)
+TEST(nothing_of_a_long_line_is_lost)
 {
         char text[20000];
 
@@ -247,10 +241,9 @@ START_TEST(nothing_of_a_long_line_is_lost)
         (void)snprintf(text, sizeof(text), "[%0500d]\n", 1);
         assert_refused(text, 1, "unknown section");
 }
-END_TEST
 
 /* inih takes lines of 198 bytes: the rest goes on in another line, which may begin and end anywhere. */
-START_TEST(a_value_is_whole_wherever_it_is_parted)
+TEST(a_value_is_whole_wherever_it_is_parted)
 {
         char text[1024], path[512];
 
@@ -264,7 +257,6 @@ START_TEST(a_value_is_whole_wherever_it_is_parted)
         assert_refused(text, 2, "too many spaces");
         assert_refused("[node]\nname = \"a ;b\"\n", 2, "a ';' after a space");
 }
-END_TEST
 
 /* text is accepted, and config_print then prints this line. */
 static void assert_typed(const char *text, const char *line)
@@ -281,7 +273,7 @@ static void assert_typed(const char *text, const char *line)
         ck_assert_msg(strstr(printed, wanted) != NULL, "%s\nis not read as %s, but as\n%s", text, line, printed);
 }
 
-START_TEST(words_and_names_have_any_letter_case)
+TEST(words_and_names_have_any_letter_case)
 {
         static const char *const yes[] = { "yes", "Yes", "YES", "true", "True", "on", "1" }, *const no[] = { "no", "No", "false", "off", "OFF", "0" };
         char text[128];
@@ -303,9 +295,8 @@ START_TEST(words_and_names_have_any_letter_case)
         assert_typed("[node]\ndirectory = Auto\n", "directory = /var/lib/dlock/leader");
         assert_refused("[cluster]\nmax_voters = 3\n[Cluster]\nMAX_VOTERS = 4\n", 4, "max_voters is set again after line 2");
 }
-END_TEST
 
-START_TEST(durations_are_read_as_on_the_command_line)
+TEST(durations_are_read_as_on_the_command_line)
 {
         assert_typed("[election]\ntimeout = 5\n", "timeout = 5s");
         assert_typed("[election]\ntimeout = 5 s\n", "timeout = 5s");
@@ -315,9 +306,8 @@ START_TEST(durations_are_read_as_on_the_command_line)
         assert_refused("[election]\ntimeout = 5x\n", 2, "invalid timeout 5x: expected a duration from 100ms to 60s");
         assert_refused("[election]\ntimeout = 2min\n", 2, "invalid timeout 2min: expected a duration from 100ms to 60s");
 }
-END_TEST
 
-START_TEST(lines_are_read_as_people_type_them)
+TEST(lines_are_read_as_people_type_them)
 {
         /* Quotes. */
         assert_typed("[node]\nname = \"west-1\"\n", "name = west-1");
@@ -339,9 +329,8 @@ START_TEST(lines_are_read_as_people_type_them)
         assert_typed("\xef\xbb\xbf[cluster]\r\nmax_voters = 3\r\n", "max_voters = 3");
         assert_typed("; old\r[cluster]\rmax_voters = 3\r", "max_voters = 3");
 }
-END_TEST
 
-START_TEST(lists_are_read_as_people_type_them)
+TEST(lists_are_read_as_people_type_them)
 {
         char text[8000] = "[listen]\nallow_insecure = yes\n[cluster]\njoin = ";
 
@@ -368,9 +357,8 @@ START_TEST(lists_are_read_as_people_type_them)
         ck_assert_uint_eq(config.clients.count, 8);
         ck_assert_uint_eq(strlen(config.clients.items[7].host), 107);
 }
-END_TEST
 
-START_TEST(hidden_characters_and_encodings_are_named)
+TEST(hidden_characters_and_encodings_are_named)
 {
         static const char utf16[] = "\xff\xfe[\0l\0o\0g\0]\0\n\0";
 
@@ -384,26 +372,23 @@ START_TEST(hidden_characters_and_encodings_are_named)
         /* In a path it is a character like others. */
         assert_typed("[node]\ndirectory = /srv/a\xc2\xa0" "b\n", "directory = /srv/a\xc2\xa0" "b");
 }
-END_TEST
 
-START_TEST(clients_on_other_hosts_need_allow_insecure)
+TEST(clients_on_other_hosts_need_allow_insecure)
 {
         assert_refused("[listen]\nclients = 0.0.0.0:7401\n", 2, "allow_insecure = yes");
         ck_assert_int_eq(load_leader("[listen]\nclients = 10.0.0.1:7401\nallow_insecure = yes\n"), 0);
         ck_assert(config.allow_insecure);
         ck_assert_int_eq(load_leader("[listen]\nclients = 127.1.2.3:7401, [::1]:7401\n"), 0);
 }
-END_TEST
 
-START_TEST(nodes_on_other_hosts_need_no_setting)
+TEST(nodes_on_other_hosts_need_no_setting)
 {
         ck_assert_int_eq(load_leader("[listen]\npeers = 10.0.0.1:7402\n[cluster]\njoin = db.example:7402\n"), 0);
         ck_assert(!config.allow_insecure);
 }
-END_TEST
 
 /* A resolver would take some of them for one host, or read octal numbers. */
-START_TEST(texts_that_are_no_address_are_refused)
+TEST(texts_that_are_no_address_are_refused)
 {
         static const struct {
                 const char *host, *why;
@@ -444,9 +429,8 @@ START_TEST(texts_that_are_no_address_are_refused)
         assert_refused("[listen]\npeers = ::1\n", 2, "an IPv6 address needs brackets");
         assert_refused("[listen]\npeers = localhost:7402\n", 2, "invalid peers localhost:7402: expected a numeric address");
 }
-END_TEST
 
-START_TEST(semicolon_does_not_separate_addresses)
+TEST(semicolon_does_not_separate_addresses)
 {
         static const char *const more[] = { "127.0.0.1:7401", "127.0.0.1", "[::1]", "/run/b.sock", "" };
         char text[128];
@@ -457,17 +441,15 @@ START_TEST(semicolon_does_not_separate_addresses)
         }
         assert_typed("[listen]\nclients = /run/a;b.sock\n", "clients = /run/a;b.sock");
 }
-END_TEST
 
-START_TEST(quotes_within_a_value_are_no_quotes)
+TEST(quotes_within_a_value_are_no_quotes)
 {
         assert_typed("[node]\ndirectory = /srv/\"a\"\n", "directory = /srv/\"a\"");
         assert_refused("[listen]\nclients = /run/\"a\".sock\n", 2, "without spaces, quotes");
         assert_refused("[node]\nname = \"a\n", 2, "invalid name \"a: expected");
 }
-END_TEST
 
-START_TEST(host_names_and_all_numeric_addresses_are_taken)
+TEST(host_names_and_all_numeric_addresses_are_taken)
 {
         ck_assert_msg(load_leader("[listen]\nallow_insecure = yes\n[peer]\nadvertise = auto:7402\n"
                                   "[cluster]\njoin = db1, db_2.example.:1, 3com.example, node.7, xn--bcher-kva.example, 10.0.0.1, [fe80::1%eth0]:7402, [::ffff:10.0.0.9]\n") == 0,
@@ -475,14 +457,12 @@ START_TEST(host_names_and_all_numeric_addresses_are_taken)
         ck_assert_uint_eq(config.join.count, 8);
         ck_assert_str_eq(config.join.items[6].host, "fe80::1%eth0");
 }
-END_TEST
 
-START_TEST(heartbeat_is_at_most_a_third_of_the_timeout)
+TEST(heartbeat_is_at_most_a_third_of_the_timeout)
 {
         assert_refused("[election]\ntimeout = 1s\nheartbeat = 334ms\n", 3, "heartbeat");
         ck_assert_int_eq(load_leader("[election]\ntimeout = 1s\nheartbeat = 333ms\n"), 0);
 }
-END_TEST
 
 static int load_follower(const char *text)
 {
@@ -490,7 +470,7 @@ static int load_follower(const char *text)
         return config_load(directory, CONFIG_FOLLOWER, 2, &config, error);
 }
 
-START_TEST(witness_has_no_clients)
+TEST(witness_has_no_clients)
 {
         ck_assert_int_eq(load_follower("[node]\nwitness = yes\n"), 0);
         ck_assert(config.witness);
@@ -506,17 +486,15 @@ START_TEST(witness_has_no_clients)
         ck_assert_int_eq(load_follower("[node]\nwitness = maybe\n"), -EINVAL);
         assert_refused("[node]\nwitness = yes\n", 2, "unknown key witness");      /* for followers only */
 }
-END_TEST
 
-START_TEST(comments_spaces_and_a_missing_last_newline_are_fine)
+TEST(comments_spaces_and_a_missing_last_newline_are_fine)
 {
         ck_assert_msg(load_leader("; comment\n# another\n\n[node]  \nname =  x  \n[log]\nkeep_entries=7") == 0, "%s", error);
         ck_assert_str_eq(config.name, "x");
         ck_assert_uint_eq(config.keep_entries, 7);
 }
-END_TEST
 
-START_TEST(printed_settings_are_read_back)
+TEST(printed_settings_are_read_back)
 {
         ck_assert_int_eq(load_leader("[node]\nname = x\n[listen]\nclients = none\npeers = 127.9.9.9:1\n[peer]\nadvertise = localhost:5\n"
                                      "[cluster]\nbootstrap = now\njoin = localhost:1, 127.0.0.1:2\n[diagnostics]\nlevel = debug\n"), 0);
@@ -524,7 +502,6 @@ START_TEST(printed_settings_are_read_back)
         ck_assert_int_eq(config_load(directory, CONFIG_FOLLOWER, 250, &config, error), 0);
         assert_prints_back(&config, CONFIG_FOLLOWER, 250);
 }
-END_TEST
 
 /* The shipped file is config_print_defaults's output; tests run at the top of the tree. */
 static void assert_shipped(enum config_role role, const char *path)
@@ -541,14 +518,13 @@ static void assert_shipped(enum config_role role, const char *path)
         ck_assert_str_eq(shipped, made);
 }
 
-START_TEST(shipped_files_have_every_key_at_its_default)
+TEST(shipped_files_have_every_key_at_its_default)
 {
         assert_shipped(CONFIG_LEADER, "etc/leader.ini");
         assert_shipped(CONFIG_FOLLOWER, "etc/follower.ini");
 }
-END_TEST
 
-START_TEST(the_manual_has_every_key_with_what_it_accepts)
+TEST(the_manual_has_every_key_with_what_it_accepts)
 {
         static char page[65536];
         _cleanup_fclose_ FILE *file = fopen("packaging/man/dlock.ini.5", "re");
@@ -571,9 +547,8 @@ START_TEST(the_manual_has_every_key_with_what_it_accepts)
                 ck_assert_msg(found && found == strstr(item, "\nAccepted: "), "%s lacks:%s", value->name, words);
         }
 }
-END_TEST
 
-START_TEST(keys_that_need_a_restart_are_named)
+TEST(keys_that_need_a_restart_are_named)
 {
         struct config before;
         char names[256];
@@ -587,9 +562,8 @@ START_TEST(keys_that_need_a_restart_are_named)
         ck_assert_ptr_nonnull(strstr(names, "name"));
         ck_assert_ptr_nonnull(strstr(names, "peers"));
 }
-END_TEST
 
-START_TEST(host_is_known_by_the_keys_of_its_nodes)
+TEST(host_is_known_by_the_keys_of_its_nodes)
 {
         static const char digits[] = "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef\n";
         char text[128], key[DIGEST_TEXT_BYTES] = "";
@@ -607,49 +581,4 @@ START_TEST(host_is_known_by_the_keys_of_its_nodes)
         ck_assert_int_eq(strncmp(key, digits, sizeof(digits) - 2), 0);
         number++;
         ck_assert(!host_next_key(directory, &number, key));
-}
-END_TEST
-
-static Suite *suite(void)
-{
-        Suite *s = suite_create("config");
-        TCase *c = tcase_create("config");
-
-        tcase_add_checked_fixture(c, setup, teardown);
-        tcase_add_test(c, without_files_all_is_default);
-        tcase_add_test(c, file_of_one_follower_replaces_keys_of_the_shared_one);
-        tcase_add_test(c, state_directory_of_the_unit_is_the_default_directory);
-        tcase_add_test(c, values_are_taken_up_to_their_bounds);
-        tcase_add_test(c, values_beyond_their_bounds_are_refused);
-        tcase_add_test(c, unknown_sections_and_keys_are_refused);
-        tcase_add_test(c, lines_that_are_no_ini_are_refused);
-        tcase_add_test(c, pipe_in_place_of_a_file_is_refused_at_once);
-        tcase_add_test(c, nothing_of_a_long_line_is_lost);
-        tcase_add_test(c, a_value_is_whole_wherever_it_is_parted);
-        tcase_add_test(c, words_and_names_have_any_letter_case);
-        tcase_add_test(c, durations_are_read_as_on_the_command_line);
-        tcase_add_test(c, lines_are_read_as_people_type_them);
-        tcase_add_test(c, lists_are_read_as_people_type_them);
-        tcase_add_test(c, hidden_characters_and_encodings_are_named);
-        tcase_add_test(c, clients_on_other_hosts_need_allow_insecure);
-        tcase_add_test(c, nodes_on_other_hosts_need_no_setting);
-        tcase_add_test(c, texts_that_are_no_address_are_refused);
-        tcase_add_test(c, semicolon_does_not_separate_addresses);
-        tcase_add_test(c, quotes_within_a_value_are_no_quotes);
-        tcase_add_test(c, host_names_and_all_numeric_addresses_are_taken);
-        tcase_add_test(c, heartbeat_is_at_most_a_third_of_the_timeout);
-        tcase_add_test(c, witness_has_no_clients);
-        tcase_add_test(c, comments_spaces_and_a_missing_last_newline_are_fine);
-        tcase_add_test(c, printed_settings_are_read_back);
-        tcase_add_test(c, shipped_files_have_every_key_at_its_default);
-        tcase_add_test(c, the_manual_has_every_key_with_what_it_accepts);
-        tcase_add_test(c, keys_that_need_a_restart_are_named);
-        tcase_add_test(c, host_is_known_by_the_keys_of_its_nodes);
-        suite_add_tcase(s, c);
-        return s;
-}
-
-int main(void)
-{
-        return run_suite(suite());
 }

@@ -56,7 +56,9 @@ static void write_twice(const struct edit *edit)
                 ck_assert_msg(edit_write(edit, error) == 0, "%s", error);
 }
 
-START_TEST(a_new_follower_gets_a_file_and_a_later_join_corrects_it)
+FIXTURE(begin, end)
+
+TEST(a_new_follower_gets_a_file_and_a_later_join_corrects_it)
 {
         ck_assert_int_eq(edit_check(&follower, error), 0);
         ck_assert_int_lt(access("follower-1.ini", F_OK), 0);
@@ -66,9 +68,8 @@ START_TEST(a_new_follower_gets_a_file_and_a_later_join_corrects_it)
         write_twice(&follower);
         expect("follower-1.ini", HEAD "\n[listen]\n" PEERS "\n[cluster]\njoin = db:7500\n\n[node]\nname = web1\nwitness = yes\n");
 }
-END_TEST
 
-START_TEST(keys_are_found_however_they_are_typed)
+TEST(keys_are_found_however_they_are_typed)
 {
         put("leader.ini", "\xef\xbb\xbf; mine\r\n[ LISTEN ]\r\nclients = none\r\n[Cluster]\r\nJOIN:\r\n  a,\r\n"
                           "  ; the second\r\n  [fd00::1]:7402\r\n\r\n[listen]\r\n  Peers = 127.0.0.1:7402 ; old");
@@ -76,9 +77,8 @@ START_TEST(keys_are_found_however_they_are_typed)
         expect("leader.ini", "\xef\xbb\xbf; mine\r\n[ LISTEN ]\r\nclients = none\r\n[Cluster]\r\n" JOIN
                              "  ; the second\r\n\r\n[listen]\r\n" PEERS);
 }
-END_TEST
 
-START_TEST(a_file_of_somebody_else_only_gets_what_it_lacks)
+TEST(a_file_of_somebody_else_only_gets_what_it_lacks)
 {
         put("follower-1.ini", "[cluster]\njoin = db\n[listen]\npeers = 0.0.0.0");
         write_twice(&follower);
@@ -88,9 +88,8 @@ START_TEST(a_file_of_somebody_else_only_gets_what_it_lacks)
         ck_assert_ptr_nonnull(strstr(error, "follower-1.ini has other settings: expected peers = 10.0.0.2:7402"));
         expect("follower-1.ini", "[listen]\npeers = 10.0.0.9:7402\n");
 }
-END_TEST
 
-START_TEST(settings_that_the_node_would_refuse_are_not_written)
+TEST(settings_that_the_node_would_refuse_are_not_written)
 {
         put("follower.ini", "[listen]\nclients = /run/mine.sock\n");
         follower.witness = "yes";
@@ -98,9 +97,8 @@ START_TEST(settings_that_the_node_would_refuse_are_not_written)
         ck_assert_ptr_nonnull(strstr(error, "follower.ini:2: clients has addresses, but a witness serves no clients"));
         ck_assert_int_lt(access("follower-1.ini", F_OK), 0);
 }
-END_TEST
 
-START_TEST(a_link_and_the_mode_stay)
+TEST(a_link_and_the_mode_stay)
 {
         struct stat status;
 
@@ -110,20 +108,4 @@ START_TEST(a_link_and_the_mode_stay)
         expect("real", HEAD "\n[listen]\n" PEERS "\n[cluster]\n" JOIN);
         ck_assert_int_eq(stat("real", &status), 0);
         ck_assert_uint_eq(status.st_mode & 0777, 0640);
-}
-END_TEST
-
-int main(void)
-{
-        Suite *s = suite_create("config_edit");
-        TCase *c = tcase_create("files");
-
-        tcase_add_checked_fixture(c, begin, end);
-        tcase_add_test(c, a_new_follower_gets_a_file_and_a_later_join_corrects_it);
-        tcase_add_test(c, keys_are_found_however_they_are_typed);
-        tcase_add_test(c, a_file_of_somebody_else_only_gets_what_it_lacks);
-        tcase_add_test(c, settings_that_the_node_would_refuse_are_not_written);
-        tcase_add_test(c, a_link_and_the_mode_stay);
-        suite_add_tcase(s, c);
-        return run_suite(s);
 }

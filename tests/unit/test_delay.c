@@ -55,14 +55,15 @@ static size_t delay_count(void)
         return lock_table_count(table, LOCK_LIMIT_LOCKS) - lock_table_lock_count(table);
 }
 
-START_TEST(delay_of_zero_is_none)
+FIXTURE(lock_setup, lock_teardown)
+
+TEST(delay_of_zero_is_none)
 {
         expire(lease("alice", "a", 0), "alice");
         ck_assert_uint_eq(left("a"), 0);
         ck_assert_uint_eq(delay_count(), 0);
         ck_assert_int_eq(try_at("bob", "a", index_next * 10).outcome, LOCK_ACCEPTED);
 }
-END_TEST
 
 static uint64_t share(const char *client, const char *lock, uint32_t delay_ms)
 {
@@ -76,7 +77,7 @@ static uint64_t share(const char *client, const char *lock, uint32_t delay_ms)
 
 /* Those who have it go on to. */
 /* However many come to wait, without a pause. */
-START_TEST(who_tries_in_the_delay_is_told_so_while_others_come_to_wait)
+TEST(who_tries_in_the_delay_is_told_so_while_others_come_to_wait)
 {
         uint64_t token = lease("alice", "a", 700), until;
         struct lock_request wait = wait_of("bob", "a", 5000);
@@ -88,9 +89,8 @@ START_TEST(who_tries_in_the_delay_is_told_so_while_others_come_to_wait)
         ck_assert_int_eq(try_at("cid", "a", until - 1).outcome, LOCK_DELAYED);
         ck_assert_int_eq(try_at("cid", "a", until).outcome, LOCK_LATER);
 }
-END_TEST
 
-START_TEST(one_of_those_who_hold_it_together_delays_all_who_come_and_the_later_end_counts)
+TEST(one_of_those_who_hold_it_together_delays_all_who_come_and_the_later_end_counts)
 {
         uint64_t ann = share("ann", "a", 300), bob = share("bob", "a", 700), cid = share("cid", "a", 100);
         struct lock_request late = lease_of("dan", "a", 5000);
@@ -114,9 +114,8 @@ START_TEST(one_of_those_who_hold_it_together_delays_all_who_come_and_the_later_e
         late.cluster_ms = index_next * 10 + 700;
         ck_assert_int_eq(decide(&late).outcome, LOCK_ACCEPTED);
 }
-END_TEST
 
-START_TEST(expired_session_delays_all_that_it_held_also_what_is_freed_later)
+TEST(expired_session_delays_all_that_it_held_also_what_is_freed_later)
 {
         uint64_t id = session("alice", 5000);
         char name[16];
@@ -132,9 +131,8 @@ START_TEST(expired_session_delays_all_that_it_held_also_what_is_freed_later)
         ck_assert_uint_eq(left("n00"), 4990);
         ck_assert_uint_eq(left("n34"), 5000);
 }
-END_TEST
 
-START_TEST(delay_comes_back_from_the_disk_and_is_forgotten_when_it_is_over)
+TEST(delay_comes_back_from_the_disk_and_is_forgotten_when_it_is_over)
 {
         struct lock_table *copy = lock_table_new();
         struct lock_request other;
@@ -157,9 +155,8 @@ START_TEST(delay_comes_back_from_the_disk_and_is_forgotten_when_it_is_over)
         }
         ck_assert_uint_eq(delay_count(), 0);
 }
-END_TEST
 
-START_TEST(delay_without_a_time_to_live_or_beyond_the_limit_is_not_well_formed)
+TEST(delay_without_a_time_to_live_or_beyond_the_limit_is_not_well_formed)
 {
         struct lock_change change = { .kind = LOCK_CHANGE_PREEMPT, .seq = 1, .ttl_ms = 5000, .delay_ms = LIMIT_DELAY_MS }, seen;
         struct bytes body = { 0 };
@@ -178,26 +175,4 @@ START_TEST(delay_without_a_time_to_live_or_beyond_the_limit_is_not_well_formed)
         lock_change_put(&body, &change);
         ck_assert(!lock_change_get(change.kind, body.data, body.size, &seen));
         bytes_done(&body);
-}
-END_TEST
-
-static Suite *suite(void)
-{
-        Suite *s = suite_create("delay");
-        TCase *c = tcase_create("delay");
-
-        tcase_add_checked_fixture(c, lock_setup, lock_teardown);
-        tcase_add_test(c, delay_of_zero_is_none);
-        tcase_add_test(c, who_tries_in_the_delay_is_told_so_while_others_come_to_wait);
-        tcase_add_test(c, one_of_those_who_hold_it_together_delays_all_who_come_and_the_later_end_counts);
-        tcase_add_test(c, expired_session_delays_all_that_it_held_also_what_is_freed_later);
-        tcase_add_test(c, delay_comes_back_from_the_disk_and_is_forgotten_when_it_is_over);
-        tcase_add_test(c, delay_without_a_time_to_live_or_beyond_the_limit_is_not_well_formed);
-        suite_add_tcase(s, c);
-        return s;
-}
-
-int main(void)
-{
-        return run_suite(suite());
 }

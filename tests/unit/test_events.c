@@ -109,7 +109,9 @@ static void expect(enum lock_event_kind kind, const char *lock, uint64_t token, 
         ck_assert_uint_eq(event.holder.size, kind == LOCK_EVENT_GRANTED ? holder_size : 0);
 }
 
-START_TEST(grant_and_release_are_told_with_token_and_holder)
+FIXTURE(setup, teardown)
+
+TEST(grant_and_release_are_told_with_token_and_holder)
 {
         uint64_t token = grant("a", 0, 0);
 
@@ -117,9 +119,8 @@ START_TEST(grant_and_release_are_told_with_token_and_holder)
         give_back("a", token);
         expect(LOCK_EVENT_RELEASED, "a", token, 0);
 }
-END_TEST
 
-START_TEST(holds_of_a_lock_that_is_held_together_are_told_each_with_how)
+TEST_LOOP(holds_of_a_lock_that_is_held_together_are_told_each_with_how, 0, 2)
 {
         const uint16_t slots = _i == 0 ? SLOTS_SHARED : 2;
         uint64_t tokens[2];
@@ -138,9 +139,8 @@ START_TEST(holds_of_a_lock_that_is_held_together_are_told_each_with_how)
         (void)grant("a", 0, 0);
         ck_assert_uint_eq(newest().slots, 0);
 }
-END_TEST
 
-START_TEST(lease_is_told_as_released_expired_or_closed)
+TEST(lease_is_told_as_released_expired_or_closed)
 {
         uint64_t token = grant("a", 0, 5000);
 
@@ -155,9 +155,8 @@ START_TEST(lease_is_told_as_released_expired_or_closed)
         end(LOCK_CHANGE_CLOSE, token);
         expect(LOCK_EVENT_CLOSED, "a", token, token);
 }
-END_TEST
 
-START_TEST(holds_and_waits_are_counted_by_how_long_they_lasted)
+TEST(holds_and_waits_are_counted_by_how_long_they_lasted)
 {
         struct lock_change wait = { .kind = LOCK_CHANGE_WAIT, .name = name_of("a"), .ttl_ms = 5000 };
         uint64_t token = grant("a", 0, 0);   /* at 10 ms */
@@ -171,7 +170,6 @@ START_TEST(holds_and_waits_are_counted_by_how_long_they_lasted)
         ck_assert_uint_eq(lock_events_waits(events)->counts[2], 1);
         ck_assert_uint_eq(lock_events_waits(events)->sum_ms, 990);
 }
-END_TEST
 
 static uint64_t open_with(unsigned locks)
 {
@@ -203,15 +201,14 @@ static void end_in_steps(enum lock_change_kind kind, enum lock_event_kind want)
         ck_assert_uint_eq(count, 60);
 }
 
-START_TEST(session_that_ends_frees_all_that_it_holds_for_one_cause)
+TEST(session_that_ends_frees_all_that_it_holds_for_one_cause)
 {
         end_in_steps(LOCK_CHANGE_EXPIRE, LOCK_EVENT_EXPIRED);
         end_in_steps(LOCK_CHANGE_CLOSE, LOCK_EVENT_CLOSED);
 }
-END_TEST
 
 /* The table as it was in between is read back from its images: the cause is part of the state. */
-START_TEST(cause_survives_a_restart_in_the_middle_of_an_end)
+TEST(cause_survives_a_restart_in_the_middle_of_an_end)
 {
         struct lock_table *loaded = lock_table_new();
         struct lock_image image = { .kind = 0 };
@@ -231,18 +228,16 @@ START_TEST(cause_survives_a_restart_in_the_middle_of_an_end)
         ck_assert_int_eq(newest().kind, LOCK_EVENT_CLOSED);
         ck_assert_uint_eq(count_after(before), 60 - LOCK_FREED_PER_ENTRY);
 }
-END_TEST
 
-START_TEST(nobody_is_told_without_a_memory)
+TEST(nobody_is_told_without_a_memory)
 {
         lock_table_set_events(table, NULL);
         give_back("a", grant("a", 0, 0));
         ck_assert_uint_eq(count_after(0), 0);
 }
-END_TEST
 
 /* Events after any index lead from the state at that index to the state now. */
-START_TEST(events_tell_all_that_happened_in_order)
+TEST(events_tell_all_that_happened_in_order)
 {
         enum { LOCKS = 40, STEPS = 4000 };
         uint64_t held[LOCKS] = { 0 }, told[LOCKS] = { 0 }, last = 0;
@@ -278,7 +273,6 @@ START_TEST(events_tell_all_that_happened_in_order)
         for (uint64_t after = 0; after < index_next; after += 97)
                 ck_assert_uint_eq(count_after(after), index_next - 1 - after);
 }
-END_TEST
 
 /* The longest events there are fill it soon. */
 static void add_long(uint64_t at, unsigned count)
@@ -292,7 +286,7 @@ static void add_long(uint64_t at, unsigned count)
                                                               .holder = { .data = holder, .size = sizeof(holder) } });
 }
 
-START_TEST(memory_is_bounded_and_says_from_where_on_it_is_whole)
+TEST(memory_is_bounded_and_says_from_where_on_it_is_whole)
 {
         uint64_t at = 1, floor;
 
@@ -305,9 +299,8 @@ START_TEST(memory_is_bounded_and_says_from_where_on_it_is_whole)
         for (; floor < 400; floor++)
                 ck_assert_uint_eq(count_after(floor), (400 - floor) * LIMIT_ENTRY_RECORDS);
 }
-END_TEST
 
-START_TEST(less_memory_has_the_newest_of_the_same_events)
+TEST(less_memory_has_the_newest_of_the_same_events)
 {
         uint64_t at = 1, floor;
 
@@ -327,9 +320,8 @@ START_TEST(less_memory_has_the_newest_of_the_same_events)
         ck_assert_uint_eq(lock_events_floor(events), floor);
         ck_assert_uint_eq(count_after(floor), (800 - floor) * 10);
 }
-END_TEST
 
-START_TEST(what_was_cleared_begins_anew)
+TEST(what_was_cleared_begins_anew)
 {
         uint64_t generation = lock_events_generation(events);
 
@@ -341,31 +333,4 @@ START_TEST(what_was_cleared_begins_anew)
         add_long(1001, 2);
         ck_assert_uint_eq(count_after(1000), 2);
         ck_assert_uint_eq(count_after(1001), 0);
-}
-END_TEST
-
-static Suite *suite(void)
-{
-        Suite *s = suite_create("events");
-        TCase *c = tcase_create("events");
-
-        tcase_add_checked_fixture(c, setup, teardown);
-        tcase_add_test(c, grant_and_release_are_told_with_token_and_holder);
-        tcase_add_loop_test(c, holds_of_a_lock_that_is_held_together_are_told_each_with_how, 0, 2);
-        tcase_add_test(c, lease_is_told_as_released_expired_or_closed);
-        tcase_add_test(c, holds_and_waits_are_counted_by_how_long_they_lasted);
-        tcase_add_test(c, session_that_ends_frees_all_that_it_holds_for_one_cause);
-        tcase_add_test(c, cause_survives_a_restart_in_the_middle_of_an_end);
-        tcase_add_test(c, nobody_is_told_without_a_memory);
-        tcase_add_test(c, events_tell_all_that_happened_in_order);
-        tcase_add_test(c, memory_is_bounded_and_says_from_where_on_it_is_whole);
-        tcase_add_test(c, less_memory_has_the_newest_of_the_same_events);
-        tcase_add_test(c, what_was_cleared_begins_anew);
-        suite_add_tcase(s, c);
-        return s;
-}
-
-int main(void)
-{
-        return run_suite(suite());
 }

@@ -4,7 +4,9 @@
 
 /* --- servers that are not there, or cannot --- */
 
-START_TEST(nobody_there_is_unreachable_within_seconds)
+FIXTURE(set_up, tear_down)
+
+TEST(nobody_there_is_unreachable_within_seconds)
 {
         struct dlock_answer answer;
 
@@ -18,9 +20,8 @@ START_TEST(nobody_there_is_unreachable_within_seconds)
                 ck_assert_str_eq(answer.server, "");
         }
 }
-END_TEST
 
-START_TEST(server_that_is_just_starting_is_waited_for)
+TEST(server_that_is_just_starting_is_waited_for)
 {
         struct wire_request request;
 
@@ -33,9 +34,8 @@ START_TEST(server_that_is_just_starting_is_waited_for)
         node_answer(0, &request, WIRE_YES, 4);
         ck_assert_int_eq(wait_answer().outcome, DLOCK_YES);
 }
-END_TEST
 
-START_TEST(client_gets_a_place_in_a_full_backlog_that_is_free_for_a_moment)
+TEST(client_gets_a_place_in_a_full_backlog_that_is_free_for_a_moment)
 {
         struct sockaddr_un address = { .sun_family = AF_UNIX };
         _cleanup_close_ int flood = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
@@ -52,9 +52,8 @@ START_TEST(client_gets_a_place_in_a_full_backlog_that_is_free_for_a_moment)
         nodes[0].fd = accept4(nodes[0].listener, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC);
         ck_assert_int_ge(nodes[0].fd, 0);
 }
-END_TEST
 
-START_TEST(what_was_sent_is_never_called_unreachable)
+TEST(what_was_sent_is_never_called_unreachable)
 {
         struct dlock_answer answer;
 
@@ -74,9 +73,8 @@ START_TEST(what_was_sent_is_never_called_unreachable)
         ck_assert_int_eq(answer.operation, DLOCK_OP_PREEMPT);
         ck_assert_int_eq(answer.outcome, DLOCK_UNKNOWN);
 }
-END_TEST
 
-START_TEST(busy_or_stopping_nodes_are_left_for_the_next)
+TEST_LOOP(busy_or_stopping_nodes_are_left_for_the_next, 0, 2)
 {
         start_nodes_and_handle(2);
         (void)ask(DLOCK_OP_PREEMPT, "x");
@@ -85,9 +83,8 @@ START_TEST(busy_or_stopping_nodes_are_left_for_the_next)
         node_greet(1);
         ck_assert_int_eq(node_wait_request(1).type, WIRE_PREEMPT);
 }
-END_TEST
 
-START_TEST(node_that_cannot_tell_is_left_for_the_next)
+TEST(node_that_cannot_tell_is_left_for_the_next)
 {
         struct wire_request first = first_request(2, DLOCK_OP_PREEMPT), again;
         struct dlock_answer answer;
@@ -104,9 +101,8 @@ START_TEST(node_that_cannot_tell_is_left_for_the_next)
         ck_assert_int_eq(answer.outcome, DLOCK_UNKNOWN);
         ck_assert_str_eq(answer.reason, "because");
 }
-END_TEST
 
-START_TEST(reason_of_the_node_that_could_not_tell_outlives_the_silence_of_the_next)
+TEST(reason_of_the_node_that_could_not_tell_outlives_the_silence_of_the_next)
 {
         struct wire_request request = first_request(2, DLOCK_OP_PREEMPT);
         struct dlock_answer answer;
@@ -120,9 +116,8 @@ START_TEST(reason_of_the_node_that_could_not_tell_outlives_the_silence_of_the_ne
         ck_assert_ptr_nonnull(strstr(answer.reason, "1.sock in time: it may have happened or not; "));
         ck_assert_ptr_nonnull(strstr(answer.reason, "0.sock: because"));
 }
-END_TEST
 
-START_TEST(node_that_could_not_tell_and_is_silent_later_is_named_once)
+TEST_LOOP(node_that_could_not_tell_and_is_silent_later_is_named_once, 0, 2)
 {
         struct wire_request request;
         struct dlock_answer answer;
@@ -142,9 +137,8 @@ START_TEST(node_that_could_not_tell_and_is_silent_later_is_named_once)
         ck_assert_ptr_nonnull(strstr(answer.reason, _i == 0 ? "0.sock: because: it may have happened or not" : "0.sock: because"));
         ck_assert_ptr_null(strstr(strstr(answer.reason, "0.sock") + 1, "0.sock"));
 }
-END_TEST
 
-START_TEST(slow_node_is_asked_how_it_is_and_left_only_if_it_does_not_say)
+TEST_LOOP(slow_node_is_asked_how_it_is_and_left_only_if_it_does_not_say, 0, 2)
 {
         struct wire_request first, ping;
         struct wire_state state = { .node = "n", .role = "follower", .version = "1" };
@@ -172,9 +166,8 @@ START_TEST(slow_node_is_asked_how_it_is_and_left_only_if_it_does_not_say)
         node_answer(0, &first, WIRE_YES, 8);
         ck_assert_int_eq(wait_answer().outcome, DLOCK_YES);
 }
-END_TEST
 
-START_TEST(node_that_takes_connections_only_is_left_for_the_next)
+TEST(node_that_takes_connections_only_is_left_for_the_next)
 {
         start_nodes_and_handle(2);
         (void)ask(DLOCK_OP_PREEMPT, "x");
@@ -183,9 +176,8 @@ START_TEST(node_that_takes_connections_only_is_left_for_the_next)
         node_greet(1);
         ck_assert_int_eq(node_wait_request(1).type, WIRE_PREEMPT);
 }
-END_TEST
 
-START_TEST(only_server_gets_all_the_time_to_say_hello)
+TEST(only_server_gets_all_the_time_to_say_hello)
 {
         start_nodes_and_handle(1);
         ck_assert_int_eq(dlock_set_timeout(dlock, 60000), 0);
@@ -196,9 +188,8 @@ START_TEST(only_server_gets_all_the_time_to_say_hello)
         node_welcome(0, cluster, NULL);
         ck_assert_int_eq(node_wait_request(0).type, WIRE_PREEMPT);
 }
-END_TEST
 
-START_TEST(idle_connection_that_ended_is_replaced_unnoticed)
+TEST_LOOP(idle_connection_that_ended_is_replaced_unnoticed, 0, 2)
 {
         struct wire_request request = first_request(1, DLOCK_OP_CHECK);
 
@@ -217,7 +208,6 @@ START_TEST(idle_connection_that_ended_is_replaced_unnoticed)
         node_answer(0, &request, WIRE_YES, 4);
         ck_assert_int_eq(wait_answer().outcome, DLOCK_YES);
 }
-END_TEST
 
 /* --- what the client has seen --- */
 
@@ -243,7 +233,7 @@ static uint64_t min_index_of_check(uint64_t answered)
         return request.min_index;
 }
 
-START_TEST(reads_name_the_highest_index_that_was_seen)
+TEST(reads_name_the_highest_index_that_was_seen)
 {
         greeted_handle();
         ck_assert_uint_eq(min_index_of_check(5), 0);
@@ -253,11 +243,10 @@ START_TEST(reads_name_the_highest_index_that_was_seen)
         ck_assert_uint_eq(min_index_of_check(41), 40);
         ck_assert_uint_eq(min_index_of_check(50), 41);
 }
-END_TEST
 
 /* --- the cluster --- */
 
-START_TEST(first_cluster_is_pinned_and_another_is_refused)
+TEST(first_cluster_is_pinned_and_another_is_refused)
 {
         struct dlock_answer answer;
         struct wire_request request;
@@ -309,10 +298,9 @@ START_TEST(first_cluster_is_pinned_and_another_is_refused)
         ck_assert_int_eq(dlock_get_cluster(dlock, kept, sizeof(kept)), 0);
         ck_assert_str_eq(kept, id128_format(cluster, text));
 }
-END_TEST
 
 /* As a service does that waits for a lock while an operator restores the cluster. */
-START_TEST(cluster_that_another_program_has_forgotten_is_forgotten_at_the_next_refusal)
+TEST(cluster_that_another_program_has_forgotten_is_forgotten_at_the_next_refusal)
 {
         struct wire_request request;
         char problem[STATE_ERROR_BYTES];
@@ -336,9 +324,8 @@ START_TEST(cluster_that_another_program_has_forgotten_is_forgotten_at_the_next_r
         node_answer(0, &request, WIRE_YES, 4);
         ck_assert_int_eq(wait_answer().outcome, DLOCK_YES);
 }
-END_TEST
 
-START_TEST(node_without_a_cluster_is_asked_for_status_only_once_a_cluster_is_known)
+TEST(node_without_a_cluster_is_asked_for_status_only_once_a_cluster_is_known)
 {
         struct wire_request request = first_request(1, DLOCK_OP_CHECK);
         struct wire_frame frame;
@@ -362,9 +349,8 @@ START_TEST(node_without_a_cluster_is_asked_for_status_only_once_a_cluster_is_kno
         ck_assert_int_eq(node_wait_request(0).type, WIRE_STATUS);
         ck_assert_int_eq(node_wait_request(0).type, WIRE_PREEMPT);
 }
-END_TEST
 
-START_TEST(node_without_a_cluster_is_good_enough_for_a_newcomer)
+TEST(node_without_a_cluster_is_good_enough_for_a_newcomer)
 {
         start_nodes_and_handle(1);
         (void)ask(DLOCK_OP_PREEMPT, "x");
@@ -372,9 +358,8 @@ START_TEST(node_without_a_cluster_is_good_enough_for_a_newcomer)
         node_welcome(0, (struct id128){ 0 }, NULL);
         ck_assert_int_eq(node_wait_request(0).type, WIRE_PREEMPT);
 }
-END_TEST
 
-START_TEST(id_is_assigned_when_it_is_wanted)
+TEST(id_is_assigned_when_it_is_wanted)
 {
         struct wire_request request;
         struct wire_hello hello;
@@ -405,39 +390,4 @@ START_TEST(id_is_assigned_when_it_is_wanted)
         hello = node_wait_hello(0);
         ck_assert(!hello.assign);
         ck_assert_str_eq(hello.client.text, "assigned-7");
-}
-END_TEST
-
-static Suite *suite(void)
-{
-        Suite *s = suite_create("failover");
-        TCase *c = tcase_create("servers");
-
-        tcase_add_checked_fixture(c, set_up, tear_down);
-        tcase_set_timeout(c, 120);
-        suite_add_tcase(s, c);
-        tcase_add_test(c, nobody_there_is_unreachable_within_seconds);
-        tcase_add_test(c, server_that_is_just_starting_is_waited_for);
-        tcase_add_test(c, client_gets_a_place_in_a_full_backlog_that_is_free_for_a_moment);
-        tcase_add_test(c, what_was_sent_is_never_called_unreachable);
-        tcase_add_loop_test(c, busy_or_stopping_nodes_are_left_for_the_next, 0, 2);
-        tcase_add_test(c, node_that_cannot_tell_is_left_for_the_next);
-        tcase_add_test(c, reason_of_the_node_that_could_not_tell_outlives_the_silence_of_the_next);
-        tcase_add_loop_test(c, node_that_could_not_tell_and_is_silent_later_is_named_once, 0, 2);
-        tcase_add_loop_test(c, slow_node_is_asked_how_it_is_and_left_only_if_it_does_not_say, 0, 2);
-        tcase_add_test(c, node_that_takes_connections_only_is_left_for_the_next);
-        tcase_add_test(c, only_server_gets_all_the_time_to_say_hello);
-        tcase_add_loop_test(c, idle_connection_that_ended_is_replaced_unnoticed, 0, 2);
-        tcase_add_test(c, reads_name_the_highest_index_that_was_seen);
-        tcase_add_test(c, first_cluster_is_pinned_and_another_is_refused);
-        tcase_add_test(c, cluster_that_another_program_has_forgotten_is_forgotten_at_the_next_refusal);
-        tcase_add_test(c, node_without_a_cluster_is_asked_for_status_only_once_a_cluster_is_known);
-        tcase_add_test(c, node_without_a_cluster_is_good_enough_for_a_newcomer);
-        tcase_add_test(c, id_is_assigned_when_it_is_wanted);
-        return s;
-}
-
-int main(void)
-{
-        return run_suite(suite());
 }

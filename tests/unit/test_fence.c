@@ -51,7 +51,9 @@ static void write_file(const void *data, size_t size)
         (void)close(fd);
 }
 
-START_TEST(lower_token_than_the_highest_is_refused)
+FIXTURE(setup, teardown)
+
+TEST(lower_token_than_the_highest_is_refused)
 {
         uint64_t highest = 77;
         int fd;
@@ -69,9 +71,8 @@ START_TEST(lower_token_than_the_highest_is_refused)
         ck_assert_int_eq(dlock_fence("", 1, 0, NULL), -EINVAL);
         ck_assert_int_eq(dlock_fence(NULL, 1, 0, NULL), -EINVAL);
 }
-END_TEST
 
-START_TEST(others_are_kept_out_until_the_descriptor_is_closed)
+TEST(others_are_kept_out_until_the_descriptor_is_closed)
 {
         int fd = dlock_fence(file, 5, 0, NULL), status;
         pid_t child;
@@ -90,9 +91,8 @@ START_TEST(others_are_kept_out_until_the_descriptor_is_closed)
         ck_assert_int_eq(status, 0);
         ck_assert_int_eq(pass(5), -ESTALE);
 }
-END_TEST
 
-START_TEST(death_of_who_was_accepted_lets_others_in_but_not_older_ones)
+TEST(death_of_who_was_accepted_lets_others_in_but_not_older_ones)
 {
         int ready[2], status;
         char byte;
@@ -116,9 +116,8 @@ START_TEST(death_of_who_was_accepted_lets_others_in_but_not_older_ones)
         ck_assert_int_eq(pass(8), -ESTALE);
         ck_assert_int_eq(pass(10), 0);
 }
-END_TEST
 
-START_TEST(memory_is_a_number_that_people_can_write)
+TEST(memory_is_a_number_that_people_can_write)
 {
         static const struct {
                 const char *text;
@@ -146,7 +145,6 @@ START_TEST(memory_is_a_number_that_people_can_write)
         ck_assert_str_eq(text, "00000000000000000007\n");
         (void)close(fd);
 }
-END_TEST
 
 static mode_t mode_of(const char *path)
 {
@@ -165,7 +163,7 @@ static mode_t mode_of_new_fence(mode_t mode_of_directory)
 }
 
 /* Whoever may read a file can lock it, and so keep everybody out for ever. */
-START_TEST(nobody_may_read_a_new_fence_who_may_not_write_it)
+TEST(nobody_may_read_a_new_fence_who_may_not_write_it)
 {
         char link[160];
 
@@ -187,9 +185,8 @@ START_TEST(nobody_may_read_a_new_fence_who_may_not_write_it)
         ck_assert_int_eq(pass(1), 0);
         ck_assert_int_eq(access(link, F_OK), 0);
 }
-END_TEST
 
-START_TEST(what_is_no_file_is_refused)
+TEST(what_is_no_file_is_refused)
 {
         (void)mkdir(file, 0700);
         ck_assert_int_eq(pass(1), -EISDIR);
@@ -200,7 +197,6 @@ START_TEST(what_is_no_file_is_refused)
         (void)strcat(file, "/below");
         ck_assert_int_eq(pass(1), -ENOENT);
 }
-END_TEST
 
 /* Many at once: whoever is in has the highest token that there ever was, for as long as it is in. */
 static void storm(unsigned seed)
@@ -219,7 +215,7 @@ static void storm(unsigned seed)
         _exit(0);
 }
 
-START_TEST(many_at_once_are_let_in_one_by_one_and_upwards)
+TEST(many_at_once_are_let_in_one_by_one_and_upwards)
 {
         pid_t children[8];
         int status;
@@ -234,28 +230,4 @@ START_TEST(many_at_once_are_let_in_one_by_one_and_upwards)
                 ck_assert_int_eq(waitpid(children[i], &status, 0), children[i]);
                 ck_assert_int_eq(status, 0);
         }
-}
-END_TEST
-
-static Suite *suite(void)
-{
-        Suite *s = suite_create("fence");
-        TCase *c = tcase_create("fence");
-
-        tcase_add_checked_fixture(c, setup, teardown);
-        tcase_set_timeout(c, 120);
-        tcase_add_test(c, lower_token_than_the_highest_is_refused);
-        tcase_add_test(c, others_are_kept_out_until_the_descriptor_is_closed);
-        tcase_add_test(c, death_of_who_was_accepted_lets_others_in_but_not_older_ones);
-        tcase_add_test(c, memory_is_a_number_that_people_can_write);
-        tcase_add_test(c, nobody_may_read_a_new_fence_who_may_not_write_it);
-        tcase_add_test(c, what_is_no_file_is_refused);
-        tcase_add_test(c, many_at_once_are_let_in_one_by_one_and_upwards);
-        suite_add_tcase(s, c);
-        return s;
-}
-
-int main(void)
-{
-        return run_suite(suite());
 }

@@ -35,7 +35,9 @@ static void check_names(struct wire_request *request)
         }
 }
 
-START_TEST(names_are_asked_for_in_order_and_answered_by_the_first_that_was_named)
+FIXTURE(set_up, tear_down)
+
+TEST(names_are_asked_for_in_order_and_answered_by_the_first_that_was_named)
 {
         struct dlock_request asked = asked_for(3);
         struct wire_request request;
@@ -57,9 +59,8 @@ START_TEST(names_are_asked_for_in_order_and_answered_by_the_first_that_was_named
         node_answer(0, &request, WIRE_YES, GRANT + 1);
         ck_assert_str_eq(wait_answer().lock, "c");
 }
-END_TEST
 
-START_TEST(other_requests_are_about_one_lock)
+TEST_LOOP(other_requests_are_about_one_lock, 0, 3)
 {
         static const enum dlock_operation operations[] = { DLOCK_OP_RELEASE, DLOCK_OP_CHECK, DLOCK_OP_KEEP };
         struct dlock_request asked = asked_for(100);
@@ -72,9 +73,8 @@ START_TEST(other_requests_are_about_one_lock)
         ck_assert_str_eq(request.name.text, "c");
         ck_assert_uint_eq(request.further.count, 0);
 }
-END_TEST
 
-START_TEST(what_cannot_be_asked_for_at_once_is_told)
+TEST(what_cannot_be_asked_for_at_once_is_told)
 {
         static const char *const twice[] = { "a", "b", "a" }, *const itself[] = { "c" }, *const none[] = { NULL }, *const bad[] = { "a\nb" }, *const empty[] = { "" },
                                  *const many[] = { "1", "2", "3", "4", "5", "6", "7", "8" };
@@ -116,9 +116,8 @@ START_TEST(what_cannot_be_asked_for_at_once_is_told)
         ck_assert_uint_eq(request.further.count, DLOCK_LOCKS_MAX - 1);
         ck_assert_str_eq(request.name.text, "1");
 }
-END_TEST
 
-START_TEST(longest_names_fit)
+TEST(longest_names_fit)
 {
         static char names[DLOCK_LOCKS_MAX][DLOCK_NAME_MAX + 1], note[DLOCK_NOTE_MAX + 1];
         const char *further[DLOCK_LOCKS_MAX - 1];
@@ -137,9 +136,8 @@ START_TEST(longest_names_fit)
         ck_assert_uint_eq(request.further.count, DLOCK_LOCKS_MAX - 1);
         ck_assert_str_eq(request.name.text, names[DLOCK_LOCKS_MAX - 1]);
 }
-END_TEST
 
-START_TEST(who_is_refused_for_one_that_waits_is_told_so)
+TEST(who_is_refused_for_one_that_waits_is_told_so)
 {
         const char *reserved = "it is free, but reserved for an earlier waiter that also waits for other locks";
         struct dlock_request asked = asked_for(3);
@@ -161,10 +159,9 @@ START_TEST(who_is_refused_for_one_that_waits_is_told_so)
         ck_assert_str_eq(answer.owner, "bob");
         ck_assert_str_eq(answer.reason, "");
 }
-END_TEST
 
 /* Asked about by the first name in order; kept, or given up, by it too. */
-START_TEST(who_waits_for_them_does_so_by_the_first)
+TEST_LOOP(who_waits_for_them_does_so_by_the_first, 0, 2)
 {
         struct dlock_request asked = asked_for(3);
         struct wire_request request;
@@ -197,9 +194,8 @@ START_TEST(who_waits_for_them_does_so_by_the_first)
         ck_assert_str_eq(answer.lock, "c");
         ck_assert_uint_eq(answer.token, _i ? 0 : GRANT);
 }
-END_TEST
 
-START_TEST(copy_for_another_node_has_all_names)
+TEST_LOOP(copy_for_another_node_has_all_names, 0, 2)
 {
         struct dlock_request asked = asked_for(3);
         struct wire_request first, again, cancel;
@@ -222,28 +218,4 @@ START_TEST(copy_for_another_node_has_all_names)
         ck_assert_int_eq(answer.outcome, _i ? DLOCK_YES : DLOCK_NO);
         ck_assert_str_eq(answer.lock, "c");
         ck_assert_str_eq(answer.owner, _i ? "me" : "bob");
-}
-END_TEST
-
-static Suite *suite(void)
-{
-        Suite *s = suite_create("further");
-        TCase *c = tcase_create("further");
-
-        tcase_add_checked_fixture(c, set_up, tear_down);
-        tcase_set_timeout(c, 120);
-        tcase_add_test(c, names_are_asked_for_in_order_and_answered_by_the_first_that_was_named);
-        tcase_add_loop_test(c, other_requests_are_about_one_lock, 0, 3);
-        tcase_add_test(c, what_cannot_be_asked_for_at_once_is_told);
-        tcase_add_test(c, longest_names_fit);
-        tcase_add_test(c, who_is_refused_for_one_that_waits_is_told_so);
-        tcase_add_loop_test(c, who_waits_for_them_does_so_by_the_first, 0, 2);
-        tcase_add_loop_test(c, copy_for_another_node_has_all_names, 0, 2);
-        suite_add_tcase(s, c);
-        return s;
-}
-
-int main(void)
-{
-        return run_suite(suite());
 }

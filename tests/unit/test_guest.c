@@ -155,7 +155,9 @@ static void check_disk(const struct node *node)
         replica_free(again);
 }
 
-START_TEST(requests_that_no_client_makes_stop_no_node)
+FIXTURE(setup_guest, replica_teardown)
+
+TEST_LOOP(requests_that_no_client_makes_stop_no_node, 0, 4)
 {
         size_t taken = 0;
 
@@ -177,7 +179,6 @@ START_TEST(requests_that_no_client_makes_stop_no_node)
         check_others();
         check_disk(&nodes[2]);
 }
-END_TEST
 
 static void ask_as_guest(uint64_t connection, uint64_t tag, const char *lock)
 {
@@ -206,7 +207,7 @@ static enum lock_outcome ask_from(uint64_t tag, const char *host, bool is_verifi
         return answer_of(GUEST, tag)->outcome;
 }
 
-START_TEST(a_guest_verifies_only_its_own_name)
+TEST(a_guest_verifies_only_its_own_name)
 {
         const struct raft_configuration *members = raft_configuration(replica_raft(nodes[1].replica));
 
@@ -216,9 +217,8 @@ START_TEST(a_guest_verifies_only_its_own_name)
         ck_assert_int_eq(ask_from(2, raft_configuration_find(members, 1)->name, true), LOCK_FOREIGN_CLIENT);
         ck_assert_int_eq(ask_from(3, raft_configuration_find(members, 1)->name, false), LOCK_YES);
 }
-END_TEST
 
-START_TEST(a_guest_does_not_fill_the_memory_of_the_leader)
+TEST(a_guest_does_not_fill_the_memory_of_the_leader)
 {
         const struct replica *leader = nodes[1].replica;
         struct admin_request reset = { .kind = ADMIN_RESET_PERIOD, .token = 1 };
@@ -253,11 +253,10 @@ START_TEST(a_guest_does_not_fill_the_memory_of_the_leader)
         ck_assert_int_eq(answer_of(GUEST, 3)->admin, ADMIN_DONE);
         ck_assert_uint_eq(replica_pending_count(leader), 0);
 }
-END_TEST
 
 /* --- acknowledgements --- */
 
-START_TEST(acknowledgements_of_what_was_never_sent_stop_no_node)
+TEST_LOOP(acknowledgements_of_what_was_never_sent_stop_no_node, 0, 4)
 {
         state = (uint64_t)_i;
         for (unsigned i = 0; i < 4000; i++) {
@@ -272,7 +271,6 @@ START_TEST(acknowledgements_of_what_was_never_sent_stop_no_node)
         }
         check_others();
 }
-END_TEST
 
 /* --- the log --- */
 
@@ -293,7 +291,7 @@ static void answer_heartbeat(void)
         (void)replica_raft_message(nodes[1].replica, &(struct raft_message){ .kind = RAFT_APPEND_REPLY, .node = GUEST, .term = raft_term(raft), .index = raft_last(raft), .hint = 1 });
 }
 
-START_TEST(a_guest_that_takes_no_snapshot_does_not_keep_the_log)
+TEST(a_guest_that_takes_no_snapshot_does_not_keep_the_log)
 {
         struct raft *raft = replica_raft(nodes[1].replica);
         struct raft_base base;
@@ -309,25 +307,4 @@ START_TEST(a_guest_that_takes_no_snapshot_does_not_keep_the_log)
                 append_entries(1000);
         }
         ck_assert_uint_gt(replica_log_first(nodes[1].replica), raft_last(raft) - 20000);
-}
-END_TEST
-
-static Suite *suite(void)
-{
-        Suite *s = suite_create("guest");
-        TCase *c = tcase_create("guest");
-
-        tcase_add_checked_fixture(c, setup_guest, replica_teardown);
-        tcase_add_loop_test(c, requests_that_no_client_makes_stop_no_node, 0, 4);
-        tcase_add_test(c, a_guest_verifies_only_its_own_name);
-        tcase_add_test(c, a_guest_does_not_fill_the_memory_of_the_leader);
-        tcase_add_loop_test(c, acknowledgements_of_what_was_never_sent_stop_no_node, 0, 4);
-        tcase_add_test(c, a_guest_that_takes_no_snapshot_does_not_keep_the_log);
-        suite_add_tcase(s, c);
-        return s;
-}
-
-int main(void)
-{
-        return run_suite(suite());
 }

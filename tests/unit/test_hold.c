@@ -3,7 +3,9 @@
 
 #include "unit/hold_kit.h"
 
-START_TEST(hold_is_renewed_after_a_third_and_lives)
+FIXTURE(begin, end)
+
+TEST(hold_is_renewed_after_a_third_and_lives)
 {
         struct dlock_hold *hold = held(1, 9000, 1000);
         uint64_t before = dlock_hold_get_deadline(hold);
@@ -22,10 +24,9 @@ START_TEST(hold_is_renewed_after_a_third_and_lives)
         ck_assert_uint_le(dlock_hold_get_deadline(hold), renewed_at + 8910);
         ck_assert_uint_gt(dlock_hold_get_deadline(hold), renewed_at + 8910 - SLACK_MS);
 }
-END_TEST
 
 /* However long it takes to stop: an answer that comes at once never leaves it at risk. */
-START_TEST(hold_that_takes_long_to_stop_is_renewed_earlier)
+TEST(hold_that_takes_long_to_stop_is_renewed_earlier)
 {
         struct dlock_hold *hold = held(1, 9000, 2909);
 
@@ -34,9 +35,8 @@ START_TEST(hold_that_takes_long_to_stop_is_renewed_earlier)
         ck_assert_uint_eq(told.count, 0);
         ck_assert_uint_le(wait_max, 2500 + SLACK_MS);
 }
-END_TEST
 
-START_TEST(hold_ends_when_a_node_says_so)
+TEST(hold_ends_when_a_node_says_so)
 {
         struct dlock_hold *hold = held(1, 9000, 1000);
         struct wire_request request;
@@ -59,10 +59,9 @@ START_TEST(hold_ends_when_a_node_says_so)
         ck_assert_uint_eq(told.count, 1);
         ck_assert_int_eq(dlock_get_timeout(dlock), -1);
 }
-END_TEST
 
 /* stop_ms decides when it is at risk, or the second renewal without an answer does; and lost is always stop_ms before the deadline. */
-START_TEST(hold_without_an_answer_is_at_risk_and_then_lost)
+TEST_LOOP(hold_without_an_answer_is_at_risk_and_then_lost, 0, 2)
 {
         static const uint32_t stops[] = { 1000, 2500 };
         struct dlock_hold *hold = held(1, 9000, stops[_i]);
@@ -88,9 +87,8 @@ START_TEST(hold_without_an_answer_is_at_risk_and_then_lost)
         ck_assert_uint_eq(told.count, 2);
         ck_assert_uint_eq(renewals, 0);
 }
-END_TEST
 
-START_TEST(hold_at_risk_is_held_again_when_a_renewal_is_answered)
+TEST(hold_at_risk_is_held_again_when_a_renewal_is_answered)
 {
         struct dlock_hold *hold = held(1, 9000, 1000);
 
@@ -106,10 +104,9 @@ START_TEST(hold_at_risk_is_held_again_when_a_renewal_is_answered)
         run_ms(20000);
         ck_assert_uint_eq(told.count, 2);
 }
-END_TEST
 
 /* The process was stopped, or the machine suspended, with the answer to the renewal on its way. */
-START_TEST(answer_after_it_was_lost_does_not_count)
+TEST(answer_after_it_was_lost_does_not_count)
 {
         struct dlock_hold *hold = held(1, 9000, 1000);
         uint64_t deadline = dlock_hold_get_deadline(hold);
@@ -130,9 +127,8 @@ START_TEST(answer_after_it_was_lost_does_not_count)
         ck_assert_uint_eq(told.count, 1);
         ck_assert_uint_eq(renewals, 0);
 }
-END_TEST
 
-START_TEST(answer_before_it_is_lost_counts_although_nobody_looked)
+TEST(answer_before_it_is_lost_counts_although_nobody_looked)
 {
         struct dlock_hold *hold = held(1, 9000, 1000);
         uint64_t deadline = dlock_hold_get_deadline(hold);
@@ -148,9 +144,8 @@ START_TEST(answer_before_it_is_lost_counts_although_nobody_looked)
         run_ms(20000);
         ck_assert_int_eq(dlock_hold_get_state(hold), DLOCK_HELD);
 }
-END_TEST
 
-START_TEST(timeout_of_an_event_loop_has_the_next_renewal_in_it)
+TEST(timeout_of_an_event_loop_has_the_next_renewal_in_it)
 {
         struct dlock_hold *hold = held(1, 1000, 100);
 
@@ -169,9 +164,8 @@ START_TEST(timeout_of_an_event_loop_has_the_next_renewal_in_it)
         ck_assert_int_gt(dlock_get_timeout(dlock), 0);
         ck_assert_int_le(dlock_get_timeout(dlock), 1000);
 }
-END_TEST
 
-START_TEST(hold_without_its_handle_is_lost)
+TEST(hold_without_its_handle_is_lost)
 {
         struct dlock_hold *hold = held(1, 9000, 1000);
 
@@ -181,7 +175,6 @@ START_TEST(hold_without_its_handle_is_lost)
         ck_assert_int_eq(dlock_hold_get_state(hold), DLOCK_LOST);
         ck_assert_str_eq(dlock_hold_get_reason(hold), "this process does not renew it");
 }
-END_TEST
 
 static struct dlock_answer kept;
 
@@ -194,7 +187,7 @@ static void open_another(struct dlock_hold *hold, enum dlock_hold_state state, v
         holds[1] = hold_of(&kept, 1000, &told);
 }
 
-START_TEST(handler_may_ask_and_hold)
+TEST(handler_may_ask_and_hold)
 {
         struct wire_request request;
 
@@ -215,7 +208,6 @@ START_TEST(handler_may_ask_and_hold)
         ck_assert_ptr_nonnull(holds[1]);
         ck_assert_int_eq(dlock_hold_get_state(holds[1]), DLOCK_HELD);
 }
-END_TEST
 
 /* It renews, and answers nothing else. */
 static void serve_first(void)
@@ -223,7 +215,7 @@ static void serve_first(void)
         serve(0);
 }
 
-START_TEST(blocking_call_does_not_starve_a_hold)
+TEST(blocking_call_does_not_starve_a_hold)
 {
         struct dlock_hold *hold;
         struct dlock_answer answer;
@@ -238,7 +230,6 @@ START_TEST(blocking_call_does_not_starve_a_hold)
         ck_assert_int_eq(dlock_hold_get_state(hold), DLOCK_HELD);
         ck_assert_uint_eq(told.lost_at, 0);
 }
-END_TEST
 
 static int look_in_a_child(struct dlock_hold *hold, const struct dlock_answer *answer)
 {
@@ -253,7 +244,7 @@ static int look_in_a_child(struct dlock_hold *hold, const struct dlock_answer *a
         return 0;
 }
 
-START_TEST(hold_is_dead_in_a_child)
+TEST(hold_is_dead_in_a_child)
 {
         struct dlock_hold *hold = held(1, 9000, 1000);
         struct dlock_answer answer = opened(9000, SESSION + 1);
@@ -275,9 +266,8 @@ START_TEST(hold_is_dead_in_a_child)
         ck_assert_int_eq(dlock_hold_get_state(hold), DLOCK_HELD);
         ck_assert_uint_eq(told.count, 0);
 }
-END_TEST
 
-START_TEST(only_what_lives_can_be_held)
+TEST(only_what_lives_can_be_held)
 {
         struct dlock_answer good, bad;
         struct dlock_hold *hold = NULL;
@@ -309,9 +299,8 @@ START_TEST(only_what_lives_can_be_held)
         ck_assert_ptr_null(dlock_hold_free(NULL));
         ck_assert_int_eq(dlock_get_timeout(dlock), -1);
 }
-END_TEST
 
-START_TEST(answer_that_was_kept_for_too_long_is_lost_at_once)
+TEST(answer_that_was_kept_for_too_long_is_lost_at_once)
 {
         struct dlock_answer answer;
 
@@ -326,10 +315,9 @@ START_TEST(answer_that_was_kept_for_too_long_is_lost_at_once)
         ck_assert_uint_eq(told.count, 1);
         ck_assert_uint_eq(renewals, 0);
 }
-END_TEST
 
 /* Sessions of two clusters may have the same number. */
-START_TEST(lease_is_not_renewed_in_another_cluster)
+TEST(lease_is_not_renewed_in_another_cluster)
 {
         char problem[STATE_ERROR_BYTES];
 
@@ -345,36 +333,4 @@ START_TEST(lease_is_not_renewed_in_another_cluster)
         }
         run_ms(10000);
         ck_assert_int_eq(told.state, DLOCK_LOST);
-}
-END_TEST
-
-static Suite *suite(void)
-{
-        Suite *s = suite_create("hold");
-        TCase *c = tcase_create("holds");
-
-        tcase_add_checked_fixture(c, begin, end);
-        tcase_set_timeout(c, 120);
-        suite_add_tcase(s, c);
-        tcase_add_test(c, lease_is_not_renewed_in_another_cluster);
-        tcase_add_test(c, hold_is_renewed_after_a_third_and_lives);
-        tcase_add_test(c, hold_that_takes_long_to_stop_is_renewed_earlier);
-        tcase_add_test(c, hold_ends_when_a_node_says_so);
-        tcase_add_loop_test(c, hold_without_an_answer_is_at_risk_and_then_lost, 0, 2);
-        tcase_add_test(c, hold_at_risk_is_held_again_when_a_renewal_is_answered);
-        tcase_add_test(c, answer_after_it_was_lost_does_not_count);
-        tcase_add_test(c, answer_before_it_is_lost_counts_although_nobody_looked);
-        tcase_add_test(c, timeout_of_an_event_loop_has_the_next_renewal_in_it);
-        tcase_add_test(c, hold_without_its_handle_is_lost);
-        tcase_add_test(c, handler_may_ask_and_hold);
-        tcase_add_test(c, blocking_call_does_not_starve_a_hold);
-        tcase_add_test(c, hold_is_dead_in_a_child);
-        tcase_add_test(c, only_what_lives_can_be_held);
-        tcase_add_test(c, answer_that_was_kept_for_too_long_is_lost_at_once);
-        return s;
-}
-
-int main(void)
-{
-        return run_suite(suite());
 }

@@ -1,7 +1,9 @@
 /* Many holds of one handle of the client library. */
 #include "unit/hold_kit.h"
 
-START_TEST(two_holds_of_one_handle_are_two)
+FIXTURE(begin, end)
+
+TEST(two_holds_of_one_handle_are_two)
 {
         struct told other = { 0 };
         struct dlock_answer answer;
@@ -34,7 +36,6 @@ START_TEST(two_holds_of_one_handle_are_two)
         ck_assert_int_eq(dlock_hold_get_state(holds[1]), DLOCK_LOST);
         ck_assert_uint_eq(other.count, 1);
 }
-END_TEST
 
 #define MANY 1000
 
@@ -47,7 +48,7 @@ static void check_many(struct dlock_hold *const many[MANY])
 }
 
 /* A thousand of one handle are all renewed, also through the next server when the first vanishes. */
-START_TEST(thousand_holds_live)
+TEST(thousand_holds_live)
 {
         struct dlock_hold *many[MANY];
         struct dlock_answer answer;
@@ -71,10 +72,9 @@ START_TEST(thousand_holds_live)
                 many[i] = dlock_hold_free(many[i]);
         ck_assert_int_eq(dlock_get_timeout(dlock), -1);
 }
-END_TEST
 
 /* All that listen are asked for at once, and nobody answers. */
-START_TEST(crowd_that_listens_is_in_nobodys_way)
+TEST(crowd_that_listens_is_in_nobodys_way)
 {
         struct dlock_hold **many = calloc(1200, sizeof(struct dlock_hold *));
         struct wire_request request = { .type = WIRE_AWAIT };
@@ -99,10 +99,9 @@ START_TEST(crowd_that_listens_is_in_nobodys_way)
                 (void)dlock_hold_free(many[i]);
         free(many);
 }
-END_TEST
 
 /* As many requests as there may be wait for an answer, and their ids know nothing of renewals. */
-START_TEST(hold_lives_while_the_handle_is_full)
+TEST(hold_lives_while_the_handle_is_full)
 {
         struct dlock_hold *hold = held(1, 9000, 1000);
         uint64_t first = 0, id;
@@ -120,25 +119,4 @@ START_TEST(hold_lives_while_the_handle_is_full)
         ck_assert_uint_ge(renewals, 9);
         ck_assert_int_eq(dlock_hold_get_state(hold), DLOCK_HELD);
         ck_assert_uint_eq(told.count, 0);
-}
-END_TEST
-
-static Suite *suite(void)
-{
-        Suite *s = suite_create("hold_many");
-        TCase *c = tcase_create("holds");
-
-        tcase_add_checked_fixture(c, begin, end);
-        tcase_set_timeout(c, 120);
-        suite_add_tcase(s, c);
-        tcase_add_test(c, crowd_that_listens_is_in_nobodys_way);
-        tcase_add_test(c, two_holds_of_one_handle_are_two);
-        tcase_add_test(c, thousand_holds_live);
-        tcase_add_test(c, hold_lives_while_the_handle_is_full);
-        return s;
-}
-
-int main(void)
-{
-        return run_suite(suite());
 }

@@ -32,7 +32,9 @@ static const struct {
         { "it is not so", WIRE_YES, DLOCK_HELD },
 };
 
-START_TEST(end_of_a_lease_is_told_before_its_renewal_would_tell)
+FIXTURE(begin, end)
+
+TEST_LOOP(end_of_a_lease_is_told_before_its_renewal_would_tell, 0, sizeof(after_news) / sizeof(after_news[0]))
 {
         struct dlock_hold *hold = listening();
         struct wire_request renewal;
@@ -50,10 +52,9 @@ START_TEST(end_of_a_lease_is_told_before_its_renewal_would_tell)
         if (told.count > 0)
                 ck_assert_ptr_nonnull(strstr(dlock_hold_get_reason(hold), ": an operator broke the lock"));
 }
-END_TEST
 
 /* Its yes may be of before. */
-START_TEST(renewal_that_was_under_way_confirms_nothing)
+TEST(renewal_that_was_under_way_confirms_nothing)
 {
         struct dlock_hold *hold = held(1, 9000, 1000);
         struct wire_request request;
@@ -73,10 +74,9 @@ START_TEST(renewal_that_was_under_way_confirms_nothing)
         ck_assert_int_eq(dlock_hold_get_state(hold), DLOCK_LOST);
         ck_assert_ptr_nonnull(strstr(dlock_hold_get_reason(hold), ": the session or lease has ended"));
 }
-END_TEST
 
 /* A node that takes no more such questions says so at once. */
-START_TEST(node_without_news_is_asked_again_but_not_all_the_time)
+TEST(node_without_news_is_asked_again_but_not_all_the_time)
 {
         struct dlock_hold *hold = listening();
 
@@ -88,7 +88,6 @@ START_TEST(node_without_news_is_asked_again_but_not_all_the_time)
         ck_assert_uint_eq(told.count, 0);
         ck_assert_int_eq(dlock_hold_get_state(hold), DLOCK_HELD);
 }
-END_TEST
 
 /* The renewals, and the questions for the end, of two holds. */
 static void hear_both(struct wire_request asked[2], bool answers)
@@ -110,7 +109,7 @@ static void hear_both(struct wire_request asked[2], bool answers)
 }
 
 /* Two of them, so that one is behind the other in the lists of the handle. The node says that both have ended, and answers nothing more. */
-START_TEST(hold_that_ends_while_its_renewal_gets_no_answer_drops_what_is_asked_for_it_once)
+TEST(hold_that_ends_while_its_renewal_gets_no_answer_drops_what_is_asked_for_it_once)
 {
         struct wire_request request, asked[2] = { { .tag = 0 } };
         struct dlock_answer answer;
@@ -139,10 +138,9 @@ START_TEST(hold_that_ends_while_its_renewal_gets_no_answer_drops_what_is_asked_f
         ck_assert_int_eq(dlock_hold_get_state(holds[1]), DLOCK_LOST);
         run_ms(20);
 }
-END_TEST
 
 /* It owes no answer to those who listen, and the renewals prove that it lives. */
-START_TEST(node_is_not_asked_for_signs_of_life_since_a_hold_listens)
+TEST(node_is_not_asked_for_signs_of_life_since_a_hold_listens)
 {
         unsigned questions = 0, renewed = 0;
 
@@ -163,26 +161,4 @@ START_TEST(node_is_not_asked_for_signs_of_life_since_a_hold_listens)
         }
         ck_assert_uint_ge(renewed, 5);
         ck_assert_uint_eq(questions, 0);
-}
-END_TEST
-
-static Suite *suite(void)
-{
-        Suite *s = suite_create("hold_news");
-        TCase *c = tcase_create("holds");
-
-        tcase_add_checked_fixture(c, begin, end);
-        tcase_set_timeout(c, 120);
-        suite_add_tcase(s, c);
-        tcase_add_loop_test(c, end_of_a_lease_is_told_before_its_renewal_would_tell, 0, sizeof(after_news) / sizeof(after_news[0]));
-        tcase_add_test(c, renewal_that_was_under_way_confirms_nothing);
-        tcase_add_test(c, node_without_news_is_asked_again_but_not_all_the_time);
-        tcase_add_test(c, hold_that_ends_while_its_renewal_gets_no_answer_drops_what_is_asked_for_it_once);
-        tcase_add_test(c, node_is_not_asked_for_signs_of_life_since_a_hold_listens);
-        return s;
-}
-
-int main(void)
-{
-        return run_suite(suite());
 }

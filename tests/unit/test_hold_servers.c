@@ -1,8 +1,10 @@
 /* The client library's holds live on while servers vanish, answer late, or cannot tell. */
 #include "unit/hold_kit.h"
 
+FIXTURE(begin, end)
+
 /* A node vanishes without a word, at some moment between two renewals: the hold is renewed through another one. */
-START_TEST(hold_of_three_seconds_survives_a_server_that_vanishes)
+TEST_LOOP(hold_of_three_seconds_survives_a_server_that_vanishes, 0, 6)
 {
         struct dlock_hold *hold = held(3, 3000, 500);
 
@@ -14,10 +16,9 @@ START_TEST(hold_of_three_seconds_survives_a_server_that_vanishes)
         ck_assert_uint_eq(renewals_of[0] + renewals_of[1], renewals);
         ck_assert_uint_gt(renewals_of[1], 5);
 }
-END_TEST
 
 /* And the next one in the list is gone as well, with all the time to stop that there may be. */
-START_TEST(hold_survives_two_servers_of_which_one_is_silent_and_one_is_gone)
+TEST_LOOP(hold_survives_two_servers_of_which_one_is_silent_and_one_is_gone, 0, 2)
 {
         struct dlock_hold *hold = held(3, 3000, 969);
 
@@ -31,11 +32,10 @@ START_TEST(hold_survives_two_servers_of_which_one_is_silent_and_one_is_gone)
         ck_assert_msg(told.lost_at == 0, "lost: %s", dlock_hold_get_reason(hold));
         ck_assert_uint_gt(renewals_of[2], 5);
 }
-END_TEST
 
 /* The leader's host vanishes right after a renewal, and for up to two and a half seconds nobody else can tell. The deadline is at
  * 2.97, the hold is lost at 2.67: then nobody must be waiting for the host that vanished. */
-START_TEST(hold_of_three_seconds_survives_a_change_of_leaders)
+TEST_LOOP(hold_of_three_seconds_survives_a_change_of_leaders, 0, 6)
 {
         struct dlock_hold *hold = held(3, 3000, 300);
 
@@ -49,9 +49,8 @@ START_TEST(hold_of_three_seconds_survives_a_change_of_leaders)
         ck_assert_int_eq(dlock_hold_get_state(hold), DLOCK_HELD);
         ck_assert_msg(told.lost_at == 0, "lost: %s", dlock_hold_get_reason(hold));
 }
-END_TEST
 
-START_TEST(hold_of_three_seconds_survives_that_all_servers_start_anew)
+TEST(hold_of_three_seconds_survives_that_all_servers_start_anew)
 {
         struct dlock_hold *hold = held(3, 3000, 500);
 
@@ -65,10 +64,9 @@ START_TEST(hold_of_three_seconds_survives_that_all_servers_start_anew)
         ck_assert_int_eq(dlock_hold_get_state(hold), DLOCK_HELD);
         ck_assert_msg(told.lost_at == 0, "lost: %s", dlock_hold_get_reason(hold));
 }
-END_TEST
 
 /* On a busy machine it gets no processor for a while, again and again. */
-START_TEST(hold_of_a_second_survives_an_only_node_that_answers_late)
+TEST(hold_of_a_second_survives_an_only_node_that_answers_late)
 {
         struct dlock_hold *hold = held(1, 1000, 50);
 
@@ -81,10 +79,9 @@ START_TEST(hold_of_a_second_survives_an_only_node_that_answers_late)
         ck_assert_int_eq(dlock_hold_get_state(hold), DLOCK_HELD);
         ck_assert_msg(told.lost_at == 0, "lost: %s", dlock_hold_get_reason(hold));
 }
-END_TEST
 
 /* It is cut off from the others, say. */
-START_TEST(node_that_cannot_tell_is_left_after_a_tenth)
+TEST(node_that_cannot_tell_is_left_after_a_tenth)
 {
         struct dlock_hold *hold = held(2, 9000, 1000);
 
@@ -97,10 +94,9 @@ START_TEST(node_that_cannot_tell_is_left_after_a_tenth)
         ck_assert_uint_ge(wait_min, 800);
         ck_assert_uint_le(wait_min, 900 + SLACK_MS);
 }
-END_TEST
 
 /* There is no other: it is asked again after every tenth. */
-START_TEST(only_node_is_asked_again_after_a_tenth)
+TEST(only_node_is_asked_again_after_a_tenth)
 {
         struct dlock_hold *hold = held(1, 9000, 1000);
 
@@ -114,28 +110,4 @@ START_TEST(only_node_is_asked_again_after_a_tenth)
         moods[0] = ANSWERS;
         run_ms(1000);
         ck_assert_int_eq(told.state, DLOCK_HELD);
-}
-END_TEST
-
-static Suite *suite(void)
-{
-        Suite *s = suite_create("hold_servers");
-        TCase *c = tcase_create("holds");
-
-        tcase_add_checked_fixture(c, begin, end);
-        tcase_set_timeout(c, 120);
-        suite_add_tcase(s, c);
-        tcase_add_loop_test(c, hold_of_three_seconds_survives_a_server_that_vanishes, 0, 6);
-        tcase_add_loop_test(c, hold_survives_two_servers_of_which_one_is_silent_and_one_is_gone, 0, 2);
-        tcase_add_test(c, hold_of_a_second_survives_an_only_node_that_answers_late);
-        tcase_add_loop_test(c, hold_of_three_seconds_survives_a_change_of_leaders, 0, 6);
-        tcase_add_test(c, hold_of_three_seconds_survives_that_all_servers_start_anew);
-        tcase_add_test(c, node_that_cannot_tell_is_left_after_a_tenth);
-        tcase_add_test(c, only_node_is_asked_again_after_a_tenth);
-        return s;
-}
-
-int main(void)
-{
-        return run_suite(suite());
 }

@@ -37,7 +37,9 @@ static void say_rows(const struct wire_request *request, const struct wire_page 
         node_say(0, &out);
 }
 
-START_TEST(rows_of_a_list_are_handed_out)
+FIXTURE(set_up, tear_down)
+
+TEST(rows_of_a_list_are_handed_out)
 {
         struct dlock_request list = { .operation = DLOCK_OP_LIST, .lock = "lo", .after = "lock", .limit = 3 };
         struct wire_request request;
@@ -67,9 +69,8 @@ START_TEST(rows_of_a_list_are_handed_out)
         (void)ask(DLOCK_OP_CHECK, "x");
         ck_assert_uint_eq(node_wait_request(0).min_index, 70);
 }
-END_TEST
 
-START_TEST(whole_pages_of_rows_are_handed_out)
+TEST(whole_pages_of_rows_are_handed_out)
 {
         struct wire_request request = greeted_request(DLOCK_OP_LIST);
         struct dlock_answer answer;
@@ -80,9 +81,8 @@ START_TEST(whole_pages_of_rows_are_handed_out)
         ck_assert_uint_eq(answer.count, DLOCK_PAGE_MAX);
         ck_assert_str_eq(answer.rows[999].lock, "lock-999");
 }
-END_TEST
 
-START_TEST(events_of_history_are_handed_out)
+TEST(events_of_history_are_handed_out)
 {
         struct wire_request request = greeted_request(DLOCK_OP_HISTORY);
         struct wire_page page = { .tag = request.tag, .outcome = WIRE_YES, .index = 9, .leader_age_ms = -1, .next_after = 6, .log_first = 2, .more = true, .count = 2 };
@@ -121,9 +121,8 @@ START_TEST(events_of_history_are_handed_out)
         ck_assert_str_eq(answer.events[1].client, "c");
         ck_assert_uint_eq(answer.events[1].token, 6);
 }
-END_TEST
 
-START_TEST(status_is_handed_out)
+TEST(status_is_handed_out)
 {
         struct wire_request request = greeted_request(DLOCK_OP_STATUS);
         struct wire_state state = { .tag = request.tag, .node = "follower-1", .role = "learner", .leader = "leader", .version = "9.9", .cluster = cluster, .term = 1,
@@ -151,7 +150,6 @@ START_TEST(status_is_handed_out)
         ck_assert_uint_eq(answer.status->members, 8);
         ck_assert_int_eq(answer.status->leader_age_ms, 9);
 }
-END_TEST
 
 /* --- nodes that talk nonsense --- */
 
@@ -182,7 +180,7 @@ static const struct {
         { { .operation = DLOCK_OP_STATUS }, { .outcome = WIRE_YES, .count = 1 } },
 };
 
-START_TEST(rows_that_were_not_asked_for_are_not_believed)
+TEST_LOOP(rows_that_were_not_asked_for_are_not_believed, 0, ARRAY_SIZE(wrong_rows))
 {
         struct wire_request request;
 
@@ -191,18 +189,16 @@ START_TEST(rows_that_were_not_asked_for_are_not_believed)
         say_rows(&request, &wrong_rows[_i].page, wrong_rows[_i].page.count);
         expect_left();
 }
-END_TEST
 
-START_TEST(result_in_place_of_rows_is_not_believed)
+TEST(result_in_place_of_rows_is_not_believed)
 {
         struct wire_request request = greeted_request(DLOCK_OP_LIST);
 
         node_answer(0, &request, WIRE_YES, 4);
         expect_left();
 }
-END_TEST
 
-START_TEST(request_of_a_node_is_not_believed)
+TEST(request_of_a_node_is_not_believed)
 {
         struct wire_request request = greeted_request(DLOCK_OP_CHECK);
         struct bytes out = { 0 };
@@ -211,9 +207,8 @@ START_TEST(request_of_a_node_is_not_believed)
         node_say(0, &out);
         expect_left();
 }
-END_TEST
 
-START_TEST(frame_that_is_too_long_is_left_at_its_length)
+TEST_LOOP(frame_that_is_too_long_is_left_at_its_length, 0, 2)
 {
         struct bytes out = { 0 };
 
@@ -222,9 +217,8 @@ START_TEST(frame_that_is_too_long_is_left_at_its_length)
         node_say(0, &out);
         expect_left();
 }
-END_TEST
 
-START_TEST(welcome_that_never_comes_right_is_unreachable)
+TEST(welcome_that_never_comes_right_is_unreachable)
 {
         struct wire_frame frame;
         struct dlock_answer answer;
@@ -247,11 +241,10 @@ START_TEST(welcome_that_never_comes_right_is_unreachable)
         ck_assert_int_eq(answer.outcome, DLOCK_UNREACHABLE);
         ck_assert_ptr_nonnull(strstr(answer.reason, "does not speak the dlock protocol"));
 }
-END_TEST
 
 /* A stream of good answers with some bytes changed: whatever comes of it, the client
  * stays within its memory (a sanitizer looks) and goes on. */
-START_TEST(damaged_answers_do_no_harm)
+TEST_LOOP(damaged_answers_do_no_harm, 0, 4)
 {
         struct dlock_request list = { .operation = DLOCK_OP_LIST };
         unsigned seed = 1 + (unsigned)_i;
@@ -302,11 +295,10 @@ START_TEST(damaged_answers_do_no_harm)
                 pass_s(1);
         }
 }
-END_TEST
 
 /* --- the process around --- */
 
-START_TEST(broken_connection_raises_no_signal)
+TEST(broken_connection_raises_no_signal)
 {
         struct wire_request request = greeted_request(DLOCK_OP_CHECK);
 
@@ -319,7 +311,6 @@ START_TEST(broken_connection_raises_no_signal)
         for (int i = 0; i < 20; i++)
                 ck_assert_int_ne(wait_answer().outcome, DLOCK_YES);
 }
-END_TEST
 
 /* Not every kernel can empty a page: some are built without madvise(2), and sandboxes know little of it. */
 static bool pages_stay;
@@ -333,7 +324,7 @@ int madvise(void *page, size_t size, int advice)
         return (int)syscall(SYS_madvise, page, size, advice);
 }
 
-START_TEST(child_of_fork_is_told_and_disturbs_nobody)
+TEST_LOOP(child_of_fork_is_told_and_disturbs_nobody, 0, 4)
 {
         struct wire_request request;
         pid_t child;
@@ -366,9 +357,8 @@ START_TEST(child_of_fork_is_told_and_disturbs_nobody)
         ck_assert_int_eq(poll(&(struct pollfd){ .fd = dlock_get_fd(dlock), .events = (short)dlock_get_events(dlock) }, 1, 5000), 1);
         ck_assert_int_eq(wait_answer().outcome, DLOCK_YES);
 }
-END_TEST
 
-START_TEST(descriptor_wakes_for_all_that_there_is_to_do)
+TEST(descriptor_wakes_for_all_that_there_is_to_do)
 {
         struct wire_request request;
         struct dlock_answer answer;
@@ -403,7 +393,6 @@ START_TEST(descriptor_wakes_for_all_that_there_is_to_do)
         ck_assert_int_eq(dlock_get_fd(dlock), fd);
         ck_assert_int_eq(poll(&(struct pollfd){ .fd = fd, .events = POLLIN }, 1, 0), 0);
 }
-END_TEST
 
 /* Hello, then one result for everything. */
 static void serve(void)
@@ -419,7 +408,7 @@ static void serve(void)
         }
 }
 
-START_TEST(blocking_calls_return_with_their_own_answer)
+TEST(blocking_calls_return_with_their_own_answer)
 {
         struct dlock_answer answer;
         uint64_t other;
@@ -440,9 +429,8 @@ START_TEST(blocking_calls_return_with_their_own_answer)
         ck_assert_uint_eq(answer.id, other);
         ck_assert_int_eq(dlock_next(dlock, &answer), 0);
 }
-END_TEST
 
-START_TEST(handle_may_be_freed_at_any_moment)
+TEST_LOOP(handle_may_be_freed_at_any_moment, 0, 4)
 {
         struct wire_request request;
 
@@ -463,36 +451,4 @@ START_TEST(handle_may_be_freed_at_any_moment)
                 return;
         (void)wait_answer();
         ck_assert_ptr_null(dlock_free(NULL));
-}
-END_TEST
-
-static Suite *suite(void)
-{
-        Suite *s = suite_create("hostile");
-        TCase *c = tcase_create("nodes and processes");
-
-        tcase_add_checked_fixture(c, set_up, tear_down);
-        tcase_set_timeout(c, 120);
-        suite_add_tcase(s, c);
-        tcase_add_test(c, rows_of_a_list_are_handed_out);
-        tcase_add_test(c, whole_pages_of_rows_are_handed_out);
-        tcase_add_test(c, events_of_history_are_handed_out);
-        tcase_add_test(c, status_is_handed_out);
-        tcase_add_loop_test(c, rows_that_were_not_asked_for_are_not_believed, 0, ARRAY_SIZE(wrong_rows));
-        tcase_add_test(c, result_in_place_of_rows_is_not_believed);
-        tcase_add_test(c, request_of_a_node_is_not_believed);
-        tcase_add_loop_test(c, frame_that_is_too_long_is_left_at_its_length, 0, 2);
-        tcase_add_test(c, welcome_that_never_comes_right_is_unreachable);
-        tcase_add_loop_test(c, damaged_answers_do_no_harm, 0, 4);
-        tcase_add_test(c, broken_connection_raises_no_signal);
-        tcase_add_loop_test(c, child_of_fork_is_told_and_disturbs_nobody, 0, 4);
-        tcase_add_test(c, descriptor_wakes_for_all_that_there_is_to_do);
-        tcase_add_test(c, blocking_calls_return_with_their_own_answer);
-        tcase_add_loop_test(c, handle_may_be_freed_at_any_moment, 0, 4);
-        return s;
-}
-
-int main(void)
-{
-        return run_suite(suite());
 }

@@ -45,7 +45,7 @@ enum owner_kind __wrap_owner_of_peer(int fd, uid_t *ret_uid)
 }
 
 /* An emptied leader listens for so long that those who miss it dial it twice. */
-START_TEST(who_is_not_there_is_dialled_again_within_the_longest_pause)
+TEST(who_is_not_there_is_dialled_again_within_the_longest_pause)
 {
         const struct peer_handler handler = { 0 };
         const struct peer_hello self = { .node = 1 };
@@ -75,7 +75,6 @@ START_TEST(who_is_not_there_is_dialled_again_within_the_longest_pause)
         peer_hub_free(hub);
         loop_free(loop);
 }
-END_TEST
 
 /* --- a stranger at the other end --- */
 
@@ -253,7 +252,7 @@ static struct bytes greeting(enum peer_type type, uint16_t version)
         return says;
 }
 
-START_TEST(members_tell_each_other_which_process_they_are_except_those_of_the_first_version)
+TEST(members_tell_each_other_which_process_they_are_except_those_of_the_first_version)
 {
         for (uint16_t version = 1; version <= 2; version++)
                 for (int dialled = 0; dialled < 2; dialled++) {
@@ -266,9 +265,8 @@ START_TEST(members_tell_each_other_which_process_they_are_except_those_of_the_fi
                         bytes_done(&says);
                 }
 }
-END_TEST
 
-START_TEST(a_second_process_is_refused_and_told_where_both_are)
+TEST(a_second_process_is_refused_and_told_where_both_are)
 {
         struct bytes says = greeting(PEER_HELLO, 2);
 
@@ -276,7 +274,6 @@ START_TEST(a_second_process_is_refused_and_told_where_both_are)
         ck_assert_uint_eq(meet(OWNER_REMOTE, 0, false, &says).linked, 0);
         bytes_done(&says);
 }
-END_TEST
 
 /* Connections that say nothing: as many as the hub has room for, with one more before them. */
 static struct {
@@ -314,7 +311,7 @@ static void note_end(void *context, uint32_t events)
         loop_exit(crowd.loop, 0);
 }
 
-START_TEST(within_a_host_who_is_silent_makes_room_before_a_member_that_waits)
+TEST(within_a_host_who_is_silent_makes_room_before_a_member_that_waits)
 {
         const struct peer_handler handler = { .judge = judge_nobody, .is_at_home = is_elsewhere, .meet = crowd_in, .crowded = end_turn };
         struct listen_sockets sockets = { .count = 1, .fds = { listen_on_loopback(&crowd.address) } };
@@ -346,9 +343,8 @@ START_TEST(within_a_host_who_is_silent_makes_room_before_a_member_that_waits)
         (void)close(silent);
         bytes_done(&says);
 }
-END_TEST
 
-START_TEST(only_root_and_the_nodes_own_user_may_dial_it_from_its_host)
+TEST(only_root_and_the_nodes_own_user_may_dial_it_from_its_host)
 {
         struct bytes hello = { 0 };
 
@@ -366,10 +362,9 @@ START_TEST(only_root_and_the_nodes_own_user_may_dial_it_from_its_host)
         }
         bytes_done(&hello);
 }
-END_TEST
 
 /* Another user may listen at the address of a node that is down. */
-START_TEST(a_node_believes_nothing_that_another_user_answers_at_a_members_address)
+TEST(a_node_believes_nothing_that_another_user_answers_at_a_members_address)
 {
         static const char *const reasons[] = { PEER_REASON_OLD, PEER_REASON_GONE };
         struct bytes welcome = greeting(PEER_WELCOME, 2);
@@ -388,25 +383,4 @@ START_TEST(a_node_believes_nothing_that_another_user_answers_at_a_members_addres
                 bytes_done(&refusal);
         }
         bytes_done(&welcome);
-}
-END_TEST
-
-static Suite *suite(void)
-{
-        Suite *s = suite_create("hub");
-        TCase *c = tcase_create("hub");
-
-        tcase_add_test(c, who_is_not_there_is_dialled_again_within_the_longest_pause);
-        tcase_add_test(c, only_root_and_the_nodes_own_user_may_dial_it_from_its_host);
-        tcase_add_test(c, a_node_believes_nothing_that_another_user_answers_at_a_members_address);
-        tcase_add_test(c, members_tell_each_other_which_process_they_are_except_those_of_the_first_version);
-        tcase_add_test(c, within_a_host_who_is_silent_makes_room_before_a_member_that_waits);
-        tcase_add_test(c, a_second_process_is_refused_and_told_where_both_are);
-        suite_add_tcase(s, c);
-        return s;
-}
-
-int main(void)
-{
-        return run_suite(suite());
 }

@@ -77,7 +77,9 @@ static void write_text(const char *path, const char *text)
 
 /* --- the client id --- */
 
-START_TEST(id_is_made_once_and_kept)
+FIXTURE(set_up, tear_down)
+
+TEST(id_is_made_once_and_kept)
 {
         struct dlock *first = handle(), *second = handle();
         struct stat status;
@@ -95,9 +97,8 @@ START_TEST(id_is_made_once_and_kept)
         dlock_free(first);
         dlock_free(second);
 }
-END_TEST
 
-START_TEST(id_is_kept_in_the_home_when_nothing_else_is_said)
+TEST(id_is_kept_in_the_home_when_nothing_else_is_said)
 {
         struct dlock *dlock = handle();
         char path[256];
@@ -108,9 +109,8 @@ START_TEST(id_is_kept_in_the_home_when_nothing_else_is_said)
         ck_assert_ptr_nonnull(strstr(find_file("client-", path), "/.local/state/dlock/client-"));
         dlock_free(dlock);
 }
-END_TEST
 
-START_TEST(relative_state_home_is_ignored)
+TEST(relative_state_home_is_ignored)
 {
         struct dlock *dlock = handle();
         char path[256];
@@ -121,10 +121,9 @@ START_TEST(relative_state_home_is_ignored)
         ck_assert_ptr_nonnull(strstr(find_file("client-", path), "/.local/state/dlock/client-"));
         dlock_free(dlock);
 }
-END_TEST
 
 /* sudo may leave the caller's HOME; root's id is not to be put there, nor the caller's directory made root's. */
-START_TEST(home_of_somebody_else_is_not_used)
+TEST(home_of_somebody_else_is_not_used)
 {
         struct id128 id;
 
@@ -141,9 +140,8 @@ START_TEST(home_of_somebody_else_is_not_used)
         ck_assert_int_eq(state_read(STATE_CLUSTER, &id, error), -ENOENT);
         ck_assert_ptr_nonnull(strstr(error, directory));
 }
-END_TEST
 
-START_TEST(concurrent_first_use_ends_with_one_id)
+TEST(concurrent_first_use_ends_with_one_id)
 {
         enum { PROCESSES = 24 };
         int pipes[2], start[2];
@@ -184,9 +182,8 @@ START_TEST(concurrent_first_use_ends_with_one_id)
         (void)close(pipes[0]);
         (void)close(pipes[1]);
 }
-END_TEST
 
-START_TEST(damaged_id_is_told_and_left_untouched)
+TEST_LOOP(damaged_id_is_told_and_left_untouched, 0, 5)
 {
         static const char *const damaged[] = { "", "\n", "not an id\n", "00000000-0000-0000-0000-000000000000\n",
                                                "eec5cd56-1653-4357-8234-e61e79ddc084\nand more\n" };
@@ -204,9 +201,8 @@ START_TEST(damaged_id_is_told_and_left_untouched)
         ck_assert_int_eq(status.st_size, (off_t)strlen(damaged[_i]));
         dlock_free(dlock);
 }
-END_TEST
 
-START_TEST(without_a_place_changes_fail_and_name_the_option_but_reads_go_on)
+TEST(without_a_place_changes_fail_and_name_the_option_but_reads_go_on)
 {
         struct dlock *dlock = handle();
         char path[128];
@@ -227,9 +223,8 @@ START_TEST(without_a_place_changes_fail_and_name_the_option_but_reads_go_on)
         ck_assert_str_eq(dlock_get_client(dlock), "given");
         dlock_free(dlock);
 }
-END_TEST
 
-START_TEST(full_disk_leaves_no_id_and_no_litter)
+TEST(full_disk_leaves_no_id_and_no_litter)
 {
         struct dlock *dlock = handle();
         char path[128], command[512];
@@ -253,9 +248,8 @@ START_TEST(full_disk_leaves_no_id_and_no_litter)
         dlock_free(dlock);
         ck_assert_int_eq(umount(path), 0);
 }
-END_TEST
 
-START_TEST(given_ids_are_checked)
+TEST(given_ids_are_checked)
 {
         static const char *const bad[] = { " ", "a b", "a\n", "\xc3\xa4", "\x7f", "12345678901234567890123456789012345678901234567890123456789012345" };
         struct dlock *dlock = handle();
@@ -274,11 +268,10 @@ START_TEST(given_ids_are_checked)
         ck_assert_ptr_nonnull(strstr(dlock_get_error(dlock), "DLOCK_CLIENT"));
         dlock_free(dlock);
 }
-END_TEST
 
 /* --- the cluster --- */
 
-START_TEST(first_cluster_stays)
+TEST(first_cluster_stays)
 {
         struct id128 a = { { 1 } }, b = { { 2 } }, kept;
 
@@ -292,9 +285,8 @@ START_TEST(first_cluster_stays)
         ck_assert_int_eq(state_keep(STATE_CLUSTER, b, &kept, error), 0);
         ck_assert(id128_equal(kept, b));
 }
-END_TEST
 
-START_TEST(damaged_cluster_id_stops_every_request_until_it_is_forgotten)
+TEST(damaged_cluster_id_stops_every_request_until_it_is_forgotten)
 {
         struct dlock *dlock = handle();
         struct id128 kept;
@@ -311,7 +303,6 @@ START_TEST(damaged_cluster_id_stops_every_request_until_it_is_forgotten)
         ck_assert_int_eq(dlock_check(dlock, "x", NULL), 0);
         dlock_free(dlock);
 }
-END_TEST
 
 /* --- servers --- */
 
@@ -328,7 +319,7 @@ static void expect_list(const char *text, const char *expected)
         servers_done(&servers);
 }
 
-START_TEST(lists_of_servers_are_read)
+TEST(lists_of_servers_are_read)
 {
         expect_list("/run/a.sock", "/run/a.sock");
         expect_list("/run/a.sock,localhost:7401", "/run/a.sock localhost:7401");
@@ -338,9 +329,8 @@ START_TEST(lists_of_servers_are_read)
         expect_list("db, 10.0.0.1,, [::1],", "db:7401 10.0.0.1:7401 [::1]:7401");
         expect_list("/run/a;b.sock, '/run/c d.sock'", "/run/a;b.sock /run/c d.sock");
 }
-END_TEST
 
-START_TEST(host_without_a_node_says_what_to_do)
+TEST(host_without_a_node_says_what_to_do)
 {
         struct dlock_answer answer;
         struct dlock *dlock;
@@ -354,9 +344,8 @@ START_TEST(host_without_a_node_says_what_to_do)
                                         "for a new cluster, install dlock-server and run: systemctl start dlock-leader");
         dlock_free(dlock);
 }
-END_TEST
 
-START_TEST(host_whose_nodes_are_stopped_names_their_units)
+TEST_LOOP(host_whose_nodes_are_stopped_names_their_units, 0, 2)
 {
         static const char *const names[] = { "follower-7", "follower-7.old", "leader" };
         struct dlock_answer answer;
@@ -377,9 +366,8 @@ START_TEST(host_whose_nodes_are_stopped_names_their_units)
                              : "No such file or directory; to start the nodes of this host: systemctl start dlock-follower@7");
         dlock_free(dlock);
 }
-END_TEST
 
-START_TEST(what_is_no_server_is_refused)
+TEST(what_is_no_server_is_refused)
 {
         static const char *const bad[] = { "", ",", "host:", "host:0", "host:65536", "host:x", "::1:5", "relative/path", "a b:1", "none", "7401",
                                            "127.77.011.1:7401", "10.0.0.1;10.0.0.2:7401", "\"db\":7401", "10.0.0.256:7401", "/run/a.sock;10.0.0.1" };
@@ -405,9 +393,8 @@ START_TEST(what_is_no_server_is_refused)
         ck_assert_uint_lt(strlen(error), 10);
         ck_assert_ptr_null(dlock);
 }
-END_TEST
 
-START_TEST(local_sockets_are_found_leader_first_then_by_number)
+TEST(local_sockets_are_found_leader_first_then_by_number)
 {
         static const char *const names[] = { "follower-10.sock", "follower-2.sock", "leader.sock", "leader.sock.old", "follower-.sock", "other.sock", "follower-1.sockx" };
         char path[128], expected[512];
@@ -419,7 +406,6 @@ START_TEST(local_sockets_are_found_leader_first_then_by_number)
         (void)snprintf(expected, sizeof(expected), "%s/leader.sock %s/follower-2.sock %s/follower-10.sock a:1", directory, directory, directory);
         expect_list("local,a:1", expected);
 }
-END_TEST
 
 static int load(const char *text, size_t *ret_count)
 {
@@ -436,7 +422,7 @@ static int load(const char *text, size_t *ret_count)
         return r;
 }
 
-START_TEST(ini_file_names_servers)
+TEST(ini_file_names_servers)
 {
         size_t count;
 
@@ -457,9 +443,8 @@ START_TEST(ini_file_names_servers)
         ck_assert_int_eq(load("[Client]\n  Servers: \"10.0.0.9\", db ; two\n  servers = a,\n    b\n", &count), 0);
         ck_assert_uint_eq(count, 4);
 }
-END_TEST
 
-START_TEST(ini_file_that_is_not_understood_is_refused_with_its_line)
+TEST(ini_file_that_is_not_understood_is_refused_with_its_line)
 {
         static const struct {
                 const char *text, *place;
@@ -480,10 +465,9 @@ START_TEST(ini_file_that_is_not_understood_is_refused_with_its_line)
                 ck_assert_ptr_nonnull(strstr(error, bad[i].place));
         }
 }
-END_TEST
 
 /* So files of version 1.0.0, which asked libsystemd, are found. */
-START_TEST(machine_has_the_id_that_libsystemd_gives)
+TEST(machine_has_the_id_that_libsystemd_gives)
 {
         const sd_id128_t application = SD_ID128_MAKE(d8, 52, ff, c6, 97, 23, 40, 09, 95, 21, 1b, 76, c5, e7, d6, 3d);
         char expected[SD_ID128_STRING_MAX], id[MACHINE_ID_BYTES];
@@ -493,40 +477,4 @@ START_TEST(machine_has_the_id_that_libsystemd_gives)
         ck_assert_int_eq(machine_get_id(id), has_id);
         if (has_id)
                 ck_assert_str_eq(id, sd_id128_to_string(machine, expected));
-}
-END_TEST
-
-static Suite *suite(void)
-{
-        Suite *s = suite_create("identity");
-        TCase *c = tcase_create("who and whom");
-
-        tcase_add_checked_fixture(c, set_up, tear_down);
-        tcase_set_timeout(c, 120);
-        suite_add_tcase(s, c);
-        tcase_add_test(c, id_is_made_once_and_kept);
-        tcase_add_test(c, id_is_kept_in_the_home_when_nothing_else_is_said);
-        tcase_add_test(c, machine_has_the_id_that_libsystemd_gives);
-        tcase_add_test(c, relative_state_home_is_ignored);
-        tcase_add_test(c, home_of_somebody_else_is_not_used);
-        tcase_add_test(c, concurrent_first_use_ends_with_one_id);
-        tcase_add_loop_test(c, damaged_id_is_told_and_left_untouched, 0, 5);
-        tcase_add_test(c, without_a_place_changes_fail_and_name_the_option_but_reads_go_on);
-        tcase_add_test(c, full_disk_leaves_no_id_and_no_litter);
-        tcase_add_test(c, given_ids_are_checked);
-        tcase_add_test(c, first_cluster_stays);
-        tcase_add_test(c, damaged_cluster_id_stops_every_request_until_it_is_forgotten);
-        tcase_add_test(c, lists_of_servers_are_read);
-        tcase_add_test(c, what_is_no_server_is_refused);
-        tcase_add_test(c, host_without_a_node_says_what_to_do);
-        tcase_add_loop_test(c, host_whose_nodes_are_stopped_names_their_units, 0, 2);
-        tcase_add_test(c, local_sockets_are_found_leader_first_then_by_number);
-        tcase_add_test(c, ini_file_names_servers);
-        tcase_add_test(c, ini_file_that_is_not_understood_is_refused_with_its_line);
-        return s;
-}
-
-int main(void)
-{
-        return run_suite(suite());
 }

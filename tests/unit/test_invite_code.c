@@ -16,7 +16,7 @@ static struct invite_code some_code(unsigned seed)
         return code;
 }
 
-START_TEST(a_code_is_read_as_it_was_written)
+TEST(a_code_is_read_as_it_was_written)
 {
         char text[INVITE_CODE_TEXT_BYTES];
 
@@ -29,9 +29,8 @@ START_TEST(a_code_is_read_as_it_was_written)
                 ck_assert_mem_eq(&read, &code, sizeof(code));
         }
 }
-END_TEST
 
-START_TEST(people_type_it_in_their_own_way)
+TEST(people_type_it_in_their_own_way)
 {
         struct invite_code code = { .key = { 0 }, .secret = { 0 } }, read;
         char text[INVITE_CODE_TEXT_BYTES], typed[2 * INVITE_CODE_TEXT_BYTES + 1] = " ", *out = typed + 1;
@@ -48,9 +47,8 @@ START_TEST(people_type_it_in_their_own_way)
         ck_assert(invite_code_parse(typed, &read));
         ck_assert_mem_eq(&read, &code, sizeof(code));
 }
-END_TEST
 
-START_TEST(a_mistyped_code_is_refused)
+TEST(a_mistyped_code_is_refused)
 {
         struct invite_code code = some_code(3), read;
         char text[INVITE_CODE_TEXT_BYTES], wrong[INVITE_CODE_TEXT_BYTES + 2];
@@ -76,22 +74,4 @@ START_TEST(a_mistyped_code_is_refused)
         ck_assert(!invite_code_parse(wrong, &read));
         ck_assert(!invite_code_parse("", &read));
         ck_assert(!invite_code_parse("K7Q4M-2XPRD-9TFHB-W3NCE-5JVA8-6HZ1T-XU0", &read));
-}
-END_TEST
-
-static Suite *suite(void)
-{
-        Suite *s = suite_create("invite_code");
-        TCase *c = tcase_create("invite_code");
-
-        tcase_add_test(c, a_code_is_read_as_it_was_written);
-        tcase_add_test(c, people_type_it_in_their_own_way);
-        tcase_add_test(c, a_mistyped_code_is_refused);
-        suite_add_tcase(s, c);
-        return s;
-}
-
-int main(void)
-{
-        return run_suite(suite());
 }

@@ -49,7 +49,9 @@ static void assert_printed(const char *expected)
         ck_assert_str_eq(text, expected);
 }
 
-START_TEST(a_code_finds_its_node_and_no_other)
+FIXTURE(begin, end)
+
+TEST(a_code_finds_its_node_and_no_other)
 {
         unsigned number = 99;
 
@@ -59,25 +61,22 @@ START_TEST(a_code_finds_its_node_and_no_other)
         ck_assert(joined_read(directory, &code, &number));
         ck_assert_uint_eq(number, 3);
 }
-END_TEST
 
-START_TEST(the_code_is_not_printed)
+TEST(the_code_is_not_printed)
 {
         write_joined(3, false, "10.0.0.2:7402");
         assert_printed("name=web1\nnumber=3\nrole=voter\naddress=10.0.0.2:7402\nmember=leader\njoin=10.0.0.1:7402\n" CLUSTER);
 }
-END_TEST
 
-START_TEST(a_node_on_the_host_of_the_member_has_a_loopback_address)
+TEST(a_node_on_the_host_of_the_member_has_a_loopback_address)
 {
         write_joined(3, true, "");
         assert_printed("name=web1\nnumber=3\nrole=guest\naddress=127.77.0.3:7402\nmember=leader\njoin=10.0.0.1:7402\n" CLUSTER);
         write_joined(0, false, "");
         assert_printed("name=web1\nnumber=0\nrole=voter\naddress=127.0.0.1:7402\nmember=leader\njoin=10.0.0.1:7402\n" CLUSTER);
 }
-END_TEST
 
-START_TEST(the_members_come_back)
+TEST(the_members_come_back)
 {
         struct bytes body = { 0 };
         struct voucher voucher;
@@ -91,24 +90,4 @@ START_TEST(the_members_come_back)
         ck_assert_uint_eq(body.size, 7);
         ck_assert_mem_eq(body.data, "members", 7);
         bytes_done(&body);
-}
-END_TEST
-
-static Suite *suite(void)
-{
-        Suite *s = suite_create("joined");
-        TCase *c = tcase_create("joined");
-
-        tcase_add_checked_fixture(c, begin, end);
-        tcase_add_test(c, a_code_finds_its_node_and_no_other);
-        tcase_add_test(c, the_code_is_not_printed);
-        tcase_add_test(c, a_node_on_the_host_of_the_member_has_a_loopback_address);
-        tcase_add_test(c, the_members_come_back);
-        suite_add_tcase(s, c);
-        return s;
-}
-
-int main(void)
-{
-        return run_suite(suite());
 }

@@ -8,7 +8,9 @@
 #include "unit/lock_kit.h"
 #include "unit/suite.h"
 
-START_TEST(session_belongs_to_its_client_and_to_no_other)
+FIXTURE(lock_setup, lock_teardown)
+
+TEST(session_belongs_to_its_client_and_to_no_other)
 {
         uint64_t session = open_session("alice", 5000);
         struct lock_request request = in_session("bob", "a", session);
@@ -33,9 +35,8 @@ START_TEST(session_belongs_to_its_client_and_to_no_other)
         request = of_session(LOCK_RENEW, "alice", session + 1);
         ck_assert_int_eq(decide(&request).outcome, LOCK_NO_SESSION);
 }
-END_TEST
 
-START_TEST(closing_frees_all_and_is_answered_the_same_again)
+TEST(closing_frees_all_and_is_answered_the_same_again)
 {
         uint64_t session = open_session("alice", 5000);
         struct lock_request first = in_session("alice", "a", session), second = in_session("alice", "b", session);
@@ -54,10 +55,9 @@ START_TEST(closing_frees_all_and_is_answered_the_same_again)
         ck_assert_int_eq(decide(&close).outcome, LOCK_NO_SESSION);
         ck_assert_uint_eq(held_by("alice"), 1);
 }
-END_TEST
 
 /* Of one that holds much: until the last of them is applied nobody need end it again. */
-START_TEST(session_is_about_to_end_while_one_of_several_entries_is_under_way)
+TEST(session_is_about_to_end_while_one_of_several_entries_is_under_way)
 {
         uint64_t session = open_session("alice", 5000), first, last;
         struct lock_change end = end_of(session, "alice");
@@ -81,9 +81,8 @@ START_TEST(session_is_about_to_end_while_one_of_several_entries_is_under_way)
         ck_assert(!lock_flight_ends(flight, session));
         ck_assert_uint_eq(lock_table_session_count(table), 0);
 }
-END_TEST
 
-START_TEST(grant_that_is_pending_in_a_session_goes_with_it)
+TEST(grant_that_is_pending_in_a_session_goes_with_it)
 {
         uint64_t session = open_session("alice", 5000), granted, ended;
         struct lock_request request = in_session("alice", "a", session), close = of_session(LOCK_CHANGE_CLOSE, "alice", session);
@@ -98,10 +97,9 @@ START_TEST(grant_that_is_pending_in_a_session_goes_with_it)
         ck_assert(!is_owned("a"));
         ck_assert_uint_eq(lock_flight_adds(flight, LOCK_LIMIT_RESULTS), 0);
 }
-END_TEST
 
 /* Its lock goes with it, and it with its lock: a second one would outlive it. */
-START_TEST(nothing_is_held_in_a_lease)
+TEST(nothing_is_held_in_a_lease)
 {
         struct lock_request request = lease_of("alice", "a", 5000), in_lease;
         uint64_t token = make(&request);
@@ -109,9 +107,8 @@ START_TEST(nothing_is_held_in_a_lease)
         in_lease = in_session("alice", "b", token);
         ck_assert_int_eq(decide(&in_lease).outcome, LOCK_NO_SESSION);
 }
-END_TEST
 
-START_TEST(lease_whose_release_is_in_flight_is_decided_later)
+TEST(lease_whose_release_is_in_flight_is_decided_later)
 {
         struct lock_request request = lease_of("alice", "a", 5000), release, close, renew;
         uint64_t token = make(&request), released;
@@ -129,7 +126,6 @@ START_TEST(lease_whose_release_is_in_flight_is_decided_later)
         ck_assert_int_eq(decide(&renew).outcome, LOCK_NO_SESSION);
         ck_assert_int_eq(decide(&close).outcome, LOCK_NO_SESSION);
 }
-END_TEST
 
 static void hold_many(const char *client, uint64_t session, unsigned count)
 {
@@ -144,7 +140,7 @@ static void hold_many(const char *client, uint64_t session, unsigned count)
         }
 }
 
-START_TEST(one_that_holds_much_is_freed_in_parts_that_are_the_same_everywhere)
+TEST(one_that_holds_much_is_freed_in_parts_that_are_the_same_everywhere)
 {
         uint64_t session = open_session("alice", 5000);
         struct lock_table *other = lock_table_new(), *mine = table;
@@ -178,9 +174,8 @@ START_TEST(one_that_holds_much_is_freed_in_parts_that_are_the_same_everywhere)
         ck_assert(!lock_table_next_ended(table, 0, &view));
         lock_table_free(other);
 }
-END_TEST
 
-START_TEST(one_half_freed_comes_back_from_the_disk_half_freed)
+TEST(one_half_freed_comes_back_from_the_disk_half_freed)
 {
         uint64_t session = open_session("alice", 5000);
         struct lock_table *other = lock_table_new();
@@ -196,7 +191,6 @@ START_TEST(one_half_freed_comes_back_from_the_disk_half_freed)
         expire(session, "alice");
         ck_assert_uint_eq(lock_table_session_count(table), 0);
 }
-END_TEST
 
 /* Every image but those of KIND. */
 static bool loads_without(enum lock_image_kind kind)
@@ -214,16 +208,15 @@ static bool loads_without(enum lock_image_kind kind)
         return whole;
 }
 
-START_TEST(lock_whose_session_is_missing_and_lease_without_its_lock_are_refused)
+TEST_LOOP(lock_whose_session_is_missing_and_lease_without_its_lock_are_refused, 0, 3)
 {
         const struct lock_request request = lease_of("alice", "a", 5000);
 
         (void)make(&request);
         ck_assert(!loads_without(_i == 0 ? LOCK_IMAGE_SESSION : _i == 1 ? LOCK_IMAGE_LOCK : LOCK_IMAGE_CLIENT));
 }
-END_TEST
 
-START_TEST(image_of_a_session_that_was_tampered_with_is_refused)
+TEST(image_of_a_session_that_was_tampered_with_is_refused)
 {
         struct lock_image image = { .kind = LOCK_IMAGE_LOCK };
 
@@ -240,9 +233,8 @@ START_TEST(image_of_a_session_that_was_tampered_with_is_refused)
         }
         bytes_done(&image.body);
 }
-END_TEST
 
-START_TEST(changes_read_back_whole_and_not_in_part)
+TEST_LOOP(changes_read_back_whole_and_not_in_part, 0, 4)
 {
         static const enum lock_change_kind kinds[] = { LOCK_CHANGE_PREEMPT, LOCK_CHANGE_OPEN, LOCK_CHANGE_CLOSE, LOCK_CHANGE_EXPIRE };
         struct lock_change change = { .kind = kinds[_i], .session = 77, .ttl_ms = 5000 }, again;
@@ -266,9 +258,8 @@ START_TEST(changes_read_back_whole_and_not_in_part)
                 ck_assert(!lock_change_get(kinds[_i], bytes.data, size, &again));
         bytes_done(&bytes);
 }
-END_TEST
 
-START_TEST(lease_in_a_session_and_times_beyond_the_limits_are_not_well_formed)
+TEST(lease_in_a_session_and_times_beyond_the_limits_are_not_well_formed)
 {
         struct lock_change change = { .kind = LOCK_CHANGE_PREEMPT, .seq = 1, .session = 5, .ttl_ms = 5000 }, again;
         struct bytes bytes = { 0 };
@@ -286,7 +277,6 @@ START_TEST(lease_in_a_session_and_times_beyond_the_limits_are_not_well_formed)
         }
         bytes_done(&bytes);
 }
-END_TEST
 
 static struct lock_request once(const char *client, const char *lock, uint64_t period_ms, uint64_t cluster_ms)
 {
@@ -297,7 +287,7 @@ static struct lock_request once(const char *client, const char *lock, uint64_t p
         return request;
 }
 
-START_TEST(time_without_a_leader_counts_for_periods_and_for_nothing_else)
+TEST(time_without_a_leader_counts_for_periods_and_for_nothing_else)
 {
         struct lock_request first = once("alice", "a", 5000, 0), second = once("bob", "a", 5000, 1000), release, other;
         uint64_t token = make(&first);       /* at 10 ms */
@@ -329,9 +319,8 @@ START_TEST(time_without_a_leader_counts_for_periods_and_for_nothing_else)
         ck_assert_uint_eq(period.age_ms, token * 10 + 3980);
         ck_assert_uint_eq(period.end_age_ms, token * 10 + 8980);
 }
-END_TEST
 
-START_TEST(table_that_is_to_be_quiet_grants_nothing_and_frees_all)
+TEST(table_that_is_to_be_quiet_grants_nothing_and_frees_all)
 {
         struct lock_request lease = lease_of("alice", "a", 7000), other = request_of(LOCK_CHANGE_PREEMPT, "bob", "b"), release;
         struct lock_table *copy = lock_table_new();
@@ -355,9 +344,8 @@ START_TEST(table_that_is_to_be_quiet_grants_nothing_and_frees_all)
         other.cluster_ms = 500;
         ck_assert_int_eq(decide(&other).outcome, LOCK_ACCEPTED);
 }
-END_TEST
 
-START_TEST(grant_is_remembered_for_its_period_and_no_longer)
+TEST(grant_is_remembered_for_its_period_and_no_longer)
 {
         struct lock_request request = once("alice", "a", 1000, 0), other;
         struct lock_table *copy = lock_table_new();
@@ -376,35 +364,4 @@ START_TEST(grant_is_remembered_for_its_period_and_no_longer)
         }
         ck_assert_uint_eq(lock_table_count(table, LOCK_LIMIT_PERIODS), 0);
         ck_assert(!lock_table_find_period(table, &request.name, &period));
-}
-END_TEST
-
-static Suite *suite(void)
-{
-        Suite *s = suite_create("lease");
-        TCase *c = tcase_create("lease");
-
-        tcase_add_checked_fixture(c, lock_setup, lock_teardown);
-        tcase_add_test(c, session_belongs_to_its_client_and_to_no_other);
-        tcase_add_test(c, closing_frees_all_and_is_answered_the_same_again);
-        tcase_add_test(c, session_is_about_to_end_while_one_of_several_entries_is_under_way);
-        tcase_add_test(c, grant_that_is_pending_in_a_session_goes_with_it);
-        tcase_add_test(c, nothing_is_held_in_a_lease);
-        tcase_add_test(c, lease_whose_release_is_in_flight_is_decided_later);
-        tcase_add_test(c, one_that_holds_much_is_freed_in_parts_that_are_the_same_everywhere);
-        tcase_add_test(c, one_half_freed_comes_back_from_the_disk_half_freed);
-        tcase_add_loop_test(c, lock_whose_session_is_missing_and_lease_without_its_lock_are_refused, 0, 3);
-        tcase_add_test(c, image_of_a_session_that_was_tampered_with_is_refused);
-        tcase_add_loop_test(c, changes_read_back_whole_and_not_in_part, 0, 4);
-        tcase_add_test(c, time_without_a_leader_counts_for_periods_and_for_nothing_else);
-        tcase_add_test(c, table_that_is_to_be_quiet_grants_nothing_and_frees_all);
-        tcase_add_test(c, grant_is_remembered_for_its_period_and_no_longer);
-        tcase_add_test(c, lease_in_a_session_and_times_beyond_the_limits_are_not_well_formed);
-        suite_add_tcase(s, c);
-        return s;
-}
-
-int main(void)
-{
-        return run_suite(suite());
 }

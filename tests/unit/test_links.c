@@ -77,27 +77,11 @@ static bool link_twice(unsigned step)
         }
 }
 
-START_TEST(the_newest_link_carries_all_messages_and_the_loss_of_one_is_reported)
+TEST(the_newest_link_carries_all_messages_and_the_loss_of_one_is_reported)
 {
         start_nodes(1);
         play(link_twice, 9);
         ck_assert_uint_eq(nodes[0].ups, 2);
         ck_assert_uint_eq(nodes[0].losses, 1);
         stop_nodes();
-}
-END_TEST
-
-static Suite *suite(void)
-{
-        Suite *s = suite_create("links");
-        TCase *c = tcase_create("links");
-
-        tcase_add_test(c, the_newest_link_carries_all_messages_and_the_loss_of_one_is_reported);
-        suite_add_tcase(s, c);
-        return s;
-}
-
-int main(void)
-{
-        return run_suite(suite());
 }

@@ -124,7 +124,9 @@ static const char *owner_of(const char *lock)
 
 /* --- deciding --- */
 
-START_TEST(free_lock_is_granted_and_its_token_is_the_index)
+FIXTURE(setup, teardown)
+
+TEST(free_lock_is_granted_and_its_token_is_the_index)
 {
         const struct lock_name name = name_of("a");
         struct lock_view view;
@@ -136,7 +138,6 @@ START_TEST(free_lock_is_granted_and_its_token_is_the_index)
         ck_assert_uint_eq(view.token, 42);
         ck_assert_uint_eq(view.since_age_ms, 420);
 }
-END_TEST
 
 static enum lock_outcome released_by(const char *principal)
 {
@@ -145,7 +146,7 @@ static enum lock_outcome released_by(const char *principal)
         return decide(&request).outcome;
 }
 
-START_TEST(client_belongs_to_a_user_of_one_host)
+TEST(client_belongs_to_a_user_of_one_host)
 {
         const struct lock_request request = request_of(LOCK_CHANGE_PREEMPT, 1, 1, "alice", "uid:998@web1.0000000a", "a");
         const struct lock_decision decision = decide(&request);
@@ -157,9 +158,8 @@ START_TEST(client_belongs_to_a_user_of_one_host)
         ck_assert_int_eq(released_by("uid:998"), LOCK_ACCEPTED);             /* through a node that does not know yet that all are upgraded */
         ck_assert_int_eq(released_by("uid:0@web2.0000000b"), LOCK_ACCEPTED);
 }
-END_TEST
 
-START_TEST(root_of_a_guest_acts_for_the_users_of_its_host)
+TEST(root_of_a_guest_acts_for_the_users_of_its_host)
 {
         const struct lock_request request = request_of(LOCK_CHANGE_PREEMPT, 1, 1, "alice", "uid:998@shop.g0000007", "a");
         const struct lock_decision decision = decide(&request);
@@ -170,9 +170,8 @@ START_TEST(root_of_a_guest_acts_for_the_users_of_its_host)
         ck_assert_int_eq(released_by("uid:998"), LOCK_FOREIGN_CLIENT);
         ck_assert_int_eq(released_by("uid:0"), LOCK_ACCEPTED);
 }
-END_TEST
 
-START_TEST(guest_acts_for_no_client_over_tcp)
+TEST(guest_acts_for_no_client_over_tcp)
 {
         const struct lock_request request = request_of(LOCK_CHANGE_PREEMPT, 1, 1, "alice", "tcp", "a");
         const struct lock_decision decision = decide(&request);
@@ -181,18 +180,16 @@ START_TEST(guest_acts_for_no_client_over_tcp)
         ck_assert_int_eq(released_by("uid:0@shop.g0000007"), LOCK_FOREIGN_CLIENT);
         ck_assert_int_eq(released_by("uid:5"), LOCK_ACCEPTED);
 }
-END_TEST
 
-START_TEST(client_from_before_users_had_a_host_is_that_user_on_every_host)
+TEST(client_from_before_users_had_a_host_is_that_user_on_every_host)
 {
         (void)ask(LOCK_CHANGE_PREEMPT, 1, 1, "alice", "a");
         ck_assert_int_eq(released_by("uid:1@web1.0000000a"), LOCK_ACCEPTED);
         ck_assert_int_eq(released_by("uid:1@web2.0000000b"), LOCK_ACCEPTED);
         ck_assert_int_eq(released_by("uid:2@web1.0000000a"), LOCK_FOREIGN_CLIENT);
 }
-END_TEST
 
-START_TEST(held_lock_is_refused_naming_the_owner_also_to_the_owner)
+TEST(held_lock_is_refused_naming_the_owner_also_to_the_owner)
 {
         (void)ask(LOCK_CHANGE_PREEMPT, 1, 1, "alice", "a");
         for (uint8_t handle = 2; handle < 4; handle++) {
@@ -203,9 +200,8 @@ START_TEST(held_lock_is_refused_naming_the_owner_also_to_the_owner)
                 ck_assert_uint_eq(no.token, 1);
         }
 }
-END_TEST
 
-START_TEST(only_the_owner_releases)
+TEST(only_the_owner_releases)
 {
         ck_assert_int_eq(ask(LOCK_CHANGE_RELEASE, 1, 1, "alice", "a").outcome, LOCK_NOT_OWNER);
         (void)ask(LOCK_CHANGE_PREEMPT, 2, 1, "alice", "a");
@@ -214,9 +210,8 @@ START_TEST(only_the_owner_releases)
         ck_assert_int_eq(ask(LOCK_CHANGE_RELEASE, 2, 2, "alice", "a").outcome, LOCK_ACCEPTED);
         ck_assert_ptr_null(owner_of("a"));
 }
-END_TEST
 
-START_TEST(release_is_of_one_hold)
+TEST(release_is_of_one_hold)
 {
         struct lock_request late, again;
         struct lock_decision no;
@@ -236,9 +231,8 @@ START_TEST(release_is_of_one_hold)
         ck_assert_int_eq(decide(&again).outcome, LOCK_UNKNOWN);
         ck_assert_str_eq(owner_of("a"), "alice");
 }
-END_TEST
 
-START_TEST(request_waits_for_the_entries_in_flight_that_could_change_its_answer)
+TEST(request_waits_for_the_entries_in_flight_that_could_change_its_answer)
 {
         const struct lock_request alice = request_of(LOCK_CHANGE_PREEMPT, 1, 1, "alice", "uid:1", "a");
         const struct lock_request bob = request_of(LOCK_CHANGE_PREEMPT, 2, 1, "bob", "uid:2", "a");
@@ -268,9 +262,8 @@ START_TEST(request_waits_for_the_entries_in_flight_that_could_change_its_answer)
         ck_assert_uint_eq(lock_flight_adds(flight, LOCK_LIMIT_RESULTS), 0);
         ck_assert_int_eq(decide(&bob).outcome, LOCK_HELD);
 }
-END_TEST
 
-START_TEST(retry_gets_its_first_answer_whatever_happened_since)
+TEST(retry_gets_its_first_answer_whatever_happened_since)
 {
         struct lock_decision again;
 
@@ -284,9 +277,8 @@ START_TEST(retry_gets_its_first_answer_whatever_happened_since)
         ck_assert_uint_eq(ask(LOCK_CHANGE_PREEMPT, 1, 1, "alice", "a").token, 1);
         ck_assert_str_eq(owner_of("a"), "bob");
 }
-END_TEST
 
-START_TEST(retry_that_cannot_be_told_from_a_forgotten_one_is_not_known)
+TEST(retry_that_cannot_be_told_from_a_forgotten_one_is_not_known)
 {
         ck_assert_int_eq(ask(LOCK_CHANGE_PREEMPT, 1, 2, "alice", "a").outcome, LOCK_UNKNOWN);
         (void)ask(LOCK_CHANGE_PREEMPT, 2, 1, "alice", "a");
@@ -296,9 +288,8 @@ START_TEST(retry_that_cannot_be_told_from_a_forgotten_one_is_not_known)
         ck_assert_int_eq(ask(LOCK_CHANGE_PREEMPT, 2, 2, "alice", "b").outcome, LOCK_UNKNOWN);
         ck_assert_ptr_null(owner_of("b"));
 }
-END_TEST
 
-START_TEST(results_are_forgotten_after_ten_minutes_of_cluster_time)
+TEST(results_are_forgotten_after_ten_minutes_of_cluster_time)
 {
         struct lock_decision first = ask(LOCK_CHANGE_PREEMPT, 1, 1, "alice", "a");
         struct lock_change late = first.change;
@@ -311,9 +302,8 @@ START_TEST(results_are_forgotten_after_ten_minutes_of_cluster_time)
         ck_assert_uint_eq(lock_table_count(table, LOCK_LIMIT_RESULTS), 1);
         ck_assert_int_eq(ask(LOCK_CHANGE_RELEASE, 1, 2, "alice", "a").outcome, LOCK_UNKNOWN);
 }
-END_TEST
 
-START_TEST(id_of_one_local_user_is_refused_to_another_but_not_to_root)
+TEST(id_of_one_local_user_is_refused_to_another_but_not_to_root)
 {
         struct lock_request other = request_of(LOCK_CHANGE_PREEMPT, 2, 1, "alice", "uid:2", "b");
         struct lock_request root = request_of(LOCK_CHANGE_PREEMPT, 3, 1, "alice", "uid:0", "b");
@@ -322,9 +312,8 @@ START_TEST(id_of_one_local_user_is_refused_to_another_but_not_to_root)
         ck_assert_int_eq(decide(&other).outcome, LOCK_FOREIGN_CLIENT);
         ck_assert_int_eq(decide(&root).outcome, LOCK_ACCEPTED);
 }
-END_TEST
 
-START_TEST(assigned_id_belongs_to_who_asked_for_it)
+TEST(assigned_id_belongs_to_who_asked_for_it)
 {
         struct lock_request other = request_of(LOCK_CHANGE_PREEMPT, 2, 1, "assigned", "uid:2", "b");
         struct lock_client_view view;
@@ -335,11 +324,10 @@ START_TEST(assigned_id_belongs_to_who_asked_for_it)
         ck_assert_str_eq(view.principal, "uid:1");
         ck_assert_int_eq(decide(&other).outcome, LOCK_FOREIGN_CLIENT);
 }
-END_TEST
 
 /* --- looking --- */
 
-START_TEST(names_come_in_bytewise_order_by_prefix_and_after)
+TEST(names_come_in_bytewise_order_by_prefix_and_after)
 {
         static const char *const names[] = { "b", "a/2", "a", "a/1", "a0", "a/", "\xc3\xa4" };
         const char *expected[] = { "a/", "a/1", "a/2" };
@@ -356,7 +344,6 @@ START_TEST(names_come_in_bytewise_order_by_prefix_and_after)
         ck_assert(!lock_table_next(table, "zz", 2, "", 0, 0, &view));
         ck_assert_uint_eq(lock_table_lock_count(table), 7);
 }
-END_TEST
 
 /* --- to the disk and back --- */
 
@@ -379,7 +366,7 @@ static void expect_holder(const struct lock_view *view)
         ck_assert_uint_eq(holder.pid, 1);
 }
 
-START_TEST(table_tells_who_holds_a_lock)
+TEST(table_tells_who_holds_a_lock)
 {
         struct lock_view view;
         const struct lock_name a = name_of("a");
@@ -388,9 +375,8 @@ START_TEST(table_tells_who_holds_a_lock)
         ck_assert(lock_table_find(table, &a, &view));
         expect_holder(&view);
 }
-END_TEST
 
-START_TEST(images_of_all_that_is_dirty_make_an_equal_table)
+TEST(images_of_all_that_is_dirty_make_an_equal_table)
 {
         struct lock_table *other = lock_table_new(), *mine;
         struct lock_image image = { .kind = LOCK_IMAGE_LOCK };
@@ -419,9 +405,8 @@ START_TEST(images_of_all_that_is_dirty_make_an_equal_table)
         lock_table_free(other);
         bytes_done(&image.body);
 }
-END_TEST
 
-START_TEST(deletion_of_what_the_disk_has_is_an_image_of_its_own)
+TEST(deletion_of_what_the_disk_has_is_an_image_of_its_own)
 {
         struct lock_image image = { .kind = LOCK_IMAGE_LOCK };
         bool deleted = false;
@@ -439,9 +424,8 @@ START_TEST(deletion_of_what_the_disk_has_is_an_image_of_its_own)
         ck_assert(deleted);
         bytes_done(&image.body);
 }
-END_TEST
 
-START_TEST(image_that_was_tampered_with_is_refused)
+TEST(image_that_was_tampered_with_is_refused)
 {
         struct lock_image image = { .kind = LOCK_IMAGE_LOCK };
 
@@ -464,9 +448,8 @@ START_TEST(image_that_was_tampered_with_is_refused)
         }
         bytes_done(&image.body);
 }
-END_TEST
 
-START_TEST(lock_whose_owner_is_missing_is_refused)
+TEST(lock_whose_owner_is_missing_is_refused)
 {
         struct lock_table *other = lock_table_new();
         struct lock_image image = { .kind = LOCK_IMAGE_LOCK };
@@ -479,11 +462,10 @@ START_TEST(lock_whose_owner_is_missing_is_refused)
         lock_table_free(other);
         bytes_done(&image.body);
 }
-END_TEST
 
 /* --- a change as bytes --- */
 
-START_TEST(change_reads_back_whole_and_not_in_part)
+TEST(change_reads_back_whole_and_not_in_part)
 {
         const struct lock_request request = request_of(LOCK_CHANGE_PREEMPT, 1, 1, "alice", "uid:1", "a");
         struct lock_decision decision = decide(&request);
@@ -499,41 +481,4 @@ START_TEST(change_reads_back_whole_and_not_in_part)
         bytes_put_u8(&bytes, 0);
         ck_assert(!lock_change_get(LOCK_CHANGE_PREEMPT, bytes.data, bytes.size, &again));
         bytes_done(&bytes);
-}
-END_TEST
-
-static Suite *suite(void)
-{
-        Suite *s = suite_create("lock");
-        TCase *c = tcase_create("lock");
-
-        tcase_add_checked_fixture(c, setup, teardown);
-        tcase_add_test(c, free_lock_is_granted_and_its_token_is_the_index);
-        tcase_add_test(c, held_lock_is_refused_naming_the_owner_also_to_the_owner);
-        tcase_add_test(c, client_belongs_to_a_user_of_one_host);
-        tcase_add_test(c, root_of_a_guest_acts_for_the_users_of_its_host);
-        tcase_add_test(c, guest_acts_for_no_client_over_tcp);
-        tcase_add_test(c, client_from_before_users_had_a_host_is_that_user_on_every_host);
-        tcase_add_test(c, only_the_owner_releases);
-        tcase_add_test(c, release_is_of_one_hold);
-        tcase_add_test(c, request_waits_for_the_entries_in_flight_that_could_change_its_answer);
-        tcase_add_test(c, retry_gets_its_first_answer_whatever_happened_since);
-        tcase_add_test(c, retry_that_cannot_be_told_from_a_forgotten_one_is_not_known);
-        tcase_add_test(c, results_are_forgotten_after_ten_minutes_of_cluster_time);
-        tcase_add_test(c, id_of_one_local_user_is_refused_to_another_but_not_to_root);
-        tcase_add_test(c, assigned_id_belongs_to_who_asked_for_it);
-        tcase_add_test(c, names_come_in_bytewise_order_by_prefix_and_after);
-        tcase_add_test(c, table_tells_who_holds_a_lock);
-        tcase_add_test(c, images_of_all_that_is_dirty_make_an_equal_table);
-        tcase_add_test(c, deletion_of_what_the_disk_has_is_an_image_of_its_own);
-        tcase_add_test(c, image_that_was_tampered_with_is_refused);
-        tcase_add_test(c, lock_whose_owner_is_missing_is_refused);
-        tcase_add_test(c, change_reads_back_whole_and_not_in_part);
-        suite_add_tcase(s, c);
-        return s;
-}
-
-int main(void)
-{
-        return run_suite(suite());
 }

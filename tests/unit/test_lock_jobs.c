@@ -110,7 +110,9 @@ static void run_for_days(const char *name, unsigned days)
         }
 }
 
-START_TEST(job_keeps_its_last_30_runs_over_a_restart)
+FIXTURE(setup, lock_teardown)
+
+TEST(job_keeps_its_last_30_runs_over_a_restart)
 {
         struct lock_table *again = lock_table_new();
         struct lock_job_view view;
@@ -137,9 +139,8 @@ START_TEST(job_keeps_its_last_30_runs_over_a_restart)
         ck_assert_uint_eq(view.period.end_age_ms - view.period.age_ms, 20 * HOUR_MS);
         lock_table_free(again);
 }
-END_TEST
 
-START_TEST(runs_keep_their_times_and_hosts_in_any_order)
+TEST(runs_keep_their_times_and_hosts_in_any_order)
 {
         struct lock_job job = { .run_count = 5, .runs = {
                 { .token = 9, .wall_ms = 5, .host = "web1" },
@@ -163,9 +164,8 @@ START_TEST(runs_keep_their_times_and_hosts_in_any_order)
         }
         bytes_done(&bytes);
 }
-END_TEST
 
-START_TEST(job_is_forgotten_after_its_time)
+TEST_LOOP(job_is_forgotten_after_its_time, 0, 4)
 {
         static const struct {
                 uint16_t kind;
@@ -187,9 +187,8 @@ START_TEST(job_is_forgotten_after_its_time)
         pass(1);
         ck_assert_uint_eq(lock_table_count(table, LOCK_LIMIT_PERIODS), 0);
 }
-END_TEST
 
-START_TEST(yearly_job_is_late_for_40_days_before_it_is_forgotten)
+TEST(yearly_job_is_late_for_40_days_before_it_is_forgotten)
 {
         run("job", 360 * DAY_MS, RUN_EVERY, RUN_EXITED);
         pass((405 + 40) * DAY_MS - 1);
@@ -197,9 +196,8 @@ START_TEST(yearly_job_is_late_for_40_days_before_it_is_forgotten)
         pass(1);
         ck_assert(!is_job("job"));
 }
-END_TEST
 
-START_TEST(job_is_not_forgotten_while_it_runs)
+TEST(job_is_not_forgotten_while_it_runs)
 {
         uint64_t token = acquire("job");
         struct lock_job_view view;
@@ -210,9 +208,8 @@ START_TEST(job_is_not_forgotten_while_it_runs)
         ck_assert(find(table, "job", &view) && !view.is_forgotten);
         ck_assert_uint_eq(view.job.runs->end, RUN_EXITED + 3);
 }
-END_TEST
 
-START_TEST(jobs_beyond_the_limits_have_only_a_period)
+TEST_LOOP(jobs_beyond_the_limits_have_only_a_period, 0, 2)
 {
         const unsigned most = _i == 0 ? 2500 : 10000;
         uint64_t token = 0;
@@ -237,7 +234,6 @@ START_TEST(jobs_beyond_the_limits_have_only_a_period)
         run("dlock/alarm/mail", DAY_MS, RUN_ONCE_FOR | RUN_UNTIL_SUCCESS, RUN_EXITED);
         ck_assert(is_job("dlock/alarm/mail"));
 }
-END_TEST
 
 static void take_period(struct lock_image *image)
 {
@@ -253,7 +249,7 @@ static bool load(struct lock_table *into, const struct lock_image *image, size_t
 
 /* The image of one job is loaded under 10,000 names, as at the start of a node.
  * A node may grow by 12 MiB for them, and it also fills its caches. */
-START_TEST(ten_thousand_jobs_with_30_runs_take_less_than_9_mib)
+TEST(ten_thousand_jobs_with_30_runs_take_less_than_9_mib)
 {
         struct lock_table *all = lock_table_new();
         struct lock_image image = { .kind = LOCK_IMAGE_LOCK };
@@ -270,17 +266,15 @@ START_TEST(ten_thousand_jobs_with_30_runs_take_less_than_9_mib)
         bytes_done(&image.body);
         lock_table_free(all);
 }
-END_TEST
 
-START_TEST(lock_without_a_begin_leaves_no_record)
+TEST(lock_without_a_begin_leaves_no_record)
 {
         end("plain", acquire("plain"), RUN_EXITED);
         ck_assert_uint_eq(lock_table_count(table, LOCK_LIMIT_PERIODS), 0);
 }
-END_TEST
 
 /* Version 1.0.0 ends the image before the user, or after it. */
-START_TEST(cut_image_loads_only_where_older_versions_end_it)
+TEST(cut_image_loads_only_where_older_versions_end_it)
 {
         struct lock_image image = { .kind = LOCK_IMAGE_LOCK };
         unsigned loaded = 0;
@@ -299,25 +293,4 @@ START_TEST(cut_image_loads_only_where_older_versions_end_it)
         }
         ck_assert_uint_eq(loaded, 2);
         bytes_done(&image.body);
-}
-END_TEST
-
-int main(void)
-{
-        Suite *suite = suite_create("lock_jobs");
-        TCase *tests = tcase_create("lock_jobs");
-
-        tcase_add_checked_fixture(tests, setup, lock_teardown);
-        tcase_set_timeout(tests, 120);
-        tcase_add_test(tests, job_keeps_its_last_30_runs_over_a_restart);
-        tcase_add_test(tests, runs_keep_their_times_and_hosts_in_any_order);
-        tcase_add_loop_test(tests, job_is_forgotten_after_its_time, 0, 4);
-        tcase_add_test(tests, yearly_job_is_late_for_40_days_before_it_is_forgotten);
-        tcase_add_test(tests, job_is_not_forgotten_while_it_runs);
-        tcase_add_loop_test(tests, jobs_beyond_the_limits_have_only_a_period, 0, 2);
-        tcase_add_test(tests, ten_thousand_jobs_with_30_runs_take_less_than_9_mib);
-        tcase_add_test(tests, lock_without_a_begin_leaves_no_record);
-        tcase_add_test(tests, cut_image_loads_only_where_older_versions_end_it);
-        suite_add_tcase(suite, tests);
-        return run_suite(suite);
 }

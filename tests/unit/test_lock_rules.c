@@ -36,7 +36,9 @@ static const char *rule_for(const char *lock, const char *except)
         return rule ? rule->name.text : "";
 }
 
-START_TEST(longest_rule_wins_among_256)
+FIXTURE(setup, teardown)
+
+TEST(longest_rule_wins_among_256)
 {
         char name[32];
 
@@ -59,9 +61,8 @@ START_TEST(longest_rule_wins_among_256)
         ck_assert_str_eq(rule_for("dlock/drained/x", NULL), "dlock/");
         ck_assert_str_eq(rule_for("dlock/alarm/mail", NULL), "dlock/alarm/");
 }
-END_TEST
 
-START_TEST(star_stands_for_any_text_of_a_host)
+TEST(star_stands_for_any_text_of_a_host)
 {
         static const struct {
                 const char *word, *host;
@@ -80,9 +81,8 @@ START_TEST(star_stands_for_any_text_of_a_host)
                 ck_assert_msg(rule_word_has_host(&word, cases[i].host, true) == cases[i].matches, "case %zu", i);
         }
 }
-END_TEST
 
-START_TEST(malformed_words_are_no_rule)
+TEST(malformed_words_are_no_rule)
 {
         static const char *const wrong[] = { " ann", "ann ", "ann  bob", "@", "ann@", "1000", "uid:1",
                                              "a,b", "*", "a\tb" };
@@ -90,9 +90,8 @@ START_TEST(malformed_words_are_no_rule)
         for (size_t i = 0; i < ARRAY_SIZE(wrong); i++)
                 ck_assert_msg(!rule_who_is_valid(wrong[i]), "%s", wrong[i]);
 }
-END_TEST
 
-START_TEST(refusal_with_the_longest_names_still_says_whom_the_rule_allows)
+TEST_LOOP(refusal_with_the_longest_names_still_says_whom_the_rule_allows, 0, 8)
 {
         char name[LIMIT_LOCK_NAME_BYTES + 1] = "", host[LIMIT_NODE_NAME_BYTES + 1] = "";
         char who[LIMIT_RULE_BYTES + 1] = "ann";
@@ -114,9 +113,8 @@ START_TEST(refusal_with_the_longest_names_still_says_whom_the_rule_allows)
         lock_rules_explain(lock_table_rules(table), &answer, host, reason);
         ck_assert_ptr_nonnull(strstr(reason, "may not take it. The rule has changed"));
 }
-END_TEST
 
-START_TEST(record_loads_only_whole_and_once)
+TEST(record_loads_only_whole_and_once)
 {
         struct lock_table *copy = lock_table_new();
         struct lock_image image = { .body = { 0 } };
@@ -132,20 +130,4 @@ START_TEST(record_loads_only_whole_and_once)
         ck_assert_str_eq(lock_rules_find(lock_table_rules(copy), "a/b", NULL)->who, "ann @web*");
         bytes_done(&image.body);
         lock_table_free(copy);
-}
-END_TEST
-
-int main(void)
-{
-        Suite *suite = suite_create("lock/rules");
-        TCase *tests = tcase_create("rules");
-
-        tcase_add_checked_fixture(tests, setup, teardown);
-        tcase_add_test(tests, longest_rule_wins_among_256);
-        tcase_add_test(tests, star_stands_for_any_text_of_a_host);
-        tcase_add_test(tests, malformed_words_are_no_rule);
-        tcase_add_loop_test(tests, refusal_with_the_longest_names_still_says_whom_the_rule_allows, 0, 8);
-        tcase_add_test(tests, record_loads_only_whole_and_once);
-        suite_add_tcase(suite, tests);
-        return run_suite(suite);
 }

@@ -22,8 +22,10 @@ static void link_again(uint64_t id)
         replica_link(nodes[id].replica, 1, 1, true);
 }
 
+FIXTURE(replica_setup, replica_teardown)
+
 /* The test is the store: it makes the snapshot. */
-START_TEST(entries_after_a_snapshot_are_kept_while_it_is_made)
+TEST(entries_after_a_snapshot_are_kept_while_it_is_made)
 {
         struct raft *raft = replica_raft(nodes[1].replica);
         struct raft_base base;
@@ -48,31 +50,12 @@ START_TEST(entries_after_a_snapshot_are_kept_while_it_is_made)
         append(KEPT);
         ck_assert_uint_gt(replica_log_first(nodes[1].replica), base.index + 1);
 }
-END_TEST
 
-START_TEST(log_does_not_grow_under_a_load_of_large_transactions)
+TEST(log_does_not_grow_under_a_load_of_large_transactions)
 {
         const struct raft *raft = replica_raft(nodes[1].replica);
 
         for (int i = 0; i < 40; i++)
                 append(4000);
         ck_assert_uint_lt(raft_last(raft) - replica_log_first(nodes[1].replica), KEPT + 5 * 4000);
-}
-END_TEST
-
-static Suite *suite(void)
-{
-        Suite *s = suite_create("log");
-        TCase *c = tcase_create("log");
-
-        tcase_add_checked_fixture(c, replica_setup, replica_teardown);
-        tcase_add_test(c, entries_after_a_snapshot_are_kept_while_it_is_made);
-        tcase_add_test(c, log_does_not_grow_under_a_load_of_large_transactions);
-        suite_add_tcase(s, c);
-        return s;
-}
-
-int main(void)
-{
-        return run_suite(suite());
 }

@@ -65,7 +65,7 @@ static void run_and_expect(const char *expected)
         loop_free(loop);
 }
 
-START_TEST(a_round_has_descriptors_then_timers_then_the_turn_and_none_starves_another)
+TEST(a_round_has_descriptors_then_timers_then_the_turn_and_none_starves_another)
 {
         begin(end_at_second_call);
         ck_assert_int_eq(loop_add_timer(loop, note, "t", &sources[0]), 0);
@@ -74,9 +74,8 @@ START_TEST(a_round_has_descriptors_then_timers_then_the_turn_and_none_starves_an
                 ck_assert_int_eq(loop_add_io(loop, pipes[i][0], EPOLLIN, want_turn, "d", &sources[1 + i]), 0);
         run_and_expect("ddtTddT");
 }
-END_TEST
 
-START_TEST(timers_fire_in_the_order_of_their_last_setting)
+TEST(timers_fire_in_the_order_of_their_last_setting)
 {
         uint64_t now = clock_monotonic_ms();
 
@@ -93,7 +92,6 @@ START_TEST(timers_fire_in_the_order_of_their_last_setting)
         run_and_expect("abc");
         ck_assert_uint_ge(clock_monotonic_ms(), now + 5);
 }
-END_TEST
 
 static void free_both(void *context, uint32_t events)
 {
@@ -109,7 +107,7 @@ static void mute_both(void *context, uint32_t events)
                 loop_io_set_events(sources[i], 0);
 }
 
-START_TEST(a_ready_source_is_not_called_after_it_was_freed_or_muted)
+TEST_LOOP(a_ready_source_is_not_called_after_it_was_freed_or_muted, 0, 2)
 {
         loop_handler handler = _i ? free_both : mute_both;
 
@@ -118,16 +116,14 @@ START_TEST(a_ready_source_is_not_called_after_it_was_freed_or_muted)
                 ck_assert_int_eq(loop_add_io(loop, pipes[i][0], EPOLLIN, handler, "d", &sources[i]), 0);
         run_and_expect("dTT");
 }
-END_TEST
 
-START_TEST(a_signal_is_handled_once)
+TEST(a_signal_is_handled_once)
 {
         begin(end_at_second_call);
         ck_assert_int_eq(loop_add_signal(loop, SIGUSR2, want_turn, "s", &sources[0]), 0);
         ck_assert_int_eq(raise(SIGUSR2), 0);
         run_and_expect("sTT");
 }
-END_TEST
 
 /* --- work that may block --- */
 
@@ -187,12 +183,11 @@ static void run_with_work(loop_handler asks, loop_handler ends)
         (void)close(pipe_ends[1]);
 }
 
-START_TEST(work_that_blocks_does_not_hold_up_the_loop)
+TEST(work_that_blocks_does_not_hold_up_the_loop)
 {
         run_with_work(ask_for_work, unblock);
         ck_assert_uint_eq(done, 3);
 }
-END_TEST
 
 static sem_t last_work;                      /* is done */
 
@@ -224,30 +219,9 @@ static void ask_for_last_work(void *context, uint32_t events)
         loop_work(loop, do_last_work, come_too_late, NULL);
 }
 
-START_TEST(nothing_comes_after_the_end)
+TEST(nothing_comes_after_the_end)
 {
         ck_assert_int_eq(sem_init(&last_work, 0, 0), 0);
         run_with_work(ask_for_last_work, exit_and_unblock);
         ck_assert_uint_eq(done, 0);
-}
-END_TEST
-
-static Suite *suite(void)
-{
-        Suite *s = suite_create("loop");
-        TCase *c = tcase_create("loop");
-
-        tcase_add_test(c, a_round_has_descriptors_then_timers_then_the_turn_and_none_starves_another);
-        tcase_add_test(c, timers_fire_in_the_order_of_their_last_setting);
-        tcase_add_loop_test(c, a_ready_source_is_not_called_after_it_was_freed_or_muted, 0, 2);
-        tcase_add_test(c, a_signal_is_handled_once);
-        tcase_add_test(c, work_that_blocks_does_not_hold_up_the_loop);
-        tcase_add_test(c, nothing_comes_after_the_end);
-        suite_add_tcase(s, c);
-        return s;
-}
-
-int main(void)
-{
-        return run_suite(suite());
 }

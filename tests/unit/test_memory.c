@@ -55,7 +55,9 @@ static void pass(struct daemon *daemon, uint64_t ms)
                 daemon_memory_tick(daemon);
 }
 
-START_TEST(memory_goes_back_once_after_a_load)
+FIXTURE(setup, NULL)
+
+TEST(memory_goes_back_once_after_a_load)
 {
         struct daemon daemon = { .now = 1000 };
 
@@ -65,9 +67,8 @@ START_TEST(memory_goes_back_once_after_a_load)
         pass(&daemon, 5000);
         ck_assert_uint_eq(rests, 1);
 }
-END_TEST
 
-START_TEST(a_few_entries_do_not_keep_a_load_alive)
+TEST(a_few_entries_do_not_keep_a_load_alive)
 {
         struct daemon daemon = { .now = 1000 };
 
@@ -77,10 +78,9 @@ START_TEST(a_few_entries_do_not_keep_a_load_alive)
                 ck_assert_uint_eq(rests, second >= 10);
         }
 }
-END_TEST
 
 /* They may have asked only what changes nothing. */
-START_TEST(memory_of_clients_that_left_goes_back)
+TEST(memory_of_clients_that_left_goes_back)
 {
         struct daemon daemon = { .now = 1000 };
 
@@ -91,10 +91,9 @@ START_TEST(memory_of_clients_that_left_goes_back)
         pass(&daemon, 5000);
         ck_assert_uint_eq(rests, 1);
 }
-END_TEST
 
 /* No thread gets memory while the allocator looks at all that is free. */
-START_TEST(a_node_with_millions_of_records_does_not_stop_for_it)
+TEST(a_node_with_millions_of_records_does_not_stop_for_it)
 {
         struct daemon daemon = { .now = 1000 };
 
@@ -105,24 +104,4 @@ START_TEST(a_node_with_millions_of_records_does_not_stop_for_it)
         results = 1000;
         pass(&daemon, 5000);
         ck_assert_uint_eq(rests, 1);
-}
-END_TEST
-
-static Suite *suite(void)
-{
-        Suite *s = suite_create("memory");
-        TCase *c = tcase_create("memory");
-
-        tcase_add_checked_fixture(c, setup, NULL);
-        tcase_add_test(c, memory_goes_back_once_after_a_load);
-        tcase_add_test(c, a_few_entries_do_not_keep_a_load_alive);
-        tcase_add_test(c, memory_of_clients_that_left_goes_back);
-        tcase_add_test(c, a_node_with_millions_of_records_does_not_stop_for_it);
-        suite_add_tcase(s, c);
-        return s;
-}
-
-int main(void)
-{
-        return run_suite(suite());
 }

@@ -24,7 +24,9 @@ static void expect_text(const char *expected)
         ck_assert_str_eq((const char *)out.data, expected);
 }
 
-START_TEST(samples_of_a_metric_stand_together)
+FIXTURE(set_up, tear_down)
+
+TEST(samples_of_a_metric_stand_together)
 {
         static const char *const texts[] = {
                 "# HELP a_total A.\n# TYPE a_total counter\na_total{node=\"x\"} 1\n# HELP b B.\n# TYPE b gauge\nb{node=\"x\"} 2\nb{node=\"x\",c=\"d\"} 3\n",
@@ -35,10 +37,9 @@ START_TEST(samples_of_a_metric_stand_together)
         expect_text("# HELP a_total A.\n# TYPE a_total counter\na_total{node=\"x\"} 1\na_total{node=\"y\"} 5\n"
                     "# HELP b B.\n# TYPE b gauge\nb{node=\"x\"} 2\nb{node=\"x\",c=\"d\"} 3\nb{node=\"y\"} 4\n");
 }
-END_TEST
 
 /* Nodes of different versions count different things. A metric may have no sample, and its name may begin like another one. */
-START_TEST(metric_that_only_some_nodes_have_is_kept)
+TEST(metric_that_only_some_nodes_have_is_kept)
 {
         static const char *const texts[] = {
                 "# HELP a A.\n# TYPE a gauge\n# HELP a_b A.\n# TYPE a_b gauge\na_b 1\n",
@@ -50,16 +51,14 @@ START_TEST(metric_that_only_some_nodes_have_is_kept)
         merge_texts(&out, texts, 4);
         expect_text("# HELP a A.\n# TYPE a gauge\na 2\n# HELP a_b A.\n# TYPE a_b gauge\na_b 1\n# HELP new C.\n# TYPE new gauge\nnew 3\nnew 4\n");
 }
-END_TEST
 
-START_TEST(name_cannot_leave_its_quotes)
+TEST(name_cannot_leave_its_quotes)
 {
         merge_put_value(&out, "a\"} 1\nb\\{ü}");
         expect_text("\"a\\\"} 1\\nb\\\\{ü}\"");
 }
-END_TEST
 
-START_TEST(lock_has_one_sample_of_each_metric)
+TEST(lock_has_one_sample_of_each_metric)
 {
         const struct dlock_row rows[] = {
                 { .lock = "a\"b", .held_ms = 90050, .holders = 2, .slots = DLOCK_SHARED, .waiting = 1 },
@@ -79,9 +78,8 @@ START_TEST(lock_has_one_sample_of_each_metric)
         ck_assert_ptr_nonnull(strstr((const char *)out.data, " gauge\ndlock_lock_waiters{lock=\"a\\\"b\"} 1\ndlock_lock_waiters{lock=\"c\"} 0\n# HELP"));
         ck_assert_ptr_nonnull(strstr((const char *)out.data, "\ndlock_locks_left_out 0\n"));
 }
-END_TEST
 
-START_TEST(locks_with_samples_are_limited)
+TEST(locks_with_samples_are_limited)
 {
         struct merge_locks locks = { .count = 0 };
         char name[16];
@@ -98,25 +96,4 @@ START_TEST(locks_with_samples_are_limited)
         ck_assert_ptr_nonnull(strstr((const char *)out.data, "{lock=\"999\"}"));
         ck_assert_ptr_null(strstr((const char *)out.data, "{lock=\"1000\"}"));
         ck_assert_ptr_nonnull(strstr((const char *)out.data, "\ndlock_locks_left_out 1\n"));
-}
-END_TEST
-
-static Suite *suite(void)
-{
-        Suite *s = suite_create("merge");
-        TCase *c = tcase_create("merge");
-
-        tcase_add_checked_fixture(c, set_up, tear_down);
-        suite_add_tcase(s, c);
-        tcase_add_test(c, samples_of_a_metric_stand_together);
-        tcase_add_test(c, metric_that_only_some_nodes_have_is_kept);
-        tcase_add_test(c, name_cannot_leave_its_quotes);
-        tcase_add_test(c, lock_has_one_sample_of_each_metric);
-        tcase_add_test(c, locks_with_samples_are_limited);
-        return s;
-}
-
-int main(void)
-{
-        return run_suite(suite());
 }

@@ -31,7 +31,9 @@ static uint64_t count_of(const struct histogram *histogram)
         return count;
 }
 
-START_TEST(time_counts_in_the_first_bucket_that_it_fits)
+FIXTURE(set_up, tear_down)
+
+TEST(time_counts_in_the_first_bucket_that_it_fits)
 {
         struct histogram histogram = { .sum_ns = 0 };
 
@@ -46,9 +48,8 @@ START_TEST(time_counts_in_the_first_bucket_that_it_fits)
         ck_assert_uint_eq(histogram.counts[HISTOGRAM_BUCKETS], 1);
         ck_assert_uint_eq(histogram.sum_ns, 100000 + 3 * 100001 + 20000 * MS + 1);
 }
-END_TEST
 
-START_TEST(entries_are_measured_from_their_turn_to_their_answer)
+TEST(entries_are_measured_from_their_turn_to_their_answer)
 {
         struct latency latency = { .count = 0 };
 
@@ -63,9 +64,8 @@ START_TEST(entries_are_measured_from_their_turn_to_their_answer)
         ck_assert_uint_eq(latency.histogram.sum_ns, (4 + 4 + 10 + 9) * MS);
         ck_assert_uint_eq(latency.count, 0);
 }
-END_TEST
 
-START_TEST(entries_of_a_former_leader_are_not_measured)
+TEST(entries_of_a_former_leader_are_not_measured)
 {
         struct latency latency = { .count = 0 };
 
@@ -76,9 +76,8 @@ START_TEST(entries_of_a_former_leader_are_not_measured)
         ck_assert_uint_eq(count_of(&latency.histogram), 1);
         ck_assert_uint_eq(latency.histogram.sum_ns, MS);
 }
-END_TEST
 
-START_TEST(every_entry_of_a_slow_disk_counts)
+TEST(every_entry_of_a_slow_disk_counts)
 {
         struct latency latency = { .count = 0 };
 
@@ -94,7 +93,6 @@ START_TEST(every_entry_of_a_slow_disk_counts)
         }
         ck_assert_uint_eq(count_of(&latency.histogram), 6 * LATENCY_TURNS);
 }
-END_TEST
 
 /* --- text --- */
 
@@ -104,7 +102,7 @@ static void expect_text(const char *expected)
         ck_assert_str_eq((const char *)out.data, expected);
 }
 
-START_TEST(samples_name_their_node)
+TEST(samples_name_their_node)
 {
         struct exposition text = { .out = &out, .node = "follower-1" };
 
@@ -118,9 +116,8 @@ START_TEST(samples_name_their_node)
                     "dlock_locks{node=\"follower-1\",reason=\"held\"} 0\n"
                     "dlock_locks{node=\"follower-1\"} 0.0125\n");
 }
-END_TEST
 
-START_TEST(buckets_contain_the_shorter_times)
+TEST(buckets_contain_the_shorter_times)
 {
         struct exposition text = { .out = &out, .node = "leader" };
         struct histogram histogram = { .sum_ns = 0 };
@@ -141,26 +138,4 @@ START_TEST(buckets_contain_the_shorter_times)
                                            "dlock_sync_seconds_bucket{node=\"leader\",le=\"+Inf\"} 4\n"
                                            "dlock_sync_seconds_sum{node=\"leader\"} 60.0034\n"
                                            "dlock_sync_seconds_count{node=\"leader\"} 4\n"));
-}
-END_TEST
-
-static Suite *suite(void)
-{
-        Suite *s = suite_create("metrics");
-        TCase *c = tcase_create("metrics");
-
-        tcase_add_checked_fixture(c, set_up, tear_down);
-        suite_add_tcase(s, c);
-        tcase_add_test(c, time_counts_in_the_first_bucket_that_it_fits);
-        tcase_add_test(c, entries_are_measured_from_their_turn_to_their_answer);
-        tcase_add_test(c, entries_of_a_former_leader_are_not_measured);
-        tcase_add_test(c, every_entry_of_a_slow_disk_counts);
-        tcase_add_test(c, samples_name_their_node);
-        tcase_add_test(c, buckets_contain_the_shorter_times);
-        return s;
-}
-
-int main(void)
-{
-        return run_suite(suite());
 }

@@ -87,16 +87,17 @@ static enum lock_outcome outcome_of(struct lock_request request)
         return decide(&request).outcome;
 }
 
-START_TEST(shared_lock_has_a_bound)
+FIXTURE(lock_setup, lock_teardown)
+
+TEST(shared_lock_has_a_bound)
 {
         for (unsigned i = 0; i < LIMIT_SLOTS; i++)
                 hold("alice", SLOTS_SHARED);
         ck_assert_int_eq(outcome_of(together("bob", SLOTS_SHARED)), LOCK_HELD);
 }
-END_TEST
 
 /* Of many who come at once, as many get in as there is room for, without waiting for each other. */
-START_TEST(grants_in_flight_count_for_slots)
+TEST(grants_in_flight_count_for_slots)
 {
         const struct lock_request alice = together("alice", 2), bob = together("bob", 2), cid = together("cid", 2);
         struct lock_decision first = decide(&alice), second;
@@ -114,9 +115,8 @@ START_TEST(grants_in_flight_count_for_slots)
         apply(at + 1, &second.change);
         ck_assert_int_eq(decide(&cid).outcome, LOCK_HELD);
 }
-END_TEST
 
-START_TEST(one_entry_lets_in_one_and_the_leader_sees_to_the_others)
+TEST(one_entry_lets_in_one_and_the_leader_sees_to_the_others)
 {
         uint64_t alice = hold("alice", 0), granted;
         struct lock_waiter_view waiter;
@@ -147,10 +147,9 @@ START_TEST(one_entry_lets_in_one_and_the_leader_sees_to_the_others)
         ck_assert(!lock_table_next_held_up(table, NULL, index_next * 10, &waiter));
         ck_assert_int_eq(outcome_of(together("gil", SLOTS_SHARED)), LOCK_HELD);
 }
-END_TEST
 
 /* Two holds of one name that one entry frees must not let two in under one token. */
-START_TEST(session_that_held_it_twice_lets_in_one_by_one)
+TEST(session_that_held_it_twice_lets_in_one_by_one)
 {
         uint64_t session = open_session("alice", 5000);
         struct lock_request request = in_session("alice", "a", session);
@@ -179,9 +178,8 @@ START_TEST(session_that_held_it_twice_lets_in_one_by_one)
         ck_assert_uint_eq(holders(), 1);
         ck_assert_uint_eq(queue_length("a"), 1);
 }
-END_TEST
 
-START_TEST(release_keep_and_break_are_of_one_hold)
+TEST(release_keep_and_break_are_of_one_hold)
 {
         uint64_t alice = hold("alice", 3), bob = hold("bob", 3);
         struct lock_request request = release_of("bob", "a", alice);
@@ -200,11 +198,10 @@ START_TEST(release_keep_and_break_are_of_one_hold)
         request.token = alice;
         ck_assert_int_eq(decide(&request).outcome, LOCK_ACCEPTED);
 }
-END_TEST
 
 /* L1: it is nobody's for a while what one of them lost; who comes by then is told so, though there is room. */
 /* Else nobody would get in while those who hold it close their sessions one after the other. */
-START_TEST(session_that_ends_without_a_delay_keeps_nobody_from_sharing)
+TEST(session_that_ends_without_a_delay_keeps_nobody_from_sharing)
 {
         uint64_t session = open_session("alice", 5000);
         struct lock_request alice = in_session("alice", "a", session), close = of_session(LOCK_CHANGE_CLOSE, "alice", session);
@@ -218,10 +215,9 @@ START_TEST(session_that_ends_without_a_delay_keeps_nobody_from_sharing)
         lock_flight_add(flight, table, index_next++, &end);
         ck_assert_int_eq(outcome_of(together("bob", SLOTS_SHARED)), LOCK_ACCEPTED);
 }
-END_TEST
 
 /* Who is behind one of its waiters, too. */
-START_TEST(what_a_session_held_is_lost_before_its_waiters_leave)
+TEST(what_a_session_held_is_lost_before_its_waiters_leave)
 {
         struct lock_request open = request_of(LOCK_CHANGE_OPEN, "alice", NULL), request;
         uint64_t carol = hold("carol", 0), session;
@@ -242,10 +238,9 @@ START_TEST(what_a_session_held_is_lost_before_its_waiters_leave)
         ck_assert_uint_eq(holders(), 0);
         ck_assert_uint_eq(queue_length("a"), 1);
 }
-END_TEST
 
 /* A slot that is free when all is applied is not refused. */
-START_TEST(who_may_have_what_is_about_to_be_free_is_not_refused)
+TEST(who_may_have_what_is_about_to_be_free_is_not_refused)
 {
         struct lock_request lease = lease_of("alice", "a", 5000);
         struct lock_change end;
@@ -261,9 +256,8 @@ START_TEST(who_may_have_what_is_about_to_be_free_is_not_refused)
         apply(index_next++, &end);
         ck_assert_int_eq(outcome_of(together("cid", 2)), LOCK_ACCEPTED);
 }
-END_TEST
 
-START_TEST(who_is_behind_one_that_is_about_to_leave_is_not_refused)
+TEST(who_is_behind_one_that_is_about_to_leave_is_not_refused)
 {
         struct lock_request leave;
         uint64_t waiter;
@@ -275,7 +269,6 @@ START_TEST(who_is_behind_one_that_is_about_to_leave_is_not_refused)
         (void)append(&leave);
         ck_assert_int_eq(outcome_of(together("cid", SLOTS_SHARED)), LOCK_LATER);
 }
-END_TEST
 
 /* As from a database that gives them in another order than the one in which they were written. */
 static void load_backwards(struct lock_table *other)
@@ -292,7 +285,7 @@ static void load_backwards(struct lock_table *other)
 }
 
 /* One entry may grant a session several locks, all under its index. How the session is taken apart hangs on no node's having been started since. */
-START_TEST(what_one_entry_granted_a_session_is_freed_in_the_same_order_on_every_node)
+TEST(what_one_entry_granted_a_session_is_freed_in_the_same_order_on_every_node)
 {
         uint64_t alice = open_session("alice", 5000), bob = open_session("bob", 5000);
         const struct lock_moment moment = { .index = 1000, .cluster_ms = 10000 };
@@ -321,9 +314,8 @@ START_TEST(what_one_entry_granted_a_session_is_freed_in_the_same_order_on_every_
         ck_assert_str_eq(a.name, b.name);
         lock_table_free(other);
 }
-END_TEST
 
-START_TEST(who_wants_to_share_it_once_in_a_period_is_not_told_too_early_that_it_may)
+TEST(who_wants_to_share_it_once_in_a_period_is_not_told_too_early_that_it_may)
 {
         struct lock_request alice = together("alice", SLOTS_SHARED), bob = together("bob", SLOTS_SHARED);
         struct lock_decision first;
@@ -337,9 +329,8 @@ START_TEST(who_wants_to_share_it_once_in_a_period_is_not_told_too_early_that_it_
         bob.cluster_ms = at * 10;
         ck_assert_int_eq(decide(&bob).outcome, LOCK_TOO_SOON);
 }
-END_TEST
 
-START_TEST(who_tries_to_share_it_is_told_of_who_is_first_while_others_come_to_wait)
+TEST(who_tries_to_share_it_is_told_of_who_is_first_while_others_come_to_wait)
 {
         const struct lock_request dan = wait_together("dan", SLOTS_SHARED), eve = together("eve", SLOTS_SHARED);
         struct lock_request bob;
@@ -353,9 +344,8 @@ START_TEST(who_tries_to_share_it_is_told_of_who_is_first_while_others_come_to_wa
         (void)append(&bob);
         ck_assert_int_eq(decide(&eve).outcome, LOCK_LATER);
 }
-END_TEST
 
-START_TEST(holds_and_waiters_come_back_from_the_disk)
+TEST(holds_and_waiters_come_back_from_the_disk)
 {
         struct lock_table *other = lock_table_new();
         struct lock_view view;
@@ -377,10 +367,9 @@ START_TEST(holds_and_waiters_come_back_from_the_disk)
         ck_assert(holds("cid"));
         ck_assert_uint_eq(holders(), 2);
 }
-END_TEST
 
 /* Somebody has edited the database: more than fit, or in two ways. */
-START_TEST(holds_that_cannot_be_are_refused)
+TEST_LOOP(holds_that_cannot_be_are_refused, 0, 3)
 {
         struct lock_image image = { .kind = LOCK_IMAGE_LOCK };
         struct lock_table *other = lock_table_new();
@@ -401,9 +390,8 @@ START_TEST(holds_that_cannot_be_are_refused)
         bytes_done(&image.body);
         lock_table_free(other);
 }
-END_TEST
 
-START_TEST(slots_that_cannot_be_are_no_change)
+TEST_LOOP(slots_that_cannot_be_are_no_change, 0, 3)
 {
         static const uint16_t wrong[] = { 1, LIMIT_SLOTS + 1, SLOTS_SHARED - 1 };
         const struct lock_request request = together("alice", 2);
@@ -418,35 +406,4 @@ START_TEST(slots_that_cannot_be_are_no_change)
         lock_change_put(&bytes, &change);
         ck_assert(!lock_change_get(change.kind, bytes.data, bytes.size, &seen));
         bytes_done(&bytes);
-}
-END_TEST
-
-static Suite *suite(void)
-{
-        Suite *s = suite_create("modes");
-        TCase *c = tcase_create("modes");
-
-        tcase_add_checked_fixture(c, lock_setup, lock_teardown);
-        tcase_add_test(c, shared_lock_has_a_bound);
-        tcase_add_test(c, grants_in_flight_count_for_slots);
-        tcase_add_test(c, one_entry_lets_in_one_and_the_leader_sees_to_the_others);
-        tcase_add_test(c, session_that_held_it_twice_lets_in_one_by_one);
-        tcase_add_test(c, release_keep_and_break_are_of_one_hold);
-        tcase_add_test(c, session_that_ends_without_a_delay_keeps_nobody_from_sharing);
-        tcase_add_test(c, what_a_session_held_is_lost_before_its_waiters_leave);
-        tcase_add_test(c, who_may_have_what_is_about_to_be_free_is_not_refused);
-        tcase_add_test(c, who_is_behind_one_that_is_about_to_leave_is_not_refused);
-        tcase_add_test(c, what_one_entry_granted_a_session_is_freed_in_the_same_order_on_every_node);
-        tcase_add_test(c, who_wants_to_share_it_once_in_a_period_is_not_told_too_early_that_it_may);
-        tcase_add_test(c, who_tries_to_share_it_is_told_of_who_is_first_while_others_come_to_wait);
-        tcase_add_test(c, holds_and_waiters_come_back_from_the_disk);
-        tcase_add_loop_test(c, holds_that_cannot_be_are_refused, 0, 3);
-        tcase_add_loop_test(c, slots_that_cannot_be_are_no_change, 0, 3);
-        suite_add_tcase(s, c);
-        return s;
-}
-
-int main(void)
-{
-        return run_suite(suite());
 }

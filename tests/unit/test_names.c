@@ -48,7 +48,9 @@ static int find(struct resolver *resolver, const char *host, struct resolved *re
         return resolver_find(resolver, &address, ret_found, &problem);
 }
 
-START_TEST(a_name_is_looked_up_while_the_caller_goes_on)
+FIXTURE(set_up, tear_down)
+
+TEST(a_name_is_looked_up_while_the_caller_goes_on)
 {
         struct resolver resolver = { 0 };
         struct resolved found;
@@ -67,9 +69,8 @@ START_TEST(a_name_is_looked_up_while_the_caller_goes_on)
         ck_assert_int_eq(r, -EHOSTUNREACH);
         resolver_done(&resolver);
 }
-END_TEST
 
-START_TEST(more_names_than_anybody_needs_are_forgotten)
+TEST(more_names_than_anybody_needs_are_forgotten)
 {
         struct resolver resolver = { 0 };
         struct resolved found;
@@ -83,11 +84,10 @@ START_TEST(more_names_than_anybody_needs_are_forgotten)
         ck_assert_uint_le(resolver.count, 512);
         resolver_done(&resolver);
 }
-END_TEST
 
 /* --- the client --- */
 
-START_TEST(a_silent_name_server_holds_up_no_timeout)
+TEST(a_silent_name_server_holds_up_no_timeout)
 {
         struct dlock_answer answer;
 
@@ -99,9 +99,8 @@ START_TEST(a_silent_name_server_holds_up_no_timeout)
         ck_assert_int_eq(answer.outcome, DLOCK_UNREACHABLE);
         ck_assert_ptr_nonnull(strstr(answer.reason, "node.test:7401: no name server has answered yet"));
 }
-END_TEST
 
-START_TEST(a_server_behind_one_whose_name_is_not_answered_is_asked)
+TEST(a_server_behind_one_whose_name_is_not_answered_is_asked)
 {
         char servers[256] = "node.test:7401,", path[108];
 
@@ -113,7 +112,6 @@ START_TEST(a_server_behind_one_whose_name_is_not_answered_is_asked)
         node_greet(0);
         ck_assert_int_eq(node_wait_request(0).type, WIRE_PREEMPT);
 }
-END_TEST
 
 /* Listens on loopback; the port. */
 static unsigned node_start_tcp(unsigned n)
@@ -128,7 +126,7 @@ static unsigned node_start_tcp(unsigned n)
         return ntohs(address.sin_port);
 }
 
-START_TEST(a_client_comes_back_to_the_last_known_address_while_no_name_server_answers)
+TEST(a_client_comes_back_to_the_last_known_address_while_no_name_server_answers)
 {
         struct wire_request request;
         struct wire_frame frame;
@@ -152,9 +150,8 @@ START_TEST(a_client_comes_back_to_the_last_known_address_while_no_name_server_an
         node_greet(0);
         ck_assert_int_eq(node_wait_request(0).type, WIRE_CHECK);
 }
-END_TEST
 
-START_TEST(who_holds_a_lease_knows_the_next_server_before_the_name_server_dies)
+TEST(who_holds_a_lease_knows_the_next_server_before_the_name_server_dies)
 {
         struct wire_request request;
         struct dlock_answer answer;
@@ -185,26 +182,4 @@ START_TEST(who_holds_a_lease_knows_the_next_server_before_the_name_server_dies)
         ck_assert_int_eq(request.type, WIRE_RENEW);
         ck_assert_int_eq(dlock_hold_get_state(hold), DLOCK_HELD);
         (void)dlock_hold_free(hold);
-}
-END_TEST
-
-static Suite *suite(void)
-{
-        Suite *s = suite_create("names");
-        TCase *c = tcase_create("names");
-
-        tcase_add_checked_fixture(c, set_up, tear_down);
-        tcase_add_test(c, a_name_is_looked_up_while_the_caller_goes_on);
-        tcase_add_test(c, more_names_than_anybody_needs_are_forgotten);
-        tcase_add_test(c, a_silent_name_server_holds_up_no_timeout);
-        tcase_add_test(c, a_server_behind_one_whose_name_is_not_answered_is_asked);
-        tcase_add_test(c, a_client_comes_back_to_the_last_known_address_while_no_name_server_answers);
-        tcase_add_test(c, who_holds_a_lease_knows_the_next_server_before_the_name_server_dies);
-        suite_add_tcase(s, c);
-        return s;
-}
-
-int main(void)
-{
-        return run_suite(suite());
 }

@@ -9,8 +9,10 @@ static uint64_t ask_node(enum dlock_operation operation, const char *node)
         return (uint64_t)id;
 }
 
+FIXTURE(set_up, tear_down)
+
 /* Nobody was there for it but one who could not tell: that is not the same as nobody. */
-START_TEST(check_that_one_node_could_not_answer_is_unknown)
+TEST(check_that_one_node_could_not_answer_is_unknown)
 {
         struct dlock_request check = { .operation = DLOCK_OP_CHECK, .lock = "x", .consistent = 1 };
         struct wire_request request;
@@ -29,7 +31,6 @@ START_TEST(check_that_one_node_could_not_answer_is_unknown)
         ck_assert_int_eq(answer.outcome, DLOCK_UNKNOWN);
         ck_assert_ptr_nonnull(strstr(answer.reason, "because"));
 }
-END_TEST
 
 static void say_members(const struct wire_request *request, const struct wire_member *members, uint16_t count, bool more)
 {
@@ -48,7 +49,7 @@ static const struct wire_member two_members[] = {
         { .id = 4, .name = "follower-1", .witness = true, .away = true },
 };
 
-START_TEST(members_are_handed_out)
+TEST(members_are_handed_out)
 {
         struct wire_request request;
         struct dlock_answer answer;
@@ -76,9 +77,8 @@ START_TEST(members_are_handed_out)
         ck_assert(answer.members[1].witness && answer.members[1].away && !answer.members[1].voter && !answer.members[1].linked);
         ck_assert_uint_eq(answer.members[1].match, 0);
 }
-END_TEST
 
-START_TEST(members_have_one_page)
+TEST(members_have_one_page)
 {
         struct wire_request request;
 
@@ -91,12 +91,11 @@ START_TEST(members_have_one_page)
         say_members(&request, two_members, 0, false);
         ck_assert_uint_eq(wait_answer().count, 0);
 }
-END_TEST
 
 static const enum dlock_operation wishes[] = { DLOCK_OP_TRANSFER, DLOCK_OP_REMOVE };
 static const enum wire_type wish_types[] = { WIRE_TRANSFER, WIRE_REMOVE };
 
-START_TEST(wishes_name_a_node)
+TEST_LOOP(wishes_name_a_node, 0, 2)
 {
         static const char *const wrong[] = { NULL, "", "two words", "caf\xc3\xa9", "a/b" };
         char long_name[66] = { 0 };
@@ -125,9 +124,8 @@ START_TEST(wishes_name_a_node)
         ck_assert_str_eq(answer.reason, "because");
         ck_assert_int_eq(answer.leader_age_ms, -1);
 }
-END_TEST
 
-START_TEST(wishes_need_no_client_id)
+TEST_LOOP(wishes_need_no_client_id, 0, 2)
 {
         struct wire_request request;
         char path[108];
@@ -143,9 +141,8 @@ START_TEST(wishes_need_no_client_id)
         node_answer(0, &request, WIRE_YES, 0);
         ck_assert_int_eq(wait_answer().outcome, DLOCK_YES);
 }
-END_TEST
 
-START_TEST(wishes_that_were_sent_are_never_called_unreachable)
+TEST_LOOP(wishes_that_were_sent_are_never_called_unreachable, 0, 2)
 {
         struct dlock_answer answer;
 
@@ -160,10 +157,9 @@ START_TEST(wishes_that_were_sent_are_never_called_unreachable)
         ck_assert_int_eq(answer.outcome, DLOCK_UNKNOWN);
         ck_assert_ptr_nonnull(strstr(answer.reason, "it may have happened or not"));
 }
-END_TEST
 
 /* The name of a node that is gone is nobody's, so that the second node calls it wrong what the first has done. */
-START_TEST(rejection_of_a_wish_that_was_asked_before)
+TEST_LOOP(rejection_of_a_wish_that_was_asked_before, 0, 2)
 {
         struct wire_request request;
         struct dlock_answer answer;
@@ -185,7 +181,6 @@ START_TEST(rejection_of_a_wish_that_was_asked_before)
         else
                 ck_assert_int_eq(answer.outcome, DLOCK_REJECTED);
 }
-END_TEST
 
 /* 0: no grant counts. */
 static uint64_t last_grant;
@@ -227,7 +222,7 @@ static void serve_reset(void)
         }
 }
 
-START_TEST(reset_period_names_the_grant_that_it_forgets)
+TEST(reset_period_names_the_grant_that_it_forgets)
 {
         struct dlock_request find = { .operation = DLOCK_OP_LAST_GRANT, .lock = "job", .consistent = 1 }, reset = { .operation = DLOCK_OP_RESET_PERIOD, .lock = "job" };
         struct dlock_answer answer;
@@ -245,7 +240,6 @@ START_TEST(reset_period_names_the_grant_that_it_forgets)
         ck_assert_int_eq(answer.outcome, DLOCK_NO);
         while_blocked = NULL;
 }
-END_TEST
 
 static void say_text(const struct wire_request *request, const char *text, uint64_t total)
 {
@@ -256,7 +250,7 @@ static void say_text(const struct wire_request *request, const char *text, uint6
         node_say(0, &out);
 }
 
-START_TEST(invite_says_who_may_join)
+TEST(invite_says_who_may_join)
 {
         const struct dlock_request wish = { .operation = DLOCK_OP_INVITE, .note = "guest", .limit = 20, .period_ms = 5000 };
         struct wire_request request;
@@ -278,9 +272,8 @@ START_TEST(invite_says_who_may_join)
         ck_assert_str_eq(request.node, "leader");
         ck_assert(request.limit == 1 && request.period_ms == 3600000 && !request.guest && !request.witness);
 }
-END_TEST
 
-START_TEST(invite_that_cannot_be_is_not_asked_for)
+TEST_LOOP(invite_that_cannot_be_is_not_asked_for, 0, 5)
 {
         static const struct dlock_request wrong[] = { { .note = "boss" }, { .limit = 129 }, { .node = "leader", .limit = 2 }, { .node = "a b" }, { .period_ms = UINT64_C(2592000001) } };
         struct dlock_request wish = wrong[_i];
@@ -289,9 +282,8 @@ START_TEST(invite_that_cannot_be_is_not_asked_for)
         wish.operation = DLOCK_OP_INVITE;
         ck_assert_int_eq(dlock_submit(dlock, &wish), -EINVAL);
 }
-END_TEST
 
-START_TEST(text_that_is_cut_is_refused)
+TEST(text_that_is_cut_is_refused)
 {
         struct wire_request request;
 
@@ -304,10 +296,9 @@ START_TEST(text_that_is_cut_is_refused)
         say_text(&request, "1 none - -\n", 11);
         ck_assert_str_eq(wait_answer().data, "1 none - -\n");
 }
-END_TEST
 
 /* It takes the request for malformed. */
-START_TEST(old_node_has_no_metrics)
+TEST(old_node_has_no_metrics)
 {
         struct dlock_answer answer;
         uint64_t metrics;
@@ -326,33 +317,4 @@ START_TEST(old_node_has_no_metrics)
         node_hang_up(0);
         node_greet(0);
         ck_assert_int_eq(node_wait_request(0).type, WIRE_CHECK);
-}
-END_TEST
-
-static Suite *suite(void)
-{
-        Suite *s = suite_create("operator");
-        TCase *c = tcase_create("operator");
-
-        tcase_add_checked_fixture(c, set_up, tear_down);
-        tcase_set_timeout(c, 120);
-        suite_add_tcase(s, c);
-        tcase_add_test(c, check_that_one_node_could_not_answer_is_unknown);
-        tcase_add_test(c, members_are_handed_out);
-        tcase_add_test(c, members_have_one_page);
-        tcase_add_loop_test(c, wishes_name_a_node, 0, 2);
-        tcase_add_loop_test(c, wishes_need_no_client_id, 0, 2);
-        tcase_add_loop_test(c, wishes_that_were_sent_are_never_called_unreachable, 0, 2);
-        tcase_add_loop_test(c, rejection_of_a_wish_that_was_asked_before, 0, 2);
-        tcase_add_test(c, reset_period_names_the_grant_that_it_forgets);
-        tcase_add_test(c, invite_says_who_may_join);
-        tcase_add_loop_test(c, invite_that_cannot_be_is_not_asked_for, 0, 5);
-        tcase_add_test(c, text_that_is_cut_is_refused);
-        tcase_add_test(c, old_node_has_no_metrics);
-        return s;
-}
-
-int main(void)
-{
-        return run_suite(suite());
 }

@@ -695,7 +695,9 @@ static void let_all_in(void)
         }
 }
 
-START_TEST(what_is_decided_in_any_order_is_what_the_table_says_in_the_end)
+FIXTURE(lock_setup, lock_teardown)
+
+TEST_LOOP(what_is_decided_in_any_order_is_what_the_table_says_in_the_end, 0, getenv("ORDERS_SEEDS") ? atoi(getenv("ORDERS_SEEDS")) : 40)
 {
         state = (uint64_t)_i * UINT64_C(0x9e3779b97f4a7c15) + 1;
         pending_count = 0;
@@ -733,23 +735,4 @@ START_TEST(what_is_decided_in_any_order_is_what_the_table_says_in_the_end)
         twin_forget();
         lock_table_free(table);
         table = lock_table_new();
-}
-END_TEST
-
-static Suite *suite(void)
-{
-        const char *seeds = getenv("ORDERS_SEEDS");
-        Suite *s = suite_create("orders");
-        TCase *c = tcase_create("orders");
-
-        tcase_add_checked_fixture(c, lock_setup, lock_teardown);
-        tcase_set_timeout(c, 600);
-        tcase_add_loop_test(c, what_is_decided_in_any_order_is_what_the_table_says_in_the_end, 0, seeds ? atoi(seeds) : 40);
-        suite_add_tcase(s, c);
-        return s;
-}
-
-int main(void)
-{
-        return run_suite(suite());
 }

@@ -175,7 +175,9 @@ static void compare_with(const struct lock_change *first, const struct lock_requ
                 apply(index_next++, &before.change);
 }
 
-START_TEST(request_is_decided_as_after_the_request_in_flight_or_later)
+FIXTURE(lock_setup, lock_teardown)
+
+TEST_LOOP(request_is_decided_as_after_the_request_in_flight_or_later, 0, KINDS * KINDS)
 {
         struct lock_request first = of_a_kind((unsigned)_i / KINDS), second = of_a_kind((unsigned)_i % KINDS);
         struct lock_decision entry;
@@ -187,9 +189,8 @@ START_TEST(request_is_decided_as_after_the_request_in_flight_or_later)
         if (entry.outcome == LOCK_ACCEPTED)
                 compare_with(&entry.change, &second, is_never_late((unsigned)_i / KINDS, (unsigned)_i % KINDS));
 }
-END_TEST
 
-START_TEST(request_is_decided_as_after_an_entry_that_nobody_requested_or_later)
+TEST_LOOP(request_is_decided_as_after_an_entry_that_nobody_requested_or_later, 0, OWN_ENTRIES * KINDS)
 {
         const struct lock_change first = change_of(&own_entries[(unsigned)_i / KINDS]);
         struct lock_request second = of_a_kind((unsigned)_i % KINDS);
@@ -198,23 +199,4 @@ START_TEST(request_is_decided_as_after_an_entry_that_nobody_requested_or_later)
         set_up();
         second.cluster_ms = index_next * 10;
         compare_with(&first, &second, false);
-}
-END_TEST
-
-static Suite *suite(void)
-{
-        Suite *s = suite_create("orders_pairs");
-        TCase *c = tcase_create("orders");
-
-        tcase_add_checked_fixture(c, lock_setup, lock_teardown);
-        tcase_set_timeout(c, 600);
-        tcase_add_loop_test(c, request_is_decided_as_after_the_request_in_flight_or_later, 0, KINDS * KINDS);
-        tcase_add_loop_test(c, request_is_decided_as_after_an_entry_that_nobody_requested_or_later, 0, OWN_ENTRIES * KINDS);
-        suite_add_tcase(s, c);
-        return s;
-}
-
-int main(void)
-{
-        return run_suite(suite());
 }

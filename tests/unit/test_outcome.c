@@ -71,16 +71,17 @@ static void expect(enum wire_type type, enum lock_outcome asked, enum wire_outco
         ck_assert_mem_eq(result.owner.text, owner, strlen(owner));
 }
 
-START_TEST(lock_in_its_delay_has_no_owner_and_is_free_in_a_while)
+FIXTURE(setup, teardown)
+
+TEST(lock_in_its_delay_has_no_owner_and_is_free_in_a_while)
 {
         struct wire_result result = told(WIRE_PREEMPT, LOCK_DELAYED);
 
         ck_assert_uint_eq(result.free_in_ms, 3210);
         expect(WIRE_PREEMPT, LOCK_DELAYED, WIRE_NO, "", "free in 3.3 s (lock-delay after ann lost it)");
 }
-END_TEST
 
-START_TEST(refusal_says_what_is_in_the_way)
+TEST(refusal_says_what_is_in_the_way)
 {
         struct replica_answer answer = { .outcome = LOCK_HELD };
         struct wire_result result;
@@ -92,9 +93,8 @@ START_TEST(refusal_says_what_is_in_the_way)
         ck_assert_int_eq(result.outcome, WIRE_NO);
         ck_assert_str_eq(result.reason, "it is free, but reserved for an earlier waiter that also waits for other locks");
 }
-END_TEST
 
-START_TEST(end_of_a_session_is_told_by_what_was_asked)
+TEST(end_of_a_session_is_told_by_what_was_asked)
 {
         expect(WIRE_AWAIT, LOCK_ENDED, WIRE_NO, "ann", "the session or lease has ended");
         expect(WIRE_AWAIT, LOCK_BROKEN, WIRE_NO, "ann", "an operator broke the lock");
@@ -105,17 +105,15 @@ START_TEST(end_of_a_session_is_told_by_what_was_asked)
         expect(WIRE_BREAK, LOCK_NOT_ALONE, WIRE_REJECTED, "ann",
                "this lock shares a session or lease with others, so it can only be broken at once (--now)");
 }
-END_TEST
 
-START_TEST(unknown_outcome_says_whether_there_was_a_majority)
+TEST(unknown_outcome_says_whether_there_was_a_majority)
 {
         expect(WIRE_PREEMPT, LOCK_UNKNOWN, WIRE_UNKNOWN, "ann", "no answer in time: it may have happened or not");
         has_majority = false;
         expect(WIRE_PREEMPT, LOCK_UNKNOWN, WIRE_UNKNOWN, "ann", "the cluster lost its leader or its majority: it may have happened or not");
 }
-END_TEST
 
-START_TEST(refusal_at_a_limit_names_the_limit_its_number_and_whose_it_is)
+TEST(refusal_at_a_limit_names_the_limit_its_number_and_whose_it_is)
 {
         static const struct {
                 uint64_t token;
@@ -136,25 +134,4 @@ START_TEST(refusal_at_a_limit_names_the_limit_its_number_and_whose_it_is)
                 ck_assert_str_eq(result.reason, cases[i].reason);
                 ck_assert_uint_eq(result.token, 0);
         }
-}
-END_TEST
-
-static Suite *suite(void)
-{
-        Suite *s = suite_create("outcome");
-        TCase *c = tcase_create("outcome");
-
-        tcase_add_checked_fixture(c, setup, teardown);
-        tcase_add_test(c, lock_in_its_delay_has_no_owner_and_is_free_in_a_while);
-        tcase_add_test(c, refusal_says_what_is_in_the_way);
-        tcase_add_test(c, end_of_a_session_is_told_by_what_was_asked);
-        tcase_add_test(c, unknown_outcome_says_whether_there_was_a_majority);
-        tcase_add_test(c, refusal_at_a_limit_names_the_limit_its_number_and_whose_it_is);
-        suite_add_tcase(s, c);
-        return s;
-}
-
-int main(void)
-{
-        return run_suite(suite());
 }

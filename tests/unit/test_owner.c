@@ -34,7 +34,7 @@ static int connect_from(const char *host, const struct sockaddr_in *address)
         return client;
 }
 
-START_TEST(a_client_on_loopback_is_its_user)
+TEST(a_client_on_loopback_is_its_user)
 {
         struct sockaddr_in address;
         int listener = listen_on_loopback(&address), client = connect_from("127.0.0.2", &address), accepted = accept(listener, NULL, NULL);
@@ -49,10 +49,9 @@ START_TEST(a_client_on_loopback_is_its_user)
         (void)close(client);
         (void)close(listener);
 }
-END_TEST
 
 /* The kernel reports uid 0 for such a socket. */
-START_TEST(a_client_that_closed_before_it_was_accepted_is_no_user)
+TEST(a_client_that_closed_before_it_was_accepted_is_no_user)
 {
         struct sockaddr_in address;
         int listener = listen_on_loopback(&address), client = connect_from("127.0.0.1", &address), accepted;
@@ -67,10 +66,9 @@ START_TEST(a_client_that_closed_before_it_was_accepted_is_no_user)
         (void)close(accepted);
         (void)close(listener);
 }
-END_TEST
 
 /* The other end of a connection that nobody has accepted yet. */
-START_TEST(a_server_that_has_not_accepted_yet_is_no_user)
+TEST(a_server_that_has_not_accepted_yet_is_no_user)
 {
         struct sockaddr_in address;
         int listener = listen_on_loopback(&address), client = connect_from("127.0.0.1", &address);
@@ -81,9 +79,8 @@ START_TEST(a_server_that_has_not_accepted_yet_is_no_user)
         (void)close(client);
         (void)close(listener);
 }
-END_TEST
 
-START_TEST(the_other_end_of_a_unix_socket_is_its_user)
+TEST(the_other_end_of_a_unix_socket_is_its_user)
 {
         uid_t uid = UNTOUCHED;
         int pair[2];
@@ -93,23 +90,4 @@ START_TEST(the_other_end_of_a_unix_socket_is_its_user)
         ck_assert_uint_eq(uid, geteuid());
         (void)close(pair[0]);
         (void)close(pair[1]);
-}
-END_TEST
-
-static Suite *suite(void)
-{
-        Suite *s = suite_create("owner");
-        TCase *c = tcase_create("owner");
-
-        tcase_add_test(c, a_client_on_loopback_is_its_user);
-        tcase_add_test(c, a_client_that_closed_before_it_was_accepted_is_no_user);
-        tcase_add_test(c, a_server_that_has_not_accepted_yet_is_no_user);
-        tcase_add_test(c, the_other_end_of_a_unix_socket_is_its_user);
-        suite_add_tcase(s, c);
-        return s;
-}
-
-int main(void)
-{
-        return run_suite(suite());
 }

@@ -33,7 +33,9 @@ static struct peer_hello hello_of(void)
                                     .name = "leader", .address = "127.0.0.1:7402" };
 }
 
-START_TEST(a_version_comes_with_the_word_that_a_member_is_accepted)
+FIXTURE(setup, teardown)
+
+TEST(a_version_comes_with_the_word_that_a_member_is_accepted)
 {
         static const uint8_t older[] = { 1, 0, 0, 0, PEER_READY }, odd[] = { 5, 0, 0, 0, PEER_READY, 3, '1', ' ', '2' };
         char version[PEER_VERSION_TEXT_BYTES];
@@ -50,9 +52,8 @@ START_TEST(a_version_comes_with_the_word_that_a_member_is_accepted)
         peer_read_ready(&frame, version);
         ck_assert_str_eq(version, "");
 }
-END_TEST
 
-START_TEST(news_read_back_and_are_checked)
+TEST_LOOP(news_read_back_and_are_checked, 0, 3)
 {
         const struct peer_news news = { .leader = 4, .linked_count = 2, .linked = { 4, 9 }, .place_count = 1,
                                         .places = { { .node = 4, .address = "10.0.0.4:7402" } } };
@@ -71,9 +72,8 @@ START_TEST(news_read_back_and_are_checked)
         ck_assert(!peer_read_news(&frame, &again));
         ck_assert(!peer_is_address("/run/dlock/leader.sock"));
 }
-END_TEST
 
-START_TEST(hello_reads_back)
+TEST(hello_reads_back)
 {
         const struct peer_hello hello = hello_of();
         struct peer_hello again;
@@ -87,9 +87,8 @@ START_TEST(hello_reads_back)
         ck_assert_str_eq(again.name, "leader");
         ck_assert_str_eq(again.address, "127.0.0.1:7402");
 }
-END_TEST
 
-START_TEST(process_reads_back_and_has_an_id)
+TEST(process_reads_back_and_has_an_id)
 {
         struct peer_run run = { .id = { { 1 } }, .address = "127.0.0.1:7402" }, again;
 
@@ -106,9 +105,8 @@ START_TEST(process_reads_back_and_has_an_id)
         parse();
         ck_assert(!peer_read_run(&frame, &again));
 }
-END_TEST
 
-START_TEST(hello_cut_anywhere_is_malformed)
+TEST(hello_cut_anywhere_is_malformed)
 {
         const struct peer_hello hello = hello_of();
         struct peer_hello again;
@@ -122,9 +120,8 @@ START_TEST(hello_cut_anywhere_is_malformed)
                 ck_assert(!peer_read_hello(&part, &again));
         }
 }
-END_TEST
 
-START_TEST(frames_come_whole_or_not_at_all)
+TEST(frames_come_whole_or_not_at_all)
 {
         struct peer_frame part;
 
@@ -137,9 +134,8 @@ START_TEST(frames_come_whole_or_not_at_all)
         ck_assert_int_eq(peer_frame_parse(out.data + part.total, out.size - part.total, LIMIT_PEER_FRAME_BYTES, &part), PEER_FRAME_READY);
         ck_assert_int_eq(part.type, PEER_BYE);
 }
-END_TEST
 
-START_TEST(frame_longer_than_allowed_is_refused_by_its_length)
+TEST(frame_longer_than_allowed_is_refused_by_its_length)
 {
         static const uint8_t none[16] = { 0 };
         uint8_t huge[5] = { 0xff, 0xff, 0xff, 0xff, PEER_NODE };
@@ -149,9 +145,8 @@ START_TEST(frame_longer_than_allowed_is_refused_by_its_length)
         peer_write_node(&out, none, sizeof(none));
         ck_assert_int_eq(peer_frame_parse(out.data, out.size, out.size - 1, &frame), PEER_FRAME_MALFORMED);
 }
-END_TEST
 
-START_TEST(every_raft_message_reads_back_to_the_same_bytes)
+TEST(every_raft_message_reads_back_to_the_same_bytes)
 {
         struct raft_entry *entries[2] = { raft_entry_new(8, 3, RAFT_ENTRY_NOOP, 10, 11, NULL, 0), raft_entry_new(9, 3, RAFT_ENTRY_PREEMPT, 12, 13, "body", 4) };
         const struct raft_message messages[] = {
@@ -192,28 +187,4 @@ START_TEST(every_raft_message_reads_back_to_the_same_bytes)
         peer_raft_done(&raft);
         free(entries[0]);
         free(entries[1]);
-}
-END_TEST
-
-static Suite *suite(void)
-{
-        Suite *s = suite_create("peer");
-        TCase *c = tcase_create("peer");
-
-        tcase_add_checked_fixture(c, setup, teardown);
-        tcase_add_test(c, a_version_comes_with_the_word_that_a_member_is_accepted);
-        tcase_add_test(c, process_reads_back_and_has_an_id);
-        tcase_add_loop_test(c, news_read_back_and_are_checked, 0, 3);
-        tcase_add_test(c, hello_reads_back);
-        tcase_add_test(c, hello_cut_anywhere_is_malformed);
-        tcase_add_test(c, frames_come_whole_or_not_at_all);
-        tcase_add_test(c, frame_longer_than_allowed_is_refused_by_its_length);
-        tcase_add_test(c, every_raft_message_reads_back_to_the_same_bytes);
-        suite_add_tcase(s, c);
-        return s;
-}
-
-int main(void)
-{
-        return run_suite(suite());
 }

@@ -5,7 +5,9 @@
 #include "unit/queue_kit.h"
 #include "unit/suite.h"
 
-START_TEST(free_lock_is_granted_at_once_to_who_would_wait)
+FIXTURE(lock_setup, lock_teardown)
+
+TEST(free_lock_is_granted_at_once_to_who_would_wait)
 {
         const struct lock_request request = wait_of("alice", "a", 5000);
         struct lock_decision decision = decide(&request);
@@ -15,9 +17,8 @@ START_TEST(free_lock_is_granted_at_once_to_who_would_wait)
         ck_assert_uint_eq(make(&request), 1);
         expect_owner("a", "alice", 1);
 }
-END_TEST
 
-START_TEST(try_does_not_get_in_between_a_release_and_who_waits)
+TEST(try_does_not_get_in_between_a_release_and_who_waits)
 {
         uint64_t token = hold("alice", "a");
         struct lock_request release = release_of("alice", "a", token), request;
@@ -29,9 +30,8 @@ START_TEST(try_does_not_get_in_between_a_release_and_who_waits)
         request = request_of(LOCK_CHANGE_PREEMPT, "cid", "a");
         ck_assert_int_eq(decide(&request).outcome, LOCK_LATER);
 }
-END_TEST
 
-START_TEST(try_is_decided_later_while_it_is_open_who_gets_the_lock)
+TEST(try_is_decided_later_while_it_is_open_who_gets_the_lock)
 {
         uint64_t token = hold("alice", "a");
         struct lock_request release = release_of("alice", "a", token), wait = wait_of("bob", "a", 5000), request;
@@ -49,10 +49,9 @@ START_TEST(try_is_decided_later_while_it_is_open_who_gets_the_lock)
         expect_owner("a", "bob", waiting);
         ck_assert_int_eq(decide(&request).outcome, LOCK_HELD);
 }
-END_TEST
 
 /* Others come all the time, and it is decided all the same. */
-START_TEST(nobody_overtakes_a_try_that_is_decided_later)
+TEST(nobody_overtakes_a_try_that_is_decided_later)
 {
         uint64_t token = hold("alice", "a");
         const struct lock_request release = release_of("alice", "a", token), wait = wait_of("bob", "a", 5000), try = request_of(LOCK_CHANGE_PREEMPT, "cid", "a");
@@ -67,9 +66,8 @@ START_TEST(nobody_overtakes_a_try_that_is_decided_later)
         apply(at, &freed);
         ck_assert_int_eq(decide(&try).outcome, LOCK_ACCEPTED);
 }
-END_TEST
 
-START_TEST(same_request_again_is_told_what_became_of_its_wait)
+TEST(same_request_again_is_told_what_became_of_its_wait)
 {
         uint64_t token = hold("alice", "a"), bob;
         const struct lock_request wait = wait_of("bob", "a", 5000);
@@ -89,10 +87,9 @@ START_TEST(same_request_again_is_told_what_became_of_its_wait)
         give_up("bob", "a", token);
         ck_assert_uint_eq(decide(&wait).token, token);
 }
-END_TEST
 
 /* Who asks in the name of one that is dead does not know what that was told. */
-START_TEST(waiter_that_has_got_the_lock_is_not_given_up_by_who_asks_for_waiters_only)
+TEST(waiter_that_has_got_the_lock_is_not_given_up_by_who_asks_for_waiters_only)
 {
         uint64_t token = hold("alice", "a"), bob = wait_for("bob", "a"), cid = wait_for("cid", "a");
         struct lock_request gone = release_of("cid", "a", cid);
@@ -112,10 +109,9 @@ START_TEST(waiter_that_has_got_the_lock_is_not_given_up_by_who_asks_for_waiters_
         gone.if_waits = false;
         ck_assert_int_eq(pending_change(&gone).kind, LOCK_CHANGE_LEAVE);
 }
-END_TEST
 
 /* In one session, and told of the first by another node. */
-START_TEST(holder_that_waited_and_asks_again_does_not_wait_for_itself)
+TEST(holder_that_waited_and_asks_again_does_not_wait_for_itself)
 {
         uint64_t token = hold("alice", "a"), session = open_session("bob", 5000);
         struct lock_request release = release_of("alice", "a", token), want = in_session("bob", "a", session), again;
@@ -132,9 +128,8 @@ START_TEST(holder_that_waited_and_asks_again_does_not_wait_for_itself)
         apply(token, &freed);
         ck_assert_int_eq(decide(&again).outcome, LOCK_REENTERED);
 }
-END_TEST
 
-START_TEST(request_that_is_called_off_takes_its_waiter_with_it)
+TEST(request_that_is_called_off_takes_its_waiter_with_it)
 {
         uint64_t token = hold("alice", "a"), applied;
         struct lock_request wait = wait_of("bob", "a", 5000), cancel = wait, release = release_of("alice", "a", token);
@@ -159,9 +154,8 @@ START_TEST(request_that_is_called_off_takes_its_waiter_with_it)
         ck_assert_int_eq(decide(&cancel).outcome, LOCK_REPEATED);
         ck_assert_uint_eq(decide(&cancel).token, token);
 }
-END_TEST
 
-START_TEST(lease_of_who_waits_lives_while_somebody_else_gives_the_lock_back)
+TEST(lease_of_who_waits_lives_while_somebody_else_gives_the_lock_back)
 {
         uint64_t token = hold("alice", "a"), bob = wait_for("bob", "a");
         struct lock_request release = release_of("alice", "a", token), renew = of_session(LOCK_RENEW, "bob", bob), leave;
@@ -176,10 +170,9 @@ START_TEST(lease_of_who_waits_lives_while_somebody_else_gives_the_lock_back)
         (void)append(&leave);
         ck_assert_int_eq(decide(&renew).outcome, LOCK_LATER);
 }
-END_TEST
 
 /* One entry may free many locks, and whoever gets one of them has the token that the others have. */
-START_TEST(lease_lives_after_another_lock_of_the_same_token_is_given_back)
+TEST(lease_lives_after_another_lock_of_the_same_token_is_given_back)
 {
         uint64_t session = open_session("alice", 5000), bob, cid, token;
         struct lock_request request = in_session("alice", "a", session), release, renew, keep;
@@ -205,9 +198,8 @@ START_TEST(lease_lives_after_another_lock_of_the_same_token_is_given_back)
         release = release_of("cid", "b", cid);
         ck_assert_int_eq(decide(&release).outcome, LOCK_ACCEPTED);
 }
-END_TEST
 
-START_TEST(hold_that_is_kept_outlives_its_session)
+TEST(hold_that_is_kept_outlives_its_session)
 {
         uint64_t token = hold("alice", "a"), bob = wait_for("bob", "a"), session;
         struct lock_request keep = request_of(LOCK_CHANGE_KEEP, "bob", "a"), request;
@@ -230,10 +222,9 @@ START_TEST(hold_that_is_kept_outlives_its_session)
         expire(session, "cid");
         expect_owner("b", "cid", token);
 }
-END_TEST
 
 /* They come without a pause, behind it. */
-START_TEST(who_tries_is_told_that_somebody_waits_for_several_while_others_come_to_wait)
+TEST(who_tries_is_told_that_somebody_waits_for_several_while_others_come_to_wait)
 {
         struct lock_request wait = wait_of("bob", "a", 5000);
         const struct lock_request try = request_of(LOCK_CHANGE_PREEMPT, "eve", "a");
@@ -248,10 +239,9 @@ START_TEST(who_tries_is_told_that_somebody_waits_for_several_while_others_come_t
         (void)append(&wait);
         ck_assert_int_eq(decide(&try).outcome, LOCK_HELD);
 }
-END_TEST
 
 /* Another node has applied it, and told its client, before the leader did. */
-START_TEST(what_is_not_applied_yet_is_not_said_to_be_gone)
+TEST(what_is_not_applied_yet_is_not_said_to_be_gone)
 {
         const struct lock_request wait = wait_of("bob", "a", 5000);
         struct lock_request leave, renew, close, preempt, opening = request_of(LOCK_CHANGE_OPEN, "bob", NULL);
@@ -280,9 +270,8 @@ START_TEST(what_is_not_applied_yet_is_not_said_to_be_gone)
         ck_assert_int_eq(decide(&close).outcome, LOCK_ACCEPTED);
         ck_assert_int_eq(decide(&preempt).outcome, LOCK_ACCEPTED);
 }
-END_TEST
 
-START_TEST(who_waits_is_told_in_turn)
+TEST(who_waits_is_told_in_turn)
 {
         const struct lock_name name = { .size = 1, .text = "a" };
         struct lock_view view;
@@ -306,10 +295,9 @@ START_TEST(who_waits_is_told_in_turn)
         ck_assert(lock_table_next_waiting(table, &name, 0, &view));
         ck_assert_uint_eq(view.token, cid);
 }
-END_TEST
 
 /* However many wait in a session, one entry changes little. */
-START_TEST(session_with_many_waiters_ends_in_parts)
+TEST(session_with_many_waiters_ends_in_parts)
 {
         uint64_t session = open_session("alice", 5000);
         unsigned parts = 0;
@@ -337,9 +325,8 @@ START_TEST(session_with_many_waiters_ends_in_parts)
         ck_assert_uint_eq(lock_table_count(table, LOCK_LIMIT_WAITERS), 0);
         ck_assert_uint_eq(held_by("alice"), 0);
 }
-END_TEST
 
-START_TEST(lease_that_is_being_broken_is_not_said_to_have_ended)
+TEST(lease_that_is_being_broken_is_not_said_to_have_ended)
 {
         struct lock_request lease = lease_of("alice", "a", 5000), break_it = request_of(LOCK_CHANGE_BREAK, "root", "a"), close;
         struct lock_change broken;
@@ -353,36 +340,4 @@ START_TEST(lease_that_is_being_broken_is_not_said_to_have_ended)
         apply(at, &broken);
         (void)make(&close);
         ck_assert(!is_owned("a"));
-}
-END_TEST
-
-static Suite *suite(void)
-{
-        Suite *s = suite_create("queue");
-        TCase *c = tcase_create("queue");
-
-        tcase_add_checked_fixture(c, lock_setup, lock_teardown);
-        tcase_add_test(c, free_lock_is_granted_at_once_to_who_would_wait);
-        tcase_add_test(c, try_does_not_get_in_between_a_release_and_who_waits);
-        tcase_add_test(c, try_is_decided_later_while_it_is_open_who_gets_the_lock);
-        tcase_add_test(c, nobody_overtakes_a_try_that_is_decided_later);
-        tcase_add_test(c, same_request_again_is_told_what_became_of_its_wait);
-        tcase_add_test(c, waiter_that_has_got_the_lock_is_not_given_up_by_who_asks_for_waiters_only);
-        tcase_add_test(c, holder_that_waited_and_asks_again_does_not_wait_for_itself);
-        tcase_add_test(c, request_that_is_called_off_takes_its_waiter_with_it);
-        tcase_add_test(c, lease_of_who_waits_lives_while_somebody_else_gives_the_lock_back);
-        tcase_add_test(c, lease_lives_after_another_lock_of_the_same_token_is_given_back);
-        tcase_add_test(c, hold_that_is_kept_outlives_its_session);
-        tcase_add_test(c, who_tries_is_told_that_somebody_waits_for_several_while_others_come_to_wait);
-        tcase_add_test(c, what_is_not_applied_yet_is_not_said_to_be_gone);
-        tcase_add_test(c, who_waits_is_told_in_turn);
-        tcase_add_test(c, session_with_many_waiters_ends_in_parts);
-        tcase_add_test(c, lease_that_is_being_broken_is_not_said_to_have_ended);
-        suite_add_tcase(s, c);
-        return s;
-}
-
-int main(void)
-{
-        return run_suite(suite());
 }

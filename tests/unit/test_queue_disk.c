@@ -6,7 +6,9 @@
 #include "unit/queue_kit.h"
 #include "unit/suite.h"
 
-START_TEST(queue_comes_back_from_the_disk_in_its_order)
+FIXTURE(lock_setup, lock_teardown)
+
+TEST(queue_comes_back_from_the_disk_in_its_order)
 {
         uint64_t token = hold("alice", "a"), session = open_session("eve", 5000);
         struct lock_table *other = lock_table_new(), *mine = table;
@@ -34,10 +36,9 @@ START_TEST(queue_comes_back_from_the_disk_in_its_order)
         table = mine;
         lock_table_free(other);
 }
-END_TEST
 
 /* The time that it takes grows with them, not with their square: all came after the period that they ask for, and what is remembered of it is looked at. */
-START_TEST(long_queue_of_those_who_want_it_once_in_a_period_comes_back_at_once)
+TEST(long_queue_of_those_who_want_it_once_in_a_period_comes_back_at_once)
 {
         struct lock_table *other = lock_table_new();
         struct lock_request job = lease_of("alice", "a", 5000);
@@ -57,9 +58,8 @@ START_TEST(long_queue_of_those_who_want_it_once_in_a_period_comes_back_at_once)
         ck_assert_uint_eq(lock_table_queue_length(other, &job.name), 40000);
         lock_table_free(other);
 }
-END_TEST
 
-START_TEST(waiter_that_was_tampered_with_is_refused)
+TEST(waiter_that_was_tampered_with_is_refused)
 {
         struct lock_table *other = lock_table_new();
         struct lock_image image = { .kind = LOCK_IMAGE_LOCK };
@@ -82,9 +82,8 @@ START_TEST(waiter_that_was_tampered_with_is_refused)
         ck_assert(!lock_table_load_finish(other));   /* its session is missing */
         lock_table_free(other);
 }
-END_TEST
 
-START_TEST(changes_read_back_whole_and_not_in_part)
+TEST_LOOP(changes_read_back_whole_and_not_in_part, 0, 6)
 {
         static const enum lock_change_kind kinds[] = { LOCK_CHANGE_WAIT, LOCK_CHANGE_LEAVE, LOCK_CHANGE_KEEP, LOCK_CHANGE_GRANT, LOCK_CHANGE_BREAK, LOCK_CHANGE_BEGIN };
         struct lock_change change = { .kind = kinds[_i], .seq = kinds[_i] == LOCK_CHANGE_GRANT ? 0 : 7 }, back;
@@ -111,9 +110,8 @@ START_TEST(changes_read_back_whole_and_not_in_part)
         ck_assert(lock_change_get(change.kind, bytes.data, bytes.size, &back) == (change.kind != LOCK_CHANGE_WAIT));
         bytes_done(&bytes);
 }
-END_TEST
 
-START_TEST(begin_and_release_tell_of_the_run_and_older_versions_say_nothing)
+TEST(begin_and_release_tell_of_the_run_and_older_versions_say_nothing)
 {
         struct lock_change change = { .kind = LOCK_CHANGE_RELEASE, .seq = 7, .token = 9 }, back;
         struct bytes bytes = { 0 };
@@ -143,25 +141,4 @@ START_TEST(begin_and_release_tell_of_the_run_and_older_versions_say_nothing)
         }
         ck_assert(back.run == 5 && back.period_ms == LIMIT_PERIOD_MIN_MS && back.token == 9);
         bytes_done(&bytes);
-}
-END_TEST
-
-static Suite *suite(void)
-{
-        Suite *s = suite_create("queue_disk");
-        TCase *c = tcase_create("queue");
-
-        tcase_add_checked_fixture(c, lock_setup, lock_teardown);
-        tcase_add_test(c, queue_comes_back_from_the_disk_in_its_order);
-        tcase_add_test(c, long_queue_of_those_who_want_it_once_in_a_period_comes_back_at_once);
-        tcase_add_test(c, waiter_that_was_tampered_with_is_refused);
-        tcase_add_loop_test(c, changes_read_back_whole_and_not_in_part, 0, 6);
-        tcase_add_test(c, begin_and_release_tell_of_the_run_and_older_versions_say_nothing);
-        suite_add_tcase(s, c);
-        return s;
-}
-
-int main(void)
-{
-        return run_suite(suite());
 }

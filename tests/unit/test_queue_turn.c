@@ -5,8 +5,10 @@
 #include "unit/queue_kit.h"
 #include "unit/suite.h"
 
+FIXTURE(lock_setup, lock_teardown)
+
 /* cluster time is ten times the index */
-START_TEST(who_comes_too_soon_is_passed_over_until_its_period_is_over)
+TEST(who_comes_too_soon_is_passed_over_until_its_period_is_over)
 {
         uint64_t token = hold("alice", "a"), bob;
         struct lock_request wait = wait_of("bob", "a", 5000);
@@ -36,10 +38,9 @@ START_TEST(who_comes_too_soon_is_passed_over_until_its_period_is_over)
         ck_assert_str_eq(waiter.client, "cid");
         ck_assert(!lock_table_next_held_up(table, &(struct lock_name){ .size = 1, .text = "a" }, token * 10 + 2000, &waiter));
 }
-END_TEST
 
 /* The leader looks at so many at a time. */
-START_TEST(queue_of_which_somebody_may_be_let_in_is_before_those_that_wait_for_a_time)
+TEST(queue_of_which_somebody_may_be_let_in_is_before_those_that_wait_for_a_time)
 {
         uint64_t writer = hold("alice", "z"), token;
         struct lock_request wait;
@@ -66,10 +67,9 @@ START_TEST(queue_of_which_somebody_may_be_let_in_is_before_those_that_wait_for_a
         ck_assert_str_eq(waiter.name, "z");
         ck_assert_uint_ne(waiter.id, 0);
 }
-END_TEST
 
 /* Else one index would be the token of bob's hold and the id of cid's waiter, and a release of one would end both. */
-START_TEST(who_comes_lets_nobody_in_who_was_there_before)
+TEST(who_comes_lets_nobody_in_who_was_there_before)
 {
         uint64_t token = hold("alice", "a"), cid;
         struct lock_request wait = wait_of("bob", "a", 5000);
@@ -91,10 +91,9 @@ START_TEST(who_comes_lets_nobody_in_who_was_there_before)
         expect_owner("a", "bob", cid + 1);
         ck_assert(!lock_table_next_held_up(table, NULL, index_next * 10, &waiter));
 }
-END_TEST
 
 /* The time has passed that kept it from the lock, and the leader has not said so yet. */
-START_TEST(try_does_not_get_in_between_when_the_turn_of_who_waits_has_come)
+TEST(try_does_not_get_in_between_when_the_turn_of_who_waits_has_come)
 {
         uint64_t token = hold("alice", "a");
         struct lock_request request = wait_of("bob", "a", 5000);
@@ -110,24 +109,4 @@ START_TEST(try_does_not_get_in_between_when_the_turn_of_who_waits_has_come)
         request = wait_of("cid", "a", 5000);
         request.cluster_ms = 1000;
         ck_assert_int_eq(pending_change(&request).kind, LOCK_CHANGE_WAIT);
-}
-END_TEST
-
-static Suite *suite(void)
-{
-        Suite *s = suite_create("queue_turn");
-        TCase *c = tcase_create("queue");
-
-        tcase_add_checked_fixture(c, lock_setup, lock_teardown);
-        tcase_add_test(c, who_comes_too_soon_is_passed_over_until_its_period_is_over);
-        tcase_add_test(c, queue_of_which_somebody_may_be_let_in_is_before_those_that_wait_for_a_time);
-        tcase_add_test(c, who_comes_lets_nobody_in_who_was_there_before);
-        tcase_add_test(c, try_does_not_get_in_between_when_the_turn_of_who_waits_has_come);
-        suite_add_tcase(s, c);
-        return s;
-}
-
-int main(void)
-{
-        return run_suite(suite());
 }

@@ -22,7 +22,9 @@ static struct lock_request open_of(const char *client)
         return request;
 }
 
-START_TEST(one_user_has_a_quarter_of_the_sessions_and_others_and_root_go_on)
+FIXTURE(lock_setup, lock_teardown)
+
+TEST(one_user_has_a_quarter_of_the_sessions_and_others_and_root_go_on)
 {
         struct lock_request request;
 
@@ -35,7 +37,6 @@ START_TEST(one_user_has_a_quarter_of_the_sessions_and_others_and_root_go_on)
         request = as("uid:0", open_of("root's"));
         (void)make(&request);
 }
-END_TEST
 
 /* What there is of it is only counted, since a million of each takes a gigabyte. */
 static size_t *count_of(enum lock_limit limit)
@@ -84,7 +85,7 @@ static void expect_full(const struct lock_request *request, uint64_t token)
         ck_assert_uint_eq(decision.token, token);
 }
 
-START_TEST(a_full_table_names_the_limit_to_everybody)
+TEST_LOOP(a_full_table_names_the_limit_to_everybody, LOCK_LIMIT_LOCKS, LOCK_LIMIT_END)
 {
         const enum lock_limit limit = (enum lock_limit)_i;
         struct lock_request request = request_of(LOCK_CHANGE_PREEMPT, "early", "held");
@@ -101,9 +102,8 @@ START_TEST(a_full_table_names_the_limit_to_everybody)
         expect_full(&request, limit);
         *count = before;
 }
-END_TEST
 
-START_TEST(one_user_is_told_its_own_limit_and_root_has_none)
+TEST_LOOP(one_user_is_told_its_own_limit_and_root_has_none, LOCK_LIMIT_LOCKS, LOCK_LIMIT_END)
 {
         const enum lock_limit limit = (enum lock_limit)_i;
         struct lock_request request = request_of(LOCK_CHANGE_PREEMPT, "early", "held");
@@ -124,10 +124,9 @@ START_TEST(one_user_is_told_its_own_limit_and_root_has_none)
         ck_assert_int_eq(decide(&request).outcome, LOCK_ACCEPTED);
         account->counts[limit] = before;
 }
-END_TEST
 
 /* Nobody knows which users it really has. */
-START_TEST(the_users_of_a_guest_count_as_one)
+TEST(the_users_of_a_guest_count_as_one)
 {
         struct lock_request request;
         uint64_t last = 0;
@@ -149,9 +148,8 @@ START_TEST(the_users_of_a_guest_count_as_one)
         request = as("uid:9@shop.g0000009", request_of(LOCK_CHANGE_PREEMPT, "late", "free"));
         ck_assert_int_eq(decide(&request).outcome, LOCK_ACCEPTED);
 }
-END_TEST
 
-START_TEST(what_is_appended_counts_before_it_is_applied)
+TEST(what_is_appended_counts_before_it_is_applied)
 {
         struct lock_request request = open_of("first");
         struct lock_account *account = lock_account_of(&table->accounts, &request.principal);
@@ -164,9 +162,8 @@ START_TEST(what_is_appended_counts_before_it_is_applied)
         ck_assert_int_eq(decide(&request).outcome, LOCK_ACCEPTED);
         lock_account_take(&table->accounts, account, LOCK_LIMIT_SESSIONS, LIMIT_LOCK_SESSIONS / 4 - 1);
 }
-END_TEST
 
-START_TEST(who_is_refused_at_a_limit_can_cancel_and_release)
+TEST(who_is_refused_at_a_limit_can_cancel_and_release)
 {
         const size_t most = LIMIT_REQUESTS / 4 + LIMIT_REQUESTS / 4 / LIMIT_CANCELS;
         struct lock_request request = request_of(LOCK_CHANGE_PREEMPT, "a", "held");
@@ -184,7 +181,6 @@ START_TEST(who_is_refused_at_a_limit_can_cancel_and_release)
         (void)make(&request);
         lock_account_take(&table->accounts, account, LOCK_LIMIT_RESULTS, most - 2);
 }
-END_TEST
 
 /* One thing of each kind that is forgotten by an entry after its time. Returns when that is. */
 static uint64_t have_for_a_time(enum lock_limit limit)
@@ -203,7 +199,7 @@ static uint64_t have_for_a_time(enum lock_limit limit)
 }
 
 /* Nobody else does anything, so that no other entry would forget it. */
-START_TEST(what_is_over_keeps_no_table_full)
+TEST_LOOP(what_is_over_keeps_no_table_full, 0, 3)
 {
         static const enum lock_limit limits[] = { LOCK_LIMIT_LOCKS, LOCK_LIMIT_PERIODS, LOCK_LIMIT_RESULTS };
         const enum lock_limit limit = limits[_i];
@@ -225,10 +221,9 @@ START_TEST(what_is_over_keeps_no_table_full)
         expect_full(&request, limit | LOCK_LIMIT_OF_USER);
         lock_account_take(&table->accounts, account, limit, most);
 }
-END_TEST
 
 /* Nodes of feature level 1 forget the id that was not used for longest, whoever used it. */
-START_TEST(one_user_cannot_make_the_cluster_forget_whose_the_ids_of_others_are)
+TEST_LOOP(one_user_cannot_make_the_cluster_forget_whose_the_ids_of_others_are, 0, 2)
 {
         struct lock_request request = as("uid:2", request_of(LOCK_CHANGE_CLIENT, "modest", NULL));
         struct lock_table *loaded = lock_table_new();
@@ -249,9 +244,8 @@ START_TEST(one_user_cannot_make_the_cluster_forget_whose_the_ids_of_others_are)
         expect_equal(table, loaded);
         lock_table_free(loaded);
 }
-END_TEST
 
-START_TEST(id_that_is_forgotten_while_its_user_uses_it_stays_with_that_user)
+TEST(id_that_is_forgotten_while_its_user_uses_it_stays_with_that_user)
 {
         struct lock_request request = as("uid:2", request_of(LOCK_CHANGE_CLIENT, "modest", NULL)), other;
         struct lock_decision first;
@@ -273,7 +267,6 @@ START_TEST(id_that_is_forgotten_while_its_user_uses_it_stays_with_that_user)
         other = as("uid:3", request_of(LOCK_CHANGE_PREEMPT, "modest", "b"));
         ck_assert_int_eq(decide(&other).outcome, LOCK_LATER);
 }
-END_TEST
 
 static void expect_counts(const struct lock_table *counted, const char *principal, const size_t counts[5])
 {
@@ -289,7 +282,7 @@ static void expect_counts(const struct lock_table *counted, const char *principa
         }
 }
 
-START_TEST(each_record_counts_for_its_user_as_long_as_it_is_there_and_after_a_load)
+TEST(each_record_counts_for_its_user_as_long_as_it_is_there_and_after_a_load)
 {
         struct lock_request request = request_of(LOCK_CHANGE_PREEMPT, "a", "plain");
         struct lock_table *loaded = lock_table_new();
@@ -320,7 +313,6 @@ START_TEST(each_record_counts_for_its_user_as_long_as_it_is_there_and_after_a_lo
         expect_counts(table, "uid:1", (const size_t[]){ 0, 0, 0, 0, 0 });
         expect_counts(table, "uid:2", (const size_t[]){ 0, 0, 0, 0, 0 });
 }
-END_TEST
 
 /* As on a disk where its client is forgotten. */
 static void load_without_clients(struct lock_table *to)
@@ -334,7 +326,7 @@ static void load_without_clients(struct lock_table *to)
         ck_assert(lock_table_load_finish(to));
 }
 
-START_TEST(a_period_names_its_user_on_disk_when_all_nodes_can_read_that)
+TEST_LOOP(a_period_names_its_user_on_disk_when_all_nodes_can_read_that, 0, 2)
 {
         struct lock_request request = request_of(LOCK_CHANGE_PREEMPT, "a", "once");
         struct lock_table *loaded = lock_table_new();
@@ -348,7 +340,6 @@ START_TEST(a_period_names_its_user_on_disk_when_all_nodes_can_read_that)
         ck_assert_uint_eq(lock_table_count(loaded, LOCK_LIMIT_PERIODS), 1);
         lock_table_free(loaded);
 }
-END_TEST
 
 static struct lock_change evict_of(uint64_t session, uint64_t token, const char *lock)
 {
@@ -360,7 +351,7 @@ static struct lock_change evict_of(uint64_t session, uint64_t token, const char 
         return change;
 }
 
-START_TEST(an_eviction_ends_what_it_names_and_does_not_miss_what_has_gone)
+TEST(an_eviction_ends_what_it_names_and_does_not_miss_what_has_gone)
 {
         struct lock_request request = request_of(LOCK_CHANGE_PREEMPT, "a", "plain");
         uint64_t plain = make(&request), lease, waiter;
@@ -383,9 +374,8 @@ START_TEST(an_eviction_ends_what_it_names_and_does_not_miss_what_has_gone)
         apply(index_next++, &change);
         ck_assert(!is_owned("lease"));
 }
-END_TEST
 
-START_TEST(an_eviction_that_is_under_way_leaves_its_locks_undecided)
+TEST(an_eviction_that_is_under_way_leaves_its_locks_undecided)
 {
         struct lock_request request = request_of(LOCK_CHANGE_PREEMPT, "a", "plain"), next = request_of(LOCK_CHANGE_PREEMPT, "b", "plain"), back;
         const struct lock_change change = evict_of(0, make(&request), "plain");
@@ -398,9 +388,8 @@ START_TEST(an_eviction_that_is_under_way_leaves_its_locks_undecided)
         ck_assert_int_eq(decide(&next).outcome, LOCK_ACCEPTED);
         ck_assert_int_eq(decide(&back).outcome, LOCK_NOT_OWNER);
 }
-END_TEST
 
-START_TEST(an_eviction_comes_back_from_its_bytes_and_names_one_thing)
+TEST_LOOP(an_eviction_comes_back_from_its_bytes_and_names_one_thing, 0, 6)
 {
         static const struct {
                 uint64_t session, token;
@@ -418,9 +407,8 @@ START_TEST(an_eviction_comes_back_from_its_bytes_and_names_one_thing)
                           principal_equal(&again.evicted, &change.evicted) && principal_equal(&again.principal, &change.principal));
         bytes_done(&body);
 }
-END_TEST
 
-START_TEST(a_reset_period_names_one_grant_and_takes_no_lock)
+TEST_LOOP(a_reset_period_names_one_grant_and_takes_no_lock, 0, 3)
 {
         static const struct {
                 uint64_t token, seq;
@@ -438,9 +426,8 @@ START_TEST(a_reset_period_names_one_grant_and_takes_no_lock)
                 ck_assert(again.token == change.token && lock_name_equal(&again.name, &change.name) && principal_equal(&again.principal, &change.principal));
         bytes_done(&body);
 }
-END_TEST
 
-START_TEST(a_reset_period_forgets_the_grant_that_it_names)
+TEST(a_reset_period_forgets_the_grant_that_it_names)
 {
         struct lock_request request = request_of(LOCK_CHANGE_PREEMPT, "a", "once"), next = request_of(LOCK_CHANGE_PREEMPT, "b", "once");
         struct lock_change change;
@@ -460,7 +447,6 @@ START_TEST(a_reset_period_forgets_the_grant_that_it_names)
         (void)make(&request);
         ck_assert_int_eq(decide(&next).outcome, LOCK_ACCEPTED);
 }
-END_TEST
 
 static size_t bytes_of(const struct lock_table *counted)
 {
@@ -472,7 +458,7 @@ static size_t bytes_of(const struct lock_table *counted)
         return account ? account->counts[LOCK_LIMIT_BYTES] : 0;
 }
 
-START_TEST(names_and_notes_count_for_their_user_and_after_a_load)
+TEST(names_and_notes_count_for_their_user_and_after_a_load)
 {
         struct lock_request request = request_of(LOCK_CHANGE_PREEMPT, "a", "plain");
         struct lock_table *loaded = lock_table_new();
@@ -503,9 +489,8 @@ START_TEST(names_and_notes_count_for_their_user_and_after_a_load)
         ck_assert_uint_eq(bytes_of(table), 0);
         bytes_done(&holder);
 }
-END_TEST
 
-START_TEST(a_user_has_a_share_in_bytes_with_what_is_in_flight_and_can_release)
+TEST(a_user_has_a_share_in_bytes_with_what_is_in_flight_and_can_release)
 {
         struct lock_request request = request_of(LOCK_CHANGE_PREEMPT, "a", "1234");
         uint64_t token = make(&request);
@@ -524,33 +509,4 @@ START_TEST(a_user_has_a_share_in_bytes_with_what_is_in_flight_and_can_release)
         request = release_of("a", "1234", token);
         ck_assert_int_eq(decide(&request).outcome, LOCK_ACCEPTED);
         lock_account_take(&table->accounts, account, LOCK_LIMIT_BYTES, LIMIT_USER_BYTES - 12 + 100);
-}
-END_TEST
-
-int main(void)
-{
-        Suite *suite = suite_create("quota");
-        TCase *tests = tcase_create("quota");
-
-        tcase_add_checked_fixture(tests, lock_setup, lock_teardown);
-        tcase_add_test(tests, one_user_has_a_quarter_of_the_sessions_and_others_and_root_go_on);
-        tcase_add_loop_test(tests, a_full_table_names_the_limit_to_everybody, LOCK_LIMIT_LOCKS, LOCK_LIMIT_END);
-        tcase_add_loop_test(tests, one_user_is_told_its_own_limit_and_root_has_none, LOCK_LIMIT_LOCKS, LOCK_LIMIT_END);
-        tcase_add_test(tests, names_and_notes_count_for_their_user_and_after_a_load);
-        tcase_add_test(tests, a_user_has_a_share_in_bytes_with_what_is_in_flight_and_can_release);
-        tcase_add_test(tests, the_users_of_a_guest_count_as_one);
-        tcase_add_test(tests, what_is_appended_counts_before_it_is_applied);
-        tcase_add_test(tests, who_is_refused_at_a_limit_can_cancel_and_release);
-        tcase_add_loop_test(tests, what_is_over_keeps_no_table_full, 0, 3);
-        tcase_add_loop_test(tests, one_user_cannot_make_the_cluster_forget_whose_the_ids_of_others_are, 0, 2);
-        tcase_add_test(tests, id_that_is_forgotten_while_its_user_uses_it_stays_with_that_user);
-        tcase_add_test(tests, each_record_counts_for_its_user_as_long_as_it_is_there_and_after_a_load);
-        tcase_add_loop_test(tests, a_period_names_its_user_on_disk_when_all_nodes_can_read_that, 0, 2);
-        tcase_add_test(tests, an_eviction_ends_what_it_names_and_does_not_miss_what_has_gone);
-        tcase_add_test(tests, an_eviction_that_is_under_way_leaves_its_locks_undecided);
-        tcase_add_loop_test(tests, an_eviction_comes_back_from_its_bytes_and_names_one_thing, 0, 6);
-        tcase_add_loop_test(tests, a_reset_period_names_one_grant_and_takes_no_lock, 0, 3);
-        tcase_add_test(tests, a_reset_period_forgets_the_grant_that_it_names);
-        suite_add_tcase(suite, tests);
-        return run_suite(suite);
 }

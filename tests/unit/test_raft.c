@@ -24,7 +24,9 @@ static uint64_t commit_of(uint64_t id)
         return raft_commit(kit->nodes[id].raft);
 }
 
-START_TEST(leader_takes_office_with_a_noop_and_commits_everywhere)
+FIXTURE(setup, teardown)
+
+TEST(leader_takes_office_with_a_noop_and_commits_everywhere)
 {
         uint64_t index;
 
@@ -36,9 +38,8 @@ START_TEST(leader_takes_office_with_a_noop_and_commits_everywhere)
         for (uint64_t id = 1; id <= 3; id++)
                 ck_assert_uint_eq(commit_of(id), 2);
 }
-END_TEST
 
-START_TEST(followers_answer_entries_and_heartbeats_but_not_that_more_is_committed)
+TEST(followers_answer_entries_and_heartbeats_but_not_that_more_is_committed)
 {
         size_t before;
 
@@ -55,9 +56,8 @@ START_TEST(followers_answer_entries_and_heartbeats_but_not_that_more_is_committe
         ck_assert_uint_ge(kit->replies - before, 10 * 2 + 2 * 3000 / 200);
         ck_assert_uint_eq(kit_leader(kit), 1);
 }
-END_TEST
 
-START_TEST(follower_whose_link_is_back_gets_entries_at_once)
+TEST(follower_whose_link_is_back_gets_entries_at_once)
 {
         kit_wait_leader(kit, 1);
         (void)kit_propose(kit, 1, 1);
@@ -77,9 +77,8 @@ START_TEST(follower_whose_link_is_back_gets_entries_at_once)
         ck_assert_uint_eq(commit_of(3), commit_of(1));
         ck_assert_uint_eq(raft_durable(kit->nodes[3].raft), raft_last(kit->nodes[1].raft));
 }
-END_TEST
 
-START_TEST(vote_is_spoken_only_when_it_is_on_disk)
+TEST(vote_is_spoken_only_when_it_is_on_disk)
 {
         kit_hold_disk(kit, 2, true);
         kit_hold_disk(kit, 3, true);
@@ -88,9 +87,8 @@ START_TEST(vote_is_spoken_only_when_it_is_on_disk)
         kit_hold_disk(kit, 3, false);
         kit_wait_leader(kit, 1);
 }
-END_TEST
 
-START_TEST(leader_that_cannot_reach_a_majority_steps_down)
+TEST(leader_that_cannot_reach_a_majority_steps_down)
 {
         uint64_t contact = 0, cut;
 
@@ -108,7 +106,6 @@ START_TEST(leader_that_cannot_reach_a_majority_steps_down)
         kit_cut(kit, 1, 3, false);
         kit_wait_leader(kit, 1);
 }
-END_TEST
 
 /* A cluster in which everybody campaigns, and node 1 leads. */
 static void all_campaign(size_t count)
@@ -119,7 +116,7 @@ static void all_campaign(size_t count)
         kit_wait_leader(kit, 1);
 }
 
-START_TEST(preferred_leader_leads_again_although_its_log_is_shorter)
+TEST(preferred_leader_leads_again_although_its_log_is_shorter)
 {
         all_campaign(3);
         kit_hold_disk(kit, 1, true);
@@ -138,9 +135,8 @@ START_TEST(preferred_leader_leads_again_although_its_log_is_shorter)
         ck_assert_uint_eq(kit_leader(kit), 1);
         ck_assert_uint_eq(commit_of(1), raft_last(kit->nodes[2].raft));
 }
-END_TEST
 
-START_TEST(leader_that_dies_is_followed_at_once_when_its_links_end)
+TEST(leader_that_dies_is_followed_at_once_when_its_links_end)
 {
         all_campaign(3);
         (void)kit_propose(kit, 1, 7);
@@ -150,10 +146,9 @@ START_TEST(leader_that_dies_is_followed_at_once_when_its_links_end)
         ck_assert_uint_gt(kit_leader(kit), 1);
         ck_assert(raft_may_propose(kit->nodes[kit_leader(kit)].raft));
 }
-END_TEST
 
 /* Two of three are left, and ask for votes in the same moment: whatever comes of it, it costs no election timeout. */
-START_TEST(two_that_split_the_votes_of_a_dead_leader_try_again_soon)
+TEST_LOOP(two_that_split_the_votes_of_a_dead_leader_try_again_soon, 0, 100)
 {
         uint64_t waited = 0, leader;
 
@@ -172,9 +167,8 @@ START_TEST(two_that_split_the_votes_of_a_dead_leader_try_again_soon)
                 kit_run(kit, 10);
         ck_assert_uint_lt(waited, 800);      /* the timeout is 1000 */
 }
-END_TEST
 
-START_TEST(cluster_time_goes_on_where_the_leader_before_was)
+TEST(cluster_time_goes_on_where_the_leader_before_was)
 {
         uint64_t before;
 
@@ -186,9 +180,8 @@ START_TEST(cluster_time_goes_on_where_the_leader_before_was)
         ck_assert_uint_ne(kit_leader(kit), 0);
         ck_assert_uint_ge(raft_entry_at(kit->nodes[2].raft, raft_term_start(kit->nodes[kit_leader(kit)].raft))->cluster_ms + 100, before);
 }
-END_TEST
 
-START_TEST(leadership_is_handed_over_and_stays_where_it_was_sent)
+TEST(leadership_is_handed_over_and_stays_where_it_was_sent)
 {
         uint64_t term;
 
@@ -206,9 +199,8 @@ START_TEST(leadership_is_handed_over_and_stays_where_it_was_sent)
         kit_run(kit, 15000);
         ck_assert_uint_eq(kit_leader(kit), 1);
 }
-END_TEST
 
-START_TEST(transfer_that_cannot_be_finished_is_given_up)
+TEST(transfer_that_cannot_be_finished_is_given_up)
 {
         all_campaign(3);
         kit_hold_disk(kit, 3, true);         /* it cannot write its vote for itself */
@@ -221,9 +213,8 @@ START_TEST(transfer_that_cannot_be_finished_is_given_up)
         ck_assert(raft_may_propose(kit->nodes[1].raft));
         ck_assert_uint_ne(kit_propose(kit, 1, 5), 0);
 }
-END_TEST
 
-START_TEST(transfer_to_who_is_not_there_is_refused)
+TEST(transfer_to_who_is_not_there_is_refused)
 {
         all_campaign(3);
         ck_assert(!raft_transfer(kit->nodes[1].raft, 1, false));
@@ -234,9 +225,8 @@ START_TEST(transfer_to_who_is_not_there_is_refused)
         ck_assert(!raft_transfer(kit->nodes[1].raft, 3, false));
         ck_assert(raft_may_propose(kit->nodes[1].raft));
 }
-END_TEST
 
-START_TEST(preferred_leader_that_is_lost_soon_after_its_return_waits_longer)
+TEST(preferred_leader_that_is_lost_soon_after_its_return_waits_longer)
 {
         uint64_t waited;
 
@@ -267,7 +257,6 @@ START_TEST(preferred_leader_that_is_lost_soon_after_its_return_waits_longer)
         kit_run(kit, 15000);
         ck_assert_uint_eq(kit_leader(kit), 1);
 }
-END_TEST
 
 /* Node 1 leads, 3 is a witness. */
 static void with_witness(void)
@@ -283,7 +272,7 @@ static void with_witness(void)
         kit_wait_leader(kit, 1);
 }
 
-START_TEST(witness_leaves_the_lead_to_a_full_node)
+TEST(witness_leaves_the_lead_to_a_full_node)
 {
         for (unsigned round = 0; round < 10; round++) {
                 with_witness();
@@ -299,9 +288,8 @@ START_TEST(witness_leaves_the_lead_to_a_full_node)
                 ck_assert_uint_ne(kit_propose(kit, 2, round), 0);
         }
 }
-END_TEST
 
-START_TEST(witness_that_must_lead_hands_over_to_the_full_node_that_has_caught_up)
+TEST(witness_that_must_lead_hands_over_to_the_full_node_that_has_caught_up)
 {
         uint64_t last, waited = 0;
 
@@ -332,9 +320,8 @@ START_TEST(witness_that_must_lead_hands_over_to_the_full_node_that_has_caught_up
         kit_run(kit, 5000);
         ck_assert_uint_eq(kit_leader(kit), 2);
 }
-END_TEST
 
-START_TEST(leader_that_stops_hands_over_to_a_full_node_and_to_a_witness_only_without_one)
+TEST(leader_that_stops_hands_over_to_a_full_node_and_to_a_witness_only_without_one)
 {
         with_witness();
         ck_assert(!raft_transfer_to_best(kit->nodes[1].raft, (const uint64_t[]){ 3, 2 }, 2));
@@ -347,10 +334,9 @@ START_TEST(leader_that_stops_hands_over_to_a_full_node_and_to_a_witness_only_wit
         ck_assert(raft_transfer_to_best(kit->nodes[2].raft, NULL, 0));
         ck_assert_uint_eq(raft_transfer_target(kit->nodes[2].raft), 3);
 }
-END_TEST
 
 /* Crashes, cuts and slow disks at random; all nodes campaign, so that leaders change often. */
-START_TEST(node_that_hears_of_its_transfer_too_late_deposes_nobody)
+TEST(node_that_hears_of_its_transfer_too_late_deposes_nobody)
 {
         struct raft_message timeout_now = { .kind = RAFT_TIMEOUT_NOW, .node = 1 };
         uint64_t term;
@@ -378,9 +364,8 @@ START_TEST(node_that_hears_of_its_transfer_too_late_deposes_nobody)
         kit->now += 1500;
         ck_assert_uint_eq(raft_term(kit->nodes[3].raft), term);
 }
-END_TEST
 
-START_TEST(follower_whose_disk_is_behind_still_hears_its_leader)
+TEST(follower_whose_disk_is_behind_still_hears_its_leader)
 {
         static const uint8_t body[60000];
         uint64_t contact = 0;
@@ -403,10 +388,9 @@ START_TEST(follower_whose_disk_is_behind_still_hears_its_leader)
         kit_run(kit, 1000);
         ck_assert_uint_eq(raft_durable(kit->nodes[3].raft), raft_last(kit->nodes[1].raft));
 }
-END_TEST
 
 /* One of two connections between the nodes is lost, with all that was on it. So no link goes down. */
-START_TEST(follower_that_lost_a_whole_window_gets_it_again)
+TEST(follower_that_lost_a_whole_window_gets_it_again)
 {
         all_campaign(3);
         kit->cut[1][3] = true;
@@ -421,9 +405,8 @@ START_TEST(follower_that_lost_a_whole_window_gets_it_again)
         ck_assert_uint_eq(kit_leader(kit), 1);
         ck_assert_uint_eq(raft_durable(kit->nodes[3].raft), raft_last(kit->nodes[1].raft));
 }
-END_TEST
 
-START_TEST(candidate_whose_vote_was_long_on_its_way_to_the_disk_waits_for_the_others)
+TEST(candidate_whose_vote_was_long_on_its_way_to_the_disk_waits_for_the_others)
 {
         all_campaign(3);
         kit_hold_disk(kit, 2, true);
@@ -436,9 +419,8 @@ START_TEST(candidate_whose_vote_was_long_on_its_way_to_the_disk_waits_for_the_ot
         kit_run(kit, 900);
         ck_assert_int_eq(raft_role(kit->nodes[2].raft), RAFT_CANDIDATE);
 }
-END_TEST
 
-START_TEST(random_faults_never_fork_what_is_committed)
+TEST_LOOP(random_faults_never_fork_what_is_committed, 0, 300)
 {
         uint64_t committed = 0;
 
@@ -503,42 +485,4 @@ START_TEST(random_faults_never_fork_what_is_committed)
         ck_assert_uint_gt(kit->committed_last, committed);
         for (uint64_t id = 1; id <= kit->count; id++)
                 ck_assert_uint_eq(raft_commit(kit->nodes[id].raft), kit->committed_last);
-}
-END_TEST
-
-static Suite *suite(void)
-{
-        Suite *s = suite_create("raft");
-        TCase *c = tcase_create("raft");
-
-        tcase_add_checked_fixture(c, setup, teardown);
-        tcase_set_timeout(c, 120);
-        tcase_add_test(c, leader_takes_office_with_a_noop_and_commits_everywhere);
-        tcase_add_test(c, followers_answer_entries_and_heartbeats_but_not_that_more_is_committed);
-        tcase_add_test(c, follower_whose_link_is_back_gets_entries_at_once);
-        tcase_add_test(c, vote_is_spoken_only_when_it_is_on_disk);
-        tcase_add_test(c, leader_that_cannot_reach_a_majority_steps_down);
-        tcase_add_test(c, preferred_leader_leads_again_although_its_log_is_shorter);
-        tcase_add_test(c, leader_that_dies_is_followed_at_once_when_its_links_end);
-        tcase_add_loop_test(c, two_that_split_the_votes_of_a_dead_leader_try_again_soon, 0, 100);
-        tcase_add_test(c, cluster_time_goes_on_where_the_leader_before_was);
-        tcase_add_test(c, leadership_is_handed_over_and_stays_where_it_was_sent);
-        tcase_add_test(c, transfer_that_cannot_be_finished_is_given_up);
-        tcase_add_test(c, transfer_to_who_is_not_there_is_refused);
-        tcase_add_test(c, witness_leaves_the_lead_to_a_full_node);
-        tcase_add_test(c, witness_that_must_lead_hands_over_to_the_full_node_that_has_caught_up);
-        tcase_add_test(c, leader_that_stops_hands_over_to_a_full_node_and_to_a_witness_only_without_one);
-        tcase_add_test(c, preferred_leader_that_is_lost_soon_after_its_return_waits_longer);
-        tcase_add_test(c, node_that_hears_of_its_transfer_too_late_deposes_nobody);
-        tcase_add_test(c, follower_whose_disk_is_behind_still_hears_its_leader);
-        tcase_add_test(c, follower_that_lost_a_whole_window_gets_it_again);
-        tcase_add_test(c, candidate_whose_vote_was_long_on_its_way_to_the_disk_waits_for_the_others);
-        tcase_add_loop_test(c, random_faults_never_fork_what_is_committed, 0, 300);
-        suite_add_tcase(s, c);
-        return s;
-}
-
-int main(void)
-{
-        return run_suite(suite());
 }

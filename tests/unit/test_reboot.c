@@ -27,7 +27,7 @@ static int load(const char *text)
         return r;
 }
 
-START_TEST(shipped_settings_are_the_defaults)
+TEST(shipped_settings_are_the_defaults)
 {
         struct settings defaults;
 
@@ -41,9 +41,8 @@ START_TEST(shipped_settings_are_the_defaults)
         ck_assert_uint_eq(settings.patience_ms, 1800000);
         ck_assert_uint_eq(defaults.patience_ms, 1800000);
 }
-END_TEST
 
-START_TEST(window_has_its_begin_and_not_its_end)
+TEST(window_has_its_begin_and_not_its_end)
 {
         ck_assert_int_eq(load("[reboot]\nwindow = 02:00-05:30\nhosts = 3\n"), 0);
         ck_assert_uint_eq(settings.hosts, 3);
@@ -52,9 +51,8 @@ START_TEST(window_has_its_begin_and_not_its_end)
         ck_assert(reboot_window_is_open(&settings, 329));
         ck_assert(!reboot_window_is_open(&settings, 330));
 }
-END_TEST
 
-START_TEST(window_goes_over_midnight)
+TEST(window_goes_over_midnight)
 {
         ck_assert_int_eq(load("[reboot]\nwindow = 23:00-01:00\n"), 0);
         ck_assert(reboot_window_is_open(&settings, 23 * 60));
@@ -62,9 +60,8 @@ START_TEST(window_goes_over_midnight)
         ck_assert(!reboot_window_is_open(&settings, 60));
         ck_assert(!reboot_window_is_open(&settings, 12 * 60));
 }
-END_TEST
 
-START_TEST(wrong_settings_are_refused)
+TEST(wrong_settings_are_refused)
 {
         static const char *const wrong[] = { "window = 2:00-5:00", "window = 24:00-05:00", "window = 02:60-05:00", "window = 02:00", "window = 02:00-02:00", "window = 02:00-05:00x",
                                              "hosts = 0", "hosts = 4097", "hosts = two", "patience = 0", "patience = soon", "lock =", "host = 1" };
@@ -76,14 +73,13 @@ START_TEST(wrong_settings_are_refused)
                 ck_assert_msg(strstr(error, ":2: ") && strstr(error, "expected "), "%s", error);
         }
 }
-END_TEST
 
 static int run(const char *line, int limit_ms, char last[CHILD_LINE_BYTES])
 {
         return child_run((const char *const[]){ "sh", "-c", line, NULL }, limit_ms, last);
 }
 
-START_TEST(command_is_known_by_its_status_and_last_line)
+TEST(command_is_known_by_its_status_and_last_line)
 {
         char last[CHILD_LINE_BYTES];
 
@@ -95,9 +91,8 @@ START_TEST(command_is_known_by_its_status_and_last_line)
         ck_assert_str_eq(last, "");
         ck_assert_int_eq(child_run((const char *const[]){ "/nonexistent/command", NULL }, 60000, last), -ENOENT);
 }
-END_TEST
 
-START_TEST(command_that_does_not_end_is_killed_with_its_children)
+TEST(command_that_does_not_end_is_killed_with_its_children)
 {
         char last[CHILD_LINE_BYTES], line[CHILD_LINE_BYTES + 64];
 
@@ -107,9 +102,8 @@ START_TEST(command_that_does_not_end_is_killed_with_its_children)
         ck_assert_int_eq(run("yes", 100, last), -ETIMEDOUT);
         ck_assert_str_eq(last, "y");
 }
-END_TEST
 
-START_TEST(command_does_not_wait_for_what_it_leaves_behind)
+TEST(command_does_not_wait_for_what_it_leaves_behind)
 {
         char last[CHILD_LINE_BYTES], line[CHILD_LINE_BYTES + 64];
 
@@ -117,9 +111,8 @@ START_TEST(command_does_not_wait_for_what_it_leaves_behind)
         (void)snprintf(line, sizeof(line), "kill %s", last);
         ck_assert_int_eq(run(line, 60000, last), 0);
 }
-END_TEST
 
-START_TEST(a_need_that_comes_back_late_in_each_boot_gets_five_reboots)
+TEST(a_need_that_comes_back_late_in_each_boot_gets_five_reboots)
 {
         struct record record = { .token = 0 };
         uint64_t now = 1000000;
@@ -131,9 +124,8 @@ START_TEST(a_need_that_comes_back_late_in_each_boot_gets_five_reboots)
         }
         ck_assert_uint_eq(record_futile_reboots(&record, now), 5);
 }
-END_TEST
 
-START_TEST(a_need_after_an_hour_begins_a_new_row)
+TEST(a_need_after_an_hour_begins_a_new_row)
 {
         struct record record = { .time = 1000000, .in_a_row = 2, .lately = 2 };
 
@@ -141,32 +133,4 @@ START_TEST(a_need_after_an_hour_begins_a_new_row)
         ck_assert_uint_eq(record_futile_reboots(&record, 1003600), 0);
         record = record_add_reboot(record, 1003600, 1003610);
         ck_assert_uint_eq(record_futile_reboots(&record, 1003620), 0);
-}
-END_TEST
-
-static Suite *suite(void)
-{
-        Suite *s = suite_create("reboot");
-        TCase *c = tcase_create("settings");
-
-        tcase_add_test(c, shipped_settings_are_the_defaults);
-        tcase_add_test(c, window_has_its_begin_and_not_its_end);
-        tcase_add_test(c, window_goes_over_midnight);
-        tcase_add_test(c, wrong_settings_are_refused);
-        suite_add_tcase(s, c);
-        c = tcase_create("record");
-        tcase_add_test(c, a_need_that_comes_back_late_in_each_boot_gets_five_reboots);
-        tcase_add_test(c, a_need_after_an_hour_begins_a_new_row);
-        suite_add_tcase(s, c);
-        c = tcase_create("command");
-        tcase_add_test(c, command_is_known_by_its_status_and_last_line);
-        tcase_add_test(c, command_that_does_not_end_is_killed_with_its_children);
-        tcase_add_test(c, command_does_not_wait_for_what_it_leaves_behind);
-        suite_add_tcase(s, c);
-        return s;
-}
-
-int main(void)
-{
-        return run_suite(suite());
 }

@@ -28,7 +28,9 @@ static struct wire_request wait_release(unsigned n, uint64_t token)
         return request;
 }
 
-START_TEST(lock_of_another_is_not_released)
+FIXTURE(set_up, tear_down)
+
+TEST_LOOP(lock_of_another_is_not_released, 0, 2)
 {
         struct wire_request request;
         struct dlock_answer answer;
@@ -46,10 +48,9 @@ START_TEST(lock_of_another_is_not_released)
                 ck_assert_str_eq(answer.owner, "another");
         node_hears_nothing(0);
 }
-END_TEST
 
 /* The node cannot tell, is gone, or is silent. */
-START_TEST(question_without_an_answer_releases_nothing)
+TEST_LOOP(question_without_an_answer_releases_nothing, 0, 3)
 {
         static const char *const reasons[] = { "because", "", "nothing was released" };
         struct wire_request request;
@@ -68,9 +69,8 @@ START_TEST(question_without_an_answer_releases_nothing)
         ck_assert_ptr_nonnull(strstr(answer.reason, reasons[_i]));
         ck_assert_ptr_null(strstr(answer.reason, "may have happened"));
 }
-END_TEST
 
-START_TEST(copies_of_the_question_are_no_copies_of_the_release)
+TEST(copies_of_the_question_are_no_copies_of_the_release)
 {
         struct wire_request request;
 
@@ -86,9 +86,8 @@ START_TEST(copies_of_the_question_are_no_copies_of_the_release)
         node_answer(1, &request, WIRE_NO, 30);   /* the only copy: nothing to cancel */
         ck_assert_int_eq(wait_answer().outcome, DLOCK_NO);
 }
-END_TEST
 
-START_TEST(release_that_was_found_is_sent_again_as_it_is)
+TEST(release_that_was_found_is_sent_again_as_it_is)
 {
         struct wire_request request, again;
 
@@ -106,10 +105,9 @@ START_TEST(release_that_was_found_is_sent_again_as_it_is)
         node_answer(1, &again, WIRE_YES, 21);
         ck_assert_int_eq(wait_answer().outcome, DLOCK_YES);
 }
-END_TEST
 
 /* The nodes forget a handle in ten minutes, and finding out may take longer. */
-START_TEST(release_that_was_found_late_has_a_new_handle)
+TEST_LOOP(release_that_was_found_late_has_a_new_handle, 0, 2)
 {
         struct wire_request request;
         struct id128 handle;
@@ -129,9 +127,8 @@ START_TEST(release_that_was_found_late_has_a_new_handle)
         ck_assert(id128_equal(request.handle, handle) == (_i == 0));
         ck_assert_uint_eq(request.seq, _i ? 1 : 2);
 }
-END_TEST
 
-START_TEST(what_a_node_said_of_the_question_is_not_said_of_the_release)
+TEST(what_a_node_said_of_the_question_is_not_said_of_the_release)
 {
         struct wire_request request;
         struct dlock_answer answer;
@@ -150,27 +147,4 @@ START_TEST(what_a_node_said_of_the_question_is_not_said_of_the_release)
         ck_assert_int_eq(answer.outcome, DLOCK_UNKNOWN);
         ck_assert_ptr_nonnull(strstr(answer.reason, "may have happened"));
         ck_assert_ptr_null(strstr(answer.reason, "because"));
-}
-END_TEST
-
-static Suite *suite(void)
-{
-        Suite *s = suite_create("release");
-        TCase *c = tcase_create("release");
-
-        tcase_add_checked_fixture(c, set_up, tear_down);
-        tcase_set_timeout(c, 120);
-        suite_add_tcase(s, c);
-        tcase_add_loop_test(c, lock_of_another_is_not_released, 0, 2);
-        tcase_add_loop_test(c, question_without_an_answer_releases_nothing, 0, 3);
-        tcase_add_test(c, copies_of_the_question_are_no_copies_of_the_release);
-        tcase_add_test(c, release_that_was_found_is_sent_again_as_it_is);
-        tcase_add_loop_test(c, release_that_was_found_late_has_a_new_handle, 0, 2);
-        tcase_add_test(c, what_a_node_said_of_the_question_is_not_said_of_the_release);
-        return s;
-}
-
-int main(void)
-{
-        return run_suite(suite());
 }

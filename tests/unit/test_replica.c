@@ -4,7 +4,9 @@
 #include "unit/replica_kit.h"
 #include "unit/suite.h"
 
-START_TEST(refusal_waits_for_what_it_rests_on)
+FIXTURE(replica_setup, replica_teardown)
+
+TEST(refusal_waits_for_what_it_rests_on)
 {
         hold_disks(2, 3, true);
         ask(1, 7, LOCK_CHANGE_PREEMPT, 1, 1, "alice", "a");
@@ -17,9 +19,8 @@ START_TEST(refusal_waits_for_what_it_rests_on)
         ck_assert_str_eq(answer_of(1, 8)->owner.text, "alice");
         ck_assert_uint_ge(answer_of(1, 8)->index, answer_of(1, 7)->index);
 }
-END_TEST
 
-START_TEST(follower_answers_when_it_has_applied_the_change_itself)
+TEST(follower_answers_when_it_has_applied_the_change_itself)
 {
         ask(2, 7, LOCK_CHANGE_PREEMPT, 1, 1, "alice", "a");
         run(200);
@@ -31,9 +32,8 @@ START_TEST(follower_answers_when_it_has_applied_the_change_itself)
         ck_assert_int_eq(answer_of(3, 8)->outcome, LOCK_HELD);
         ck_assert_str_eq(owner_at(3, "a"), "alice");
 }
-END_TEST
 
-START_TEST(retry_gets_its_first_answer_through_any_node)
+TEST(retry_gets_its_first_answer_through_any_node)
 {
         uint64_t token;
 
@@ -47,9 +47,8 @@ START_TEST(retry_gets_its_first_answer_through_any_node)
                 ck_assert_uint_eq(answer_of(id, 20 + id)->token, token);
         }
 }
-END_TEST
 
-START_TEST(without_a_majority_the_answer_is_unknown_at_the_deadline)
+TEST(without_a_majority_the_answer_is_unknown_at_the_deadline)
 {
         cut[2] = cut[3] = true;
         ask(1, 7, LOCK_CHANGE_PREEMPT, 1, 1, "alice", "a");
@@ -58,9 +57,8 @@ START_TEST(without_a_majority_the_answer_is_unknown_at_the_deadline)
         ck_assert(answer_of(1, 7)->outcome == LOCK_UNKNOWN || answer_of(1, 7)->outcome == LOCK_NO_LEADER);
         ck_assert_ptr_null(owner_at(1, "a"));
 }
-END_TEST
 
-START_TEST(request_in_flight_when_leadership_is_lost_happens_once)
+TEST(request_in_flight_when_leadership_is_lost_happens_once)
 {
         size_t grants = 0;
 
@@ -82,9 +80,8 @@ START_TEST(request_in_flight_when_leadership_is_lost_happens_once)
         if (answer_of(2, 7)->outcome == LOCK_YES)
                 ck_assert_str_eq(owner_at(2, "a"), "alice");
 }
-END_TEST
 
-START_TEST(consistent_read_needs_a_leader_that_proves_itself)
+TEST(consistent_read_needs_a_leader_that_proves_itself)
 {
         ask(1, 7, LOCK_CHANGE_PREEMPT, 1, 1, "alice", "a");
         for (uint64_t id = 1; id <= NODES; id++)
@@ -106,7 +103,6 @@ START_TEST(consistent_read_needs_a_leader_that_proves_itself)
         ck_assert_int_eq(answer_of(1, 41)->outcome, LOCK_YES);
         ck_assert_int_eq(answer_of(2, 42)->outcome, LOCK_UNKNOWN);
 }
-END_TEST
 
 static const struct raft_entry *last_entry(uint64_t id)
 {
@@ -116,7 +112,7 @@ static const struct raft_entry *last_entry(uint64_t id)
 }
 
 /* A restart goes on from the time of the last entry. */
-START_TEST(log_goes_on_while_nothing_is_granted_and_no_longer)
+TEST(log_goes_on_while_nothing_is_granted_and_no_longer)
 {
         uint64_t index;
 
@@ -133,10 +129,9 @@ START_TEST(log_goes_on_while_nothing_is_granted_and_no_longer)
         ask(1, 2, LOCK_CHANGE_PREEMPT, 2, 1, "alice", "a");
         ck_assert_int_eq(answer_of(1, 2)->outcome, LOCK_YES);
 }
-END_TEST
 
 /* The second time counts, also when it is none. */
-START_TEST(time_for_which_nothing_is_granted_can_be_set_again)
+TEST(time_for_which_nothing_is_granted_can_be_set_again)
 {
         for (uint64_t id = 1; id <= NODES; id++) {
                 (void)replica_apply_log(nodes[id].replica, 60000);
@@ -145,10 +140,9 @@ START_TEST(time_for_which_nothing_is_granted_can_be_set_again)
         ask(1, 1, LOCK_CHANGE_PREEMPT, 1, 1, "alice", "a");
         ck_assert_int_eq(answer_of(1, 1)->outcome, LOCK_YES);
 }
-END_TEST
 
 /* Its node was suspended in between, and does not know how late it is. */
-START_TEST(request_from_before_what_is_remembered_is_not_decided)
+TEST(request_from_before_what_is_remembered_is_not_decided)
 {
         struct node_message forward = { .kind = NODE_FORWARD, .id = 1, .request = request_of(LOCK_CHANGE_PREEMPT, 1, 1, "alice", "a") };
 
@@ -164,9 +158,8 @@ START_TEST(request_from_before_what_is_remembered_is_not_decided)
         run(300);
         ck_assert_str_eq(owner_at(1, "a"), "alice");
 }
-END_TEST
 
-START_TEST(request_that_grew_old_without_a_leader_is_not_decided_any_more)
+TEST(request_that_grew_old_without_a_leader_is_not_decided_any_more)
 {
         const struct lock_request request = request_of(LOCK_CHANGE_PREEMPT, 1, 1, "alice", "a");
 
@@ -190,9 +183,8 @@ START_TEST(request_that_grew_old_without_a_leader_is_not_decided_any_more)
         ck_assert_int_eq(raft_role(replica_raft(nodes[1].replica)), RAFT_LEADER);
         ck_assert_ptr_null(owner_at(1, "a"));
 }
-END_TEST
 
-START_TEST(request_that_was_cancelled_never_happens)
+TEST(request_that_was_cancelled_never_happens)
 {
         ask(2, 7, LOCK_CHANGE_CANCEL, 1, 1, "alice", "a");
         run(300);
@@ -207,9 +199,8 @@ START_TEST(request_that_was_cancelled_never_happens)
         ck_assert_int_eq(answer_of(3, 9)->outcome, LOCK_YES);
         ck_assert_uint_eq(answer_of(3, 9)->index, answer_of(2, 7)->index);
 }
-END_TEST
 
-START_TEST(cancel_that_comes_too_late_says_so)
+TEST(cancel_that_comes_too_late_says_so)
 {
         ask(1, 7, LOCK_CHANGE_PREEMPT, 1, 1, "alice", "a");
         run(300);
@@ -220,9 +211,8 @@ START_TEST(cancel_that_comes_too_late_says_so)
         ck_assert_uint_gt(answer_of(2, 8)->token, 0);
         ck_assert_str_eq(owner_at(2, "a"), "alice");
 }
-END_TEST
 
-START_TEST(refused_request_is_cancelled_although_its_refusal_is_remembered)
+TEST(refused_request_is_cancelled_although_its_refusal_is_remembered)
 {
         ask(1, 6, LOCK_CHANGE_PREEMPT, 2, 1, "bob", "a");
         ask(1, 7, LOCK_CHANGE_PREEMPT, 1, 1, "alice", "a");
@@ -233,9 +223,8 @@ START_TEST(refused_request_is_cancelled_although_its_refusal_is_remembered)
         ck_assert_int_eq(answer_of(1, 8)->outcome, LOCK_YES);
         ck_assert_uint_eq(answer_of(1, 8)->token, 0);
 }
-END_TEST
 
-START_TEST(node_that_has_nothing_yet_calls_no_lock_free)
+TEST(node_that_has_nothing_yet_calls_no_lock_free)
 {
         nodes[2].replica = replica_free(nodes[2].replica);
         nodes[2].replica = make(0, &(struct raft_base){ 0 });
@@ -246,35 +235,4 @@ START_TEST(node_that_has_nothing_yet_calls_no_lock_free)
         ck_assert_ptr_null(answer_of(2, 33));
         run(200);
         ck_assert_int_eq(answer_of(2, 33)->outcome, LOCK_UNKNOWN);
-}
-END_TEST
-
-static Suite *suite(void)
-{
-        Suite *s = suite_create("replica");
-        TCase *c = tcase_create("replica");
-
-        tcase_add_checked_fixture(c, replica_setup, replica_teardown);
-        tcase_set_timeout(c, 120);
-        tcase_add_test(c, refusal_waits_for_what_it_rests_on);
-        tcase_add_test(c, follower_answers_when_it_has_applied_the_change_itself);
-        tcase_add_test(c, retry_gets_its_first_answer_through_any_node);
-        tcase_add_test(c, without_a_majority_the_answer_is_unknown_at_the_deadline);
-        tcase_add_test(c, request_in_flight_when_leadership_is_lost_happens_once);
-        tcase_add_test(c, node_that_has_nothing_yet_calls_no_lock_free);
-        tcase_add_test(c, consistent_read_needs_a_leader_that_proves_itself);
-        tcase_add_test(c, log_goes_on_while_nothing_is_granted_and_no_longer);
-        tcase_add_test(c, time_for_which_nothing_is_granted_can_be_set_again);
-        tcase_add_test(c, request_from_before_what_is_remembered_is_not_decided);
-        tcase_add_test(c, request_that_was_cancelled_never_happens);
-        tcase_add_test(c, cancel_that_comes_too_late_says_so);
-        tcase_add_test(c, refused_request_is_cancelled_although_its_refusal_is_remembered);
-        tcase_add_test(c, request_that_grew_old_without_a_leader_is_not_decided_any_more);
-        suite_add_tcase(s, c);
-        return s;
-}
-
-int main(void)
-{
-        return run_suite(suite());
 }

@@ -56,7 +56,9 @@ static void stream(void)
         ck_assert_uint_eq(lag(3), 1);
 }
 
-START_TEST(requests_with_pauses_between_them_are_told_at_once)
+FIXTURE(setup, replica_teardown)
+
+TEST(requests_with_pauses_between_them_are_told_at_once)
 {
         for (unsigned i = 0; i < 3 * LIMIT_COMMIT_STREAK; i++) {
                 acquire(1);
@@ -65,9 +67,8 @@ START_TEST(requests_with_pauses_between_them_are_told_at_once)
                 pass(LIMIT_COMMIT_WAIT_MS);
         }
 }
-END_TEST
 
-START_TEST(the_last_commit_of_a_stream_is_told_when_it_is_due_and_the_next_one_at_once)
+TEST(the_last_commit_of_a_stream_is_told_when_it_is_due_and_the_next_one_at_once)
 {
         stream();
         acquire(1);
@@ -78,9 +79,8 @@ START_TEST(the_last_commit_of_a_stream_is_told_when_it_is_due_and_the_next_one_a
         acquire(1);
         ck_assert_uint_eq(lag(2) + lag(3), 0);
 }
-END_TEST
 
-START_TEST(a_follower_whose_client_asks_is_told_at_once_for_a_timeout)
+TEST(a_follower_whose_client_asks_is_told_at_once_for_a_timeout)
 {
         stream();
         acquire(2);
@@ -91,9 +91,8 @@ START_TEST(a_follower_whose_client_asks_is_told_at_once_for_a_timeout)
                 pass(1);
         }
 }
-END_TEST
 
-START_TEST(a_consistent_read_at_a_follower_does_not_wait)
+TEST(a_consistent_read_at_a_follower_does_not_wait)
 {
         stream();
         replica_read(nodes[2].replica, &(struct replica_origin){ .connection = 1, .tag = 99 }, 0, true, now + 60000);
@@ -101,9 +100,8 @@ START_TEST(a_consistent_read_at_a_follower_does_not_wait)
         ck_assert_ptr_nonnull(answer_of(2, 99));
         ck_assert_uint_eq(answer_of(2, 99)->told.index, replica_applied(nodes[1].replica));
 }
-END_TEST
 
-START_TEST(a_change_of_members_is_told_at_once)
+TEST(a_change_of_members_is_told_at_once)
 {
         const struct raft *leader = replica_raft(nodes[1].replica);
 
@@ -116,25 +114,4 @@ START_TEST(a_change_of_members_is_told_at_once)
         }
         ck_assert_uint_eq(raft_commit(leader), raft_last(leader));
         ck_assert_uint_eq(lag(2) + lag(3), 0);
-}
-END_TEST
-
-static Suite *suite(void)
-{
-        Suite *s = suite_create("replica commit");
-        TCase *c = tcase_create("commit");
-
-        tcase_add_checked_fixture(c, setup, replica_teardown);
-        tcase_add_test(c, requests_with_pauses_between_them_are_told_at_once);
-        tcase_add_test(c, the_last_commit_of_a_stream_is_told_when_it_is_due_and_the_next_one_at_once);
-        tcase_add_test(c, a_follower_whose_client_asks_is_told_at_once_for_a_timeout);
-        tcase_add_test(c, a_consistent_read_at_a_follower_does_not_wait);
-        tcase_add_test(c, a_change_of_members_is_told_at_once);
-        suite_add_tcase(s, c);
-        return s;
-}
-
-int main(void)
-{
-        return run_suite(suite());
 }

@@ -6,7 +6,9 @@
 #include "unit/replica_kit.h"
 #include "unit/suite.h"
 
-START_TEST(tables_on_disk_make_the_same_state_again)
+FIXTURE(replica_setup, replica_teardown)
+
+TEST(tables_on_disk_make_the_same_state_again)
 {
         struct replica *again;
 
@@ -25,10 +27,9 @@ START_TEST(tables_on_disk_make_the_same_state_again)
         ck_assert_str_eq(replica_address(again, 1), "127.0.0.1:7001");
         replica_free(again);
 }
-END_TEST
 
 /* As a virtual machine that goes back to a snapshot, memory and all: to the others it is the same process. */
-START_TEST(a_member_that_went_back_in_time_gets_what_it_lost)
+TEST(a_member_that_went_back_in_time_gets_what_it_lost)
 {
         struct replica *back;
 
@@ -50,10 +51,9 @@ START_TEST(a_member_that_went_back_in_time_gets_what_it_lost)
         ck_assert_str_eq(owner_at(3, "a"), "alice");
         ck_assert_int_eq(raft_role(replica_raft(nodes[1].replica)), RAFT_LEADER);
 }
-END_TEST
 
 /* The directory of a snapshot is as of its base: what the log said before that is older. */
-START_TEST(address_in_a_snapshot_is_newer_than_what_was_heard_before)
+TEST(address_in_a_snapshot_is_newer_than_what_was_heard_before)
 {
         struct directory_change moved = { .node = 2, .address = "127.0.0.1:8002" };
         struct replica *replica = nodes[3].replica;
@@ -83,9 +83,8 @@ START_TEST(address_in_a_snapshot_is_newer_than_what_was_heard_before)
         bytes_done(&configuration);
         bytes_done(&body);
 }
-END_TEST
 
-START_TEST(addresses_of_many_that_came_and_went_do_not_keep_a_node_from_starting)
+TEST(addresses_of_many_that_came_and_went_do_not_keep_a_node_from_starting)
 {
         struct replica *again;
 
@@ -106,9 +105,8 @@ START_TEST(addresses_of_many_that_came_and_went_do_not_keep_a_node_from_starting
         ck_assert_str_eq(replica_address(again, 3), "127.0.0.1:7003");
         replica_free(again);
 }
-END_TEST
 
-START_TEST(whole_log_becomes_the_state_when_a_cluster_begins_anew)
+TEST(whole_log_becomes_the_state_when_a_cluster_begins_anew)
 {
         const struct raft *raft = replica_raft(nodes[1].replica);
         const struct replica_effects *effects;
@@ -143,26 +141,4 @@ START_TEST(whole_log_becomes_the_state_when_a_cluster_begins_anew)
         ck_assert_str_eq(owner_at(1, "a"), "alice");
         ck_assert_ptr_null(owner_at(1, "b"));
         ck_assert_str_eq(owner_at(1, "c"), "carol");
-}
-END_TEST
-
-static Suite *suite(void)
-{
-        Suite *s = suite_create("replica_disk");
-        TCase *c = tcase_create("replica");
-
-        tcase_add_checked_fixture(c, replica_setup, replica_teardown);
-        tcase_set_timeout(c, 120);
-        tcase_add_test(c, tables_on_disk_make_the_same_state_again);
-        tcase_add_test(c, whole_log_becomes_the_state_when_a_cluster_begins_anew);
-        tcase_add_test(c, a_member_that_went_back_in_time_gets_what_it_lost);
-        tcase_add_test(c, address_in_a_snapshot_is_newer_than_what_was_heard_before);
-        tcase_add_test(c, addresses_of_many_that_came_and_went_do_not_keep_a_node_from_starting);
-        suite_add_tcase(s, c);
-        return s;
-}
-
-int main(void)
-{
-        return run_suite(suite());
 }

@@ -22,7 +22,9 @@ static const char *detail_of(enum raft_entry_kind kind, const struct bytes *body
         return text;
 }
 
-START_TEST(details_of_what_is_longest_are_whole_words)
+FIXTURE(replica_setup, replica_teardown)
+
+TEST(details_of_what_is_longest_are_whole_words)
 {
         struct raft_configuration *members = raft_configuration_copy(NULL, LIMIT_MEMBERS);
         struct directory_change change = { .node = 7, .away = true };
@@ -67,10 +69,9 @@ START_TEST(details_of_what_is_longest_are_whole_words)
         bytes_done(&body);
         free(members);
 }
-END_TEST
 
 /* Beside the one that is spoken of, in as many whole characters as there is room for. */
-START_TEST(detail_of_several_locks_names_the_others)
+TEST(detail_of_several_locks_names_the_others)
 {
         struct lock_change change = { .kind = LOCK_CHANGE_PREEMPT };
         struct bytes names = { 0 }, body = { 0 };
@@ -105,23 +106,4 @@ START_TEST(detail_of_several_locks_names_the_others)
         ck_assert_uint_ge(strlen(text), LIMIT_REASON_BYTES - 1);
         bytes_done(&names);
         bytes_done(&body);
-}
-END_TEST
-
-static Suite *suite(void)
-{
-        Suite *s = suite_create("replica_entry");
-        TCase *c = tcase_create("replica");
-
-        tcase_add_checked_fixture(c, replica_setup, replica_teardown);
-        tcase_set_timeout(c, 120);
-        tcase_add_test(c, details_of_what_is_longest_are_whole_words);
-        tcase_add_test(c, detail_of_several_locks_names_the_others);
-        suite_add_tcase(s, c);
-        return s;
-}
-
-int main(void)
-{
-        return run_suite(suite());
 }

@@ -35,7 +35,9 @@ static void take_many(unsigned count, uint64_t period_ms)
         run(1000);
 }
 
-START_TEST(eviction_through_any_node_ends_all_that_a_user_has_and_nothing_else)
+FIXTURE(replica_setup, replica_teardown)
+
+TEST(eviction_through_any_node_ends_all_that_a_user_has_and_nothing_else)
 {
         const struct lock_table *table;
 
@@ -55,9 +57,8 @@ START_TEST(eviction_through_any_node_ends_all_that_a_user_has_and_nothing_else)
                 ck_assert_uint_eq(lock_table_lock_count(table) + lock_table_session_count(table) + lock_table_count(table, LOCK_LIMIT_PERIODS), 0);
         }
 }
-END_TEST
 
-START_TEST(eviction_that_takes_longer_than_it_is_waited_for_goes_on)
+TEST(eviction_that_takes_longer_than_it_is_waited_for_goes_on)
 {
         start_anew_at_level_2();
         take_many(40, 0);
@@ -70,10 +71,9 @@ START_TEST(eviction_that_takes_longer_than_it_is_waited_for_goes_on)
         run(1000);
         ck_assert_uint_eq(lock_table_lock_count(replica_table(nodes[3].replica)), 0);
 }
-END_TEST
 
 /* The next leader has the entries of the one before, and finds nothing more. */
-START_TEST(eviction_that_a_leader_began_is_no_failure_at_the_next)
+TEST(eviction_that_a_leader_began_is_no_failure_at_the_next)
 {
         all_campaign = true;
         start_anew_at_level_2();
@@ -95,9 +95,8 @@ START_TEST(eviction_that_a_leader_began_is_no_failure_at_the_next)
         run(2000);
         ck_assert_int_eq(answer_of(1, 50)->admin, ADMIN_DONE);
 }
-END_TEST
 
-START_TEST(nobody_is_evicted_as_long_as_a_member_does_not_know_how)
+TEST(nobody_is_evicted_as_long_as_a_member_does_not_know_how)
 {
         evict(1, 50, "uid:1", 3000);
         evict(2, 51, "uid:1", 3000);
@@ -105,7 +104,6 @@ START_TEST(nobody_is_evicted_as_long_as_a_member_does_not_know_how)
         ck_assert_int_eq(answer_of(1, 50)->admin, ADMIN_OLD_MEMBER);
         ck_assert_int_eq(answer_of(2, 51)->admin, ADMIN_OLD_MEMBER);
 }
-END_TEST
 
 static size_t all_in_table(uint64_t id)
 {
@@ -116,7 +114,7 @@ static size_t all_in_table(uint64_t id)
 }
 
 /* The entry that ends what the first has grants the lock to the second. */
-START_TEST(eviction_forgets_what_a_waiter_of_the_user_was_granted_by_it)
+TEST(eviction_forgets_what_a_waiter_of_the_user_was_granted_by_it)
 {
         struct lock_request lease = request_of(LOCK_CHANGE_PREEMPT, 1, 1, "alice", "job"), wait = request_of(LOCK_CHANGE_PREEMPT, 2, 1, "her-other", "job");
 
@@ -131,9 +129,8 @@ START_TEST(eviction_forgets_what_a_waiter_of_the_user_was_granted_by_it)
         ck_assert_int_eq(answer_of(1, 50)->admin, ADMIN_DONE);
         ck_assert_uint_eq(all_in_table(3), 0);
 }
-END_TEST
 
-START_TEST(eviction_ends_what_is_kept_in_no_session_while_it_begins)
+TEST(eviction_ends_what_is_kept_in_no_session_while_it_begins)
 {
         struct lock_request lease = request_of(LOCK_CHANGE_PREEMPT, 1, 1, "alice", "kept"), keep = request_of(LOCK_CHANGE_KEEP, 2, 1, "alice", "kept");
 
@@ -152,10 +149,9 @@ START_TEST(eviction_ends_what_is_kept_in_no_session_while_it_begins)
         ck_assert_int_eq(answer_of(1, 50)->admin, ADMIN_DONE);
         ck_assert_uint_eq(all_in_table(3), 0);
 }
-END_TEST
 
 /* More than one entry may free. */
-START_TEST(eviction_is_done_when_all_of_a_session_is_free)
+TEST(eviction_is_done_when_all_of_a_session_is_free)
 {
         start_anew_at_level_2();
         hold_many(open_session(1, 6, 1, "alice", 60000), "alice", 1, 1000);
@@ -169,28 +165,4 @@ START_TEST(eviction_is_done_when_all_of_a_session_is_free)
         }
         ck_assert_uint_eq(all_in_table(1), 0);
         hold_disks(2, 3, false);
-}
-END_TEST
-
-static Suite *suite(void)
-{
-        Suite *s = suite_create("replica_evict");
-        TCase *c = tcase_create("replica");
-
-        tcase_add_checked_fixture(c, replica_setup, replica_teardown);
-        tcase_set_timeout(c, 120);
-        tcase_add_test(c, eviction_through_any_node_ends_all_that_a_user_has_and_nothing_else);
-        tcase_add_test(c, eviction_that_takes_longer_than_it_is_waited_for_goes_on);
-        tcase_add_test(c, eviction_forgets_what_a_waiter_of_the_user_was_granted_by_it);
-        tcase_add_test(c, eviction_ends_what_is_kept_in_no_session_while_it_begins);
-        tcase_add_test(c, eviction_is_done_when_all_of_a_session_is_free);
-        tcase_add_test(c, eviction_that_a_leader_began_is_no_failure_at_the_next);
-        tcase_add_test(c, nobody_is_evicted_as_long_as_a_member_does_not_know_how);
-        suite_add_tcase(s, c);
-        return s;
-}
-
-int main(void)
-{
-        return run_suite(suite());
 }

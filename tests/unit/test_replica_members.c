@@ -12,7 +12,9 @@ static void start_again(uint64_t id)
         replica_tick(nodes[id].replica, now, now);
 }
 
-START_TEST(a_member_is_one_process_at_a_time)
+FIXTURE(replica_setup, replica_teardown)
+
+TEST(a_member_is_one_process_at_a_time)
 {
         const struct id128 one = { { 1 } }, other = { { 2 } };
         struct replica *replica = nodes[1].replica;
@@ -37,10 +39,9 @@ START_TEST(a_member_is_one_process_at_a_time)
         ck_assert_int_eq(replica_meet(replica, 2, one, false, false), REPLICA_REFUSE);
         ck_assert_int_eq(replica_meet(replica, 2, one, true, false), REPLICA_REPLACE);
 }
-END_TEST
 
 /* A copy beside it would be faster than its next start. */
-START_TEST(a_member_whose_link_is_not_up_yet_is_not_forgotten_for_another)
+TEST(a_member_whose_link_is_not_up_yet_is_not_forgotten_for_another)
 {
         const struct id128 first_run = { { 1 } }, second_run = { { 2 } };
         struct replica *replica;
@@ -53,9 +54,8 @@ START_TEST(a_member_whose_link_is_not_up_yet_is_not_forgotten_for_another)
         replica_link(replica, 1, 1, true);
         ck_assert_int_eq(replica_meet(replica, 1, first_run, true, true), REPLICA_MEET);
 }
-END_TEST
 
-START_TEST(a_member_that_stopped_is_at_home_only_where_it_was)
+TEST(a_member_that_stopped_is_at_home_only_where_it_was)
 {
         run(1500);                           /* addresses are announced */
         replica_leave(nodes[3].replica, false);
@@ -66,9 +66,8 @@ START_TEST(a_member_that_stopped_is_at_home_only_where_it_was)
         ck_assert(!replica_is_at_home(nodes[1].replica, 3, "127.0.0.1:7009", "127.0.0.1"));
         ck_assert(!replica_is_at_home(nodes[1].replica, 3, "", "10.0.0.9"));
 }
-END_TEST
 
-START_TEST(leader_says_where_it_is_as_soon_as_it_may)
+TEST(leader_says_where_it_is_as_soon_as_it_may)
 {
         struct replica *next = nodes[2].replica;
 
@@ -92,7 +91,6 @@ START_TEST(leader_says_where_it_is_as_soon_as_it_may)
         run(100);
         ck_assert_str_eq(replica_address(nodes[3].replica, 2), "127.0.0.1:8002");
 }
-END_TEST
 
 static void want(uint64_t id, uint64_t tag, enum admin_kind kind, const char *name, uint64_t patience)
 {
@@ -102,7 +100,7 @@ static void want(uint64_t id, uint64_t tag, enum admin_kind kind, const char *na
         replica_admin(nodes[id].replica, &(struct replica_origin){ .connection = 1, .tag = tag }, &request, now + patience);
 }
 
-START_TEST(leadership_is_transferred_through_any_node)
+TEST(leadership_is_transferred_through_any_node)
 {
         want(3, 50, ADMIN_TRANSFER, "b", 3000);
         run(1000);
@@ -115,9 +113,8 @@ START_TEST(leadership_is_transferred_through_any_node)
         ck_assert_int_eq(answer_of(2, 52)->admin, ADMIN_NO_SUCH_NODE);
         ck_assert_uint_eq(raft_leader(replica_raft(nodes[1].replica)), 2);   /* it stays there */
 }
-END_TEST
 
-START_TEST(member_is_removed_through_any_node_the_leader_too)
+TEST(member_is_removed_through_any_node_the_leader_too)
 {
         want(2, 50, ADMIN_REMOVE, "a", 5000);
         run(2000);
@@ -129,9 +126,8 @@ START_TEST(member_is_removed_through_any_node_the_leader_too)
         run(100);
         ck_assert_int_eq(answer_of(2, 51)->admin, ADMIN_NO_SUCH_NODE);
 }
-END_TEST
 
-START_TEST(node_that_is_cut_off_by_its_own_removal_says_that_it_is_done)
+TEST(node_that_is_cut_off_by_its_own_removal_says_that_it_is_done)
 {
         hold_disks(1, 2, true);
         want(3, 50, ADMIN_REMOVE, "c", 5000);
@@ -147,9 +143,8 @@ START_TEST(node_that_is_cut_off_by_its_own_removal_says_that_it_is_done)
         ck_assert_int_eq(answer_of(3, 50)->admin, ADMIN_DONE);
         ck_assert_ptr_null(answer_of(3, 51));
 }
-END_TEST
 
-START_TEST(member_is_not_removed_when_the_rest_could_not_go_on)
+TEST(member_is_not_removed_when_the_rest_could_not_go_on)
 {
         cut[3] = true;
         replica_link(nodes[1].replica, 3, 0, false);
@@ -165,10 +160,9 @@ START_TEST(member_is_not_removed_when_the_rest_could_not_go_on)
         run(500);
         ck_assert_int_eq(answer_of(1, 51)->admin, ADMIN_DONE);
 }
-END_TEST
 
 /* What one leader has not done yet, the next one may do. */
-START_TEST(removal_that_went_on_to_another_leader_is_not_refused_by_the_one_before)
+TEST(removal_that_went_on_to_another_leader_is_not_refused_by_the_one_before)
 {
         cut[3] = true;
         replica_link(nodes[1].replica, 3, 0, false);
@@ -183,9 +177,8 @@ START_TEST(removal_that_went_on_to_another_leader_is_not_refused_by_the_one_befo
         run(5000);
         ck_assert_int_eq(answer_of(1, 50)->admin, ADMIN_LATER);
 }
-END_TEST
 
-START_TEST(leader_that_stops_hands_over_first)
+TEST(leader_that_stops_hands_over_first)
 {
         replica_leave(nodes[1].replica, false);
         run(500);
@@ -194,9 +187,8 @@ START_TEST(leader_that_stops_hands_over_first)
         ck_assert(nodes[1].left);
         ck_assert_uint_eq(raft_configuration_voters(raft_configuration(replica_raft(nodes[2].replica))), 3);
 }
-END_TEST
 
-START_TEST(log_knows_who_stopped_until_it_is_back)
+TEST(log_knows_who_stopped_until_it_is_back)
 {
         run(1500);                           /* addresses are announced */
         replica_leave(nodes[3].replica, false);
@@ -214,10 +206,9 @@ START_TEST(log_knows_who_stopped_until_it_is_back)
         replica_link(nodes[1].replica, 3, 1, true);
         ck_assert(!replica_said_bye(nodes[1].replica, 3));
 }
-END_TEST
 
 /* Of three that were started again one by one, the last may know the others to be away: then they must dial it. */
-START_TEST(who_said_bye_may_be_dialled_when_the_log_says_that_it_is_back)
+TEST(who_said_bye_may_be_dialled_when_the_log_says_that_it_is_back)
 {
         run(1500);                           /* addresses are announced */
         replica_bye(nodes[2].replica, 3);    /* before it has heard of it by the log */
@@ -235,9 +226,8 @@ START_TEST(who_said_bye_may_be_dialled_when_the_log_says_that_it_is_back)
         replica_bye(nodes[2].replica, 3);
         ck_assert(replica_said_bye(nodes[2].replica, 3));
 }
-END_TEST
 
-START_TEST(what_a_leader_was_told_before_it_went_is_told_the_next_at_once)
+TEST(what_a_leader_was_told_before_it_went_is_told_the_next_at_once)
 {
         run(1500);                           /* addresses are announced */
         cut[1] = true;
@@ -247,9 +237,8 @@ START_TEST(what_a_leader_was_told_before_it_went_is_told_the_next_at_once)
         hand_over(1, 2);
         ck_assert_str_eq(replica_address(nodes[1].replica, 3), "127.0.0.1:8003");
 }
-END_TEST
 
-START_TEST(who_goes_down_with_its_host_is_not_left_alone)
+TEST(who_goes_down_with_its_host_is_not_left_alone)
 {
         run(1500);
         replica_leave(nodes[3].replica, true);
@@ -257,9 +246,8 @@ START_TEST(who_goes_down_with_its_host_is_not_left_alone)
         ck_assert(nodes[3].left);
         ck_assert(!replica_is_away(nodes[1].replica, 3) && !replica_is_away(nodes[2].replica, 3));
 }
-END_TEST
 
-START_TEST(level_rises_when_all_members_know_it_and_not_before)
+TEST(level_rises_when_all_members_know_it_and_not_before)
 {
         replica_teardown();
         for (uint64_t id = 1; id <= NODES; id++)
@@ -274,36 +262,4 @@ START_TEST(level_rises_when_all_members_know_it_and_not_before)
                 ;
         ck_assert_uint_eq(raft_configuration(replica_raft(nodes[1].replica))->level, 2);
         ck_assert(stopped);                  /* and what it does not know stops it */
-}
-END_TEST
-
-static Suite *suite(void)
-{
-        Suite *s = suite_create("replica_members");
-        TCase *c = tcase_create("replica");
-
-        tcase_add_checked_fixture(c, replica_setup, replica_teardown);
-        tcase_set_timeout(c, 120);
-        tcase_add_test(c, a_member_is_one_process_at_a_time);
-        tcase_add_test(c, a_member_whose_link_is_not_up_yet_is_not_forgotten_for_another);
-        tcase_add_test(c, a_member_that_stopped_is_at_home_only_where_it_was);
-        tcase_add_test(c, leader_says_where_it_is_as_soon_as_it_may);
-        tcase_add_test(c, leadership_is_transferred_through_any_node);
-        tcase_add_test(c, member_is_removed_through_any_node_the_leader_too);
-        tcase_add_test(c, node_that_is_cut_off_by_its_own_removal_says_that_it_is_done);
-        tcase_add_test(c, member_is_not_removed_when_the_rest_could_not_go_on);
-        tcase_add_test(c, removal_that_went_on_to_another_leader_is_not_refused_by_the_one_before);
-        tcase_add_test(c, leader_that_stops_hands_over_first);
-        tcase_add_test(c, log_knows_who_stopped_until_it_is_back);
-        tcase_add_test(c, who_said_bye_may_be_dialled_when_the_log_says_that_it_is_back);
-        tcase_add_test(c, what_a_leader_was_told_before_it_went_is_told_the_next_at_once);
-        tcase_add_test(c, who_goes_down_with_its_host_is_not_left_alone);
-        tcase_add_test(c, level_rises_when_all_members_know_it_and_not_before);
-        suite_add_tcase(s, c);
-        return s;
-}
-
-int main(void)
-{
-        return run_suite(suite());
 }

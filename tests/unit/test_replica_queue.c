@@ -16,8 +16,10 @@ static struct lock_request wait_of(uint8_t handle, const char *client, const cha
         return request;
 }
 
+FIXTURE(replica_setup, replica_teardown)
+
 /* Its lease is known by that id, and the token of a hold that came of it is another one. */
-START_TEST(retry_of_a_wait_is_told_the_waiter_whatever_has_become_of_it)
+TEST(retry_of_a_wait_is_told_the_waiter_whatever_has_become_of_it)
 {
         const struct lock_request wait = wait_of(2, "bob", "a");
         struct lock_request cancel = request_of(LOCK_CHANGE_CANCEL, 2, 1, "bob", "a");
@@ -45,10 +47,9 @@ START_TEST(retry_of_a_wait_is_told_the_waiter_whatever_has_become_of_it)
                 ck_assert_str_eq(answer_of(id, 40 + id)->owner.text, "bob");
         }
 }
-END_TEST
 
 /* What this node appended as a leader is lost, and its index is somebody else's. */
-START_TEST(waiter_of_a_leadership_that_is_over_is_nobody)
+TEST(waiter_of_a_leadership_that_is_over_is_nobody)
 {
         const struct lock_request wait = wait_of(2, "bob", "a"), other = wait_of(3, "carol", "x");
         uint64_t index;
@@ -82,7 +83,6 @@ START_TEST(waiter_of_a_leadership_that_is_over_is_nobody)
         ck_assert_int_eq(answer_of(1, 10)->outcome, LOCK_YES);
         ck_assert_uint_eq(answer_of(1, 10)->token, token_of(&wait.name));
 }
-END_TEST
 
 static uint64_t in_session(enum lock_change_kind kind, uint8_t handle, uint64_t seq, const char *client, const char *lock, uint64_t session, uint64_t period_ms)
 {
@@ -110,7 +110,7 @@ static void hold_up(const char *lock, uint64_t seq, const uint64_t sessions[3], 
 }
 
 /* No look is at all of them, and those behind the ones that wait for long have their turn. */
-START_TEST(queues_that_are_held_up_for_long_hold_up_no_others)
+TEST(queues_that_are_held_up_for_long_hold_up_no_others)
 {
         uint64_t sessions[3];
         char lock[16];
@@ -128,7 +128,6 @@ START_TEST(queues_that_are_held_up_for_long_hold_up_no_others)
         ck_assert_ptr_null(owner_at(1, "held/1"));
         ck_assert_str_eq(owner_at(1, "soon"), "bob");
 }
-END_TEST
 
 static void ask_to_share(uint64_t seq, uint64_t tag)
 {
@@ -140,7 +139,7 @@ static void ask_to_share(uint64_t seq, uint64_t tag)
 }
 
 /* Of those who are let in together each has an entry of its own, which the history is made of. */
-START_TEST(grant_names_the_client_that_has_got_the_lock)
+TEST(grant_names_the_client_that_has_got_the_lock)
 {
         static const char *const clients[] = { "bob", "carol", "dan", "erin" };
         struct lock_request first_of_all = request_of(LOCK_CHANGE_PREEMPT, 1, 1, "alice", "a");
@@ -173,10 +172,9 @@ START_TEST(grant_names_the_client_that_has_got_the_lock)
         }
         ck_assert_uint_eq(grants, 2);
 }
-END_TEST
 
 /* At any time the next of those who come is not applied yet. */
-START_TEST(those_who_come_without_a_pause_keep_nobody_from_getting_in)
+TEST(those_who_come_without_a_pause_keep_nobody_from_getting_in)
 {
         uint64_t seq = 1;
         struct lock_name name = { .size = 1, .text = "a" };
@@ -205,10 +203,9 @@ START_TEST(those_who_come_without_a_pause_keep_nobody_from_getting_in)
         nodes[1].disk_held = false;
         raft_persisted(replica_raft(nodes[1].replica), nodes[1].held_persist);
 }
-END_TEST
 
 /* The end of a session names no lock, and may let in whoever waits behind its waiters. */
-START_TEST(lock_of_a_reset_period_is_given_to_one_alone)
+TEST(lock_of_a_reset_period_is_given_to_one_alone)
 {
         const struct lock_name name = request_of(LOCK_CHANGE_PREEMPT, 1, 1, "dan", "a").name;
         struct admin_request reset = { .kind = ADMIN_RESET_PERIOD, .lock = name, .is_operator = true };
@@ -242,27 +239,4 @@ START_TEST(lock_of_a_reset_period_is_given_to_one_alone)
         ck_assert_int_eq(answer_of(1, 50)->admin, ADMIN_DONE);
         ck_assert_str_eq(owner_at(1, "a"), "carol");
         ck_assert_int_eq(answer_of(1, 52)->outcome, LOCK_HELD);
-}
-END_TEST
-
-static Suite *suite(void)
-{
-        Suite *s = suite_create("replica_queue");
-        TCase *c = tcase_create("replica");
-
-        tcase_add_checked_fixture(c, replica_setup, replica_teardown);
-        tcase_set_timeout(c, 120);
-        tcase_add_test(c, retry_of_a_wait_is_told_the_waiter_whatever_has_become_of_it);
-        tcase_add_test(c, waiter_of_a_leadership_that_is_over_is_nobody);
-        tcase_add_test(c, queues_that_are_held_up_for_long_hold_up_no_others);
-        tcase_add_test(c, lock_of_a_reset_period_is_given_to_one_alone);
-        tcase_add_test(c, grant_names_the_client_that_has_got_the_lock);
-        tcase_add_test(c, those_who_come_without_a_pause_keep_nobody_from_getting_in);
-        suite_add_tcase(s, c);
-        return s;
-}
-
-int main(void)
-{
-        return run_suite(suite());
 }

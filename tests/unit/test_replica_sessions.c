@@ -8,7 +8,9 @@
 
 #define MANY 40
 
-START_TEST(leader_times_no_session_that_is_over)
+FIXTURE(replica_setup, replica_teardown)
+
+TEST(leader_times_no_session_that_is_over)
 {
         struct lock_request lease = request_of(LOCK_CHANGE_PREEMPT, 1, 1, "alice", "a"), close;
         uint64_t session, id;
@@ -28,10 +30,9 @@ START_TEST(leader_times_no_session_that_is_over)
         run(200);
         ck_assert_int_eq(replica_session_left_ms(nodes[1].replica, session), -1);
 }
-END_TEST
 
 /* Its answer needs no disk, so it does not stand behind one that does. */
-START_TEST(renewal_does_not_wait_for_the_disks_behind_a_refusal)
+TEST(renewal_does_not_wait_for_the_disks_behind_a_refusal)
 {
         uint64_t session = open_session(1, 6, 9, "carol", 60000);
         struct lock_request renew = about_session(LOCK_RENEW, 0, 0, "carol");
@@ -47,10 +48,9 @@ START_TEST(renewal_does_not_wait_for_the_disks_behind_a_refusal)
         ck_assert_int_eq(answer_of(1, 9)->outcome, LOCK_YES);
         hold_disks(2, 3, false);
 }
-END_TEST
 
 /* With nobody else to say something, and between two ticks. */
-START_TEST(what_holds_much_is_freed_without_a_pause)
+TEST(what_holds_much_is_freed_without_a_pause)
 {
         struct lock_request close = about_session(LOCK_CHANGE_CLOSE, 1, 3002, "alice");
 
@@ -66,10 +66,9 @@ START_TEST(what_holds_much_is_freed_without_a_pause)
         }
         ck_assert_uint_eq(lock_table_lock_count(replica_table(nodes[1].replica)), 0);
 }
-END_TEST
 
 /* As after a change of leaders: none waits until the ones before it are free. */
-START_TEST(many_that_end_at_once_are_freed_together)
+TEST(many_that_end_at_once_are_freed_together)
 {
         uint64_t sessions[MANY];
         unsigned commits = 0;
@@ -100,10 +99,9 @@ START_TEST(many_that_end_at_once_are_freed_together)
         ck_assert_uint_eq(lock_table_session_count(replica_table(nodes[1].replica)), 0);
         hold_disks(2, 3, false);
 }
-END_TEST
 
 /* There is a leader, and it knows why it did not decide. */
-START_TEST(who_waits_in_vain_for_what_is_being_freed_is_told_so)
+TEST(who_waits_in_vain_for_what_is_being_freed_is_told_so)
 {
         struct lock_request close = about_session(LOCK_CHANGE_CLOSE, 1, 3002, "alice");
         const struct lock_request wish = request_of(LOCK_CHANGE_PREEMPT, 2, 1, "bob", "alice/0");
@@ -118,10 +116,9 @@ START_TEST(who_waits_in_vain_for_what_is_being_freed_is_told_so)
         ck_assert_int_eq(answer_of(1, 8)->outcome, LOCK_LATER);
         hold_disks(2, 3, false);
 }
-END_TEST
 
 /* However many wait for it, no turn looks at more of them than it may; and each is looked at. */
-START_TEST(many_wait_for_what_is_being_freed)
+TEST(many_wait_for_what_is_being_freed)
 {
         struct lock_request close = about_session(LOCK_CHANGE_CLOSE, 1, 3002, "alice");
         unsigned turns = 0, waiting = 2 * LIMIT_LATER_PER_TURN + 100;
@@ -154,27 +151,4 @@ START_TEST(many_wait_for_what_is_being_freed)
         while (first)
                 deliver();
         ck_assert_int_eq(answer_of(1, 8)->outcome, LOCK_YES);
-}
-END_TEST
-
-static Suite *suite(void)
-{
-        Suite *s = suite_create("replica_sessions");
-        TCase *c = tcase_create("replica");
-
-        tcase_add_checked_fixture(c, replica_setup, replica_teardown);
-        tcase_set_timeout(c, 120);
-        tcase_add_test(c, leader_times_no_session_that_is_over);
-        tcase_add_test(c, what_holds_much_is_freed_without_a_pause);
-        tcase_add_test(c, many_that_end_at_once_are_freed_together);
-        tcase_add_test(c, who_waits_in_vain_for_what_is_being_freed_is_told_so);
-        tcase_add_test(c, many_wait_for_what_is_being_freed);
-        tcase_add_test(c, renewal_does_not_wait_for_the_disks_behind_a_refusal);
-        suite_add_tcase(s, c);
-        return s;
-}
-
-int main(void)
-{
-        return run_suite(suite());
 }

@@ -22,8 +22,10 @@ static void forward_all(void)
                 deliver();
 }
 
+FIXTURE(replica_setup, replica_teardown)
+
 /* The follower forgets the requests of a client that has left, and so would forward any number of them. */
-START_TEST(leader_keeps_a_limited_number_of_requests_of_one_user)
+TEST(leader_keeps_a_limited_number_of_requests_of_one_user)
 {
         hold_disks(1, 2, true);
         for (uint64_t tag = 100; tag < 100 + 2 * LIMIT_USER_QUESTIONS; tag++) {
@@ -45,9 +47,8 @@ START_TEST(leader_keeps_a_limited_number_of_requests_of_one_user)
         ck_assert_int_eq(answer_of(2, 1)->outcome, LOCK_YES);
         ck_assert_int_eq(answer_of(2, 2)->outcome, LOCK_YES);
 }
-END_TEST
 
-START_TEST(user_has_fewer_entries_in_flight_when_another_has_asked)
+TEST_LOOP(user_has_fewer_entries_in_flight_when_another_has_asked, 0, 2)
 {
         struct raft *raft = replica_raft(nodes[1].replica);
         char lock[16];
@@ -70,9 +71,8 @@ START_TEST(user_has_fewer_entries_in_flight_when_another_has_asked)
         ck_assert_uint_ge(raft_last(raft) - before, _i ? LIMIT_USER_AHEAD_IN_COMPANY - 1 : LIMIT_USER_AHEAD - 1);
         ck_assert_uint_le(raft_last(raft) - before, _i ? LIMIT_USER_AHEAD_IN_COMPANY + 1 : LIMIT_USER_AHEAD + 1);
 }
-END_TEST
 
-START_TEST(sessions_that_end_together_leave_room_for_a_request)
+TEST(sessions_that_end_together_leave_room_for_a_request)
 {
         const struct raft *raft = replica_raft(nodes[1].replica);
         uint64_t before;
@@ -100,9 +100,8 @@ START_TEST(sessions_that_end_together_leave_room_for_a_request)
         ck_assert_int_eq(answer_of(2, 1)->outcome, LOCK_YES);
         ck_assert_uint_eq(lock_table_session_count(replica_table(nodes[1].replica)), 0);
 }
-END_TEST
 
-START_TEST(lock_delays_that_end_together_leave_room_for_a_request)
+TEST(lock_delays_that_end_together_leave_room_for_a_request)
 {
         enum { LOCKS = 1000 };
         const struct lock_table *table = replica_table(nodes[1].replica);
@@ -131,24 +130,4 @@ START_TEST(lock_delays_that_end_together_leave_room_for_a_request)
         hold_disks(1, 2, false);
         run(100);
         ck_assert_uint_eq(lock_table_lock_count(table), LOCKS);
-}
-END_TEST
-
-static Suite *suite(void)
-{
-        Suite *s = suite_create("replica shares");
-        TCase *c = tcase_create("shares");
-
-        tcase_add_checked_fixture(c, replica_setup, replica_teardown);
-        tcase_add_test(c, leader_keeps_a_limited_number_of_requests_of_one_user);
-        tcase_add_loop_test(c, user_has_fewer_entries_in_flight_when_another_has_asked, 0, 2);
-        tcase_add_test(c, sessions_that_end_together_leave_room_for_a_request);
-        tcase_add_test(c, lock_delays_that_end_together_leave_room_for_a_request);
-        suite_add_tcase(s, c);
-        return s;
-}
-
-int main(void)
-{
-        return run_suite(suite());
 }

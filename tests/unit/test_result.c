@@ -30,8 +30,10 @@ static void expect_texts(const struct lock_table *from, struct id128 handle, con
         ck_assert_mem_eq(view.name, lock, view.name_size);
 }
 
+FIXTURE(lock_setup, lock_teardown)
+
 /* Also those that look like a UUID. */
-START_TEST(result_has_the_client_id_as_it_was_said)
+TEST_LOOP(result_has_the_client_id_as_it_was_said, 0, 5)
 {
         static const char *const ids[] = { "me", CLIENT, "6F1C2A52-8F5E-4C53-9D0E-2F6F0C1B7A11", "6f1c2a52-8f5e-4c53-9d0e-2f6f0c1b7a1x",
                                            "0123456789012345678901234567890123456789012345678901234567890123" };
@@ -45,10 +47,9 @@ START_TEST(result_has_the_client_id_as_it_was_said)
         expect_texts(loaded, request.handle, ids[_i], "job");
         lock_table_free(loaded);
 }
-END_TEST
 
 /* The next request of a handle may be about a longer name. On disk there is one row for each handle. */
-START_TEST(handle_has_one_result_whatever_it_is_about)
+TEST(handle_has_one_result_whatever_it_is_about)
 {
         static const char *const locks[] = { "a", "a/much/longer/name", "b", "b" };
         struct lock_request request = request_of(LOCK_CHANGE_PREEMPT, "me", locks[0]);
@@ -74,10 +75,9 @@ START_TEST(handle_has_one_result_whatever_it_is_about)
         }
         bytes_done(&image.body);
 }
-END_TEST
 
 /* In the order of the handles, against it, and in no order. */
-START_TEST(results_are_found_until_they_are_old)
+TEST_LOOP(results_are_found_until_they_are_old, 0, 3)
 {
         enum { KEPT = LIMIT_REQUEST_KEPT_MS / 10, ALL = KEPT + 5000 };
         struct id128 *handles = calloc(ALL, sizeof(handles[0]));
@@ -98,7 +98,6 @@ START_TEST(results_are_found_until_they_are_old)
         ck_assert_uint_eq(lock_table_count(table, LOCK_LIMIT_RESULTS), KEPT + 1);
         free(handles);
 }
-END_TEST
 
 /* --- memory: with what the allocator needs --- */
 
@@ -113,7 +112,7 @@ static size_t bytes_in_use(void)
         return mallinfo2().uordblks;
 }
 
-START_TEST(held_lock_takes_160_bytes_beside_its_name_and_holder)
+TEST(held_lock_takes_160_bytes_beside_its_name_and_holder)
 {
         const struct lock_request first = request_of(LOCK_CHANGE_PREEMPT, CLIENT, "job/00000");
         size_t before;
@@ -132,9 +131,8 @@ START_TEST(held_lock_takes_160_bytes_beside_its_name_and_holder)
         }
         ck_assert_uint_le((bytes_in_use() - before) / MANY, 160 + strlen("job/00000"));
 }
-END_TEST
 
-START_TEST(result_takes_150_bytes_with_its_texts)
+TEST(result_takes_150_bytes_with_its_texts)
 {
         struct lock_request request = request_of(LOCK_CHANGE_CANCEL, CLIENT, "job/00000");
         size_t before;
@@ -147,7 +145,6 @@ START_TEST(result_takes_150_bytes_with_its_texts)
         }
         ck_assert_uint_le((bytes_in_use() - before) / MANY, 150);
 }
-END_TEST
 
 static int compare_pages(const void *a, const void *b)
 {
@@ -172,7 +169,7 @@ static size_t pages_of(const struct id128 *handles, size_t count)
 }
 
 /* A page with a single result in it could not go back to the system. */
-START_TEST(results_lie_together_after_a_load)
+TEST(results_lie_together_after_a_load)
 {
         enum { KEPT = 1000 };
         struct id128 handles[KEPT];
@@ -193,26 +190,4 @@ START_TEST(results_lie_together_after_a_load)
         ck_assert_uint_ge(lock_table_dirty_count(table), KEPT);
         (void)bytes_in_use();                /* takes their images */
         ck_assert_uint_eq(lock_table_dirty_count(table), 0);
-}
-END_TEST
-
-static Suite *suite(void)
-{
-        Suite *s = suite_create("result");
-        TCase *c = tcase_create("result");
-
-        tcase_add_checked_fixture(c, lock_setup, lock_teardown);
-        tcase_add_loop_test(c, result_has_the_client_id_as_it_was_said, 0, 5);
-        tcase_add_test(c, handle_has_one_result_whatever_it_is_about);
-        tcase_add_loop_test(c, results_are_found_until_they_are_old, 0, 3);
-        tcase_add_test(c, held_lock_takes_160_bytes_beside_its_name_and_holder);
-        tcase_add_test(c, result_takes_150_bytes_with_its_texts);
-        tcase_add_test(c, results_lie_together_after_a_load);
-        suite_add_tcase(s, c);
-        return s;
-}
-
-int main(void)
-{
-        return run_suite(suite());
 }

@@ -26,7 +26,7 @@ static bool until_encrypted(unsigned step)
         return are_encrypted() && nodes[0].received > 0 && nodes[1].received > 0;
 }
 
-START_TEST(members_that_know_each_others_keys_dial_each_other_at_once_and_encrypt)
+TEST(members_that_know_each_others_keys_dial_each_other_at_once_and_encrypt)
 {
         start_nodes(2);
         learn_both_keys();
@@ -35,7 +35,6 @@ START_TEST(members_that_know_each_others_keys_dial_each_other_at_once_and_encryp
         ck_assert(digest_equal(&nodes[1].proof.key, tls_key_digest(nodes[0].key)));
         stop_nodes();
 }
-END_TEST
 
 static bool until_key_is_refused(unsigned step)
 {
@@ -43,7 +42,7 @@ static bool until_key_is_refused(unsigned step)
         return is_logged(WRONG_KEY);
 }
 
-START_TEST(a_node_with_another_key_than_the_members_hears_not_even_a_hello)
+TEST(a_node_with_another_key_than_the_members_hears_not_even_a_hello)
 {
         start_nodes(2);
         nodes[1].dials = false;
@@ -53,7 +52,6 @@ START_TEST(a_node_with_another_key_than_the_members_hears_not_even_a_hello)
         ck_assert_uint_eq(nodes[0].ups + nodes[1].ups, 0);
         stop_nodes();
 }
-END_TEST
 
 static bool lose_disk(unsigned step)
 {
@@ -70,15 +68,14 @@ static bool lose_disk(unsigned step)
         }
 }
 
-START_TEST(a_member_that_lost_its_disk_notices_that_others_expect_its_old_key)
+TEST(a_member_that_lost_its_disk_notices_that_others_expect_its_old_key)
 {
         start_nodes(2);
         play(lose_disk, 2);
         stop_nodes();
 }
-END_TEST
 
-START_TEST(a_plain_link_is_dialled_again_with_tls_if_the_other_end_knows_the_key)
+TEST(a_plain_link_is_dialled_again_with_tls_if_the_other_end_knows_the_key)
 {
         start_nodes(2);
         nodes[1].dials = false;
@@ -87,7 +84,6 @@ START_TEST(a_plain_link_is_dialled_again_with_tls_if_the_other_end_knows_the_key
         ck_assert(!is_logged("refused"));
         stop_nodes();
 }
-END_TEST
 
 static bool until_linked(unsigned step)
 {
@@ -95,7 +91,7 @@ static bool until_linked(unsigned step)
         return are_linked();
 }
 
-START_TEST(links_within_a_host_are_plain_unless_the_environment_asks_for_tls)
+TEST(links_within_a_host_are_plain_unless_the_environment_asks_for_tls)
 {
         owner = OWNER_LOCAL;
         for (int always = 0; always < 2; always++) {
@@ -110,7 +106,6 @@ START_TEST(links_within_a_host_are_plain_unless_the_environment_asks_for_tls)
                 stop_nodes();
         }
 }
-END_TEST
 
 /* Long enough for the plain links to be closed. */
 static bool upgrade(unsigned step)
@@ -134,7 +129,7 @@ static bool upgrade(unsigned step)
         }
 }
 
-START_TEST(a_plain_link_is_replaced_by_an_encrypted_one_and_no_message_is_lost)
+TEST(a_plain_link_is_replaced_by_an_encrypted_one_and_no_message_is_lost)
 {
         start_nodes(2);
         play(upgrade, 5);
@@ -146,7 +141,6 @@ START_TEST(a_plain_link_is_replaced_by_an_encrypted_one_and_no_message_is_lost)
         ck_assert(is_logged("link to node-1 is encrypted from now on"));
         stop_nodes();
 }
-END_TEST
 
 /* Node 1 neither dials nor proves the key that node 0 knows. */
 static bool expose(unsigned step)
@@ -164,7 +158,7 @@ static bool expose(unsigned step)
         }
 }
 
-START_TEST(a_plain_link_does_not_last_when_the_member_never_proves_its_key)
+TEST(a_plain_link_does_not_last_when_the_member_never_proves_its_key)
 {
         start_nodes(2);
         play(expose, 3);
@@ -172,7 +166,6 @@ START_TEST(a_plain_link_does_not_last_when_the_member_never_proves_its_key)
         ck_assert(is_logged(WRONG_KEY));
         stop_nodes();
 }
-END_TEST
 
 static unsigned hellos_before;
 
@@ -196,7 +189,7 @@ static bool remove_node(unsigned step)
         }
 }
 
-START_TEST(a_removed_member_is_cut_off_within_a_second_and_refused_from_then_on)
+TEST(a_removed_member_is_cut_off_within_a_second_and_refused_from_then_on)
 {
         start_nodes(2);
         learn_both_keys();
@@ -204,7 +197,6 @@ START_TEST(a_removed_member_is_cut_off_within_a_second_and_refused_from_then_on)
         ck_assert(peer_hub_is_removed_by(nodes[1].hub, 1));
         stop_nodes();
 }
-END_TEST
 
 /* --- vouchers --- */
 
@@ -234,14 +226,13 @@ static bool stop_heeding(unsigned step)
         }
 }
 
-START_TEST(a_node_shows_its_voucher_and_is_linked_as_long_as_that_counts)
+TEST(a_node_shows_its_voucher_and_is_linked_as_long_as_that_counts)
 {
         start_vouched(2);
         play(stop_heeding, 3);
         ck_assert(digest_equal(&nodes[0].proof.signer, tls_key_digest(nodes[0].key)));
         stop_nodes();
 }
-END_TEST
 
 static bool until_judged(unsigned step)
 {
@@ -249,7 +240,7 @@ static bool until_judged(unsigned step)
         return nodes[0].hellos > 0;
 }
 
-START_TEST(the_voucher_of_another_node_does_not_count)
+TEST(the_voucher_of_another_node_does_not_count)
 {
         start_vouched(3);
         play(until_judged, 1);
@@ -257,7 +248,6 @@ START_TEST(the_voucher_of_another_node_does_not_count)
         ck_assert(!are_linked());
         stop_nodes();
 }
-END_TEST
 
 /* --- something between the hosts --- */
 
@@ -299,7 +289,7 @@ static bool until_relay_is_named(unsigned step)
         return is_logged(NO_TLS);
 }
 
-START_TEST(who_answers_tls_with_plain_text_or_ends_it_gets_no_link_and_the_log_says_why)
+TEST(who_answers_tls_with_plain_text_or_ends_it_gets_no_link_and_the_log_says_why)
 {
         const struct peer_hello hello = { .version_min = 1, .version_max = 2, .cluster = { .bytes = { 1 } }, .node = 2, .level = 1, .incarnation = { .bytes = { 2 } }, .name = "node-1" };
         struct bytes welcome = { 0 };
@@ -325,7 +315,6 @@ START_TEST(who_answers_tls_with_plain_text_or_ends_it_gets_no_link_and_the_log_s
         }
         bytes_done(&welcome);
 }
-END_TEST
 
 /* --- joining --- */
 
@@ -349,7 +338,7 @@ static void join(const struct node *pinned)
         play(until_join_ends, 1);
 }
 
-START_TEST(a_newcomer_without_a_pin_joins_on_a_plain_link_unless_it_is_refused)
+TEST(a_newcomer_without_a_pin_joins_on_a_plain_link_unless_it_is_refused)
 {
         for (int refused = 0; refused < 2; refused++) {
                 start_nodes(2);
@@ -360,9 +349,8 @@ START_TEST(a_newcomer_without_a_pin_joins_on_a_plain_link_unless_it_is_refused)
                 stop_nodes();
         }
 }
-END_TEST
 
-START_TEST(a_newcomer_with_a_pin_speaks_only_to_the_node_whose_key_begins_with_it)
+TEST(a_newcomer_with_a_pin_speaks_only_to_the_node_whose_key_begins_with_it)
 {
         start_nodes(2);
         join(&nodes[0]);
@@ -377,32 +365,4 @@ START_TEST(a_newcomer_with_a_pin_speaks_only_to_the_node_whose_key_begins_with_i
         ck_assert_ptr_nonnull(strstr(nodes[1].join_end, WRONG_KEY));
         ck_assert_uint_eq(nodes[0].hellos, 0);
         stop_nodes();
-}
-END_TEST
-
-static Suite *suite(void)
-{
-        Suite *s = suite_create("secrecy");
-        TCase *c = tcase_create("secrecy");
-
-        tcase_add_test(c, members_that_know_each_others_keys_dial_each_other_at_once_and_encrypt);
-        tcase_add_test(c, a_node_with_another_key_than_the_members_hears_not_even_a_hello);
-        tcase_add_test(c, a_member_that_lost_its_disk_notices_that_others_expect_its_old_key);
-        tcase_add_test(c, a_plain_link_is_dialled_again_with_tls_if_the_other_end_knows_the_key);
-        tcase_add_test(c, links_within_a_host_are_plain_unless_the_environment_asks_for_tls);
-        tcase_add_test(c, a_plain_link_is_replaced_by_an_encrypted_one_and_no_message_is_lost);
-        tcase_add_test(c, a_plain_link_does_not_last_when_the_member_never_proves_its_key);
-        tcase_add_test(c, a_removed_member_is_cut_off_within_a_second_and_refused_from_then_on);
-        tcase_add_test(c, a_node_shows_its_voucher_and_is_linked_as_long_as_that_counts);
-        tcase_add_test(c, the_voucher_of_another_node_does_not_count);
-        tcase_add_test(c, who_answers_tls_with_plain_text_or_ends_it_gets_no_link_and_the_log_says_why);
-        tcase_add_test(c, a_newcomer_without_a_pin_joins_on_a_plain_link_unless_it_is_refused);
-        tcase_add_test(c, a_newcomer_with_a_pin_speaks_only_to_the_node_whose_key_begins_with_it);
-        suite_add_tcase(s, c);
-        return s;
-}
-
-int main(void)
-{
-        return run_suite(suite());
 }

@@ -41,7 +41,9 @@ static void check_deadline(const struct dlock_answer *answer, uint64_t sent_afte
         ck_assert_uint_le(answer->deadline_ms, sent_before + LIFE_MS);
 }
 
-START_TEST(open_asks_for_a_session_and_tells_until_when_it_lives)
+FIXTURE(set_up, tear_down)
+
+TEST(open_asks_for_a_session_and_tells_until_when_it_lives)
 {
         struct dlock_request request = open_request();
         struct wire_request seen;
@@ -73,10 +75,9 @@ START_TEST(open_asks_for_a_session_and_tells_until_when_it_lives)
         ck_assert_uint_eq(answer.index, SESSION);
         check_deadline(&answer, before, after);
 }
-END_TEST
 
 /* Nobody owns it: whoever had it is named for people only. */
-START_TEST(lock_that_was_lost_is_no_for_as_long_as_its_delay)
+TEST(lock_that_was_lost_is_no_for_as_long_as_its_delay)
 {
         const struct wire_result delayed = { .outcome = WIRE_NO, .token = 5, .index = 9, .leader_age_ms = -1, .free_in_ms = 4200, .reason = "free in 4.2 s" };
         struct dlock_request request = lease_request();
@@ -107,9 +108,8 @@ START_TEST(lock_that_was_lost_is_no_for_as_long_as_its_delay)
         seen = node_gets(request);
         ck_assert_uint_eq(seen.delay_ms, DLOCK_LOCK_DELAY_MAX);
 }
-END_TEST
 
-START_TEST(preempt_in_a_session_lives_as_long_as_that)
+TEST(preempt_in_a_session_lives_as_long_as_that)
 {
         struct dlock_request request = { .operation = DLOCK_OP_PREEMPT, .lock = "x", .session = SESSION };
         struct wire_request seen;
@@ -130,9 +130,8 @@ START_TEST(preempt_in_a_session_lives_as_long_as_that)
         ck_assert_uint_eq(seen.session, 0);
         ck_assert_uint_eq(seen.ttl_ms, 0);
 }
-END_TEST
 
-START_TEST(renew_needs_no_request_id_and_moves_the_deadline)
+TEST(renew_needs_no_request_id_and_moves_the_deadline)
 {
         struct wire_request seen;
         struct dlock_answer answer;
@@ -168,9 +167,8 @@ START_TEST(renew_needs_no_request_id_and_moves_the_deadline)
         ck_assert_uint_eq(answer.session, 0);
         ck_assert_uint_eq(answer.deadline_ms, 0);
 }
-END_TEST
 
-START_TEST(close_is_asked_under_a_request_id)
+TEST_LOOP(close_is_asked_under_a_request_id, 0, 2)
 {
         static const enum wire_outcome outcomes[] = { WIRE_YES, WIRE_NO };
         static const enum dlock_outcome told[] = { DLOCK_YES, DLOCK_NO };
@@ -190,7 +188,6 @@ START_TEST(close_is_asked_under_a_request_id)
         ck_assert_uint_eq(answer.session, 0);
         ck_assert_uint_eq(answer.deadline_ms, 0);
 }
-END_TEST
 
 /* One has been sent to node 0, which took it with it, and then to node 1 half a second later. */
 static struct wire_request sent_twice(struct dlock_request request, struct wire_request *ret_first, uint64_t sent_before[2])
@@ -210,7 +207,7 @@ static struct wire_request sent_twice(struct dlock_request request, struct wire_
         return again;
 }
 
-START_TEST(deadline_counts_from_the_first_copy_of_what_happens_once)
+TEST_LOOP(deadline_counts_from_the_first_copy_of_what_happens_once, 0, 2)
 {
         struct wire_request first, again;
         struct dlock_answer answer;
@@ -225,9 +222,8 @@ START_TEST(deadline_counts_from_the_first_copy_of_what_happens_once)
         ck_assert_int_eq(answer.outcome, DLOCK_YES);
         ck_assert_uint_le(answer.deadline_ms, sent_before[0] + LIFE_MS);
 }
-END_TEST
 
-START_TEST(deadline_counts_from_the_copy_of_a_renewal_that_was_answered)
+TEST(deadline_counts_from_the_copy_of_a_renewal_that_was_answered)
 {
         struct wire_request first, again;
         struct dlock_answer answer;
@@ -238,9 +234,8 @@ START_TEST(deadline_counts_from_the_copy_of_a_renewal_that_was_answered)
         answer = wait_answer();
         check_deadline(&answer, sent_before[0] + 500, sent_before[1]);
 }
-END_TEST
 
-START_TEST(refused_open_and_close_are_told_at_once_although_sent_twice)
+TEST_LOOP(refused_open_and_close_are_told_at_once_although_sent_twice, 0, 4)
 {
         static const enum wire_outcome outcomes[] = { WIRE_NO, WIRE_REJECTED };
         static const enum dlock_outcome told[] = { DLOCK_NO, DLOCK_REJECTED };
@@ -252,9 +247,8 @@ START_TEST(refused_open_and_close_are_told_at_once_although_sent_twice)
         ck_assert_int_eq(wait_answer().outcome, told[_i % 2]);
         node_hears_nothing(1);
 }
-END_TEST
 
-START_TEST(refused_lease_that_was_sent_twice_is_called_off)
+TEST_LOOP(refused_lease_that_was_sent_twice_is_called_off, 0, 2)
 {
         struct wire_request first, again, cancel;
         struct wire_result result = { .outcome = WIRE_YES, .token = _i == 0 ? 0 : 15, .index = 20, .leader_age_ms = -1 };
@@ -275,9 +269,8 @@ START_TEST(refused_lease_that_was_sent_twice_is_called_off)
         if (_i == 1)
                 ck_assert_uint_le(answer.deadline_ms, sent_before[0] + LIFE_MS);
 }
-END_TEST
 
-START_TEST(yes_after_the_time_to_live_is_unknown)
+TEST_LOOP(yes_after_the_time_to_live_is_unknown, 0, 3)
 {
         struct dlock_request requests[] = { open_request(), lease_request(), renew_request() };
         struct wire_request seen;
@@ -296,10 +289,9 @@ START_TEST(yes_after_the_time_to_live_is_unknown)
         /* Whoever wants to give it up knows which it is. */
         ck_assert_uint_eq(answer.token, _i == 1 ? SESSION : 0);
 }
-END_TEST
 
 /* Of another session, or of none: the connection is given up, and another one asks again. */
-START_TEST(yes_for_something_else_is_no_answer)
+TEST_LOOP(yes_for_something_else_is_no_answer, 0, 3)
 {
         struct dlock_request requests[] = { renew_request(), open_request(), lease_request() };
         struct wire_request seen;
@@ -311,9 +303,8 @@ START_TEST(yes_for_something_else_is_no_answer)
         node_answer(0, &seen, WIRE_YES, SESSION);
         ck_assert_int_eq(wait_answer().outcome, DLOCK_YES);
 }
-END_TEST
 
-START_TEST(open_and_close_that_nobody_answered_may_have_happened_and_a_renewal_is_only_not_known)
+TEST_LOOP(open_and_close_that_nobody_answered_may_have_happened_and_a_renewal_is_only_not_known, 0, 3)
 {
         struct dlock_request requests[] = { open_request(), close_request(), renew_request() };
         struct dlock_answer answer;
@@ -326,9 +317,8 @@ START_TEST(open_and_close_that_nobody_answered_may_have_happened_and_a_renewal_i
         ck_assert_int_eq(strstr(answer.reason, "it may have happened or not") != NULL, _i < 2);
         ck_assert_uint_eq(answer.session, 0);
 }
-END_TEST
 
-START_TEST(renewal_is_not_awaited_from_servers_that_are_gone)
+TEST(renewal_is_not_awaited_from_servers_that_are_gone)
 {
         struct dlock_answer answer;
         struct dlock_request request = renew_request();
@@ -340,9 +330,8 @@ START_TEST(renewal_is_not_awaited_from_servers_that_are_gone)
         answer = wait_answer();
         ck_assert_int_eq(answer.outcome, DLOCK_UNREACHABLE);
 }
-END_TEST
 
-START_TEST(bad_requests_about_sessions_are_told_and_not_sent)
+TEST(bad_requests_about_sessions_are_told_and_not_sent)
 {
         static const struct {
                 struct dlock_request request;
@@ -376,9 +365,8 @@ START_TEST(bad_requests_about_sessions_are_told_and_not_sent)
         submit((struct dlock_request){ .operation = DLOCK_OP_CLOSE, .session = 9, .ttl_ms = 1 });
         submit((struct dlock_request){ .operation = DLOCK_OP_OPEN, .session = 9, .ttl_ms = DLOCK_TTL_MAX });
 }
-END_TEST
 
-START_TEST(open_and_renew_ask_for_an_id_when_one_is_wanted)
+TEST_LOOP(open_and_renew_ask_for_an_id_when_one_is_wanted, 0, 2)
 {
         struct wire_hello hello;
 
@@ -390,9 +378,8 @@ START_TEST(open_and_renew_ask_for_an_id_when_one_is_wanted)
         node_welcome(0, cluster, "assigned-7");
         ck_assert_str_eq(node_wait_request(0).client.text, "assigned-7");
 }
-END_TEST
 
-START_TEST(rows_tell_in_which_session_a_lock_is_held)
+TEST(rows_tell_in_which_session_a_lock_is_held)
 {
         struct wire_request seen;
         struct dlock_answer answer;
@@ -422,37 +409,4 @@ START_TEST(rows_tell_in_which_session_a_lock_is_held)
         ck_assert_uint_eq(answer.rows[1].session, 0);
         ck_assert_uint_eq(answer.rows[1].ttl_ms, 0);
         ck_assert_int_eq(answer.rows[1].expires_ms, -1);
-}
-END_TEST
-
-static Suite *suite(void)
-{
-        Suite *s = suite_create("session");
-        TCase *c = tcase_create("sessions");
-
-        tcase_add_checked_fixture(c, set_up, tear_down);
-        tcase_set_timeout(c, 120);
-        suite_add_tcase(s, c);
-        tcase_add_test(c, open_asks_for_a_session_and_tells_until_when_it_lives);
-        tcase_add_test(c, lock_that_was_lost_is_no_for_as_long_as_its_delay);
-        tcase_add_test(c, preempt_in_a_session_lives_as_long_as_that);
-        tcase_add_test(c, renew_needs_no_request_id_and_moves_the_deadline);
-        tcase_add_loop_test(c, close_is_asked_under_a_request_id, 0, 2);
-        tcase_add_loop_test(c, deadline_counts_from_the_first_copy_of_what_happens_once, 0, 2);
-        tcase_add_test(c, deadline_counts_from_the_copy_of_a_renewal_that_was_answered);
-        tcase_add_loop_test(c, refused_open_and_close_are_told_at_once_although_sent_twice, 0, 4);
-        tcase_add_loop_test(c, refused_lease_that_was_sent_twice_is_called_off, 0, 2);
-        tcase_add_loop_test(c, yes_after_the_time_to_live_is_unknown, 0, 3);
-        tcase_add_loop_test(c, yes_for_something_else_is_no_answer, 0, 3);
-        tcase_add_loop_test(c, open_and_close_that_nobody_answered_may_have_happened_and_a_renewal_is_only_not_known, 0, 3);
-        tcase_add_test(c, renewal_is_not_awaited_from_servers_that_are_gone);
-        tcase_add_test(c, bad_requests_about_sessions_are_told_and_not_sent);
-        tcase_add_loop_test(c, open_and_renew_ask_for_an_id_when_one_is_wanted, 0, 2);
-        tcase_add_test(c, rows_tell_in_which_session_a_lock_is_held);
-        return s;
-}
-
-int main(void)
-{
-        return run_suite(suite());
 }

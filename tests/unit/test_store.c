@@ -28,7 +28,9 @@
 
 /* --- writing and reading back --------------------------------------------------------- */
 
-START_TEST(new_database_is_empty_and_has_an_incarnation)
+FIXTURE(make_directory, remove_directory)
+
+TEST(new_database_is_empty_and_has_an_incarnation)
 {
         struct loaded loaded = {}, again = {};
         struct store *store = open_and_load(&loaded);
@@ -47,9 +49,8 @@ START_TEST(new_database_is_empty_and_has_an_incarnation)
         ck_assert(id128_equal(loaded.content.identity.incarnation, again.content.identity.incarnation));
         store_close(store);
 }
-END_TEST
 
-START_TEST(everything_written_is_read_again)
+TEST(everything_written_is_read_again)
 {
         struct store_identity identity = { .cluster = {{1, 2, 3}}, .incarnation = {{9}}, .node = 7, .name = NODE };
         struct raft_hard_state hard = { .term = 3, .vote = 2 };
@@ -106,9 +107,8 @@ START_TEST(everything_written_is_read_again)
                                       "6:3 address   0\n");
         store_close(store);
 }
-END_TEST
 
-START_TEST(tokens_come_back_in_order_and_the_last_covers_all)
+TEST(tokens_come_back_in_order_and_the_last_covers_all)
 {
         struct loaded loaded = {};
         struct store *store = open_and_load(&loaded);
@@ -124,9 +124,8 @@ START_TEST(tokens_come_back_in_order_and_the_last_covers_all)
         ck_assert_uint_eq(loaded.content.log_last, 1000);
         store_close(store);
 }
-END_TEST
 
-START_TEST(truncated_entries_are_gone_and_others_take_their_place)
+TEST(truncated_entries_are_gone_and_others_take_their_place)
 {
         struct loaded loaded = {};
         struct store *store = open_and_load(&loaded);
@@ -140,9 +139,8 @@ START_TEST(truncated_entries_are_gone_and_others_take_their_place)
                                       "3:2 preempt lock-0 c1 3\n4:2 preempt lock-1 c1 4\n");
         store_close(store);
 }
-END_TEST
 
-START_TEST(base_moves_with_its_records_and_deletions)
+TEST(base_moves_with_its_records_and_deletions)
 {
         struct raft_base first = base_of(2, 1), second = base_of(4, 1);
         struct raft_record make[] = { record_of(RAFT_TABLE_LOCK, "a", "c1", 1, "one"), record_of(RAFT_TABLE_LOCK, "b", "c1", 2, "two") };
@@ -160,9 +158,8 @@ START_TEST(base_moves_with_its_records_and_deletions)
         ck_assert_str_eq(loaded.text, "1 b c2 4 four\n5:1 preempt lock-2 c1 5\n");
         store_close(store);
 }
-END_TEST
 
-START_TEST(log_is_trimmed_a_bounded_number_of_rows_at_a_time)
+TEST(log_is_trimmed_a_bounded_number_of_rows_at_a_time)
 {
         struct raft_base base = base_of(3000, 1);
         struct loaded loaded = {};
@@ -181,9 +178,8 @@ START_TEST(log_is_trimmed_a_bounded_number_of_rows_at_a_time)
         ck_assert_uint_eq(loaded.entries, 10);
         store_close(store);
 }
-END_TEST
 
-START_TEST(as_many_rows_are_deleted_as_are_added)
+TEST(as_many_rows_are_deleted_as_are_added)
 {
         struct raft_base base = base_of(3000, 1);
         struct loaded loaded = {};
@@ -196,9 +192,8 @@ START_TEST(as_many_rows_are_deleted_as_are_added)
         ck_assert_uint_eq(loaded.content.log_first, 2900);
         store_close(store);
 }
-END_TEST
 
-START_TEST(log_may_be_trimmed_to_nothing)
+TEST(log_may_be_trimmed_to_nothing)
 {
         struct raft_base base = base_of(5, 1);
         struct loaded loaded = {};
@@ -213,9 +208,8 @@ START_TEST(log_may_be_trimmed_to_nothing)
         ck_assert_str_eq(loaded.text, "6:1 preempt lock-0 c1 6\n");
         store_close(store);
 }
-END_TEST
 
-START_TEST(wal_starts_over_under_load_and_stays_short)
+TEST(wal_starts_over_under_load_and_stays_short)
 {
         struct loaded loaded = {};
         struct store *store = open_and_load(&loaded);
@@ -232,12 +226,11 @@ START_TEST(wal_starts_over_under_load_and_stays_short)
         ck_assert_int_gt(status.st_size, 0);
         store_close(store);
 }
-END_TEST
 
 /* --- writing in the caller's thread --- */
 
 /* They are stored by handle, and a handle begins with the time. Otherwise nearly each result would change a page of its own. */
-START_TEST(new_results_change_few_pages_however_many_there_are)
+TEST(new_results_change_few_pages_however_many_there_are)
 {
         enum { PARTS = 12, PART = 1000 };
         static char keys[PART][ID128_TEXT_BYTES];
@@ -258,9 +251,8 @@ START_TEST(new_results_change_few_pages_however_many_there_are)
         }
         store_close(store);
 }
-END_TEST
 
-START_TEST(claimed_writes_wait_for_the_caller_and_are_durable_afterwards)
+TEST(claimed_writes_wait_for_the_caller_and_are_durable_afterwards)
 {
         struct loaded loaded = {};
         struct store *store = open_and_load(&loaded);
@@ -282,10 +274,9 @@ START_TEST(claimed_writes_wait_for_the_caller_and_are_durable_afterwards)
         ck_assert_uint_eq(loaded.content.log_last, 5);
         store_close(store);
 }
-END_TEST
 
 /* The writer thread ends each checkpoint, so it gets a batch now and then. */
-START_TEST(wal_starts_over_although_the_caller_writes)
+TEST(wal_starts_over_although_the_caller_writes)
 {
         struct loaded loaded = {};
         struct store *store = open_and_load(&loaded);
@@ -309,11 +300,10 @@ START_TEST(wal_starts_over_although_the_caller_writes)
         ck_assert_int_lt(status.st_size, 12 * 1024 * 1024);
         store_close(store);
 }
-END_TEST
 
 /* --- reading the log ---------------------------------------------------------------------- */
 
-START_TEST(log_is_read_from_where_it_is_asked_until_the_limits)
+TEST(log_is_read_from_where_it_is_asked_until_the_limits)
 {
         static struct seen seen;
         struct store *store = open_store();
@@ -337,9 +327,8 @@ START_TEST(log_is_read_from_where_it_is_asked_until_the_limits)
         ck_assert_uint_lt(seen.count, 10);
         store_close(store);
 }
-END_TEST
 
-START_TEST(entries_that_are_trimmed_or_not_yet_there_read_as_none)
+TEST(entries_that_are_trimmed_or_not_yet_there_read_as_none)
 {
         struct raft_base base = base_of(60, 1);
         static struct seen seen;
@@ -359,9 +348,8 @@ START_TEST(entries_that_are_trimmed_or_not_yet_there_read_as_none)
         ck_assert_uint_eq(seen.count, 10);
         store_close(store);
 }
-END_TEST
 
-START_TEST(row_that_was_changed_under_a_running_node_is_reported)
+TEST(row_that_was_changed_under_a_running_node_is_reported)
 {
         static struct seen seen;
         struct store *store = open_store();
@@ -379,9 +367,8 @@ START_TEST(row_that_was_changed_under_a_running_node_is_reported)
         wait_for(store, &seen, &seen.read_failed, 2);
         store_close(store);
 }
-END_TEST
 
-START_TEST(history_is_paged_and_filtered_by_lock)
+TEST(history_is_paged_and_filtered_by_lock)
 {
         struct raft_base base = base_of(60, 1);
         static struct seen seen;
@@ -417,10 +404,9 @@ START_TEST(history_is_paged_and_filtered_by_lock)
         ck_assert(!seen.more);
         store_close(store);
 }
-END_TEST
 
 /* Of several locks each has a line of the column. */
-START_TEST(history_of_a_lock_has_what_it_was_wanted_in_with_others)
+TEST(history_of_a_lock_has_what_it_was_wanted_in_with_others)
 {
         static const char *const wanted[] = { "a", "bb", "c", "b", "" };
         static const size_t found[] = { 2, 3, 1, 1, 0 };
@@ -442,9 +428,8 @@ START_TEST(history_of_a_lock_has_what_it_was_wanted_in_with_others)
         }
         store_close(store);
 }
-END_TEST
 
-START_TEST(history_looks_at_a_bounded_number_of_rows)
+TEST(history_looks_at_a_bounded_number_of_rows)
 {
         static struct seen seen;
         struct store *store = open_store();
@@ -462,9 +447,8 @@ START_TEST(history_looks_at_a_bounded_number_of_rows)
         ck_assert(!seen.more);
         store_close(store);
 }
-END_TEST
 
-START_TEST(close_finishes_what_is_queued)
+TEST(close_finishes_what_is_queued)
 {
         struct loaded loaded = {};
         struct store *store = open_store();
@@ -478,39 +462,4 @@ START_TEST(close_finishes_what_is_queued)
         ck_assert_uint_eq(loaded.content.log_last, 100);
         store_close(store);
         ck_assert_ptr_null(store_close(NULL));
-}
-END_TEST
-
-static Suite *suite(void)
-{
-        Suite *s = suite_create("store");
-        TCase *c;
-
-        c = add_case(s, "write and load");
-        tcase_add_test(c, new_database_is_empty_and_has_an_incarnation);
-        tcase_add_test(c, everything_written_is_read_again);
-        tcase_add_test(c, tokens_come_back_in_order_and_the_last_covers_all);
-        tcase_add_test(c, truncated_entries_are_gone_and_others_take_their_place);
-        tcase_add_test(c, base_moves_with_its_records_and_deletions);
-        tcase_add_test(c, log_is_trimmed_a_bounded_number_of_rows_at_a_time);
-        tcase_add_test(c, as_many_rows_are_deleted_as_are_added);
-        tcase_add_test(c, log_may_be_trimmed_to_nothing);
-        tcase_add_test(c, wal_starts_over_under_load_and_stays_short);
-        tcase_add_test(c, new_results_change_few_pages_however_many_there_are);
-        tcase_add_test(c, claimed_writes_wait_for_the_caller_and_are_durable_afterwards);
-        tcase_add_test(c, wal_starts_over_although_the_caller_writes);
-        c = add_case(s, "reading the log");
-        tcase_add_test(c, log_is_read_from_where_it_is_asked_until_the_limits);
-        tcase_add_test(c, entries_that_are_trimmed_or_not_yet_there_read_as_none);
-        tcase_add_test(c, row_that_was_changed_under_a_running_node_is_reported);
-        tcase_add_test(c, history_is_paged_and_filtered_by_lock);
-        tcase_add_test(c, history_of_a_lock_has_what_it_was_wanted_in_with_others);
-        tcase_add_test(c, history_looks_at_a_bounded_number_of_rows);
-        tcase_add_test(c, close_finishes_what_is_queued);
-        return s;
-}
-
-int main(void)
-{
-        return run_suite(suite());
 }

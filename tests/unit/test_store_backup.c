@@ -60,7 +60,9 @@ static void assert_anew(uint64_t last)
         store_close(store);
 }
 
-START_TEST(a_backup_holds_all_that_was_written_before_it_and_is_whole)
+FIXTURE(make_directory, remove_directory)
+
+TEST(a_backup_holds_all_that_was_written_before_it_and_is_whole)
 {
         struct loaded loaded = {};
         struct store *store = open_and_load(&loaded);
@@ -86,9 +88,8 @@ START_TEST(a_backup_holds_all_that_was_written_before_it_and_is_whole)
         store_close(store);
         bytes_done(&seen.stream);
 }
-END_TEST
 
-START_TEST(a_backup_made_while_entries_are_written_is_of_one_moment)
+TEST(a_backup_made_while_entries_are_written_is_of_one_moment)
 {
         struct loaded loaded = {};
         struct store *store = open_and_load(&loaded);
@@ -123,9 +124,8 @@ START_TEST(a_backup_made_while_entries_are_written_is_of_one_moment)
         store_close(store);
         bytes_done(&seen.stream);
 }
-END_TEST
 
-START_TEST(what_is_no_backup_any_more_cannot_be_read_and_the_node_goes_on)
+TEST(what_is_no_backup_any_more_cannot_be_read_and_the_node_goes_on)
 {
         struct loaded loaded = {};
         struct store *store = open_and_load(&loaded);
@@ -146,9 +146,8 @@ START_TEST(what_is_no_backup_any_more_cannot_be_read_and_the_node_goes_on)
         ck_assert(!is_there("dlock.db.backup"));
         bytes_done(&seen.stream);
 }
-END_TEST
 
-START_TEST(a_backup_in_the_place_of_a_database_is_refused)
+TEST(a_backup_in_the_place_of_a_database_is_refused)
 {
         struct loaded loaded = {};
         struct store *store = open_and_load(&loaded);
@@ -166,7 +165,6 @@ START_TEST(a_backup_in_the_place_of_a_database_is_refused)
         assert_refused(NODE, -EPERM, "is a backup, not a node's database");
         bytes_done(&seen.stream);
 }
-END_TEST
 
 /* backup.db of a database with 20 entries, and nothing else. */
 static void only_a_backup(void)
@@ -183,7 +181,7 @@ static void only_a_backup(void)
         bytes_done(&seen.stream);
 }
 
-START_TEST(a_backup_becomes_the_database_of_a_new_cluster)
+TEST(a_backup_becomes_the_database_of_a_new_cluster)
 {
         struct loaded loaded = {};
         struct store *store = NULL;
@@ -200,9 +198,8 @@ START_TEST(a_backup_becomes_the_database_of_a_new_cluster)
         /* The backup is as it was. */
         ck_assert_int_eq(ask("backup.db", "SELECT count(*) FROM log"), 20);
 }
-END_TEST
 
-START_TEST(a_restore_that_is_given_up_leaves_nothing)
+TEST(a_restore_that_is_given_up_leaves_nothing)
 {
         struct store *store = NULL;
         struct bytes before, after;
@@ -218,7 +215,6 @@ START_TEST(a_restore_that_is_given_up_leaves_nothing)
         bytes_done(&before);
         bytes_done(&after);
 }
-END_TEST
 
 static int restore(void)
 {
@@ -264,17 +260,15 @@ static void assert_restore_is_whole_or_refused(bool once)
         bytes_done(&before);
 }
 
-START_TEST(a_restore_on_a_disk_that_fails_once_is_whole_or_refused)
+TEST(a_restore_on_a_disk_that_fails_once_is_whole_or_refused)
 {
         assert_restore_is_whole_or_refused(true);
 }
-END_TEST
 
-START_TEST(a_restore_on_a_disk_that_fails_for_good_is_whole_or_refused)
+TEST(a_restore_on_a_disk_that_fails_for_good_is_whole_or_refused)
 {
         assert_restore_is_whole_or_refused(false);
 }
-END_TEST
 
 static void restore_and_die(const char *argument)
 {
@@ -288,7 +282,7 @@ static void restore_and_die(const char *argument)
                 _exit(1);
 }
 
-START_TEST(a_kill_during_a_restore_leaves_no_database_and_the_next_one_works)
+TEST(a_kill_during_a_restore_leaves_no_database_and_the_next_one_works)
 {
         struct store *store = NULL;
 
@@ -302,7 +296,6 @@ START_TEST(a_kill_during_a_restore_leaves_no_database_and_the_next_one_works)
         ck_assert_int_eq(store_restore_close(store, true, error), 0);
         assert_anew(20);
 }
-END_TEST
 
 static void assert_not_restored(const char *from, int number, const char *words)
 {
@@ -319,7 +312,7 @@ static void assert_not_restored(const char *from, int number, const char *words)
         bytes_done(&after);
 }
 
-START_TEST(what_is_not_a_backup_or_has_no_room_is_not_restored)
+TEST(what_is_not_a_backup_or_has_no_room_is_not_restored)
 {
         char from[128], to[128];
         struct store *store = NULL;
@@ -338,9 +331,8 @@ START_TEST(what_is_not_a_backup_or_has_no_room_is_not_restored)
         write_file("backup.db", "scribble scribble scribble", 26, 3 * 4096);
         assert_not_restored("backup.db", -EBADMSG, "damaged");
 }
-END_TEST
 
-START_TEST(a_copy_is_kept_before_the_database_begins_anew)
+TEST(a_copy_is_kept_before_the_database_begins_anew)
 {
         struct loaded loaded = {};
         struct store *store;
@@ -356,25 +348,4 @@ START_TEST(a_copy_is_kept_before_the_database_begins_anew)
         ck_assert(!is_there("dlock.db.new"));
         ck_assert_int_eq(ask("dlock.db.before", "SELECT count(*) FROM log"), 20);
         ck_assert_int_eq(ask("dlock.db.before", "SELECT application_id FROM pragma_application_id"), STORE_APPLICATION_ID);
-}
-END_TEST
-
-int main(void)
-{
-        Suite *s = suite_create("store_backup");
-        TCase *c = add_case(s, "backup");
-
-        tcase_add_test(c, a_backup_holds_all_that_was_written_before_it_and_is_whole);
-        tcase_add_test(c, a_backup_made_while_entries_are_written_is_of_one_moment);
-        tcase_add_test(c, what_is_no_backup_any_more_cannot_be_read_and_the_node_goes_on);
-        tcase_add_test(c, a_backup_in_the_place_of_a_database_is_refused);
-        c = add_case(s, "restore");
-        tcase_add_test(c, a_backup_becomes_the_database_of_a_new_cluster);
-        tcase_add_test(c, a_restore_that_is_given_up_leaves_nothing);
-        tcase_add_test(c, a_restore_on_a_disk_that_fails_once_is_whole_or_refused);
-        tcase_add_test(c, a_restore_on_a_disk_that_fails_for_good_is_whole_or_refused);
-        tcase_add_test(c, a_kill_during_a_restore_leaves_no_database_and_the_next_one_works);
-        tcase_add_test(c, what_is_not_a_backup_or_has_no_room_is_not_restored);
-        tcase_add_test(c, a_copy_is_kept_before_the_database_begins_anew);
-        return run_suite(s);
 }

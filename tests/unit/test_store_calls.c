@@ -67,7 +67,9 @@ static bool another_may_write(void)
         return rc == SQLITE_OK;
 }
 
-START_TEST(a_transaction_in_a_stream_is_one_write_and_takes_no_lock)
+FIXTURE(make_directory, remove_directory)
+
+TEST(a_transaction_in_a_stream_is_one_write_and_takes_no_lock)
 {
         sqlite3_vfs *vfs = sqlite3_vfs_find(NULL);
         const char *pwrite_name = vfs->xGetSystemCall(vfs, "pwrite64") ? "pwrite64" : "pwrite";
@@ -85,9 +87,8 @@ START_TEST(a_transaction_in_a_stream_is_one_write_and_takes_no_lock)
         ck_assert_uint_eq(pwrites, 50);
         store_close(store);
 }
-END_TEST
 
-START_TEST(readers_see_each_commit_while_the_locks_are_kept)
+TEST(readers_see_each_commit_while_the_locks_are_kept)
 {
         struct store *store = open_and_write();
 
@@ -98,9 +99,8 @@ START_TEST(readers_see_each_commit_while_the_locks_are_kept)
         ck_assert_int_eq(ask("dlock.db", "SELECT integrity_check = 'ok' FROM pragma_integrity_check"), 1);
         store_close(store);
 }
-END_TEST
 
-START_TEST(another_program_may_write_when_the_store_is_idle)
+TEST(another_program_may_write_when_the_store_is_idle)
 {
         struct store *store = open_and_write();
 
@@ -115,10 +115,9 @@ START_TEST(another_program_may_write_when_the_store_is_idle)
         store_close(store);
         ck_assert(another_may_write());
 }
-END_TEST
 
 /* First the write fails, then the sync. */
-START_TEST(a_failed_write_of_the_caller_is_reported_and_loses_nothing_earlier)
+TEST_LOOP(a_failed_write_of_the_caller_is_reported_and_loses_nothing_earlier, 0, 2)
 {
         struct store *store = open_and_write();
         struct loaded loaded = {};
@@ -137,17 +136,4 @@ START_TEST(a_failed_write_of_the_caller_is_reported_and_loses_nothing_earlier)
         store = open_and_load(&loaded);
         ck_assert_uint_ge(loaded.content.log_last, 1);
         store_close(store);
-}
-END_TEST
-
-int main(void)
-{
-        Suite *s = suite_create("store: calls");
-        TCase *c = add_case(s, "calls");
-
-        tcase_add_test(c, a_transaction_in_a_stream_is_one_write_and_takes_no_lock);
-        tcase_add_test(c, readers_see_each_commit_while_the_locks_are_kept);
-        tcase_add_test(c, another_program_may_write_when_the_store_is_idle);
-        tcase_add_loop_test(c, a_failed_write_of_the_caller_is_reported_and_loses_nothing_earlier, 0, 2);
-        return run_suite(s);
 }

@@ -28,7 +28,9 @@
 
 /* --- crashes -------------------------------------------------------------------------- */
 
-START_TEST(what_a_crash_left_in_the_wal_is_synced_before_open_returns)
+FIXTURE(make_directory, remove_directory)
+
+TEST(what_a_crash_left_in_the_wal_is_synced_before_open_returns)
 {
         struct loaded loaded = {};
         struct store *store;
@@ -46,7 +48,6 @@ START_TEST(what_a_crash_left_in_the_wal_is_synced_before_open_returns)
         ck_assert_uint_eq(loaded.content.log_last, 40);
         store_close(store);
 }
-END_TEST
 
 /* Another program that has begun to read the database and does not end, like a query in a pager. */
 static sqlite3 *begin_to_read(void)
@@ -59,7 +60,7 @@ static sqlite3 *begin_to_read(void)
         return reader;
 }
 
-START_TEST(open_succeeds_while_another_program_reads)
+TEST(open_succeeds_while_another_program_reads)
 {
         struct loaded loaded = {};
         static struct seen seen;
@@ -79,10 +80,9 @@ START_TEST(open_succeeds_while_another_program_reads)
         store_close(open_and_load(&loaded));
         ck_assert_uint_eq(loaded.content.log_last, 50);
 }
-END_TEST
 
 /* P8: it may not take for durable what the disk did not take. */
-START_TEST(open_fails_while_another_program_reads_when_the_wal_cannot_be_synced)
+TEST(open_fails_while_another_program_reads_when_the_wal_cannot_be_synced)
 {
         unsigned refused = 0, opened = 0;
         sqlite3 *reader;
@@ -106,9 +106,8 @@ START_TEST(open_fails_while_another_program_reads_when_the_wal_cannot_be_synced)
         ck_assert_uint_le(opened, 1);
         ck_assert_int_eq(sqlite3_close(reader), SQLITE_OK);
 }
-END_TEST
 
-START_TEST(wal_that_another_program_holds_is_told_with_its_length)
+TEST(wal_that_another_program_holds_is_told_with_its_length)
 {
         static struct seen seen;
         struct store *store;
@@ -129,7 +128,6 @@ START_TEST(wal_that_another_program_holds_is_told_with_its_length)
         ck_assert_int_eq(sqlite3_close(reader), SQLITE_OK);
         store_close(store);
 }
-END_TEST
 
 static void tell_token(void *context, const struct store_event *event)
 {
@@ -185,7 +183,7 @@ static uint64_t kill_a_writer(uint64_t next, unsigned after_us)
         return next - 1 + told;
 }
 
-START_TEST(kill_at_any_moment_loses_nothing_that_was_told)
+TEST(kill_at_any_moment_loses_nothing_that_was_told)
 {
         struct loaded loaded = {};
         char wanted[64];
@@ -206,7 +204,6 @@ START_TEST(kill_at_any_moment_loses_nothing_that_was_told)
                 store_close(store);
         }
 }
-END_TEST
 
 static void die_while_making(const char *argument)
 {
@@ -215,7 +212,7 @@ static void die_while_making(const char *argument)
         (void)open_store();
 }
 
-START_TEST(kill_while_the_file_is_made_leaves_nothing_in_the_way)
+TEST(kill_while_the_file_is_made_leaves_nothing_in_the_way)
 {
         for (unsigned size = 0; size < 60000; size += 7000) {
                 struct loaded loaded = {};
@@ -238,7 +235,6 @@ START_TEST(kill_while_the_file_is_made_leaves_nothing_in_the_way)
                 ck_assert_int_eq(mkdir(directory, 0700), 0);
         }
 }
-END_TEST
 
 /* --- a disk that says no ------------------------------------------------------------------ */
 
@@ -273,7 +269,7 @@ static void assert_goes_on_after(uint64_t told)
         store_close(store);
 }
 
-START_TEST(file_that_may_not_grow_fails_once_and_says_what_to_do)
+TEST(file_that_may_not_grow_fails_once_and_says_what_to_do)
 {
         struct rlimit before;
         static struct seen seen;
@@ -291,9 +287,8 @@ START_TEST(file_that_may_not_grow_fails_once_and_says_what_to_do)
         ck_assert_int_eq(setrlimit(RLIMIT_FSIZE, &before), 0);
         assert_goes_on_after(told);
 }
-END_TEST
 
-START_TEST(full_disk_fails_once_and_nothing_is_lost_when_there_is_room_again)
+TEST(full_disk_fails_once_and_nothing_is_lost_when_there_is_room_again)
 {
         static struct seen seen;
         struct store *store;
@@ -311,10 +306,9 @@ START_TEST(full_disk_fails_once_and_nothing_is_lost_when_there_is_room_again)
         assert_goes_on_after(told);
         ck_assert_int_eq(umount2(directory, MNT_DETACH), 0);
 }
-END_TEST
 
 /* A failed sync may have lost what it was to write, although the next one succeeds: only the WAL has it then (P5). */
-START_TEST(wal_stays_when_the_disk_fails_at_close)
+TEST(wal_stays_when_the_disk_fails_at_close)
 {
         struct loaded loaded = {};
         unsigned failures = 0;
@@ -337,9 +331,8 @@ START_TEST(wal_stays_when_the_disk_fails_at_close)
         store_close(open_and_load(&loaded));
         ck_assert_uint_eq(loaded.content.log_last, 40 * (failures + 1));
 }
-END_TEST
 
-START_TEST(entry_that_describe_does_not_know_stops_the_node)
+TEST(entry_that_describe_does_not_know_stops_the_node)
 {
         struct raft_entry *entry = entry_new(1, 1, RAFT_ENTRY_PREEMPT, "a", "b", 1);
         const struct raft_entry *const entries[] = { entry };
@@ -355,7 +348,6 @@ START_TEST(entry_that_describe_does_not_know_stops_the_node)
         ck_assert_ptr_nonnull(strstr(seen.text, "entry 1 has a kind (5)"));
         store_close(store);
 }
-END_TEST
 
 #define SECTOR_BYTES 512
 #define PAGE_BYTES 4096
@@ -418,7 +410,7 @@ static void append_wide(struct store *store, uint64_t first, uint64_t last)
 }
 
 /* Small transactions, large ones that are written in parts, and a WAL that starts over. */
-START_TEST(power_cut_between_two_transactions_is_never_taken_for_damage)
+TEST(power_cut_between_two_transactions_is_never_taken_for_damage)
 {
         struct bytes before = {}, after;
         struct store *store;
@@ -449,7 +441,6 @@ START_TEST(power_cut_between_two_transactions_is_never_taken_for_damage)
         bytes_done(&before);
         store_close(store);
 }
-END_TEST
 
 static void run(sqlite3 *handle, const char *sql)
 {
@@ -470,7 +461,7 @@ static sqlite3 *start_wal_over(void)
         return handle;
 }
 
-START_TEST(power_cut_in_a_wal_that_started_over_is_never_taken_for_damage)
+TEST(power_cut_in_a_wal_that_started_over_is_never_taken_for_damage)
 {
         unsigned dice = 11;
 
@@ -495,9 +486,8 @@ START_TEST(power_cut_in_a_wal_that_started_over_is_never_taken_for_damage)
                 ck_assert_int_eq(mkdir(directory, 0700), 0);
         }
 }
-END_TEST
 
-START_TEST(damage_in_a_wal_that_started_over_is_found)
+TEST(damage_in_a_wal_that_started_over_is_found)
 {
         sqlite3 *handle = start_wal_over();
         struct bytes old = read_wal(), wal;
@@ -525,33 +515,4 @@ START_TEST(damage_in_a_wal_that_started_over_is_found)
         bytes_done(&old);
         bytes_done(&wal);
         ck_assert_int_eq(sqlite3_close(handle), SQLITE_OK);
-}
-END_TEST
-
-static Suite *suite(void)
-{
-        Suite *s = suite_create("store: crash");
-        TCase *c;
-
-        c = add_case(s, "crashes");
-        tcase_add_test(c, what_a_crash_left_in_the_wal_is_synced_before_open_returns);
-        tcase_add_test(c, open_succeeds_while_another_program_reads);
-        tcase_add_test(c, open_fails_while_another_program_reads_when_the_wal_cannot_be_synced);
-        tcase_add_test(c, wal_that_another_program_holds_is_told_with_its_length);
-        tcase_add_test(c, kill_at_any_moment_loses_nothing_that_was_told);
-        tcase_add_test(c, kill_while_the_file_is_made_leaves_nothing_in_the_way);
-        c = add_case(s, "a disk that says no");
-        tcase_add_test(c, file_that_may_not_grow_fails_once_and_says_what_to_do);
-        tcase_add_test(c, full_disk_fails_once_and_nothing_is_lost_when_there_is_room_again);
-        tcase_add_test(c, wal_stays_when_the_disk_fails_at_close);
-        tcase_add_test(c, entry_that_describe_does_not_know_stops_the_node);
-        tcase_add_test(c, power_cut_between_two_transactions_is_never_taken_for_damage);
-        tcase_add_test(c, power_cut_in_a_wal_that_started_over_is_never_taken_for_damage);
-        tcase_add_test(c, damage_in_a_wal_that_started_over_is_found);
-        return s;
-}
-
-int main(void)
-{
-        return run_suite(suite());
 }

@@ -33,7 +33,9 @@ static void make_old_database(void)
                 "INSERT INTO meta (one, incarnation, name) VALUES (1, '11111111-2222-3333-4444-555555555555', '" NODE "')");
 }
 
-START_TEST(database_of_the_version_before_is_opened_and_upgraded)
+FIXTURE(make_directory, remove_directory)
+
+TEST(database_of_the_version_before_is_opened_and_upgraded)
 {
         struct loaded loaded = {};
 
@@ -43,16 +45,14 @@ START_TEST(database_of_the_version_before_is_opened_and_upgraded)
         /* The next start finds the new version. */
         store_close(open_and_load(&loaded));
 }
-END_TEST
 
-START_TEST(database_of_the_version_before_is_refused_when_it_is_of_another_node)
+TEST(database_of_the_version_before_is_refused_when_it_is_of_another_node)
 {
         make_old_database();
         assert_refused("beta", -EPERM, "is the database of node 'alpha', not of 'beta'");
 }
-END_TEST
 
-START_TEST(backup_of_the_version_before_is_restored)
+TEST(backup_of_the_version_before_is_restored)
 {
         struct loaded loaded = {};
         struct store *store = NULL;
@@ -64,16 +64,4 @@ START_TEST(backup_of_the_version_before_is_restored)
         ck_assert_msg(open_restored("backup.db", &store) == 0, "%s", error);
         ck_assert_msg(load(store, &loaded) == 0, "%s", error);
         ck_assert_int_eq(store_restore_close(store, false, error), 0);
-}
-END_TEST
-
-int main(void)
-{
-        Suite *s = suite_create("store: format");
-        TCase *c = add_case(s, "the version before");
-
-        tcase_add_test(c, database_of_the_version_before_is_opened_and_upgraded);
-        tcase_add_test(c, database_of_the_version_before_is_refused_when_it_is_of_another_node);
-        tcase_add_test(c, backup_of_the_version_before_is_restored);
-        return run_suite(s);
 }

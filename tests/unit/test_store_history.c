@@ -86,7 +86,9 @@ static struct page read_page(struct store *store, const char *lock, uint64_t aft
         return page;
 }
 
-START_TEST(the_newest_entries_of_operators_stay_and_an_eviction_pushes_out_no_others)
+FIXTURE(make_directory, remove_directory)
+
+TEST(the_newest_entries_of_operators_stay_and_an_eviction_pushes_out_no_others)
 {
         const uint64_t most = LIMIT_AUDIT_ENTRIES;
         struct store *store = open_any();
@@ -105,9 +107,8 @@ START_TEST(the_newest_entries_of_operators_stay_and_an_eviction_pushes_out_no_ot
         ck_assert_uint_eq(read_page(store, NULL, 0, 2 * most + 14).since, WALL_MS + most + 14);
         store_close(store);
 }
-END_TEST
 
-START_TEST(a_grant_stays_as_long_as_its_entry)
+TEST(a_grant_stays_as_long_as_its_entry)
 {
         struct store *store = open_any();
 
@@ -123,9 +124,8 @@ START_TEST(a_grant_stays_as_long_as_its_entry)
         ck_assert_int_eq(ask("dlock.db", "SELECT count(*) FROM granted"), 0);
         store_close(store);
 }
-END_TEST
 
-START_TEST(pages_have_grants_that_were_not_written_yet_and_fit_a_reply)
+TEST(pages_have_grants_that_were_not_written_yet_and_fit_a_reply)
 {
         struct store *store = open_any();
         struct page page = { .more = true };
@@ -146,9 +146,8 @@ START_TEST(pages_have_grants_that_were_not_written_yet_and_fit_a_reply)
         ck_assert_uint_eq(grants, 6336);
         store_close(store);
 }
-END_TEST
 
-START_TEST(the_table_begins_anew_after_a_gap_that_an_older_version_left)
+TEST_LOOP(the_table_begins_anew_after_a_gap_that_an_older_version_left, 0, 2)
 {
         struct store *store = open_any();
 
@@ -161,17 +160,4 @@ START_TEST(the_table_begins_anew_after_a_gap_that_an_older_version_left)
         ck_assert_uint_eq(read_page(store, NULL, 0, 10).since, WALL_MS + (_i ? 6 : 1));
         ck_assert_int_eq(ask("dlock.db", "SELECT count(*) FROM audit"), _i ? 5 : 10);
         store_close(store);
-}
-END_TEST
-
-int main(void)
-{
-        Suite *suite = suite_create("store_history");
-        TCase *tests = add_case(suite, "history");
-
-        tcase_add_test(tests, the_newest_entries_of_operators_stay_and_an_eviction_pushes_out_no_others);
-        tcase_add_test(tests, a_grant_stays_as_long_as_its_entry);
-        tcase_add_test(tests, pages_have_grants_that_were_not_written_yet_and_fit_a_reply);
-        tcase_add_loop_test(tests, the_table_begins_anew_after_a_gap_that_an_older_version_left, 0, 2);
-        return run_suite(suite);
 }

@@ -24,15 +24,16 @@
 #define NODE "alpha"
 #include "store_kit.h"
 
-START_TEST(newer_schema_is_refused)
+FIXTURE(make_directory, remove_directory)
+
+TEST(newer_schema_is_refused)
 {
         make_database(10);
         run_sql("PRAGMA user_version = 3");
         assert_refused(NODE, -ENOTSUP, "schema version 3");
 }
-END_TEST
 
-START_TEST(newer_schema_that_only_the_wal_tells_is_refused_and_the_wal_untouched)
+TEST(newer_schema_that_only_the_wal_tells_is_refused_and_the_wal_untouched)
 {
         struct stat status;
         char path[128];
@@ -46,88 +47,77 @@ START_TEST(newer_schema_that_only_the_wal_tells_is_refused_and_the_wal_untouched
         ck_assert_int_eq(unlink(path_of("dlock.db-shm", path)), 0);
         assert_refused(NODE, -ENOTSUP, "schema version 3");
 }
-END_TEST
 
-START_TEST(database_of_another_program_is_refused)
+TEST(database_of_another_program_is_refused)
 {
         make_database(10);
         run_sql("PRAGMA application_id = 4711");
         assert_refused(NODE, -EPERM, "another program");
 }
-END_TEST
 
-START_TEST(rollback_journal_database_of_another_program_is_refused)
+TEST(rollback_journal_database_of_another_program_is_refused)
 {
         run_sql("CREATE TABLE t (a); INSERT INTO t VALUES (1)");
         assert_refused(NODE, -EPERM, "another program");
 }
-END_TEST
 
-START_TEST(database_of_another_node_is_refused)
+TEST(database_of_another_node_is_refused)
 {
         make_database(10);
         assert_refused("beta", -EPERM, "is the database of node 'alpha', not of 'beta'");
 }
-END_TEST
 
-START_TEST(database_of_another_node_is_refused_with_its_wal_untouched)
+TEST(database_of_another_node_is_refused_with_its_wal_untouched)
 {
         crash_after(append_and_leave_it_open, NULL);
         assert_refused("beta", -EPERM, "is the database of node 'alpha', not of 'beta'");
 }
-END_TEST
 
-START_TEST(missing_table_is_refused)
+TEST(missing_table_is_refused)
 {
         make_database(10);
         run_sql("DROP TABLE stage_request");
         assert_refused(NODE, -EBADMSG, "no such table: stage_request");
 }
-END_TEST
 
-START_TEST(missing_column_is_refused)
+TEST(missing_column_is_refused)
 {
         make_database(10);
         run_sql("ALTER TABLE log DROP COLUMN wall_ms");
         assert_refused(NODE, -EBADMSG, "wall_ms");
 }
-END_TEST
 
-START_TEST(missing_meta_row_is_refused)
+TEST(missing_meta_row_is_refused)
 {
         make_database(10);
         run_sql("DELETE FROM meta");
         assert_refused(NODE, -EBADMSG, "does not name its node");
 }
-END_TEST
 
 
-START_TEST(garbage_is_refused)
+TEST(garbage_is_refused)
 {
         static const char garbage[] = "this is what somebody wrote into the wrong file, and it is longer than a header of SQLite's is";
 
         write_file("dlock.db", garbage, sizeof(garbage), 0);
         assert_refused(NODE, -EBADMSG, "not an SQLite database");
 }
-END_TEST
 
-START_TEST(empty_file_is_refused)
+TEST(empty_file_is_refused)
 {
         write_file("dlock.db", "", 0, 0);
         assert_refused(NODE, -EBADMSG, "not an SQLite database");
 }
-END_TEST
 
-START_TEST(directory_in_the_file_s_place_is_refused)
+TEST(directory_in_the_file_s_place_is_refused)
 {
         char path[128];
 
         ck_assert_int_eq(mkdir(path_of("dlock.db", path), 0700), 0);
         assert_refused(NODE, -EBADMSG, "not an SQLite database");
 }
-END_TEST
 
-START_TEST(wal_without_its_database_is_refused)
+TEST(wal_without_its_database_is_refused)
 {
         char path[128];
 
@@ -135,7 +125,6 @@ START_TEST(wal_without_its_database_is_refused)
         ck_assert_int_eq(unlink(path_of("dlock.db", path)), 0);
         assert_refused(NODE, -EBADMSG, "is missing, but its -wal is there");
 }
-END_TEST
 
 /* Transactions of one entry each, and no close. */
 static void append_ten_times_and_leave_it_open(const char *argument _unused_)
@@ -164,7 +153,7 @@ static off_t start_of_last_transaction(const uint8_t *wal, size_t size)
 }
 
 /* SQLite would take it for the end, and pass over all that follows in silence. */
-START_TEST(flipped_byte_in_the_wal_is_refused_unless_it_is_in_the_last_transaction)
+TEST(flipped_byte_in_the_wal_is_refused_unless_it_is_in_the_last_transaction)
 {
         static uint8_t wal[64 * FRAME_BYTES];
         char path[128];
@@ -197,9 +186,8 @@ START_TEST(flipped_byte_in_the_wal_is_refused_unless_it_is_in_the_last_transacti
         store_close(open_and_load(&loaded));
         ck_assert_uint_eq(loaded.content.log_last, 9);
 }
-END_TEST
 
-START_TEST(truncated_file_is_refused)
+TEST(truncated_file_is_refused)
 {
         char path[128];
 
@@ -207,9 +195,8 @@ START_TEST(truncated_file_is_refused)
         ck_assert_int_eq(truncate(path_of("dlock.db", path), 100000), 0);
         assert_refused(NODE, -EBADMSG, "is damaged");
 }
-END_TEST
 
-START_TEST(any_flipped_page_is_refused)
+TEST(any_flipped_page_is_refused)
 {
         struct stat status;
         char path[128];
@@ -233,7 +220,6 @@ START_TEST(any_flipped_page_is_refused)
         ck_assert_uint_eq(refused, pages);
         store_close(open_store());
 }
-END_TEST
 
 static void assert_load_refused(const char *sql, const char *words)
 {
@@ -251,7 +237,7 @@ static void assert_load_refused(const char *sql, const char *words)
         store_close(store);
 }
 
-START_TEST(columns_that_differ_from_the_body_are_refused)
+TEST(columns_that_differ_from_the_body_are_refused)
 {
         static const char *const cases[][2] = {
                 { "UPDATE log SET lock = 'other' WHERE idx = 5", "log row 5: the column 'lock'" },
@@ -272,9 +258,8 @@ START_TEST(columns_that_differ_from_the_body_are_refused)
                 ck_assert_int_eq(mkdir(directory, 0700), 0);
         }
 }
-END_TEST
 
-START_TEST(meta_row_that_no_dlock_wrote_is_refused)
+TEST(meta_row_that_no_dlock_wrote_is_refused)
 {
         static const char *const cases[] = {
                 "node = -5", "term = -1", "vote = -1", "base_index = -1", "base_term = -1", "base_cluster_ms = -1", "configuration_index = -1",
@@ -289,27 +274,23 @@ START_TEST(meta_row_that_no_dlock_wrote_is_refused)
                 ck_assert_int_eq(mkdir(directory, 0700), 0);
         }
 }
-END_TEST
 
-START_TEST(gap_in_the_log_is_refused)
+TEST(gap_in_the_log_is_refused)
 {
         assert_load_refused("DELETE FROM log WHERE idx = 5", "log row 5 is missing");
 }
-END_TEST
 
-START_TEST(log_that_does_not_reach_the_base_is_refused)
+TEST(log_that_does_not_reach_the_base_is_refused)
 {
         assert_load_refused("DELETE FROM log WHERE idx <= 5", "does not reach");
 }
-END_TEST
 
-START_TEST(base_of_another_term_than_its_entry_is_refused)
+TEST(base_of_another_term_than_its_entry_is_refused)
 {
         assert_load_refused("UPDATE meta SET base_index = 4, base_term = 9", "not written by the same node");
 }
-END_TEST
 
-START_TEST(record_that_the_loader_refuses_is_refused)
+TEST(record_that_the_loader_refuses_is_refused)
 {
         struct raft_record record = record_of(RAFT_TABLE_LOCK, "a", "c1", 1, "one");
         struct loaded loaded = {};
@@ -327,9 +308,8 @@ START_TEST(record_that_the_loader_refuses_is_refused)
         ck_assert_ptr_nonnull(strstr(error, "key '(not a text)'"));
         store_close(store);
 }
-END_TEST
 
-START_TEST(second_process_is_refused)
+TEST(second_process_is_refused)
 {
         struct store *store = open_store();
         int status;
@@ -347,52 +327,12 @@ START_TEST(second_process_is_refused)
         store_close(store);
         store_close(open_store());
 }
-END_TEST
 
-START_TEST(directory_that_is_not_there_is_an_error)
+TEST(directory_that_is_not_there_is_an_error)
 {
         struct store *store = NULL;
 
         remove_directory();
         ck_assert_int_eq(store_open(directory, NODE, describe, &store, error), -ENOENT);
         ck_assert_ptr_nonnull(strstr(error, directory));
-}
-END_TEST
-
-static Suite *suite(void)
-{
-        Suite *s = suite_create("store: refused");
-        TCase *c;
-
-        c = add_case(s, "what is refused");
-        tcase_add_test(c, newer_schema_is_refused);
-        tcase_add_test(c, newer_schema_that_only_the_wal_tells_is_refused_and_the_wal_untouched);
-        tcase_add_test(c, database_of_another_program_is_refused);
-        tcase_add_test(c, rollback_journal_database_of_another_program_is_refused);
-        tcase_add_test(c, database_of_another_node_is_refused);
-        tcase_add_test(c, database_of_another_node_is_refused_with_its_wal_untouched);
-        tcase_add_test(c, missing_table_is_refused);
-        tcase_add_test(c, missing_column_is_refused);
-        tcase_add_test(c, missing_meta_row_is_refused);
-        tcase_add_test(c, garbage_is_refused);
-        tcase_add_test(c, empty_file_is_refused);
-        tcase_add_test(c, directory_in_the_file_s_place_is_refused);
-        tcase_add_test(c, wal_without_its_database_is_refused);
-        tcase_add_test(c, flipped_byte_in_the_wal_is_refused_unless_it_is_in_the_last_transaction);
-        tcase_add_test(c, truncated_file_is_refused);
-        tcase_add_test(c, any_flipped_page_is_refused);
-        tcase_add_test(c, columns_that_differ_from_the_body_are_refused);
-        tcase_add_test(c, meta_row_that_no_dlock_wrote_is_refused);
-        tcase_add_test(c, gap_in_the_log_is_refused);
-        tcase_add_test(c, log_that_does_not_reach_the_base_is_refused);
-        tcase_add_test(c, base_of_another_term_than_its_entry_is_refused);
-        tcase_add_test(c, record_that_the_loader_refuses_is_refused);
-        tcase_add_test(c, second_process_is_refused);
-        tcase_add_test(c, directory_that_is_not_there_is_an_error);
-        return s;
-}
-
-int main(void)
-{
-        return run_suite(suite());
 }

@@ -81,7 +81,9 @@ static void stage_stream(struct store *store, const struct bytes *stream, size_t
         ck_assert_int_eq(store_flush(store), 0);
 }
 
-START_TEST(snapshot_of_one_node_becomes_the_state_of_another)
+FIXTURE(make_directory, remove_directory)
+
+TEST(snapshot_of_one_node_becomes_the_state_of_another)
 {
         static struct seen seen;
         struct loaded first = {}, second = {};
@@ -129,9 +131,8 @@ START_TEST(snapshot_of_one_node_becomes_the_state_of_another)
         (void)strcpy(directory, origin);
         bytes_done(&seen.stream);
 }
-END_TEST
 
-START_TEST(install_keeps_the_log_behind_an_entry_that_both_have)
+TEST(install_keeps_the_log_behind_an_entry_that_both_have)
 {
         static struct seen seen;
         struct loaded loaded = {};
@@ -158,7 +159,6 @@ START_TEST(install_keeps_the_log_behind_an_entry_that_both_have)
         ck_assert_uint_eq(seen.count, 0);
         store_close(store);
 }
-END_TEST
 
 static struct bytes staged_stream;
 
@@ -171,7 +171,7 @@ static void stage_half_and_leave(const char *argument _unused_)
         stage_stream(open_store(), &staged_stream, until);
 }
 
-START_TEST(crash_in_the_middle_of_staging_leaves_the_old_state)
+TEST(crash_in_the_middle_of_staging_leaves_the_old_state)
 {
         static struct seen seen;
         struct loaded before = {}, after = {};
@@ -190,9 +190,8 @@ START_TEST(crash_in_the_middle_of_staging_leaves_the_old_state)
         store_close(store);
         bytes_done(&seen.stream);
 }
-END_TEST
 
-START_TEST(snapshot_stays_as_it_was_while_the_state_goes_on)
+TEST(snapshot_stays_as_it_was_while_the_state_goes_on)
 {
         static struct seen seen;
         struct store *store = open_store();
@@ -216,9 +215,8 @@ START_TEST(snapshot_stays_as_it_was_while_the_state_goes_on)
         bytes_done(&first);
         bytes_done(&seen.stream);
 }
-END_TEST
 
-START_TEST(snapshot_read_outside_its_records_is_refused)
+TEST(snapshot_read_outside_its_records_is_refused)
 {
         static struct seen seen;
         struct store *store = open_store();
@@ -234,9 +232,8 @@ START_TEST(snapshot_read_outside_its_records_is_refused)
         store_close(store);
         bytes_done(&seen.stream);
 }
-END_TEST
 
-START_TEST(snapshot_of_an_empty_state_has_no_bytes)
+TEST(snapshot_of_an_empty_state_has_no_bytes)
 {
         static struct seen seen;
         struct store *store = open_store();
@@ -250,9 +247,8 @@ START_TEST(snapshot_of_an_empty_state_has_no_bytes)
         ck_assert(store_snapshot_walk(NULL, 0, NULL, NULL));
         store_close(store);
 }
-END_TEST
 
-START_TEST(hostile_snapshot_bytes_are_refused)
+TEST(hostile_snapshot_bytes_are_refused)
 {
         static struct seen seen;
         struct store *store = open_store();
@@ -285,9 +281,8 @@ START_TEST(hostile_snapshot_bytes_are_refused)
         ck_assert(!store_snapshot_walk(seen.stream.data, seen.stream.size, &count, count_record));
         bytes_done(&seen.stream);
 }
-END_TEST
 
-START_TEST(staged_garbage_stops_the_node_and_changes_nothing)
+TEST(staged_garbage_stops_the_node_and_changes_nothing)
 {
         static struct seen seen;
         struct loaded before = {}, after = {};
@@ -305,27 +300,4 @@ START_TEST(staged_garbage_stops_the_node_and_changes_nothing)
         store = open_and_load(&after);
         ck_assert_str_eq(before.text, after.text);
         store_close(store);
-}
-END_TEST
-
-static Suite *suite(void)
-{
-        Suite *s = suite_create("store: snapshot");
-        TCase *c;
-
-        c = add_case(s, "snapshots");
-        tcase_add_test(c, snapshot_of_one_node_becomes_the_state_of_another);
-        tcase_add_test(c, install_keeps_the_log_behind_an_entry_that_both_have);
-        tcase_add_test(c, crash_in_the_middle_of_staging_leaves_the_old_state);
-        tcase_add_test(c, snapshot_stays_as_it_was_while_the_state_goes_on);
-        tcase_add_test(c, snapshot_read_outside_its_records_is_refused);
-        tcase_add_test(c, snapshot_of_an_empty_state_has_no_bytes);
-        tcase_add_test(c, hostile_snapshot_bytes_are_refused);
-        tcase_add_test(c, staged_garbage_stops_the_node_and_changes_nothing);
-        return s;
-}
-
-int main(void)
-{
-        return run_suite(suite());
 }

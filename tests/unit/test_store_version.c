@@ -37,7 +37,9 @@ static struct raft_base base_of_format_2(uint64_t index)
         return base;
 }
 
-START_TEST(first_entry_of_format_2_raises_the_version_for_good)
+FIXTURE(make_directory, remove_directory)
+
+TEST(first_entry_of_format_2_raises_the_version_for_good)
 {
         struct raft_base base = base_of(2, 1);
         struct store *store = open_store();
@@ -59,9 +61,8 @@ START_TEST(first_entry_of_format_2_raises_the_version_for_good)
         store_close(open_store());
         ck_assert_int_eq(version_of("dlock.db"), 2);
 }
-END_TEST
 
-START_TEST(base_of_format_2_raises_the_version)
+TEST(base_of_format_2_raises_the_version)
 {
         struct raft_base base = base_of_format_2(0);
         struct store *store = open_store();
@@ -70,9 +71,8 @@ START_TEST(base_of_format_2_raises_the_version)
         store_close(store);
         ck_assert_int_eq(version_of("dlock.db"), 2);
 }
-END_TEST
 
-START_TEST(snapshot_of_format_2_raises_the_version)
+TEST(snapshot_of_format_2_raises_the_version)
 {
         struct raft_base base = base_of_format_2(50);
         struct store *store = open_store();
@@ -84,9 +84,8 @@ START_TEST(snapshot_of_format_2_raises_the_version)
         store_close(store);
         ck_assert_int_eq(version_of("dlock.db"), 2);
 }
-END_TEST
 
-START_TEST(version_and_configuration_are_written_together_or_not_at_all)
+TEST(version_and_configuration_are_written_together_or_not_at_all)
 {
         unsigned failures = 0;
         struct store *store;
@@ -114,7 +113,6 @@ START_TEST(version_and_configuration_are_written_together_or_not_at_all)
         ck_assert_uint_gt(failures, 2);
         ck_assert_int_eq(version_of("dlock.db"), 2);
 }
-END_TEST
 
 /* A database with a configuration of this format, and its backup. */
 static void make_both(unsigned format)
@@ -128,7 +126,7 @@ static void make_both(unsigned format)
         bytes_done(&seen.stream);
 }
 
-START_TEST(backup_has_the_version_of_its_database_and_is_restored)
+TEST(backup_has_the_version_of_its_database_and_is_restored)
 {
         char from[128], to[128];
 
@@ -144,7 +142,6 @@ START_TEST(backup_has_the_version_of_its_database_and_is_restored)
                 ck_assert_int_eq(unlink(path_of("dlock.db", from)), 0);
         }
 }
-END_TEST
 
 static void assert_too_new_for_1_0_0(int r, struct bytes *before)
 {
@@ -166,7 +163,7 @@ static void append_format_2_and_leave_it_open(const char *argument _unused_)
                 _exit(1);
 }
 
-START_TEST(dlock_1_0_0_says_that_a_newer_program_is_needed_and_changes_nothing)
+TEST(dlock_1_0_0_says_that_a_newer_program_is_needed_and_changes_nothing)
 {
         struct bytes before;
         char path[128];
@@ -184,19 +181,4 @@ START_TEST(dlock_1_0_0_says_that_a_newer_program_is_needed_and_changes_nothing)
         make_both(2);
         before = picture();
         assert_too_new_for_1_0_0(inspect_backup_as_1_0_0(path_of("backup.db", path), path, true, error), &before);
-}
-END_TEST
-
-int main(void)
-{
-        Suite *s = suite_create("store: version");
-        TCase *c = add_case(s, "version 2");
-
-        tcase_add_test(c, first_entry_of_format_2_raises_the_version_for_good);
-        tcase_add_test(c, base_of_format_2_raises_the_version);
-        tcase_add_test(c, snapshot_of_format_2_raises_the_version);
-        tcase_add_test(c, version_and_configuration_are_written_together_or_not_at_all);
-        tcase_add_test(c, backup_has_the_version_of_its_database_and_is_restored);
-        tcase_add_test(c, dlock_1_0_0_says_that_a_newer_program_is_needed_and_changes_nothing);
-        return run_suite(s);
 }

@@ -96,7 +96,7 @@ static bool crowd(unsigned step)
         }
 }
 
-START_TEST(an_address_has_eight_places_and_its_oldest_connection_gives_way_after_a_second)
+TEST(an_address_has_eight_places_and_its_oldest_connection_gives_way_after_a_second)
 {
         begin();
         play(crowd, 5);
@@ -104,7 +104,6 @@ START_TEST(an_address_has_eight_places_and_its_oldest_connection_gives_way_after
         ck_assert_int_eq(state_of(clients[10]), SILENT);
         end();
 }
-END_TEST
 
 static struct bytes hello;
 static int member;
@@ -142,7 +141,7 @@ static bool flood_member(unsigned step)
         }
 }
 
-START_TEST(a_flood_from_many_addresses_keeps_no_member_out)
+TEST(a_flood_from_many_addresses_keeps_no_member_out)
 {
         const struct peer_hello says = { .version_min = 1, .version_max = 2, .cluster = { .bytes = { 1 } }, .node = 2, .level = 1, .incarnation = { .bytes = { 2 } }, .name = "far" };
 
@@ -155,7 +154,6 @@ START_TEST(a_flood_from_many_addresses_keeps_no_member_out)
         bytes_done(&hello);
         end();
 }
-END_TEST
 
 /* --- how much, and how long --- */
 
@@ -219,21 +217,19 @@ static bool rush(unsigned step)
         }
 }
 
-START_TEST(in_a_flood_of_connections_the_next_turn_comes_soon)
+TEST(in_a_flood_of_connections_the_next_turn_comes_soon)
 {
         begin();
         play(rush, 4);
         end();
 }
-END_TEST
 
-START_TEST(eight_tls_handshakes_begin_in_a_turn_and_the_others_wait_for_the_next)
+TEST(eight_tls_handshakes_begin_in_a_turn_and_the_others_wait_for_the_next)
 {
         begin();
         play(shake_hands, 4);
         end();
 }
-END_TEST
 
 /* Without a word to the other end. */
 static void reset(size_t at)
@@ -278,7 +274,7 @@ static bool leave_while_waiting(unsigned step)
         }
 }
 
-START_TEST(who_leaves_while_its_handshake_waits_is_forgotten_at_once)
+TEST(who_leaves_while_its_handshake_waits_is_forgotten_at_once)
 {
         begin();
         play(leave_while_waiting, 8);
@@ -286,7 +282,6 @@ START_TEST(who_leaves_while_its_handshake_waits_is_forgotten_at_once)
         is_flushed = true;
         end();
 }
-END_TEST
 
 /* The begin of a TLS hello of 128 KiB, in a record of 2,000 bytes. */
 static const uint8_t long_hello[16389] = { 22, 3, 1, 7, 203, 1, 1, 255, 255, 3, 3 };
@@ -311,13 +306,12 @@ static bool speak_slowly(unsigned step)
         }
 }
 
-START_TEST(a_stranger_has_five_seconds_to_say_hello)
+TEST(a_stranger_has_five_seconds_to_say_hello)
 {
         begin();
         play(speak_slowly, 2);
         end();
 }
-END_TEST
 
 static bool speak_long(unsigned step)
 {
@@ -333,31 +327,9 @@ static bool speak_long(unsigned step)
         }
 }
 
-START_TEST(a_stranger_may_not_send_more_than_16_KiB_before_its_hello)
+TEST(a_stranger_may_not_send_more_than_16_KiB_before_its_hello)
 {
         begin();
         play(speak_long, 2);
         end();
-}
-END_TEST
-
-static Suite *suite(void)
-{
-        Suite *s = suite_create("strangers");
-        TCase *c = tcase_create("strangers");
-
-        tcase_add_test(c, an_address_has_eight_places_and_its_oldest_connection_gives_way_after_a_second);
-        tcase_add_test(c, a_flood_from_many_addresses_keeps_no_member_out);
-        tcase_add_test(c, in_a_flood_of_connections_the_next_turn_comes_soon);
-        tcase_add_test(c, eight_tls_handshakes_begin_in_a_turn_and_the_others_wait_for_the_next);
-        tcase_add_test(c, who_leaves_while_its_handshake_waits_is_forgotten_at_once);
-        tcase_add_test(c, a_stranger_has_five_seconds_to_say_hello);
-        tcase_add_test(c, a_stranger_may_not_send_more_than_16_KiB_before_its_hello);
-        suite_add_tcase(s, c);
-        return s;
-}
-
-int main(void)
-{
-        return run_suite(suite());
 }

@@ -57,7 +57,9 @@ static void connect_encrypted(struct stream streams[2])
                 stream_encrypt(&streams[end], tls_new(kit_keys[end], end == 0));
 }
 
-START_TEST(who_accepts_can_look_first)
+SHARED_FIXTURE(kit_make_keys, kit_remove_keys)
+
+TEST(who_accepts_can_look_first)
 {
         struct stream streams[2];
         size_t size;
@@ -75,9 +77,8 @@ START_TEST(who_accepts_can_look_first)
         expect_unread(&streams[1], "hello");
         close_streams(streams);
 }
-END_TEST
 
-START_TEST(messages_of_a_turn_are_one_record)
+TEST(messages_of_a_turn_are_one_record)
 {
         struct stream streams[2];
         uint8_t record[200];
@@ -93,9 +94,8 @@ START_TEST(messages_of_a_turn_are_one_record)
         ck_assert_int_eq(recv(streams[1].fd, record, sizeof(record), 0), 80 + 5 + 1 + 16);
         close_streams(streams);
 }
-END_TEST
 
-START_TEST(large_data_arrives_and_its_memory_is_given_back)
+TEST(large_data_arrives_and_its_memory_is_given_back)
 {
         static uint8_t data[3 * LIMIT];
         struct stream streams[2];
@@ -123,9 +123,8 @@ START_TEST(large_data_arrives_and_its_memory_is_given_back)
         ck_assert_uint_le(streams[0].out.capacity + streams[0].wire.capacity + streams[1].in.capacity, 3 * 16384);
         close_streams(streams);
 }
-END_TEST
 
-START_TEST(half_a_record_is_never_read)
+TEST(half_a_record_is_never_read)
 {
         struct stream streams[2];
         uint8_t record[200];
@@ -143,10 +142,9 @@ START_TEST(half_a_record_is_never_read)
         ck_assert_int_eq(stream_receive(&streams[1], LIMIT), 0);
         close_streams(streams);
 }
-END_TEST
 
 /* The first bytes are wrong, or later ones. In both cases the other side is told, and the connection reports it. */
-START_TEST(wrong_bytes_end_the_connection)
+TEST(wrong_bytes_end_the_connection)
 {
         static const char wrong[] = "\x16\x03\x01\0\4none";      /* a record of 4 bytes, which are no hello */
         struct stream streams[2];
@@ -164,7 +162,6 @@ START_TEST(wrong_bytes_end_the_connection)
                 close_streams(streams);
         }
 }
-END_TEST
 
 static void send_descriptors(int fd, size_t count)
 {
@@ -189,7 +186,9 @@ static int lowest_free_descriptor(void)
         return fd;
 }
 
-START_TEST(descriptors_are_noticed_and_not_kept)
+FIXTURE(NULL, NULL)
+
+TEST(descriptors_are_noticed_and_not_kept)
 {
         static const size_t counts[] = { 1, 2, 3, 253 };
         struct stream streams[2];
@@ -212,29 +211,4 @@ START_TEST(descriptors_are_noticed_and_not_kept)
                 ck_assert_int_eq(lowest_free_descriptor(), free_before);
                 close_streams(streams);
         }
-}
-END_TEST
-
-static Suite *stream_suite(void)
-{
-        Suite *suite = suite_create("stream");
-        TCase *plain = tcase_create("plain");
-        TCase *encrypted = tcase_create("encrypted");
-
-        tcase_add_test(plain, descriptors_are_noticed_and_not_kept);
-        suite_add_tcase(suite, plain);
-
-        tcase_add_unchecked_fixture(encrypted, kit_make_keys, kit_remove_keys);
-        tcase_add_test(encrypted, who_accepts_can_look_first);
-        tcase_add_test(encrypted, messages_of_a_turn_are_one_record);
-        tcase_add_test(encrypted, large_data_arrives_and_its_memory_is_given_back);
-        tcase_add_test(encrypted, half_a_record_is_never_read);
-        tcase_add_test(encrypted, wrong_bytes_end_the_connection);
-        suite_add_tcase(suite, encrypted);
-        return suite;
-}
-
-int main(void)
-{
-        return run_suite(stream_suite());
 }

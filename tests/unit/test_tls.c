@@ -19,7 +19,16 @@
 
 /* --- two nodes --- */
 
-START_TEST(each_end_learns_the_key_of_the_other)
+static void set_up(void)
+{
+        /* Another library may use GnuTLS first, to look up a user or a host. */
+        ck_assert_int_ge(gnutls_global_init(), 0);
+        kit_make_keys();
+}
+
+SHARED_FIXTURE(set_up, kit_remove_keys)
+
+TEST(each_end_learns_the_key_of_the_other)
 {
         struct digest seen;
         struct pair pair;
@@ -34,9 +43,8 @@ START_TEST(each_end_learns_the_key_of_the_other)
         }
         pair_done(&pair);
 }
-END_TEST
 
-START_TEST(data_may_arrive_in_pieces_of_any_size)
+TEST(data_may_arrive_in_pieces_of_any_size)
 {
         for (size_t count = 1; count < 200; count += count < 8 ? 1 : 37) {
                 struct pair pair;
@@ -50,10 +58,9 @@ START_TEST(data_may_arrive_in_pieces_of_any_size)
                 pair_done(&pair);
         }
 }
-END_TEST
 
 /* After each byte, exactly the records that are complete were decrypted. */
-START_TEST(nothing_waits_inside)
+TEST(nothing_waits_inside)
 {
         struct pair pair;
         size_t ends[3];
@@ -70,9 +77,8 @@ START_TEST(nothing_waits_inside)
         }
         pair_done(&pair);
 }
-END_TEST
 
-START_TEST(data_of_every_size_arrives)
+TEST(data_of_every_size_arrives)
 {
         static uint8_t data[1 << 20];
         struct pair pair;
@@ -88,9 +94,8 @@ START_TEST(data_of_every_size_arrives)
         }
         pair_done(&pair);
 }
-END_TEST
 
-START_TEST(keys_change_while_the_link_is_up)
+TEST(keys_change_while_the_link_is_up)
 {
         const size_t record = 1 + 5 + 1 + 16;        /* a byte with its header, kind and proof */
         unsigned changes = 0;
@@ -110,9 +115,8 @@ START_TEST(keys_change_while_the_link_is_up)
         ck_assert_uint_eq(pair.plain[1].size, 140000);
         pair_done(&pair);
 }
-END_TEST
 
-START_TEST(a_link_may_end_at_any_byte)
+TEST(a_link_may_end_at_any_byte)
 {
         for (size_t last = 0; last < 2000; last += 97) {
                 size_t left = last;
@@ -131,11 +135,10 @@ START_TEST(a_link_may_end_at_any_byte)
                 pair_done(&pair);
         }
 }
-END_TEST
 
 /* --- changed bytes --- */
 
-START_TEST(a_changed_byte_of_a_message_ends_the_link)
+TEST(a_changed_byte_of_a_message_ends_the_link)
 {
         static const uint8_t more[70000];
         size_t size = 1;
@@ -156,7 +159,6 @@ START_TEST(a_changed_byte_of_a_message_ends_the_link)
                 pair_done(&pair);
         }
 }
-END_TEST
 
 /* True while there are bytes to change. */
 static bool change_handshake(size_t place)
@@ -184,7 +186,7 @@ static bool change_handshake(size_t place)
         return changed;
 }
 
-START_TEST(a_changed_byte_of_a_handshake_never_gives_wrong_data)
+TEST(a_changed_byte_of_a_handshake_never_gives_wrong_data)
 {
         size_t place = 0;
 
@@ -192,7 +194,6 @@ START_TEST(a_changed_byte_of_a_handshake_never_gives_wrong_data)
                 place += 5;
         ck_assert_uint_gt(place, 1000);
 }
-END_TEST
 
 /* --- others than nodes --- */
 
@@ -209,17 +210,16 @@ static int expect_refused(const char *data, size_t size)
         return r;
 }
 
-START_TEST(what_is_no_tls_is_refused)
+TEST(what_is_no_tls_is_refused)
 {
         static const char http[] = "GET / HTTP/1.1\r\nHost: dlock\r\n\r\n", zeros[64] = { 0 };
 
         ck_assert_int_eq(expect_refused(http, strlen(http)), -EPROTO);
         ck_assert_int_eq(expect_refused(zeros, sizeof(zeros)), -EPROTO);
 }
-END_TEST
 
 /* A message of 16 MB would come, in small records. */
-START_TEST(a_large_handshake_is_refused)
+TEST(a_large_handshake_is_refused)
 {
         static const uint8_t header[] = { 22, 3, 1, 0, 64 }, message[64] = { 1, 255, 255, 255 }, rest[64];
         struct tls *tls = tls_new(kit_keys[0], false);
@@ -239,9 +239,8 @@ START_TEST(a_large_handshake_is_refused)
         bytes_done(&wire);
         tls_free(tls);
 }
-END_TEST
 
-START_TEST(a_second_handshake_is_refused)
+TEST(a_second_handshake_is_refused)
 {
         struct bytes hello = { 0 };
         struct pair pair;
@@ -253,7 +252,6 @@ START_TEST(a_second_handshake_is_refused)
         bytes_done(&hello);
         pair_done(&pair);
 }
-END_TEST
 
 /* An end that this program did not make. */
 struct stranger {
@@ -347,7 +345,7 @@ static void stranger_init(struct stranger *stranger, const struct stranger_with 
         EVP_PKEY_free(pkey);
 }
 
-START_TEST(dates_and_names_do_not_matter)
+TEST(dates_and_names_do_not_matter)
 {
         static const struct stranger_with dates[] = {
                 { "ED25519", "19700101000000Z", "19700102000000Z" },
@@ -364,7 +362,6 @@ START_TEST(dates_and_names_do_not_matter)
                 stranger_done(&stranger);
         }
 }
-END_TEST
 
 static void expect_stranger_refused(struct stranger *stranger, bool dials)
 {
@@ -376,7 +373,7 @@ static void expect_stranger_refused(struct stranger *stranger, bool dials)
         stranger_done(stranger);
 }
 
-START_TEST(older_versions_of_tls_are_refused)
+TEST(older_versions_of_tls_are_refused)
 {
         struct stranger stranger;
 
@@ -386,9 +383,8 @@ START_TEST(older_versions_of_tls_are_refused)
                 expect_stranger_refused(&stranger, dials);
         }
 }
-END_TEST
 
-START_TEST(who_shows_no_certificate_is_refused)
+TEST(who_shows_no_certificate_is_refused)
 {
         struct stranger stranger;
 
@@ -397,9 +393,8 @@ START_TEST(who_shows_no_certificate_is_refused)
                 expect_stranger_refused(&stranger, dials);
         }
 }
-END_TEST
 
-START_TEST(other_kinds_of_keys_are_refused)
+TEST(other_kinds_of_keys_are_refused)
 {
         static const struct stranger_with elliptic = { "EC", "20200101000000Z", "20400101000000Z" };
         struct stranger stranger;
@@ -409,9 +404,8 @@ START_TEST(other_kinds_of_keys_are_refused)
                 expect_stranger_refused(&stranger, dials);
         }
 }
-END_TEST
 
-START_TEST(a_request_for_new_keys_is_answered)
+TEST(a_request_for_new_keys_is_answered)
 {
         struct stranger stranger;
 
@@ -429,9 +423,8 @@ START_TEST(a_request_for_new_keys_is_answered)
         ck_assert_uint_eq(stranger.key_updates, 1);
         stranger_done(&stranger);
 }
-END_TEST
 
-START_TEST(the_other_side_can_end_the_link)
+TEST(the_other_side_can_end_the_link)
 {
         struct stranger stranger;
 
@@ -444,7 +437,6 @@ START_TEST(the_other_side_can_end_the_link)
         ck_assert(tls_has_ended(stranger.node));
         stranger_done(&stranger);
 }
-END_TEST
 
 /* --- a message that OpenSSL does not send --- */
 
@@ -525,7 +517,7 @@ static void send_compressed_certificate(void)
 }
 
 /* Nobody asked for one (RFC 8879, section 4). GnuTLS 3.8 would never free it. */
-START_TEST(a_compressed_certificate_costs_no_memory)
+TEST(a_compressed_certificate_costs_no_memory)
 {
         size_t before = 0;
 
@@ -537,11 +529,10 @@ START_TEST(a_compressed_certificate_costs_no_memory)
         }
         ck_assert_uint_lt(mallinfo2().uordblks, before + 100 * 1200);
 }
-END_TEST
 
 /* --- keys --- */
 
-START_TEST(a_key_is_kept_in_its_file)
+TEST(a_key_is_kept_in_its_file)
 {
         struct tls_key *key;
         struct stat status;
@@ -556,9 +547,8 @@ START_TEST(a_key_is_kept_in_its_file)
         ck_assert_int_eq(tls_key_load(kit_path("none"), &key), -ENOENT);
         ck_assert_int_eq(tls_key_create(kit_path("none/0"), &key), -ENOENT);
 }
-END_TEST
 
-START_TEST(a_file_without_a_usable_key_is_refused)
+TEST(a_file_without_a_usable_key_is_refused)
 {
         EVP_PKEY *elliptic = EVP_PKEY_Q_keygen(NULL, NULL, "EC", "P-256"), *locked = EVP_PKEY_Q_keygen(NULL, NULL, "ED25519");
         struct tls_key *key;
@@ -580,9 +570,8 @@ START_TEST(a_file_without_a_usable_key_is_refused)
         EVP_PKEY_free(elliptic);
         EVP_PKEY_free(locked);
 }
-END_TEST
 
-START_TEST(an_unfinished_file_is_replaced)
+TEST(an_unfinished_file_is_replaced)
 {
         FILE *file = fopen(kit_path("late.new"), "we");
         struct tls_key *key;
@@ -594,10 +583,9 @@ START_TEST(an_unfinished_file_is_replaced)
         ck_assert_int_eq(access(kit_path("late.new"), F_OK), -1);
         ck_assert_int_eq(unlink(kit_path("late")), 0);
 }
-END_TEST
 
 /* The example of FIPS 180-4. */
-START_TEST(a_digest_is_sha256)
+TEST(a_digest_is_sha256)
 {
         char text[DIGEST_TEXT_BYTES];
         struct digest digest;
@@ -605,14 +593,13 @@ START_TEST(a_digest_is_sha256)
         tls_digest("abc", 3, &digest);
         ck_assert_str_eq(digest_format(&digest, text), "ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad");
 }
-END_TEST
 
 /* --- vouchers --- */
 
 static const struct id128 cluster = { { 1 } };
 static const struct digest vouched = { { 2 } };
 
-START_TEST(a_voucher_names_its_signer)
+TEST(a_voucher_names_its_signer)
 {
         struct voucher voucher;
         struct digest signer;
@@ -623,9 +610,8 @@ START_TEST(a_voucher_names_its_signer)
                 ck_assert(digest_equal(&signer, tls_key_digest(kit_keys[i])));
         }
 }
-END_TEST
 
-START_TEST(a_voucher_is_for_one_key_one_node_and_one_cluster)
+TEST(a_voucher_is_for_one_key_one_node_and_one_cluster)
 {
         struct voucher voucher;
         struct digest signer;
@@ -635,10 +621,9 @@ START_TEST(a_voucher_is_for_one_key_one_node_and_one_cluster)
         ck_assert(!tls_is_vouched(&voucher, cluster, 8, &vouched, &signer));
         ck_assert(!tls_is_vouched(&voucher, cluster, 7, tls_key_digest(kit_keys[1]), &signer));
 }
-END_TEST
 
 /* Also if it names another signer. */
-START_TEST(a_changed_voucher_is_refused)
+TEST(a_changed_voucher_is_refused)
 {
         struct voucher voucher, other;
         struct digest signer;
@@ -653,51 +638,9 @@ START_TEST(a_changed_voucher_is_refused)
         memcpy(voucher.bytes, other.bytes, 32);
         ck_assert(!tls_is_vouched(&voucher, cluster, 7, &vouched, &signer));
 }
-END_TEST
-
-static Suite *tls_suite(void)
-{
-        Suite *suite = suite_create("tls");
-        TCase *nodes = tcase_create("nodes"), *strangers = tcase_create("strangers"), *keys = tcase_create("keys");
-
-        tcase_add_unchecked_fixture(nodes, kit_make_keys, kit_remove_keys);
-        tcase_add_test(nodes, each_end_learns_the_key_of_the_other);
-        tcase_add_test(nodes, data_may_arrive_in_pieces_of_any_size);
-        tcase_add_test(nodes, nothing_waits_inside);
-        tcase_add_test(nodes, data_of_every_size_arrives);
-        tcase_add_test(nodes, keys_change_while_the_link_is_up);
-        tcase_add_test(nodes, a_link_may_end_at_any_byte);
-        tcase_add_test(nodes, a_changed_byte_of_a_message_ends_the_link);
-        tcase_add_test(nodes, a_changed_byte_of_a_handshake_never_gives_wrong_data);
-        suite_add_tcase(suite, nodes);
-
-        tcase_add_unchecked_fixture(strangers, kit_make_keys, kit_remove_keys);
-        tcase_add_test(strangers, what_is_no_tls_is_refused);
-        tcase_add_test(strangers, a_large_handshake_is_refused);
-        tcase_add_test(strangers, a_second_handshake_is_refused);
-        tcase_add_test(strangers, dates_and_names_do_not_matter);
-        tcase_add_test(strangers, older_versions_of_tls_are_refused);
-        tcase_add_test(strangers, who_shows_no_certificate_is_refused);
-        tcase_add_test(strangers, other_kinds_of_keys_are_refused);
-        tcase_add_test(strangers, a_compressed_certificate_costs_no_memory);
-        tcase_add_test(strangers, a_request_for_new_keys_is_answered);
-        tcase_add_test(strangers, the_other_side_can_end_the_link);
-        suite_add_tcase(suite, strangers);
-
-        tcase_add_unchecked_fixture(keys, kit_make_keys, kit_remove_keys);
-        tcase_add_test(keys, a_key_is_kept_in_its_file);
-        tcase_add_test(keys, a_file_without_a_usable_key_is_refused);
-        tcase_add_test(keys, an_unfinished_file_is_replaced);
-        tcase_add_test(keys, a_digest_is_sha256);
-        tcase_add_test(keys, a_voucher_names_its_signer);
-        tcase_add_test(keys, a_voucher_is_for_one_key_one_node_and_one_cluster);
-        tcase_add_test(keys, a_changed_voucher_is_refused);
-        suite_add_tcase(suite, keys);
-        return suite;
-}
 
 /* GnuTLS reads the settings of the system when a program starts. So this program starts a second time, with settings that allow no link. */
-static void start_with_settings(char **argv)
+static void start_with_settings(void)
 {
         static const char settings[] = "[overrides]\ndisabled-version = TLS1.3\ntls-disabled-cipher = AES-256-GCM\ninsecure-sig = EdDSA-Ed25519\n";
         int fd = memfd_create("settings", 0);
@@ -705,18 +648,13 @@ static void start_with_settings(char **argv)
 
         (void)snprintf(path, sizeof(path), "/proc/self/fd/%d", fd);
         if (write(fd, settings, strlen(settings)) == (ssize_t)strlen(settings) && setenv("GNUTLS_SYSTEM_PRIORITY_FILE", path, 1) == 0)
-                (void)execv("/proc/self/exe", argv);
+                (void)execl("/proc/self/exe", "unit_tls", NULL);
         perror("cannot start with settings");
         exit(EXIT_FAILURE);
 }
 
-int main(int argc, char **argv)
+AT_START
 {
-        (void)argc;
         if (!getenv("GNUTLS_SYSTEM_PRIORITY_FILE"))
-                start_with_settings(argv);
-        /* Another library may use GnuTLS first, to look up a user or a host. */
-        if (gnutls_global_init() < 0)
-                return EXIT_FAILURE;
-        return run_suite(tls_suite());
+                start_with_settings();
 }

@@ -116,7 +116,9 @@ static bool session_is_there(uint64_t session)
         return lock_table_find_session(table, session, &view);
 }
 
-START_TEST(a_break_that_waits_for_the_lease_is_of_one_alone)
+FIXTURE(lock_setup, lock_teardown)
+
+TEST(a_break_that_waits_for_the_lease_is_of_one_alone)
 {
         uint64_t token = hold("alice", "ab");
         const struct lock_request release = release_of("alice", "a", token);
@@ -129,9 +131,8 @@ START_TEST(a_break_that_waits_for_the_lease_is_of_one_alone)
         (void)make(&release);
         ck_assert_int_eq(outcome_of(break_of("b", token, false)), LOCK_ACCEPTED);
 }
-END_TEST
 
-START_TEST(who_keeps_one_of_a_lease_keeps_all)
+TEST(who_keeps_one_of_a_lease_keeps_all)
 {
         uint64_t token = hold("alice", "ab");
         const struct lock_request keep = keep_of("alice", "b", token);
@@ -148,9 +149,8 @@ START_TEST(who_keeps_one_of_a_lease_keeps_all)
         expire(token, "alice");              /* it was on its way */
         ck_assert_uint_eq(count_owned("ab", "alice", token), 2);
 }
-END_TEST
 
-START_TEST(who_waits_leaves_under_the_name_of_each)
+TEST(who_waits_leaves_under_the_name_of_each)
 {
         uint64_t cid;
 
@@ -161,9 +161,8 @@ START_TEST(who_waits_leaves_under_the_name_of_each)
         (void)give_back("cid", "c", cid);
         ck_assert_uint_eq(lock_table_count(table, LOCK_LIMIT_WAITERS), 0);
 }
-END_TEST
 
-START_TEST(in_a_session_all_are_had_again_together_and_not_in_part)
+TEST(in_a_session_all_are_had_again_together_and_not_in_part)
 {
         uint64_t session = open_session("alice", 5000), token;
         const struct lock_request both = several_in("alice", "ab", session);
@@ -178,10 +177,9 @@ START_TEST(in_a_session_all_are_had_again_together_and_not_in_part)
         ck_assert_int_eq(decide(&more).outcome, LOCK_HELD);
         ck_assert_uint_eq(count_owned("ab", "alice", token), 2);
 }
-END_TEST
 
 /* Who tries is told soon, whatever comes without a pause: the first in the queue waits for what nobody is about to give back. */
-START_TEST(a_try_is_refused_though_others_come_to_wait)
+TEST(a_try_is_refused_though_others_come_to_wait)
 {
         const struct lock_request dan = wait_several("dan", "a"), eve = wait_several("eve", "ab");
 
@@ -192,9 +190,8 @@ START_TEST(a_try_is_refused_though_others_come_to_wait)
         (void)append(&eve);
         ck_assert_int_eq(outcome_of(several("fay", "b")), LOCK_HELD);
 }
-END_TEST
 
-START_TEST(a_try_is_refused_though_sessions_end_elsewhere)
+TEST(a_try_is_refused_though_sessions_end_elsewhere)
 {
         struct lock_change end;
         uint64_t z;
@@ -207,9 +204,8 @@ START_TEST(a_try_is_refused_though_sessions_end_elsewhere)
         lock_flight_add(flight, table, index_next++, &end);
         ck_assert_int_eq(outcome_of(several("dan", "b")), LOCK_HELD);
 }
-END_TEST
 
-START_TEST(a_try_waits_for_what_is_said_of_who_is_first)
+TEST(a_try_waits_for_what_is_said_of_who_is_first)
 {
         uint64_t alice = hold("alice", "c"), cid;
         struct lock_request request;
@@ -229,10 +225,9 @@ START_TEST(a_try_waits_for_what_is_said_of_who_is_first)
         (void)append(&request);
         ck_assert_int_eq(outcome_of(several("dan", "a")), LOCK_HELD);        /* bob waits for it, or has it */
 }
-END_TEST
 
 /* A session that waits for as many as may be in each of its requests, each in the way of others, ends in so many entries as it takes. */
-START_TEST(what_one_entry_does_has_a_bound_with_several_too)
+TEST(what_one_entry_does_has_a_bound_with_several_too)
 {
         uint64_t session = open_session("alice", 5000), a = hold("bob", "a"), held = session;
         struct lock_session_view view;
@@ -261,10 +256,9 @@ START_TEST(what_one_entry_does_has_a_bound_with_several_too)
         (void)give_back("bob", "a", a);
         ck_assert(!is_owned("a"));
 }
-END_TEST
 
 /* Those who went with their session are passed over, but not each for each. */
-START_TEST(a_session_that_waits_for_much_ends_in_short)
+TEST(a_session_that_waits_for_much_ends_in_short)
 {
         uint64_t session = open_session("alice", 5000), bob = hold("bob", "a"), index;
 
@@ -281,9 +275,8 @@ START_TEST(a_session_that_waits_for_much_ends_in_short)
         index = give_back("bob", "a", bob);
         ck_assert_uint_eq(count_owned("ab", "cid", index), 2);
 }
-END_TEST
 
-START_TEST(they_come_back_from_the_disk)
+TEST(they_come_back_from_the_disk)
 {
         struct lock_table *other = lock_table_new();
         uint64_t alice = hold("alice", "ab"), index;
@@ -300,31 +293,4 @@ START_TEST(they_come_back_from_the_disk)
         ck_assert_uint_eq(count_owned("abc", "cid", index), 3);
         index = give_back("cid", "c", index);
         expect_owner("c", "dan", index);
-}
-END_TEST
-
-static Suite *suite(void)
-{
-        Suite *s = suite_create("together");
-        TCase *c = tcase_create("together");
-
-        tcase_add_checked_fixture(c, lock_setup, lock_teardown);
-        tcase_set_timeout(c, 120);
-        tcase_add_test(c, a_break_that_waits_for_the_lease_is_of_one_alone);
-        tcase_add_test(c, who_keeps_one_of_a_lease_keeps_all);
-        tcase_add_test(c, who_waits_leaves_under_the_name_of_each);
-        tcase_add_test(c, in_a_session_all_are_had_again_together_and_not_in_part);
-        tcase_add_test(c, a_try_is_refused_though_others_come_to_wait);
-        tcase_add_test(c, a_try_is_refused_though_sessions_end_elsewhere);
-        tcase_add_test(c, a_try_waits_for_what_is_said_of_who_is_first);
-        tcase_add_test(c, what_one_entry_does_has_a_bound_with_several_too);
-        tcase_add_test(c, a_session_that_waits_for_much_ends_in_short);
-        tcase_add_test(c, they_come_back_from_the_disk);
-        suite_add_tcase(s, c);
-        return s;
-}
-
-int main(void)
-{
-        return run_suite(suite());
 }

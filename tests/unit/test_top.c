@@ -42,7 +42,7 @@ static void expect_first(const struct top_ranking *ranking, int (*compare)(const
                 ck_assert_str_eq(ranking->holds[i]->row.lock, sorted[i].lock);
 }
 
-START_TEST(a_ranking_has_the_first_of_all_rows)
+TEST(a_ranking_has_the_first_of_all_rows)
 {
         struct top_ranking waited = { .by_waiters = true }, oldest = { .by_waiters = false };
 
@@ -58,9 +58,8 @@ START_TEST(a_ranking_has_the_first_of_all_rows)
         top_rank_free(&waited);
         top_rank_free(&oldest);
 }
-END_TEST
 
-START_TEST(a_ranking_follows_a_lock_and_forgets_what_was_not_seen_again)
+TEST(a_ranking_follows_a_lock_and_forgets_what_was_not_seen_again)
 {
         struct top_ranking waited = { .by_waiters = true };
         struct dlock_row row;
@@ -87,16 +86,4 @@ START_TEST(a_ranking_follows_a_lock_and_forgets_what_was_not_seen_again)
         ck_assert_str_eq(waited.holds[0]->row.lock, "lock-1");
         top_rank_free(&waited);
         ck_assert_uint_eq(waited.count, 0);
-}
-END_TEST
-
-int main(void)
-{
-        Suite *suite = suite_create("top");
-        TCase *tests = tcase_create("ranking");
-
-        tcase_add_test(tests, a_ranking_has_the_first_of_all_rows);
-        tcase_add_test(tests, a_ranking_follows_a_lock_and_forgets_what_was_not_seen_again);
-        suite_add_tcase(suite, tests);
-        return run_suite(suite);
 }

@@ -90,14 +90,15 @@ _Noreturn static void stay(size_t number)
                 (void)pause();
 }
 
-START_TEST(without_children_the_tree_is_empty)
+FIXTURE(setup, NULL)
+
+TEST(without_children_the_tree_is_empty)
 {
         ck_assert(tree_is_empty(&tree));
         ck_assert_uint_eq(tree_signal(&tree, SIGKILL), 0);
 }
-END_TEST
 
-START_TEST(child_is_reaped_with_its_status)
+TEST(child_is_reaped_with_its_status)
 {
         pid_t pid = fork();
         int status = 0;
@@ -110,7 +111,6 @@ START_TEST(child_is_reaped_with_its_status)
         ck_assert_int_eq(WEXITSTATUS(status), 7);
         ck_assert(tree_is_empty(&tree));
 }
-END_TEST
 
 /* A daemon by the book: its parent and grandparent are gone, it has a session of its own. */
 static void start_daemon(size_t number)
@@ -128,16 +128,15 @@ static void start_daemon(size_t number)
         wait_for_note(number);
 }
 
-START_TEST(double_fork_with_a_session_of_its_own_does_not_get_away)
+TEST(double_fork_with_a_session_of_its_own_does_not_get_away)
 {
         start_daemon(0);
         ck_assert(!tree_is_empty(&tree));
         (void)kill_all();
         ck_assert(!is_there(notes->pids[0]));
 }
-END_TEST
 
-START_TEST(grandchild_of_a_daemon_dies_with_it)
+TEST(grandchild_of_a_daemon_dies_with_it)
 {
         if (fork() == 0) {
                 (void)setsid();
@@ -154,7 +153,6 @@ START_TEST(grandchild_of_a_daemon_dies_with_it)
         ck_assert(!is_there(notes->pids[0]));
         ck_assert(!is_there(notes->pids[1]));
 }
-END_TEST
 
 /* A daemon, a child and a grandchild. */
 static void expect_to_find_a_family(void)
@@ -173,15 +171,14 @@ static void expect_to_find_a_family(void)
                 ck_assert(!is_there(notes->pids[i]));
 }
 
-START_TEST(all_are_found_where_processes_do_not_tell_their_children)
+TEST(all_are_found_where_processes_do_not_tell_their_children)
 {
         tree.scan = true;
         expect_to_find_a_family();
 }
-END_TEST
 
 /* A process below that takes orphans itself keeps nobody out of reach. */
-START_TEST(orphans_of_a_nested_subreaper_are_found)
+TEST(orphans_of_a_nested_subreaper_are_found)
 {
         if (fork() == 0) {
                 (void)prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0);
@@ -194,9 +191,8 @@ START_TEST(orphans_of_a_nested_subreaper_are_found)
         ck_assert(!is_there(notes->pids[0]));
         ck_assert(!is_there(notes->pids[1]));
 }
-END_TEST
 
-START_TEST(stopped_processes_see_the_signal_and_die)
+TEST(stopped_processes_see_the_signal_and_die)
 {
         int status;
 
@@ -216,14 +212,13 @@ START_TEST(stopped_processes_see_the_signal_and_die)
         (void)kill_all();
         ck_assert(!is_there(notes->pids[1]));
 }
-END_TEST
 
 static void count_signal(int number _unused_)
 {
         notes->signals++;
 }
 
-START_TEST(each_process_gets_a_signal_once_however_often_it_is_sent)
+TEST(each_process_gets_a_signal_once_however_often_it_is_sent)
 {
         for (size_t i = 0; i < 2; i++) {
                 if (fork() == 0) {
@@ -240,9 +235,8 @@ START_TEST(each_process_gets_a_signal_once_however_often_it_is_sent)
         ck_assert_int_eq(notes->signals, 2);
         (void)kill_all();
 }
-END_TEST
 
-START_TEST(process_that_got_the_signal_from_outside_does_not_get_it_again)
+TEST(process_that_got_the_signal_from_outside_does_not_get_it_again)
 {
         for (size_t i = 0; i < 2; i++) {
                 if (fork() == 0) {
@@ -259,9 +253,8 @@ START_TEST(process_that_got_the_signal_from_outside_does_not_get_it_again)
         ck_assert_uint_eq(tree_signal(&tree, SIGUSR2), 0);
         (void)kill_all();
 }
-END_TEST
 
-START_TEST(who_was_a_child_before_is_spared_with_its_children)
+TEST(who_was_a_child_before_is_spared_with_its_children)
 {
         struct tree later;
         int status;
@@ -289,7 +282,6 @@ START_TEST(who_was_a_child_before_is_spared_with_its_children)
         tree_end(&later);
         (void)kill_all();
 }
-END_TEST
 
 static void *outlive(void *nothing _unused_)
 {
@@ -297,7 +289,7 @@ static void *outlive(void *nothing _unused_)
 }
 
 /* /proc shows it as a zombie. */
-START_TEST(process_whose_first_thread_has_ended_is_alive)
+TEST(process_whose_first_thread_has_ended_is_alive)
 {
         pthread_t thread;
         int status;
@@ -315,10 +307,9 @@ START_TEST(process_whose_first_thread_has_ended_is_alive)
         ck_assert_uint_eq(tree_signal(&tree, SIGUSR1), 1);
         (void)kill_all();
 }
-END_TEST
 
 /* Its parent does not ask how it ended: it is dead all the same. */
-START_TEST(zombie_of_a_living_parent_counts_for_nothing)
+TEST(zombie_of_a_living_parent_counts_for_nothing)
 {
         siginfo_t info;
 
@@ -337,7 +328,6 @@ START_TEST(zombie_of_a_living_parent_counts_for_nothing)
         (void)kill_all();
         ck_assert(!is_there(notes->pids[1]));
 }
-END_TEST
 
 /* Threads of this user. */
 static rlim_t count_own(void)
@@ -369,7 +359,7 @@ static void be_somebody(rlim_t processes)
         (void)setrlimit(RLIMIT_NPROC, &limit);
 }
 
-START_TEST(fork_bomb_dies)
+TEST(fork_bomb_dies)
 {
         if (fork() == 0) {
                 be_somebody(200);
@@ -382,7 +372,6 @@ START_TEST(fork_bomb_dies)
                 nap();
         (void)kill_all();
 }
-END_TEST
 
 /* Each lives only until its child does. */
 static void run_away(bool session)
@@ -400,7 +389,7 @@ static void run_away(bool session)
         }
 }
 
-START_TEST(process_that_forks_and_ends_for_ever_is_caught)
+TEST(process_that_forks_and_ends_for_ever_is_caught)
 {
         run_away(false);
         wait_for_note(0);
@@ -408,7 +397,6 @@ START_TEST(process_that_forks_and_ends_for_ever_is_caught)
         run_away(true);
         (void)kill_all();
 }
-END_TEST
 
 /* As on a kernel that is too old, or in a sandbox. */
 static void forbid_pidfds(void)
@@ -426,15 +414,14 @@ static void forbid_pidfds(void)
         ck_assert_int_eq((int)syscall(SYS_pidfd_open, getpid(), 0), -1);
 }
 
-START_TEST(without_pidfds_all_die_too)
+TEST(without_pidfds_all_die_too)
 {
         forbid_pidfds();
         expect_to_find_a_family();
 }
-END_TEST
 
 /* The one between this process and the command is killed: what was below it comes here. */
-START_TEST(tree_of_a_killed_guardian_is_inherited)
+TEST(tree_of_a_killed_guardian_is_inherited)
 {
         int status = 0;
 
@@ -458,32 +445,4 @@ START_TEST(tree_of_a_killed_guardian_is_inherited)
         (void)kill_all();
         ck_assert(!is_there(notes->pids[1]));
         ck_assert(!is_there(notes->pids[2]));
-}
-END_TEST
-
-int main(void)
-{
-        Suite *suite = suite_create("tree");
-        TCase *cases = tcase_create("tree");
-
-        tcase_set_timeout(cases, 60);
-        tcase_add_checked_fixture(cases, setup, NULL);
-        tcase_add_test(cases, without_children_the_tree_is_empty);
-        tcase_add_test(cases, child_is_reaped_with_its_status);
-        tcase_add_test(cases, double_fork_with_a_session_of_its_own_does_not_get_away);
-        tcase_add_test(cases, grandchild_of_a_daemon_dies_with_it);
-        tcase_add_test(cases, all_are_found_where_processes_do_not_tell_their_children);
-        tcase_add_test(cases, orphans_of_a_nested_subreaper_are_found);
-        tcase_add_test(cases, stopped_processes_see_the_signal_and_die);
-        tcase_add_test(cases, each_process_gets_a_signal_once_however_often_it_is_sent);
-        tcase_add_test(cases, process_that_got_the_signal_from_outside_does_not_get_it_again);
-        tcase_add_test(cases, who_was_a_child_before_is_spared_with_its_children);
-        tcase_add_test(cases, process_whose_first_thread_has_ended_is_alive);
-        tcase_add_test(cases, zombie_of_a_living_parent_counts_for_nothing);
-        tcase_add_test(cases, fork_bomb_dies);
-        tcase_add_test(cases, process_that_forks_and_ends_for_ever_is_caught);
-        tcase_add_test(cases, without_pidfds_all_die_too);
-        tcase_add_test(cases, tree_of_a_killed_guardian_is_inherited);
-        suite_add_tcase(suite, cases);
-        return run_suite(suite);
 }

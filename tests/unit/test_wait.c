@@ -4,7 +4,9 @@
 #include "base/clock.h"
 #include "unit/wait_kit.h"
 
-START_TEST(wait_has_the_reason_that_the_node_told)
+FIXTURE(set_up, tear_down)
+
+TEST(wait_has_the_reason_that_the_node_told)
 {
         struct wire_request await = waiting(TTL_MS, 0, DLOCK_WAIT_FOREVER);
         struct dlock_answer answer;
@@ -20,9 +22,8 @@ START_TEST(wait_has_the_reason_that_the_node_told)
         ck_assert_str_eq(answer.reason, "");
         ck_assert_str_eq(dlock_get_wait_reason(dlock, wait_id), "");
 }
-END_TEST
 
-START_TEST(granted_lease_is_the_waiter_and_lives_from_its_last_renewal)
+TEST(granted_lease_is_the_waiter_and_lives_from_its_last_renewal)
 {
         struct wire_request await = waiting(TTL_MS, 0, DLOCK_WAIT_FOREVER), renew;
         struct dlock_answer answer;
@@ -51,9 +52,8 @@ START_TEST(granted_lease_is_the_waiter_and_lives_from_its_last_renewal)
         node_hears_nothing(0);
         ck_assert_int_eq(dlock_get_timeout(dlock), -1);
 }
-END_TEST
 
-START_TEST(hold_without_a_time_to_live_is_made_one_that_lasts)
+TEST_LOOP(hold_without_a_time_to_live_is_made_one_that_lasts, 0, 2)
 {
         struct wire_request request = waiting(0, 0, DLOCK_WAIT_FOREVER);
         struct dlock_answer answer;
@@ -71,9 +71,8 @@ START_TEST(hold_without_a_time_to_live_is_made_one_that_lasts)
         pass_s(20);
         node_hears_nothing(0);
 }
-END_TEST
 
-START_TEST(who_is_out_of_patience_gives_up_its_waiter)
+TEST_LOOP(who_is_out_of_patience_gives_up_its_waiter, 0, 2)
 {
         struct dlock_answer answer;
 
@@ -85,9 +84,8 @@ START_TEST(who_is_out_of_patience_gives_up_its_waiter)
         ck_assert_uint_eq(answer.token, 0);
         ck_assert_ptr_nonnull(strstr(answer.reason, "not granted in time"));
 }
-END_TEST
 
-START_TEST(grant_that_comes_while_it_is_given_up_is_none)
+TEST(grant_that_comes_while_it_is_given_up_is_none)
 {
         struct wire_request await = waiting(TTL_MS, 0, DLOCK_WAIT_FOREVER);
         struct dlock_answer answer;
@@ -101,9 +99,8 @@ START_TEST(grant_that_comes_while_it_is_given_up_is_none)
         ck_assert_uint_eq(answer.token, 0);
         ck_assert_int_eq(dlock_give_up(dlock, wait_id), -ENOENT);
 }
-END_TEST
 
-START_TEST(who_gives_up_before_it_knows_that_it_waits_leaves_as_soon_as_it_does)
+TEST_LOOP(who_gives_up_before_it_knows_that_it_waits_leaves_as_soon_as_it_does, 0, 2)
 {
         struct wire_request request;
 
@@ -116,17 +113,15 @@ START_TEST(who_gives_up_before_it_knows_that_it_waits_leaves_as_soon_as_it_does)
         node_tell(0, &request, WIRE_WAITING, WAITER, NULL, NULL);
         ck_assert_int_eq(leaves(0, WIRE_YES).outcome, DLOCK_NO);
 }
-END_TEST
 
-START_TEST(who_gives_up_what_does_not_wait_is_told_so)
+TEST(who_gives_up_what_does_not_wait_is_told_so)
 {
         greeted_handle();
         ck_assert_int_eq(dlock_give_up(dlock, ask(DLOCK_OP_PREEMPT, "x")), -ENOENT);
         ck_assert_int_eq(dlock_give_up(dlock, 12345), -ENOENT);
 }
-END_TEST
 
-START_TEST(wait_ends_with_its_lease)
+TEST(wait_ends_with_its_lease)
 {
         struct wire_request renew;
         struct dlock_answer answer;
@@ -140,10 +135,9 @@ START_TEST(wait_ends_with_its_lease)
         ck_assert_int_eq(answer.outcome, DLOCK_NO);
         ck_assert_ptr_nonnull(strstr(answer.reason, "the wait ended"));
 }
-END_TEST
 
 /* Nobody may count on a lease that may have expired. */
-START_TEST(grant_that_is_told_late_needs_a_renewal)
+TEST_LOOP(grant_that_is_told_late_needs_a_renewal, 0, 2)
 {
         struct wire_request await = waiting(TTL_MS, 0, DLOCK_WAIT_FOREVER), renew;
         uint64_t asked;
@@ -160,9 +154,8 @@ START_TEST(grant_that_is_told_late_needs_a_renewal)
         else
                 ck_assert_uint_eq(wait_answer().deadline_ms, asked + TTL_MS - TTL_MS / 100);
 }
-END_TEST
 
-START_TEST(waiter_whose_lease_has_expired_queues_again)
+TEST(waiter_whose_lease_has_expired_queues_again)
 {
         struct wire_request await = waiting(TTL_MS, 0, DLOCK_WAIT_FOREVER);
 
@@ -170,9 +163,8 @@ START_TEST(waiter_whose_lease_has_expired_queues_again)
         pass_ms(TTL_MS);
         expect_new_place();
 }
-END_TEST
 
-START_TEST(who_comes_too_soon_is_told_after_it_has_left)
+TEST(who_comes_too_soon_is_told_after_it_has_left)
 {
         struct wire_request await = waiting(TTL_MS, 0, DLOCK_WAIT_FOREVER);
         struct dlock_answer answer;
@@ -183,9 +175,8 @@ START_TEST(who_comes_too_soon_is_told_after_it_has_left)
         ck_assert_uint_eq(answer.token, 5);
         ck_assert_ptr_nonnull(strstr(answer.reason, "within the period"));
 }
-END_TEST
 
-START_TEST(waiter_that_is_gone_is_a_no)
+TEST(waiter_that_is_gone_is_a_no)
 {
         struct wire_request await = waiting(TTL_MS, 0, DLOCK_WAIT_FOREVER);
         struct dlock_answer answer;
@@ -198,10 +189,9 @@ START_TEST(waiter_that_is_gone_is_a_no)
         pass_ms(TTL_MS / 2);
         node_hears_nothing(0);
 }
-END_TEST
 
 /* In a session that somebody else renews it may still be granted. */
-START_TEST(wait_in_a_session_that_nobody_could_give_up_is_not_known)
+TEST(wait_in_a_session_that_nobody_could_give_up_is_not_known)
 {
         struct wire_request release;
         struct dlock_answer answer;
@@ -214,10 +204,9 @@ START_TEST(wait_in_a_session_that_nobody_could_give_up_is_not_known)
         ck_assert_int_eq(answer.outcome, DLOCK_UNKNOWN);
         ck_assert_ptr_nonnull(strstr(answer.reason, "may still be granted"));
 }
-END_TEST
 
 /* The renewal of its lease stands behind the request that ends it. */
-START_TEST(lease_that_ends_with_the_patience_of_a_silent_node_is_renewed_no_more)
+TEST(lease_that_ends_with_the_patience_of_a_silent_node_is_renewed_no_more)
 {
         struct wire_request renew;
         struct wire_frame frame;
@@ -240,9 +229,8 @@ START_TEST(lease_that_ends_with_the_patience_of_a_silent_node_is_renewed_no_more
         while (node_hears(0, &frame))
                 ck_assert_int_ne(frame.type, WIRE_RENEW);
 }
-END_TEST
 
-START_TEST(answer_that_cannot_be_is_none)
+TEST_LOOP(answer_that_cannot_be_is_none, 0, 7)
 {
         static const struct {
                 enum wire_outcome outcome;
@@ -268,9 +256,8 @@ START_TEST(answer_that_cannot_be_is_none)
         node_tell(0, &await, WIRE_YES, GRANT, "me", NULL);
         ck_assert_int_eq(wait_answer().outcome, DLOCK_YES);
 }
-END_TEST
 
-START_TEST(first_answer_that_cannot_be_is_none)
+TEST_LOOP(first_answer_that_cannot_be_is_none, 0, 6)
 {
         static const struct {
                 uint64_t session, wait_ms, token;
@@ -291,10 +278,9 @@ START_TEST(first_answer_that_cannot_be_is_none)
         node_tell(0, &request, lies[_i].outcome, lies[_i].token, "me", NULL);
         ck_assert_int_eq(node_is_asked_again().type, WIRE_PREEMPT);
 }
-END_TEST
 
 /* A node that has no news at once is not asked all the time. */
-START_TEST(node_without_news_is_asked_now_and_then)
+TEST(node_without_news_is_asked_now_and_then)
 {
         struct wire_request await = waiting(60000, 0, DLOCK_WAIT_FOREVER);
         struct wire_frame frame;
@@ -314,9 +300,8 @@ START_TEST(node_without_news_is_asked_now_and_then)
         ck_assert_uint_ge(asked, 3);
         ck_assert_uint_le(asked, 12);
 }
-END_TEST
 
-START_TEST(handle_may_be_freed_while_it_waits)
+TEST_LOOP(handle_may_be_freed_while_it_waits, 0, 4)
 {
         (void)waiting(_i == 1 ? 0 : TTL_MS, _i == 2 ? 0 : 0, _i == 3 ? 1000 : DLOCK_WAIT_FOREVER);
         if (_i == 3)
@@ -326,9 +311,8 @@ START_TEST(handle_may_be_freed_while_it_waits)
         go_on(5);
         dlock = dlock_free(dlock);
 }
-END_TEST
 
-START_TEST(child_does_not_wait_for_its_parent)
+TEST(child_does_not_wait_for_its_parent)
 {
         int status;
         pid_t child;
@@ -348,10 +332,9 @@ START_TEST(child_does_not_wait_for_its_parent)
         ck_assert_int_eq(dlock_give_up(dlock, wait_id), 0);
         ck_assert_int_eq(leaves(0, WIRE_YES).outcome, DLOCK_NO);
 }
-END_TEST
 
 /* It was refused by one node and had got the lock through another: what is told then is the waiter, as to any retry. */
-START_TEST(wait_that_was_called_off_too_late_goes_on)
+TEST_LOOP(wait_that_was_called_off_too_late_goes_on, 0, 2)
 {
         struct wire_request request;
         struct dlock_answer answer;
@@ -381,41 +364,4 @@ START_TEST(wait_that_was_called_off_too_late_goes_on)
         ck_assert_uint_eq(answer.session, _i ? 0 : WAITER);
         ck_assert_str_eq(answer.owner, "me");
         ck_assert_str_eq(answer.reason, "");
-}
-END_TEST
-
-static Suite *suite(void)
-{
-        Suite *s = suite_create("wait");
-        TCase *c = tcase_create("wait");
-
-        tcase_add_checked_fixture(c, set_up, tear_down);
-        tcase_set_timeout(c, 120);
-        tcase_add_test(c, wait_has_the_reason_that_the_node_told);
-        tcase_add_test(c, granted_lease_is_the_waiter_and_lives_from_its_last_renewal);
-        tcase_add_loop_test(c, hold_without_a_time_to_live_is_made_one_that_lasts, 0, 2);
-        tcase_add_loop_test(c, who_is_out_of_patience_gives_up_its_waiter, 0, 2);
-        tcase_add_test(c, grant_that_comes_while_it_is_given_up_is_none);
-        tcase_add_loop_test(c, who_gives_up_before_it_knows_that_it_waits_leaves_as_soon_as_it_does, 0, 2);
-        tcase_add_test(c, who_gives_up_what_does_not_wait_is_told_so);
-        tcase_add_test(c, wait_ends_with_its_lease);
-        tcase_add_loop_test(c, grant_that_is_told_late_needs_a_renewal, 0, 2);
-        tcase_add_test(c, waiter_whose_lease_has_expired_queues_again);
-        tcase_add_test(c, who_comes_too_soon_is_told_after_it_has_left);
-        tcase_add_test(c, waiter_that_is_gone_is_a_no);
-        tcase_add_test(c, wait_in_a_session_that_nobody_could_give_up_is_not_known);
-        tcase_add_test(c, lease_that_ends_with_the_patience_of_a_silent_node_is_renewed_no_more);
-        tcase_add_loop_test(c, answer_that_cannot_be_is_none, 0, 7);
-        tcase_add_loop_test(c, first_answer_that_cannot_be_is_none, 0, 6);
-        tcase_add_test(c, node_without_news_is_asked_now_and_then);
-        tcase_add_loop_test(c, handle_may_be_freed_while_it_waits, 0, 4);
-        tcase_add_test(c, child_does_not_wait_for_its_parent);
-        tcase_add_loop_test(c, wait_that_was_called_off_too_late_goes_on, 0, 2);
-        suite_add_tcase(s, c);
-        return s;
-}
-
-int main(void)
-{
-        return run_suite(suite());
 }

@@ -51,7 +51,9 @@ static const struct {
         { 0, 77, DLOCK_WAIT_FOREVER },
 };
 
-START_TEST(waiter_keeps_its_place_while_no_node_is_there)
+FIXTURE(set_up, tear_down)
+
+TEST_LOOP(waiter_keeps_its_place_while_no_node_is_there, 0, 4)
 {
         struct dlock_answer answer;
 
@@ -67,9 +69,8 @@ START_TEST(waiter_keeps_its_place_while_no_node_is_there)
         if (kinds[_i].ttl_ms > 0)
                 ck_assert_uint_gt(answer.deadline_ms, clock_boottime_ms() + TTL_MS / 2);
 }
-END_TEST
 
-START_TEST(wait_begins_while_no_node_is_there)
+TEST_LOOP(wait_begins_while_no_node_is_there, 0, 4)
 {
         struct wire_request request;
 
@@ -82,10 +83,9 @@ START_TEST(wait_begins_while_no_node_is_there)
         node_tell(0, &request, WIRE_WAITING, WAITER, NULL, NULL);
         ck_assert_int_eq(grant_all().outcome, DLOCK_YES);
 }
-END_TEST
 
 /* The first copy may have got a place, or the lock. A second place would block the lock until the first one expires. */
-START_TEST(wait_without_an_answer_is_sent_again_under_its_request_id)
+TEST_LOOP(wait_without_an_answer_is_sent_again_under_its_request_id, 0, 2)
 {
         struct wire_request request;
         struct dlock_answer answer;
@@ -106,10 +106,9 @@ START_TEST(wait_without_an_answer_is_sent_again_under_its_request_id)
         ck_assert_int_eq(answer.outcome, DLOCK_YES);
         ck_assert_uint_gt(answer.deadline_ms, clock_boottime_ms() + TTL_MS / 2);
 }
-END_TEST
 
 /* Nodes would answer "unknown" to it for ever. */
-START_TEST(wait_takes_a_new_request_id_before_the_nodes_forget_its_handle)
+TEST(wait_takes_a_new_request_id_before_the_nodes_forget_its_handle)
 {
         struct wire_request request;
 
@@ -124,10 +123,9 @@ START_TEST(wait_takes_a_new_request_id_before_the_nodes_forget_its_handle)
         come_back();
         ck_assert_uint_eq(hear(0, WIRE_PREEMPT).seq, 1);
 }
-END_TEST
 
 /* The first copy may be granted in the session at any time. */
-START_TEST(answer_keeps_its_token_while_the_cancel_of_other_copies_waits_for_the_cluster)
+TEST(answer_keeps_its_token_while_the_cancel_of_other_copies_waits_for_the_cluster)
 {
         struct wire_request request;
         struct dlock_answer answer;
@@ -149,9 +147,8 @@ START_TEST(answer_keeps_its_token_while_the_cancel_of_other_copies_waits_for_the
         ck_assert_uint_eq(answer.token, GRANT);
         ck_assert_str_eq(answer.owner, "me");
 }
-END_TEST
 
-START_TEST(refusal_after_a_long_outage_is_not_final_in_a_session)
+TEST(refusal_after_a_long_outage_is_not_final_in_a_session)
 {
         struct wire_request request;
 
@@ -166,10 +163,9 @@ START_TEST(refusal_after_a_long_outage_is_not_final_in_a_session)
         node_tell(0, &request, WIRE_YES, 0, NULL, NULL);
         ck_assert_int_eq(wait_answer().outcome, DLOCK_UNKNOWN);
 }
-END_TEST
 
 /* An operator has broken the first lock during the outage, and the other one may be permanent. */
-START_TEST(refused_keep_of_several_locks_is_not_final_after_an_outage)
+TEST(refused_keep_of_several_locks_is_not_final_after_an_outage)
 {
         const struct dlock_request both = { .operation = DLOCK_OP_PREEMPT, .lock = "x", .wait_ms = DLOCK_WAIT_FOREVER,
                                             .further = (const char *const[]){ "y" }, .further_count = 1 };
@@ -186,9 +182,8 @@ START_TEST(refused_keep_of_several_locks_is_not_final_after_an_outage)
         node_tell(0, &request, WIRE_NO, 0, NULL, NULL);
         ck_assert_int_eq(wait_answer().outcome, DLOCK_UNKNOWN);
 }
-END_TEST
 
-START_TEST(wait_for_a_cluster_ends_at_its_limit_or_when_it_is_given_up)
+TEST_LOOP(wait_for_a_cluster_ends_at_its_limit_or_when_it_is_given_up, 0, 2)
 {
         uint64_t begin = clock_boottime_ms();
 
@@ -200,9 +195,8 @@ START_TEST(wait_for_a_cluster_ends_at_its_limit_or_when_it_is_given_up)
         ck_assert_int_eq(wait_answer().outcome, DLOCK_UNREACHABLE);
         ck_assert_uint_le(clock_boottime_ms() - begin, 61000);
 }
-END_TEST
 
-START_TEST(wait_ends_when_the_server_can_never_serve_it)
+TEST_LOOP(wait_ends_when_the_server_can_never_serve_it, 0, 2)
 {
         struct dlock_answer answer;
 
@@ -222,30 +216,4 @@ START_TEST(wait_ends_when_the_server_can_never_serve_it)
         answer = wait_answer();
         ck_assert_int_eq(answer.outcome, DLOCK_UNREACHABLE);
         ck_assert_ptr_nonnull(strstr(answer.reason, "the node's reason"));
-}
-END_TEST
-
-static Suite *suite(void)
-{
-        Suite *s = suite_create("wait_outage");
-        TCase *c = tcase_create("wait");
-
-        tcase_add_checked_fixture(c, set_up, tear_down);
-        tcase_set_timeout(c, 120);
-        tcase_add_loop_test(c, waiter_keeps_its_place_while_no_node_is_there, 0, 4);
-        tcase_add_loop_test(c, wait_begins_while_no_node_is_there, 0, 4);
-        tcase_add_loop_test(c, wait_without_an_answer_is_sent_again_under_its_request_id, 0, 2);
-        tcase_add_test(c, wait_takes_a_new_request_id_before_the_nodes_forget_its_handle);
-        tcase_add_test(c, answer_keeps_its_token_while_the_cancel_of_other_copies_waits_for_the_cluster);
-        tcase_add_test(c, refusal_after_a_long_outage_is_not_final_in_a_session);
-        tcase_add_test(c, refused_keep_of_several_locks_is_not_final_after_an_outage);
-        tcase_add_loop_test(c, wait_for_a_cluster_ends_at_its_limit_or_when_it_is_given_up, 0, 2);
-        tcase_add_loop_test(c, wait_ends_when_the_server_can_never_serve_it, 0, 2);
-        suite_add_tcase(s, c);
-        return s;
-}
-
-int main(void)
-{
-        return run_suite(suite());
 }

@@ -128,7 +128,9 @@ static struct wire_request wait_watch(unsigned n, uint64_t after)
 
 /* --- one question --- */
 
-START_TEST(question_and_answer_are_those_of_the_wire)
+FIXTURE(set_up, stop_watching)
+
+TEST(question_and_answer_are_those_of_the_wire)
 {
         struct dlock_request asked = { .operation = DLOCK_OP_WATCH, .lock = "db", .exact = 1, .after_index = 7, .limit = 3 };
         struct wire_request request;
@@ -157,9 +159,8 @@ START_TEST(question_and_answer_are_those_of_the_wire)
         ck_assert_int_eq(answer.outcome, DLOCK_NO);
         ck_assert_uint_eq(answer.log_first, 20);
 }
-END_TEST
 
-START_TEST(question_that_cannot_be_is_not_asked)
+TEST(question_that_cannot_be_is_not_asked)
 {
         greeted_handle();
         ck_assert_int_eq(dlock_submit(dlock, &(struct dlock_request){ .operation = DLOCK_OP_WATCH, .exact = 1 }), -EINVAL);
@@ -167,10 +168,9 @@ START_TEST(question_that_cannot_be_is_not_asked)
         ck_assert_int_eq(dlock_watch_new(&watch, dlock, NULL, 1, 0), -EINVAL);
         ck_assert_ptr_null(watch);
 }
-END_TEST
 
 /* W3: what would go back, come twice, or leave a gap is no answer. */
-START_TEST(page_out_of_order_is_not_believed)
+TEST(page_out_of_order_is_not_believed)
 {
         static const struct {
                 uint64_t next_after;
@@ -200,11 +200,10 @@ START_TEST(page_out_of_order_is_not_believed)
         ck_assert_int_eq(answer.outcome, DLOCK_YES);
         ck_assert_uint_eq(answer.count, 0);
 }
-END_TEST
 
 /* --- a watch --- */
 
-START_TEST(locks_are_listed_and_changes_follow_without_gap_or_repetition)
+TEST(locks_are_listed_and_changes_follow_without_gap_or_repetition)
 {
         struct wire_request request;
 
@@ -238,10 +237,9 @@ START_TEST(locks_are_listed_and_changes_follow_without_gap_or_repetition)
         expect_nothing();
         ck_assert_uint_eq(dlock_watch_get_index(watch), 20);
 }
-END_TEST
 
 /* A page may end in the middle of those who hold one lock together: each of them is told once. */
-START_TEST(holds_of_one_lock_are_told_each_on_its_page)
+TEST_LOOP(holds_of_one_lock_are_told_each_on_its_page, 0, 2)
 {
         struct wire_request request;
         struct dlock_change change;
@@ -278,10 +276,9 @@ START_TEST(holds_of_one_lock_are_told_each_on_its_page)
         ck_assert_uint_eq(change.token, 1);
         expect_nothing();
 }
-END_TEST
 
 /* A prefix without locks is listed, and one lock is shown. */
-START_TEST(list_of_one_page_is_complete_at_once)
+TEST_LOOP(list_of_one_page_is_complete_at_once, 0, 2)
 {
         const char *name = _i ? "a" : "w/";
         struct wire_request request;
@@ -299,9 +296,8 @@ START_TEST(list_of_one_page_is_complete_at_once)
         ck_assert_str_eq(request.name.text, name);
         ck_assert_int_eq(request.exact, _i);
 }
-END_TEST
 
-START_TEST(nothing_is_asked_for_while_something_is_unread)
+TEST(nothing_is_asked_for_while_something_is_unread)
 {
         struct wire_request request;
         struct wire_frame frame;
@@ -320,9 +316,8 @@ START_TEST(nothing_is_asked_for_while_something_is_unread)
         expect_nothing();
         (void)wait_watch(0, 9);
 }
-END_TEST
 
-START_TEST(what_is_not_remembered_begins_the_list_anew)
+TEST(what_is_not_remembered_begins_the_list_anew)
 {
         struct wire_request request;
 
@@ -340,9 +335,8 @@ START_TEST(what_is_not_remembered_begins_the_list_anew)
         expect_nothing();
         (void)wait_watch(0, 30);
 }
-END_TEST
 
-START_TEST(node_without_a_leader_is_left_for_another)
+TEST(node_without_a_leader_is_left_for_another)
 {
         struct wire_request request;
 
@@ -352,9 +346,8 @@ START_TEST(node_without_a_leader_is_left_for_another)
         node_greet(1);
         (void)wait_watch(1, 6);
 }
-END_TEST
 
-START_TEST(watch_goes_on_when_nobody_was_there_for_long)
+TEST(watch_goes_on_when_nobody_was_there_for_long)
 {
         struct wire_request request;
 
@@ -387,10 +380,9 @@ START_TEST(watch_goes_on_when_nobody_was_there_for_long)
         expect(DLOCK_CHANGE_GRANTED, "a", 6, 6);
         ck_assert_str_eq(dlock_watch_get_reason(watch), "");
 }
-END_TEST
 
 /* A poll that lasts is no silence: less often than others, the node is asked for a sign of life. */
-START_TEST(node_that_is_silent_while_it_is_watched_is_left)
+TEST(node_that_is_silent_while_it_is_watched_is_left)
 {
         struct wire_frame frame;
 
@@ -406,9 +398,8 @@ START_TEST(node_that_is_silent_while_it_is_watched_is_left)
         node_greet(1);
         (void)wait_watch(1, 5);
 }
-END_TEST
 
-START_TEST(watches_of_a_handle_are_bounded_and_freed_in_any_order)
+TEST(watches_of_a_handle_are_bounded_and_freed_in_any_order)
 {
         struct dlock_watch *watches[33] = { 0 };
         struct dlock_change change;
@@ -438,7 +429,6 @@ START_TEST(watches_of_a_handle_are_bounded_and_freed_in_any_order)
                 dlock_watch_free(watches[i]);
         ck_assert_ptr_null(dlock_watch_free(NULL));
 }
-END_TEST
 
 /* --- who leads --- */
 
@@ -502,7 +492,7 @@ static struct dlock_answer observe(uint16_t who, uint32_t timeout_ms)
         return answer;
 }
 
-START_TEST(who_leads_is_who_holds_it_alone)
+TEST(who_leads_is_who_holds_it_alone)
 {
         struct dlock_answer answer = observe(SLOTS_SHARED, PATIENCE_MS);
 
@@ -510,9 +500,8 @@ START_TEST(who_leads_is_who_holds_it_alone)
         ck_assert_uint_eq(answer.rows[0].token, 21);
         ck_assert_uint_eq(shown, 2);
 }
-END_TEST
 
-START_TEST(nobody_leads_while_several_hold_it)
+TEST(nobody_leads_while_several_hold_it)
 {
         uint64_t begin = clock_boottime_ms();
         struct dlock_answer answer = observe(3, 600);
@@ -521,35 +510,4 @@ START_TEST(nobody_leads_while_several_hold_it)
         ck_assert(!answer.owner && !answer.rows && answer.token == 0 && answer.count == 0 && answer.slots == 0);
         ck_assert_uint_ge(clock_boottime_ms(), begin + 500);
         ck_assert_uint_ge(shown, 1);
-}
-END_TEST
-
-static Suite *suite(void)
-{
-        Suite *s = suite_create("watch");
-        TCase *c = tcase_create("watch");
-
-        tcase_set_timeout(c, 120);
-        tcase_add_checked_fixture(c, set_up, stop_watching);
-        tcase_add_test(c, question_and_answer_are_those_of_the_wire);
-        tcase_add_test(c, question_that_cannot_be_is_not_asked);
-        tcase_add_test(c, page_out_of_order_is_not_believed);
-        tcase_add_test(c, locks_are_listed_and_changes_follow_without_gap_or_repetition);
-        tcase_add_loop_test(c, holds_of_one_lock_are_told_each_on_its_page, 0, 2);
-        tcase_add_loop_test(c, list_of_one_page_is_complete_at_once, 0, 2);
-        tcase_add_test(c, nothing_is_asked_for_while_something_is_unread);
-        tcase_add_test(c, what_is_not_remembered_begins_the_list_anew);
-        tcase_add_test(c, node_without_a_leader_is_left_for_another);
-        tcase_add_test(c, watch_goes_on_when_nobody_was_there_for_long);
-        tcase_add_test(c, node_that_is_silent_while_it_is_watched_is_left);
-        tcase_add_test(c, watches_of_a_handle_are_bounded_and_freed_in_any_order);
-        tcase_add_test(c, who_leads_is_who_holds_it_alone);
-        tcase_add_test(c, nobody_leads_while_several_hold_it);
-        suite_add_tcase(s, c);
-        return s;
-}
-
-int main(void)
-{
-        return run_suite(suite());
 }

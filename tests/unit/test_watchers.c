@@ -149,7 +149,9 @@ static void teardown(void)
 
 /* --- tests --- */
 
-START_TEST(changes_are_told_in_order_with_their_cause)
+FIXTURE(setup, teardown)
+
+TEST(changes_are_told_in_order_with_their_cause)
 {
         const struct lock_request leased = lease_of("me", "w/lease", 1000);
         uint64_t a = take("me", "w/a"), lease = make(&leased), released, session, b, closed, expired;
@@ -194,9 +196,8 @@ START_TEST(changes_are_told_in_order_with_their_cause)
         ck_assert(!asked.answered);          /* a prefix of names, and no name */
         watch_remove(watch, &asked.watcher);
 }
-END_TEST
 
-START_TEST(holds_that_share_a_lock_are_told_each)
+TEST(holds_that_share_a_lock_are_told_each)
 {
         uint64_t tokens[3];
 
@@ -217,10 +218,9 @@ START_TEST(holds_that_share_a_lock_are_told_each)
         for (unsigned i = 0; i < 4; i++)
                 ck_assert_uint_eq(changes[i].slots, 2);
 }
-END_TEST
 
 /* The next page begins after an index, so an entry is on one page. */
-START_TEST(page_has_whole_entries)
+TEST(page_has_whole_entries)
 {
         struct lock_request request;
         uint64_t session, closed;
@@ -250,9 +250,8 @@ START_TEST(page_has_whole_entries)
         }
         ck_assert_uint_eq(page.next_after, closed);
 }
-END_TEST
 
-START_TEST(watcher_waits_for_an_event_of_its_name)
+TEST(watcher_waits_for_an_event_of_its_name)
 {
         uint64_t token;
 
@@ -268,9 +267,8 @@ START_TEST(watcher_waits_for_an_event_of_its_name)
         ck_assert_uint_eq(page.count, 1);
         expect(0, LOCK_EVENT_GRANTED, "w/a", "me", token);
 }
-END_TEST
 
-START_TEST(watcher_is_told_at_its_deadline_how_far_the_node_saw)
+TEST(watcher_is_told_at_its_deadline_how_far_the_node_saw)
 {
         uint64_t other;
 
@@ -288,10 +286,9 @@ START_TEST(watcher_is_told_at_its_deadline_how_far_the_node_saw)
         ck_assert_uint_eq(page.next_after, other);
         ck_assert(!page.more);
 }
-END_TEST
 
 /* A node that started, or got a snapshot, remembers only what came after that. */
-START_TEST(client_is_told_that_the_node_does_not_remember)
+TEST(client_is_told_that_the_node_does_not_remember)
 {
         uint64_t grant = take("me", "w/a"), floor, released;
 
@@ -315,10 +312,9 @@ START_TEST(client_is_told_that_the_node_does_not_remember)
         ck_assert_uint_eq(page.count, 1);
         ck_assert_uint_eq(changes[0].index, released);
 }
-END_TEST
 
 /* The newest changes are always there. */
-START_TEST(node_remembers_more_while_somebody_watches_it_and_for_ten_minutes)
+TEST(node_remembers_more_while_somebody_watches_it_and_for_ten_minutes)
 {
         enum { CHANGES = 20000 };
         uint64_t seen = take("me", "w/a"), last = seen;
@@ -339,10 +335,9 @@ START_TEST(node_remembers_more_while_somebody_watches_it_and_for_ten_minutes)
         look_at("w/", false, seen, 100);
         ck_assert_int_eq(page.outcome, WIRE_NO);
 }
-END_TEST
 
 /* Each turn answers a bounded number of them, and says that there is more to do. */
-START_TEST(many_watchers_are_answered_over_some_turns)
+TEST(many_watchers_are_answered_over_some_turns)
 {
         unsigned answered = 0, turns = 0;
         uint64_t token;
@@ -377,9 +372,8 @@ START_TEST(many_watchers_are_answered_over_some_turns)
                 expect(0, LOCK_EVENT_GRANTED, "all/x", "me", token);
         }
 }
-END_TEST
 
-START_TEST(watcher_does_not_wait_for_all_watchers_of_another_user)
+TEST(watcher_does_not_wait_for_all_watchers_of_another_user)
 {
         uint64_t token;
 
@@ -397,29 +391,4 @@ START_TEST(watcher_does_not_wait_for_all_watchers_of_another_user)
         ck_assert(!many[MANY - 1].answered);
         while (watch_turn(watch))
                 ;
-}
-END_TEST
-
-static Suite *suite(void)
-{
-        Suite *s = suite_create("watchers");
-        TCase *c = tcase_create("watchers");
-
-        tcase_add_checked_fixture(c, setup, teardown);
-        tcase_add_test(c, changes_are_told_in_order_with_their_cause);
-        tcase_add_test(c, holds_that_share_a_lock_are_told_each);
-        tcase_add_test(c, page_has_whole_entries);
-        tcase_add_test(c, watcher_waits_for_an_event_of_its_name);
-        tcase_add_test(c, watcher_is_told_at_its_deadline_how_far_the_node_saw);
-        tcase_add_test(c, client_is_told_that_the_node_does_not_remember);
-        tcase_add_test(c, node_remembers_more_while_somebody_watches_it_and_for_ten_minutes);
-        tcase_add_test(c, many_watchers_are_answered_over_some_turns);
-        tcase_add_test(c, watcher_does_not_wait_for_all_watchers_of_another_user);
-        suite_add_tcase(s, c);
-        return s;
-}
-
-int main(void)
-{
-        return run_suite(suite());
 }

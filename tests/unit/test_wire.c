@@ -6,7 +6,9 @@
 #include "unit/suite.h"
 #include "unit/wire_kit.h"
 
-START_TEST(frame_is_taken_only_when_it_is_whole)
+FIXTURE(NULL, clear_out)
+
+TEST(frame_is_taken_only_when_it_is_whole)
 {
         struct wire_frame frame;
         struct wire_request request = { .type = WIRE_STATUS, .tag = 0x0102030405060708, .deadline_ms = 5 };
@@ -22,9 +24,8 @@ START_TEST(frame_is_taken_only_when_it_is_whole)
         ck_assert_uint_eq(frame.body_size, 4);
         ck_assert_uint_eq(frame.total, WIRE_HEADER_BYTES + 4);
 }
-END_TEST
 
-START_TEST(frame_layout_is_little_endian_and_fixed)
+TEST(frame_layout_is_little_endian_and_fixed)
 {
         static const uint8_t expected[] = { 13, 0, 0, 0, 7, 8, 7, 6, 5, 4, 3, 2, 1, 0x10, 0x27, 0, 0 };
 
@@ -32,9 +33,8 @@ START_TEST(frame_layout_is_little_endian_and_fixed)
         ck_assert_uint_eq(out.size, sizeof(expected));
         ck_assert_mem_eq(out.data, expected, sizeof(expected));
 }
-END_TEST
 
-START_TEST(frame_that_is_too_long_is_known_by_its_length_alone)
+TEST(frame_that_is_too_long_is_known_by_its_length_alone)
 {
         struct wire_frame frame;
         uint8_t head[4] = { 0 };
@@ -54,18 +54,16 @@ START_TEST(frame_that_is_too_long_is_known_by_its_length_alone)
         memcpy(head, "\xfd\x0f\0\0", 4);
         ck_assert_int_eq(wire_frame_parse(head, 4, 4096, &frame), WIRE_FRAME_TOO_LONG);
 }
-END_TEST
 
-START_TEST(frame_shorter_than_type_and_tag_is_malformed)
+TEST(frame_shorter_than_type_and_tag_is_malformed)
 {
         struct wire_frame frame;
 
         for (uint8_t length = 0; length < 9; length++)
                 ck_assert_int_eq(wire_frame_parse((const uint8_t[]){ length, 0, 0, 0 }, 4, 4096, &frame), WIRE_FRAME_MALFORMED);
 }
-END_TEST
 
-START_TEST(hello_is_read_as_written)
+TEST(hello_is_read_as_written)
 {
         struct wire_hello hello = { .version_min = 1, .version_max = 1, .cluster = id128_random(), .client = client_of("backup@host"), .pid = 0x10203 }, seen;
         struct wire_frame frame;
@@ -92,9 +90,8 @@ START_TEST(hello_is_read_as_written)
         frame = only_frame();
         ck_assert(!wire_read_hello(&frame, &seen));
 }
-END_TEST
 
-START_TEST(hello_may_ask_for_an_id)
+TEST(hello_may_ask_for_an_id)
 {
         struct wire_hello hello = { .version_min = 1, .version_max = 1, .assign = true }, seen;
         struct wire_frame frame;
@@ -106,9 +103,8 @@ START_TEST(hello_may_ask_for_an_id)
         ck_assert_uint_eq(seen.client.size, 0);
         expect_exact(reads_hello);
 }
-END_TEST
 
-START_TEST(hello_of_a_newer_client_may_be_longer)
+TEST(hello_of_a_newer_client_may_be_longer)
 {
         struct wire_hello hello = { .version_min = 1, .version_max = WIRE_VERSION_MAX + 1 }, seen;
         struct wire_frame frame;
@@ -120,9 +116,8 @@ START_TEST(hello_of_a_newer_client_may_be_longer)
         ck_assert(wire_read_hello(&frame, &seen));
         ck_assert_uint_eq(seen.version_max, WIRE_VERSION_MAX + 1);
 }
-END_TEST
 
-START_TEST(welcome_is_read_as_written)
+TEST(welcome_is_read_as_written)
 {
         struct wire_welcome welcome = { .version = 1, .cluster = id128_random(), .client = client_of("me"), .node = "follower-1" }, seen;
         struct wire_frame frame;
@@ -141,9 +136,8 @@ START_TEST(welcome_is_read_as_written)
         expect_refused_with(reads_welcome, 22, 0x1b);             /* an escape in the node's name */
         expect_refused_with(reads_welcome, 22, ' ');
 }
-END_TEST
 
-START_TEST(refusal_is_read_as_written)
+TEST(refusal_is_read_as_written)
 {
         struct wire_refusal refusal = { .code = WIRE_REFUSAL_STOPPING, .cluster = id128_random(), .reason = "this node is stopping" }, seen;
         struct wire_frame frame;
@@ -160,30 +154,4 @@ START_TEST(refusal_is_read_as_written)
         expect_refused_with(reads_refusal, 0, 6);
         expect_refused_with(reads_refusal, 18, 0x9b);
         expect_refused_with(reads_refusal, 18, '\n');
-}
-END_TEST
-
-static Suite *suite(void)
-{
-        Suite *s = suite_create("wire");
-        TCase *c;
-
-        c = add_case(s, "frames");
-        tcase_add_test(c, frame_is_taken_only_when_it_is_whole);
-        tcase_add_test(c, frame_layout_is_little_endian_and_fixed);
-        tcase_add_test(c, frame_that_is_too_long_is_known_by_its_length_alone);
-        tcase_add_test(c, frame_shorter_than_type_and_tag_is_malformed);
-        c = add_case(s, "client to node");
-        tcase_add_test(c, hello_is_read_as_written);
-        tcase_add_test(c, hello_may_ask_for_an_id);
-        tcase_add_test(c, hello_of_a_newer_client_may_be_longer);
-        c = add_case(s, "node to client");
-        tcase_add_test(c, welcome_is_read_as_written);
-        tcase_add_test(c, refusal_is_read_as_written);
-        return s;
-}
-
-int main(void)
-{
-        return run_suite(suite());
 }

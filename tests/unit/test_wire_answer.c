@@ -8,7 +8,9 @@
 #include "unit/suite.h"
 #include "unit/wire_kit.h"
 
-START_TEST(result_is_read_as_written)
+FIXTURE(NULL, clear_out)
+
+TEST(result_is_read_as_written)
 {
         struct wire_result result = { .tag = 77, .outcome = WIRE_NO, .token = LIMIT_TOKEN, .index = 12, .leader_age_ms = -1,
                                       .owner = client_of("other"), .reason = "held" }, seen;
@@ -32,9 +34,8 @@ START_TEST(result_is_read_as_written)
         expect_refused_with(reads_result, 17, 0xfe);              /* -2 ms ago */
         expect_refused_with(reads_result, 30, 0x1b);
 }
-END_TEST
 
-START_TEST(reason_that_is_not_clean_is_written_clean)
+TEST(reason_that_is_not_clean_is_written_clean)
 {
         struct wire_result result = { .outcome = WIRE_REJECTED, .reason = "a\033[2J\xff" "b" }, seen;
         struct wire_frame frame;
@@ -44,9 +45,8 @@ START_TEST(reason_that_is_not_clean_is_written_clean)
         ck_assert(wire_read_result(&frame, &seen));
         ck_assert_str_eq(seen.reason, "a?[2J?b");
 }
-END_TEST
 
-START_TEST(reason_cut_in_the_middle_of_a_letter_is_written_clean)
+TEST(reason_cut_in_the_middle_of_a_letter_is_written_clean)
 {
         struct wire_result result = { .outcome = WIRE_REJECTED }, seen;
         struct wire_frame frame;
@@ -59,9 +59,8 @@ START_TEST(reason_cut_in_the_middle_of_a_letter_is_written_clean)
         ck_assert_uint_eq(strlen(seen.reason), LIMIT_REASON_BYTES);
         ck_assert_int_eq(seen.reason[LIMIT_REASON_BYTES - 1], '?');
 }
-END_TEST
 
-START_TEST(state_is_read_as_written)
+TEST(state_is_read_as_written)
 {
         struct wire_state state = { .tag = 9, .node = "leader", .role = "leader", .leader = "leader", .version = "1.0.0", .cluster = id128_random(),
                                     .term = 1, .commit = 2, .applied = 3, .log_first = 4, .log_last = 5, .locks = 6, .voters = 7, .members = 8 }, seen;
@@ -92,18 +91,16 @@ START_TEST(state_is_read_as_written)
         expect_refused_with(reads_state, 15, 0x1b);
         expect_refused_with(reads_state, 0, 255);
 }
-END_TEST
 
-START_TEST(state_without_a_leader_is_read_as_written)
+TEST(state_without_a_leader_is_read_as_written)
 {
         struct wire_state state = { .node = "n", .role = "joining", .version = "1", .leader_age_ms = -1 };
 
         wire_write_state(&out, &state);
         expect_exact(reads_state);
 }
-END_TEST
 
-START_TEST(piece_is_read_as_written)
+TEST(piece_is_read_as_written)
 {
         struct wire_piece piece = { .tag = 4, .outcome = WIRE_YES, .index = 11, .leader_age_ms = 12, .backup = 13, .offset = 14, .total = 18,
                                     .data = (const uint8_t *)"data", .size = 4 }, seen;
@@ -131,9 +128,8 @@ START_TEST(piece_is_read_as_written)
         expect_refused_with(reads_piece, 33, 17);
         expect_refused_with(reads_piece, 44, 255);
 }
-END_TEST
 
-START_TEST(piece_without_data_is_read_as_written)
+TEST(piece_without_data_is_read_as_written)
 {
         wire_write_piece(&out, &(struct wire_piece){ .outcome = WIRE_YES, .backup = 1, .total = 4096, .leader_age_ms = -1 });
         expect_exact(reads_piece);
@@ -142,9 +138,8 @@ START_TEST(piece_without_data_is_read_as_written)
         expect_exact(reads_piece);
         expect_refused_with(reads_piece, 33, 1);
 }
-END_TEST
 
-START_TEST(largest_piece_fits_its_limit)
+TEST(largest_piece_fits_its_limit)
 {
         _cleanup_free_ uint8_t *data = calloc(1, LIMIT_BACKUP_PIECE_BYTES);
         struct wire_piece seen;
@@ -155,27 +150,4 @@ START_TEST(largest_piece_fits_its_limit)
         frame = only_frame();
         ck_assert(wire_read_piece(&frame, &seen));
         ck_assert_uint_eq(seen.size, LIMIT_BACKUP_PIECE_BYTES);
-}
-END_TEST
-
-static Suite *suite(void)
-{
-        Suite *s = suite_create("wire_answer");
-        TCase *c;
-
-        c = add_case(s, "node to client");
-        tcase_add_test(c, result_is_read_as_written);
-        tcase_add_test(c, reason_that_is_not_clean_is_written_clean);
-        tcase_add_test(c, reason_cut_in_the_middle_of_a_letter_is_written_clean);
-        tcase_add_test(c, state_is_read_as_written);
-        tcase_add_test(c, state_without_a_leader_is_read_as_written);
-        tcase_add_test(c, piece_is_read_as_written);
-        tcase_add_test(c, piece_without_data_is_read_as_written);
-        tcase_add_test(c, largest_piece_fits_its_limit);
-        return s;
-}
-
-int main(void)
-{
-        return run_suite(suite());
 }

@@ -32,7 +32,9 @@ static void write_rows(unsigned count)
         wire_write_page_end(&out, frame);
 }
 
-START_TEST(rows_are_read_as_written)
+FIXTURE(NULL, clear_out)
+
+TEST(rows_are_read_as_written)
 {
         struct wire_frame frame;
         struct wire_page page;
@@ -79,9 +81,8 @@ START_TEST(rows_are_read_as_written)
         expect_refused_with(reads_page, 74, 1);                   /* a delay without either */
         expect_refused_with(reads_page, 78, 0xfe);                /* less than never */
 }
-END_TEST
 
-START_TEST(row_of_a_session_that_cannot_be_is_refused)
+TEST(row_of_a_session_that_cannot_be_is_refused)
 {
         size_t row;
 
@@ -90,17 +91,15 @@ START_TEST(row_of_a_session_that_cannot_be_is_refused)
         expect_refused_with(reads_page, row + 44, 0x20);          /* higher than every token */
         expect_refused_with(reads_page, row + 60, 0x80);          /* it was over long ago */
 }
-END_TEST
 
-START_TEST(empty_page_is_read_as_written)
+TEST(empty_page_is_read_as_written)
 {
         write_rows(0);
         expect_exact(reads_page);
 }
-END_TEST
 
 /* A lock that nobody owns, and nobody gets yet. */
-START_TEST(lock_that_is_free_in_a_while_is_read_as_written)
+TEST(lock_that_is_free_in_a_while_is_read_as_written)
 {
         const struct wire_page head = { .tag = 5, .outcome = WIRE_YES, .index = 40, .free_in_ms = LIMIT_DELAY_MS };
         const struct wire_result result = { .tag = 5, .outcome = WIRE_NO, .token = 3, .index = 40, .free_in_ms = 4200 };
@@ -125,7 +124,6 @@ START_TEST(lock_that_is_free_in_a_while_is_read_as_written)
         expect_refused_with(reads_result, 0, WIRE_YES);
         expect_refused_with(reads_result, 28, 1);
 }
-END_TEST
 
 static void write_events(unsigned count)
 {
@@ -141,7 +139,7 @@ static void write_events(unsigned count)
         wire_write_page_end(&out, frame);
 }
 
-START_TEST(members_are_read_as_written)
+TEST(members_are_read_as_written)
 {
         const struct wire_member member = { .id = 7, .name = "follower-1", .address = "10.0.0.2:7402", .voter = true, .preferred = true, .linked = true, .match = 9, .level = 1 };
         const struct wire_page head = { .tag = 6, .outcome = WIRE_YES, .index = 40, .leader_age_ms = 5, .count = 1 };
@@ -166,9 +164,8 @@ START_TEST(members_are_read_as_written)
         expect_exact(reads_page);
         expect_types(reads_page, (const uint8_t[]){ WIRE_ROSTER }, 1);
 }
-END_TEST
 
-START_TEST(events_are_read_as_written)
+TEST(events_are_read_as_written)
 {
         struct wire_frame frame;
         struct wire_page page;
@@ -196,7 +193,6 @@ START_TEST(events_are_read_as_written)
         expect_refused_with(reads_page, 77, 0);                   /* a kind without a name: what follows is shifted */
         expect_refused_with(reads_page, 78, 0x1b);
 }
-END_TEST
 
 static void write_changes(unsigned count)
 {
@@ -213,7 +209,7 @@ static void write_changes(unsigned count)
         wire_write_page_end(&out, frame);
 }
 
-START_TEST(what_became_of_locks_is_read_as_written)
+TEST(what_became_of_locks_is_read_as_written)
 {
         struct wire_frame frame;
         struct wire_page page;
@@ -244,9 +240,8 @@ START_TEST(what_became_of_locks_is_read_as_written)
         expect_refused_with(reads_page, 37, 2);                   /* it is free, and somebody holds it */
         expect_refused_with(reads_page, 0, WIRE_NO);
 }
-END_TEST
 
-START_TEST(history_that_is_gone_is_read_as_written)
+TEST(history_that_is_gone_is_read_as_written)
 {
         struct wire_page page = { .tag = 6, .outcome = WIRE_NO, .index = 40, .log_first = 30, .reason = "gone" }, seen;
         struct wire_frame frame;
@@ -260,9 +255,8 @@ START_TEST(history_that_is_gone_is_read_as_written)
         ck_assert_str_eq(seen.reason, "gone");
         expect_exact(reads_page);
 }
-END_TEST
 
-START_TEST(largest_pages_fit_their_limit)
+TEST(largest_pages_fit_their_limit)
 {
         struct wire_page page = { .outcome = WIRE_YES, .count = LIMIT_PAGE_ROWS };
         struct wire_event event = { .kind = "configuration12" };
@@ -300,9 +294,8 @@ START_TEST(largest_pages_fit_their_limit)
         ck_assert(reads_page(&(struct wire_frame){ .type = WIRE_EVENTS, .body = out.data + 13, .body_size = out.size - 13 }));
         bytes_done(&bytes);
 }
-END_TEST
 
-START_TEST(any_flipped_bit_is_refused_or_read_within_bounds)
+TEST(any_flipped_bit_is_refused_or_read_within_bounds)
 {
         static const frame_reader readers[] = { reads_hello, reads_welcome, reads_refusal, reads_request, reads_result, reads_page, reads_state, reads_piece };
         struct wire_frame frame;
@@ -331,29 +324,4 @@ START_TEST(any_flipped_bit_is_refused_or_read_within_bounds)
                                 (void)readers[i](&flipped);
                 }
         }
-}
-END_TEST
-
-static Suite *suite(void)
-{
-        Suite *s = suite_create("wire_page");
-        TCase *c;
-
-        c = add_case(s, "node to client");
-        tcase_add_test(c, rows_are_read_as_written);
-        tcase_add_test(c, row_of_a_session_that_cannot_be_is_refused);
-        tcase_add_test(c, empty_page_is_read_as_written);
-        tcase_add_test(c, lock_that_is_free_in_a_while_is_read_as_written);
-        tcase_add_test(c, events_are_read_as_written);
-        tcase_add_test(c, what_became_of_locks_is_read_as_written);
-        tcase_add_test(c, history_that_is_gone_is_read_as_written);
-        tcase_add_test(c, members_are_read_as_written);
-        tcase_add_test(c, largest_pages_fit_their_limit);
-        tcase_add_test(c, any_flipped_bit_is_refused_or_read_within_bounds);
-        return s;
-}
-
-int main(void)
-{
-        return run_suite(suite());
 }

@@ -25,7 +25,9 @@ static struct wire_request read_back(void)
         return seen;
 }
 
-START_TEST(changes_are_read_as_written)
+FIXTURE(NULL, clear_out)
+
+TEST_LOOP(changes_are_read_as_written, 0, 6)
 {
         struct wire_request request = change_of(_i == 0 ? WIRE_PREEMPT : _i == 1 ? WIRE_RELEASE : _i == 2 ? WIRE_CANCEL : _i == 3 ? WIRE_KEEP : _i == 4 ? WIRE_BREAK : WIRE_BEGIN), seen;
 
@@ -53,9 +55,8 @@ START_TEST(changes_are_read_as_written)
         expect_refused_with(reads_request, 31, 0xff);
         expect_refused_with(reads_request, 30, 0);
 }
-END_TEST
 
-START_TEST(wait_is_asked_for_in_a_session_only)
+TEST_LOOP(wait_is_asked_for_in_a_session_only, 0, 2)
 {
         struct wire_request request = change_of(WIRE_PREEMPT);
 
@@ -77,9 +78,8 @@ START_TEST(wait_is_asked_for_in_a_session_only)
                 ck_assert(!wire_read_request(&frame, &seen));
         }
 }
-END_TEST
 
-START_TEST(preempt_says_how_many_may_hold_the_lock)
+TEST(preempt_says_how_many_may_hold_the_lock)
 {
         static const uint16_t right[] = { 0, 2, LIMIT_SLOTS, SLOTS_SHARED }, wrong[] = { 1, LIMIT_SLOTS + 1, 32768, SLOTS_SHARED - 1 };
         struct wire_request request = change_of(WIRE_PREEMPT), seen;
@@ -97,10 +97,9 @@ START_TEST(preempt_says_how_many_may_hold_the_lock)
                 ck_assert(!wire_read_request(&frame, &seen));
         }
 }
-END_TEST
 
 /* All or nothing: each once, in order, so many at most, each alone, and not once in a period. */
-START_TEST(several_locks_are_asked_for_in_order)
+TEST(several_locks_are_asked_for_in_order)
 {
         static const uint8_t right[] = { 4, 'd', 'b', '/', 'c', 1, 'e' }, twice[] = { 9, 'd', 'b', '/', 'b', 'a', 'c', 'k', 'u', 'p' }, before[] = { 1, 'a' },
                              unordered[] = { 1, 'f', 1, 'e' }, many[] = { 1, 'e', 1, 'f', 1, 'g', 1, 'h', 1, 'i', 1, 'j', 1, 'k', 1, 'l' };
@@ -134,9 +133,8 @@ START_TEST(several_locks_are_asked_for_in_order)
                 ck_assert_msg(!reads_request(&(struct wire_frame){ .type = WIRE_PREEMPT, .body = out.data + WIRE_HEADER_BYTES, .body_size = out.size - WIRE_HEADER_BYTES }), "%u", i);
         }
 }
-END_TEST
 
-START_TEST(question_about_a_wait_names_it)
+TEST(question_about_a_wait_names_it)
 {
         struct wire_request request = { .type = WIRE_AWAIT, .tag = 7, .deadline_ms = 1000, .name = name_of("db/backup"), .token = 12 }, seen;
 
@@ -147,9 +145,8 @@ START_TEST(question_about_a_wait_names_it)
         expect_exact(reads_request);
         expect_refused_with(reads_request, 14, 0);                /* none */
 }
-END_TEST
 
-START_TEST(question_about_a_session_names_no_lock)
+TEST(question_about_a_session_names_no_lock)
 {
         struct wire_request request = { .type = WIRE_AWAIT, .tag = 7, .deadline_ms = 1000, .token = 12, .bound = true }, seen;
 
@@ -160,10 +157,9 @@ START_TEST(question_about_a_session_names_no_lock)
         ck_assert(seen.bound);
         expect_exact(reads_request);
 }
-END_TEST
 
 /* As a lease, in a session, or neither; a time to live is from a second to a day, and a session has its own. */
-START_TEST(preempt_says_how_long_it_lives)
+TEST_LOOP(preempt_says_how_long_it_lives, 0, 4)
 {
         static const uint64_t sessions[] = { 0, LIMIT_TOKEN, 0, 0 };
         static const uint32_t ttls[] = { 0, 0, LIMIT_TTL_MIN_MS, LIMIT_TTL_MS };
@@ -196,9 +192,8 @@ START_TEST(preempt_says_how_long_it_lives)
         if (_i == 3)
                 expect_refused_with(reads_request, 55, 1);        /* a delay of hours */
 }
-END_TEST
 
-START_TEST(requests_about_sessions_are_read_as_written)
+TEST_LOOP(requests_about_sessions_are_read_as_written, 0, 3)
 {
         static const enum wire_type types[] = { WIRE_OPEN, WIRE_CLOSE, WIRE_RENEW };
         struct wire_request request = about_session(types[_i]), seen;
@@ -230,9 +225,8 @@ START_TEST(requests_about_sessions_are_read_as_written)
         if (types[_i] == WIRE_RENEW)
                 expect_refused_with(reads_request, named + 11, 6);        /* 28 hours */
 }
-END_TEST
 
-START_TEST(check_is_read_as_written)
+TEST_LOOP(check_is_read_as_written, 0, 3)
 {
         struct wire_request request = { .type = _i == 0 ? WIRE_CHECK : _i == 1 ? WIRE_SHOW : WIRE_QUEUE, .tag = 1, .min_index = UINT64_MAX, .consistent = true, .name = name_of("ä") };
         struct wire_request seen;
@@ -247,9 +241,8 @@ START_TEST(check_is_read_as_written)
         expect_types(reads_request, (const uint8_t[]){ WIRE_CHECK, WIRE_SHOW, WIRE_QUEUE }, 3);
         expect_refused_with(reads_request, 12, 2);                /* neither consistent nor not */
 }
-END_TEST
 
-START_TEST(list_is_read_as_written)
+TEST(list_is_read_as_written)
 {
         struct wire_request request = { .type = WIRE_LIST, .min_index = 9, .after = name_of("db/a"), .after_token = 77, .limit = LIMIT_PAGE_ROWS }, seen;
 
@@ -267,9 +260,8 @@ START_TEST(list_is_read_as_written)
         wire_write_request(&out, &request);
         ck_assert(!reads_request(&(struct wire_frame){ .type = WIRE_LIST, .body = out.data + 13, .body_size = out.size - 13 }));
 }
-END_TEST
 
-START_TEST(history_is_read_as_written)
+TEST(history_is_read_as_written)
 {
         struct wire_request request = { .type = WIRE_HISTORY, .name = name_of("x"), .after_index = 12, .limit = 1 }, seen;
 
@@ -280,9 +272,8 @@ START_TEST(history_is_read_as_written)
         ck_assert_uint_eq(seen.limit, 1);
         expect_exact(reads_request);
 }
-END_TEST
 
-START_TEST(watch_is_read_as_written)
+TEST(watch_is_read_as_written)
 {
         struct wire_request request = { .type = WIRE_WATCH, .name = name_of("x"), .exact = true, .after_index = 12, .limit = 7 }, seen;
 
@@ -302,9 +293,8 @@ START_TEST(watch_is_read_as_written)
         wire_write_request(&out, &request);
         expect_refused_with(reads_request, 5, 1);
 }
-END_TEST
 
-START_TEST(wishes_of_an_operator_are_read_as_written)
+TEST_LOOP(wishes_of_an_operator_are_read_as_written, 0, 2)
 {
         struct wire_request request = { .type = _i ? WIRE_TRANSFER : WIRE_REMOVE, .tag = 1, .node = "follower-2" }, seen;
 
@@ -315,9 +305,8 @@ START_TEST(wishes_of_an_operator_are_read_as_written)
         expect_types(reads_request, (const uint8_t[]){ WIRE_TRANSFER, WIRE_REMOVE, WIRE_CANCEL_INVITE }, 3);
         expect_refused_with(reads_request, 6, '\n');
 }
-END_TEST
 
-START_TEST(invite_is_read_as_written)
+TEST_LOOP(invite_is_read_as_written, 0, 3)
 {
         struct wire_request request = { .type = WIRE_INVITE, .tag = 1, .period_ms = LIMIT_INVITE_MS, .limit = LIMIT_MEMBERS, .witness = _i == 1, .guest = _i == 2 }, seen;
 
@@ -337,9 +326,8 @@ START_TEST(invite_is_read_as_written)
         ck_assert_str_eq(read_back().node, "leader");
         expect_types(reads_request, (const uint8_t[]){ WIRE_INVITE }, 1);
 }
-END_TEST
 
-START_TEST(invite_that_cannot_be_is_refused)
+TEST_LOOP(invite_that_cannot_be_is_refused, 0, 5)
 {
         static const struct wire_request wrong[] = {
                 { .limit = 1 },
@@ -356,9 +344,8 @@ START_TEST(invite_that_cannot_be_is_refused)
         frame = only_frame();
         ck_assert(!reads_request(&frame));
 }
-END_TEST
 
-START_TEST(status_has_nothing_but_a_deadline)
+TEST_LOOP(status_has_nothing_but_a_deadline, 0, 4)
 {
         static const uint8_t types[] = { WIRE_STATUS, WIRE_MEMBERS, WIRE_LINKS, WIRE_INVITES, WIRE_METRICS };
 
@@ -367,9 +354,8 @@ START_TEST(status_has_nothing_but_a_deadline)
         expect_exact(reads_request);
         expect_types(reads_request, types, ARRAY_SIZE(types));
 }
-END_TEST
 
-START_TEST(backup_is_read_as_written)
+TEST(backup_is_read_as_written)
 {
         struct wire_request request = { .type = WIRE_BACKUP, .tag = 1, .min_index = 7, .backup = UINT64_MAX, .offset = 1 }, seen;
 
@@ -389,9 +375,8 @@ START_TEST(backup_is_read_as_written)
         expect_exact(reads_request);
         expect_types(reads_request, (const uint8_t[]){ WIRE_BACKUP }, 1);
 }
-END_TEST
 
-START_TEST(longest_request_fits_its_limit)
+TEST(longest_request_fits_its_limit)
 {
         struct wire_request request = { .type = WIRE_LIST, .limit = 1 };
         char text[LIMIT_LOCK_NAME_BYTES];
@@ -402,37 +387,4 @@ START_TEST(longest_request_fits_its_limit)
         wire_write_request(&out, &request);
         ck_assert_uint_le(out.size, LIMIT_CLIENT_REQUEST_BYTES);
         ck_assert_uint_eq(read_back().after.size, LIMIT_LOCK_NAME_BYTES);
-}
-END_TEST
-
-static Suite *suite(void)
-{
-        Suite *s = suite_create("wire_request");
-        TCase *c;
-
-        c = add_case(s, "client to node");
-        tcase_add_loop_test(c, changes_are_read_as_written, 0, 6);
-        tcase_add_loop_test(c, wait_is_asked_for_in_a_session_only, 0, 2);
-        tcase_add_test(c, preempt_says_how_many_may_hold_the_lock);
-        tcase_add_test(c, several_locks_are_asked_for_in_order);
-        tcase_add_test(c, question_about_a_wait_names_it);
-        tcase_add_test(c, question_about_a_session_names_no_lock);
-        tcase_add_loop_test(c, preempt_says_how_long_it_lives, 0, 4);
-        tcase_add_loop_test(c, requests_about_sessions_are_read_as_written, 0, 3);
-        tcase_add_loop_test(c, check_is_read_as_written, 0, 3);
-        tcase_add_test(c, list_is_read_as_written);
-        tcase_add_test(c, history_is_read_as_written);
-        tcase_add_test(c, watch_is_read_as_written);
-        tcase_add_loop_test(c, wishes_of_an_operator_are_read_as_written, 0, 2);
-        tcase_add_loop_test(c, status_has_nothing_but_a_deadline, 0, 4);
-        tcase_add_loop_test(c, invite_is_read_as_written, 0, 3);
-        tcase_add_loop_test(c, invite_that_cannot_be_is_refused, 0, 5);
-        tcase_add_test(c, backup_is_read_as_written);
-        tcase_add_test(c, longest_request_fits_its_limit);
-        return s;
-}
-
-int main(void)
-{
-        return run_suite(suite());
 }

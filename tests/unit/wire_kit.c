@@ -8,7 +8,7 @@
 
 struct bytes out;
 
-static void clear_out(void)
+void clear_out(void)
 {
         bytes_done(&out);
 }
@@ -177,13 +177,4 @@ struct wire_request about_session(enum wire_type type)
         return (struct wire_request){ .type = type, .tag = 7, .deadline_ms = 1000, .handle = type == WIRE_RENEW ? (struct id128){ 0 } : id128_random(),
                                       .seq = type == WIRE_RENEW ? 0 : 3, .client = client_of("c"), .session = type == WIRE_OPEN ? 0 : 12,
                                       .ttl_ms = type == WIRE_CLOSE ? 0 : 30000, .delay_ms = type == WIRE_OPEN ? 700 : 0, .holder = type == WIRE_OPEN ? holder_of("worker") : (struct holder_view){ .size = 0 } };
-}
-
-TCase *add_case(Suite *s, const char *name)
-{
-        TCase *c = tcase_create(name);
-
-        tcase_add_checked_fixture(c, NULL, clear_out);
-        suite_add_tcase(s, c);
-        return c;
 }

@@ -7,8 +7,8 @@
 
 extern struct bytes out;
 
-/* Its tests begin with nothing in out. */
-TCase *add_case(Suite *s, const char *name);
+/* A fixture: each test begins with nothing in out. */
+void clear_out(void);
 
 /* --- what frames are made of --- */
 struct client_id client_of(const char *text);
