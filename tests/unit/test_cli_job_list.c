@@ -1,40 +1,13 @@
-/* dlockctl jobs, with times and results that real runs would need days for. */
+/* How dlockctl jobs words times. cli/jobs.txt has what it prints. */
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
 
 #include "base/clock.h"
 #include "dlockctl/jobs/jobs.h"
-#include "unit/cli_kit.h"
+#include "unit/suite.h"
 
 #define DAY_MS UINT64_C(86400000)
-
-/* It is expected each day, and has had no success for 50 hours. */
-#define CERTIFICATES(unit)                                                                              \
-        "job\tcertificates\t" unit "\t\tonce-per\t190000000\t86400000\t10000000\t1699820041000\t1\t0\t0\t0\t0\n" \
-        "run\t48211\t1700000000000\t8000\texited\t1\tweb1\tuid:0\n"                                     \
-        "run\t47000\t1699910000000\t0\tgone\t0\tweb2\tuid:0\n"                                          \
-        "run\t46500\t1699900000000\t730000\tstopped\t0\tweb2\tuid:0\n"                                  \
-        "run\t46018\t1699820000000\t41000\texited\t0\tweb3\tuid:0\n"
-
-FIXTURE(cli_begin, cli_finish)
-
-TEST(job_shows_its_runs_and_where_its_output_is)
-{
-        cli_run("jobs --check certificates", TO(JOBS, YES, .text = CERTIFICATES("certificates.service")));
-        cli_said(1, "RUN    STARTED              ON    TOOK    RESULT\n"
-                    "48211  2023-11-14 22:13:20  web1  8 s     failed, status 1\n"
-                    "47000  2023-11-13 21:13:20  web2  -       lost\n"
-                    "46500  2023-11-13 18:26:40  web2  12 min  stopped\n"
-                    "46018  2023-11-12 20:13:20  web3  41 s    ok\n"
-                    "Late: no success for 2 days, expected every day\n"
-                    "Output: on web1, journalctl -u certificates.service --since '2023-11-14 22:13:20'\n"
-                    "Repeat: dlockctl reset-period certificates, then start it on any host\n");
-        cli_run("jobs certificates", TO(JOBS, YES, .text = CERTIFICATES("cron.service")));
-        cli_printed(0, "Output: on web1, in the mail from cron");
-        cli_run("jobs", TO(JOBS, YES, .text = CERTIFICATES("")));
-        cli_printed(0, "certificates  2023-11-14 22:13  web1  8 s   failed, status 1; late\n");
-}
 
 TEST(times_are_told_as_people_say_them)
 {

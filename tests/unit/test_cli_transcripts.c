@@ -1,6 +1,7 @@
 /* Plays the transcripts in tests/unit/cli, each as a test of its own. tests/README.md describes their format. */
 #include <ctype.h>
 #include <glob.h>
+#include <limits.h>
 #include <stddef.h>
 #include <stdio.h>
 #include <wordexp.h>
@@ -298,6 +299,20 @@ static const struct line *play_command(const struct line *first)
         return end - 1;
 }
 
+/* Runs a command of the shell, and compares its output with the lines below it. Returns the last of these lines. */
+static const struct line *run_shell(const struct line *first)
+{
+        char expected[TEXT_MAX] = "", out[TEXT_MAX] = "";
+        FILE *shell = popen(after(first, "sh"), "re");
+        const struct line *line = first;
+
+        REQUIRE(first, shell && fread(out, 1, sizeof(out), shell) < sizeof(out) && pclose(shell) == 0, "it failed");
+        while (after(line + 1, "|"))
+                append_line(expected, after(++line, "|"));
+        ck_assert_msg(strcmp(out, expected) == 0, "\n%s:%u: the output is\n%s", first->file, first->number, out);
+        return line;
+}
+
 static void set_variable(const struct line *line, const char *text)
 {
         char name[1024];
@@ -384,11 +399,15 @@ static void read_file(const char *path)
 AT_START
 {
         static glob_t files;
+        char path[PATH_MAX];
 
         if (glob("tests/unit/cli/*.txt", 0, NULL, &files) != 0)
                 give_up("tests/unit/cli", 0, "no transcripts: run this program in the top of the tree");
         for (size_t i = 0; i < files.gl_pathc; i++)
                 read_file(files.gl_pathv[i]);
+        if (!realpath("tests/unit/cli/bin/dlockd", path) || setenv("DLOCK_DLOCKD", path, 1) < 0 ||
+            !realpath("tests/unit/cli/bin/systemctl", path) || setenv("DLOCK_SYSTEMCTL", path, 1) < 0)
+                give_up("tests/unit/cli/bin", 0, "a program is missing");
 }
 
 FIXTURE(cli_begin, cli_finish)
@@ -397,7 +416,7 @@ TEST_LOOP(transcript, 0, title_count)
 {
         const char *scratch = getenv("XDG_STATE_HOME"), *text;
 
-        ck_assert(scratch && chdir(scratch) == 0);
+        ck_assert(scratch && chdir(scratch) == 0 && setenv("DLOCK_CONFIG_DIR", scratch, 1) == 0);
         terminal = -1;
         for (const struct line *line = titles[_i] + 1; *line->text; line++)
                 if (after(line, "$") || after(line, "$$"))
@@ -406,8 +425,8 @@ TEST_LOOP(transcript, 0, title_count)
                         terminal = strcmp(text, "stdout") == 0 ? STDOUT_FILENO : STDERR_FILENO;
                 else if ((text = after(line, "export")))
                         set_variable(line, text);
-                else if ((text = after(line, "sh")))
-                        REQUIRE(line, system(text) == 0, "it failed");
+                else if (after(line, "sh"))
+                        line = run_shell(line);
                 else
                         REQUIRE(line, after(line, "#"), "unknown line");
 }
