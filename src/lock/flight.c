@@ -21,8 +21,8 @@ enum subject {
         REQUEST,                             /* by handle */
 };
 
-/* Nearly all questions are about something that has no mark, which this many counters tell without a search. */
-#define COUNTERS 4096
+/* Marks are spread over so many trees by their hash. Most trees are empty, and names that collide cost one search. */
+#define TREES 1024
 
 /* What entries in flight are about. It goes when the last of them is applied. */
 struct mark {
@@ -47,8 +47,7 @@ struct mark {
 RB_HEAD(mark_tree, mark);
 
 struct lock_flight {
-        struct mark_tree marks;
-        uint32_t counters[COUNTERS];         /* marks, by their hash */
+        struct mark_tree marks[TREES];
         TAILQ_HEAD(, mark) order;            /* by index */
         uint64_t applied, last;              /* LAST: that was appended */
         uint64_t last_end, last_delay;       /* of those, that may end a session, and begin a lock-delay */
@@ -111,9 +110,7 @@ static struct mark *find(const struct lock_flight *flight, enum subject subject,
         probe.data = data;
         probe.size = size;
         probe.hash = hash_of(&probe);
-        if (flight->counters[probe.hash % COUNTERS] == 0)
-                return NULL;
-        return RB_FIND(mark_tree, (struct mark_tree *)&flight->marks, &probe);
+        return RB_FIND(mark_tree, (struct mark_tree *)&flight->marks[probe.hash % TREES], &probe);
 }
 
 static struct mark *find_lock(const struct lock_flight *flight, const struct lock_name *name)
@@ -133,13 +130,11 @@ static struct mark *add(struct lock_flight *flight, enum subject subject, uint64
         if (size > 0)
                 memcpy(mark->own, data, size);
         mark->hash = hash_of(mark);
-        before = RB_INSERT(mark_tree, &flight->marks, mark);
+        before = RB_INSERT(mark_tree, &flight->marks[mark->hash % TREES], mark);
         if (before) {
                 TAILQ_REMOVE(&flight->order, before, link);
                 free(mark);
                 mark = before;
-        } else {
-                flight->counters[mark->hash % COUNTERS]++;
         }
         mark->index = flight->last;
         mark->entries++;
@@ -224,8 +219,7 @@ void lock_flight_add(struct lock_flight *flight, const struct lock_table *table,
 
 static void drop(struct lock_flight *flight, struct mark *mark)
 {
-        RB_REMOVE(mark_tree, &flight->marks, mark);
-        flight->counters[mark->hash % COUNTERS]--;
+        RB_REMOVE(mark_tree, &flight->marks[mark->hash % TREES], mark);
         TAILQ_REMOVE(&flight->order, mark, link);
         lock_account_take(&flight->accounts, mark->account, LOCK_LIMIT_BYTES, mark->bytes);
         for (enum lock_limit limit = LOCK_LIMIT_LOCKS; limit <= LOCK_LIMIT_RESULTS && mark->account; limit++) {
