@@ -2,6 +2,7 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "base/cleanup.h"
 #include "lock/rules.h"
@@ -65,7 +66,7 @@ static struct wire_result result_of(const struct telling *telling)
 {
         struct wire_result result = { .outcome = telling->outcome, .leader_age_ms = -1 };
 
-        (void)snprintf(result.reason, sizeof(result.reason), "%s", telling->reason);
+        memcpy(result.reason, telling->reason, strnlen(telling->reason, sizeof(result.reason) - 1));
         return result;
 }
 
