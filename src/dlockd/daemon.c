@@ -23,6 +23,8 @@
 /* The same for a learner without clients, and for one that rests. */
 #define LEARNER_TICK_MS 100
 #define REST_TICK_MS 625
+/* After its own write, a leader waits at most so long for the commit before it takes the next turn. */
+#define GATHER_MS 2
 /* How long a stopping node waits for its answers and for the leader's leave. */
 #define STOP_MS 2000
 /* A node that was up for as long is well: the failures before are past. */
@@ -206,12 +208,26 @@ static void write_here(void *context)
 
 static void on_written(void *context);
 
+/* Requests that arrive during a commit share the next append and write. */
+static bool gathers(const struct daemon *daemon)
+{
+        const struct raft *raft = replica_raft(daemon->replica);
+
+        return daemon->now < daemon->gathers_until && raft_role(raft) == RAFT_LEADER &&
+               raft_commit(raft) < raft_last(raft);
+}
+
 /* P5: nothing is answered, and nothing sent, that the disk refused. */
 static void take_turn(struct daemon *daemon, bool may_write)
 {
         if (daemon->failed)
                 return;
         look_at_clock(daemon);
+        if (gathers(daemon)) {
+                loop_timer_set(daemon->timer, MIN(daemon->gathers_until, next_tick(daemon)));
+                return;
+        }
+        daemon->gathers_until = 0;
         daemon_members_turn(daemon);
         replica_tick(daemon->replica, daemon->now, clock_wall_ms());
         if (replicate(daemon, may_write)) {
@@ -238,8 +254,11 @@ static void on_turn(void *context, _unused_ uint32_t events)
 /* The sockets are read before this thread writes again. */
 static void on_written(void *context)
 {
-        daemon_take_results(context);
-        take_turn(context, false);
+        struct daemon *daemon = context;
+
+        daemon->gathers_until = clock_monotonic_ms() + GATHER_MS;
+        daemon_take_results(daemon);
+        take_turn(daemon, false);
 }
 
 static void on_timer(void *context, uint32_t events)

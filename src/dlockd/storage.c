@@ -429,16 +429,13 @@ void daemon_drop_reads(struct daemon *daemon)
                 drop_read(LIST_FIRST(&daemon->reads));
 }
 
-/* Waking the writer thread, and being woken by it, takes as long as a quick disk. Snapshots take longer than entries.
- * A leader with more than one entry in flight has other clients, who should not wait for its disk. */
+/* Waking the writer thread, and being woken by it, takes as long as a quick disk. Snapshots take longer than entries. */
 bool daemon_claim_store(struct daemon *daemon)
 {
-        const struct raft *raft = replica_raft(daemon->replica);
         const struct replica_effects *effects = replica_effects(daemon->replica);
         uint64_t first = effects->raft->first, last = effects->raft->last;
-        bool are_few = raft_role(raft) == RAFT_LEADER ? last == raft_commit(raft) + 1 : last - first < HERE_ENTRIES;
 
-        return daemon->disk_is_quick && effects->raft->persist_id != 0 && first <= last && are_few &&
+        return daemon->disk_is_quick && effects->raft->persist_id != 0 && first <= last && last - first < HERE_ENTRIES &&
                effects->raft->stage_count == 0 && !effects->joined && loop_may_work(daemon->loop) &&
                store_claim(daemon->store);
 }
