@@ -7,7 +7,6 @@
 
 #include <check.h>
 #include <errno.h>
-#include <ftw.h>
 #include <poll.h>
 #include <stdlib.h>
 #include <string.h>
@@ -15,6 +14,7 @@
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/un.h>
+#include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -22,13 +22,12 @@
 #include "base/random.h"
 #include "dlock.h"
 #include "wire/wire.h"
-#include "unit/suite.h"
+#include "unit/scratch.h"
 
 #define NODES 3
 /* Of the test's time: nothing here takes a tenth of it. */
 #define PATIENCE_MS 8000
 
-static char directory[64];
 static struct id128 cluster;
 static struct dlock *dlock;
 
@@ -200,13 +199,39 @@ static inline struct wire_request node_wait_request(unsigned n)
         return request;
 }
 
+#define node_expect(n, expected) ({ \
+        const struct wire_request request_ = node_wait_request(n); \
+        ck_assert_int_eq(request_.type, expected); \
+        request_; \
+})
+
+/* The client connects to this node. Returns its first request. */
+static inline struct wire_request node_is_asked(unsigned n)
+{
+        node_greet(n);
+        return node_wait_request(n);
+}
+
+/* Welcomes a client that says hello. True: a request has come. Does not wait. */
+static inline bool node_hears_request(unsigned n, struct wire_request *ret_request)
+{
+        struct wire_frame frame;
+
+        while (node_hears(n, &frame)) {
+                if (frame.type != WIRE_HELLO) {
+                        ck_assert(wire_read_request(&frame, ret_request));
+                        return true;
+                }
+                node_welcome(n, cluster, NULL);
+        }
+        return false;
+}
+
 /* The client comes to this node, and asks it the same as another one before. */
 static inline struct wire_request node_wait_copy(unsigned n, const struct wire_request *request)
 {
-        struct wire_request copy;
+        const struct wire_request copy = node_is_asked(n);
 
-        node_greet(n);
-        copy = node_wait_request(n);
         ck_assert(id128_equal(copy.handle, request->handle));
         return copy;
 }
@@ -244,6 +269,49 @@ static inline void node_answer(unsigned n, const struct wire_request *request, e
         node_reply(n, request, result);
 }
 
+static inline void node_say_state(const struct wire_request *request, struct wire_state state)
+{
+        struct bytes out = { 0 };
+
+        state.tag = request->tag;
+        wire_write_state(&out, &state);
+        node_say(0, &out);
+}
+
+static inline void node_say_piece(const struct wire_request *request, struct wire_piece piece, const char *data)
+{
+        struct bytes out = { 0 };
+
+        piece.tag = request->tag;
+        piece.outcome = WIRE_YES;
+        piece.data = (const uint8_t *)data;
+        piece.size = strlen(data);
+        wire_write_piece(&out, &piece);
+        node_say(0, &out);
+}
+
+/* Names of locks and clients in the initializers of rows. */
+#define NAME(literal) { .size = sizeof(literal) - 1, .text = literal }
+
+/* Node 0 answers with a page of page.count rows. All of them belong to alice. */
+static inline void node_say_rows(const struct wire_request *request, struct wire_page page, const struct wire_row *rows)
+{
+        struct bytes out = { 0 };
+        size_t frame;
+
+        page.tag = request->tag;
+        page.outcome = WIRE_YES;
+        frame = wire_write_page_begin(&out, WIRE_ROWS, &page);
+        for (unsigned i = 0; i < page.count; i++) {
+                struct wire_row row = rows[i];
+
+                ck_assert(client_id_set(&row.owner, "alice", 5) && principal_set(&row.principal, "uid:9", 5));
+                wire_write_row(&out, &row);
+        }
+        wire_write_page_end(&out, frame);
+        node_say(0, &out);
+}
+
 static inline void node_refuse(unsigned n, enum wire_refusal_code code)
 {
         struct wire_refusal refusal = { .code = code, .cluster = cluster, .reason = "the node's reason" };
@@ -267,13 +335,18 @@ static inline void make_handle(unsigned servers)
         ck_assert_int_eq(dlock_set_client(dlock, "me"), 0);
 }
 
-static inline uint64_t ask(enum dlock_operation operation, const char *lock)
+static inline uint64_t submit(struct dlock_request request)
 {
-        struct dlock_request request = { .operation = operation, .lock = lock, .token = operation == DLOCK_OP_RELEASE ? 5 : 0 };
         int64_t id = dlock_submit(dlock, &request);
 
-        ck_assert_int_gt(id, 0);
+        ck_assert_msg(id > 0, "%s", dlock_get_error(dlock));
         return (uint64_t)id;
+}
+
+static inline uint64_t ask(enum dlock_operation operation, const char *lock)
+{
+        return submit((struct dlock_request){ .operation = operation, .lock = lock,
+                                              .token = operation == DLOCK_OP_RELEASE ? 5 : 0 });
 }
 
 static inline void start_nodes_and_handle(unsigned servers)
@@ -286,7 +359,14 @@ static inline void start_nodes_and_handle(unsigned servers)
 /* Submits a request, and returns what node 0 gets. */
 static inline struct wire_request node_gets(struct dlock_request request)
 {
-        ck_assert_msg(dlock_submit(dlock, &request) > 0, "%s", dlock_get_error(dlock));
+        (void)submit(request);
+        return node_wait_request(0);
+}
+
+/* The same for a request that has only a lock. */
+static inline struct wire_request node_gets_plain(enum dlock_operation operation, const char *lock)
+{
+        (void)ask(operation, lock);
         return node_wait_request(0);
 }
 
@@ -295,8 +375,7 @@ static inline struct wire_request first_request(unsigned servers, enum dlock_ope
 {
         start_nodes_and_handle(servers);
         (void)ask(operation, "x");
-        node_greet(0);
-        return node_wait_request(0);
+        return node_is_asked(0);
 }
 
 static inline struct dlock_answer wait_answer(void)
@@ -310,6 +389,28 @@ static inline struct dlock_answer wait_answer(void)
                 (void)poll(NULL, 0, 1);
         }
         ck_abort_msg("no answer");
+}
+
+/* The next answer has this outcome, and this text in its reason. Macros, so that a failure names the test's line. */
+#define expect_reason(expected, text) ({ \
+        const struct dlock_answer answer_ = wait_answer(); \
+        ck_assert_int_eq(answer_.outcome, expected); \
+        ck_assert_msg(strstr(answer_.reason, text), "%s", answer_.reason); \
+        answer_; \
+})
+#define expect_answer(expected) expect_reason(expected, "")
+
+/* Node n gives a result, and the client takes it as its answer. */
+static inline struct dlock_answer answered_by(unsigned n, const struct wire_request *request, enum wire_outcome outcome,
+                                              uint64_t index)
+{
+        static const enum dlock_outcome outcomes[] = {
+                [WIRE_YES] = DLOCK_YES, [WIRE_NO] = DLOCK_NO, [WIRE_UNKNOWN] = DLOCK_UNKNOWN,
+                [WIRE_REJECTED] = DLOCK_REJECTED,
+        };
+
+        node_answer(n, request, outcome, index);
+        return expect_answer(outcomes[outcome]);
 }
 
 /* Goes on for a while; nothing is answered. */
@@ -329,8 +430,7 @@ static inline struct wire_request node_is_asked_again(void)
 {
         go_on(20);
         node_hang_up(0);
-        node_greet(0);
-        return node_wait_request(0);
+        return node_is_asked(0);
 }
 
 static inline void node_hears_nothing(unsigned n)
@@ -341,15 +441,19 @@ static inline void node_hears_nothing(unsigned n)
         ck_assert(!node_hears(n, &frame));
 }
 
-static inline int remove_one(const char *path, const struct stat *status _unused_, int kind _unused_, struct FTW *walk _unused_)
+/* A child of this process has ended with status 0. */
+static inline void expect_success(pid_t child)
 {
-        return remove(path);
+        int status;
+
+        ck_assert_int_gt(child, 0);
+        ck_assert_int_eq(waitpid(child, &status, 0), child);
+        ck_assert_int_eq(status, 0);
 }
 
 static inline void set_up(void)
 {
-        (void)strcpy(directory, "/tmp/dlock-test-client-XXXXXX");
-        ck_assert_ptr_nonnull(mkdtemp(directory));
+        make_directory();
         ck_assert_int_eq(setenv("XDG_STATE_HOME", directory, 1), 0);
         ck_assert_int_eq(unsetenv("DLOCK_CLIENT"), 0);
         cluster = id128_random();
@@ -364,7 +468,7 @@ static inline void tear_down(void)
                 node_stop(n);
                 bytes_done(&nodes[n].in);
         }
-        (void)nftw(directory, remove_one, 8, FTW_DEPTH | FTW_PHYS);
+        remove_directory();
 }
 
 /* A node and a handle that know each other. */
@@ -372,6 +476,5 @@ static inline void greeted_handle(void)
 {
         const struct wire_request request = first_request(1, DLOCK_OP_CHECK);
 
-        node_answer(0, &request, WIRE_NO, 0);
-        (void)wait_answer();
+        (void)answered_by(0, &request, WIRE_NO, 0);
 }

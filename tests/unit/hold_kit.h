@@ -47,15 +47,8 @@ static inline void count_renewal(unsigned n)
         renewals_of[n]++;
 }
 
-static inline void serve_frame(unsigned n, const struct wire_frame *frame)
+static inline void serve_request(unsigned n, struct wire_request request)
 {
-        struct wire_request request;
-
-        if (frame->type == WIRE_HELLO) {
-                node_welcome(n, cluster, NULL);
-                return;
-        }
-        ck_assert(wire_read_request(frame, &request));
         if (request.type == WIRE_AWAIT)
                 listened = request;
         if (request.type != WIRE_RENEW)
@@ -70,14 +63,14 @@ static inline void serve_frame(unsigned n, const struct wire_frame *frame)
 
 static inline void serve(unsigned n)
 {
-        struct wire_frame frame;
+        struct wire_request request;
         char byte;
 
         if (moods[n] == IS_SILENT || (nodes[n].listener < 0 && nodes[n].fd < 0))
                 return;
         /* No more than fits into a socket before somebody reads. */
-        for (int i = 0; i < 100 && node_hears(n, &frame); i++)
-                serve_frame(n, &frame);
+        for (int i = 0; i < 100 && node_hears_request(n, &request); i++)
+                serve_request(n, request);
         if (late[n].at && moods[n] == ANSWERS) {
                 late[n].at = 0;
                 answer_renewal(n, &late[n].request, WIRE_YES);
@@ -163,8 +156,7 @@ static inline struct dlock_hold *held(unsigned servers, uint32_t ttl_ms, uint32_
         struct wire_request request = first_request(servers, DLOCK_OP_CHECK);
         struct dlock_answer answer;
 
-        node_answer(0, &request, WIRE_NO, 0);
-        (void)wait_answer();
+        (void)answered_by(0, &request, WIRE_NO, 0);
         answer = opened(ttl_ms, SESSION);
         holds[0] = hold_of(&answer, stop_ms, &told);
         return holds[0];

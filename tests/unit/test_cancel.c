@@ -41,14 +41,11 @@ FIXTURE(set_up, tear_down)
 TEST_LOOP(refusal_of_the_only_copy_is_told_at_once, 0, 4)
 {
         static const enum wire_outcome outcomes[] = { WIRE_NO, WIRE_REJECTED };
-        static const enum dlock_outcome seen[] = { DLOCK_NO, DLOCK_REJECTED };
         struct wire_request request;
 
         greeted_handle();
-        (void)ask(operations[_i / 2], "x");
-        request = node_wait_request(0);
-        node_answer(0, &request, outcomes[_i % 2], 9);
-        ck_assert_int_eq(wait_answer().outcome, seen[_i % 2]);
+        request = node_gets_plain(operations[_i / 2], "x");
+        (void)answered_by(0, &request, outcomes[_i % 2], 9);
         node_hears_nothing(0);
 }
 
@@ -61,9 +58,8 @@ TEST_LOOP(refusal_of_one_copy_is_told_when_no_copy_can_happen, 0, 2)
         cancel = refused(&request, WIRE_NO);
         go_on(5);
         node_tell(1, &cancel, WIRE_YES, 0, NULL, NULL);
-        answer = wait_answer();
+        answer = expect_answer(DLOCK_NO);
         ck_assert_int_eq(answer.operation, operations[_i]);
-        ck_assert_int_eq(answer.outcome, DLOCK_NO);
         ck_assert_str_eq(answer.owner, "somebody");
         ck_assert_uint_eq(answer.token, 3);
         ck_assert_uint_eq(answer.index, 9);
@@ -72,8 +68,7 @@ TEST_LOOP(refusal_of_one_copy_is_told_when_no_copy_can_happen, 0, 2)
         ck_assert_int_eq(dlock_get_timeout(dlock), -1);
         /* What the nodes have heard of the handle is in their log. */
         (void)ask(operations[_i], "x");
-        next = node_wait_request(1);
-        ck_assert_int_eq(next.type, types[_i]);
+        next = node_expect(1, types[_i]);
         ck_assert(id128_equal(next.handle, request.handle));
         ck_assert_uint_eq(next.seq, request.seq + 1);
 }
@@ -84,8 +79,7 @@ TEST_LOOP(rejection_of_one_copy_is_told_when_no_copy_can_happen, 0, 2)
         struct dlock_answer answer;
 
         node_tell(1, &cancel, WIRE_YES, 0, NULL, NULL);
-        answer = wait_answer();
-        ck_assert_int_eq(answer.outcome, DLOCK_REJECTED);
+        answer = expect_answer(DLOCK_REJECTED);
         ck_assert_str_eq(answer.reason, "because");
         ck_assert_ptr_null(answer.owner);
 }
@@ -96,8 +90,7 @@ TEST_LOOP(refusal_of_one_copy_is_a_yes_when_another_has_happened, 0, 2)
         struct dlock_answer answer;
 
         node_tell(1, &cancel, WIRE_YES, 17, NULL, NULL);
-        answer = wait_answer();
-        ck_assert_int_eq(answer.outcome, DLOCK_YES);
+        answer = expect_answer(DLOCK_YES);
         ck_assert_uint_eq(answer.token, 17);
         ck_assert_uint_eq(answer.index, 20);
         if (_i == 0)
@@ -134,8 +127,7 @@ TEST_LOOP(cancel_that_nobody_answers_leaves_the_outcome_unknown, 0, 2)
 
         /* It is sent again like any other request. */
         node_hang_up(1);
-        node_greet(1);
-        again = node_wait_request(1);
+        again = node_is_asked(1);
         check_cancel_of(&again, &request);
         ck_assert_uint_eq(again.tag, cancel.tag);
         pass_s(10);
@@ -164,8 +156,7 @@ TEST_LOOP(cancel_that_is_not_carried_out_leaves_the_outcome_unknown, 0, 3)
         node_answer(1, &cancel, outcomes[_i], 30);
         if (_i == 0) {                       /* the other one, too, cannot tell */
                 node_start(0);
-                node_greet(0);
-                cancel = node_wait_request(0);
+                cancel = node_is_asked(0);
                 node_answer(0, &cancel, WIRE_UNKNOWN, 0);
                 node_stop(0);
                 node_hang_up(1);
@@ -178,11 +169,10 @@ TEST(copy_that_a_node_could_not_judge_is_a_copy)
         struct wire_request first = first_request(2, DLOCK_OP_PREEMPT), again, cancel;
 
         node_answer(0, &first, WIRE_UNKNOWN, 0);
-        node_greet(1);
-        again = node_wait_request(1);
+        again = node_is_asked(1);
         cancel = refused(&again, WIRE_NO);
         node_tell(1, &cancel, WIRE_YES, 0, NULL, NULL);
-        ck_assert_int_eq(wait_answer().outcome, DLOCK_NO);
+        (void)expect_answer(DLOCK_NO);
 }
 
 TEST(refusal_after_a_minute_is_not_cancelled_any_more)
@@ -193,13 +183,12 @@ TEST(refusal_after_a_minute_is_not_cancelled_any_more)
         start_nodes_and_handle(2);
         ck_assert_int_eq(dlock_set_timeout(dlock, 600000), 0);
         (void)ask(DLOCK_OP_PREEMPT, "x");
-        node_greet(0);
-        first = node_wait_request(0);
+        first = node_is_asked(0);
         node_stop(0);
         again = node_wait_copy(1, &first);
         pass_s(61);
         node_answer(1, &again, WIRE_NO, 9);
-        ck_assert_int_eq(wait_answer().outcome, DLOCK_UNKNOWN);
+        (void)expect_answer(DLOCK_UNKNOWN);
         ck_assert(!node_hears(1, &frame));
 }
 
@@ -210,10 +199,11 @@ static struct wire_request ended_unknown(uint64_t wait_ms, struct dlock_doubt *r
 
         greeted_handle();
         ck_assert(!dlock_get_doubt(dlock, ret_doubt));
-        ck_assert_int_gt(dlock_submit(dlock, &(struct dlock_request){ .operation = DLOCK_OP_PREEMPT, .lock = "x", .ttl_ms = 60000, .wait_ms = wait_ms }), 0);
+        (void)submit((struct dlock_request){ .operation = DLOCK_OP_PREEMPT, .lock = "x", .ttl_ms = 60000,
+                                             .wait_ms = wait_ms });
         request = node_wait_request(0);
         pass_s(10);
-        ck_assert_int_eq(wait_answer().outcome, DLOCK_UNKNOWN);
+        (void)expect_answer(DLOCK_UNKNOWN);
         ck_assert(dlock_get_doubt(dlock, ret_doubt));
         return request;
 }
@@ -240,14 +230,13 @@ TEST_LOOP(unknown_request_can_be_cancelled_until_a_node_is_certain, 0, 2)
         for (int i = 0; i < 3; i++) {
                 cancel = cancelled(&doubt, &request);
                 pass_s(10);
-                ck_assert_int_eq(wait_answer().outcome, DLOCK_UNKNOWN);
+                (void)expect_answer(DLOCK_UNKNOWN);
         }
         /* Long after it was asked for. */
         pass_s(3600);
         cancel = cancelled(&doubt, &request);
         node_tell(0, &cancel, WIRE_YES, _i == 0 ? 0 : 17, NULL, NULL);
-        answer = wait_answer();
-        ck_assert_int_eq(answer.outcome, _i == 0 ? DLOCK_NO : DLOCK_YES);
+        answer = expect_answer(_i == 0 ? DLOCK_NO : DLOCK_YES);
         ck_assert_uint_eq(answer.token, _i == 0 ? 0 : 17);
         ck_assert(!dlock_get_doubt(dlock, &doubt));
 }
@@ -258,9 +247,8 @@ TEST(unknown_request_that_waits_leaves_the_queue)
         struct wire_request request = ended_unknown(5000, &doubt), cancel = cancelled(&doubt, &request), leave;
 
         node_answer(0, &cancel, WIRE_WAITING, 9);
-        leave = node_wait_request(0);
-        ck_assert_int_eq(leave.type, WIRE_RELEASE);
+        leave = node_expect(0, WIRE_RELEASE);
         ck_assert_uint_eq(leave.token, 3);
         node_answer(0, &leave, WIRE_YES, 10);
-        ck_assert_int_eq(wait_answer().outcome, DLOCK_NO);
+        (void)expect_answer(DLOCK_NO);
 }

@@ -19,8 +19,7 @@ TEST(request_carries_all_that_the_node_needs)
         ck_assert_str_eq(hello.client.text, "me");
         ck_assert(!hello.assign);
         node_welcome(0, cluster, "me");
-        request = node_wait_request(0);
-        ck_assert_int_eq(request.type, WIRE_PREEMPT);
+        request = node_expect(0, WIRE_PREEMPT);
         ck_assert_str_eq(request.name.text, "db/backup");
         ck_assert_str_eq(request.client.text, "me");
         ck_assert(!id128_is_null(request.handle));
@@ -43,8 +42,7 @@ TEST(preempt_says_who_will_hold_the_lock_and_what_for)
         ck_assert_str_eq(holder.note, "nightly");
         ck_assert_str_eq(holder.host, host);
         ck_assert_uint_eq(holder.pid, (uint32_t)getpid());
-        node_answer(0, &seen, WIRE_YES, 12);
-        (void)wait_answer();
+        (void)answered_by(0, &seen, WIRE_YES, 12);
 
         /* On behalf of another process. */
         request = (struct dlock_request){ .operation = DLOCK_OP_PREEMPT, .lock = "b", .pid = (uint32_t)getppid() };
@@ -52,29 +50,22 @@ TEST(preempt_says_who_will_hold_the_lock_and_what_for)
         ck_assert(holder_get(seen.holder, &holder));
         ck_assert_str_eq(holder.note, "");
         ck_assert_uint_eq(holder.pid, (uint32_t)getppid());
-        node_answer(0, &seen, WIRE_YES, 13);
-        (void)wait_answer();
+        (void)answered_by(0, &seen, WIRE_YES, 13);
 }
 
 /* The rows of an answer to show: of holds with tokens from row->token on, so far from each other. */
-static void show_holds(const struct wire_request *request, const char *lock, const struct wire_row *first, uint16_t count, uint64_t distance, bool more)
+static void show_holds(const struct wire_request *request, const char *lock, const struct wire_row *first,
+                       uint16_t count, uint64_t distance, bool more)
 {
-        struct wire_page page = { .tag = request->tag, .outcome = WIRE_YES, .index = 30, .leader_age_ms = 4, .count = count, .more = more };
-        struct wire_row row = *first;
-        struct holder holder = { .note = "why", .host = "web1", .pid = 7 };
-        struct bytes out = { 0 }, bytes = { 0 };
-        size_t frame;
+        struct wire_row rows[2] = { *first };
+        struct bytes bytes = { 0 };
 
-        holder_put(&bytes, &holder);
-        row.holder = (struct holder_view){ .data = bytes.data, .size = (uint16_t)bytes.size };
-        ck_assert(lock_name_set(&row.lock, lock, strlen(lock)) && client_id_set(&row.owner, "alice", 5) && principal_set(&row.principal, "uid:9", 5));
-        frame = wire_write_page_begin(&out, WIRE_ROWS, &page);
-        for (unsigned i = 0; i < count; i++) {
-                wire_write_row(&out, &row);
-                row.token += distance;
-        }
-        wire_write_page_end(&out, frame);
-        node_say(0, &out);
+        holder_put(&bytes, &(struct holder){ .note = "why", .host = "web1", .pid = 7 });
+        rows[0].holder = (struct holder_view){ .data = bytes.data, .size = (uint16_t)bytes.size };
+        ck_assert(lock_name_set(&rows[0].lock, lock, strlen(lock)));
+        rows[1] = rows[0];
+        rows[1].token += distance;
+        node_say_rows(request, (struct wire_page){ .index = 30, .count = count, .more = more }, rows);
         bytes_done(&bytes);
 }
 
@@ -93,8 +84,7 @@ TEST(a_kept_answer_outlasts_later_answers_and_the_handle)
         for (size_t i = 0; i < 3; i++) {
                 struct wire_request seen;
 
-                (void)ask(DLOCK_OP_SHOW, locks[i]);
-                seen = node_wait_request(0);
+                seen = node_gets_plain(DLOCK_OP_SHOW, locks[i]);
                 show_rows(&seen, locks[i], 1);
                 (void)wait_answer();
                 kept[i] = dlock_answer_keep(dlock);
@@ -120,8 +110,7 @@ TEST(show_tells_who_holds_the_lock)
         ck_assert_int_eq(seen.type, WIRE_SHOW);
         ck_assert(seen.consistent);
         show_rows(&seen, "a", 1);
-        answer = wait_answer();
-        ck_assert_int_eq(answer.outcome, DLOCK_YES);
+        answer = expect_answer(DLOCK_YES);
         ck_assert_str_eq(answer.owner, "alice");
         ck_assert_uint_eq(answer.token, 12);
         ck_assert_uint_eq(answer.index, 30);
@@ -132,12 +121,10 @@ TEST(show_tells_who_holds_the_lock)
         ck_assert_str_eq(answer.rows[0].note, "why");
         ck_assert_uint_eq(answer.rows[0].pid, 7);
 
-        (void)ask(DLOCK_OP_SHOW, "b");
-        seen = node_wait_request(0);
+        seen = node_gets_plain(DLOCK_OP_SHOW, "b");
         ck_assert(!seen.consistent);
         show_rows(&seen, "b", 0);
-        answer = wait_answer();
-        ck_assert_int_eq(answer.outcome, DLOCK_NO);
+        answer = expect_answer(DLOCK_NO);
         ck_assert_ptr_null(answer.owner);
         ck_assert_ptr_null(answer.rows);
 }
@@ -159,8 +146,7 @@ TEST(show_tells_page_by_page_who_holds_a_lock_together)
         seen = ask_show(0);
         ck_assert_uint_eq(seen.after_token, 0);
         show_holds(&seen, "a", &first, 2, 1, true);
-        answer = wait_answer();
-        ck_assert_int_eq(answer.outcome, DLOCK_YES);
+        answer = expect_answer(DLOCK_YES);
         ck_assert_uint_eq(answer.count, 2);
         ck_assert(answer.more);
         ck_assert_uint_eq(answer.token, 12);
@@ -178,7 +164,7 @@ TEST(show_tells_page_by_page_who_holds_a_lock_together)
         /* Those who followed are gone. */
         seen = ask_show(14);
         show_rows(&seen, "a", 0);
-        ck_assert_int_eq(wait_answer().outcome, DLOCK_NO);
+        (void)expect_answer(DLOCK_NO);
 }
 
 static const struct {
@@ -208,8 +194,7 @@ TEST_LOOP(page_of_wrong_holds_is_no_answer, 0, ARRAY_SIZE(wrong_holds))
         seen = node_is_asked_again();
         ck_assert_uint_eq(seen.after_token, wrong_holds[_i].after);
         show_rows(&seen, "a", 0);
-        answer = wait_answer();
-        ck_assert_int_eq(answer.outcome, DLOCK_NO);
+        answer = expect_answer(DLOCK_NO);
         ck_assert_ptr_null(answer.rows);
 }
 
@@ -260,7 +245,7 @@ TEST(lock_is_asked_for_alone_or_with_others)
                 seen = node_gets(request);
                 ck_assert_uint_eq(seen.slots, modes[i].sent);
                 node_answer(0, &seen, WIRE_YES, 12 + i);
-                ck_assert_int_eq(wait_answer().outcome, DLOCK_YES);
+                (void)expect_answer(DLOCK_YES);
         }
         for (unsigned i = 0; i < ARRAY_SIZE(wrong); i++) {
                 request.slots = wrong[i];
@@ -290,18 +275,12 @@ TEST(check_says_who_asks_and_about_which_hold)
 
 static void node_give(const struct wire_request *request, uint64_t offset, const char *data)
 {
-        struct wire_piece piece = { .tag = request->tag, .outcome = WIRE_YES, .index = 40, .leader_age_ms = 3, .backup = 9, .offset = offset, .total = 10,
-                                    .data = (const uint8_t *)data, .size = strlen(data) };
-        struct bytes out = { 0 };
-
-        wire_write_piece(&out, &piece);
-        node_say(0, &out);
+        node_say_piece(request, (struct wire_piece){ .index = 40, .backup = 9, .offset = offset, .total = 10 }, data);
 }
 
 static struct wire_request ask_backup(uint64_t backup, uint64_t offset)
 {
-        ck_assert_int_gt(dlock_submit(dlock, &(struct dlock_request){ .operation = DLOCK_OP_BACKUP, .backup = backup, .offset = offset }), 0);
-        return node_wait_request(0);
+        return node_gets((struct dlock_request){ .operation = DLOCK_OP_BACKUP, .backup = backup, .offset = offset });
 }
 
 TEST(backup_comes_piece_by_piece)
@@ -314,8 +293,7 @@ TEST(backup_comes_piece_by_piece)
         ck_assert_int_eq(request.type, WIRE_BACKUP);
         ck_assert_uint_eq(request.backup, 0);
         node_give(&request, 0, "");
-        answer = wait_answer();
-        ck_assert_int_eq(answer.outcome, DLOCK_YES);
+        answer = expect_answer(DLOCK_YES);
         ck_assert_uint_eq(answer.backup, 9);
         ck_assert_uint_eq(answer.total, 10);
         ck_assert_uint_eq(answer.size, 0);
@@ -345,45 +323,68 @@ TEST_LOOP(another_piece_than_the_one_asked_for_is_no_answer, 0, 2)
         request = node_is_asked_again();
         ck_assert_uint_eq(request.offset, 4);
         node_give(&request, 4, "pieces");
-        ck_assert_int_eq(wait_answer().outcome, DLOCK_YES);
+        (void)expect_answer(DLOCK_YES);
 }
+
+static char long_text[DLOCK_NAME_MAX + 2];
+
+static const struct {
+        struct dlock_request request;
+        const char *why;
+} bad[] = {
+        { { .operation = DLOCK_OP_PREEMPT }, "1 to 255 bytes" },
+        { { .operation = DLOCK_OP_PREEMPT, .lock = "" }, "1 to 255 bytes" },
+        { { .operation = DLOCK_OP_PREEMPT, .lock = long_text }, "1 to 255 bytes" },
+        { { .operation = DLOCK_OP_PREEMPT, .lock = "a\nb" }, "invalid lock name" },
+        { { .operation = DLOCK_OP_PREEMPT, .lock = "\xc3\x28" }, "invalid lock name" },
+        { { .operation = DLOCK_OP_PREEMPT, .lock = "a", .note = "line\nbreak" }, "invalid note" },
+        { { .operation = DLOCK_OP_PREEMPT, .lock = "a", .note = long_text }, "invalid note" },
+        { { .operation = DLOCK_OP_LIST, .limit = DLOCK_PAGE_MAX + 1 }, "" },
+        { { .operation = DLOCK_OP_STATUS, .timeout_ms = 3600001 }, "" },
+        { { .operation = (enum dlock_operation)99 }, "" },
+        { { .operation = DLOCK_OP_OPEN }, "time to live: expected 1000 ms to 24 hours" },
+        { { .operation = DLOCK_OP_OPEN, .ttl_ms = DLOCK_TTL_MIN - 1 }, "invalid time to live" },
+        { { .operation = DLOCK_OP_OPEN, .ttl_ms = DLOCK_TTL_MAX + 1 }, "invalid time to live" },
+        { { .operation = DLOCK_OP_OPEN, .ttl_ms = DLOCK_TTL_MIN, .note = "a\nb" }, "invalid note" },
+        { { .operation = DLOCK_OP_PREEMPT, .lock = "x", .ttl_ms = 1 }, "invalid time to live" },
+        { { .operation = DLOCK_OP_PREEMPT, .lock = "x", .ttl_ms = DLOCK_TTL_MAX + 1 }, "invalid time to live" },
+        { { .operation = DLOCK_OP_PREEMPT, .lock = "x", .ttl_ms = DLOCK_TTL_MIN, .session = 5 }, "only one of them" },
+        { { .operation = DLOCK_OP_PREEMPT, .lock = "x", .lock_delay_ms = 1 }, "lock-delay without a lease" },
+        { { .operation = DLOCK_OP_PREEMPT, .lock = "x", .wait_ms = 1, .lock_delay_ms = 1 }, "lock-delay without a lease" },
+        { { .operation = DLOCK_OP_PREEMPT, .lock = "x", .session = 5, .lock_delay_ms = 1 }, "lock-delay without a lease" },
+        { { .operation = DLOCK_OP_OPEN, .ttl_ms = DLOCK_TTL_MIN, .lock_delay_ms = DLOCK_LOCK_DELAY_MAX + 1 }, "up to 10 min" },
+        { { .operation = DLOCK_OP_CLOSE }, "missing session" },
+        { { .operation = DLOCK_OP_RENEW, .ttl_ms = DLOCK_TTL_MIN }, "missing session" },
+        { { .operation = DLOCK_OP_RENEW, .session = 5, .ttl_ms = 1 }, "invalid time to live" },
+        { { .operation = DLOCK_OP_INVITE, .note = "boss" }, "" },
+        { { .operation = DLOCK_OP_INVITE, .limit = 129 }, "" },
+        { { .operation = DLOCK_OP_INVITE, .node = "leader", .limit = 2 }, "" },
+        { { .operation = DLOCK_OP_INVITE, .node = "a b" }, "" },
+        { { .operation = DLOCK_OP_INVITE, .period_ms = UINT64_C(2592000001) }, "" },
+        { { .operation = DLOCK_OP_WATCH, .exact = 1 }, "" },
+        { { .operation = DLOCK_OP_WATCH, .lock = "a\n" }, "" },
+};
 
 TEST(bad_requests_are_told_and_not_sent)
 {
-        char name[DLOCK_NAME_MAX + 2];
-        struct dlock_request request = { .operation = DLOCK_OP_PREEMPT };
-
-        memset(name, 'n', sizeof(name) - 1);
-        name[sizeof(name) - 1] = 0;
+        memset(long_text, 'n', sizeof(long_text) - 1);
         make_handle(1);
-        ck_assert_int_eq(dlock_submit(dlock, &request), -EINVAL);
-        ck_assert_ptr_nonnull(strstr(dlock_get_error(dlock), "1 to 255 bytes"));
-        request.lock = "";
-        ck_assert_int_eq(dlock_submit(dlock, &request), -EINVAL);
-        request.lock = name;
-        ck_assert_int_eq(dlock_submit(dlock, &request), -EINVAL);
-        request.lock = "a\nb";
-        ck_assert_int_eq(dlock_submit(dlock, &request), -EINVAL);
-        request.lock = "\xc3\x28";
-        ck_assert_int_eq(dlock_submit(dlock, &request), -EINVAL);
-        request = (struct dlock_request){ .operation = DLOCK_OP_PREEMPT, .lock = "a", .note = "line\nbreak" };
-        ck_assert_int_eq(dlock_submit(dlock, &request), -EINVAL);
-        ck_assert_ptr_nonnull(strstr(dlock_get_error(dlock), "invalid note"));
-        name[DLOCK_NAME_MAX] = 'n';
-        request.note = name;
-        ck_assert_int_eq(dlock_submit(dlock, &request), -EINVAL);
-        request = (struct dlock_request){ .operation = DLOCK_OP_LIST, .limit = DLOCK_PAGE_MAX + 1 };
-        ck_assert_int_eq(dlock_submit(dlock, &request), -EINVAL);
-        request = (struct dlock_request){ .operation = DLOCK_OP_STATUS, .timeout_ms = 3600001 };
-        ck_assert_int_eq(dlock_submit(dlock, &request), -EINVAL);
-        request.operation = (enum dlock_operation)99;
-        ck_assert_int_eq(dlock_submit(dlock, &request), -EINVAL);
+        for (size_t i = 0; i < ARRAY_SIZE(bad); i++) {
+                ck_assert_msg(dlock_submit(dlock, &bad[i].request) == -EINVAL, "%zu", i);
+                ck_assert_msg(strstr(dlock_get_error(dlock), bad[i].why), "%zu: %s", i, dlock_get_error(dlock));
+                ck_assert_ptr_null(strchr(dlock_get_error(dlock), '\n'));
+        }
         ck_assert_int_eq(dlock_set_timeout(dlock, 0), -EINVAL);
         ck_assert_int_eq(dlock_get_timeout(dlock), -1);
         /* Nothing was asked: the id may still change. */
         ck_assert_int_eq(dlock_set_client(dlock, "other"), 0);
         (void)ask(DLOCK_OP_CHECK, "x");
         ck_assert_int_eq(dlock_set_client(dlock, "third"), -EBUSY);
+        /* What is not of its operation is not looked at. */
+        (void)submit((struct dlock_request){ .operation = DLOCK_OP_RELEASE, .lock = "x", .token = 4,
+                                             .ttl_ms = 1, .session = 9 });
+        (void)submit((struct dlock_request){ .operation = DLOCK_OP_CLOSE, .session = 9, .ttl_ms = 1 });
+        (void)submit((struct dlock_request){ .operation = DLOCK_OP_OPEN, .session = 9, .ttl_ms = DLOCK_TTL_MAX });
 }
 
 TEST(so_many_requests_at_once_and_no_more)
@@ -392,7 +393,7 @@ TEST(so_many_requests_at_once_and_no_more)
 
         start_nodes_and_handle(1);
         for (int i = 0; i < 1024; i++)
-                ck_assert_int_gt(dlock_submit(dlock, &request), 0);
+                (void)submit(request);
         ck_assert_int_eq(dlock_submit(dlock, &request), -EAGAIN);
         node_greet(0);
         /* Fewer than make a node stop reading are on the connection; the others follow when answers come. */
@@ -415,8 +416,7 @@ TEST(answers_may_come_in_any_order_and_requests_have_handles_of_their_own)
         start_nodes_and_handle(1);
         first = ask(DLOCK_OP_PREEMPT, "a");
         second = ask(DLOCK_OP_PREEMPT, "b");
-        node_greet(0);
-        a = node_wait_request(0);
+        a = node_is_asked(0);
         b = node_wait_request(0);
         ck_assert(!id128_equal(a.handle, b.handle));
         ck_assert_int_eq(a.handle.bytes[6] >> 4, 7);         /* as id128_timed makes them */
@@ -430,14 +430,11 @@ TEST(answers_may_come_in_any_order_and_requests_have_handles_of_their_own)
 
 /* --- request ids --- */
 
-static struct wire_request preempt_answered(enum wire_outcome outcome, enum dlock_outcome seen)
+static struct wire_request preempt_answered(enum wire_outcome outcome)
 {
-        struct wire_request request;
+        struct wire_request request = node_gets_plain(DLOCK_OP_PREEMPT, "x");
 
-        (void)ask(DLOCK_OP_PREEMPT, "x");
-        request = node_wait_request(0);
-        node_answer(0, &request, outcome, 9);
-        ck_assert_int_eq(wait_answer().outcome, seen);
+        (void)answered_by(0, &request, outcome, 9);
         return request;
 }
 
@@ -447,30 +444,30 @@ TEST(sequence_goes_on_only_after_what_the_nodes_remember)
 
         greeted_handle();
         /* A refusal is not remembered for long: another handle. */
-        first = preempt_answered(WIRE_NO, DLOCK_NO);
-        next = preempt_answered(WIRE_YES, DLOCK_YES);
+        first = preempt_answered(WIRE_NO);
+        next = preempt_answered(WIRE_YES);
         ck_assert(!id128_equal(first.handle, next.handle));
         ck_assert_uint_eq(next.seq, 1);
         first = next;
-        next = preempt_answered(WIRE_YES, DLOCK_YES);
+        next = preempt_answered(WIRE_YES);
         ck_assert(id128_equal(first.handle, next.handle));
         ck_assert_uint_eq(next.seq, 2);
         /* A refusal in between uses its number up. */
-        next = preempt_answered(WIRE_NO, DLOCK_NO);
+        next = preempt_answered(WIRE_NO);
         ck_assert_uint_eq(next.seq, 3);
-        next = preempt_answered(WIRE_YES, DLOCK_YES);
+        next = preempt_answered(WIRE_YES);
         ck_assert(id128_equal(first.handle, next.handle));
         ck_assert_uint_eq(next.seq, 4);
         /* What may still be on its way is not followed by another under the same handle. */
-        next = preempt_answered(WIRE_UNKNOWN, DLOCK_UNKNOWN);
+        next = preempt_answered(WIRE_UNKNOWN);
         ck_assert_uint_eq(next.seq, 5);
-        next = preempt_answered(WIRE_YES, DLOCK_YES);
+        next = preempt_answered(WIRE_YES);
         ck_assert(!id128_equal(first.handle, next.handle));
         ck_assert_uint_eq(next.seq, 1);
         /* And what the nodes will soon have forgotten is not built upon. */
         first = next;
         pass_s(301);
-        next = preempt_answered(WIRE_YES, DLOCK_YES);
+        next = preempt_answered(WIRE_YES);
         ck_assert(!id128_equal(first.handle, next.handle));
         ck_assert_uint_eq(next.seq, 1);
 }
@@ -484,35 +481,20 @@ TEST(nothing_is_sent_again_after_a_minute)
         ck_assert_int_eq(dlock_set_timeout(dlock, 3600000), 0);
         (void)ask(DLOCK_OP_PREEMPT, "x");
         (void)ask(DLOCK_OP_CHECK, "x");
-        node_greet(0);
-        (void)node_wait_request(0);
+        (void)node_is_asked(0);
         (void)node_wait_request(0);
         pass_s(59);
         node_hang_up(0);
-        node_greet(0);
-        (void)node_wait_request(0);
+        (void)node_is_asked(0);
         (void)node_wait_request(0);
         pass_s(2);
         node_hang_up(0);
-        answer = wait_answer();
+        answer = expect_answer(DLOCK_UNKNOWN);
         ck_assert_int_eq(answer.operation, DLOCK_OP_PREEMPT);
-        ck_assert_int_eq(answer.outcome, DLOCK_UNKNOWN);
         ck_assert_ptr_nonnull(strstr(answer.reason, "it may have happened or not"));
         node_greet(0);
         frame = node_wait(0);
         ck_assert_uint_eq(frame.type, WIRE_CHECK);
-}
-
-TEST(request_that_nobody_saw_may_still_be_sent_after_a_minute)
-{
-        make_handle(1);
-        ck_assert_int_eq(dlock_set_timeout(dlock, 3600000), 0);
-        node_start(0);
-        (void)ask(DLOCK_OP_PREEMPT, "x");
-        (void)node_wait_hello(0);
-        pass_s(90);
-        node_welcome(0, cluster, NULL);
-        ck_assert_int_eq(node_wait_request(0).type, WIRE_PREEMPT);
 }
 
 TEST(answer_that_is_there_counts_although_the_deadline_is_over)
@@ -521,5 +503,5 @@ TEST(answer_that_is_there_counts_although_the_deadline_is_over)
 
         node_answer(0, &request, WIRE_YES, 3);
         pass_s(3600);
-        ck_assert_int_eq(wait_answer().outcome, DLOCK_YES);
+        (void)expect_answer(DLOCK_YES);
 }

@@ -11,9 +11,8 @@
 #include "config/host.h"
 #include "config/keys.h"
 #include "config/settings.h"
-#include "unit/suite.h"
+#include "unit/scratch.h"
 
-static char directory[64];
 static char error[512];
 static struct config config;
 
@@ -34,21 +33,10 @@ static void write_file(const char *name, const void *text, size_t size)
 
 static void setup(void)
 {
-        (void)strcpy(directory, "/tmp/dlock-test-config-XXXXXX");
-        ck_assert_ptr_nonnull(mkdtemp(directory));
+        make_directory();
         (void)unsetenv("STATE_DIRECTORY");
         error[0] = 0;
         memset(&config, 0x5a, sizeof(config));
-}
-
-static void teardown(void)
-{
-        static const char *const names[] = { "leader.ini", "follower.ini", "follower-2.ini", HOST_KEY_FILE };
-        char path[128];
-
-        for (size_t i = 0; i < ARRAY_SIZE(names); i++)
-                (void)unlink(path_of(names[i], path));
-        (void)rmdir(directory);
 }
 
 static int load_leader(const char *text)
@@ -93,7 +81,7 @@ static void assert_prints_back(const struct config *printed, enum config_role ro
         ck_assert_str_eq(first, second);
 }
 
-FIXTURE(setup, teardown)
+FIXTURE(setup, remove_directory)
 
 TEST(without_files_all_is_default)
 {

@@ -14,9 +14,7 @@ TEST(nobody_there_is_unreachable_within_seconds)
         (void)ask(DLOCK_OP_PREEMPT, "x");
         (void)ask(DLOCK_OP_CHECK, "x");
         for (int i = 0; i < 2; i++) {
-                answer = wait_answer();
-                ck_assert_int_eq(answer.outcome, DLOCK_UNREACHABLE);
-                ck_assert_ptr_nonnull(strstr(answer.reason, "2.sock: No such file"));
+                answer = expect_reason(DLOCK_UNREACHABLE, "2.sock: No such file");
                 ck_assert_str_eq(answer.server, "");
         }
 }
@@ -29,10 +27,8 @@ TEST(server_that_is_just_starting_is_waited_for)
         (void)ask(DLOCK_OP_PREEMPT, "x");
         go_on(300);
         node_start(0);
-        node_greet(0);
-        request = node_wait_request(0);
-        node_answer(0, &request, WIRE_YES, 4);
-        ck_assert_int_eq(wait_answer().outcome, DLOCK_YES);
+        request = node_is_asked(0);
+        (void)answered_by(0, &request, WIRE_YES, 4);
 }
 
 TEST(client_gets_a_place_in_a_full_backlog_that_is_free_for_a_moment)
@@ -60,28 +56,27 @@ TEST(what_was_sent_is_never_called_unreachable)
         start_nodes_and_handle(1);
         (void)ask(DLOCK_OP_PREEMPT, "x");
         (void)ask(DLOCK_OP_CHECK, "x");
-        node_greet(0);
-        (void)node_wait_request(0);
+        (void)node_is_asked(0);
         (void)node_wait_request(0);
         node_stop(0);
         /* A read that nobody answered has not happened; a change may have. */
-        answer = wait_answer();
+        answer = expect_answer(DLOCK_UNREACHABLE);
         ck_assert_int_eq(answer.operation, DLOCK_OP_CHECK);
-        ck_assert_int_eq(answer.outcome, DLOCK_UNREACHABLE);
         pass_s(11);
-        answer = wait_answer();
+        answer = expect_answer(DLOCK_UNKNOWN);
         ck_assert_int_eq(answer.operation, DLOCK_OP_PREEMPT);
-        ck_assert_int_eq(answer.outcome, DLOCK_UNKNOWN);
 }
 
-TEST_LOOP(busy_or_stopping_nodes_are_left_for_the_next, 0, 2)
+TEST_LOOP(node_that_is_busy_or_stops_or_says_no_welcome_is_left_for_the_next, 0, 3)
 {
         start_nodes_and_handle(2);
         (void)ask(DLOCK_OP_PREEMPT, "x");
         (void)node_wait_hello(0);
-        node_refuse(0, _i == 0 ? WIRE_REFUSAL_BUSY : WIRE_REFUSAL_STOPPING);
-        node_greet(1);
-        ck_assert_int_eq(node_wait_request(1).type, WIRE_PREEMPT);
+        if (_i < 2)
+                node_refuse(0, _i == 0 ? WIRE_REFUSAL_BUSY : WIRE_REFUSAL_STOPPING);
+        else
+                pass_s(2);
+        ck_assert_int_eq(node_is_asked(1).type, WIRE_PREEMPT);
 }
 
 TEST(node_that_cannot_tell_is_left_for_the_next)
@@ -96,9 +91,7 @@ TEST(node_that_cannot_tell_is_left_for_the_next)
         ck_assert_uint_eq(again.seq, 1);
         /* The last one's word is final. */
         ck_assert_uint_gt(again.deadline_ms, DLOCK_TIMEOUT_DEFAULT / 2);
-        node_answer(1, &again, WIRE_UNKNOWN, 0);
-        answer = wait_answer();
-        ck_assert_int_eq(answer.outcome, DLOCK_UNKNOWN);
+        answer = answered_by(1, &again, WIRE_UNKNOWN, 0);
         ck_assert_str_eq(answer.reason, "because");
 }
 
@@ -108,12 +101,9 @@ TEST(reason_of_the_node_that_could_not_tell_outlives_the_silence_of_the_next)
         struct dlock_answer answer;
 
         node_answer(0, &request, WIRE_UNKNOWN, 0);
-        node_greet(1);
-        (void)node_wait_request(1);
+        (void)node_is_asked(1);
         pass_s(11);
-        answer = wait_answer();
-        ck_assert_int_eq(answer.outcome, DLOCK_UNKNOWN);
-        ck_assert_ptr_nonnull(strstr(answer.reason, "1.sock in time: it may have happened or not; "));
+        answer = expect_reason(DLOCK_UNKNOWN, "1.sock in time: it may have happened or not; ");
         ck_assert_ptr_nonnull(strstr(answer.reason, "0.sock: because"));
 }
 
@@ -125,15 +115,12 @@ TEST_LOOP(node_that_could_not_tell_and_is_silent_later_is_named_once, 0, 2)
         node_start(0);
         make_handle(2);                      /* the other one is not there */
         (void)ask(_i == 0 ? DLOCK_OP_PREEMPT : DLOCK_OP_CHECK, "x");
-        node_greet(0);
-        request = node_wait_request(0);
+        request = node_is_asked(0);
         node_answer(0, &request, WIRE_UNKNOWN, 0);
         node_hang_up(0);
-        node_greet(0);
-        (void)node_wait_request(0);
+        (void)node_is_asked(0);
         pass_s(11);
-        answer = wait_answer();
-        ck_assert_int_eq(answer.outcome, DLOCK_UNKNOWN);
+        answer = expect_answer(DLOCK_UNKNOWN);
         ck_assert_ptr_nonnull(strstr(answer.reason, _i == 0 ? "0.sock: because: it may have happened or not" : "0.sock: because"));
         ck_assert_ptr_null(strstr(strstr(answer.reason, "0.sock") + 1, "0.sock"));
 }
@@ -142,48 +129,33 @@ TEST_LOOP(slow_node_is_asked_how_it_is_and_left_only_if_it_does_not_say, 0, 2)
 {
         struct wire_request first, ping;
         struct wire_state state = { .node = "n", .role = "follower", .version = "1" };
-        struct bytes out = { 0 };
 
         start_nodes_and_handle(2);
         ck_assert_int_eq(dlock_set_timeout(dlock, 60000), 0);
         (void)ask(DLOCK_OP_PREEMPT, "x");
-        node_greet(0);
-        first = node_wait_request(0);
+        first = node_is_asked(0);
         for (int i = 0; i < 5; i++) {
                 pass_s(3);
-                ping = node_wait_request(0);
-                ck_assert_int_eq(ping.type, WIRE_STATUS);
+                ping = node_expect(0, WIRE_STATUS);
                 if (_i == 1) {
                         pass_s(3);
                         (void)node_wait_copy(1, &first);
                         return;
                 }
-                state.tag = ping.tag;
-                wire_write_state(&out, &state);
-                node_say(0, &out);
+                node_say_state(&ping, state);
                 go_on(10);
         }
-        node_answer(0, &first, WIRE_YES, 8);
-        ck_assert_int_eq(wait_answer().outcome, DLOCK_YES);
+        (void)answered_by(0, &first, WIRE_YES, 8);
 }
 
-TEST(node_that_takes_connections_only_is_left_for_the_next)
-{
-        start_nodes_and_handle(2);
-        (void)ask(DLOCK_OP_PREEMPT, "x");
-        (void)node_wait_hello(0);
-        pass_s(2);
-        node_greet(1);
-        ck_assert_int_eq(node_wait_request(1).type, WIRE_PREEMPT);
-}
-
-TEST(only_server_gets_all_the_time_to_say_hello)
+/* A request that nobody saw may still be sent after a minute. */
+TEST_LOOP(only_server_gets_all_the_time_to_say_hello, 0, 2)
 {
         start_nodes_and_handle(1);
-        ck_assert_int_eq(dlock_set_timeout(dlock, 60000), 0);
+        ck_assert_int_eq(dlock_set_timeout(dlock, _i ? 3600000 : 60000), 0);
         (void)ask(DLOCK_OP_PREEMPT, "x");
         (void)node_wait_hello(0);
-        pass_s(50);
+        pass_s(_i ? 90 : 50);
         go_on(20);
         node_welcome(0, cluster, NULL);
         ck_assert_int_eq(node_wait_request(0).type, WIRE_PREEMPT);
@@ -193,8 +165,7 @@ TEST_LOOP(idle_connection_that_ended_is_replaced_unnoticed, 0, 2)
 {
         struct wire_request request = first_request(1, DLOCK_OP_CHECK);
 
-        node_answer(0, &request, WIRE_NO, 4);
-        (void)wait_answer();
+        (void)answered_by(0, &request, WIRE_NO, 4);
         if (_i == 0) {
                 node_refuse(0, WIRE_REFUSAL_STOPPING);
                 go_on(10);
@@ -202,42 +173,30 @@ TEST_LOOP(idle_connection_that_ended_is_replaced_unnoticed, 0, 2)
         node_hang_up(0);
         pass_s(1);
         (void)ask(DLOCK_OP_PREEMPT, "x");
-        node_greet(0);
-        request = node_wait_request(0);
+        request = node_is_asked(0);
         ck_assert_int_eq(request.type, WIRE_PREEMPT);
-        node_answer(0, &request, WIRE_YES, 4);
-        ck_assert_int_eq(wait_answer().outcome, DLOCK_YES);
+        (void)answered_by(0, &request, WIRE_YES, 4);
 }
 
 /* --- what the client has seen --- */
-
-static struct wire_request preempt_answered(enum wire_outcome outcome, enum dlock_outcome seen)
-{
-        struct wire_request request;
-
-        (void)ask(DLOCK_OP_PREEMPT, "x");
-        request = node_wait_request(0);
-        node_answer(0, &request, outcome, 9);
-        ck_assert_int_eq(wait_answer().outcome, seen);
-        return request;
-}
 
 static uint64_t min_index_of_check(uint64_t answered)
 {
         struct wire_request request;
 
-        (void)ask(DLOCK_OP_CHECK, "x");
-        request = node_wait_request(0);
-        node_answer(0, &request, WIRE_YES, answered);
-        (void)wait_answer();
+        request = node_gets_plain(DLOCK_OP_CHECK, "x");
+        (void)answered_by(0, &request, WIRE_YES, answered);
         return request.min_index;
 }
 
 TEST(reads_name_the_highest_index_that_was_seen)
 {
+        struct wire_request request;
+
         greeted_handle();
         ck_assert_uint_eq(min_index_of_check(5), 0);
-        (void)preempt_answered(WIRE_YES, DLOCK_YES);
+        request = node_gets_plain(DLOCK_OP_PREEMPT, "x");
+        (void)answered_by(0, &request, WIRE_YES, 9);
         ck_assert_uint_eq(min_index_of_check(40), 9);
         ck_assert_uint_eq(min_index_of_check(39), 40);
         ck_assert_uint_eq(min_index_of_check(41), 40);
@@ -256,10 +215,8 @@ TEST(first_cluster_is_pinned_and_another_is_refused)
         start_nodes_and_handle(1);
         ck_assert_int_eq(dlock_get_cluster(dlock, kept, sizeof(kept)), -ENOENT);
         (void)ask(DLOCK_OP_CHECK, "x");
-        node_greet(0);
-        request = node_wait_request(0);
-        node_answer(0, &request, WIRE_NO, 30);
-        (void)wait_answer();
+        request = node_is_asked(0);
+        (void)answered_by(0, &request, WIRE_NO, 30);
         ck_assert_int_eq(dlock_get_cluster(dlock, kept, sizeof(kept)), 0);
         ck_assert_str_eq(kept, id128_format(cluster, text));
         /* Another program of this user, and a node of another cluster. */
@@ -306,8 +263,7 @@ TEST(cluster_that_another_program_has_forgotten_is_forgotten_at_the_next_refusal
         char problem[STATE_ERROR_BYTES];
 
         request = first_request(1, DLOCK_OP_CHECK);
-        node_answer(0, &request, WIRE_NO, 30);
-        (void)wait_answer();
+        (void)answered_by(0, &request, WIRE_NO, 30);
         ck_assert_int_eq(state_forget(STATE_CLUSTER, problem), 0);
         /* The old cluster is believed for as long as no node says otherwise. */
         node_hang_up(0);
@@ -321,8 +277,7 @@ TEST(cluster_that_another_program_has_forgotten_is_forgotten_at_the_next_refusal
         node_welcome(0, cluster, NULL);
         request = node_wait_request(0);
         ck_assert_uint_eq(request.min_index, 0);
-        node_answer(0, &request, WIRE_YES, 4);
-        ck_assert_int_eq(wait_answer().outcome, DLOCK_YES);
+        (void)answered_by(0, &request, WIRE_YES, 4);
 }
 
 TEST(node_without_a_cluster_is_asked_for_status_only_once_a_cluster_is_known)
@@ -330,8 +285,7 @@ TEST(node_without_a_cluster_is_asked_for_status_only_once_a_cluster_is_known)
         struct wire_request request = first_request(1, DLOCK_OP_CHECK);
         struct wire_frame frame;
 
-        node_answer(0, &request, WIRE_NO, 30);
-        (void)wait_answer();
+        (void)answered_by(0, &request, WIRE_NO, 30);
         /* The node comes back with an emptied disk. */
         node_hang_up(0);
         go_on(5);
@@ -345,8 +299,7 @@ TEST(node_without_a_cluster_is_asked_for_status_only_once_a_cluster_is_known)
         ck_assert(!node_hears(0, &frame));
         /* Some time later it is a member. */
         node_hang_up(0);
-        node_greet(0);
-        ck_assert_int_eq(node_wait_request(0).type, WIRE_STATUS);
+        ck_assert_int_eq(node_is_asked(0).type, WIRE_STATUS);
         ck_assert_int_eq(node_wait_request(0).type, WIRE_PREEMPT);
 }
 
@@ -373,8 +326,7 @@ TEST(id_is_assigned_when_it_is_wanted)
         ck_assert(!hello.assign);
         node_welcome(0, cluster, NULL);
         request = node_wait_request(0);
-        node_answer(0, &request, WIRE_NO, 3);
-        (void)wait_answer();
+        (void)answered_by(0, &request, WIRE_NO, 3);
         (void)ask(DLOCK_OP_PREEMPT, "x");
         go_on(5);
         node_hang_up(0);

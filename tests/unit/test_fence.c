@@ -2,7 +2,6 @@
 #include <check.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <ftw.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -13,25 +12,14 @@
 
 #include "base/cleanup.h"
 #include "dlock.h"
-#include "unit/suite.h"
+#include "unit/scratch.h"
 
-static char directory[64], file[96];
+static char file[96];
 
 static void setup(void)
 {
-        (void)strcpy(directory, "/tmp/dlock-test-fence-XXXXXX");
-        ck_assert_ptr_nonnull(mkdtemp(directory));
+        make_directory();
         (void)snprintf(file, sizeof(file), "%s/fence", directory);
-}
-
-static int remove_one(const char *path, const struct stat *status _unused_, int kind _unused_, struct FTW *walk _unused_)
-{
-        return remove(path);
-}
-
-static void teardown(void)
-{
-        (void)nftw(directory, remove_one, 8, FTW_DEPTH | FTW_PHYS);
 }
 
 /* 0: accepted, and done with it. */
@@ -51,7 +39,7 @@ static void write_file(const void *data, size_t size)
         (void)close(fd);
 }
 
-FIXTURE(setup, teardown)
+FIXTURE(setup, remove_directory)
 
 TEST(lower_token_than_the_highest_is_refused)
 {

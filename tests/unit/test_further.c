@@ -12,14 +12,6 @@ static struct dlock_request asked_for(size_t count)
         return (struct dlock_request){ .operation = DLOCK_OP_PREEMPT, .lock = "c", .further = more, .further_count = count };
 }
 
-static uint64_t submit(const struct dlock_request *request)
-{
-        int64_t id = dlock_submit(dlock, request);
-
-        ck_assert_msg(id > 0, "%s", dlock_get_error(dlock));
-        return (uint64_t)id;
-}
-
 /* In order, whatever order they were named in. */
 static void check_names(struct wire_request *request)
 {
@@ -46,9 +38,7 @@ TEST(names_are_asked_for_in_order_and_answered_by_the_first_that_was_named)
         greeted_handle();
         request = node_gets(asked);
         check_names(&request);
-        node_answer(0, &request, WIRE_YES, GRANT);
-        answer = wait_answer();
-        ck_assert_int_eq(answer.outcome, DLOCK_YES);
+        answer = answered_by(0, &request, WIRE_YES, GRANT);
         ck_assert_str_eq(answer.lock, "c");
         ck_assert_uint_eq(answer.token, GRANT);
         /* The next one, in the memory of this, is about one. */
@@ -147,8 +137,7 @@ TEST(who_is_refused_for_one_that_waits_is_told_so)
         greeted_handle();
         request = node_gets(asked);
         node_tell(0, &request, WIRE_NO, 0, NULL, reserved);
-        answer = wait_answer();
-        ck_assert_int_eq(answer.outcome, DLOCK_NO);
+        answer = expect_answer(DLOCK_NO);
         ck_assert_str_eq(answer.lock, "c");
         ck_assert_ptr_null(answer.owner);
         ck_assert_uint_eq(answer.token, 0);
@@ -170,27 +159,24 @@ TEST_LOOP(who_waits_for_them_does_so_by_the_first, 0, 2)
 
         asked.wait_ms = DLOCK_WAIT_FOREVER;
         greeted_handle();
-        id = submit(&asked);
+        id = submit(asked);
         request = node_wait_request(0);
         check_names(&request);
         ck_assert(request.wait);
         node_tell(0, &request, WIRE_WAITING, WAITER, NULL, "");
-        request = node_wait_request(0);
-        ck_assert_int_eq(request.type, WIRE_AWAIT);
+        request = node_expect(0, WIRE_AWAIT);
         ck_assert_str_eq(request.name.text, "a");
         ck_assert_uint_eq(request.token, WAITER);
         if (_i)
                 ck_assert_int_eq(dlock_give_up(dlock, id), 0);
         else
                 node_tell(0, &request, WIRE_YES, GRANT, "me", "");
-        request = node_wait_request(0);
-        ck_assert_int_eq(request.type, _i ? WIRE_RELEASE : WIRE_KEEP);
+        request = node_expect(0, _i ? WIRE_RELEASE : WIRE_KEEP);
         ck_assert_str_eq(request.name.text, "a");
         ck_assert_uint_eq(request.token, _i ? WAITER : GRANT);
         node_tell(0, &request, WIRE_YES, request.token, NULL, "");
-        answer = wait_answer();
+        answer = expect_answer(_i ? DLOCK_NO : DLOCK_YES);
         ck_assert_uint_eq(answer.id, id);
-        ck_assert_int_eq(answer.outcome, _i ? DLOCK_NO : DLOCK_YES);
         ck_assert_str_eq(answer.lock, "c");
         ck_assert_uint_eq(answer.token, _i ? 0 : GRANT);
 }
@@ -202,20 +188,17 @@ TEST_LOOP(copy_for_another_node_has_all_names, 0, 2)
         struct dlock_answer answer;
 
         start_nodes_and_handle(2);
-        (void)submit(&asked);
-        node_greet(0);
-        first = node_wait_request(0);
+        (void)submit(asked);
+        first = node_is_asked(0);
         check_names(&first);
         node_stop(0);
         again = node_wait_copy(1, &first);
         check_names(&again);
         node_tell(1, &again, WIRE_NO, 3, "bob", "");
-        cancel = node_wait_request(1);
-        ck_assert_int_eq(cancel.type, WIRE_CANCEL);
+        cancel = node_expect(1, WIRE_CANCEL);
         ck_assert_str_eq(cancel.name.text, "a");
         node_tell(1, &cancel, WIRE_YES, _i ? GRANT : 0, NULL, "");
-        answer = wait_answer();
-        ck_assert_int_eq(answer.outcome, _i ? DLOCK_YES : DLOCK_NO);
+        answer = expect_answer(_i ? DLOCK_YES : DLOCK_NO);
         ck_assert_str_eq(answer.lock, "c");
         ck_assert_str_eq(answer.owner, _i ? "me" : "bob");
 }

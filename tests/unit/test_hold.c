@@ -1,6 +1,4 @@
 /* The client library's holds: when they are renewed, at risk and lost, and what can be held. */
-#include <sys/wait.h>
-
 #include "unit/hold_kit.h"
 
 FIXTURE(begin, end)
@@ -42,8 +40,7 @@ TEST(hold_ends_when_a_node_says_so)
         struct wire_request request;
 
         pass_ms(3400);
-        request = node_wait_request(0);
-        ck_assert_int_eq(request.type, WIRE_RENEW);
+        request = node_expect(0, WIRE_RENEW);
         ck_assert_uint_eq(request.session, SESSION);
         /* A tenth, less what it takes to be told in time. */
         ck_assert_uint_le(request.deadline_ms, 900);
@@ -183,7 +180,7 @@ static void open_another(struct dlock_hold *hold, enum dlock_hold_state state, v
         (void)hold;
         ck_assert_ptr_eq(userdata, &kept);
         ck_assert_int_eq(state, DLOCK_LOST);
-        ck_assert_int_gt(dlock_submit(dlock, &(struct dlock_request){ .operation = DLOCK_OP_RELEASE, .lock = "x", .token = 9 }), 0);
+        (void)submit((struct dlock_request){ .operation = DLOCK_OP_RELEASE, .lock = "x", .token = 9 });
         holds[1] = hold_of(&kept, 1000, &told);
 }
 
@@ -250,16 +247,13 @@ TEST(hold_is_dead_in_a_child)
         struct dlock_answer answer = opened(9000, SESSION + 1);
         struct wire_request request;
         pid_t child;
-        int status;
 
         pass_ms(3400);
         request = node_wait_request(0);
         child = fork();
-        ck_assert_int_ge(child, 0);
         if (child == 0)
                 _exit(look_in_a_child(hold, &answer));
-        ck_assert_int_eq(waitpid(child, &status, 0), child);
-        ck_assert(WIFEXITED(status) && WEXITSTATUS(status) == 0);
+        expect_success(child);
         ck_assert_int_eq(dlock_hold_get_state(hold), DLOCK_HELD);
         answer_renewal(0, &request, WIRE_YES);
         run_ms(20000);

@@ -16,12 +16,10 @@ TEST(two_holds_of_one_handle_are_two)
         ck_assert_uint_eq(dlock_hold_get_session(holds[1]), SESSION + 1);
         /* One ends, the other does not. */
         for (int i = 0; i < 100; i++) {
-                struct wire_frame frame;
 
                 pass_ms(100);
                 ck_assert_int_eq(dlock_process(dlock), 0);
-                while (node_hears(0, &frame)) {
-                        ck_assert(wire_read_request(&frame, &request));
+                while (node_hears_request(0, &request)) {
                         if (request.type == WIRE_AWAIT)
                                 continue;
                         ck_assert_int_eq(request.type, WIRE_RENEW);

@@ -41,8 +41,7 @@ TEST_LOOP(end_of_a_lease_is_told_before_its_renewal_would_tell, 0, sizeof(after_
         uint64_t before = clock_boottime_ms();
 
         tell_listener(WIRE_NO, "an operator broke the lock");
-        renewal = node_wait_request(0);
-        ck_assert_int_eq(renewal.type, WIRE_RENEW);
+        renewal = node_expect(0, WIRE_RENEW);
         ck_assert_int_eq(dlock_hold_get_state(hold), DLOCK_HELD);
         answer_renewal(0, &renewal, after_news[_i].renewal);
         run_ms(20);
@@ -119,8 +118,7 @@ TEST(hold_that_ends_while_its_renewal_gets_no_answer_drops_what_is_asked_for_it_
         holds[1] = hold_of(&answer, 1000, NULL);
         pass_ms(1100);
         for (unsigned i = 0; i < 2; i++) {
-                request = node_wait_request(0);
-                ck_assert_int_eq(request.type, WIRE_AWAIT);
+                request = node_expect(0, WIRE_AWAIT);
                 listened = request;
                 tell_listener(WIRE_WAITING, "");
         }
@@ -147,12 +145,10 @@ TEST(node_is_not_asked_for_signs_of_life_since_a_hold_listens)
         (void)held(1, 30000, 1000);
         for (unsigned i = 0; i < 12000; i++) {
                 struct wire_request request;
-                struct wire_frame frame;
 
                 pass_ms(5);
                 ck_assert_int_eq(dlock_process(dlock), 0);
-                while (node_hears(0, &frame)) {
-                        ck_assert(wire_read_request(&frame, &request));
+                while (node_hears_request(0, &request)) {
                         questions += request.type == WIRE_STATUS;
                         renewed += request.type == WIRE_RENEW;
                         if (request.type == WIRE_RENEW)

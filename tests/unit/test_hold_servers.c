@@ -1,6 +1,12 @@
 /* The client library's holds live on while servers vanish, answer late, or cannot tell. */
 #include "unit/hold_kit.h"
 
+static void expect_never_lost(struct dlock_hold *hold)
+{
+        ck_assert_msg(told.lost_at == 0, "lost: %s", dlock_hold_get_reason(hold));
+        ck_assert_int_eq(dlock_hold_get_state(hold), DLOCK_HELD);
+}
+
 FIXTURE(begin, end)
 
 /* A node vanishes without a word, at some moment between two renewals: the hold is renewed through another one. */
@@ -11,8 +17,7 @@ TEST_LOOP(hold_of_three_seconds_survives_a_server_that_vanishes, 0, 6)
         run_ms(3000 + 200 * (unsigned)_i);
         moods[0] = IS_SILENT;
         run_ms(10000);
-        ck_assert_int_eq(dlock_hold_get_state(hold), DLOCK_HELD);
-        ck_assert_msg(told.lost_at == 0, "lost: %s", dlock_hold_get_reason(hold));
+        expect_never_lost(hold);
         ck_assert_uint_eq(renewals_of[0] + renewals_of[1], renewals);
         ck_assert_uint_gt(renewals_of[1], 5);
 }
@@ -28,8 +33,7 @@ TEST_LOOP(hold_survives_two_servers_of_which_one_is_silent_and_one_is_gone, 0, 2
         else
                 moods[1] = IS_SILENT;
         run_ms(10000);
-        ck_assert_int_eq(dlock_hold_get_state(hold), DLOCK_HELD);
-        ck_assert_msg(told.lost_at == 0, "lost: %s", dlock_hold_get_reason(hold));
+        expect_never_lost(hold);
         ck_assert_uint_gt(renewals_of[2], 5);
 }
 
@@ -46,8 +50,7 @@ TEST_LOOP(hold_of_three_seconds_survives_a_change_of_leaders, 0, 6)
         run_ms(1500 + 200 * (unsigned)_i);
         moods[1] = moods[2] = ANSWERS;
         run_ms(5000);
-        ck_assert_int_eq(dlock_hold_get_state(hold), DLOCK_HELD);
-        ck_assert_msg(told.lost_at == 0, "lost: %s", dlock_hold_get_reason(hold));
+        expect_never_lost(hold);
 }
 
 TEST(hold_of_three_seconds_survives_that_all_servers_start_anew)
@@ -61,8 +64,7 @@ TEST(hold_of_three_seconds_survives_that_all_servers_start_anew)
         for (unsigned n = 0; n < 3; n++)
                 node_start(n);
         run_ms(5000);
-        ck_assert_int_eq(dlock_hold_get_state(hold), DLOCK_HELD);
-        ck_assert_msg(told.lost_at == 0, "lost: %s", dlock_hold_get_reason(hold));
+        expect_never_lost(hold);
 }
 
 /* On a busy machine it gets no processor for a while, again and again. */
@@ -76,8 +78,7 @@ TEST(hold_of_a_second_survives_an_only_node_that_answers_late)
                 moods[0] = ANSWERS;
                 run_ms(STEP_MS);
         }
-        ck_assert_int_eq(dlock_hold_get_state(hold), DLOCK_HELD);
-        ck_assert_msg(told.lost_at == 0, "lost: %s", dlock_hold_get_reason(hold));
+        expect_never_lost(hold);
 }
 
 /* It is cut off from the others, say. */

@@ -2,7 +2,6 @@
  * fork(2), by connections that break. And pages, which nodes could make endless. */
 #include <signal.h>
 #include <sys/mman.h>
-#include <sys/wait.h>
 
 #include "unit/fake_node.h"
 
@@ -11,30 +10,22 @@ static struct wire_request greeted_request(enum dlock_operation operation)
         start_nodes_and_handle(1);
         ck_assert_int_eq(dlock_set_timeout(dlock, 3000), 0);
         (void)ask(operation, operation == DLOCK_OP_STATUS ? NULL : "x");
-        node_greet(0);
-        return node_wait_request(0);
+        return node_is_asked(0);
 }
 
 /* --- pages --- */
 
-static void say_rows(const struct wire_request *request, const struct wire_page *page, unsigned rows)
+static void say_rows(const struct wire_request *request, struct wire_page page)
 {
-        struct wire_row row = { .holders = 1, .token = 7, .held_ms = 8, .since_wall_ms = 9 };
-        struct wire_page head = *page;
-        struct bytes out = { 0 };
-        size_t frame;
+        static struct wire_row rows[DLOCK_PAGE_MAX];
 
-        ck_assert(client_id_set(&row.owner, "owner", 5) && principal_set(&row.principal, "uid:1", 5));
-        head.tag = request->tag;
-        frame = wire_write_page_begin(&out, WIRE_ROWS, &head);
-        for (unsigned i = 0; i < rows; i++) {
+        for (unsigned i = 0; i < page.count; i++) {
                 char text[16];
 
-                ck_assert(lock_name_set(&row.lock, text, (size_t)snprintf(text, sizeof(text), "lock-%u", i)));
-                wire_write_row(&out, &row);
+                rows[i] = (struct wire_row){ .holders = 1, .token = 7, .held_ms = 8, .since_wall_ms = 9 };
+                ck_assert(lock_name_set(&rows[i].lock, text, (size_t)snprintf(text, sizeof(text), "lock-%u", i)));
         }
-        wire_write_page_end(&out, frame);
-        node_say(0, &out);
+        node_say_rows(request, page, rows);
 }
 
 FIXTURE(set_up, tear_down)
@@ -46,28 +37,25 @@ TEST(rows_of_a_list_are_handed_out)
         struct dlock_answer answer;
 
         start_nodes_and_handle(1);
-        ck_assert_int_gt(dlock_submit(dlock, &list), 0);
-        node_greet(0);
-        request = node_wait_request(0);
+        (void)submit(list);
+        request = node_is_asked(0);
         ck_assert_int_eq(request.type, WIRE_LIST);
         ck_assert_str_eq(request.name.text, "lo");
         ck_assert_str_eq(request.after.text, "lock");
         ck_assert_uint_eq(request.limit, 3);
-        say_rows(&request, &(struct wire_page){ .outcome = WIRE_YES, .index = 70, .leader_age_ms = 4, .more = true, .count = 3 }, 3);
-        answer = wait_answer();
-        ck_assert_int_eq(answer.outcome, DLOCK_YES);
+        say_rows(&request, (struct wire_page){ .index = 70, .leader_age_ms = 4, .more = true, .count = 3 });
+        answer = expect_answer(DLOCK_YES);
         ck_assert_uint_eq(answer.count, 3);
         ck_assert(answer.more);
         ck_assert_uint_eq(answer.index, 70);
         ck_assert_int_eq(answer.leader_age_ms, 4);
         ck_assert_str_eq(answer.rows[2].lock, "lock-2");
-        ck_assert_str_eq(answer.rows[2].owner, "owner");
+        ck_assert_str_eq(answer.rows[2].owner, "alice");
         ck_assert_uint_eq(answer.rows[2].token, 7);
         ck_assert_uint_eq(answer.rows[2].held_ms, 8);
         ck_assert_uint_eq(answer.rows[2].since_wall_ms, 9);
         /* What the page was read at is seen. */
-        (void)ask(DLOCK_OP_CHECK, "x");
-        ck_assert_uint_eq(node_wait_request(0).min_index, 70);
+        ck_assert_uint_eq(node_gets_plain(DLOCK_OP_CHECK, "x").min_index, 70);
 }
 
 TEST(whole_pages_of_rows_are_handed_out)
@@ -76,7 +64,7 @@ TEST(whole_pages_of_rows_are_handed_out)
         struct dlock_answer answer;
 
         ck_assert_uint_eq(request.limit, DLOCK_PAGE_MAX);
-        say_rows(&request, &(struct wire_page){ .outcome = WIRE_YES, .count = DLOCK_PAGE_MAX }, DLOCK_PAGE_MAX);
+        say_rows(&request, (struct wire_page){ .count = DLOCK_PAGE_MAX });
         answer = wait_answer();
         ck_assert_uint_eq(answer.count, DLOCK_PAGE_MAX);
         ck_assert_str_eq(answer.rows[999].lock, "lock-999");
@@ -125,16 +113,13 @@ TEST(events_of_history_are_handed_out)
 TEST(status_is_handed_out)
 {
         struct wire_request request = greeted_request(DLOCK_OP_STATUS);
-        struct wire_state state = { .tag = request.tag, .node = "follower-1", .role = "learner", .leader = "leader", .version = "9.9", .cluster = cluster, .term = 1,
+        struct wire_state state = { .node = "follower-1", .role = "learner", .leader = "leader", .version = "9.9", .cluster = cluster, .term = 1,
                                     .commit = 2, .applied = 3, .log_first = 4, .log_last = 5, .locks = 6, .voters = 7, .members = 8, .leader_age_ms = 9 };
         char text[ID128_TEXT_BYTES];
         struct dlock_answer answer;
-        struct bytes out = { 0 };
 
-        wire_write_state(&out, &state);
-        node_say(0, &out);
-        answer = wait_answer();
-        ck_assert_int_eq(answer.outcome, DLOCK_YES);
+        node_say_state(&request, state);
+        answer = expect_answer(DLOCK_YES);
         ck_assert_str_eq(answer.status->node, "follower-1");
         ck_assert_str_eq(answer.status->role, "learner");
         ck_assert_str_eq(answer.status->leader, "leader");
@@ -165,19 +150,18 @@ static void expect_left(void)
                 (void)poll(NULL, 0, 1);
         }
         node_hang_up(0);
-        node_greet(0);
-        (void)node_wait_request(0);
+        (void)node_is_asked(0);
 }
 
 static const struct {
         struct dlock_request request;
         struct wire_page page;
 } wrong_rows[] = {
-        { { .operation = DLOCK_OP_LIST, .lock = "x" }, { .outcome = WIRE_YES, .more = true } },
-        { { .operation = DLOCK_OP_LIST, .limit = 3 }, { .outcome = WIRE_YES, .count = 4 } },
-        { { .operation = DLOCK_OP_CHECK, .lock = "x" }, { .outcome = WIRE_YES, .count = 1 } },
-        { { .operation = DLOCK_OP_HISTORY, .lock = "x" }, { .outcome = WIRE_YES, .count = 1 } },
-        { { .operation = DLOCK_OP_STATUS }, { .outcome = WIRE_YES, .count = 1 } },
+        { { .operation = DLOCK_OP_LIST, .lock = "x" }, { .more = true } },
+        { { .operation = DLOCK_OP_LIST, .limit = 3 }, { .count = 4 } },
+        { { .operation = DLOCK_OP_CHECK, .lock = "x" }, { .count = 1 } },
+        { { .operation = DLOCK_OP_HISTORY, .lock = "x" }, { .count = 1 } },
+        { { .operation = DLOCK_OP_STATUS }, { .count = 1 } },
 };
 
 TEST_LOOP(rows_that_were_not_asked_for_are_not_believed, 0, ARRAY_SIZE(wrong_rows))
@@ -186,34 +170,22 @@ TEST_LOOP(rows_that_were_not_asked_for_are_not_believed, 0, ARRAY_SIZE(wrong_row
 
         greeted_handle();
         request = node_gets(wrong_rows[_i].request);
-        say_rows(&request, &wrong_rows[_i].page, wrong_rows[_i].page.count);
+        say_rows(&request, wrong_rows[_i].page);
         expect_left();
 }
 
-TEST(result_in_place_of_rows_is_not_believed)
+/* A frame that is too long is known by its length. */
+TEST_LOOP(frame_that_is_too_long_or_of_another_type_is_not_believed, 0, 4)
 {
-        struct wire_request request = greeted_request(DLOCK_OP_LIST);
-
-        node_answer(0, &request, WIRE_YES, 4);
-        expect_left();
-}
-
-TEST(request_of_a_node_is_not_believed)
-{
-        struct wire_request request = greeted_request(DLOCK_OP_CHECK);
+        struct wire_request request = greeted_request(_i == 3 ? DLOCK_OP_LIST : DLOCK_OP_CHECK);
         struct bytes out = { 0 };
 
-        wire_write_request(&out, &request);
-        node_say(0, &out);
-        expect_left();
-}
-
-TEST_LOOP(frame_that_is_too_long_is_left_at_its_length, 0, 2)
-{
-        struct bytes out = { 0 };
-
-        (void)greeted_request(DLOCK_OP_CHECK);
-        bytes_put_u32(&out, _i == 0 ? LIMIT_CLIENT_REPLY_BYTES : UINT32_MAX);
+        if (_i < 2)
+                bytes_put_u32(&out, _i == 0 ? LIMIT_CLIENT_REPLY_BYTES : UINT32_MAX);
+        else if (_i == 2)
+                wire_write_request(&out, &request);
+        else
+                wire_write_result(&out, &(struct wire_result){ .tag = request.tag, .outcome = WIRE_YES, .token = 4 });
         node_say(0, &out);
         expect_left();
 }
@@ -254,7 +226,8 @@ TEST_LOOP(damaged_answers_do_no_harm, 0, 4)
         for (int i = 0; i < 200; i++) {
                 struct wire_page page = { .outcome = WIRE_YES, .count = 2 };
                 struct wire_result result = { .outcome = WIRE_NO };
-                struct wire_row row = { .holders = 1, .token = 1 };
+                struct wire_row row = { .lock = NAME("name"), .owner = NAME("owner"), .principal = NAME("uid:1"),
+                                        .holders = 1, .token = 1 };
                 struct bytes out = { 0 };
                 struct dlock_answer answer;
                 struct wire_frame frame;
@@ -263,9 +236,6 @@ TEST_LOOP(damaged_answers_do_no_harm, 0, 4)
                 if (dlock_submit(dlock, &list) < 0)
                         break;
                 (void)ask(DLOCK_OP_CHECK, "x");
-                (void)lock_name_set(&row.lock, "name", 4);
-                (void)client_id_set(&row.owner, "owner", 5);
-                (void)principal_set(&row.principal, "uid:1", 5);
                 for (int j = 0; j < 20; j++) {
                         ck_assert_int_eq(dlock_process(dlock), 0);
                         while (dlock_next(dlock, &answer) == 1)
@@ -303,8 +273,7 @@ TEST(broken_connection_raises_no_signal)
         struct wire_request request = greeted_request(DLOCK_OP_CHECK);
 
         ck_assert_ptr_ne(signal(SIGPIPE, SIG_DFL), SIG_ERR);
-        node_answer(0, &request, WIRE_NO, 3);
-        (void)wait_answer();
+        (void)answered_by(0, &request, WIRE_NO, 3);
         node_stop(0);
         for (int i = 0; i < 20; i++)
                 (void)ask(DLOCK_OP_PREEMPT, "x");
@@ -328,12 +297,10 @@ TEST_LOOP(child_of_fork_is_told_and_disturbs_nobody, 0, 4)
 {
         struct wire_request request;
         pid_t child;
-        int status;
 
         pages_stay = _i % 2 == 1;
         request = greeted_request(DLOCK_OP_PREEMPT);
         child = fork();
-        ck_assert_int_ge(child, 0);
         if (child == 0) {
                 struct dlock_answer answer;
                 char text[64];
@@ -350,19 +317,17 @@ TEST_LOOP(child_of_fork_is_told_and_disturbs_nobody, 0, 4)
                 dlock = dlock_free(dlock);
                 _exit(told ? 0 : 1);
         }
-        ck_assert_int_eq(waitpid(child, &status, 0), child);
-        ck_assert_int_eq(status, 0);
+        expect_success(child);
         /* The parent's descriptor still wakes it. */
         node_answer(0, &request, WIRE_YES, 3);
         ck_assert_int_eq(poll(&(struct pollfd){ .fd = dlock_get_fd(dlock), .events = (short)dlock_get_events(dlock) }, 1, 5000), 1);
-        ck_assert_int_eq(wait_answer().outcome, DLOCK_YES);
+        (void)expect_answer(DLOCK_YES);
 }
 
 TEST(descriptor_wakes_for_all_that_there_is_to_do)
 {
         struct wire_request request;
         struct dlock_answer answer;
-        struct wire_frame frame;
         bool answered = false;
         int fd, wakes = 0;
 
@@ -379,14 +344,8 @@ TEST(descriptor_wakes_for_all_that_there_is_to_do)
                         ck_assert_int_eq(dlock_process(dlock), 0);
                         answered = dlock_next(dlock, &answer) == 1;
                 }
-                if (!answered && node_hears(0, &frame)) {
-                        if (frame.type == WIRE_HELLO) {
-                                node_welcome(0, cluster, NULL);
-                        } else {
-                                ck_assert(wire_read_request(&frame, &request));
-                                node_answer(0, &request, WIRE_YES, 2);
-                        }
-                }
+                if (!answered && node_hears_request(0, &request))
+                        node_answer(0, &request, WIRE_YES, 2);
         }
         ck_assert(answered);
         ck_assert_int_le(wakes, 5);
@@ -397,15 +356,10 @@ TEST(descriptor_wakes_for_all_that_there_is_to_do)
 /* Hello, then one result for everything. */
 static void serve(void)
 {
-        struct wire_frame frame;
         struct wire_request request;
 
-        while (node_hears(0, &frame)) {
-                if (frame.type == WIRE_HELLO)
-                        node_welcome(0, cluster, NULL);
-                else if (wire_read_request(&frame, &request))
-                        node_answer(0, &request, request.type == WIRE_PREEMPT ? WIRE_YES : WIRE_NO, 7);
-        }
+        while (node_hears_request(0, &request))
+                node_answer(0, &request, request.type == WIRE_PREEMPT ? WIRE_YES : WIRE_NO, 7);
 }
 
 TEST(blocking_calls_return_with_their_own_answer)
@@ -439,8 +393,7 @@ TEST_LOOP(handle_may_be_freed_at_any_moment, 0, 4)
         (void)ask(DLOCK_OP_PREEMPT, "y");
         if (_i == 0)
                 return;
-        node_greet(0);
-        request = node_wait_request(0);
+        request = node_is_asked(0);
         if (_i == 1)
                 return;
         node_answer(0, &request, WIRE_YES, 2);

@@ -2,7 +2,6 @@
 #include <check.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <ftw.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mount.h>
@@ -17,36 +16,31 @@
 #include "libdlock/internal.h"
 #include "libdlock/servers.h"
 #include "libdlock/state.h"
-#include "unit/suite.h"
+#include "unit/scratch.h"
 
-static char directory[64];
 static char error[SERVERS_ERROR_BYTES];
+static struct dlock *dlock;
 
-static int remove_one(const char *path, const struct stat *status _unused_, int kind _unused_, struct FTW *walk _unused_)
+/* Replaces the handle that each test begins with. */
+static void make_handle(const char *servers)
 {
-        return remove(path);
+        dlock = dlock_free(dlock);
+        ck_assert_int_eq(dlock_new(&dlock, servers, NULL, 0), 0);
 }
 
 static void set_up(void)
 {
-        (void)strcpy(directory, "/tmp/dlock-test-identity-XXXXXX");
-        ck_assert_ptr_nonnull(mkdtemp(directory));
+        make_directory();
         ck_assert_int_eq(setenv("XDG_STATE_HOME", directory, 1), 0);
         ck_assert_int_eq(unsetenv("DLOCK_CLIENT"), 0);
         ck_assert_int_eq(unsetenv("DLOCK_SERVER"), 0);
+        make_handle("/nowhere");
 }
 
 static void tear_down(void)
 {
-        (void)nftw(directory, remove_one, 8, FTW_DEPTH | FTW_PHYS);
-}
-
-static struct dlock *handle(void)
-{
-        struct dlock *dlock;
-
-        ck_assert_int_eq(dlock_new(&dlock, "/nowhere", NULL, 0), 0);
-        return dlock;
+        dlock = dlock_free(dlock);
+        remove_directory();
 }
 
 /* The one file below directory whose name begins so; its path. */
@@ -81,45 +75,32 @@ FIXTURE(set_up, tear_down)
 
 TEST(id_is_made_once_and_kept)
 {
-        struct dlock *first = handle(), *second = handle();
+        struct dlock *second;
         struct stat status;
         struct id128 id;
         char path[256];
 
-        ck_assert_ptr_null(dlock_get_client(first));
-        ck_assert_int_eq(dlock_set_client(first, NULL), 0);
+        ck_assert_int_eq(dlock_new(&second, "/nowhere", NULL, 0), 0);
+        ck_assert_ptr_null(dlock_get_client(dlock));
+        ck_assert_int_eq(dlock_set_client(dlock, NULL), 0);
         ck_assert_int_eq(dlock_set_client(second, NULL), 0);
-        ck_assert_str_eq(dlock_get_client(first), dlock_get_client(second));
-        ck_assert(id128_parse(dlock_get_client(first), &id));
+        ck_assert_str_eq(dlock_get_client(dlock), dlock_get_client(second));
+        ck_assert(id128_parse(dlock_get_client(dlock), &id));
         ck_assert_int_eq(stat(find_file("client-", path), &status), 0);
         ck_assert_uint_eq(status.st_mode & 0777, 0600);
         ck_assert_int_eq(status.st_size, ID128_TEXT_BYTES);
-        dlock_free(first);
         dlock_free(second);
 }
 
-TEST(id_is_kept_in_the_home_when_nothing_else_is_said)
+/* A relative XDG_STATE_HOME is ignored. */
+TEST_LOOP(id_is_kept_in_the_home_when_nothing_else_is_said, 0, 2)
 {
-        struct dlock *dlock = handle();
         char path[256];
 
-        ck_assert_int_eq(unsetenv("XDG_STATE_HOME"), 0);
+        ck_assert_int_eq(_i ? setenv("XDG_STATE_HOME", "state", 1) : unsetenv("XDG_STATE_HOME"), 0);
         ck_assert_int_eq(setenv("HOME", directory, 1), 0);
         ck_assert_int_eq(dlock_set_client(dlock, NULL), 0);
         ck_assert_ptr_nonnull(strstr(find_file("client-", path), "/.local/state/dlock/client-"));
-        dlock_free(dlock);
-}
-
-TEST(relative_state_home_is_ignored)
-{
-        struct dlock *dlock = handle();
-        char path[256];
-
-        ck_assert_int_eq(setenv("XDG_STATE_HOME", "state", 1), 0);
-        ck_assert_int_eq(setenv("HOME", directory, 1), 0);
-        ck_assert_int_eq(dlock_set_client(dlock, NULL), 0);
-        ck_assert_ptr_nonnull(strstr(find_file("client-", path), "/.local/state/dlock/client-"));
-        dlock_free(dlock);
 }
 
 /* sudo may leave the caller's HOME; root's id is not to be put there, nor the caller's directory made root's. */
@@ -154,11 +135,11 @@ TEST(concurrent_first_use_ends_with_one_id)
 
                 ck_assert_int_ge(child, 0);
                 if (child == 0) {
-                        struct dlock *dlock;
                         char go;
 
                         (void)close(start[1]);
                         (void)!read(start[0], &go, 1);
+                        dlock = dlock_free(dlock);
                         if (dlock_new(&dlock, "/nowhere", NULL, 0) < 0 || dlock_set_client(dlock, NULL) < 0)
                                 _exit(1);
                         if (write(pipes[1], dlock_get_client(dlock), ID128_TEXT_BYTES) != ID128_TEXT_BYTES)
@@ -187,7 +168,6 @@ TEST_LOOP(damaged_id_is_told_and_left_untouched, 0, 5)
 {
         static const char *const damaged[] = { "", "\n", "not an id\n", "00000000-0000-0000-0000-000000000000\n",
                                                "eec5cd56-1653-4357-8234-e61e79ddc084\nand more\n" };
-        struct dlock *dlock = handle();
         struct stat status;
         char path[256];
 
@@ -199,12 +179,10 @@ TEST_LOOP(damaged_id_is_told_and_left_untouched, 0, 5)
         ck_assert_ptr_null(dlock_get_client(dlock));
         ck_assert_int_eq(stat(path, &status), 0);
         ck_assert_int_eq(status.st_size, (off_t)strlen(damaged[_i]));
-        dlock_free(dlock);
 }
 
 TEST(without_a_place_changes_fail_and_name_the_option_but_reads_go_on)
 {
-        struct dlock *dlock = handle();
         char path[128];
 
         (void)snprintf(path, sizeof(path), "%s/file", directory);
@@ -215,26 +193,21 @@ TEST(without_a_place_changes_fail_and_name_the_option_but_reads_go_on)
         ck_assert_int_lt(dlock_release(dlock, "x", NULL), 0);
         ck_assert_int_eq(dlock_set_timeout(dlock, 100), 0);
         ck_assert_int_eq(dlock_check(dlock, "x", NULL), 0);
-        dlock_free(dlock);
-        dlock = handle();
+        make_handle("/nowhere");
         ck_assert_int_eq(dlock_set_timeout(dlock, 100), 0);
         ck_assert_int_eq(setenv("DLOCK_CLIENT", "given", 1), 0);
         ck_assert_int_eq(dlock_preempt(dlock, "x", NULL), 0);
         ck_assert_str_eq(dlock_get_client(dlock), "given");
-        dlock_free(dlock);
 }
 
 TEST(full_disk_leaves_no_id_and_no_litter)
 {
-        struct dlock *dlock = handle();
         char path[128], command[512];
 
         (void)snprintf(path, sizeof(path), "%s/small", directory);
         ck_assert_int_eq(mkdir(path, 0700), 0);
-        if (mount("tmpfs", path, "tmpfs", 0, "size=4k,nr_inodes=3") < 0) {
-                dlock_free(dlock);
+        if (mount("tmpfs", path, "tmpfs", 0, "size=4k,nr_inodes=3") < 0)
                 return;                      /* not root here: another run looks at this */
-        }
         ck_assert_int_eq(setenv("XDG_STATE_HOME", path, 1), 0);
         (void)snprintf(command, sizeof(command), "(mkdir %s/dlock; echo x >%s/filled; ! echo y >%s/dlock/z) 2>/dev/null", path, path, path);
         (void)!system(command);
@@ -245,14 +218,12 @@ TEST(full_disk_leaves_no_id_and_no_litter)
         (void)snprintf(command, sizeof(command), "test -z \"$(ls -A %s/dlock)\"", path);
         ck_assert_int_eq(system(command), 0);
         ck_assert_int_eq(dlock_set_client(dlock, NULL), 0);
-        dlock_free(dlock);
         ck_assert_int_eq(umount(path), 0);
 }
 
 TEST(given_ids_are_checked)
 {
         static const char *const bad[] = { " ", "a b", "a\n", "\xc3\xa4", "\x7f", "12345678901234567890123456789012345678901234567890123456789012345" };
-        struct dlock *dlock = handle();
 
         for (size_t i = 0; i < ARRAY_SIZE(bad); i++) {
                 ck_assert_int_eq(dlock_set_client(dlock, bad[i]), -EINVAL);
@@ -266,7 +237,6 @@ TEST(given_ids_are_checked)
         ck_assert_int_eq(setenv("DLOCK_CLIENT", "a b", 1), 0);
         ck_assert_int_eq(dlock_set_client(dlock, NULL), -EINVAL);
         ck_assert_ptr_nonnull(strstr(dlock_get_error(dlock), "DLOCK_CLIENT"));
-        dlock_free(dlock);
 }
 
 /* --- the cluster --- */
@@ -288,7 +258,6 @@ TEST(first_cluster_stays)
 
 TEST(damaged_cluster_id_stops_every_request_until_it_is_forgotten)
 {
-        struct dlock *dlock = handle();
         struct id128 kept;
         char path[256], text[ID128_TEXT_BYTES];
 
@@ -301,7 +270,6 @@ TEST(damaged_cluster_id_stops_every_request_until_it_is_forgotten)
         ck_assert_int_eq(dlock_forget_cluster(dlock), 0);
         ck_assert_int_eq(dlock_set_timeout(dlock, 50), 0);
         ck_assert_int_eq(dlock_check(dlock, "x", NULL), 0);
-        dlock_free(dlock);
 }
 
 /* --- servers --- */
@@ -333,23 +301,20 @@ TEST(lists_of_servers_are_read)
 TEST(host_without_a_node_says_what_to_do)
 {
         struct dlock_answer answer;
-        struct dlock *dlock;
 
-        ck_assert_int_eq(dlock_new(&dlock, "local", NULL, 0), 0);
+        make_handle("local");
         dlock->servers.directory = dlock->servers.state_directory = directory;
         ck_assert_int_eq(dlock_set_timeout(dlock, 50), 0);
         ck_assert_int_eq(dlock_check(dlock, "x", &answer), 0);
         ck_assert_int_eq(answer.outcome, DLOCK_UNREACHABLE);
         ck_assert_str_eq(answer.reason, "no server could be reached: there is no socket in /run/dlock; expected dlockd to run on this host, or the address of another host in DLOCK_SERVER or /etc/dlock/client.ini; "
                                         "for a new cluster, install dlock-server and run: systemctl start dlock-leader");
-        dlock_free(dlock);
 }
 
 TEST_LOOP(host_whose_nodes_are_stopped_names_their_units, 0, 2)
 {
         static const char *const names[] = { "follower-7", "follower-7.old", "leader" };
         struct dlock_answer answer;
-        struct dlock *dlock;
         char path[256];
 
         for (size_t i = 0; i < 2 + (size_t)_i; i++) {
@@ -357,23 +322,22 @@ TEST_LOOP(host_whose_nodes_are_stopped_names_their_units, 0, 2)
                 ck_assert_int_eq(mkdir(path, 0700), 0);
         }
         (void)snprintf(path, sizeof(path), "%s/leader.sock", directory);
-        ck_assert_int_eq(dlock_new(&dlock, path, NULL, 0), 0);
+        make_handle(path);
         dlock->servers.state_directory = directory;
         ck_assert_int_eq(dlock_set_timeout(dlock, 50), 0);
         ck_assert_int_eq(dlock_check(dlock, "x", &answer), 0);
         ck_assert_pstr_eq(strstr(answer.reason, "No such file"),
                           _i ? "No such file or directory; to start the nodes of this host: systemctl start dlock-follower@7 dlock-leader"
                              : "No such file or directory; to start the nodes of this host: systemctl start dlock-follower@7");
-        dlock_free(dlock);
 }
 
 TEST(what_is_no_server_is_refused)
 {
         static const char *const bad[] = { "", ",", "host:", "host:0", "host:65536", "host:x", "::1:5", "relative/path", "a b:1", "none", "7401",
                                            "127.77.011.1:7401", "10.0.0.1;10.0.0.2:7401", "\"db\":7401", "10.0.0.256:7401", "/run/a.sock;10.0.0.1" };
-        struct dlock *dlock = NULL;
         char text[600];
 
+        dlock = dlock_free(dlock);
         for (size_t i = 1; i < ARRAY_SIZE(bad); i++) {
                 ck_assert_msg(dlock_new(&dlock, bad[i], error, sizeof(error)) == -EINVAL, "\"%s\"", bad[i]);
                 ck_assert_ptr_nonnull(strstr(error, "expected "));

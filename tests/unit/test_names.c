@@ -89,15 +89,11 @@ TEST(more_names_than_anybody_needs_are_forgotten)
 
 TEST(a_silent_name_server_holds_up_no_timeout)
 {
-        struct dlock_answer answer;
-
         silent = true;
         make_handle_of("node.test:7401");
         ck_assert_int_eq(dlock_set_timeout(dlock, 3000), 0);
         (void)ask(DLOCK_OP_PREEMPT, "x");
-        answer = wait_answer();
-        ck_assert_int_eq(answer.outcome, DLOCK_UNREACHABLE);
-        ck_assert_ptr_nonnull(strstr(answer.reason, "node.test:7401: no name server has answered yet"));
+        (void)expect_reason(DLOCK_UNREACHABLE, "node.test:7401: no name server has answered yet");
 }
 
 TEST(a_server_behind_one_whose_name_is_not_answered_is_asked)
@@ -109,8 +105,7 @@ TEST(a_server_behind_one_whose_name_is_not_answered_is_asked)
         node_path(0, path);
         make_handle_of(strcat(servers, path));
         (void)ask(DLOCK_OP_PREEMPT, "x");
-        node_greet(0);
-        ck_assert_int_eq(node_wait_request(0).type, WIRE_PREEMPT);
+        ck_assert_int_eq(node_is_asked(0).type, WIRE_PREEMPT);
 }
 
 /* Listens on loopback; the port. */
@@ -140,15 +135,13 @@ TEST(a_client_comes_back_to_the_last_known_address_while_no_name_server_answers)
                 ck_assert_int_eq(dlock_process(dlock), 0);
         node_welcome(0, cluster, NULL);
         request = node_wait_request(0);
-        node_answer(0, &request, WIRE_NO, 0);
-        (void)wait_answer();
+        (void)answered_by(0, &request, WIRE_NO, 0);
         silent = true;
         node_hang_up(0);
         clock_stopped = false;
         go_on(2000);
         (void)ask(DLOCK_OP_CHECK, "x");
-        node_greet(0);
-        ck_assert_int_eq(node_wait_request(0).type, WIRE_CHECK);
+        ck_assert_int_eq(node_is_asked(0).type, WIRE_CHECK);
 }
 
 TEST(who_holds_a_lease_knows_the_next_server_before_the_name_server_dies)
@@ -161,7 +154,7 @@ TEST(who_holds_a_lease_knows_the_next_server_before_the_name_server_dies)
 
         (void)snprintf(servers, sizeof(servers), "node.test:%u,other.test:%u", node_start_tcp(0), node_start_tcp(1));
         make_handle_of(servers);
-        ck_assert_int_gt(dlock_submit(dlock, &(struct dlock_request){ .operation = DLOCK_OP_OPEN, .ttl_ms = 6000 }), 0);
+        (void)submit((struct dlock_request){ .operation = DLOCK_OP_OPEN, .ttl_ms = 6000 });
         stop_clock();                        /* the lookup takes the time that it takes */
         for (; !node_hears(0, &frame); pause_briefly())
                 ck_assert_int_eq(dlock_process(dlock), 0);

@@ -3,10 +3,7 @@
 
 static uint64_t ask_node(enum dlock_operation operation, const char *node)
 {
-        int64_t id = dlock_submit(dlock, &(struct dlock_request){ .operation = operation, .node = node });
-
-        ck_assert_int_gt(id, 0);
-        return (uint64_t)id;
+        return submit((struct dlock_request){ .operation = operation, .node = node });
 }
 
 FIXTURE(set_up, tear_down)
@@ -16,20 +13,16 @@ TEST(check_that_one_node_could_not_answer_is_unknown)
 {
         struct dlock_request check = { .operation = DLOCK_OP_CHECK, .lock = "x", .consistent = 1 };
         struct wire_request request;
-        struct dlock_answer answer;
 
         node_start(0);
         make_handle(2);
-        ck_assert_int_gt(dlock_submit(dlock, &check), 0);
-        node_greet(0);
-        request = node_wait_request(0);
+        (void)submit(check);
+        request = node_is_asked(0);
         node_answer(0, &request, WIRE_UNKNOWN, 0);
         go_on(5);
         node_stop(0);
         pass_s(11);
-        answer = wait_answer();
-        ck_assert_int_eq(answer.outcome, DLOCK_UNKNOWN);
-        ck_assert_ptr_nonnull(strstr(answer.reason, "because"));
+        (void)expect_reason(DLOCK_UNKNOWN, "because");
 }
 
 static void say_members(const struct wire_request *request, const struct wire_member *members, uint16_t count, bool more)
@@ -56,12 +49,10 @@ TEST(members_are_handed_out)
 
         greeted_handle();
         (void)ask(DLOCK_OP_MEMBERS, NULL);
-        request = node_wait_request(0);
-        ck_assert_int_eq(request.type, WIRE_MEMBERS);
+        request = node_expect(0, WIRE_MEMBERS);
         say_members(&request, two_members, 2, false);
-        answer = wait_answer();
+        answer = expect_answer(DLOCK_YES);
         ck_assert_int_eq(answer.operation, DLOCK_OP_MEMBERS);
-        ck_assert_int_eq(answer.outcome, DLOCK_YES);
         ck_assert_uint_eq(answer.count, 2);
         ck_assert_uint_eq(answer.index, 30);
         ck_assert_str_eq(answer.lock, "");
@@ -83,8 +74,7 @@ TEST(members_have_one_page)
         struct wire_request request;
 
         greeted_handle();
-        (void)ask(DLOCK_OP_MEMBERS, NULL);
-        request = node_wait_request(0);
+        request = node_gets_plain(DLOCK_OP_MEMBERS, NULL);
         say_members(&request, two_members, 2, true);
         /* Not a node to believe: it is asked anew. */
         request = node_is_asked_again();
@@ -109,18 +99,14 @@ TEST_LOOP(wishes_name_a_node, 0, 2)
         ck_assert_int_eq(dlock_submit(dlock, &(struct dlock_request){ .operation = wishes[_i], .node = long_name }), -EINVAL);
         ck_assert_ptr_nonnull(strstr(dlock_get_error(dlock), "1 to 64 letters"));
         (void)ask_node(wishes[_i], "follower-1");
-        request = node_wait_request(0);
-        ck_assert_int_eq(request.type, wish_types[_i]);
+        request = node_expect(0, wish_types[_i]);
         ck_assert_str_eq(request.node, "follower-1");
-        node_answer(0, &request, WIRE_YES, 0);
-        ck_assert_int_eq(wait_answer().outcome, DLOCK_YES);
+        (void)answered_by(0, &request, WIRE_YES, 0);
         (void)ask_node(wishes[_i], &long_name[1]);
         request = node_wait_request(0);
         ck_assert_str_eq(request.node, &long_name[1]);
-        node_answer(0, &request, WIRE_REJECTED, 0);
-        answer = wait_answer();
+        answer = answered_by(0, &request, WIRE_REJECTED, 0);
         ck_assert_int_eq(answer.operation, wishes[_i]);
-        ck_assert_int_eq(answer.outcome, DLOCK_REJECTED);
         ck_assert_str_eq(answer.reason, "because");
         ck_assert_int_eq(answer.leader_age_ms, -1);
 }
@@ -136,26 +122,19 @@ TEST_LOOP(wishes_need_no_client_id, 0, 2)
         node_path(0, path);
         ck_assert_int_eq(dlock_new(&dlock, path, NULL, 0), 0);
         (void)ask_node(wishes[_i], "follower-1");
-        node_greet(0);
-        request = node_wait_request(0);
-        node_answer(0, &request, WIRE_YES, 0);
-        ck_assert_int_eq(wait_answer().outcome, DLOCK_YES);
+        request = node_is_asked(0);
+        (void)answered_by(0, &request, WIRE_YES, 0);
 }
 
 TEST_LOOP(wishes_that_were_sent_are_never_called_unreachable, 0, 2)
 {
-        struct dlock_answer answer;
-
         start_nodes_and_handle(1);
         (void)ask_node(wishes[_i], "follower-1");
-        node_greet(0);
-        (void)node_wait_request(0);
+        (void)node_is_asked(0);
         node_stop(0);
         go_on(1500);
         pass_s(11);
-        answer = wait_answer();
-        ck_assert_int_eq(answer.outcome, DLOCK_UNKNOWN);
-        ck_assert_ptr_nonnull(strstr(answer.reason, "it may have happened or not"));
+        (void)expect_reason(DLOCK_UNKNOWN, "it may have happened or not");
 }
 
 /* The name of a node that is gone is nobody's, so that the second node calls it wrong what the first has done. */
@@ -166,11 +145,9 @@ TEST_LOOP(rejection_of_a_wish_that_was_asked_before, 0, 2)
 
         start_nodes_and_handle(2);
         (void)ask_node(wishes[_i], "follower-1");
-        node_greet(0);
-        (void)node_wait_request(0);
+        (void)node_is_asked(0);
         node_stop(0);
-        node_greet(1);
-        request = node_wait_request(1);
+        request = node_is_asked(1);
         ck_assert_int_eq(request.type, wish_types[_i]);
         node_answer(1, &request, WIRE_REJECTED, 0);
         answer = wait_answer();
@@ -182,72 +159,33 @@ TEST_LOOP(rejection_of_a_wish_that_was_asked_before, 0, 2)
                 ck_assert_int_eq(answer.outcome, DLOCK_REJECTED);
 }
 
-/* 0: no grant counts. */
-static uint64_t last_grant;
-
-static void say_last_grant(const struct wire_request *request)
-{
-        struct wire_page page = { .tag = request->tag, .outcome = WIRE_YES, .index = 30, .count = last_grant != 0 };
-        struct wire_row row = { .lock = request->name, .token = last_grant, .holders = 1, .expires_ms = 5000 };
-        struct bytes out = { 0 };
-        size_t frame = wire_write_page_begin(&out, WIRE_ROWS, &page);
-
-        ck_assert(client_id_set(&row.owner, "ann", 3) && principal_set(&row.principal, "uid:7@web1", 10));
-        if (last_grant != 0)
-                wire_write_row(&out, &row);
-        wire_write_page_end(&out, frame);
-        node_say(0, &out);
-}
-
-static void serve_reset(void)
-{
-        struct wire_request request;
-        struct wire_frame frame;
-
-        while (node_hears(0, &frame)) {
-                if (frame.type == WIRE_HELLO) {
-                        node_welcome(0, cluster, NULL);
-                        continue;
-                }
-                ck_assert(wire_read_request(&frame, &request));
-                if (request.type == WIRE_SHOW) {
-                        ck_assert(request.consistent && request.after_token == WIRE_LAST_GRANT);
-                        say_last_grant(&request);
-                        continue;
-                }
-                ck_assert_int_eq(request.type, WIRE_RESET_PERIOD);
-                ck_assert_uint_eq(request.token, last_grant);
-                last_grant = 0;
-                node_answer(0, &request, WIRE_YES, 31);
-        }
-}
-
 TEST(reset_period_names_the_grant_that_it_forgets)
 {
-        struct dlock_request find = { .operation = DLOCK_OP_LAST_GRANT, .lock = "job", .consistent = 1 }, reset = { .operation = DLOCK_OP_RESET_PERIOD, .lock = "job" };
+        const struct dlock_request find = { .operation = DLOCK_OP_LAST_GRANT, .lock = "job", .consistent = 1 };
+        struct dlock_request reset = { .operation = DLOCK_OP_RESET_PERIOD, .lock = "job" };
+        const struct wire_row row = { .lock = NAME("job"), .token = 12, .holders = 1, .expires_ms = 5000 };
+        struct wire_request request;
         struct dlock_answer answer;
 
-        start_nodes_and_handle(1);
-        last_grant = 12;
-        while_blocked = serve_reset;
+        greeted_handle();
         ck_assert_int_eq(dlock_ask(dlock, &reset, &answer), -EINVAL);
-        ck_assert_int_eq(dlock_ask(dlock, &find, &answer), 0);
-        ck_assert(answer.outcome == DLOCK_YES && answer.token == 12 && strcmp(answer.owner, "ann") == 0 && answer.rows->expires_ms == 5000);
+        request = node_gets(find);
+        ck_assert(request.type == WIRE_SHOW && request.consistent && request.after_token == WIRE_LAST_GRANT);
+        node_say_rows(&request, (struct wire_page){ .count = 1 }, &row);
+        answer = expect_answer(DLOCK_YES);
+        ck_assert(answer.token == 12 && strcmp(answer.owner, "alice") == 0 && answer.rows->expires_ms == 5000);
         reset.token = answer.token;
-        ck_assert_int_eq(dlock_ask(dlock, &reset, &answer), 0);
-        ck_assert_int_eq(answer.outcome, DLOCK_YES);
-        ck_assert_int_eq(dlock_ask(dlock, &find, &answer), 0);
-        ck_assert_int_eq(answer.outcome, DLOCK_NO);
-        while_blocked = NULL;
+        request = node_gets(reset);
+        ck_assert(request.type == WIRE_RESET_PERIOD && request.token == 12);
+        (void)answered_by(0, &request, WIRE_YES, 31);
+        request = node_gets(find);
+        node_say_rows(&request, (struct wire_page){ .count = 0 }, NULL);
+        (void)expect_answer(DLOCK_NO);
 }
 
 static void say_text(const struct wire_request *request, const char *text, uint64_t total)
 {
-        struct wire_piece piece = { .tag = request->tag, .outcome = WIRE_YES, .backup = 1, .total = total, .data = (const uint8_t *)text, .size = strlen(text) };
-        struct bytes out = { 0 };
-
-        wire_write_piece(&out, &piece);
-        node_say(0, &out);
+        node_say_piece(request, (struct wire_piece){ .backup = 1, .total = total }, text);
 }
 
 TEST(invite_says_who_may_join)
@@ -262,8 +200,7 @@ TEST(invite_says_who_may_join)
         ck_assert_uint_eq(request.limit, 20);
         ck_assert_uint_eq(request.period_ms, 5000);
         say_text(&request, "code=K7\n", 8);
-        answer = wait_answer();
-        ck_assert_int_eq(answer.outcome, DLOCK_YES);
+        answer = expect_answer(DLOCK_YES);
         ck_assert_str_eq(answer.data, "code=K7\n");
         ck_assert_uint_eq(answer.size, 8);
 
@@ -273,24 +210,13 @@ TEST(invite_says_who_may_join)
         ck_assert(request.limit == 1 && request.period_ms == 3600000 && !request.guest && !request.witness);
 }
 
-TEST_LOOP(invite_that_cannot_be_is_not_asked_for, 0, 5)
-{
-        static const struct dlock_request wrong[] = { { .note = "boss" }, { .limit = 129 }, { .node = "leader", .limit = 2 }, { .node = "a b" }, { .period_ms = UINT64_C(2592000001) } };
-        struct dlock_request wish = wrong[_i];
-
-        make_handle(1);
-        wish.operation = DLOCK_OP_INVITE;
-        ck_assert_int_eq(dlock_submit(dlock, &wish), -EINVAL);
-}
-
 TEST(text_that_is_cut_is_refused)
 {
         struct wire_request request;
 
         greeted_handle();
         (void)ask_node(DLOCK_OP_LINKS, NULL);
-        request = node_wait_request(0);
-        ck_assert_int_eq(request.type, WIRE_LINKS);
+        request = node_expect(0, WIRE_LINKS);
         say_text(&request, "1 none - -\n", 12);
         request = node_is_asked_again();
         say_text(&request, "1 none - -\n", 11);
@@ -306,15 +232,12 @@ TEST(old_node_has_no_metrics)
         greeted_handle();
         metrics = ask_node(DLOCK_OP_METRICS, NULL);
         ck_assert_int_eq(node_wait_request(0).type, WIRE_METRICS);
-        (void)ask(DLOCK_OP_CHECK, "x");
-        ck_assert_int_eq(node_wait_request(0).type, WIRE_CHECK);
+        ck_assert_int_eq(node_gets_plain(DLOCK_OP_CHECK, "x").type, WIRE_CHECK);
         node_refuse(0, WIRE_REFUSAL_PROTOCOL);
-        answer = wait_answer();
+        answer = expect_answer(DLOCK_REJECTED);
         ck_assert_uint_eq(answer.id, metrics);
-        ck_assert_int_eq(answer.outcome, DLOCK_REJECTED);
         ck_assert_ptr_nonnull(strstr(answer.reason, "older version"));
         /* Everything else is asked again. */
         node_hang_up(0);
-        node_greet(0);
-        ck_assert_int_eq(node_wait_request(0).type, WIRE_CHECK);
+        ck_assert_int_eq(node_is_asked(0).type, WIRE_CHECK);
 }

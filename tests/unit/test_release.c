@@ -3,14 +3,13 @@
 
 static void release(uint64_t token)
 {
-        ck_assert_int_gt(dlock_submit(dlock, &(struct dlock_request){ .operation = DLOCK_OP_RELEASE, .lock = "x", .token = token }), 0);
+        (void)submit((struct dlock_request){ .operation = DLOCK_OP_RELEASE, .lock = "x", .token = token });
 }
 
 static struct wire_request wait_question(unsigned n)
 {
-        struct wire_request request = node_wait_request(n);
+        struct wire_request request = node_expect(n, WIRE_CHECK);
 
-        ck_assert_int_eq(request.type, WIRE_CHECK);
         ck_assert(request.consistent);
         ck_assert_str_eq(request.client.text, "me");      /* of those who hold it together this one is meant */
         ck_assert_uint_eq(request.token, 0);
@@ -20,9 +19,8 @@ static struct wire_request wait_question(unsigned n)
 
 static struct wire_request wait_release(unsigned n, uint64_t token)
 {
-        struct wire_request request = node_wait_request(n);
+        struct wire_request request = node_expect(n, WIRE_RELEASE);
 
-        ck_assert_int_eq(request.type, WIRE_RELEASE);
         ck_assert_str_eq(request.client.text, "me");
         ck_assert_uint_eq(request.token, token);
         return request;
@@ -42,8 +40,7 @@ TEST_LOOP(lock_of_another_is_not_released, 0, 2)
                 node_tell(0, &request, WIRE_YES, 22, "another", NULL);
         else
                 node_answer(0, &request, WIRE_NO, 30);
-        answer = wait_answer();
-        ck_assert_int_eq(answer.outcome, DLOCK_NO);
+        answer = expect_answer(DLOCK_NO);
         if (_i == 0)
                 ck_assert_str_eq(answer.owner, "another");
         node_hears_nothing(0);
@@ -64,9 +61,7 @@ TEST_LOOP(question_without_an_answer_releases_nothing, 0, 3)
         if (_i == 1)
                 node_stop(0);
         pass_s(_i == 0 ? 0 : 11);
-        answer = wait_answer();
-        ck_assert_int_eq(answer.outcome, _i == 1 ? DLOCK_UNREACHABLE : DLOCK_UNKNOWN);
-        ck_assert_ptr_nonnull(strstr(answer.reason, reasons[_i]));
+        answer = expect_reason(_i == 1 ? DLOCK_UNREACHABLE : DLOCK_UNKNOWN, reasons[_i]);
         ck_assert_ptr_null(strstr(answer.reason, "may have happened"));
 }
 
@@ -84,7 +79,7 @@ TEST(copies_of_the_question_are_no_copies_of_the_release)
         node_tell(1, &request, WIRE_YES, 21, "me", NULL);
         request = wait_release(1, 21);
         node_answer(1, &request, WIRE_NO, 30);   /* the only copy: nothing to cancel */
-        ck_assert_int_eq(wait_answer().outcome, DLOCK_NO);
+        (void)expect_answer(DLOCK_NO);
 }
 
 TEST(release_that_was_found_is_sent_again_as_it_is)
@@ -102,8 +97,7 @@ TEST(release_that_was_found_is_sent_again_as_it_is)
         again = wait_release(1, 21);
         ck_assert(id128_equal(again.handle, request.handle));
         ck_assert_uint_eq(again.seq, request.seq);
-        node_answer(1, &again, WIRE_YES, 21);
-        ck_assert_int_eq(wait_answer().outcome, DLOCK_YES);
+        (void)answered_by(1, &again, WIRE_YES, 21);
 }
 
 /* The nodes forget a handle in ten minutes, and finding out may take longer. */
@@ -114,11 +108,9 @@ TEST_LOOP(release_that_was_found_late_has_a_new_handle, 0, 2)
 
         greeted_handle();
         ck_assert_int_eq(dlock_set_timeout(dlock, 3600000), 0);
-        (void)ask(DLOCK_OP_PREEMPT, "x");
-        request = node_wait_request(0);
+        request = node_gets_plain(DLOCK_OP_PREEMPT, "x");
         handle = request.handle;
-        node_answer(0, &request, WIRE_YES, 21);
-        (void)wait_answer();
+        (void)answered_by(0, &request, WIRE_YES, 21);
         release(0);
         request = wait_question(0);
         pass_s(_i ? 1200 : 10);
@@ -143,8 +135,6 @@ TEST(what_a_node_said_of_the_question_is_not_said_of_the_release)
         node_tell(1, &request, WIRE_YES, 21, "me", NULL);
         (void)wait_release(1, 21);
         pass_s(11);
-        answer = wait_answer();
-        ck_assert_int_eq(answer.outcome, DLOCK_UNKNOWN);
-        ck_assert_ptr_nonnull(strstr(answer.reason, "may have happened"));
+        answer = expect_reason(DLOCK_UNKNOWN, "may have happened");
         ck_assert_ptr_null(strstr(answer.reason, "because"));
 }

@@ -1,6 +1,4 @@
 /* The client library's waiting: from the node's word that a request waits to the answer, whatever happens in between. */
-#include <sys/wait.h>
-
 #include "base/clock.h"
 #include "unit/wait_kit.h"
 
@@ -17,8 +15,7 @@ TEST(wait_has_the_reason_that_the_node_told)
         ck_assert_str_eq(dlock_get_wait_reason(dlock, wait_id), "nothing is granted yet");
         ck_assert_str_eq(dlock_get_wait_reason(dlock, wait_id + 1), "");
         node_tell(0, &await, WIRE_YES, GRANT, "me", NULL);
-        answer = wait_answer();
-        ck_assert_int_eq(answer.outcome, DLOCK_YES);
+        answer = expect_answer(DLOCK_YES);
         ck_assert_str_eq(answer.reason, "");
         ck_assert_str_eq(dlock_get_wait_reason(dlock, wait_id), "");
 }
@@ -32,15 +29,13 @@ TEST(granted_lease_is_the_waiter_and_lives_from_its_last_renewal)
         stop_clock();
         pass_ms(TTL_MS / 2);
         asked = clock_boottime_ms();
-        renew = node_wait_request(0);
-        ck_assert_int_eq(renew.type, WIRE_RENEW);
+        renew = node_expect(0, WIRE_RENEW);
         ck_assert_uint_eq(renew.session, WAITER);
         node_tell(0, &renew, WIRE_YES, WAITER, NULL, NULL);
         go_on(5);
         node_tell(0, &await, WIRE_YES, GRANT, "me", NULL);
-        answer = wait_answer();
+        answer = expect_answer(DLOCK_YES);
         ck_assert_uint_eq(answer.id, wait_id);
-        ck_assert_int_eq(answer.outcome, DLOCK_YES);
         ck_assert_uint_eq(answer.token, GRANT);
         ck_assert_uint_eq(answer.session, WAITER);
         ck_assert_uint_eq(answer.ttl_ms, TTL_MS);
@@ -62,8 +57,7 @@ TEST_LOOP(hold_without_a_time_to_live_is_made_one_that_lasts, 0, 2)
         request = hear(0, WIRE_KEEP);
         ck_assert_uint_eq(request.token, GRANT);
         node_tell(0, &request, _i ? WIRE_NO : WIRE_YES, GRANT, NULL, NULL);
-        answer = wait_answer();
-        ck_assert_int_eq(answer.outcome, _i ? DLOCK_NO : DLOCK_YES);
+        answer = expect_answer(_i ? DLOCK_NO : DLOCK_YES);
         ck_assert_uint_eq(answer.token, _i ? 0 : GRANT);
         ck_assert_uint_eq(answer.session, 0);
         ck_assert_uint_eq(answer.ttl_ms, 0);
@@ -105,7 +99,7 @@ TEST_LOOP(who_gives_up_before_it_knows_that_it_waits_leaves_as_soon_as_it_does, 
         struct wire_request request;
 
         greeted_handle();
-        wait_id = submit(TTL_MS, 0, DLOCK_WAIT_FOREVER);
+        wait_id = submit_wait(TTL_MS, 0, DLOCK_WAIT_FOREVER);
         if (_i)
                 ck_assert_int_eq(dlock_give_up(dlock, wait_id), 0);
         request = node_wait_request(0);
@@ -128,8 +122,7 @@ TEST(wait_ends_with_its_lease)
 
         (void)waiting(TTL_MS, 0, DLOCK_WAIT_FOREVER);
         pass_ms(TTL_MS / 2);
-        renew = node_wait_request(0);
-        ck_assert_int_eq(renew.type, WIRE_RENEW);
+        renew = node_expect(0, WIRE_RENEW);
         node_tell(0, &renew, WIRE_NO, 0, NULL, "no such session");
         answer = leaves(0, WIRE_NO);
         ck_assert_int_eq(answer.outcome, DLOCK_NO);
@@ -182,8 +175,7 @@ TEST(waiter_that_is_gone_is_a_no)
         struct dlock_answer answer;
 
         node_tell(0, &await, WIRE_NO, 0, NULL, "no longer waiting");
-        answer = wait_answer();
-        ck_assert_int_eq(answer.outcome, DLOCK_NO);
+        answer = expect_answer(DLOCK_NO);
         ck_assert_uint_eq(answer.token, 0);
         ck_assert(!answer.timed_out);
         pass_ms(TTL_MS / 2);
@@ -194,15 +186,12 @@ TEST(waiter_that_is_gone_is_a_no)
 TEST(wait_in_a_session_that_nobody_could_give_up_is_not_known)
 {
         struct wire_request release;
-        struct dlock_answer answer;
 
         (void)waiting(0, 77, 1000);
         pass_ms(1000);
         release = hear(0, WIRE_RELEASE);
         node_tell(0, &release, WIRE_UNKNOWN, 0, NULL, "no leader");
-        answer = wait_answer();
-        ck_assert_int_eq(answer.outcome, DLOCK_UNKNOWN);
-        ck_assert_ptr_nonnull(strstr(answer.reason, "may still be granted"));
+        (void)expect_reason(DLOCK_UNKNOWN, "may still be granted");
 }
 
 /* The renewal of its lease stands behind the request that ends it. */
@@ -221,8 +210,7 @@ TEST(lease_that_ends_with_the_patience_of_a_silent_node_is_renewed_no_more)
                 renew = node_wait_request(0);        /* or a question for a sign of life */
         while (renew.type != WIRE_RENEW);
         pass_ms(1);
-        answer = wait_answer();
-        ck_assert_int_eq(answer.outcome, DLOCK_NO);
+        answer = expect_answer(DLOCK_NO);
         ck_assert(answer.timed_out);
         pass_ms(1000);
         go_on(5);
@@ -254,7 +242,7 @@ TEST_LOOP(answer_that_cannot_be_is_none, 0, 7)
         node_greet(0);
         await = hear(0, WIRE_AWAIT);
         node_tell(0, &await, WIRE_YES, GRANT, "me", NULL);
-        ck_assert_int_eq(wait_answer().outcome, DLOCK_YES);
+        (void)expect_answer(DLOCK_YES);
 }
 
 TEST_LOOP(first_answer_that_cannot_be_is_none, 0, 6)
@@ -273,7 +261,7 @@ TEST_LOOP(first_answer_that_cannot_be_is_none, 0, 6)
         struct wire_request request;
 
         greeted_handle();
-        (void)submit(lies[_i].session ? 0 : TTL_MS, lies[_i].session, lies[_i].wait_ms);
+        (void)submit_wait(lies[_i].session ? 0 : TTL_MS, lies[_i].session, lies[_i].wait_ms);
         request = node_wait_request(0);
         node_tell(0, &request, lies[_i].outcome, lies[_i].token, "me", NULL);
         ck_assert_int_eq(node_is_asked_again().type, WIRE_PREEMPT);
@@ -283,7 +271,6 @@ TEST_LOOP(first_answer_that_cannot_be_is_none, 0, 6)
 TEST(node_without_news_is_asked_now_and_then)
 {
         struct wire_request await = waiting(60000, 0, DLOCK_WAIT_FOREVER);
-        struct wire_frame frame;
         unsigned asked = 1;
 
         stop_clock();
@@ -291,9 +278,8 @@ TEST(node_without_news_is_asked_now_and_then)
         for (unsigned ms = 0; ms < 5000; ms += 50) {
                 pass_ms(50);
                 go_on(2);
-                if (!node_hears(0, &frame))
+                if (!node_hears_request(0, &await))
                         continue;
-                ck_assert(wire_read_request(&frame, &await));
                 asked++;
                 node_tell(0, &await, WIRE_WAITING, WAITER, NULL, NULL);
         }
@@ -314,7 +300,6 @@ TEST_LOOP(handle_may_be_freed_while_it_waits, 0, 4)
 
 TEST(child_does_not_wait_for_its_parent)
 {
-        int status;
         pid_t child;
 
         (void)waiting(TTL_MS, 0, DLOCK_WAIT_FOREVER);
@@ -326,8 +311,7 @@ TEST(child_does_not_wait_for_its_parent)
                 dlock_free(dlock);
                 _exit(well ? 0 : 1);
         }
-        ck_assert_int_eq(waitpid(child, &status, 0), child);
-        ck_assert_int_eq(status, 0);
+        expect_success(child);
         node_hears_nothing(0);
         ck_assert_int_eq(dlock_give_up(dlock, wait_id), 0);
         ck_assert_int_eq(leaves(0, WIRE_YES).outcome, DLOCK_NO);
@@ -340,16 +324,13 @@ TEST_LOOP(wait_that_was_called_off_too_late_goes_on, 0, 2)
         struct dlock_answer answer;
 
         start_nodes_and_handle(2);
-        wait_id = submit(_i ? 0 : TTL_MS, 0, DLOCK_WAIT_FOREVER);
-        node_greet(0);
-        (void)node_wait_request(0);
+        wait_id = submit_wait(_i ? 0 : TTL_MS, 0, DLOCK_WAIT_FOREVER);
+        (void)node_is_asked(0);
         node_stop(0);
-        node_greet(1);
-        request = node_wait_request(1);
+        request = node_is_asked(1);
         ck_assert_int_eq(request.type, WIRE_PREEMPT);
         node_tell(1, &request, WIRE_NO, 5, NULL, "already granted within the period, to bob");
-        request = node_wait_request(1);
-        ck_assert_int_eq(request.type, WIRE_CANCEL);
+        request = node_expect(1, WIRE_CANCEL);
         node_tell(1, &request, WIRE_WAITING, WAITER, NULL, NULL);
         request = hear(1, WIRE_AWAIT);
         node_tell(1, &request, WIRE_YES, GRANT, "me", NULL);
@@ -358,8 +339,7 @@ TEST_LOOP(wait_that_was_called_off_too_late_goes_on, 0, 2)
                 ck_assert_uint_eq(request.token, GRANT);
                 node_tell(1, &request, WIRE_YES, GRANT, NULL, NULL);
         }
-        answer = wait_answer();
-        ck_assert_int_eq(answer.outcome, DLOCK_YES);
+        answer = expect_answer(DLOCK_YES);
         ck_assert_uint_eq(answer.token, GRANT);
         ck_assert_uint_eq(answer.session, _i ? 0 : WAITER);
         ck_assert_str_eq(answer.owner, "me");

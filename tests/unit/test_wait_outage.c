@@ -25,16 +25,14 @@ static struct dlock_answer grant_all(void)
 {
         struct dlock_answer answer;
         struct wire_request request;
-        struct wire_frame frame;
 
         for (int i = 0; i < PATIENCE_MS; i++) {
                 ck_assert_int_eq(dlock_process(dlock), 0);
                 if (dlock_next(dlock, &answer) == 1)
                         return answer;
                 (void)poll(NULL, 0, 1);
-                if (!node_hears(0, &frame))
+                if (!node_hears_request(0, &request))
                         continue;
-                ck_assert(wire_read_request(&frame, &request));
                 ck_assert(request.type == WIRE_AWAIT || request.type == WIRE_RENEW || request.type == WIRE_KEEP);
                 node_tell(0, &request, WIRE_YES, request.type == WIRE_RENEW ? WAITER : GRANT, "me", NULL);
         }
@@ -75,7 +73,7 @@ TEST_LOOP(wait_begins_while_no_node_is_there, 0, 4)
         struct wire_request request;
 
         start_nodes_and_handle(1);
-        wait_id = submit(kinds[_i].ttl_ms, kinds[_i].session, kinds[_i].wait_ms);
+        wait_id = submit_wait(kinds[_i].ttl_ms, kinds[_i].session, kinds[_i].wait_ms);
         be_away(HOUR_MS);
         ck_assert_ptr_nonnull(strstr(dlock_get_wait_reason(dlock, wait_id), "no server could be reached"));
         come_back();
@@ -91,7 +89,7 @@ TEST_LOOP(wait_without_an_answer_is_sent_again_under_its_request_id, 0, 2)
         struct dlock_answer answer;
 
         greeted_handle();
-        wait_id = submit(TTL_MS, 0, DLOCK_WAIT_FOREVER);
+        wait_id = submit_wait(TTL_MS, 0, DLOCK_WAIT_FOREVER);
         first = node_wait_request(0);
         node_tell(0, &first, WIRE_UNKNOWN, 0, NULL, "no leader");
         request = hear(0, WIRE_PREEMPT);
@@ -113,11 +111,9 @@ TEST(wait_takes_a_new_request_id_before_the_nodes_forget_its_handle)
         struct wire_request request;
 
         greeted_handle();
-        (void)ask(DLOCK_OP_PREEMPT, "y");
-        request = node_wait_request(0);
-        node_answer(0, &request, WIRE_YES, 5);
-        (void)wait_answer();
-        wait_id = submit(TTL_MS, 0, DLOCK_WAIT_FOREVER);
+        request = node_gets_plain(DLOCK_OP_PREEMPT, "y");
+        (void)answered_by(0, &request, WIRE_YES, 5);
+        wait_id = submit_wait(TTL_MS, 0, DLOCK_WAIT_FOREVER);
         ck_assert_uint_eq(node_wait_request(0).seq, 2);
         be_away(HOUR_MS);
         come_back();
@@ -131,7 +127,7 @@ TEST(answer_keeps_its_token_while_the_cancel_of_other_copies_waits_for_the_clust
         struct dlock_answer answer;
 
         greeted_handle();
-        wait_id = submit(0, 77, DLOCK_WAIT_FOREVER);
+        wait_id = submit_wait(0, 77, DLOCK_WAIT_FOREVER);
         (void)hear(0, WIRE_PREEMPT);
         be_away(1000);
         come_back();
@@ -142,8 +138,7 @@ TEST(answer_keeps_its_token_while_the_cancel_of_other_copies_waits_for_the_clust
         come_back();
         request = hear(0, WIRE_CANCEL);
         node_tell(0, &request, WIRE_YES, 0, NULL, NULL);
-        answer = wait_answer();
-        ck_assert_int_eq(answer.outcome, DLOCK_REENTERED);
+        answer = expect_answer(DLOCK_REENTERED);
         ck_assert_uint_eq(answer.token, GRANT);
         ck_assert_str_eq(answer.owner, "me");
 }
@@ -153,7 +148,7 @@ TEST(refusal_after_a_long_outage_is_not_final_in_a_session)
         struct wire_request request;
 
         greeted_handle();
-        wait_id = submit(0, 77, DLOCK_WAIT_FOREVER);
+        wait_id = submit_wait(0, 77, DLOCK_WAIT_FOREVER);
         (void)hear(0, WIRE_PREEMPT);
         be_away(HOUR_MS);
         come_back();
@@ -161,7 +156,7 @@ TEST(refusal_after_a_long_outage_is_not_final_in_a_session)
         node_tell(0, &request, WIRE_REJECTED, 0, NULL, "limit reached");
         request = hear(0, WIRE_CANCEL);
         node_tell(0, &request, WIRE_YES, 0, NULL, NULL);
-        ck_assert_int_eq(wait_answer().outcome, DLOCK_UNKNOWN);
+        (void)expect_answer(DLOCK_UNKNOWN);
 }
 
 /* An operator has broken the first lock during the outage, and the other one may be permanent. */
@@ -172,7 +167,7 @@ TEST(refused_keep_of_several_locks_is_not_final_after_an_outage)
         struct wire_request request;
 
         greeted_handle();
-        ck_assert_int_gt(dlock_submit(dlock, &both), 0);
+        (void)submit(both);
         request = hear(0, WIRE_PREEMPT);
         node_tell(0, &request, WIRE_YES, GRANT, "me", NULL);
         (void)hear(0, WIRE_KEEP);
@@ -180,7 +175,7 @@ TEST(refused_keep_of_several_locks_is_not_final_after_an_outage)
         come_back();
         request = hear(0, WIRE_KEEP);
         node_tell(0, &request, WIRE_NO, 0, NULL, NULL);
-        ck_assert_int_eq(wait_answer().outcome, DLOCK_UNKNOWN);
+        (void)expect_answer(DLOCK_UNKNOWN);
 }
 
 TEST_LOOP(wait_for_a_cluster_ends_at_its_limit_or_when_it_is_given_up, 0, 2)
@@ -188,24 +183,22 @@ TEST_LOOP(wait_for_a_cluster_ends_at_its_limit_or_when_it_is_given_up, 0, 2)
         uint64_t begin = clock_boottime_ms();
 
         start_nodes_and_handle(1);
-        wait_id = submit(TTL_MS, 0, _i ? DLOCK_WAIT_FOREVER : 60000);
+        wait_id = submit_wait(TTL_MS, 0, _i ? DLOCK_WAIT_FOREVER : 60000);
         be_away(59000);
         if (_i)
                 ck_assert_int_eq(dlock_give_up(dlock, wait_id), 0);
-        ck_assert_int_eq(wait_answer().outcome, DLOCK_UNREACHABLE);
+        (void)expect_answer(DLOCK_UNREACHABLE);
         ck_assert_uint_le(clock_boottime_ms() - begin, 61000);
 }
 
 TEST_LOOP(wait_ends_when_the_server_can_never_serve_it, 0, 2)
 {
-        struct dlock_answer answer;
-
         if (_i) {
                 (void)waiting(TTL_MS, 0, DLOCK_WAIT_FOREVER);
                 node_hang_up(0);
         } else {
                 start_nodes_and_handle(1);
-                wait_id = submit(TTL_MS, 0, DLOCK_WAIT_FOREVER);
+                wait_id = submit_wait(TTL_MS, 0, DLOCK_WAIT_FOREVER);
         }
         for (int i = 0; i < 2; i++) {
                 (void)node_wait_hello(0);
@@ -213,7 +206,5 @@ TEST_LOOP(wait_ends_when_the_server_can_never_serve_it, 0, 2)
                 node_hang_up(0);
         }
         stop_clock();
-        answer = wait_answer();
-        ck_assert_int_eq(answer.outcome, DLOCK_UNREACHABLE);
-        ck_assert_ptr_nonnull(strstr(answer.reason, "the node's reason"));
+        (void)expect_reason(DLOCK_UNREACHABLE, "the node's reason");
 }

@@ -1,6 +1,4 @@
 /* The client library with watches: what is asked, what is told, and what becomes of it when nodes go, forget, or talk nonsense. */
-#include <sys/wait.h>
-
 #include "base/clock.h"
 #include "unit/fake_node.h"
 
@@ -41,28 +39,20 @@ static void say_events(unsigned n, const struct wire_request *request, uint64_t 
         say_changes(n, request, &(struct wire_page){ .outcome = WIRE_YES, .index = next_after, .next_after = next_after, .count = count }, events);
 }
 
-static void say_rows(unsigned n, const struct wire_request *request, uint64_t at, bool more, const char *const *locks)
+static void say_rows(const struct wire_request *request, uint64_t at, bool more, const char *const *locks)
 {
-        struct wire_page page = { .tag = request->tag, .outcome = WIRE_YES, .index = at, .more = more };
-        struct bytes out = { 0 };
-        size_t frame;
+        struct wire_row rows[2];
+        uint16_t i;
 
-        while (locks[page.count])
-                page.count++;
-        frame = wire_write_page_begin(&out, WIRE_ROWS, &page);
-        for (unsigned i = 0; i < page.count; i++) {
-                struct wire_row row = { .holders = slots ? 3 : 1, .slots = slots, .token = first_token + i + 1, .expires_ms = -1 };
-
-                ck_assert(lock_name_set(&row.lock, locks[i], strlen(locks[i])));
-                ck_assert(client_id_set(&row.owner, "ann", 3));
-                ck_assert(principal_set(&row.principal, "tcp", 3));
-                wire_write_row(&out, &row);
+        for (i = 0; locks[i]; i++) {
+                rows[i] = (struct wire_row){ .holders = slots ? 3 : 1, .slots = slots, .token = first_token + i + 1,
+                                             .expires_ms = -1 };
+                ck_assert(lock_name_set(&rows[i].lock, locks[i], strlen(locks[i])));
         }
-        wire_write_page_end(&out, frame);
-        node_say(n, &out);
+        node_say_rows(request, (struct wire_page){ .index = at, .more = more, .count = i }, rows);
 }
 
-#define ROWS(n, request, at, more, ...) say_rows(n, request, at, more, (const char *const[]){ __VA_ARGS__ __VA_OPT__(,) NULL })
+#define ROWS(request, at, more, ...) say_rows(request, at, more, (const char *const[]){ __VA_ARGS__ __VA_OPT__(,) NULL })
 #define EVENTS(n, request, next_after, ...) \
         say_events(n, request, next_after, (const struct event[]){ __VA_ARGS__ }, sizeof((const struct event[]){ __VA_ARGS__ }) / sizeof(struct event))
 
@@ -119,9 +109,8 @@ static void stop_watching(void)
 
 static struct wire_request wait_watch(unsigned n, uint64_t after)
 {
-        struct wire_request request = node_wait_request(n);
+        struct wire_request request = node_expect(n, WIRE_WATCH);
 
-        ck_assert_int_eq(request.type, WIRE_WATCH);
         ck_assert_uint_eq(request.after_index, after);
         return request;
 }
@@ -144,8 +133,7 @@ TEST(question_and_answer_are_those_of_the_wire)
         ck_assert_uint_eq(request.after_index, 7);
         ck_assert_uint_eq(request.limit, 3);
         EVENTS(0, &request, 12, { 1, 8, "db" }, { 2, 10, "db" }, { 3, 10, "db" }, { 99, 11, "db" });
-        answer = wait_answer();
-        ck_assert_int_eq(answer.outcome, DLOCK_YES);
+        answer = expect_answer(DLOCK_YES);
         ck_assert_uint_eq(answer.count, 4);
         ck_assert_uint_eq(answer.next_after, 12);
         ck_assert_uint_eq(answer.changes[0].after, 8);
@@ -155,18 +143,8 @@ TEST(question_and_answer_are_those_of_the_wire)
         ck_assert_str_eq(dlock_change_name(answer.changes[3].kind), "freed");
         request = node_gets(asked);
         say_changes(0, &request, &(struct wire_page){ .outcome = WIRE_NO, .index = 30, .log_first = 20, .reason = "gone" }, NULL);
-        answer = wait_answer();
-        ck_assert_int_eq(answer.outcome, DLOCK_NO);
+        answer = expect_answer(DLOCK_NO);
         ck_assert_uint_eq(answer.log_first, 20);
-}
-
-TEST(question_that_cannot_be_is_not_asked)
-{
-        greeted_handle();
-        ck_assert_int_eq(dlock_submit(dlock, &(struct dlock_request){ .operation = DLOCK_OP_WATCH, .exact = 1 }), -EINVAL);
-        ck_assert_int_eq(dlock_submit(dlock, &(struct dlock_request){ .operation = DLOCK_OP_WATCH, .lock = "a\n" }), -EINVAL);
-        ck_assert_int_eq(dlock_watch_new(&watch, dlock, NULL, 1, 0), -EINVAL);
-        ck_assert_ptr_null(watch);
 }
 
 /* W3: what would go back, come twice, or leave a gap is no answer. */
@@ -184,7 +162,7 @@ TEST(page_out_of_order_is_not_believed)
         struct dlock_answer answer;
 
         greeted_handle();
-        ck_assert_int_gt(dlock_submit(dlock, &(struct dlock_request){ .operation = DLOCK_OP_WATCH, .after_index = 7, .timeout_ms = 60000 }), 0);
+        (void)submit((struct dlock_request){ .operation = DLOCK_OP_WATCH, .after_index = 7, .timeout_ms = 60000 });
         for (unsigned i = 0; i < ARRAY_SIZE(pages); i++) {
                 request = node_wait_request(0);
                 say_events(0, &request, pages[i].next_after, pages[i].events, 2);
@@ -196,8 +174,7 @@ TEST(page_out_of_order_is_not_believed)
         say_events(0, &request, 6, NULL, 0);              /* less than was seen */
         request = node_is_asked_again();
         say_events(0, &request, 8, NULL, 0);
-        answer = wait_answer();
-        ck_assert_int_eq(answer.outcome, DLOCK_YES);
+        answer = expect_answer(DLOCK_YES);
         ck_assert_uint_eq(answer.count, 0);
 }
 
@@ -208,16 +185,15 @@ TEST(locks_are_listed_and_changes_follow_without_gap_or_repetition)
         struct wire_request request;
 
         begin("", 0, 0, 1);
-        request = node_wait_request(0);
-        ck_assert_int_eq(request.type, WIRE_LIST);
-        ROWS(0, &request, 10, true, "a", "m");
+        request = node_expect(0, WIRE_LIST);
+        ROWS(&request, 10, true, "a", "m");
         expect(DLOCK_CHANGE_LISTED, "a", 10, 0);
         expect(DLOCK_CHANGE_LISTED, "m", 10, 0);
         expect_nothing();
         request = node_wait_request(0);
         ck_assert_str_eq(request.after.text, "m");
         ck_assert_uint_ge(request.min_index, 10);
-        ROWS(0, &request, 12, false, "z");
+        ROWS(&request, 12, false, "z");
         expect(DLOCK_CHANGE_LISTED, "z", 12, 0);
         expect_nothing();
         request = wait_watch(0, 10);
@@ -246,9 +222,8 @@ TEST_LOOP(holds_of_one_lock_are_told_each_on_its_page, 0, 2)
 
         slots = SLOTS_SHARED;
         begin(_i == 0 ? "" : "a", _i, 0, 1);
-        request = node_wait_request(0);
-        ck_assert_int_eq(request.type, _i == 0 ? WIRE_LIST : WIRE_SHOW);
-        ROWS(0, &request, 10, true, "a", "a");
+        request = node_expect(0, _i == 0 ? WIRE_LIST : WIRE_SHOW);
+        ROWS(&request, 10, true, "a", "a");
         change = wait_change();
         ck_assert_uint_eq(change.token, 1);
         ck_assert_uint_eq(change.slots, DLOCK_SHARED);
@@ -259,7 +234,7 @@ TEST_LOOP(holds_of_one_lock_are_told_each_on_its_page, 0, 2)
                 ck_assert_str_eq(request.after.text, "a");
         ck_assert_uint_eq(request.after_token, 2);
         first_token = 10;
-        ROWS(0, &request, 13, false, "a");
+        ROWS(&request, 13, false, "a");
         ck_assert_uint_eq(wait_change().token, 11);
         expect_nothing();
         request = wait_watch(0, 10);
@@ -284,10 +259,9 @@ TEST_LOOP(list_of_one_page_is_complete_at_once, 0, 2)
         struct wire_request request;
 
         begin(name, _i, 0, 1);
-        request = node_wait_request(0);
-        ck_assert_int_eq(request.type, _i ? WIRE_SHOW : WIRE_LIST);
+        request = node_expect(0, _i ? WIRE_SHOW : WIRE_LIST);
         ck_assert_str_eq(request.name.text, name);
-        ROWS(0, &request, 10, false, _i ? "a" : NULL);
+        ROWS(&request, 10, false, _i ? "a" : NULL);
         if (_i)
                 expect(DLOCK_CHANGE_LISTED, "a", 10, 0);
         expect(DLOCK_CHANGE_COMPLETE, "", 10, 10);
@@ -327,9 +301,8 @@ TEST(what_is_not_remembered_begins_the_list_anew)
         expect(DLOCK_CHANGE_ANEW, "", 0, 0);
         ck_assert_uint_eq(dlock_watch_get_index(watch), 0);
         expect_nothing();
-        request = node_wait_request(0);
-        ck_assert_int_eq(request.type, WIRE_LIST);
-        ROWS(0, &request, 30, false, "a");
+        request = node_expect(0, WIRE_LIST);
+        ROWS(&request, 30, false, "a");
         expect(DLOCK_CHANGE_LISTED, "a", 30, 0);
         expect(DLOCK_CHANGE_COMPLETE, "", 30, 30);
         expect_nothing();
@@ -404,9 +377,10 @@ TEST(watches_of_a_handle_are_bounded_and_freed_in_any_order)
         struct dlock_watch *watches[33] = { 0 };
         struct dlock_change change;
         pid_t child;
-        int status;
 
         greeted_handle();
+        ck_assert_int_eq(dlock_watch_new(&watch, dlock, NULL, 1, 0), -EINVAL);
+        ck_assert_ptr_null(watch);
         for (unsigned i = 0; i < 32; i++)
                 ck_assert_int_eq(dlock_watch_new(&watches[i], dlock, "a", 0, i), 0);
         ck_assert_int_eq(dlock_watch_new(&watches[32], dlock, "a", 0, 0), -EAGAIN);
@@ -419,8 +393,7 @@ TEST(watches_of_a_handle_are_bounded_and_freed_in_any_order)
 
                 _exit(right ? 0 : 1);
         }
-        ck_assert_int_eq(waitpid(child, &status, 0), child);
-        ck_assert_int_eq(status, 0);
+        expect_success(child);
         dlock = dlock_free(dlock);
         ck_assert_int_eq(dlock_watch_next(watches[0], &change), -ECHILD);
         ck_assert_int_eq(dlock_watch_wait(watches[0], 1000, &change), -ECHILD);
@@ -446,23 +419,17 @@ static void show_who_holds_it(const struct wire_request *request)
         slots = alone ? 0 : first_slots;
         first_token = alone ? 20 : 0;
         if (alone)
-                ROWS(0, request, 13, false, "a");
+                ROWS(request, 13, false, "a");
         else
-                ROWS(0, request, 10, false, "a", "a");
+                ROWS(request, 10, false, "a", "a");
 }
 
 /* A change comes 50 ms after it was asked for, if at all. */
 static void serve_observer(void)
 {
-        struct wire_frame frame;
         struct wire_request request;
 
-        while (node_hears(0, &frame)) {
-                if (frame.type == WIRE_HELLO) {
-                        node_welcome(0, cluster, NULL);
-                        continue;
-                }
-                ck_assert(wire_read_request(&frame, &request));
+        while (node_hears_request(0, &request)) {
                 if (request.type != WIRE_WATCH) {
                         show_who_holds_it(&request);
                         continue;

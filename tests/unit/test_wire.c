@@ -66,11 +66,9 @@ TEST(frame_shorter_than_type_and_tag_is_malformed)
 TEST(hello_is_read_as_written)
 {
         struct wire_hello hello = { .version_min = 1, .version_max = 1, .cluster = id128_random(), .client = client_of("backup@host"), .pid = 0x10203 }, seen;
-        struct wire_frame frame;
 
         wire_write_hello(&out, &hello);
-        frame = only_frame();
-        ck_assert(wire_read_hello(&frame, &seen));
+        ck_assert(wire_read_hello(only_frame(), &seen));
         ck_assert_uint_eq(seen.version_min, 1);
         ck_assert_uint_eq(seen.version_max, 1);
         ck_assert(id128_equal(seen.cluster, hello.cluster));
@@ -87,18 +85,15 @@ TEST(hello_is_read_as_written)
         expect_refused_with(reads_hello, 21, '\n');
         expect_refused_with(reads_hello, 20, 65);
         out.data[5] = 1;                                                              /* a hello has no tag */
-        frame = only_frame();
-        ck_assert(!wire_read_hello(&frame, &seen));
+        ck_assert(!wire_read_hello(only_frame(), &seen));
 }
 
 TEST(hello_may_ask_for_an_id)
 {
         struct wire_hello hello = { .version_min = 1, .version_max = 1, .assign = true }, seen;
-        struct wire_frame frame;
 
         wire_write_hello(&out, &hello);
-        frame = only_frame();
-        ck_assert(wire_read_hello(&frame, &seen));
+        ck_assert(wire_read_hello(only_frame(), &seen));
         ck_assert(seen.assign);
         ck_assert_uint_eq(seen.client.size, 0);
         expect_exact(reads_hello);
@@ -107,24 +102,20 @@ TEST(hello_may_ask_for_an_id)
 TEST(hello_of_a_newer_client_may_be_longer)
 {
         struct wire_hello hello = { .version_min = 1, .version_max = WIRE_VERSION_MAX + 1 }, seen;
-        struct wire_frame frame;
 
         wire_write_hello(&out, &hello);
         bytes_put(&out, "more to say", 11);
         bytes_set_u32(&out, 0, (uint32_t)out.size - 4);
-        frame = only_frame();
-        ck_assert(wire_read_hello(&frame, &seen));
+        ck_assert(wire_read_hello(only_frame(), &seen));
         ck_assert_uint_eq(seen.version_max, WIRE_VERSION_MAX + 1);
 }
 
 TEST(welcome_is_read_as_written)
 {
         struct wire_welcome welcome = { .version = 1, .cluster = id128_random(), .client = client_of("me"), .node = "follower-1" }, seen;
-        struct wire_frame frame;
 
         wire_write_welcome(&out, &welcome);
-        frame = only_frame();
-        ck_assert(wire_read_welcome(&frame, &seen));
+        ck_assert(wire_read_welcome(only_frame(), &seen));
         ck_assert_uint_eq(seen.version, 1);
         ck_assert(id128_equal(seen.cluster, welcome.cluster));
         ck_assert_str_eq(seen.client.text, "me");
@@ -140,11 +131,9 @@ TEST(welcome_is_read_as_written)
 TEST(refusal_is_read_as_written)
 {
         struct wire_refusal refusal = { .code = WIRE_REFUSAL_STOPPING, .cluster = id128_random(), .reason = "this node is stopping" }, seen;
-        struct wire_frame frame;
 
         wire_write_refusal(&out, &refusal);
-        frame = only_frame();
-        ck_assert(wire_read_refusal(&frame, &seen));
+        ck_assert(wire_read_refusal(only_frame(), &seen));
         ck_assert_int_eq(seen.code, WIRE_REFUSAL_STOPPING);
         ck_assert(id128_equal(seen.cluster, refusal.cluster));
         ck_assert_str_eq(seen.reason, refusal.reason);

@@ -14,11 +14,9 @@ TEST(result_is_read_as_written)
 {
         struct wire_result result = { .tag = 77, .outcome = WIRE_NO, .token = LIMIT_TOKEN, .index = 12, .leader_age_ms = -1,
                                       .owner = client_of("other"), .reason = "held" }, seen;
-        struct wire_frame frame;
 
         wire_write_result(&out, &result);
-        frame = only_frame();
-        ck_assert(wire_read_result(&frame, &seen));
+        ck_assert(wire_read_result(only_frame(), &seen));
         ck_assert_uint_eq(seen.tag, 77);
         ck_assert_int_eq(seen.outcome, WIRE_NO);
         ck_assert_uint_eq(seen.token, LIMIT_TOKEN);
@@ -38,24 +36,20 @@ TEST(result_is_read_as_written)
 TEST(reason_that_is_not_clean_is_written_clean)
 {
         struct wire_result result = { .outcome = WIRE_REJECTED, .reason = "a\033[2J\xff" "b" }, seen;
-        struct wire_frame frame;
 
         wire_write_result(&out, &result);
-        frame = only_frame();
-        ck_assert(wire_read_result(&frame, &seen));
+        ck_assert(wire_read_result(only_frame(), &seen));
         ck_assert_str_eq(seen.reason, "a?[2J?b");
 }
 
 TEST(reason_cut_in_the_middle_of_a_letter_is_written_clean)
 {
         struct wire_result result = { .outcome = WIRE_REJECTED }, seen;
-        struct wire_frame frame;
 
         memset(result.reason, 'x', LIMIT_REASON_BYTES - 1);
         result.reason[LIMIT_REASON_BYTES - 1] = (char)0xc3;
         wire_write_result(&out, &result);
-        frame = only_frame();
-        ck_assert(wire_read_result(&frame, &seen));
+        ck_assert(wire_read_result(only_frame(), &seen));
         ck_assert_uint_eq(strlen(seen.reason), LIMIT_REASON_BYTES);
         ck_assert_int_eq(seen.reason[LIMIT_REASON_BYTES - 1], '?');
 }
@@ -64,11 +58,9 @@ TEST(state_is_read_as_written)
 {
         struct wire_state state = { .tag = 9, .node = "leader", .role = "leader", .leader = "leader", .version = "1.0.0", .cluster = id128_random(),
                                     .term = 1, .commit = 2, .applied = 3, .log_first = 4, .log_last = 5, .locks = 6, .voters = 7, .members = 8 }, seen;
-        struct wire_frame frame;
 
         wire_write_state(&out, &state);
-        frame = only_frame();
-        ck_assert(wire_read_state(&frame, &seen));
+        ck_assert(wire_read_state(only_frame(), &seen));
         ck_assert_uint_eq(seen.tag, 9);
         ck_assert_str_eq(seen.node, "leader");
         ck_assert_str_eq(seen.role, "leader");
@@ -104,11 +96,9 @@ TEST(piece_is_read_as_written)
 {
         struct wire_piece piece = { .tag = 4, .outcome = WIRE_YES, .index = 11, .leader_age_ms = 12, .backup = 13, .offset = 14, .total = 18,
                                     .data = (const uint8_t *)"data", .size = 4 }, seen;
-        struct wire_frame frame;
 
         wire_write_piece(&out, &piece);
-        frame = only_frame();
-        ck_assert(wire_read_piece(&frame, &seen));
+        ck_assert(wire_read_piece(only_frame(), &seen));
         ck_assert_uint_eq(seen.tag, 4);
         ck_assert_int_eq(seen.outcome, WIRE_YES);
         ck_assert_uint_eq(seen.index, 11);
@@ -143,11 +133,9 @@ TEST(largest_piece_fits_its_limit)
 {
         _cleanup_free_ uint8_t *data = calloc(1, LIMIT_BACKUP_PIECE_BYTES);
         struct wire_piece seen;
-        struct wire_frame frame;
 
         wire_write_piece(&out, &(struct wire_piece){ .outcome = WIRE_YES, .backup = 1, .total = UINT64_MAX, .leader_age_ms = -1, .data = data,
                                                      .size = LIMIT_BACKUP_PIECE_BYTES });
-        frame = only_frame();
-        ck_assert(wire_read_piece(&frame, &seen));
+        ck_assert(wire_read_piece(only_frame(), &seen));
         ck_assert_uint_eq(seen.size, LIMIT_BACKUP_PIECE_BYTES);
 }

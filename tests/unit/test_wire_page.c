@@ -36,14 +36,12 @@ FIXTURE(NULL, clear_out)
 
 TEST(rows_are_read_as_written)
 {
-        struct wire_frame frame;
         struct wire_page page;
         struct bytes_reader rows;
         struct wire_row row;
 
         write_rows(3);
-        frame = only_frame();
-        ck_assert(wire_read_page(&frame, &page, &rows));
+        ck_assert(wire_read_page(only_frame(), &page, &rows));
         ck_assert_uint_eq(page.tag, 5);
         ck_assert_uint_eq(page.index, 40);
         ck_assert_int_eq(page.leader_age_ms, 3);
@@ -87,7 +85,7 @@ TEST(row_of_a_session_that_cannot_be_is_refused)
         size_t row;
 
         write_rows(2);
-        row = 25 + (only_frame().body_size - 25) / 2;             /* the second, which is in one */
+        row = 25 + (only_frame()->body_size - 25) / 2;             /* the second, which is in one */
         expect_refused_with(reads_page, row + 44, 0x20);          /* higher than every token */
         expect_refused_with(reads_page, row + 60, 0x80);          /* it was over long ago */
 }
@@ -105,20 +103,17 @@ TEST(lock_that_is_free_in_a_while_is_read_as_written)
         const struct wire_result result = { .tag = 5, .outcome = WIRE_NO, .token = 3, .index = 40, .free_in_ms = 4200 };
         struct wire_result told;
         struct wire_page page;
-        struct wire_frame frame;
         struct bytes_reader rows;
 
         wire_write_page_end(&out, wire_write_page_begin(&out, WIRE_ROWS, &head));
-        frame = only_frame();
-        ck_assert(wire_read_page(&frame, &page, &rows));
+        ck_assert(wire_read_page(only_frame(), &page, &rows));
         ck_assert_uint_eq(page.free_in_ms, LIMIT_DELAY_MS);
         expect_exact(reads_page);
         expect_refused_with(reads_page, 0, WIRE_UNKNOWN);
         expect_refused_with(reads_page, 20, 1);                   /* hours */
         bytes_clear(&out);
         wire_write_result(&out, &result);
-        frame = only_frame();
-        ck_assert(wire_read_result(&frame, &told));
+        ck_assert(wire_read_result(only_frame(), &told));
         ck_assert_uint_eq(told.free_in_ms, 4200);
         expect_exact(reads_result);
         expect_refused_with(reads_result, 0, WIRE_YES);
@@ -144,15 +139,13 @@ TEST(members_are_read_as_written)
         const struct wire_member member = { .id = 7, .name = "follower-1", .address = "10.0.0.2:7402", .voter = true, .preferred = true, .linked = true, .match = 9, .level = 1 };
         const struct wire_page head = { .tag = 6, .outcome = WIRE_YES, .index = 40, .leader_age_ms = 5, .count = 1 };
         struct wire_member seen;
-        struct wire_frame frame;
         struct bytes_reader rows;
         struct wire_page page;
         size_t offset = wire_write_page_begin(&out, WIRE_ROSTER, &head);
 
         wire_write_member(&out, &member);
         wire_write_page_end(&out, offset);
-        frame = only_frame();
-        ck_assert(wire_read_page(&frame, &page, &rows));
+        ck_assert(wire_read_page(only_frame(), &page, &rows));
         ck_assert_uint_eq(page.index, 40);
         ck_assert(wire_read_member(&rows, &seen));
         ck_assert_uint_eq(seen.id, 7);
@@ -167,14 +160,12 @@ TEST(members_are_read_as_written)
 
 TEST(events_are_read_as_written)
 {
-        struct wire_frame frame;
         struct wire_page page;
         struct bytes_reader rows;
         struct wire_event event;
 
         write_events(2);
-        frame = only_frame();
-        ck_assert(wire_read_page(&frame, &page, &rows));
+        ck_assert(wire_read_page(only_frame(), &page, &rows));
         ck_assert_uint_eq(page.next_after, 12);
         ck_assert_uint_eq(page.log_first, 3);
         ck_assert(wire_read_event(&rows, &event));
@@ -211,14 +202,12 @@ static void write_changes(unsigned count)
 
 TEST(what_became_of_locks_is_read_as_written)
 {
-        struct wire_frame frame;
         struct wire_page page;
         struct bytes_reader rows;
         struct wire_change change;
 
         write_changes(2);
-        frame = only_frame();
-        ck_assert(wire_read_page(&frame, &page, &rows));
+        ck_assert(wire_read_page(only_frame(), &page, &rows));
         ck_assert_uint_eq(page.next_after, 12);
         ck_assert_uint_eq(page.log_first, 3);
         ck_assert(page.more);
@@ -244,12 +233,10 @@ TEST(what_became_of_locks_is_read_as_written)
 TEST(history_that_is_gone_is_read_as_written)
 {
         struct wire_page page = { .tag = 6, .outcome = WIRE_NO, .index = 40, .log_first = 30, .reason = "gone" }, seen;
-        struct wire_frame frame;
         struct bytes_reader rows;
 
         wire_write_page_end(&out, wire_write_page_begin(&out, WIRE_CHANGES, &page));
-        frame = only_frame();
-        ck_assert(wire_read_page(&frame, &seen, &rows));
+        ck_assert(wire_read_page(only_frame(), &seen, &rows));
         ck_assert_int_eq(seen.outcome, WIRE_NO);
         ck_assert_uint_eq(seen.log_first, 30);
         ck_assert_str_eq(seen.reason, "gone");
@@ -285,13 +272,13 @@ TEST(largest_pages_fit_their_limit)
         for (unsigned i = 0; i < LIMIT_PAGE_ROWS; i++)
                 wire_write_row(&out, &row);
         wire_write_page_end(&out, frame);
-        ck_assert(reads_page(&(struct wire_frame){ .type = WIRE_ROWS, .body = out.data + 13, .body_size = out.size - 13 }));
+        ck_assert(reads_page(only_frame()));
         bytes_clear(&out);
         frame = wire_write_page_begin(&out, WIRE_EVENTS, &page);
         for (unsigned i = 0; i < LIMIT_PAGE_ROWS; i++)
                 wire_write_event(&out, &event);
         wire_write_page_end(&out, frame);
-        ck_assert(reads_page(&(struct wire_frame){ .type = WIRE_EVENTS, .body = out.data + 13, .body_size = out.size - 13 }));
+        ck_assert(reads_page(only_frame()));
         bytes_done(&bytes);
 }
 

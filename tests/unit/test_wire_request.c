@@ -16,13 +16,23 @@ static struct wire_request change_of(enum wire_type type)
                                       .holder = type == WIRE_PREEMPT || type == WIRE_BREAK ? holder_of("nightly") : (struct holder_view){ .size = 0 } };
 }
 
-static struct wire_request read_back(void)
+/* Writes the request as the only frame in out, and reads it back. */
+static struct wire_request read_back(const struct wire_request *request)
 {
-        struct wire_frame frame = only_frame();
         struct wire_request seen;
 
-        ck_assert(wire_read_request(&frame, &seen));
+        bytes_clear(&out);
+        wire_write_request(&out, request);
+        ck_assert(wire_read_request(only_frame(), &seen));
+        expect_exact(reads_request);
         return seen;
+}
+
+static bool is_refused(const struct wire_request *request)
+{
+        bytes_clear(&out);
+        wire_write_request(&out, request);
+        return !reads_request(only_frame());
 }
 
 FIXTURE(NULL, clear_out)
@@ -31,8 +41,7 @@ TEST_LOOP(changes_are_read_as_written, 0, 6)
 {
         struct wire_request request = change_of(_i == 0 ? WIRE_PREEMPT : _i == 1 ? WIRE_RELEASE : _i == 2 ? WIRE_CANCEL : _i == 3 ? WIRE_KEEP : _i == 4 ? WIRE_BREAK : WIRE_BEGIN), seen;
 
-        wire_write_request(&out, &request);
-        seen = read_back();
+        seen = read_back(&request);
         ck_assert_int_eq(seen.type, request.type);
         ck_assert_uint_eq(seen.tag, 7);
         ck_assert_uint_eq(seen.deadline_ms, 1000);
@@ -45,7 +54,6 @@ TEST_LOOP(changes_are_read_as_written, 0, 6)
         expect_note(seen.holder, request.type == WIRE_PREEMPT || request.type == WIRE_BREAK ? "nightly" : "");
         ck_assert(seen.now == request.now);
         ck_assert_uint_eq(seen.limit, 0);
-        expect_exact(reads_request);
         expect_refused_with(reads_request, 3, 0x80);              /* patience of 24 days */
         expect_refused_with(reads_request, 28, 0);                /* without a client the c belongs to the name */
         expect_refused_with(reads_request, 31, 0);                /* a zero in the name */
@@ -63,38 +71,23 @@ TEST_LOOP(wait_is_asked_for_in_a_session_only, 0, 2)
         request.ttl_ms = _i == 0 ? LIMIT_TTL_MIN_MS : 0;
         request.session = _i == 0 ? 0 : 12;
         request.wait = true;
-        wire_write_request(&out, &request);
-        ck_assert(read_back().wait);
-        expect_exact(reads_request);
+        ck_assert(read_back(&request).wait);
         expect_refused_with(reads_request, 67, 2);                /* more than true */
-        bytes_clear(&out);
         request.ttl_ms = 0;
         request.session = 0;
-        wire_write_request(&out, &request);
-        {
-                struct wire_frame frame = only_frame();
-                struct wire_request seen;
-
-                ck_assert(!wire_read_request(&frame, &seen));
-        }
+        ck_assert(is_refused(&request));
 }
 
 TEST(preempt_says_how_many_may_hold_the_lock)
 {
         static const uint16_t right[] = { 0, 2, LIMIT_SLOTS, SLOTS_SHARED }, wrong[] = { 1, LIMIT_SLOTS + 1, 32768, SLOTS_SHARED - 1 };
-        struct wire_request request = change_of(WIRE_PREEMPT), seen;
-        struct wire_frame frame;
+        struct wire_request request = change_of(WIRE_PREEMPT);
 
         for (unsigned i = 0; i < ARRAY_SIZE(right); i++) {
-                bytes_clear(&out);
                 request.slots = right[i];
-                wire_write_request(&out, &request);
-                ck_assert_uint_eq(read_back().slots, right[i]);
-                bytes_clear(&out);
+                ck_assert_uint_eq(read_back(&request).slots, right[i]);
                 request.slots = wrong[i];
-                wire_write_request(&out, &request);
-                frame = only_frame();
-                ck_assert(!wire_read_request(&frame, &seen));
+                ck_assert(is_refused(&request));
         }
 }
 
@@ -114,23 +107,19 @@ TEST(several_locks_are_asked_for_in_order)
 
         request.name = name_of("db/backup");
         request.further = (struct names_view){ .data = right, .size = sizeof(right), .count = 2 };
-        wire_write_request(&out, &request);
-        seen = read_back();
+        seen = read_back(&request);
         ck_assert_uint_eq(seen.further.count, 2);
         ck_assert(names_view_take(&seen.further, &name));
         ck_assert_str_eq(name.text, "db/c");
         ck_assert(names_view_take(&seen.further, &name));
         ck_assert_str_eq(name.text, "e");
         ck_assert(!names_view_take(&seen.further, &name));
-        expect_exact(reads_request);
         for (unsigned i = 0; i < 2 + ARRAY_SIZE(wrong); i++) {
-                bytes_clear(&out);
                 request.slots = i == 0 ? 2 : 0;
                 request.period_ms = i == 1 ? LIMIT_PERIOD_MIN_MS : 0;
                 if (i >= 2)
                         request.further = wrong[i - 2];
-                wire_write_request(&out, &request);
-                ck_assert_msg(!reads_request(&(struct wire_frame){ .type = WIRE_PREEMPT, .body = out.data + WIRE_HEADER_BYTES, .body_size = out.size - WIRE_HEADER_BYTES }), "%u", i);
+                ck_assert_msg(is_refused(&request), "%u", i);
         }
 }
 
@@ -138,11 +127,9 @@ TEST(question_about_a_wait_names_it)
 {
         struct wire_request request = { .type = WIRE_AWAIT, .tag = 7, .deadline_ms = 1000, .name = name_of("db/backup"), .token = 12 }, seen;
 
-        wire_write_request(&out, &request);
-        seen = read_back();
+        seen = read_back(&request);
         ck_assert_str_eq(seen.name.text, "db/backup");
         ck_assert_uint_eq(seen.token, 12);
-        expect_exact(reads_request);
         expect_refused_with(reads_request, 14, 0);                /* none */
 }
 
@@ -150,12 +137,10 @@ TEST(question_about_a_session_names_no_lock)
 {
         struct wire_request request = { .type = WIRE_AWAIT, .tag = 7, .deadline_ms = 1000, .token = 12, .bound = true }, seen;
 
-        wire_write_request(&out, &request);
-        seen = read_back();
+        seen = read_back(&request);
         ck_assert_uint_eq(seen.name.size, 0);
         ck_assert_uint_eq(seen.token, 12);
         ck_assert(seen.bound);
-        expect_exact(reads_request);
 }
 
 /* As a lease, in a session, or neither; a time to live is from a second to a day, and a session has its own. */
@@ -169,14 +154,12 @@ TEST_LOOP(preempt_says_how_long_it_lives, 0, 4)
         request.ttl_ms = ttls[_i];
         request.delay_ms = _i < 2 ? 0 : _i == 2 ? 1 : LIMIT_DELAY_MS;
         request.period_ms = _i == 0 ? 0 : _i == 1 ? LIMIT_PERIOD_MIN_MS : LIMIT_PERIOD_MS;
-        wire_write_request(&out, &request);
-        seen = read_back();
+        seen = read_back(&request);
         ck_assert_uint_eq(seen.session, sessions[_i]);
         ck_assert_uint_eq(seen.ttl_ms, ttls[_i]);
         ck_assert_uint_eq(seen.delay_ms, request.delay_ms);
         ck_assert_uint_eq(seen.period_ms, request.period_ms);
         expect_note(seen.holder, "nightly");
-        expect_exact(reads_request);
         if (_i == 0)
                 expect_refused_with(reads_request, 48, 1);        /* a millisecond */
         if (_i == 1)
@@ -199,8 +182,7 @@ TEST_LOOP(requests_about_sessions_are_read_as_written, 0, 3)
         struct wire_request request = about_session(types[_i]), seen;
         size_t named = types[_i] == WIRE_RENEW ? 6 : 30;          /* what comes after the client */
 
-        wire_write_request(&out, &request);
-        seen = read_back();
+        seen = read_back(&request);
         ck_assert_int_eq(seen.type, types[_i]);
         ck_assert_uint_eq(seen.tag, 7);
         ck_assert(id128_equal(seen.handle, request.handle));
@@ -211,7 +193,6 @@ TEST_LOOP(requests_about_sessions_are_read_as_written, 0, 3)
         ck_assert_uint_eq(seen.ttl_ms, request.ttl_ms);
         ck_assert_uint_eq(seen.delay_ms, request.delay_ms);
         expect_note(seen.holder, types[_i] == WIRE_OPEN ? "worker" : "");
-        expect_exact(reads_request);
         expect_refused_with(reads_request, 3, 0x80);              /* patience of 24 days */
         expect_refused_with(reads_request, named - 1, ' ');       /* no client id has spaces */
         if (types[_i] == WIRE_OPEN) {
@@ -231,13 +212,11 @@ TEST_LOOP(check_is_read_as_written, 0, 3)
         struct wire_request request = { .type = _i == 0 ? WIRE_CHECK : _i == 1 ? WIRE_SHOW : WIRE_QUEUE, .tag = 1, .min_index = UINT64_MAX, .consistent = true, .name = name_of("ä") };
         struct wire_request seen;
 
-        wire_write_request(&out, &request);
-        seen = read_back();
+        seen = read_back(&request);
         ck_assert_int_eq(seen.type, request.type);
         ck_assert_uint_eq(seen.min_index, UINT64_MAX);
         ck_assert(seen.consistent);
         ck_assert_str_eq(seen.name.text, "ä");
-        expect_exact(reads_request);
         expect_types(reads_request, (const uint8_t[]){ WIRE_CHECK, WIRE_SHOW, WIRE_QUEUE }, 3);
         expect_refused_with(reads_request, 12, 2);                /* neither consistent nor not */
 }
@@ -246,51 +225,42 @@ TEST(list_is_read_as_written)
 {
         struct wire_request request = { .type = WIRE_LIST, .min_index = 9, .after = name_of("db/a"), .after_token = 77, .limit = LIMIT_PAGE_ROWS }, seen;
 
-        wire_write_request(&out, &request);
-        seen = read_back();
+        seen = read_back(&request);
         ck_assert_uint_eq(seen.name.size, 0);
         ck_assert_str_eq(seen.after.text, "db/a");
         ck_assert_uint_eq(seen.limit, LIMIT_PAGE_ROWS);
         ck_assert_uint_eq(seen.min_index, 9);
-        expect_exact(reads_request);
         ck_assert_uint_eq(seen.after_token, 77);
         expect_refused_with(reads_request, 26, 0xe9);             /* 1001 rows */
-        bytes_clear(&out);
         request.limit = 0;
-        wire_write_request(&out, &request);
-        ck_assert(!reads_request(&(struct wire_frame){ .type = WIRE_LIST, .body = out.data + 13, .body_size = out.size - 13 }));
+        ck_assert(is_refused(&request));
 }
 
 TEST(history_is_read_as_written)
 {
         struct wire_request request = { .type = WIRE_HISTORY, .name = name_of("x"), .after_index = 12, .limit = 1 }, seen;
 
-        wire_write_request(&out, &request);
-        seen = read_back();
+        seen = read_back(&request);
         ck_assert_str_eq(seen.name.text, "x");
         ck_assert_uint_eq(seen.after_index, 12);
         ck_assert_uint_eq(seen.limit, 1);
-        expect_exact(reads_request);
 }
 
 TEST(watch_is_read_as_written)
 {
         struct wire_request request = { .type = WIRE_WATCH, .name = name_of("x"), .exact = true, .after_index = 12, .limit = 7 }, seen;
 
-        wire_write_request(&out, &request);
-        seen = read_back();
+        seen = read_back(&request);
         ck_assert_str_eq(seen.name.text, "x");
         ck_assert(seen.exact);
         ck_assert_uint_eq(seen.after_index, 12);
         ck_assert_uint_eq(seen.limit, 7);
-        expect_exact(reads_request);
         expect_refused_with(reads_request, 6, 2);
         expect_refused_with(reads_request, 15, 0);
         /* No name is a prefix of all, and exactly none. */
-        bytes_clear(&out);
         request.name = (struct lock_name){ 0 };
         request.exact = false;
-        wire_write_request(&out, &request);
+        (void)read_back(&request);
         expect_refused_with(reads_request, 5, 1);
 }
 
@@ -298,10 +268,8 @@ TEST_LOOP(wishes_of_an_operator_are_read_as_written, 0, 2)
 {
         struct wire_request request = { .type = _i ? WIRE_TRANSFER : WIRE_REMOVE, .tag = 1, .node = "follower-2" }, seen;
 
-        wire_write_request(&out, &request);
-        seen = read_back();
+        seen = read_back(&request);
         ck_assert_str_eq(seen.node, "follower-2");
-        expect_exact(reads_request);
         expect_types(reads_request, (const uint8_t[]){ WIRE_TRANSFER, WIRE_REMOVE, WIRE_CANCEL_INVITE }, 3);
         expect_refused_with(reads_request, 6, '\n');
 }
@@ -310,20 +278,16 @@ TEST_LOOP(invite_is_read_as_written, 0, 3)
 {
         struct wire_request request = { .type = WIRE_INVITE, .tag = 1, .period_ms = LIMIT_INVITE_MS, .limit = LIMIT_MEMBERS, .witness = _i == 1, .guest = _i == 2 }, seen;
 
-        wire_write_request(&out, &request);
-        seen = read_back();
+        seen = read_back(&request);
         ck_assert_str_eq(seen.node, "");
         ck_assert_uint_eq(seen.period_ms, LIMIT_INVITE_MS);
         ck_assert_uint_eq(seen.limit, LIMIT_MEMBERS);
         ck_assert(seen.witness == request.witness && seen.guest == request.guest);
-        expect_exact(reads_request);
         expect_refused_with(reads_request, out.size - WIRE_HEADER_BYTES - 1, 3);
-        bytes_clear(&out);
         request.limit = 1;
         request.period_ms = 5000;
         (void)strcpy(request.node, "leader");
-        wire_write_request(&out, &request);
-        ck_assert_str_eq(read_back().node, "leader");
+        ck_assert_str_eq(read_back(&request).node, "leader");
         expect_types(reads_request, (const uint8_t[]){ WIRE_INVITE }, 1);
 }
 
@@ -337,21 +301,17 @@ TEST_LOOP(invite_that_cannot_be_is_refused, 0, 5)
                 { .period_ms = 1000, .limit = 2, .node = "leader" },
         };
         struct wire_request request = wrong[_i];
-        struct wire_frame frame;
 
         request.type = WIRE_INVITE;
-        wire_write_request(&out, &request);
-        frame = only_frame();
-        ck_assert(!reads_request(&frame));
+        ck_assert(is_refused(&request));
 }
 
-TEST_LOOP(status_has_nothing_but_a_deadline, 0, 4)
+TEST_LOOP(status_has_nothing_but_a_deadline, 0, 5)
 {
         static const uint8_t types[] = { WIRE_STATUS, WIRE_MEMBERS, WIRE_LINKS, WIRE_INVITES, WIRE_METRICS };
+        const struct wire_request request = { .type = types[_i], .deadline_ms = LIMIT_DEADLINE_MS };
 
-        wire_write_request(&out, &(struct wire_request){ .type = types[_i], .deadline_ms = LIMIT_DEADLINE_MS });
-        ck_assert_uint_eq(read_back().deadline_ms, LIMIT_DEADLINE_MS);
-        expect_exact(reads_request);
+        ck_assert_uint_eq(read_back(&request).deadline_ms, LIMIT_DEADLINE_MS);
         expect_types(reads_request, types, ARRAY_SIZE(types));
 }
 
@@ -359,20 +319,14 @@ TEST(backup_is_read_as_written)
 {
         struct wire_request request = { .type = WIRE_BACKUP, .tag = 1, .min_index = 7, .backup = UINT64_MAX, .offset = 1 }, seen;
 
-        wire_write_request(&out, &request);
-        seen = read_back();
+        seen = read_back(&request);
         ck_assert_uint_eq(seen.min_index, 7);
         ck_assert_uint_eq(seen.backup, UINT64_MAX);
         ck_assert_uint_eq(seen.offset, 1);
-        expect_exact(reads_request);
-        bytes_clear(&out);
         request.backup = 0;                                       /* from the middle of what is still to be made */
-        wire_write_request(&out, &request);
-        ck_assert(!reads_request(&(struct wire_frame){ .type = WIRE_BACKUP, .body = out.data + 13, .body_size = out.size - 13 }));
-        bytes_clear(&out);
+        ck_assert(is_refused(&request));
         request.offset = 0;
-        wire_write_request(&out, &request);
-        expect_exact(reads_request);
+        (void)read_back(&request);
         expect_types(reads_request, (const uint8_t[]){ WIRE_BACKUP }, 1);
 }
 
@@ -384,7 +338,6 @@ TEST(longest_request_fits_its_limit)
         memset(text, 'n', sizeof(text));
         ck_assert(lock_name_set(&request.name, text, sizeof(text)));
         ck_assert(lock_name_set(&request.after, text, sizeof(text)));
-        wire_write_request(&out, &request);
+        ck_assert_uint_eq(read_back(&request).after.size, LIMIT_LOCK_NAME_BYTES);
         ck_assert_uint_le(out.size, LIMIT_CLIENT_REQUEST_BYTES);
-        ck_assert_uint_eq(read_back().after.size, LIMIT_LOCK_NAME_BYTES);
 }

@@ -23,13 +23,10 @@ static inline struct wire_request hear(unsigned n, enum wire_type type)
         }
 }
 
-static inline uint64_t submit(uint32_t ttl_ms, uint64_t session, uint64_t wait_ms)
+static inline uint64_t submit_wait(uint32_t ttl_ms, uint64_t session, uint64_t wait_ms)
 {
-        const struct dlock_request request = { .operation = DLOCK_OP_PREEMPT, .lock = "x", .ttl_ms = ttl_ms, .session = session, .wait_ms = wait_ms };
-        int64_t id = dlock_submit(dlock, &request);
-
-        ck_assert_int_gt(id, 0);
-        return (uint64_t)id;
+        return submit((struct dlock_request){ .operation = DLOCK_OP_PREEMPT, .lock = "x", .ttl_ms = ttl_ms,
+                                              .session = session, .wait_ms = wait_ms });
 }
 
 /* A handle whose request waits at node 0, which has been asked how it stands. */
@@ -38,7 +35,7 @@ static inline struct wire_request waiting(uint32_t ttl_ms, uint64_t session, uin
         struct wire_request request;
 
         greeted_handle();
-        wait_id = submit(ttl_ms, session, wait_ms);
+        wait_id = submit_wait(ttl_ms, session, wait_ms);
         first = request = node_wait_request(0);
         ck_assert_int_eq(request.type, WIRE_PREEMPT);
         ck_assert(request.wait);
@@ -74,9 +71,8 @@ static inline void expect_new_place(void)
         ck_assert(request.wait);
         ck_assert(!id128_equal(request.handle, first.handle) || request.seq > first.seq);
         node_tell(0, &request, WIRE_YES, GRANT + 1, "me", NULL);
-        answer = wait_answer();
+        answer = expect_answer(DLOCK_YES);
         ck_assert_uint_eq(answer.id, wait_id);
-        ck_assert_int_eq(answer.outcome, DLOCK_YES);
         ck_assert_uint_eq(answer.token, GRANT + 1);
         ck_assert_uint_eq(answer.session, GRANT + 1);
 }

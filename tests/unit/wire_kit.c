@@ -29,13 +29,13 @@ struct lock_name name_of(const char *text)
         return name;
 }
 
-struct wire_frame only_frame(void)
+const struct wire_frame *only_frame(void)
 {
-        struct wire_frame frame;
+        static struct wire_frame frame;
 
         ck_assert_int_eq(wire_frame_parse(out.data, out.size, LIMIT_CLIENT_REPLY_BYTES, &frame), WIRE_FRAME_READY);
         ck_assert_uint_eq(frame.total, out.size);
-        return frame;
+        return &frame;
 }
 
 bool reads_hello(const struct wire_frame *frame)
@@ -112,7 +112,7 @@ bool reads_page(const struct wire_frame *frame)
 /* The copies end where the body ends, so that a sanitizer sees every step beyond. */
 void expect_exact(frame_reader reads)
 {
-        struct wire_frame frame = only_frame();
+        struct wire_frame frame = *only_frame();
 
         for (size_t size = 0; size <= frame.body_size + 1; size++) {
                 _cleanup_free_ uint8_t *body = calloc(1, size + 1);
@@ -128,7 +128,7 @@ void expect_exact(frame_reader reads)
 
 void expect_types(frame_reader reads, const uint8_t *right, size_t count)
 {
-        struct wire_frame frame = only_frame();
+        struct wire_frame frame = *only_frame();
 
         for (unsigned type = 0; type < 256; type++) {
                 bool expected = false;
@@ -143,7 +143,7 @@ void expect_types(frame_reader reads, const uint8_t *right, size_t count)
 
 void expect_refused_with(frame_reader reads, size_t at, uint8_t value)
 {
-        struct wire_frame frame = only_frame();
+        struct wire_frame frame = *only_frame();
         uint8_t kept = out.data[WIRE_HEADER_BYTES + at];
 
         ck_assert(reads(&frame));

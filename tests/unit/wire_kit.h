@@ -32,7 +32,8 @@ bool reads_piece(const struct wire_frame *frame);
 bool reads_page(const struct wire_frame *frame);
 
 /* --- the frame in out --- */
-struct wire_frame only_frame(void);
+/* Valid until the next call. */
+const struct wire_frame *only_frame(void);
 /* It is read; shorter by any count, or longer by one byte, it is not. */
 void expect_exact(frame_reader reads);
 /* Of all types only these may be read by reads. */
