@@ -12,12 +12,17 @@ struct lock_flight *flight;
 uint64_t index_next;
 uint32_t handle_next;
 
+/* The entries in flight, by their index. */
+static struct lock_change appended[8];
+static uint64_t last_applied;
+
 void lock_setup(void)
 {
         table = lock_table_new();
         flight = lock_flight_new();
         index_next = 1;
         handle_next = 1;
+        last_applied = 0;
 }
 
 void lock_teardown(void)
@@ -26,35 +31,80 @@ void lock_teardown(void)
         lock_table_free(table);
 }
 
+struct lock_name name_of(const char *text)
+{
+        struct lock_name name = { 0 };
+
+        ck_assert(lock_name_set(&name, text, strlen(text)));
+        return name;
+}
+
+struct client_id client_of(const char *text)
+{
+        struct client_id client = { 0 };
+
+        ck_assert(client_id_set(&client, text, strlen(text)));
+        return client;
+}
+
+struct principal principal_of(const char *text)
+{
+        struct principal principal = { 0 };
+
+        ck_assert(principal_set(&principal, text, strlen(text)));
+        return principal;
+}
+
 struct lock_request request_of(enum lock_change_kind kind, const char *client, const char *lock)
 {
-        struct lock_request request = { .kind = kind, .seq = 1 };
+        struct lock_request request = { .kind = kind, .seq = 1, .client = client_of(client) };
 
         memcpy(request.handle.bytes, &handle_next, sizeof(handle_next));
         handle_next++;
-        ck_assert(client_id_set(&request.client, client, strlen(client)));
-        ck_assert(principal_set(&request.principal, "uid:1", 5));
         if (lock)
-                ck_assert(lock_name_set(&request.name, lock, strlen(lock)));
+                request.name = name_of(lock);
+        return as("uid:1", request);
+}
+
+struct lock_request as(const char *principal, struct lock_request request)
+{
+        request.principal = principal_of(principal);
         return request;
 }
 
-struct lock_decision decide(const struct lock_request *request)
+struct lock_request waiting(struct lock_request request)
+{
+        request.wait = true;
+        return request;
+}
+
+struct lock_request with_slots(uint16_t slots, struct lock_request request)
+{
+        request.slots = slots;
+        return request;
+}
+
+struct lock_decision decide(struct lock_request request)
 {
         struct lock_decision decision;
 
-        lock_decide(table, flight, request, &decision);
+        lock_decide(table, flight, &request, &decision);
         return decision;
 }
 
-/* Seen by later decisions, not yet in the table. */
-uint64_t append(const struct lock_request *request)
+uint64_t append_change(struct lock_change change)
+{
+        appended[index_next % ARRAY_SIZE(appended)] = change;
+        lock_flight_add(flight, table, index_next, &change);
+        return index_next++;
+}
+
+uint64_t append(struct lock_request request)
 {
         struct lock_decision decision = decide(request);
 
         ck_assert_int_eq(decision.outcome, LOCK_ACCEPTED);
-        lock_flight_add(flight, table, index_next, &decision.change);
-        return index_next++;
+        return append_change(decision.change);
 }
 
 void apply(uint64_t index, const struct lock_change *change)
@@ -63,17 +113,36 @@ void apply(uint64_t index, const struct lock_change *change)
 
         lock_table_apply(table, &moment, change);
         lock_flight_applied(flight, index);
+        last_applied = index;
 }
 
-uint64_t make(const struct lock_request *request)
+void apply_next(void)
 {
-        struct lock_decision decision = decide(request);
-        uint64_t index = index_next++;
+        ck_assert_uint_le(index_next - last_applied, ARRAY_SIZE(appended));
+        apply(last_applied + 1, &appended[(last_applied + 1) % ARRAY_SIZE(appended)]);
+}
 
-        ck_assert_int_eq(decision.outcome, LOCK_ACCEPTED);
-        lock_flight_add(flight, table, index, &decision.change);
-        apply(index, &decision.change);
+uint64_t make(struct lock_request request)
+{
+        uint64_t index = append(request);
+
+        apply(index, &appended[index % ARRAY_SIZE(appended)]);
         return index;
+}
+
+uint64_t hold(const char *client, const char *lock)
+{
+        return make(request_of(LOCK_CHANGE_PREEMPT, client, lock));
+}
+
+uint64_t wait_for(const char *client, const char *lock)
+{
+        return make(wait_of(client, lock, 5000));
+}
+
+uint64_t give_back(const char *client, const char *lock, uint64_t token)
+{
+        return make(release_of(client, lock, token));
 }
 
 uint64_t open_session(const char *client, uint32_t ttl_ms)
@@ -81,7 +150,7 @@ uint64_t open_session(const char *client, uint32_t ttl_ms)
         struct lock_request request = request_of(LOCK_CHANGE_OPEN, client, NULL);
 
         request.ttl_ms = ttl_ms;
-        return make(&request);
+        return make(request);
 }
 
 struct lock_request in_session(const char *client, const char *lock, uint64_t session)
@@ -102,18 +171,20 @@ struct lock_request lease_of(const char *client, const char *lock, uint32_t ttl_
 
 struct lock_request wait_of(const char *client, const char *lock, uint32_t ttl_ms)
 {
-        struct lock_request request = lease_of(client, lock, ttl_ms);
+        return waiting(lease_of(client, lock, ttl_ms));
+}
 
-        request.wait = true;
+struct lock_request of_hold(enum lock_change_kind kind, const char *client, const char *lock, uint64_t token)
+{
+        struct lock_request request = request_of(kind, client, lock);
+
+        request.token = token;
         return request;
 }
 
 struct lock_request release_of(const char *client, const char *lock, uint64_t token)
 {
-        struct lock_request request = request_of(LOCK_CHANGE_RELEASE, client, lock);
-
-        request.token = token;
-        return request;
+        return of_hold(LOCK_CHANGE_RELEASE, client, lock, token);
 }
 
 struct lock_request of_session(enum lock_change_kind kind, const char *client, uint64_t session)
@@ -126,11 +197,8 @@ struct lock_request of_session(enum lock_change_kind kind, const char *client, u
 
 struct lock_change end_of(uint64_t session, const char *client)
 {
-        struct lock_change change = { .kind = LOCK_CHANGE_EXPIRE, .session = session };
-
-        ck_assert(client_id_set(&change.client, client, strlen(client)));
-        ck_assert(principal_set(&change.principal, "uid:1", 5));
-        return change;
+        return (struct lock_change){ .kind = LOCK_CHANGE_EXPIRE, .session = session,
+                                     .client = client_of(client), .principal = principal_of("uid:1") };
 }
 
 void expire(uint64_t session, const char *client)
@@ -142,18 +210,17 @@ void expire(uint64_t session, const char *client)
 
 bool is_owned(const char *lock)
 {
-        struct lock_name name = { 0 };
+        const struct lock_name name = name_of(lock);
         struct lock_view view;
 
-        return lock_name_set(&name, lock, strlen(lock)) && lock_table_find(table, &name, &view);
+        return lock_table_find(table, &name, &view);
 }
 
 void expect_owner(const char *lock, const char *client, uint64_t token)
 {
-        struct lock_name name = { 0 };
+        const struct lock_name name = name_of(lock);
         struct lock_view view;
 
-        ck_assert(lock_name_set(&name, lock, strlen(lock)));
         ck_assert(lock_table_find(table, &name, &view));
         ck_assert_str_eq(view.owner, client);
         ck_assert_uint_eq(view.token, token);
@@ -161,19 +228,33 @@ void expect_owner(const char *lock, const char *client, uint64_t token)
 
 size_t queue_length(const char *lock)
 {
-        struct lock_name name = { 0 };
+        const struct lock_name name = name_of(lock);
 
-        ck_assert(lock_name_set(&name, lock, strlen(lock)));
         return lock_table_queue_length(table, &name);
 }
 
 uint64_t held_by(const char *client)
 {
-        struct client_id id = { 0 };
+        const struct client_id id = client_of(client);
         struct lock_client_view view;
 
-        ck_assert(client_id_set(&id, client, strlen(client)));
         return lock_table_find_client(table, &id, &view) ? view.held : UINT64_MAX;
+}
+
+bool load_image(struct lock_table *into, const struct lock_image *image, size_t size)
+{
+        return lock_table_load(into, image->kind, image->key, image->label, image->number, image->body.data, size);
+}
+
+void restart(void)
+{
+        struct lock_table *loaded = lock_table_new();
+
+        load_all(table, loaded);
+        ck_assert_uint_eq(lock_table_dirty_count(table), 0);
+        expect_equal(table, loaded);
+        lock_table_free(table);
+        table = loaded;
 }
 
 void load_all(struct lock_table *from, struct lock_table *to)
@@ -182,7 +263,7 @@ void load_all(struct lock_table *from, struct lock_table *to)
 
         while (lock_table_take_image(from, &image))
                 if (!image.deleted)
-                        ck_assert(lock_table_load(to, image.kind, image.key, image.label, image.number, image.body.data, image.body.size));
+                        ck_assert(load_image(to, &image, image.body.size));
         bytes_done(&image.body);
         ck_assert(lock_table_load_finish(to));
 }

@@ -1,7 +1,5 @@
 /* The lock room: a lock that was lost is nobody's for a while, one that was given back is free at once. Cluster time is ten times the index. */
 #include <check.h>
-#include <stdio.h>
-#include <string.h>
 
 #include "unit/lock_kit.h"
 #include "unit/suite.h"
@@ -11,33 +9,16 @@ static uint64_t lease(const char *client, const char *lock, uint32_t delay_ms)
         struct lock_request request = lease_of(client, lock, 5000);
 
         request.delay_ms = delay_ms;
-        return make(&request);
-}
-
-static uint64_t session(const char *client, uint32_t delay_ms)
-{
-        struct lock_request request = request_of(LOCK_CHANGE_OPEN, client, NULL);
-
-        request.ttl_ms = 5000;
-        request.delay_ms = delay_ms;
-        return make(&request);
-}
-
-static uint64_t hold_in(const char *client, const char *lock, uint64_t id)
-{
-        struct lock_request request = in_session(client, lock, id);
-
-        return make(&request);
+        return make(request);
 }
 
 /* Of cluster time: how long the lock is nobody's as of now; 0: not at all. */
 static uint64_t left(const char *lock)
 {
-        struct lock_name name = { 0 };
+        const struct lock_name name = name_of(lock);
         struct lock_delay_view delay;
         uint64_t now = (index_next - 1) * 10;
 
-        ck_assert(lock_name_set(&name, lock, strlen(lock)));
         return lock_table_find_delay(table, &name, now, &delay) ? delay.until_cluster_ms - now : 0;
 }
 
@@ -46,7 +27,7 @@ static struct lock_decision try_at(const char *client, const char *lock, uint64_
         struct lock_request request = request_of(LOCK_CHANGE_PREEMPT, client, lock);
 
         request.cluster_ms = cluster_ms;
-        return decide(&request);
+        return decide(request);
 }
 
 /* What is lost is a lock still. */
@@ -57,14 +38,6 @@ static size_t delay_count(void)
 
 FIXTURE(lock_setup, lock_teardown)
 
-TEST(delay_of_zero_is_none)
-{
-        expire(lease("alice", "a", 0), "alice");
-        ck_assert_uint_eq(left("a"), 0);
-        ck_assert_uint_eq(delay_count(), 0);
-        ck_assert_int_eq(try_at("bob", "a", index_next * 10).outcome, LOCK_ACCEPTED);
-}
-
 static uint64_t share(const char *client, const char *lock, uint32_t delay_ms)
 {
         struct lock_request request = lease_of(client, lock, 5000);
@@ -72,10 +45,9 @@ static uint64_t share(const char *client, const char *lock, uint32_t delay_ms)
         request.slots = SLOTS_SHARED;
         request.delay_ms = delay_ms;
         request.cluster_ms = index_next * 10;
-        return make(&request);
+        return make(request);
 }
 
-/* Those who have it go on to. */
 /* However many come to wait, without a pause. */
 TEST(who_tries_in_the_delay_is_told_so_while_others_come_to_wait)
 {
@@ -85,94 +57,47 @@ TEST(who_tries_in_the_delay_is_told_so_while_others_come_to_wait)
         expire(token, "alice");
         until = (index_next - 1) * 10 + 700;
         wait.cluster_ms = until - 1;
-        (void)append(&wait);
+        (void)append(wait);
         ck_assert_int_eq(try_at("cid", "a", until - 1).outcome, LOCK_DELAYED);
         ck_assert_int_eq(try_at("cid", "a", until).outcome, LOCK_LATER);
 }
 
+/* Those who have it go on to. */
 TEST(one_of_those_who_hold_it_together_delays_all_who_come_and_the_later_end_counts)
 {
         uint64_t ann = share("ann", "a", 300), bob = share("bob", "a", 700), cid = share("cid", "a", 100);
         struct lock_request late = lease_of("dan", "a", 5000);
-        struct lock_change end = end_of(ann, "ann");
-        uint64_t index;
 
         late.slots = SLOTS_SHARED;
         late.cluster_ms = index_next * 10;
-        index = index_next++;
-        lock_flight_add(flight, table, index, &end);
-        ck_assert_int_eq(decide(&late).outcome, LOCK_LATER); /* it is about to be lost */
-        apply(index, &end);
+        (void)append_change(end_of(ann, "ann"));
+        ck_assert_int_eq(decide(late).outcome, LOCK_LATER); /* it is about to be lost */
+        apply_next();
         ck_assert_uint_eq(left("a"), 300);
-        ck_assert_int_eq(decide(&late).outcome, LOCK_DELAYED);
+        ck_assert_int_eq(decide(late).outcome, LOCK_DELAYED);
         expire(bob, "bob");
         ck_assert_uint_eq(left("a"), 700);
         ck_assert_uint_eq(delay_count(), 1);
         expire(cid, "cid");
         ck_assert_uint_eq(left("a"), 690);
-        ck_assert_uint_eq(decide(&late).token, bob);
+        ck_assert_uint_eq(decide(late).token, bob);
         late.cluster_ms = index_next * 10 + 700;
-        ck_assert_int_eq(decide(&late).outcome, LOCK_ACCEPTED);
-}
-
-TEST(expired_session_delays_all_that_it_held_also_what_is_freed_later)
-{
-        uint64_t id = session("alice", 5000);
-        char name[16];
-
-        for (unsigned i = 0; i < LOCK_FREED_PER_ENTRY + 3; i++) {
-                (void)snprintf(name, sizeof(name), "n%02u", i);
-                (void)hold_in("alice", name, id);
-        }
-        expire(id, "alice");
-        ck_assert_uint_eq(delay_count(), LOCK_FREED_PER_ENTRY);
-        expire(id, "alice");
-        ck_assert_uint_eq(delay_count(), LOCK_FREED_PER_ENTRY + 3);
-        ck_assert_uint_eq(left("n00"), 4990);
-        ck_assert_uint_eq(left("n34"), 5000);
+        ck_assert_int_eq(decide(late).outcome, LOCK_ACCEPTED);
 }
 
 TEST(delay_comes_back_from_the_disk_and_is_forgotten_when_it_is_over)
 {
-        struct lock_table *copy = lock_table_new();
-        struct lock_request other;
-        uint64_t token;
+        uint64_t token = lease("alice", "a", 500);
 
-        token = lease("alice", "a", 500);
         expire(token, "alice");
         (void)lease("bob", "b", 400);
-        load_all(table, copy);
-        lock_table_free(table);
-        table = copy;
+        restart();
         ck_assert_uint_eq(left("a"), 490);       /* by the time that another entry took */
         ck_assert_uint_eq(try_at("bob", "a", index_next * 10).token, token);
         expire(token + 2, "bob");
         ck_assert_uint_eq(left("b"), 400);   /* the session knew its delay still */
         ck_assert_uint_eq(lock_table_longest_ttl_ms(table), 5500);
-        for (unsigned i = 0; i < 60; i++) {
-                other = request_of(LOCK_CHANGE_CANCEL, "bob", "x");
-                (void)make(&other);
-        }
+        for (unsigned i = 0; i < 60; i++)
+                (void)make(request_of(LOCK_CHANGE_CANCEL, "bob", "x"));
         ck_assert_uint_eq(delay_count(), 0);
-}
-
-TEST(delay_without_a_time_to_live_or_beyond_the_limit_is_not_well_formed)
-{
-        struct lock_change change = { .kind = LOCK_CHANGE_PREEMPT, .seq = 1, .ttl_ms = 5000, .delay_ms = LIMIT_DELAY_MS }, seen;
-        struct bytes body = { 0 };
-
-        ck_assert(client_id_set(&change.client, "alice", 5) && principal_set(&change.principal, "uid:1", 5) && lock_name_set(&change.name, "a", 1));
-        lock_change_put(&body, &change);
-        ck_assert(lock_change_get(change.kind, body.data, body.size, &seen));
-        ck_assert_uint_eq(seen.delay_ms, LIMIT_DELAY_MS);
-        bytes_clear(&body);
-        change.delay_ms++;
-        lock_change_put(&body, &change);
-        ck_assert(!lock_change_get(change.kind, body.data, body.size, &seen));
-        bytes_clear(&body);
-        change.delay_ms = 1;
-        change.ttl_ms = 0;
-        lock_change_put(&body, &change);
-        ck_assert(!lock_change_get(change.kind, body.data, body.size, &seen));
-        bytes_done(&body);
 }

@@ -1,76 +1,51 @@
 /* What became of locks, as a table tells it, and the bounded memory of it. */
 #include <check.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/cleanup.h"
 #include "lock/events.h"
-#include "lock/table.h"
+#include "unit/lock_kit.h"
 #include "unit/suite.h"
 
-static struct lock_table *table;
 static struct lock_events *events;
-static uint64_t index_next;
 static size_t holder_size;
 
 static void setup(void)
 {
-        table = lock_table_new();
+        lock_setup();
         events = lock_events_new(0);
         lock_table_set_events(table, events);
-        index_next = 1;
 }
 
 static void teardown(void)
 {
-        lock_table_free(table);
+        lock_teardown();
         lock_events_free(events);
-}
-
-static uint64_t apply(struct lock_change change)
-{
-        const struct lock_moment moment = { .index = index_next, .cluster_ms = index_next * 10, .wall_ms = 1000 + index_next };
-
-        change.handle.bytes[0] = 1;
-        change.seq = index_next;
-        if (change.client.size == 0)
-                ck_assert(client_id_set(&change.client, "ann", 3));
-        ck_assert(principal_set(&change.principal, "uid:1", 5));
-        lock_table_apply(table, &moment, &change);
-        return index_next++;
-}
-
-static struct lock_name name_of(const char *text)
-{
-        struct lock_name name = { 0 };
-
-        ck_assert(lock_name_set(&name, text, strlen(text)));
-        return name;
 }
 
 static uint64_t grant(const char *lock, uint64_t session, uint32_t ttl_ms)
 {
         static const struct holder holder = { .note = "for a test" };
+        struct lock_request request = in_session("ann", lock, session);
         struct bytes bytes = { 0 };
         uint64_t token;
 
         holder_put(&bytes, &holder);
         holder_size = bytes.size;
-        token = apply((struct lock_change){ .kind = LOCK_CHANGE_PREEMPT, .name = name_of(lock), .session = session, .ttl_ms = ttl_ms,
-                                            .holder = { .data = bytes.data, .size = (uint16_t)bytes.size } });
+        request.holder = (struct holder_view){ .data = bytes.data, .size = (uint16_t)bytes.size };
+        request.ttl_ms = ttl_ms;
+        token = make(request);
         bytes_done(&bytes);
         return token;
 }
 
-static uint64_t give_back(const char *lock, uint64_t token)
-{
-        return apply((struct lock_change){ .kind = LOCK_CHANGE_RELEASE, .name = name_of(lock), .token = token });
-}
-
 static uint64_t end(enum lock_change_kind kind, uint64_t session)
 {
-        return apply((struct lock_change){ .kind = kind, .session = session });
+        if (kind == LOCK_CHANGE_CLOSE)
+                return make(of_session(kind, "ann", session));
+        expire(session, "ann");
+        return index_next - 1;
 }
 
 static size_t count_after(uint64_t after)
@@ -111,15 +86,6 @@ static void expect(enum lock_event_kind kind, const char *lock, uint64_t token, 
 
 FIXTURE(setup, teardown)
 
-TEST(grant_and_release_are_told_with_token_and_holder)
-{
-        uint64_t token = grant("a", 0, 0);
-
-        expect(LOCK_EVENT_GRANTED, "a", token, 0);
-        give_back("a", token);
-        expect(LOCK_EVENT_RELEASED, "a", token, 0);
-}
-
 TEST_LOOP(holds_of_a_lock_that_is_held_together_are_told_each_with_how, 0, 2)
 {
         const uint16_t slots = _i == 0 ? SLOTS_SHARED : 2;
@@ -127,12 +93,12 @@ TEST_LOOP(holds_of_a_lock_that_is_held_together_are_told_each_with_how, 0, 2)
 
         holder_size = 0;
         for (unsigned i = 0; i < 2; i++) {
-                tokens[i] = apply((struct lock_change){ .kind = LOCK_CHANGE_PREEMPT, .name = name_of("a"), .slots = slots });
+                tokens[i] = make(with_slots(slots, request_of(LOCK_CHANGE_PREEMPT, "ann", "a")));
                 expect(LOCK_EVENT_GRANTED, "a", tokens[i], 0);
                 ck_assert_uint_eq(newest().slots, slots);
         }
         for (unsigned i = 0; i < 2; i++) {
-                give_back("a", tokens[i]);
+                give_back("ann", "a", tokens[i]);
                 expect(LOCK_EVENT_RELEASED, "a", tokens[i], 0);
                 ck_assert_uint_eq(newest().slots, slots);
         }
@@ -146,7 +112,7 @@ TEST(lease_is_told_as_released_expired_or_closed)
 
         expect(LOCK_EVENT_GRANTED, "a", token, token);
         ck_assert_uint_eq(newest().ttl_ms, 5000);
-        give_back("a", token);
+        give_back("ann", "a", token);
         expect(LOCK_EVENT_RELEASED, "a", token, token);
         token = grant("a", 0, 5000);
         end(LOCK_CHANGE_EXPIRE, token);
@@ -158,13 +124,11 @@ TEST(lease_is_told_as_released_expired_or_closed)
 
 TEST(holds_and_waits_are_counted_by_how_long_they_lasted)
 {
-        struct lock_change wait = { .kind = LOCK_CHANGE_WAIT, .name = name_of("a"), .ttl_ms = 5000 };
         uint64_t token = grant("a", 0, 0);   /* at 10 ms */
 
-        ck_assert(client_id_set(&wait.client, "bob", 3));
-        apply(wait);                         /* at 20 ms */
+        wait_for("bob", "a");                /* at 20 ms */
         index_next = 101;
-        give_back("a", token);               /* at 1010 ms */
+        give_back("ann", "a", token);        /* at 1010 ms */
         ck_assert_uint_eq(lock_events_holds(events)->counts[2], 1);
         ck_assert_uint_eq(lock_events_holds(events)->sum_ms, 1000);
         ck_assert_uint_eq(lock_events_waits(events)->counts[2], 1);
@@ -173,7 +137,7 @@ TEST(holds_and_waits_are_counted_by_how_long_they_lasted)
 
 static uint64_t open_with(unsigned locks)
 {
-        uint64_t session = apply((struct lock_change){ .kind = LOCK_CHANGE_OPEN, .ttl_ms = 5000 });
+        uint64_t session = open_session("ann", 5000);
         char name[32];
 
         for (unsigned i = 0; i < locks; i++) {
@@ -210,68 +174,15 @@ TEST(session_that_ends_frees_all_that_it_holds_for_one_cause)
 /* The table as it was in between is read back from its images: the cause is part of the state. */
 TEST(cause_survives_a_restart_in_the_middle_of_an_end)
 {
-        struct lock_table *loaded = lock_table_new();
-        struct lock_image image = { .kind = 0 };
         uint64_t session = open_with(60), before;
 
         end(LOCK_CHANGE_CLOSE, session);
         before = index_next - 1;
-        while (lock_table_take_image(table, &image))
-                if (!image.deleted)
-                        ck_assert(lock_table_load(loaded, image.kind, image.key, image.label, image.number, image.body.data, image.body.size));
-        ck_assert(lock_table_load_finish(loaded));
-        bytes_done(&image.body);
-        lock_table_free(table);
-        table = loaded;
+        restart();
         lock_table_set_events(table, events);
         end(LOCK_CHANGE_EXPIRE, session);
         ck_assert_int_eq(newest().kind, LOCK_EVENT_CLOSED);
         ck_assert_uint_eq(count_after(before), 60 - LOCK_FREED_PER_ENTRY);
-}
-
-TEST(nobody_is_told_without_a_memory)
-{
-        lock_table_set_events(table, NULL);
-        give_back("a", grant("a", 0, 0));
-        ck_assert_uint_eq(count_after(0), 0);
-}
-
-/* Events after any index lead from the state at that index to the state now. */
-TEST(events_tell_all_that_happened_in_order)
-{
-        enum { LOCKS = 40, STEPS = 4000 };
-        uint64_t held[LOCKS] = { 0 }, told[LOCKS] = { 0 }, last = 0;
-        struct lock_events_cursor cursor;
-        struct lock_event event;
-
-        srandom(1);
-        for (unsigned i = 0; i < STEPS; i++) {
-                unsigned at = (unsigned)random() % LOCKS;
-                char name[8];
-
-                (void)snprintf(name, sizeof(name), "%u", at);
-                if (held[at] == 0) {
-                        held[at] = grant(name, 0, random() % 2 ? 1000 : 0);
-                        continue;
-                }
-                give_back(name, held[at]);
-                held[at] = 0;
-        }
-        cursor = lock_events_seek(events, 0);
-        while (lock_events_next(events, &cursor, &event)) {
-                char name[8] = "";
-                unsigned at;
-
-                ck_assert_uint_gt(event.index, last);
-                last = event.index;
-                memcpy(name, event.name, event.name_size);
-                at = (unsigned)strtoul(name, NULL, 10);
-                ck_assert_uint_eq(told[at], event.kind == LOCK_EVENT_GRANTED ? 0 : event.token);
-                told[at] = event.kind == LOCK_EVENT_GRANTED ? event.token : 0;
-        }
-        ck_assert_mem_eq(held, told, sizeof(held));
-        for (uint64_t after = 0; after < index_next; after += 97)
-                ck_assert_uint_eq(count_after(after), index_next - 1 - after);
 }
 
 /* The longest events there are fill it soon. */

@@ -30,9 +30,8 @@ static struct lock_decision try(struct lock_request request)
         struct lock_decision decision;
 
         request.cluster_ms = now_ms;
-        (void)principal_set(&request.principal, user, strlen(user));
-        (void)client_id_set(&request.client, user, strlen(user));
-        decision = decide(&request);
+        request.client = client_of(user);
+        decision = decide(as(user, request));
         if (decision.outcome == LOCK_ACCEPTED)
                 lock_table_apply(table, &(struct lock_moment){ index_next++, now_ms, WALL_MS + now_ms },
                                  &decision.change);
@@ -53,9 +52,8 @@ static uint64_t acquire(const char *name)
 
 static struct lock_decision begin(const char *name, uint64_t token, uint64_t period_ms, uint16_t kind)
 {
-        struct lock_request request = request_of(LOCK_CHANGE_BEGIN, "c", name);
+        struct lock_request request = of_hold(LOCK_CHANGE_BEGIN, "c", name, token);
 
-        request.token = token;
         request.period_ms = period_ms;
         request.run = kind;
         return try(request);
@@ -88,9 +86,8 @@ static void pass(uint64_t ms)
 
 static bool find(const struct lock_table *in, const char *name, struct lock_job_view *ret_view)
 {
-        struct lock_name key;
+        const struct lock_name key = name_of(name);
 
-        (void)lock_name_set(&key, name, strlen(name));
         return lock_table_find_job(in, &key, now_ms, ret_view);
 }
 
@@ -242,11 +239,6 @@ static void take_period(struct lock_image *image)
         ck_assert_int_eq(image->kind, LOCK_IMAGE_PERIOD);
 }
 
-static bool load(struct lock_table *into, const struct lock_image *image, size_t size)
-{
-        return lock_table_load(into, image->kind, image->key, image->label, image->number, image->body.data, size);
-}
-
 /* The image of one job is loaded under 10,000 names, as at the start of a node.
  * A node may grow by 12 MiB for them, and it also fills its caches. */
 TEST(ten_thousand_jobs_with_30_runs_take_less_than_9_mib)
@@ -260,7 +252,7 @@ TEST(ten_thousand_jobs_with_30_runs_take_less_than_9_mib)
         for (unsigned i = 0; i < 10000; i++) {
                 (void)snprintf(image.key, sizeof(image.key), "backup/database/%05u", i);
                 (void)memcpy(image.body.data + 2, image.key, strlen(image.key));
-                ck_assert(load(all, &image, image.body.size));
+                ck_assert(load_image(all, &image, image.body.size));
         }
         ck_assert_uint_le(mallinfo2().uordblks, before + (9 << 20));
         bytes_done(&image.body);
@@ -285,7 +277,7 @@ TEST(cut_image_loads_only_where_older_versions_end_it)
                 struct lock_table *again = lock_table_new();
                 struct lock_job_view view;
 
-                if (load(again, &image, size)) {
+                if (load_image(again, &image, size)) {
                         ck_assert(!find(again, "backup", &view));
                         loaded++;
                 }

@@ -4,29 +4,15 @@
 
 #include "base/cleanup.h"
 #include "lock/rules.h"
+#include "unit/lock_kit.h"
 #include "unit/suite.h"
-
-static struct lock_table *table;
-static uint64_t last_index;
-
-static void setup(void)
-{
-        table = lock_table_new();
-        last_index = 10;
-}
-
-static void teardown(void)
-{
-        lock_table_free(table);
-}
 
 static void set(const char *name, const char *who)
 {
-        struct lock_rule rule = { .by = "root@db1" };
+        struct lock_rule rule = { .name = name_of(name), .by = "root@db1" };
 
-        ck_assert(lock_name_set(&rule.name, name, strlen(name)));
         (void)snprintf(rule.who, sizeof(rule.who), "%s", who);
-        lock_table_apply_rule(table, &(struct lock_moment){ .index = ++last_index }, &rule);
+        lock_table_apply_rule(table, &(struct lock_moment){ .index = index_next++ }, &rule);
 }
 
 static const char *rule_for(const char *lock, const char *except)
@@ -36,7 +22,13 @@ static const char *rule_for(const char *lock, const char *except)
         return rule ? rule->name.text : "";
 }
 
-FIXTURE(setup, teardown)
+static void setup(void)
+{
+        lock_setup();
+        index_next = 11;
+}
+
+FIXTURE(setup, lock_teardown)
 
 TEST(longest_rule_wins_among_256)
 {
@@ -95,7 +87,7 @@ TEST_LOOP(refusal_with_the_longest_names_still_says_whom_the_rule_allows, 0, 8)
 {
         char name[LIMIT_LOCK_NAME_BYTES + 1] = "", host[LIMIT_NODE_NAME_BYTES + 1] = "";
         char who[LIMIT_RULE_BYTES + 1] = "ann";
-        struct lock_answer answer = { .outcome = LOCK_FORBIDDEN, .token = last_index + 1 };
+        struct lock_answer answer = { .outcome = LOCK_FORBIDDEN, .token = index_next };
         char reason[LIMIT_REASON_BYTES + 1];
 
         for (size_t size = 0; size + 2 < sizeof(name); size += 2)

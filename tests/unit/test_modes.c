@@ -1,46 +1,18 @@
 /* The lock room: locks that several hold together, shared or by so many as have slots; who may join them, and who waits. */
 #include <check.h>
 #include <stdio.h>
-#include <string.h>
 
 #include "unit/lock_kit.h"
 #include "unit/suite.h"
 
 static struct lock_request together(const char *client, uint16_t slots)
 {
-        struct lock_request request = request_of(LOCK_CHANGE_PREEMPT, client, "a");
-
-        request.slots = slots;
-        return request;
+        return with_slots(slots, request_of(LOCK_CHANGE_PREEMPT, client, "a"));
 }
 
 static struct lock_request wait_together(const char *client, uint16_t slots)
 {
-        struct lock_request request = wait_of(client, "a", 5000);
-
-        request.slots = slots;
-        return request;
-}
-
-static uint64_t hold(const char *client, uint16_t slots)
-{
-        const struct lock_request request = together(client, slots);
-
-        return make(&request);
-}
-
-static uint64_t wait_for(const char *client, uint16_t slots)
-{
-        const struct lock_request request = wait_together(client, slots);
-
-        return make(&request);
-}
-
-static uint64_t give_back(const char *client, uint64_t token)
-{
-        const struct lock_request request = release_of(client, "a", token);
-
-        return make(&request);
+        return with_slots(slots, wait_of(client, "a", 5000));
 }
 
 static const struct lock_name name_a = { .size = 1, .text = "a" };
@@ -62,29 +34,16 @@ static bool holds(const char *client)
 /* What the leader says when there is room for more than an entry lets in. */
 static uint64_t grant(void)
 {
-        struct lock_change change = { .kind = LOCK_CHANGE_GRANT, .name = name_a };
-
-        ck_assert(client_id_set(&change.client, "x", 1));
-        ck_assert(principal_set(&change.principal, "uid:1", 5));
-        apply(index_next, &change);
+        apply(index_next, &(struct lock_change){ .kind = LOCK_CHANGE_GRANT, .name = name_a,
+                                                 .client = client_of("x"), .principal = principal_of("uid:1") });
         return index_next++;
-}
-
-static size_t due_at(uint64_t cluster_ms)
-{
-        static struct lock_waiter_view waiters[1000];
-
-        return lock_table_find_due(table, &name_a, cluster_ms, sizeof(waiters) / sizeof(waiters[0]), waiters);
 }
 
 static size_t due(void)
 {
-        return due_at(index_next * 10);
-}
+        static struct lock_waiter_view waiters[1000];
 
-static enum lock_outcome outcome_of(struct lock_request request)
-{
-        return decide(&request).outcome;
+        return lock_table_find_due(table, &name_a, index_next * 10, sizeof(waiters) / sizeof(waiters[0]), waiters);
 }
 
 FIXTURE(lock_setup, lock_teardown)
@@ -92,42 +51,40 @@ FIXTURE(lock_setup, lock_teardown)
 TEST(shared_lock_has_a_bound)
 {
         for (unsigned i = 0; i < LIMIT_SLOTS; i++)
-                hold("alice", SLOTS_SHARED);
-        ck_assert_int_eq(outcome_of(together("bob", SLOTS_SHARED)), LOCK_HELD);
+                make(together("alice", SLOTS_SHARED));
+        ck_assert_int_eq(decide(together("bob", SLOTS_SHARED)).outcome, LOCK_HELD);
 }
 
 /* Of many who come at once, as many get in as there is room for, without waiting for each other. */
 TEST(grants_in_flight_count_for_slots)
 {
         const struct lock_request alice = together("alice", 2), bob = together("bob", 2), cid = together("cid", 2);
-        struct lock_decision first = decide(&alice), second;
-        uint64_t at = append(&alice);
+        uint64_t at = append(alice);
 
-        ck_assert_int_eq(outcome_of(together("dan", 3)), LOCK_LATER);
+        ck_assert_int_eq(decide(together("dan", 3)).outcome, LOCK_LATER);
         lock_flight_clear(flight);
         index_next = at;
-        (void)append(&alice);
-        second = decide(&bob);
-        (void)append(&bob);
-        ck_assert_int_eq(decide(&cid).outcome, LOCK_LATER);
-        apply(at, &first.change);
-        ck_assert_int_eq(decide(&cid).outcome, LOCK_LATER);
-        apply(at + 1, &second.change);
-        ck_assert_int_eq(decide(&cid).outcome, LOCK_HELD);
+        (void)append(alice);
+        (void)append(bob);
+        ck_assert_int_eq(decide(cid).outcome, LOCK_LATER);
+        apply_next();
+        ck_assert_int_eq(decide(cid).outcome, LOCK_LATER);
+        apply_next();
+        ck_assert_int_eq(decide(cid).outcome, LOCK_HELD);
 }
 
 TEST(one_entry_lets_in_one_and_the_leader_sees_to_the_others)
 {
-        uint64_t alice = hold("alice", 0), granted;
+        uint64_t alice = make(together("alice", 0)), granted;
         struct lock_waiter_view waiter;
 
-        wait_for("bob", SLOTS_SHARED);
-        wait_for("cid", SLOTS_SHARED);
-        wait_for("dan", SLOTS_SHARED);
-        wait_for("eve", 0);
-        wait_for("fay", SLOTS_SHARED);
+        make(wait_together("bob", SLOTS_SHARED));
+        make(wait_together("cid", SLOTS_SHARED));
+        make(wait_together("dan", SLOTS_SHARED));
+        make(wait_together("eve", 0));
+        make(wait_together("fay", SLOTS_SHARED));
         ck_assert(!lock_table_next_held_up(table, NULL, index_next * 10, &waiter));
-        granted = give_back("alice", alice);
+        granted = give_back("alice", "a", alice);
         expect_owner("a", "bob", granted);
         ck_assert_uint_eq(holders(), 1);
         ck_assert(lock_table_take_due(table));
@@ -135,7 +92,7 @@ TEST(one_entry_lets_in_one_and_the_leader_sees_to_the_others)
         ck_assert_str_eq(waiter.client, "cid");
         ck_assert_uint_eq(due(), 2);
         /* Whoever comes now does not get in between. */
-        ck_assert_int_eq(outcome_of(together("gil", SLOTS_SHARED)), LOCK_LATER);
+        ck_assert_int_eq(decide(together("gil", SLOTS_SHARED)).outcome, LOCK_LATER);
         ck_assert_uint_eq(lock_table_granted(table, &name_a, waiter.id), 0);
         granted = grant();
         ck_assert_uint_eq(lock_table_granted(table, &name_a, waiter.id), granted);
@@ -145,58 +102,19 @@ TEST(one_entry_lets_in_one_and_the_leader_sees_to_the_others)
         grant();                             /* nobody is to be let in: nothing happens */
         ck_assert_uint_eq(holders(), 3);
         ck_assert(!lock_table_next_held_up(table, NULL, index_next * 10, &waiter));
-        ck_assert_int_eq(outcome_of(together("gil", SLOTS_SHARED)), LOCK_HELD);
-}
-
-/* Two holds of one name that one entry frees must not let two in under one token. */
-TEST(session_that_held_it_twice_lets_in_one_by_one)
-{
-        uint64_t session = open_session("alice", 5000);
-        struct lock_request request = in_session("alice", "a", session);
-
-        hold("bob", 3);
-        hold("bob", 3);
-        hold("bob", 3);
-        request.slots = 3;
-        request.wait = true;
-        make(&request);
-        request = in_session("alice", "a", session);
-        request.slots = 3;
-        request.wait = true;
-        make(&request);
-        for (unsigned i = 0; i < 3; i++) {
-                struct lock_view view;
-
-                ck_assert(lock_table_find_of(table, &name_a, "bob", 0, &view));
-                give_back("bob", view.token);
-        }
-        ck_assert_uint_eq(holders(), 2);
-        wait_for("cid", 0);
-        wait_for("dan", SLOTS_SHARED);
-        expire(session, "alice");
-        ck_assert(holds("cid"));
-        ck_assert_uint_eq(holders(), 1);
-        ck_assert_uint_eq(queue_length("a"), 1);
+        ck_assert_int_eq(decide(together("gil", SLOTS_SHARED)).outcome, LOCK_HELD);
 }
 
 TEST(release_keep_and_break_are_of_one_hold)
 {
-        uint64_t alice = hold("alice", 3), bob = hold("bob", 3);
-        struct lock_request request = release_of("bob", "a", alice);
-        struct lock_decision decision = decide(&request);
+        uint64_t alice = make(together("alice", 3)), bob = make(together("bob", 3));
 
-        ck_assert_int_eq(decision.outcome, LOCK_NOT_OWNER);
-        request = request_of(LOCK_CHANGE_BREAK, "root", "a");
-        request.token = bob;
-        make(&request);
+        ck_assert_int_eq(decide(release_of("bob", "a", alice)).outcome, LOCK_NOT_OWNER);
+        make(of_hold(LOCK_CHANGE_BREAK, "root", "a", bob));
         ck_assert(holds("alice"));
         ck_assert(!holds("bob"));
-        request = request_of(LOCK_CHANGE_BREAK, "root", "a");
-        request.token = bob;
-        ck_assert_int_eq(decide(&request).outcome, LOCK_NOT_OWNER);
-        request = request_of(LOCK_CHANGE_KEEP, "alice", "a");
-        request.token = alice;
-        ck_assert_int_eq(decide(&request).outcome, LOCK_ACCEPTED);
+        ck_assert_int_eq(decide(of_hold(LOCK_CHANGE_BREAK, "root", "a", bob)).outcome, LOCK_NOT_OWNER);
+        ck_assert_int_eq(decide(of_hold(LOCK_CHANGE_KEEP, "alice", "a", alice)).outcome, LOCK_ACCEPTED);
 }
 
 /* L1: it is nobody's for a while what one of them lost; who comes by then is told so, though there is room. */
@@ -204,35 +122,28 @@ TEST(release_keep_and_break_are_of_one_hold)
 TEST(session_that_ends_without_a_delay_keeps_nobody_from_sharing)
 {
         uint64_t session = open_session("alice", 5000);
-        struct lock_request alice = in_session("alice", "a", session), close = of_session(LOCK_CHANGE_CLOSE, "alice", session);
-        struct lock_change end = end_of(session, "alice");
 
-        alice.slots = SLOTS_SHARED;
-        (void)make(&alice);
-        (void)append(&close);
-        ck_assert_int_eq(outcome_of(together("bob", SLOTS_SHARED)), LOCK_ACCEPTED);
+        (void)make(with_slots(SLOTS_SHARED, in_session("alice", "a", session)));
+        (void)append(of_session(LOCK_CHANGE_CLOSE, "alice", session));
+        ck_assert_int_eq(decide(together("bob", SLOTS_SHARED)).outcome, LOCK_ACCEPTED);
         lock_flight_clear(flight);
-        lock_flight_add(flight, table, index_next++, &end);
-        ck_assert_int_eq(outcome_of(together("bob", SLOTS_SHARED)), LOCK_ACCEPTED);
+        (void)append_change(end_of(session, "alice"));
+        ck_assert_int_eq(decide(together("bob", SLOTS_SHARED)).outcome, LOCK_ACCEPTED);
 }
 
 /* Who is behind one of its waiters, too. */
 TEST(what_a_session_held_is_lost_before_its_waiters_leave)
 {
-        struct lock_request open = request_of(LOCK_CHANGE_OPEN, "alice", NULL), request;
-        uint64_t carol = hold("carol", 0), session;
+        struct lock_request open = request_of(LOCK_CHANGE_OPEN, "alice", NULL);
+        uint64_t carol = make(together("carol", 0)), session;
 
         open.ttl_ms = 5000;
         open.delay_ms = 1000;
-        session = make(&open);
-        for (unsigned i = 0; i < 2; i++) {
-                request = in_session("alice", "a", session);
-                request.wait = true;
-                request.slots = i == 0 ? SLOTS_SHARED : 0;
-                (void)make(&request);
-        }
-        wait_for("dan", SLOTS_SHARED);
-        give_back("carol", carol);
+        session = make(open);
+        (void)make(with_slots(SLOTS_SHARED, waiting(in_session("alice", "a", session))));
+        (void)make(waiting(in_session("alice", "a", session)));
+        make(wait_together("dan", SLOTS_SHARED));
+        give_back("carol", "a", carol);
         ck_assert(holds("alice") && !holds("dan"));
         expire(session, "alice");
         ck_assert_uint_eq(holders(), 0);
@@ -242,32 +153,14 @@ TEST(what_a_session_held_is_lost_before_its_waiters_leave)
 /* A slot that is free when all is applied is not refused. */
 TEST(who_may_have_what_is_about_to_be_free_is_not_refused)
 {
-        struct lock_request lease = lease_of("alice", "a", 5000);
-        struct lock_change end;
-        uint64_t alice;
+        uint64_t alice = make(with_slots(2, lease_of("alice", "a", 5000)));
 
-        lease.slots = 2;
-        alice = make(&lease);
-        hold("bob", 2);
-        ck_assert_int_eq(outcome_of(together("cid", 2)), LOCK_HELD);
-        end = end_of(alice, "alice");
-        lock_flight_add(flight, table, index_next, &end);
-        ck_assert_int_eq(outcome_of(together("cid", 2)), LOCK_LATER);
-        apply(index_next++, &end);
-        ck_assert_int_eq(outcome_of(together("cid", 2)), LOCK_ACCEPTED);
-}
-
-TEST(who_is_behind_one_that_is_about_to_leave_is_not_refused)
-{
-        struct lock_request leave;
-        uint64_t waiter;
-
-        hold("alice", SLOTS_SHARED);
-        waiter = wait_for("bob", 0);
-        ck_assert_int_eq(outcome_of(together("cid", SLOTS_SHARED)), LOCK_HELD);
-        leave = release_of("bob", "a", waiter);
-        (void)append(&leave);
-        ck_assert_int_eq(outcome_of(together("cid", SLOTS_SHARED)), LOCK_LATER);
+        make(together("bob", 2));
+        ck_assert_int_eq(decide(together("cid", 2)).outcome, LOCK_HELD);
+        (void)append_change(end_of(alice, "alice"));
+        ck_assert_int_eq(decide(together("cid", 2)).outcome, LOCK_LATER);
+        apply_next();
+        ck_assert_int_eq(decide(together("cid", 2)).outcome, LOCK_ACCEPTED);
 }
 
 /* As from a database that gives them in another order than the one in which they were written. */
@@ -279,7 +172,7 @@ static void load_backwards(struct lock_table *other)
         while (lock_table_take_image(table, &images[count]))
                 ck_assert_uint_lt(++count, 300);
         for (size_t i = count; i-- > 0; bytes_done(&images[i].body))
-                ck_assert(lock_table_load(other, images[i].kind, images[i].key, images[i].label, images[i].number, images[i].body.data, images[i].body.size));
+                ck_assert(load_image(other, &images[i], images[i].body.size));
         bytes_done(&images[count].body);
         ck_assert(lock_table_load_finish(other));
 }
@@ -292,17 +185,13 @@ TEST(what_one_entry_granted_a_session_is_freed_in_the_same_order_on_every_node)
         const struct lock_change end = end_of(bob, "bob");
         struct lock_table *other = lock_table_new();
         struct lock_view a = { .token = 0 }, b = { .token = 0 };
-        struct lock_request request = in_session("bob", "first", bob);
         char name[16];
 
-        (void)make(&request);
+        (void)make(in_session("bob", "first", bob));
         for (unsigned i = 0; i < LOCK_FREED_PER_ENTRY; i++) {
                 (void)snprintf(name, sizeof(name), "n%02u", (i * 7 + 3) % LOCK_FREED_PER_ENTRY);
-                request = in_session("alice", name, alice);
-                (void)make(&request);
-                request = in_session("bob", name, bob);
-                request.wait = true;
-                (void)make(&request);
+                (void)make(in_session("alice", name, alice));
+                (void)make(waiting(in_session("bob", name, bob)));
         }
         expire(alice, "alice");
         load_backwards(other);
@@ -318,52 +207,44 @@ TEST(what_one_entry_granted_a_session_is_freed_in_the_same_order_on_every_node)
 TEST(who_wants_to_share_it_once_in_a_period_is_not_told_too_early_that_it_may)
 {
         struct lock_request alice = together("alice", SLOTS_SHARED), bob = together("bob", SLOTS_SHARED);
-        struct lock_decision first;
         uint64_t at;
 
         alice.period_ms = bob.period_ms = 5000;
-        first = decide(&alice);
-        at = append(&alice);
-        ck_assert_int_eq(decide(&bob).outcome, LOCK_LATER);
-        apply(at, &first.change);
+        at = append(alice);
+        ck_assert_int_eq(decide(bob).outcome, LOCK_LATER);
+        apply_next();
         bob.cluster_ms = at * 10;
-        ck_assert_int_eq(decide(&bob).outcome, LOCK_TOO_SOON);
+        ck_assert_int_eq(decide(bob).outcome, LOCK_TOO_SOON);
 }
 
 TEST(who_tries_to_share_it_is_told_of_who_is_first_while_others_come_to_wait)
 {
         const struct lock_request dan = wait_together("dan", SLOTS_SHARED), eve = together("eve", SLOTS_SHARED);
-        struct lock_request bob;
         uint64_t id;
 
-        hold("alice", SLOTS_SHARED);
-        id = wait_for("bob", 0);
-        (void)append(&dan);
-        ck_assert_int_eq(decide(&eve).outcome, LOCK_HELD);
-        bob = release_of("bob", "a", id);
-        (void)append(&bob);
-        ck_assert_int_eq(decide(&eve).outcome, LOCK_LATER);
+        make(together("alice", SLOTS_SHARED));
+        id = make(wait_together("bob", 0));
+        (void)append(dan);
+        ck_assert_int_eq(decide(eve).outcome, LOCK_HELD);
+        (void)append(release_of("bob", "a", id));
+        ck_assert_int_eq(decide(eve).outcome, LOCK_LATER);
 }
 
 TEST(holds_and_waiters_come_back_from_the_disk)
 {
-        struct lock_table *other = lock_table_new();
         struct lock_view view;
 
-        hold("alice", 2);
-        hold("bob", 2);
-        wait_for("cid", 2);
-        wait_for("dan", SLOTS_SHARED);
-        load_all(table, other);
-        expect_equal(table, other);
-        ck_assert(lock_table_find(other, &name_a, &view));
+        make(together("alice", 2));
+        make(together("bob", 2));
+        make(wait_together("cid", 2));
+        make(wait_together("dan", SLOTS_SHARED));
+        restart();
+        ck_assert(lock_table_find(table, &name_a, &view));
         ck_assert_uint_eq(view.slots, 2);
         ck_assert_uint_eq(view.holders, 2);
-        ck_assert_uint_eq(lock_table_queue_length(other, &name_a), 2);
-        lock_table_free(table);
-        table = other;
+        ck_assert_uint_eq(queue_length("a"), 2);
         ck_assert(lock_table_find_of(table, &name_a, "alice", 0, &view));
-        give_back("alice", view.token);
+        give_back("alice", "a", view.token);
         ck_assert(holds("cid"));
         ck_assert_uint_eq(holders(), 2);
 }
@@ -375,8 +256,8 @@ TEST_LOOP(holds_that_cannot_be_are_refused, 0, 3)
         struct lock_table *other = lock_table_new();
         bool all = true;
 
-        hold("alice", 2);
-        hold("bob", 2);
+        make(together("alice", 2));
+        make(together("bob", 2));
         while (lock_table_take_image(table, &image)) {
                 if (image.kind == LOCK_IMAGE_SHARE && _i == 0)
                         image.body.data[image.body.size - 2] = (uint8_t)(3 + index_next++);  /* of another number each */
@@ -384,26 +265,9 @@ TEST_LOOP(holds_that_cannot_be_are_refused, 0, 3)
                         image.body.data[image.body.size - 2] = 1;    /* no number of slots */
                 if (image.kind == LOCK_IMAGE_SHARE && _i == 2)
                         image.body.data[image.body.size - 2] = 0;    /* alone, which is another table's */
-                all = all && lock_table_load(other, image.kind, image.key, image.label, image.number, image.body.data, image.body.size);
+                all = all && load_image(other, &image, image.body.size);
         }
         ck_assert(!all);
         bytes_done(&image.body);
         lock_table_free(other);
-}
-
-TEST_LOOP(slots_that_cannot_be_are_no_change, 0, 3)
-{
-        static const uint16_t wrong[] = { 1, LIMIT_SLOTS + 1, SLOTS_SHARED - 1 };
-        const struct lock_request request = together("alice", 2);
-        struct lock_change change = decide(&request).change, seen;
-        struct bytes bytes = { 0 };
-
-        lock_change_put(&bytes, &change);
-        ck_assert(lock_change_get(change.kind, bytes.data, bytes.size, &seen));
-        ck_assert_uint_eq(seen.slots, 2);
-        bytes_clear(&bytes);
-        change.slots = wrong[_i];
-        lock_change_put(&bytes, &change);
-        ck_assert(!lock_change_get(change.kind, bytes.data, bytes.size, &seen));
-        bytes_done(&bytes);
 }

@@ -35,7 +35,7 @@ static struct handle {
         uint64_t seq;
 } handles[HANDLES];
 
-static struct lock_name name_of(unsigned lock)
+static struct lock_name name_at(unsigned lock)
 {
         return (struct lock_name){ .size = 1, .text = { (char)('a' + (int)lock) } };
 }
@@ -136,7 +136,7 @@ static bool may_have_all(const struct lock_waiter_view *waiter)
         struct lock_waiter_view before;
 
         for (unsigned i = 0; i < LOCKS; i++) {
-                struct lock_name name = name_of(i);
+                struct lock_name name = name_at(i);
 
                 if ((wanted[waiter->id] & (1u << i)) != 0 && (is_nobodys(i) || !has_room(&name, waiter->slots) || find_first(&name, waiter->id, &before)))
                         return false;
@@ -150,14 +150,14 @@ static void check_all_or_nothing(void)
         struct lock_waiter_view waiter;
 
         for (unsigned i = 0; i < LOCKS; i++) {
-                struct lock_name name = name_of(i);
+                struct lock_name name = name_at(i);
                 struct lock_view lock, other;
 
                 if (!lock_table_find_hold(table, &name, applied, &lock))
                         continue;
                 ck_assert(lock.waiter == 0 || !lock_table_find_waiter(table, lock.waiter, &waiter));
                 for (unsigned j = 0; j < LOCKS; j++) {
-                        name = name_of(j);
+                        name = name_at(j);
                         if ((wanted[lock.waiter ? lock.waiter : applied] & (1u << j)) != 0)
                                 ck_assert(lock_table_find_hold(table, &name, applied, &other) && other.waiter == lock.waiter && other.session == lock.session);
                 }
@@ -169,7 +169,7 @@ static void check_queues(void)
 {
         check_all_or_nothing();
         for (unsigned i = 0; i < LOCKS; i++) {
-                struct lock_name name = name_of(i);
+                struct lock_name name = name_at(i);
                 struct lock_view lock = { .token = 0 }, first;
                 struct lock_waiter_view waiter;
                 size_t count = 0, fresh = 0;
@@ -207,7 +207,7 @@ static void note_losses(const struct lock_change *change)
                 (void)lock_table_find_hold(table, &change->name, change->token, &broken);
 
         for (unsigned i = 0; i < LOCKS; i++) {
-                struct lock_name name = name_of(i);
+                struct lock_name name = name_at(i);
                 struct lock_view lock = { .token = 0 };
 
                 while (lock_table_next_hold(table, &name, lock.token, &lock)) {
@@ -244,7 +244,7 @@ static void check_gone(const struct lock_change *change, uint64_t lease)
         ck_assert(lease == 0 || !lock_table_find_session(table, lease, &session));
         ck_assert(!leaves || !lock_table_find_waiter(table, change->token, &waiter));
         for (unsigned i = 0; i < LOCKS; i++) {
-                struct lock_name name = name_of(i);
+                struct lock_name name = name_at(i);
 
                 ck_assert(lease == 0 || !lock_table_find_of(table, &name, NULL, lease, &lock));
                 ck_assert(!leaves || !lock_table_find_waited(table, &name, change->token, &lock));
@@ -320,7 +320,7 @@ static void end_some(void)
 /* Ends a session, a wait or a hold, or resets a period. */
 static void be_operator(void)
 {
-        struct lock_change change = { .kind = LOCK_CHANGE_EVICT, .name = name_of((unsigned)dice(LOCKS)) };
+        struct lock_change change = { .kind = LOCK_CHANGE_EVICT, .name = name_at((unsigned)dice(LOCKS)) };
         struct lock_session_view session;
         struct lock_waiter_view waiter;
         struct lock_period_view period;
@@ -369,7 +369,7 @@ static void be_operator(void)
 static uint64_t guess(void)
 {
         struct lock_session_view session;
-        struct lock_name name = name_of((unsigned)dice(LOCKS));
+        struct lock_name name = name_at((unsigned)dice(LOCKS));
         struct lock_view lock;
 
         switch (dice(6)) {
@@ -414,7 +414,7 @@ static void want_several(struct lock_request *request)
 
         for (unsigned i = LOCKS; i-- > 0;)
                 if ((locks & (1u << i)) != 0)
-                        request->name = name_of(i);
+                        request->name = name_at(i);
         request->further = further_of(locks);
         if (request->further.count > 0)
                 request->period_ms = request->slots = 0;
@@ -451,7 +451,7 @@ static struct lock_request any_request(struct handle *handle)
         }
         request.cluster_ms = now;
         if (lock_change_names(kind))
-                request.name = name_of((unsigned)dice(LOCKS));
+                request.name = name_at((unsigned)dice(LOCKS));
         if (kind == LOCK_CHANGE_OPEN) {
                 request.ttl_ms = 5000;
                 request.delay_ms = dice(2) ? 1 + (uint32_t)dice(100) : 0;
@@ -489,7 +489,7 @@ static unsigned count_held(const struct lock_request *request, const struct lock
         struct lock_view lock;
 
         for (unsigned i = 0; i < LOCKS; i++) {
-                struct lock_name name = name_of(i);
+                struct lock_name name = name_at(i);
 
                 count += (locks & (1u << i)) != 0 && lock_table_find_hold(table, &name, decision->token, &lock) && strcmp(lock.owner, decision->owner.text) == 0 &&
                          (session == 0 || lock.session == session);
@@ -504,7 +504,7 @@ static bool has_own(const struct lock_request *request)
         struct lock_view lock;
 
         for (unsigned i = 0; i < LOCKS && request->session != 0; i++) {
-                struct lock_name name = name_of(i);
+                struct lock_name name = name_at(i);
 
                 if ((locks & (1u << i)) != 0 && lock_table_find_of(table, &name, NULL, request->session, &lock))
                         return true;
@@ -519,7 +519,7 @@ static bool is_out_of_reach(const struct lock_request *request)
         struct lock_waiter_view waiter;
 
         for (unsigned i = 0; i < LOCKS; i++) {
-                struct lock_name name = name_of(i);
+                struct lock_name name = name_at(i);
 
                 if ((locks & (1u << i)) != 0 && (!has_room(&name, request->slots) || is_nobodys(i) || find_first(&name, applied + 1, &waiter)))
                         return true;
@@ -534,7 +534,7 @@ static bool is_delayed_until(const struct lock_request *request, uint64_t until_
         bool found = false;
 
         for (unsigned i = 0; i < LOCKS; i++) {
-                struct lock_name name = name_of(i);
+                struct lock_name name = name_at(i);
 
                 if ((locks & (1u << i)) == 0)
                         continue;
@@ -600,7 +600,7 @@ static void comes_true(const struct lock_request *request, const struct lock_dec
                 return;
         case LOCK_LATER:
                 be_leader(true);
-                ck_assert_int_ne(decide(request).outcome, LOCK_LATER);
+                ck_assert_int_ne(decide(*request).outcome, LOCK_LATER);
                 return;
         case LOCK_DELAYED:
                 ck_assert(request->kind == LOCK_CHANGE_PREEMPT && !request->wait && is_delayed_until(request, decision->until_cluster_ms));
@@ -621,16 +621,16 @@ static void ask(void)
                 return;
         if (pending_count == PENDING)
                 apply_one();
-        decision = decide(&request);
+        decision = decide(request);
         if (pending_count > 0 && dice(8) == 0) {
                 struct lock_decision before = decision;
 
                 apply_all();
                 comes_true(&request, &before);
-                decision = decide(&request);
+                decision = decide(request);
                 if (decision.outcome == LOCK_LATER) {
                         be_leader(true);
-                        decision = decide(&request);
+                        decision = decide(request);
                 }
                 expect_same(&request, &before, &decision);
         }
@@ -685,7 +685,7 @@ static void let_all_in(void)
                 size_t before = lock_table_count(table, LOCK_LIMIT_WAITERS);
 
                 for (unsigned i = 0; i < LOCKS; i++) {
-                        struct lock_name name = name_of(i);
+                        struct lock_name name = name_at(i);
 
                         give_back_all(&name);
                 }

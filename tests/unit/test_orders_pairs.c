@@ -21,13 +21,10 @@ static struct lock_request of_a_kind(unsigned kind)
         case 3:
                 return release_of("bob", "a", 3);
         case 4:
-                request = release_of("alice", "a", 2);
-                request.kind = LOCK_CHANGE_KEEP;
-                return request;
+                return of_hold(LOCK_CHANGE_KEEP, "alice", "a", 2);
         case 5:
         case 6:
-                request = release_of("carol", "a", 2);
-                request.kind = LOCK_CHANGE_BREAK;
+                request = of_hold(LOCK_CHANGE_BREAK, "carol", "a", 2);
                 request.now = kind == 6;
                 return request;
         case 7:
@@ -35,9 +32,7 @@ static struct lock_request of_a_kind(unsigned kind)
         case 8:
                 return of_session(LOCK_CHANGE_CLOSE, "bob", 3);
         case 9:
-                request = request_of(LOCK_CHANGE_PREEMPT, "carol", "b");
-                request.slots = 3;
-                return request;
+                return with_slots(3, request_of(LOCK_CHANGE_PREEMPT, "carol", "b"));
         case 10:
                 return release_of("alice", "b", 4);
         case 11:
@@ -47,9 +42,7 @@ static struct lock_request of_a_kind(unsigned kind)
         case 13:
                 return in_session("alice", "f", 1);
         case 14:
-                request = in_session("alice", "c", 1);
-                request.wait = true;
-                return request;
+                return waiting(in_session("alice", "c", 1));
         case 15:
                 return release_of("alice", "c", 5);
         case 16:
@@ -129,26 +122,20 @@ static void set_up(void)
         struct lock_request request = in_session("alice", "b", open_session("alice", 5000));
 
         ck_assert_uint_eq(index_next, 2);
-        request = lease_of("alice", "a", 5000);
-        (void)make(&request);
+        (void)make(lease_of("alice", "a", 5000));
         request = wait_of("bob", "a", 5000);
         memset(&request.handle, 0, sizeof(request.handle));
         request.handle.bytes[0] = 3;
-        (void)make(&request);
-        request = request_of(LOCK_CHANGE_PREEMPT, "alice", "b");
-        request.slots = 3;
-        (void)make(&request);
+        (void)make(request);
+        (void)make(with_slots(3, request_of(LOCK_CHANGE_PREEMPT, "alice", "b")));
         request = in_session("alice", "c", 1);
         request.period_ms = 60000;
-        (void)make(&request);
+        (void)make(request);
         request = lease_of("alice", "d", 5000);
         request.further = (struct names_view){ .data = (const uint8_t *)"\1e", .size = 2, .count = 1 };
-        (void)make(&request);
-        request = request_of(LOCK_CHANGE_PREEMPT, "carol", "z");
-        (void)make(&request);
-        request = request_of(LOCK_CHANGE_PREEMPT, "carol", "b");
-        request.slots = 3;
-        (void)make(&request);
+        (void)make(request);
+        (void)hold("carol", "z");
+        (void)make(with_slots(3, request_of(LOCK_CHANGE_PREEMPT, "carol", "b")));
 }
 
 /* So a contended lock changes hands without a pause: its holder gives it back while others come to wait, and leave. */
@@ -162,12 +149,11 @@ static bool is_never_late(unsigned first, unsigned second)
 static void compare_with(const struct lock_change *first, const struct lock_request *second, bool must_decide)
 {
         struct lock_decision before, after;
-        uint64_t at = index_next++;
 
-        lock_flight_add(flight, table, at, first);
-        before = decide(second);
-        apply(at, first);
-        after = decide(second);
+        (void)append_change(*first);
+        before = decide(*second);
+        apply_next();
+        after = decide(*second);
         ck_assert_int_ne(after.outcome, LOCK_LATER);
         ck_assert(before.outcome != LOCK_LATER || !must_decide);
         expect_same(second, &before, &after);
@@ -185,7 +171,7 @@ TEST_LOOP(request_is_decided_as_after_the_request_in_flight_or_later, 0, KINDS *
         handle_next = 100;
         set_up();
         first.cluster_ms = second.cluster_ms = index_next * 10;
-        entry = decide(&first);
+        entry = decide(first);
         if (entry.outcome == LOCK_ACCEPTED)
                 compare_with(&entry.change, &second, is_never_late((unsigned)_i / KINDS, (unsigned)_i % KINDS));
 }

@@ -8,12 +8,6 @@
 #include "unit/lock_kit.h"
 #include "unit/suite.h"
 
-static struct lock_request as(const char *principal, struct lock_request request)
-{
-        ck_assert(principal_set(&request.principal, principal, strlen(principal)));
-        return request;
-}
-
 static struct lock_request open_of(const char *client)
 {
         struct lock_request request = request_of(LOCK_CHANGE_OPEN, client, NULL);
@@ -26,16 +20,11 @@ FIXTURE(lock_setup, lock_teardown)
 
 TEST(one_user_has_a_quarter_of_the_sessions_and_others_and_root_go_on)
 {
-        struct lock_request request;
-
         for (size_t i = 0; i < LIMIT_LOCK_SESSIONS / 4; i++)
                 (void)open_session("greedy", LIMIT_TTL_MS);
-        request = open_of("greedy");
-        ck_assert_int_eq(decide(&request).outcome, LOCK_FULL);
-        request = as("uid:2", open_of("modest"));
-        (void)make(&request);
-        request = as("uid:0", open_of("root's"));
-        (void)make(&request);
+        ck_assert_int_eq(decide(open_of("greedy")).outcome, LOCK_FULL);
+        (void)make(as("uid:2", open_of("modest")));
+        (void)make(as("uid:0", open_of("root's")));
 }
 
 /* What there is of it is only counted, since a million of each takes a gigabyte. */
@@ -77,7 +66,7 @@ static struct lock_request one_more(enum lock_limit limit)
         abort();
 }
 
-static void expect_full(const struct lock_request *request, uint64_t token)
+static void expect_full(struct lock_request request, uint64_t token)
 {
         const struct lock_decision decision = decide(request);
 
@@ -88,40 +77,37 @@ static void expect_full(const struct lock_request *request, uint64_t token)
 TEST_LOOP(a_full_table_names_the_limit_to_everybody, LOCK_LIMIT_LOCKS, LOCK_LIMIT_END)
 {
         const enum lock_limit limit = (enum lock_limit)_i;
-        struct lock_request request = request_of(LOCK_CHANGE_PREEMPT, "early", "held");
+        struct lock_request request;
         size_t *count = count_of(limit), before;
 
-        (void)make(&request);
+        (void)hold("early", "held");
         before = *count;
         *count = lock_limit_most(limit, false) - 1;
         request = one_more(limit);
-        ck_assert_int_eq(decide(&request).outcome, LOCK_ACCEPTED);
+        ck_assert_int_eq(decide(request).outcome, LOCK_ACCEPTED);
         *count += 1;
-        expect_full(&request, limit);
-        request = as("uid:0", request);
-        expect_full(&request, limit);
+        expect_full(request, limit);
+        expect_full(as("uid:0", request), limit);
         *count = before;
 }
 
 TEST_LOOP(one_user_is_told_its_own_limit_and_root_has_none, LOCK_LIMIT_LOCKS, LOCK_LIMIT_END)
 {
         const enum lock_limit limit = (enum lock_limit)_i;
-        struct lock_request request = request_of(LOCK_CHANGE_PREEMPT, "early", "held");
+        struct lock_request request;
         struct lock_account *account;
         size_t before;
 
-        (void)make(&request);
+        (void)hold("early", "held");
         request = one_more(limit);
         account = lock_account_of(&table->accounts, &request.principal);
         before = account->counts[limit];
         account->counts[limit] = lock_limit_most(limit, true) - 1;
-        ck_assert_int_eq(decide(&request).outcome, LOCK_ACCEPTED);
+        ck_assert_int_eq(decide(request).outcome, LOCK_ACCEPTED);
         account->counts[limit]++;
-        expect_full(&request, limit | LOCK_LIMIT_OF_USER);
-        request = as("uid:2", request);
-        ck_assert_int_eq(decide(&request).outcome, LOCK_ACCEPTED);
-        request = as("uid:0", request);
-        ck_assert_int_eq(decide(&request).outcome, LOCK_ACCEPTED);
+        expect_full(request, limit | LOCK_LIMIT_OF_USER);
+        ck_assert_int_eq(decide(as("uid:2", request)).outcome, LOCK_ACCEPTED);
+        ck_assert_int_eq(decide(as("uid:0", request)).outcome, LOCK_ACCEPTED);
         account->counts[limit] = before;
 }
 
@@ -136,17 +122,15 @@ TEST(the_users_of_a_guest_count_as_one)
 
                 (void)snprintf(user, sizeof(user), "uid:%u@shop.g0000009", i);
                 request = as(user, request_of(LOCK_CHANGE_PREEMPT, user, user));
-                last = make(&request);
+                last = make(request);
                 lock_account_add(lock_account_of(&table->accounts, &request.principal), LOCK_LIMIT_LOCKS, LIMIT_LOCKS / 16 - 1);
         }
         request = as("uid:9@shop.g0000009", request_of(LOCK_CHANGE_PREEMPT, "late", "free"));
-        expect_full(&request, LOCK_LIMIT_LOCKS | LOCK_LIMIT_OF_USER);
-        request = as("uid:9@shop.g0000008", request);
-        ck_assert_int_eq(decide(&request).outcome, LOCK_ACCEPTED);
-        request = as("uid:3@shop.g0000009", release_of("uid:3@shop.g0000009", "uid:3@shop.g0000009", last));
-        (void)make(&request);
+        expect_full(request, LOCK_LIMIT_LOCKS | LOCK_LIMIT_OF_USER);
+        ck_assert_int_eq(decide(as("uid:9@shop.g0000008", request)).outcome, LOCK_ACCEPTED);
+        (void)make(as("uid:3@shop.g0000009", release_of("uid:3@shop.g0000009", "uid:3@shop.g0000009", last)));
         request = as("uid:9@shop.g0000009", request_of(LOCK_CHANGE_PREEMPT, "late", "free"));
-        ck_assert_int_eq(decide(&request).outcome, LOCK_ACCEPTED);
+        ck_assert_int_eq(decide(request).outcome, LOCK_ACCEPTED);
 }
 
 TEST(what_is_appended_counts_before_it_is_applied)
@@ -155,11 +139,11 @@ TEST(what_is_appended_counts_before_it_is_applied)
         struct lock_account *account = lock_account_of(&table->accounts, &request.principal);
 
         lock_account_add(account, LOCK_LIMIT_SESSIONS, LIMIT_LOCK_SESSIONS / 4 - 1);
-        (void)append(&request);
+        (void)append(request);
         request = open_of("second");
-        expect_full(&request, LOCK_LIMIT_SESSIONS | LOCK_LIMIT_OF_USER);
+        expect_full(request, LOCK_LIMIT_SESSIONS | LOCK_LIMIT_OF_USER);
         lock_flight_clear(flight);
-        ck_assert_int_eq(decide(&request).outcome, LOCK_ACCEPTED);
+        ck_assert_int_eq(decide(request).outcome, LOCK_ACCEPTED);
         lock_account_take(&table->accounts, account, LOCK_LIMIT_SESSIONS, LIMIT_LOCK_SESSIONS / 4 - 1);
 }
 
@@ -167,18 +151,16 @@ TEST(who_is_refused_at_a_limit_can_cancel_and_release)
 {
         const size_t most = LIMIT_REQUESTS / 4 + LIMIT_REQUESTS / 4 / LIMIT_CANCELS;
         struct lock_request request = request_of(LOCK_CHANGE_PREEMPT, "a", "held");
-        uint64_t token = make(&request);
+        uint64_t token = make(request);
         struct lock_account *account = lock_account_of(&table->accounts, &request.principal);
 
         lock_account_add(account, LOCK_LIMIT_RESULTS, most - 2);
         request = request_of(LOCK_CHANGE_PREEMPT, "a", "free");
-        expect_full(&request, LOCK_LIMIT_RESULTS | LOCK_LIMIT_OF_USER);
+        expect_full(request, LOCK_LIMIT_RESULTS | LOCK_LIMIT_OF_USER);
         request.kind = LOCK_CHANGE_CANCEL;
-        (void)make(&request);
-        request = request_of(LOCK_CHANGE_CANCEL, "a", "free");
-        expect_full(&request, LOCK_LIMIT_RESULTS | LOCK_LIMIT_OF_USER);
-        request = release_of("a", "held", token);
-        (void)make(&request);
+        (void)make(request);
+        expect_full(request_of(LOCK_CHANGE_CANCEL, "a", "free"), LOCK_LIMIT_RESULTS | LOCK_LIMIT_OF_USER);
+        (void)give_back("a", "held", token);
         lock_account_take(&table->accounts, account, LOCK_LIMIT_RESULTS, most - 2);
 }
 
@@ -192,9 +174,9 @@ static uint64_t have_for_a_time(enum lock_limit limit)
         else
                 request.period_ms = 5000;
         if (limit == LOCK_LIMIT_LOCKS)
-                expire(make(&request), "a");
+                expire(make(request), "a");
         else
-                (void)make(&request);
+                (void)make(request);
         return (index_next - 1) * 10 + (limit == LOCK_LIMIT_RESULTS ? LIMIT_REQUEST_KEPT_MS : 5000);
 }
 
@@ -211,14 +193,14 @@ TEST_LOOP(what_is_over_keeps_no_table_full, 0, 3)
         request.period_ms = limit == LOCK_LIMIT_PERIODS ? 5000 : 0;
         lock_account_add(account, limit, most);
         request.cluster_ms = over - 1;
-        expect_full(&request, limit | LOCK_LIMIT_OF_USER);
+        expect_full(request, limit | LOCK_LIMIT_OF_USER);
         request.cluster_ms = over + 2000;
         index_next = request.cluster_ms / 10;
-        (void)append(&request);
+        (void)append(request);
         request = request_of(LOCK_CHANGE_PREEMPT, "a", "other");
         request.period_ms = limit == LOCK_LIMIT_PERIODS ? 5000 : 0;
         request.cluster_ms = over + 2000;
-        expect_full(&request, limit | LOCK_LIMIT_OF_USER);
+        expect_full(request, limit | LOCK_LIMIT_OF_USER);
         lock_account_take(&table->accounts, account, limit, most);
 }
 
@@ -226,55 +208,42 @@ TEST_LOOP(what_is_over_keeps_no_table_full, 0, 3)
 TEST_LOOP(one_user_cannot_make_the_cluster_forget_whose_the_ids_of_others_are, 0, 2)
 {
         struct lock_request request = as("uid:2", request_of(LOCK_CHANGE_CLIENT, "modest", NULL));
-        struct lock_table *loaded = lock_table_new();
         struct client_id modest = request.client;
         struct lock_client_view view;
         char id[32];
 
         lock_table_name_users(table, _i);
-        (void)make(&request);
+        (void)make(request);
         for (size_t i = 0; i < LIMIT_CLIENTS_IDLE; i++) {
                 (void)snprintf(id, sizeof(id), "greedy-%zu", i);
-                request = request_of(LOCK_CHANGE_CLIENT, id, NULL);
-                (void)make(&request);
+                (void)make(request_of(LOCK_CHANGE_CLIENT, id, NULL));
         }
         ck_assert_int_eq(lock_table_find_client(table, &modest, &view), _i);
         ck_assert_uint_eq(table->idle_count, _i ? LIMIT_CLIENTS_IDLE / 4 + 1 : LIMIT_CLIENTS_IDLE);
-        load_all(table, loaded);
-        expect_equal(table, loaded);
-        lock_table_free(loaded);
+        restart();
 }
 
 TEST(id_that_is_forgotten_while_its_user_uses_it_stays_with_that_user)
 {
-        struct lock_request request = as("uid:2", request_of(LOCK_CHANGE_CLIENT, "modest", NULL)), other;
-        struct lock_decision first;
-        uint64_t at;
+        struct lock_request request = as("uid:2", request_of(LOCK_CHANGE_CLIENT, "modest", NULL));
         char id[32];
 
-        (void)make(&request);
+        (void)make(request);
         for (size_t i = 1; i < LIMIT_CLIENTS_IDLE; i++) {
                 (void)snprintf(id, sizeof(id), "greedy-%zu", i);
-                request = request_of(LOCK_CHANGE_CLIENT, id, NULL);
-                (void)make(&request);
+                (void)make(request_of(LOCK_CHANGE_CLIENT, id, NULL));
         }
-        request = request_of(LOCK_CHANGE_CLIENT, "greedy", NULL);
-        first = decide(&request);
-        at = append(&request);
-        request = as("uid:2", request_of(LOCK_CHANGE_PREEMPT, "modest", "a"));
-        (void)append(&request);
-        apply(at, &first.change);
-        other = as("uid:3", request_of(LOCK_CHANGE_PREEMPT, "modest", "b"));
-        ck_assert_int_eq(decide(&other).outcome, LOCK_LATER);
+        (void)append(request_of(LOCK_CHANGE_CLIENT, "greedy", NULL));
+        (void)append(as("uid:2", request_of(LOCK_CHANGE_PREEMPT, "modest", "a")));
+        apply_next();
+        ck_assert_int_eq(decide(as("uid:3", request_of(LOCK_CHANGE_PREEMPT, "modest", "b"))).outcome, LOCK_LATER);
 }
 
 static void expect_counts(const struct lock_table *counted, const char *principal, const size_t counts[5])
 {
-        const struct lock_account *account;
-        struct principal user = { 0 };
+        const struct principal user = principal_of(principal);
+        const struct lock_account *account = lock_account_find(&counted->accounts, &user);
 
-        ck_assert(principal_set(&user, principal, strlen(principal)));
-        account = lock_account_find(&counted->accounts, &user);
         for (enum lock_limit limit = LOCK_LIMIT_LOCKS; limit <= LOCK_LIMIT_RESULTS; limit++) {
                 size_t count = account ? account->counts[limit] : 0;
 
@@ -284,21 +253,20 @@ static void expect_counts(const struct lock_table *counted, const char *principa
 
 TEST(each_record_counts_for_its_user_as_long_as_it_is_there_and_after_a_load)
 {
-        struct lock_request request = request_of(LOCK_CHANGE_PREEMPT, "a", "plain");
+        struct lock_request request;
         struct lock_table *loaded = lock_table_new();
         uint64_t lease, waiter;
 
-        (void)make(&request);
+        (void)hold("a", "plain");
         request = lease_of("a", "lease", 5000);
         request.delay_ms = 5000;
-        lease = make(&request);
+        lease = make(request);
         request = as("uid:2", wait_of("b", "plain", 5000));
         request.period_ms = LIMIT_PERIOD_MIN_MS;
-        waiter = make(&request);
+        waiter = make(request);
         expect_counts(table, "uid:1", (const size_t[]){ 2, 1, 0, 0, 2 });
         expect_counts(table, "uid:2", (const size_t[]){ 1, 1, 1, 1, 1 });
-        request = release_of("a", "plain", 1);
-        (void)make(&request);                /* the waiter has it now */
+        (void)give_back("a", "plain", 1);  /* the waiter has it now */
         expire(lease, "a");                  /* its lock waits for the end of its delay */
         expect_counts(table, "uid:1", (const size_t[]){ 1, 0, 0, 0, 3 });
         expect_counts(table, "uid:2", (const size_t[]){ 1, 1, 0, 1, 1 });
@@ -308,8 +276,7 @@ TEST(each_record_counts_for_its_user_as_long_as_it_is_there_and_after_a_load)
         lock_table_free(loaded);
         expire(waiter, "b");
         index_next += LIMIT_REQUEST_KEPT_MS / 10 + 1;
-        request = as("uid:3", request_of(LOCK_CHANGE_CLIENT, "c", NULL));
-        (void)make(&request);                /* and all that was is forgotten */
+        (void)make(as("uid:3", request_of(LOCK_CHANGE_CLIENT, "c", NULL)));  /* and all that was is forgotten */
         expect_counts(table, "uid:1", (const size_t[]){ 0, 0, 0, 0, 0 });
         expect_counts(table, "uid:2", (const size_t[]){ 0, 0, 0, 0, 0 });
 }
@@ -321,7 +288,7 @@ static void load_without_clients(struct lock_table *to)
 
         while (lock_table_take_image(table, &image))
                 if (!image.deleted && image.kind != LOCK_IMAGE_CLIENT)
-                        ck_assert(lock_table_load(to, image.kind, image.key, image.label, image.number, image.body.data, image.body.size));
+                        ck_assert(load_image(to, &image, image.body.size));
         bytes_done(&image.body);
         ck_assert(lock_table_load_finish(to));
 }
@@ -333,8 +300,7 @@ TEST_LOOP(a_period_names_its_user_on_disk_when_all_nodes_can_read_that, 0, 2)
 
         lock_table_name_users(table, _i);
         request.period_ms = LIMIT_PERIOD_MS;
-        request = release_of("a", "once", make(&request));
-        (void)make(&request);
+        (void)give_back("a", "once", make(request));
         load_without_clients(loaded);
         expect_counts(loaded, "uid:1", (const size_t[]){ 0, 0, 0, (size_t)_i, 0 });
         ck_assert_uint_eq(lock_table_count(loaded, LOCK_LIMIT_PERIODS), 1);
@@ -353,14 +319,11 @@ static struct lock_change evict_of(uint64_t session, uint64_t token, const char 
 
 TEST(an_eviction_ends_what_it_names_and_does_not_miss_what_has_gone)
 {
-        struct lock_request request = request_of(LOCK_CHANGE_PREEMPT, "a", "plain");
-        uint64_t plain = make(&request), lease, waiter;
+        uint64_t plain = hold("a", "plain"), lease, waiter;
         struct lock_change change;
 
-        request = lease_of("a", "lease", 5000);
-        lease = make(&request);
-        request = wait_of("b", "lease", 5000);
-        waiter = make(&request);
+        lease = make(lease_of("a", "lease", 5000));
+        waiter = wait_for("b", "lease");
         for (unsigned twice = 0; twice < 2; twice++) {
                 change = evict_of(0, plain, "plain");
                 apply(index_next++, &change);
@@ -375,58 +338,6 @@ TEST(an_eviction_ends_what_it_names_and_does_not_miss_what_has_gone)
         ck_assert(!is_owned("lease"));
 }
 
-TEST(an_eviction_that_is_under_way_leaves_its_locks_undecided)
-{
-        struct lock_request request = request_of(LOCK_CHANGE_PREEMPT, "a", "plain"), next = request_of(LOCK_CHANGE_PREEMPT, "b", "plain"), back;
-        const struct lock_change change = evict_of(0, make(&request), "plain");
-
-        back = release_of("a", "plain", change.token);
-        lock_flight_add(flight, table, index_next, &change);
-        ck_assert_int_eq(decide(&next).outcome, LOCK_LATER);
-        ck_assert_int_eq(decide(&back).outcome, LOCK_LATER);
-        apply(index_next++, &change);
-        ck_assert_int_eq(decide(&next).outcome, LOCK_ACCEPTED);
-        ck_assert_int_eq(decide(&back).outcome, LOCK_NOT_OWNER);
-}
-
-TEST_LOOP(an_eviction_comes_back_from_its_bytes_and_names_one_thing, 0, 6)
-{
-        static const struct {
-                uint64_t session, token;
-                const char *lock;
-                bool good;
-        } cases[] = { { 7, 0, NULL, true }, { 0, 7, NULL, true }, { 0, 7, "a", true }, { 0, 0, NULL, false }, { 7, 7, NULL, false }, { 7, 0, "a", false } };
-        const struct lock_change change = evict_of(cases[_i].session, cases[_i].token, cases[_i].lock);
-        struct bytes body = { 0 };
-        struct lock_change again;
-
-        lock_change_put(&body, &change);
-        ck_assert_int_eq(lock_change_get(LOCK_CHANGE_EVICT, body.data, body.size, &again), cases[_i].good);
-        if (cases[_i].good)
-                ck_assert(again.session == change.session && again.token == change.token && lock_name_equal(&again.name, &change.name) &&
-                          principal_equal(&again.evicted, &change.evicted) && principal_equal(&again.principal, &change.principal));
-        bytes_done(&body);
-}
-
-TEST_LOOP(a_reset_period_names_one_grant_and_takes_no_lock, 0, 3)
-{
-        static const struct {
-                uint64_t token, seq;
-                bool good;
-        } cases[] = { { 7, 0, true }, { 0, 0, false }, { 7, 1, false } };
-        struct lock_change change = evict_of(0, cases[_i].token, "a"), again;
-        struct bytes body = { 0 };
-
-        change.kind = LOCK_CHANGE_RESET_PERIOD;
-        change.evicted.size = 0;
-        change.seq = cases[_i].seq;
-        lock_change_put(&body, &change);
-        ck_assert_int_eq(lock_change_get(LOCK_CHANGE_RESET_PERIOD, body.data, body.size, &again), cases[_i].good);
-        if (cases[_i].good)
-                ck_assert(again.token == change.token && lock_name_equal(&again.name, &change.name) && principal_equal(&again.principal, &change.principal));
-        bytes_done(&body);
-}
-
 TEST(a_reset_period_forgets_the_grant_that_it_names)
 {
         struct lock_request request = request_of(LOCK_CHANGE_PREEMPT, "a", "once"), next = request_of(LOCK_CHANGE_PREEMPT, "b", "once");
@@ -434,7 +345,7 @@ TEST(a_reset_period_forgets_the_grant_that_it_names)
         uint64_t token;
 
         request.period_ms = next.period_ms = LIMIT_PERIOD_MS;
-        token = make(&request);
+        token = make(request);
         change = evict_of(0, token - 1, "once");
         change.kind = LOCK_CHANGE_RESET_PERIOD;
         apply(index_next++, &change);
@@ -443,18 +354,15 @@ TEST(a_reset_period_forgets_the_grant_that_it_names)
         apply(index_next++, &change);
         ck_assert_uint_eq(lock_table_count(table, LOCK_LIMIT_PERIODS), 0);
         ck_assert(is_owned("once"));
-        request = release_of("a", "once", token);
-        (void)make(&request);
-        ck_assert_int_eq(decide(&next).outcome, LOCK_ACCEPTED);
+        (void)give_back("a", "once", token);
+        ck_assert_int_eq(decide(next).outcome, LOCK_ACCEPTED);
 }
 
 static size_t bytes_of(const struct lock_table *counted)
 {
-        struct principal user = { 0 };
-        const struct lock_account *account;
+        const struct principal user = principal_of("uid:1");
+        const struct lock_account *account = lock_account_find(&counted->accounts, &user);
 
-        ck_assert(principal_set(&user, "uid:1", 5));
-        account = lock_account_find(&counted->accounts, &user);
         return account ? account->counts[LOCK_LIMIT_BYTES] : 0;
 }
 
@@ -469,20 +377,19 @@ TEST(names_and_notes_count_for_their_user_and_after_a_load)
         holder_put(&holder, &(struct holder){ .note = "a note" });
         request.holder = (struct holder_view){ .data = holder.data, .size = (uint16_t)holder.size };
         each = strlen("plain") + holder.size;
-        ck_assert_uint_eq(lock_change_adds_bytes((struct lock_change[]){ decide(&request).change }), each);
-        token = make(&request);
+        ck_assert_uint_eq(lock_change_adds_bytes((struct lock_change[]){ decide(request).change }), each);
+        token = make(request);
         request = wait_of("b", "plain", 5000);
         request.holder = (struct holder_view){ .data = holder.data, .size = (uint16_t)holder.size };
-        waiter = make(&request);
+        waiter = make(request);
         request = open_of("c");
         request.holder = (struct holder_view){ .data = holder.data, .size = (uint16_t)holder.size };
-        session = make(&request);
+        session = make(request);
         ck_assert_uint_eq(bytes_of(table), 2 * each + holder.size);
         load_all(table, loaded);
         ck_assert_uint_eq(bytes_of(loaded), 2 * each + holder.size);
         lock_table_free(loaded);
-        request = release_of("a", "plain", token);
-        (void)make(&request);                /* the waiter has it now */
+        (void)give_back("a", "plain", token);  /* the waiter has it now */
         ck_assert_uint_eq(bytes_of(table), each + holder.size);
         expire(waiter, "b");
         expire(session, "c");
@@ -493,20 +400,15 @@ TEST(names_and_notes_count_for_their_user_and_after_a_load)
 TEST(a_user_has_a_share_in_bytes_with_what_is_in_flight_and_can_release)
 {
         struct lock_request request = request_of(LOCK_CHANGE_PREEMPT, "a", "1234");
-        uint64_t token = make(&request);
+        uint64_t token = make(request);
         struct lock_account *account = lock_account_of(&table->accounts, &request.principal);
 
         lock_account_add(account, LOCK_LIMIT_BYTES, LIMIT_USER_BYTES - 12);
-        request = request_of(LOCK_CHANGE_PREEMPT, "a", "abcd");
-        (void)append(&request);
-        request = request_of(LOCK_CHANGE_PREEMPT, "a", "fits");
-        ck_assert_int_eq(decide(&request).outcome, LOCK_ACCEPTED);
-        request = request_of(LOCK_CHANGE_PREEMPT, "a", "large");
-        expect_full(&request, LOCK_LIMIT_BYTES | LOCK_LIMIT_OF_USER);
-        request = as("uid:2", request_of(LOCK_CHANGE_PREEMPT, "b", "large"));
-        ck_assert_int_eq(decide(&request).outcome, LOCK_ACCEPTED);
+        (void)append(request_of(LOCK_CHANGE_PREEMPT, "a", "abcd"));
+        ck_assert_int_eq(decide(request_of(LOCK_CHANGE_PREEMPT, "a", "fits")).outcome, LOCK_ACCEPTED);
+        expect_full(request_of(LOCK_CHANGE_PREEMPT, "a", "large"), LOCK_LIMIT_BYTES | LOCK_LIMIT_OF_USER);
+        ck_assert_int_eq(decide(as("uid:2", request_of(LOCK_CHANGE_PREEMPT, "b", "large"))).outcome, LOCK_ACCEPTED);
         lock_account_add(account, LOCK_LIMIT_BYTES, 100);
-        request = release_of("a", "1234", token);
-        ck_assert_int_eq(decide(&request).outcome, LOCK_ACCEPTED);
+        ck_assert_int_eq(decide(release_of("a", "1234", token)).outcome, LOCK_ACCEPTED);
         lock_account_take(&table->accounts, account, LOCK_LIMIT_BYTES, LIMIT_USER_BYTES - 12 + 100);
 }

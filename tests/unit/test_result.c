@@ -38,31 +38,30 @@ TEST_LOOP(result_has_the_client_id_as_it_was_said, 0, 5)
         static const char *const ids[] = { "me", CLIENT, "6F1C2A52-8F5E-4C53-9D0E-2F6F0C1B7A11", "6f1c2a52-8f5e-4c53-9d0e-2f6f0c1b7a1x",
                                            "0123456789012345678901234567890123456789012345678901234567890123" };
         struct lock_request request = request_of(LOCK_CHANGE_PREEMPT, ids[_i], "job");
-        struct lock_table *loaded = lock_table_new();
 
-        (void)make(&request);
+        (void)make(request);
         expect_texts(table, request.handle, ids[_i], "job");
-        ck_assert_int_eq(decide(&request).outcome, LOCK_REPEATED);
-        load_all(table, loaded);
-        expect_texts(loaded, request.handle, ids[_i], "job");
-        lock_table_free(loaded);
+        ck_assert_int_eq(decide(request).outcome, LOCK_REPEATED);
+        restart();
+        expect_texts(table, request.handle, ids[_i], "job");
 }
 
 /* The next request of a handle may be about a longer name. On disk there is one row for each handle. */
 TEST(handle_has_one_result_whatever_it_is_about)
 {
         static const char *const locks[] = { "a", "a/much/longer/name", "b", "b" };
-        struct lock_request request = request_of(LOCK_CHANGE_PREEMPT, "me", locks[0]);
+        struct lock_request request = request_of(LOCK_CHANGE_CLIENT, "me", NULL);
         const struct id128 handle = request.handle;
         struct lock_image image = { .kind = LOCK_IMAGE_LOCK };
 
+        (void)make(request);                 /* its result is replaced before the disk has it */
         for (unsigned i = 0; i < ARRAY_SIZE(locks); i++) {
                 unsigned images = 0;
 
                 request = i < 3 ? request_of(LOCK_CHANGE_PREEMPT, "me", locks[i]) : release_of("me", locks[i], index_next - 1);
                 request.handle = handle;
-                request.seq = i + 1;
-                (void)make(&request);
+                request.seq = i + 2;
+                (void)make(request);
                 expect_texts(table, handle, "me", locks[i]);
                 ck_assert_uint_eq(lock_table_count(table, LOCK_LIMIT_RESULTS), 1);
                 while (lock_table_take_image(table, &image))
@@ -91,7 +90,7 @@ TEST_LOOP(results_are_found_until_they_are_old, 0, 3)
                 memcpy(request.handle.bytes, &number, sizeof(number));
                 memcpy(request.handle.bytes + sizeof(number), &i, sizeof(i));
                 handles[i] = request.handle;
-                (void)make(&request);
+                (void)make(request);
         }
         for (uint32_t i = 0; i < ALL; i++)
                 ck_assert_int_eq(lock_table_find_result(table, handles[i], &view), i + KEPT + 1 >= ALL);
@@ -117,7 +116,7 @@ TEST(held_lock_takes_160_bytes_beside_its_name_and_holder)
         const struct lock_request first = request_of(LOCK_CHANGE_PREEMPT, CLIENT, "job/00000");
         size_t before;
 
-        (void)make(&first);
+        (void)make(first);
         before = bytes_in_use();
         for (unsigned i = 1; i <= MANY; i++) {
                 char name[sizeof("job/00000")];
@@ -127,22 +126,19 @@ TEST(held_lock_takes_160_bytes_beside_its_name_and_holder)
                 request = request_of(LOCK_CHANGE_PREEMPT, CLIENT, name);
                 request.handle = first.handle;
                 request.seq = i + 1;
-                (void)make(&request);
+                (void)make(request);
         }
         ck_assert_uint_le((bytes_in_use() - before) / MANY, 160 + strlen("job/00000"));
 }
 
 TEST(result_takes_150_bytes_with_its_texts)
 {
-        struct lock_request request = request_of(LOCK_CHANGE_CANCEL, CLIENT, "job/00000");
         size_t before;
 
-        (void)make(&request);
+        (void)make(request_of(LOCK_CHANGE_CANCEL, CLIENT, "job/00000"));
         before = bytes_in_use();
-        for (unsigned i = 0; i < MANY; i++) {
-                request = request_of(LOCK_CHANGE_CANCEL, CLIENT, "job/00000");
-                (void)make(&request);
-        }
+        for (unsigned i = 0; i < MANY; i++)
+                (void)make(request_of(LOCK_CHANGE_CANCEL, CLIENT, "job/00000"));
         ck_assert_uint_le((bytes_in_use() - before) / MANY, 150);
 }
 
@@ -180,7 +176,7 @@ TEST(results_lie_together_after_a_load)
 
                 handles[i] = request.handle;
                 others[i] = malloc(4000);
-                (void)make(&request);
+                (void)make(request);
         }
         for (unsigned i = 0; i < KEPT; i++)
                 free(others[i]);

@@ -112,20 +112,6 @@ static void expect(unsigned at, enum lock_event_kind kind, const char *lock, con
         ck_assert_uint_eq(changes[at].token, token);
 }
 
-static uint64_t take(const char *client, const char *lock)
-{
-        const struct lock_request request = request_of(LOCK_CHANGE_PREEMPT, client, lock);
-
-        return make(&request);
-}
-
-static uint64_t give_back(const char *client, const char *lock, uint64_t token)
-{
-        const struct lock_request request = release_of(client, lock, token);
-
-        return make(&request);
-}
-
 static void setup(void)
 {
         static const struct watch_owner owner = { .has_room = has_room, .out = out_of, .answered = is_answered };
@@ -154,16 +140,13 @@ FIXTURE(setup, teardown)
 TEST(changes_are_told_in_order_with_their_cause)
 {
         const struct lock_request leased = lease_of("me", "w/lease", 1000);
-        uint64_t a = take("me", "w/a"), lease = make(&leased), released, session, b, closed, expired;
-        struct lock_request request;
+        uint64_t a = hold("me", "w/a"), lease = make(leased), released, session, b, closed, expired;
 
-        take("me", "other");
+        hold("me", "other");
         released = give_back("me", "w/a", a);
         session = open_session("you", 60000);
-        request = in_session("you", "w/b", session);
-        b = make(&request);
-        request = of_session(LOCK_CHANGE_CLOSE, "you", session);
-        closed = make(&request);
+        b = make(in_session("you", "w/b", session));
+        closed = make(of_session(LOCK_CHANGE_CLOSE, "you", session));
         expired = index_next;
         expire(lease, "me");
 
@@ -207,7 +190,7 @@ TEST(holds_that_share_a_lock_are_told_each)
                 if (i == 2)
                         expire(tokens[0], "me");
                 request.slots = 2;
-                tokens[i] = make(&request);
+                tokens[i] = make(request);
         }
         look_at("w", true, 0, 100);
         ck_assert_uint_eq(page.count, 4);
@@ -222,13 +205,12 @@ TEST(holds_that_share_a_lock_are_told_each)
 /* The next page begins after an index, so an entry is on one page. */
 TEST(page_has_whole_entries)
 {
-        struct lock_request request;
         uint64_t session, closed;
         char name[16];
 
-        take("me", "w/x");
-        take("me", "w/y");
-        take("me", "w/z");
+        hold("me", "w/x");
+        hold("me", "w/y");
+        hold("me", "w/z");
         look_at("w/", false, 0, 2);
         ck_assert_uint_eq(page.count, 2);
         ck_assert_uint_eq(page.next_after, changes[1].index);
@@ -237,11 +219,9 @@ TEST(page_has_whole_entries)
         session = open_session("me", 60000);
         for (unsigned i = 0; i < LOCK_FREED_PER_ENTRY; i++) {
                 (void)snprintf(name, sizeof(name), "w/%u", i);
-                request = in_session("me", name, session);
-                make(&request);
+                make(in_session("me", name, session));
         }
-        request = of_session(LOCK_CHANGE_CLOSE, "me", session);
-        closed = make(&request);
+        closed = make(of_session(LOCK_CHANGE_CLOSE, "me", session));
         look_at("w/", false, closed - 1, 10);
         ck_assert_uint_eq(page.count, LOCK_FREED_PER_ENTRY);
         for (unsigned i = 0; i < page.count; i++) {
@@ -258,10 +238,10 @@ TEST(watcher_waits_for_an_event_of_its_name)
         ask(&asked, "w/", false, 0, 100);
         (void)watch_turn(watch);
         ck_assert(!asked.answered);
-        take("me", "other");
+        hold("me", "other");
         (void)watch_turn(watch);
         ck_assert(!asked.answered);
-        token = take("me", "w/a");
+        token = hold("me", "w/a");
         (void)watch_turn(watch);
         read_answer(&asked);
         ck_assert_uint_eq(page.count, 1);
@@ -274,7 +254,7 @@ TEST(watcher_is_told_at_its_deadline_how_far_the_node_saw)
 
         ask(&asked, "w/", false, 0, 100);
         (void)watch_turn(watch);
-        other = take("me", "other");
+        other = hold("me", "other");
         node.now += 999;
         (void)watch_turn(watch);
         ck_assert(!asked.answered);
@@ -290,12 +270,12 @@ TEST(watcher_is_told_at_its_deadline_how_far_the_node_saw)
 /* A node that started, or got a snapshot, remembers only what came after that. */
 TEST(client_is_told_that_the_node_does_not_remember)
 {
-        uint64_t grant = take("me", "w/a"), floor, released;
+        uint64_t grant = hold("me", "w/a"), floor, released;
 
         ask(&many[0], "w/", false, grant, 100);
         (void)watch_turn(watch);
         ck_assert(!many[0].answered);
-        floor = take("me", "w/missed");
+        floor = hold("me", "w/missed");
         lock_events_clear(events, floor);
         (void)watch_turn(watch);
         read_answer(&many[0]);
@@ -317,11 +297,11 @@ TEST(client_is_told_that_the_node_does_not_remember)
 TEST(node_remembers_more_while_somebody_watches_it_and_for_ten_minutes)
 {
         enum { CHANGES = 20000 };
-        uint64_t seen = take("me", "w/a"), last = seen;
+        uint64_t seen = hold("me", "w/a"), last = seen;
 
         look_at("w/", false, 0, 1);
         for (unsigned i = 0; i < CHANGES; i++) {
-                last = i % 2 ? take("me", "other") : give_back("me", i ? "other" : "w/a", last);
+                last = i % 2 ? hold("me", "other") : give_back("me", i ? "other" : "w/a", last);
                 (void)watch_turn(watch);
         }
         node.now += LIMIT_EVENTS_WATCHED_MS - 1;
@@ -349,9 +329,9 @@ TEST(many_watchers_are_answered_over_some_turns)
         }
         while (watch_turn(watch))
                 ;
-        take("me", "none");
+        hold("me", "none");
         ck_assert(!watch_turn(watch));
-        token = take("me", "all/x");
+        token = hold("me", "all/x");
         for (bool more = true; more; turns++) {
                 unsigned before = answered;
 
@@ -383,7 +363,7 @@ TEST(watcher_does_not_wait_for_all_watchers_of_another_user)
         ask(&asked, "w/", false, 0, 100);
         while (watch_turn(watch))
                 ;
-        token = take("me", "w/a");
+        token = hold("me", "w/a");
         ck_assert(watch_turn(watch));
         read_answer(&asked);
         expect(0, LOCK_EVENT_GRANTED, "w/a", "me", token);
