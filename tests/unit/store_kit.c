@@ -13,7 +13,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mount.h>
-#include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
@@ -22,8 +21,6 @@
 #include "base/alloc.h"
 #include "base/cleanup.h"
 #include "store/backup.h"
-
-#define NODE "alpha"
 
 char directory[64];
 char error[512];
@@ -57,6 +54,21 @@ void remove_directory(void)
 {
         (void)umount2(directory, MNT_DETACH);
         (void)nftw(directory, remove_one, 8, FTW_DEPTH | FTW_PHYS);
+}
+
+void empty_directory(void)
+{
+        remove_directory();
+        ck_assert_int_eq(mkdir(directory, 0700), 0);
+}
+
+off_t size_of(const char *name)
+{
+        struct stat status;
+        char path[128];
+
+        ck_assert_int_eq(stat(path_of(name, path), &status), 0);
+        return status.st_size;
 }
 
 char *path_of(const char *name, char path[128])
@@ -291,6 +303,19 @@ struct store *open_and_load(struct loaded *loaded)
 
         ck_assert_msg(load(store, loaded) == 0, "%s", error);
         return store;
+}
+
+void flush_and_load(struct store *store, struct loaded *loaded)
+{
+        ck_assert_int_eq(store_flush(store), 0);
+        ck_assert_int_eq(load(store, loaded), 0);
+}
+
+struct store *flush_and_reopen(struct store *store, struct loaded *loaded)
+{
+        ck_assert_int_eq(store_flush(store), 0);
+        store_close(store);
+        return open_and_load(loaded);
 }
 
 /* Entries first..last of a term as preempts of "lock-<index % 3>". Returns the token. */

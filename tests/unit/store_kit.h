@@ -37,9 +37,9 @@ struct loaded {
         bool refuse;
 };
 
-void make_directory(void);
-void remove_directory(void);
+void empty_directory(void);
 char *path_of(const char *name, char path[128]);
+off_t size_of(const char *name);
 /* After so many sound writes, syncs and truncations one fails, or all that follow. */
 void break_disk(int sound_calls, bool once);
 /* Whether one has failed. */
@@ -53,6 +53,8 @@ bool load_entry(void *context, const struct raft_entry *entry);
 struct store *open_store(void);
 int load(struct store *store, struct loaded *loaded);
 struct store *open_and_load(struct loaded *loaded);
+void flush_and_load(struct store *store, struct loaded *loaded);
+struct store *flush_and_reopen(struct store *store, struct loaded *loaded);
 uint64_t append(struct store *store, uint64_t term, uint64_t first, uint64_t last, const struct store_batch *more);
 struct raft_record record_of(enum raft_table table, const char *key, const char *label, uint64_t number, const char *body);
 struct raft_base base_of(uint64_t index, uint64_t term);
@@ -73,4 +75,3 @@ long long ask(const char *name, const char *sql);
 /* A fixture: each test has a directory of its own. */
 void make_directory(void);
 void remove_directory(void);
-/* Returns the exit status. */

@@ -1,29 +1,13 @@
 /* What the store promises, each test named for one fact. Bodies are a toy here:
  * the store knows them only through the describe callback, as it knows real ones. */
 #include <check.h>
-#include <dirent.h>
-#include <errno.h>
-#include <fcntl.h>
-#include <ftw.h>
-#include <poll.h>
-#include <sched.h>
-#include <signal.h>
-#include <sqlite3.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/mount.h>
-#include <sys/resource.h>
-#include <sys/stat.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
-#include "base/alloc.h"
 #include "base/cleanup.h"
 #include "base/random.h"
 #include "store/store.h"
-
-#define NODE "alpha"
 #include "store_kit.h"
 
 /* --- writing and reading back --------------------------------------------------------- */
@@ -78,10 +62,7 @@ TEST(everything_written_is_read_again)
         ck_assert_uint_eq(store_write(store, &batch), 1);
         for (size_t i = 0; i < 6; i++)
                 free(entries[i]);
-        ck_assert_int_eq(store_flush(store), 0);
-        store_close(store);
-
-        store = open_and_load(&loaded);
+        store = flush_and_reopen(store, &loaded);
         ck_assert(id128_equal(loaded.content.identity.cluster, identity.cluster));
         ck_assert(id128_equal(loaded.content.identity.incarnation, identity.incarnation));
         ck_assert_uint_eq(loaded.content.identity.node, 7);
@@ -132,9 +113,7 @@ TEST(truncated_entries_are_gone_and_others_take_their_place)
 
         append(store, 1, 1, 5, NULL);
         append(store, 2, 3, 4, &(struct store_batch){ .truncate_from = 3 });
-        ck_assert_int_eq(store_flush(store), 0);
-        store_close(store);
-        store = open_and_load(&loaded);
+        store = flush_and_reopen(store, &loaded);
         ck_assert_str_eq(loaded.text, "1:1 preempt lock-1 c1 1\n2:1 preempt lock-2 c1 2\n"
                                       "3:2 preempt lock-0 c1 3\n4:2 preempt lock-1 c1 4\n");
         store_close(store);
@@ -151,9 +130,7 @@ TEST(base_moves_with_its_records_and_deletions)
 
         append(store, 1, 1, 5, &(struct store_batch){ .base = &first, .records = make, .record_count = 2 });
         (void)store_write(store, &(struct store_batch){ .base = &second, .records = change, .record_count = 3 });
-        ck_assert_int_eq(store_flush(store), 0);
-        store_close(store);
-        store = open_and_load(&loaded);
+        store = flush_and_reopen(store, &loaded);
         ck_assert_uint_eq(loaded.content.base.index, 4);
         ck_assert_str_eq(loaded.text, "1 b c2 4 four\n5:1 preempt lock-2 c1 5\n");
         store_close(store);
@@ -167,12 +144,10 @@ TEST(log_is_trimmed_a_bounded_number_of_rows_at_a_time)
 
         append(store, 1, 1, 3010, &(struct store_batch){ .base = &base });
         (void)store_write(store, &(struct store_batch){ .trim_to = 2900 });
-        ck_assert_int_eq(store_flush(store), 0);
-        ck_assert_int_eq(load(store, &loaded), 0);
+        flush_and_load(store, &loaded);
         ck_assert_uint_eq(loaded.content.log_first, LIMIT_TRIM_PER_BATCH + 1);
         (void)store_write(store, &(struct store_batch){ .trim_to = 2900 });
-        ck_assert_int_eq(store_flush(store), 0);
-        ck_assert_int_eq(load(store, &loaded), 0);
+        flush_and_load(store, &loaded);
         ck_assert_uint_eq(loaded.content.log_first, 2900);
         ck_assert_uint_eq(loaded.content.log_last, 3010);
         ck_assert_uint_eq(loaded.entries, 10);
@@ -187,8 +162,7 @@ TEST(as_many_rows_are_deleted_as_are_added)
 
         append(store, 1, 1, 3010, &(struct store_batch){ .base = &base });
         append(store, 1, 3011, 5910, &(struct store_batch){ .trim_to = 2900 });
-        ck_assert_int_eq(store_flush(store), 0);
-        ck_assert_int_eq(load(store, &loaded), 0);
+        flush_and_load(store, &loaded);
         ck_assert_uint_eq(loaded.content.log_first, 2900);
         store_close(store);
 }
@@ -201,9 +175,7 @@ TEST(log_may_be_trimmed_to_nothing)
 
         append(store, 1, 1, 5, &(struct store_batch){ .base = &base, .trim_to = 6 });
         append(store, 1, 6, 6, NULL);
-        ck_assert_int_eq(store_flush(store), 0);
-        store_close(store);
-        store = open_and_load(&loaded);
+        store = flush_and_reopen(store, &loaded);
         ck_assert_uint_eq(loaded.content.log_first, 6);
         ck_assert_str_eq(loaded.text, "6:1 preempt lock-0 c1 6\n");
         store_close(store);
@@ -213,17 +185,14 @@ TEST(wal_starts_over_under_load_and_stays_short)
 {
         struct loaded loaded = {};
         struct store *store = open_and_load(&loaded);
-        struct stat status;
-        char path[128];
 
         for (uint64_t index = 1; index <= 20000; index += 10) {
                 append(store, 1, index, index + 9, NULL);
                 /* Without group commit: every batch writes its pages once more. */
                 ck_assert_int_eq(store_flush(store), 0);
         }
-        ck_assert_int_eq(stat(path_of("dlock.db-wal", path), &status), 0);
-        ck_assert_int_lt(status.st_size, 12 * 1024 * 1024);
-        ck_assert_int_gt(status.st_size, 0);
+        ck_assert_int_lt(size_of("dlock.db-wal"), 12 * 1024 * 1024);
+        ck_assert_int_gt(size_of("dlock.db-wal"), 0);
         store_close(store);
 }
 
@@ -268,9 +237,7 @@ TEST(claimed_writes_wait_for_the_caller_and_are_durable_afterwards)
         store_process(store, keep, &seen);
         ck_assert_uint_eq(seen.token, 2);
         (void)append(store, 1, 5, 5, NULL);          /* the thread's again */
-        ck_assert_int_eq(store_flush(store), 0);
-        store_close(store);
-        store = open_and_load(&loaded);
+        store = flush_and_reopen(store, &loaded);
         ck_assert_uint_eq(loaded.content.log_last, 5);
         store_close(store);
 }
@@ -281,8 +248,6 @@ TEST(wal_starts_over_although_the_caller_writes)
         struct loaded loaded = {};
         struct store *store = open_and_load(&loaded);
         unsigned claimed = 0;
-        struct stat status;
-        char path[128];
 
         for (uint64_t index = 1; index <= 20000; index += 10) {
                 bool here = store_claim(store);
@@ -296,8 +261,7 @@ TEST(wal_starts_over_although_the_caller_writes)
         }
         ck_assert_uint_gt(claimed, 1000);
         ck_assert_uint_lt(claimed, 2000);
-        ck_assert_int_eq(stat(path_of("dlock.db-wal", path), &status), 0);
-        ck_assert_int_lt(status.st_size, 12 * 1024 * 1024);
+        ck_assert_int_lt(size_of("dlock.db-wal"), 12 * 1024 * 1024);
         store_close(store);
 }
 

@@ -1,13 +1,9 @@
 /* Whole copies: made beside a writer at work, refused as a node's database, made a new cluster's. */
 #include <check.h>
 #include <errno.h>
-#include <fcntl.h>
-#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include "base/cleanup.h"
@@ -228,7 +224,8 @@ static int restore(void)
         return r;
 }
 
-static void assert_restore_is_whole_or_refused(bool once)
+/* The disk fails for good, or once. */
+TEST_LOOP(a_restore_on_a_disk_that_fails_is_whole_or_refused, 0, 2)
 {
         struct bytes before, after;
         unsigned refused = 0;
@@ -240,7 +237,7 @@ static void assert_restore_is_whole_or_refused(bool once)
         before = picture();
         for (int calls = 0;; calls++) {
                 *error = 0;
-                break_disk(calls, once);
+                break_disk(calls, _i);
                 r = restore();
                 failed = mend_disk();
                 if (r == 0) {
@@ -258,16 +255,6 @@ static void assert_restore_is_whole_or_refused(bool once)
         }
         ck_assert_uint_gt(refused, 10);
         bytes_done(&before);
-}
-
-TEST(a_restore_on_a_disk_that_fails_once_is_whole_or_refused)
-{
-        assert_restore_is_whole_or_refused(true);
-}
-
-TEST(a_restore_on_a_disk_that_fails_for_good_is_whole_or_refused)
-{
-        assert_restore_is_whole_or_refused(false);
 }
 
 static void restore_and_die(const char *argument)

@@ -1,10 +1,7 @@
 /* Crashes, and a disk that says no. */
 #include <check.h>
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <ftw.h>
-#include <poll.h>
 #include <sched.h>
 #include <signal.h>
 #include <sqlite3.h>
@@ -18,12 +15,9 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "base/alloc.h"
 #include "base/cleanup.h"
 #include "store/store.h"
 #include "store/wal.h"
-
-#define NODE "alpha"
 #include "store_kit.h"
 
 /* --- crashes -------------------------------------------------------------------------- */
@@ -34,16 +28,12 @@ TEST(what_a_crash_left_in_the_wal_is_synced_before_open_returns)
 {
         struct loaded loaded = {};
         struct store *store;
-        struct stat status;
-        char path[128];
 
         crash_after(append_and_leave_it_open, NULL);
-        ck_assert_int_eq(stat(path_of("dlock.db-wal", path), &status), 0);
-        ck_assert_int_gt(status.st_size, 0);
+        ck_assert_int_gt(size_of("dlock.db-wal"), 0);
         store = open_store();
         /* P8: a truncating checkpoint is the only way to an empty WAL. */
-        ck_assert_int_eq(stat(path_of("dlock.db-wal", path), &status), 0);
-        ck_assert_int_eq(status.st_size, 0);
+        ck_assert_int_eq(size_of("dlock.db-wal"), 0);
         ck_assert_int_eq(load(store, &loaded), 0);
         ck_assert_uint_eq(loaded.content.log_last, 40);
         store_close(store);
@@ -231,8 +221,7 @@ TEST(kill_while_the_file_is_made_leaves_nothing_in_the_way)
                         ck_assert(WIFSIGNALED(status) && WTERMSIG(status) == SIGXFSZ);
                 store_close(open_and_load(&loaded));
                 ck_assert_int_ne(access(path_of("dlock.db.new", path), F_OK), 0);
-                remove_directory();
-                ck_assert_int_eq(mkdir(directory, 0700), 0);
+                empty_directory();
         }
 }
 
@@ -482,8 +471,7 @@ TEST(power_cut_in_a_wal_that_started_over_is_never_taken_for_damage)
                 }
                 bytes_done(&before);
                 ck_assert_int_eq(sqlite3_close(handle), SQLITE_OK);
-                remove_directory();
-                ck_assert_int_eq(mkdir(directory, 0700), 0);
+                empty_directory();
         }
 }
 

@@ -1,58 +1,46 @@
 /* What is not ours, damaged, or too new: refused with a reason, and left as it was. */
 #include <check.h>
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <ftw.h>
-#include <poll.h>
-#include <sched.h>
-#include <signal.h>
-#include <sqlite3.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/mount.h>
-#include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "base/alloc.h"
 #include "base/cleanup.h"
 #include "store/store.h"
-
-#define NODE "alpha"
 #include "store_kit.h"
 
 FIXTURE(make_directory, remove_directory)
 
-TEST(newer_schema_is_refused)
+static const struct { const char *sql; int number; const char *words; } edits[] = {
+        { "PRAGMA user_version = 3", -ENOTSUP, "schema version 3" },
+        { "PRAGMA application_id = 4711", -EPERM, "another program" },
+        { "DROP TABLE stage_request", -EBADMSG, "no such table: stage_request" },
+        { "ALTER TABLE log DROP COLUMN wall_ms", -EBADMSG, "wall_ms" },
+        { "DELETE FROM meta", -EBADMSG, "does not name its node" },
+};
+
+TEST_LOOP(database_that_is_newer_foreign_or_incomplete_is_refused, 0, ARRAY_SIZE(edits))
 {
         make_database(10);
-        run_sql("PRAGMA user_version = 3");
-        assert_refused(NODE, -ENOTSUP, "schema version 3");
+        run_sql(edits[_i].sql);
+        assert_refused(NODE, edits[_i].number, edits[_i].words);
 }
 
 TEST(newer_schema_that_only_the_wal_tells_is_refused_and_the_wal_untouched)
 {
-        struct stat status;
         char path[128];
 
         make_database(10);
         crash_after(run_sql_and_leave_it_open, "PRAGMA user_version = 3");
-        ck_assert_int_eq(stat(path_of("dlock.db-wal", path), &status), 0);
-        ck_assert_int_gt(status.st_size, 0);
+        ck_assert_int_gt(size_of("dlock.db-wal"), 0);
         assert_refused(NODE, -ENOTSUP, "schema version 3");
         /* Also when the index of the WAL is gone, or there never was a rest of it. */
         ck_assert_int_eq(unlink(path_of("dlock.db-shm", path)), 0);
         assert_refused(NODE, -ENOTSUP, "schema version 3");
-}
-
-TEST(database_of_another_program_is_refused)
-{
-        make_database(10);
-        run_sql("PRAGMA application_id = 4711");
-        assert_refused(NODE, -EPERM, "another program");
 }
 
 TEST(rollback_journal_database_of_another_program_is_refused)
@@ -72,28 +60,6 @@ TEST(database_of_another_node_is_refused_with_its_wal_untouched)
         crash_after(append_and_leave_it_open, NULL);
         assert_refused("beta", -EPERM, "is the database of node 'alpha', not of 'beta'");
 }
-
-TEST(missing_table_is_refused)
-{
-        make_database(10);
-        run_sql("DROP TABLE stage_request");
-        assert_refused(NODE, -EBADMSG, "no such table: stage_request");
-}
-
-TEST(missing_column_is_refused)
-{
-        make_database(10);
-        run_sql("ALTER TABLE log DROP COLUMN wall_ms");
-        assert_refused(NODE, -EBADMSG, "wall_ms");
-}
-
-TEST(missing_meta_row_is_refused)
-{
-        make_database(10);
-        run_sql("DELETE FROM meta");
-        assert_refused(NODE, -EBADMSG, "does not name its node");
-}
-
 
 TEST(garbage_is_refused)
 {
@@ -237,7 +203,7 @@ static void assert_load_refused(const char *sql, const char *words)
         store_close(store);
 }
 
-TEST(columns_that_differ_from_the_body_are_refused)
+TEST(log_that_does_not_fit_its_bodies_or_its_base_is_refused)
 {
         static const char *const cases[][2] = {
                 { "UPDATE log SET lock = 'other' WHERE idx = 5", "log row 5: the column 'lock'" },
@@ -250,12 +216,14 @@ TEST(columns_that_differ_from_the_body_are_refused)
                 { "UPDATE log SET cluster_ms = -1 WHERE idx = 5", "log row 5: a number in it is negative" },
                 { "UPDATE log SET wall_ms = -1 WHERE idx = 5", "log row 5: a number in it is negative" },
                 { "UPDATE log SET body = zeroblob(70000) WHERE idx = 5", "log row 5: its body is too long" },
+                { "DELETE FROM log WHERE idx = 5", "log row 5 is missing" },
+                { "DELETE FROM log WHERE idx <= 5", "does not reach" },
+                { "UPDATE meta SET base_index = 4, base_term = 9", "not written by the same node" },
         };
 
         for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
                 assert_load_refused(cases[i][0], cases[i][1]);
-                remove_directory();
-                ck_assert_int_eq(mkdir(directory, 0700), 0);
+                empty_directory();
         }
 }
 
@@ -270,24 +238,8 @@ TEST(meta_row_that_no_dlock_wrote_is_refused)
         for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
                 (void)snprintf(sql, sizeof(sql), "UPDATE meta SET %s", cases[i]);
                 assert_load_refused(sql, "its meta row is not one that dlock wrote");
-                remove_directory();
-                ck_assert_int_eq(mkdir(directory, 0700), 0);
+                empty_directory();
         }
-}
-
-TEST(gap_in_the_log_is_refused)
-{
-        assert_load_refused("DELETE FROM log WHERE idx = 5", "log row 5 is missing");
-}
-
-TEST(log_that_does_not_reach_the_base_is_refused)
-{
-        assert_load_refused("DELETE FROM log WHERE idx <= 5", "does not reach");
-}
-
-TEST(base_of_another_term_than_its_entry_is_refused)
-{
-        assert_load_refused("UPDATE meta SET base_index = 4, base_term = 9", "not written by the same node");
 }
 
 TEST(record_that_the_loader_refuses_is_refused)

@@ -1,27 +1,13 @@
 /* Snapshots, made and received. */
 #include <check.h>
-#include <dirent.h>
 #include <errno.h>
-#include <fcntl.h>
-#include <ftw.h>
-#include <poll.h>
-#include <sched.h>
-#include <signal.h>
-#include <sqlite3.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/mount.h>
-#include <sys/resource.h>
-#include <sys/stat.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
-#include "base/alloc.h"
 #include "base/cleanup.h"
 #include "store/store.h"
-
-#define NODE "alpha"
 #include "store_kit.h"
 
 /* --- snapshots ---------------------------------------------------------------------------- */
@@ -109,9 +95,7 @@ TEST(snapshot_of_one_node_becomes_the_state_of_another)
         stage_stream(store, &seen.stream, seen.stream.size);
         (void)store_stage_install(store, &seen.base);
         append(store, 2, 51, 51, NULL);
-        ck_assert_int_eq(store_flush(store), 0);
-        store_close(store);
-        store = open_and_load(&second);
+        store = flush_and_reopen(store, &second);
         ck_assert_uint_eq(second.content.base.index, 50);
         ck_assert_uint_eq(second.content.log_first, 51);
         ck_assert_uint_eq(second.records, 300);
@@ -142,15 +126,13 @@ TEST(install_keeps_the_log_behind_an_entry_that_both_have)
         append(store, 1, 1, 10, NULL);
         (void)store_stage_begin(store);
         (void)store_stage_install(store, &base);
-        ck_assert_int_eq(store_flush(store), 0);
-        ck_assert_int_eq(load(store, &loaded), 0);
+        flush_and_load(store, &loaded);
         ck_assert_uint_eq(loaded.content.log_first, 6);
         ck_assert_uint_eq(loaded.content.log_last, 10);
         /* Entry 8 has term 1 here: this log is another history. */
         (void)store_stage_begin(store);
         (void)store_stage_install(store, &other);
-        ck_assert_int_eq(store_flush(store), 0);
-        ck_assert_int_eq(load(store, &loaded), 0);
+        flush_and_load(store, &loaded);
         ck_assert_uint_eq(loaded.content.log_first, 9);
         ck_assert_uint_eq(loaded.content.log_last, 8);
         ck_assert_uint_eq(loaded.content.base.term, 2);

@@ -105,8 +105,7 @@ TEST(version_and_configuration_are_written_together_or_not_at_all)
                         break;
                 failures++;
                 if (version_of("dlock.db") == 2) {
-                        remove_directory();
-                        ck_assert_int_eq(mkdir(directory, 0700), 0);
+                        empty_directory();
                         make_database(1);
                 }
         }

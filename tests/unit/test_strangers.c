@@ -71,6 +71,8 @@ static void end(void)
         stop_nodes();
 }
 
+FIXTURE(begin, end)
+
 /* --- how many --- */
 
 static bool crowd(unsigned step)
@@ -98,11 +100,9 @@ static bool crowd(unsigned step)
 
 TEST(an_address_has_eight_places_and_its_oldest_connection_gives_way_after_a_second)
 {
-        begin();
         play(crowd, 5);
         ck_assert_int_eq(state_of(clients[0]), CLOSED);
         ck_assert_int_eq(state_of(clients[10]), SILENT);
-        end();
 }
 
 static struct bytes hello;
@@ -145,14 +145,12 @@ TEST(a_flood_from_many_addresses_keeps_no_member_out)
 {
         const struct peer_hello says = { .version_min = 1, .version_max = 2, .cluster = { .bytes = { 1 } }, .node = 2, .level = 1, .incarnation = { .bytes = { 2 } }, .name = "far" };
 
-        begin();
         nodes[1].self = says;
         peer_hub_set_host(nodes[0].hub, 2, "127.0.0.7");
         peer_write_hello(&hello, PEER_HELLO, &says);
         play(flood_member, 5);
         ck_assert_uint_eq(nodes[0].hellos, 1);
         bytes_done(&hello);
-        end();
 }
 
 /* --- how much, and how long --- */
@@ -219,16 +217,12 @@ static bool rush(unsigned step)
 
 TEST(in_a_flood_of_connections_the_next_turn_comes_soon)
 {
-        begin();
         play(rush, 4);
-        end();
 }
 
 TEST(eight_tls_handshakes_begin_in_a_turn_and_the_others_wait_for_the_next)
 {
-        begin();
         play(shake_hands, 4);
-        end();
 }
 
 /* Without a word to the other end. */
@@ -276,11 +270,9 @@ static bool leave_while_waiting(unsigned step)
 
 TEST(who_leaves_while_its_handshake_waits_is_forgotten_at_once)
 {
-        begin();
         play(leave_while_waiting, 8);
         ck_assert_int_eq(state_of(clients[16]), SILENT);
         is_flushed = true;
-        end();
 }
 
 /* The begin of a TLS hello of 128 KiB, in a record of 2,000 bytes. */
@@ -308,9 +300,7 @@ static bool speak_slowly(unsigned step)
 
 TEST(a_stranger_has_five_seconds_to_say_hello)
 {
-        begin();
         play(speak_slowly, 2);
-        end();
 }
 
 static bool speak_long(unsigned step)
@@ -329,7 +319,5 @@ static bool speak_long(unsigned step)
 
 TEST(a_stranger_may_not_send_more_than_16_KiB_before_its_hello)
 {
-        begin();
         play(speak_long, 2);
-        end();
 }

@@ -373,36 +373,30 @@ static void expect_stranger_refused(struct stranger *stranger, bool dials)
         stranger_done(stranger);
 }
 
-TEST(older_versions_of_tls_are_refused)
+TEST_LOOP(older_versions_of_tls_are_refused, 0, 2)
 {
         struct stranger stranger;
 
-        for (int dials = 0; dials < 2; dials++) {
-                stranger_init(&stranger, &usual);
-                ck_assert(SSL_CTX_set_max_proto_version(stranger.context, TLS1_2_VERSION));
-                expect_stranger_refused(&stranger, dials);
-        }
+        stranger_init(&stranger, &usual);
+        ck_assert(SSL_CTX_set_max_proto_version(stranger.context, TLS1_2_VERSION));
+        expect_stranger_refused(&stranger, _i);
 }
 
-TEST(who_shows_no_certificate_is_refused)
+TEST_LOOP(who_shows_no_certificate_is_refused, 0, 2)
 {
         struct stranger stranger;
 
-        for (int dials = 0; dials < 2; dials++) {
-                stranger_init(&stranger, NULL);
-                expect_stranger_refused(&stranger, dials);
-        }
+        stranger_init(&stranger, NULL);
+        expect_stranger_refused(&stranger, _i);
 }
 
-TEST(other_kinds_of_keys_are_refused)
+TEST_LOOP(other_kinds_of_keys_are_refused, 0, 2)
 {
         static const struct stranger_with elliptic = { "EC", "20200101000000Z", "20400101000000Z" };
         struct stranger stranger;
 
-        for (int dials = 0; dials < 2; dials++) {
-                stranger_init(&stranger, &elliptic);
-                expect_stranger_refused(&stranger, dials);
-        }
+        stranger_init(&stranger, &elliptic);
+        expect_stranger_refused(&stranger, _i);
 }
 
 TEST(a_request_for_new_keys_is_answered)
