@@ -84,9 +84,9 @@ static bool fits(struct sim *sim, const char *pattern, char *copy, struct words 
         return !word && !part;
 }
 
-static void say(struct sim *sim, const struct sentence *sentence, const struct words *words)
+static void say(struct sim *sim, const struct sentence *sentence, const struct words *words, unsigned wait_ms)
 {
-        uint64_t until = sim->now + WAIT_MS * MS;
+        uint64_t until = sim->now + (uint64_t)wait_ms * MS;
 
         switch (sentence->mode) {
         case NOW:
@@ -101,7 +101,7 @@ static void say(struct sim *sim, const struct sentence *sentence, const struct w
                 while (!sentence->say(sim, words))
                         if (!run_step(sim) || sim->now > until) {
                                 node_tell_all(sim);
-                                sim_fail(sim, "it is not so after %u ms", WAIT_MS);
+                                sim_fail(sim, "it is not so after %u ms", wait_ms);
                         }
                 return;
         }
@@ -111,7 +111,11 @@ bool sentence_do(struct sim *sim, const char *text)
 {
         static const struct sentence *const lists[] = { sentences_node, sentences_net, sentences_client, sentences_admission, sentences_rules,
                                                         sentences_job };
+        unsigned wait_ms = WAIT_MS;
+        int size = 0;
 
+        if (sscanf(text, "within %u ms %n", &wait_ms, &size) == 1)
+                text += size;
         for (size_t i = 0; i < ARRAY_SIZE(lists); i++)
                 for (const struct sentence *sentence = lists[i]; sentence->pattern; sentence++) {
                         struct words words = { 0 };
@@ -120,7 +124,7 @@ bool sentence_do(struct sim *sim, const char *text)
                         (void)snprintf(copy, sizeof(copy), "%s", text);
                         if (!fits(sim, sentence->pattern, copy, &words))
                                 continue;
-                        say(sim, sentence, &words);
+                        say(sim, sentence, &words, wait_ms);
                         return true;
                 }
         return false;

@@ -20,9 +20,10 @@ struct letter {
 struct node nodes[NODES + 1];
 bool cut[NODES + 1];
 struct letter *first;
-uint64_t now, guest;
+uint64_t now;
 unsigned own_level[NODES + 1];
 bool stopped, all_campaign;
+static uint64_t guest;
 static struct letter **last;
 static const struct id128 cluster = { { 0xc } };
 
@@ -95,14 +96,18 @@ void keep_base(struct node *node, const struct replica_effects *effects)
         node->base.configuration = node->base_configuration.data;
 }
 
-void load_kept(const struct node *node, struct replica *replica)
+struct replica *load_kept(uint64_t id)
 {
+        const struct node *node = &nodes[id];
+        struct replica *replica = make(id, &node->base);
+
         for (size_t i = 0; i < node->kept_count; i++) {
                 const struct kept *kept = &node->kept[i];
 
                 ck_assert(replica_load_record(replica, &(struct raft_record){ .table = kept->table, .key = kept->key, .label = kept->label, .number = kept->number,
                                                                               .body = kept->body.data, .body_size = kept->body.size }));
         }
+        return replica;
 }
 
 /* Returns what is to be persisted; 0: nothing. */
@@ -168,6 +173,26 @@ void deliver(void)
         free(letter);
 }
 
+unsigned settle(uint64_t id)
+{
+        unsigned count = 0;
+
+        for (turn(id); first; count++)
+                deliver();
+        return count;
+}
+
+void set_linked(uint64_t id, bool up)
+{
+        cut[id] = !up;
+        for (uint64_t other = 1; other <= NODES; other++) {
+                if (other == id)
+                        continue;
+                replica_link(nodes[id].replica, other, own_level[other], up);
+                replica_link(nodes[other].replica, id, own_level[id], up);
+        }
+}
+
 void run(uint64_t ms)
 {
         for (uint64_t end = now + ms; now < end;) {
@@ -231,12 +256,19 @@ void start(size_t voters)
         ck_assert(all_campaign || raft_role(replica_raft(nodes[1].replica)) == RAFT_LEADER);
 }
 
-void replica_setup(void)
+void start_at_level(unsigned level, uint64_t guest_id)
 {
         for (uint64_t id = 0; id <= NODES; id++)
-                own_level[id] = 1;
-        guest = 0;
+                own_level[id] = level;
+        guest = guest_id;
         start(NODES);
+        if (level > 1)
+                run(3000);
+}
+
+void replica_setup(void)
+{
+        start_at_level(1, 0);
 }
 
 void replica_teardown(void)
@@ -273,9 +305,7 @@ void ask(uint64_t id, uint64_t tag, enum lock_change_kind kind, uint8_t handle, 
         const struct lock_request request = request_of(kind, handle, seq, client, lock);
 
         replica_request(nodes[id].replica, &(struct replica_origin){ .connection = 1, .tag = tag }, &request, now + 5000);
-        turn(id);
-        while (first)
-                deliver();
+        settle(id);
 }
 
 const struct replica_answer *answer_of(uint64_t id, uint64_t tag)
@@ -326,10 +356,7 @@ void hand_over(uint64_t from, uint64_t to)
 void start_anew_at_level_2(void)
 {
         replica_teardown();
-        for (uint64_t id = 1; id <= NODES; id++)
-                own_level[id] = 2;
-        start(NODES);
-        run(1000);
+        start_at_level(2, 0);
 }
 
 uint64_t granted(uint64_t id, uint64_t tag)
@@ -343,9 +370,7 @@ uint64_t granted(uint64_t id, uint64_t tag)
 void submit(uint64_t id, uint64_t tag, const struct lock_request *request)
 {
         replica_request(nodes[id].replica, &(struct replica_origin){ .connection = 1, .tag = tag }, request, now + 60000);
-        turn(id);
-        while (first)
-                deliver();
+        settle(id);
 }
 
 struct lock_request about_session(enum lock_change_kind kind, uint8_t handle, uint64_t seq, const char *client)

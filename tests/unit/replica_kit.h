@@ -35,12 +35,13 @@ extern uint64_t now;
 /* --- before start --- */
 extern unsigned own_level[NODES + 1];
 extern bool all_campaign;                    /* else node 1 only */
-extern uint64_t guest;                       /* this node is one, and the cluster is at level 3; 0: none is */
 
 extern bool stopped;                         /* a node met what it does not know */
 
 /* Node 1 leads. */
 void start(size_t voters);
+/* The same with all nodes, until the cluster has this feature level. guest_id 0: no node is a guest. */
+void start_at_level(unsigned level, uint64_t guest_id);
 /* A fixture of check: all three vote, at level 1. */
 void replica_setup(void);
 void replica_teardown(void);
@@ -50,14 +51,18 @@ struct replica *make(uint64_t id, const struct raft_base *base);
 
 void turn(uint64_t id);
 void deliver(void);
+/* A turn of this node, and all messages that follow from it. Returns their number. */
+unsigned settle(uint64_t id);
+/* All links of a node, and both ends know it. */
+void set_linked(uint64_t id, bool up);
 void run(uint64_t ms);
 void hold_disks(uint64_t a, uint64_t b, bool hold);
 /* One node gives its leadership to another. */
 void hand_over(uint64_t from, uint64_t to);
 
 void keep_base(struct node *node, const struct replica_effects *effects);
-/* As at a start. */
-void load_kept(const struct node *node, struct replica *replica);
+/* A new replica with the base and the tables of this node, before replica_load_finish. */
+struct replica *load_kept(uint64_t id);
 
 /* Of the hold that node 1 knows of. */
 uint64_t token_of(const struct lock_name *name);

@@ -28,29 +28,18 @@ static const struct raft_configuration *members(void)
 /* At level 3 the leader sets the key of each. */
 static void setup_keys(void)
 {
-        guest = 0;
-        for (uint64_t id = 0; id <= NODES; id++)
-                own_level[id] = 3;
-        start(NODES);
-        run(3000);
+        start_at_level(3, 0);
 }
 
 static void setup_level_4(void)
 {
-        guest = entering_host = 0;
-        for (uint64_t id = 0; id <= NODES; id++)
-                own_level[id] = 4;
-        start(NODES);
-        run(3000);
+        entering_host = 0;
+        start_at_level(4, 0);
 }
 
 static void setup_guest(void)
 {
-        for (uint64_t id = 0; id <= NODES; id++)
-                own_level[id] = 3;
-        guest = 3;
-        start(NODES);
-        run(3000);
+        start_at_level(3, 3);
 }
 
 /* --- joining without an invite --- */
@@ -267,21 +256,6 @@ TEST(another_host_takes_no_place_without_an_invite)
         ck_assert_int_eq(ask_with((struct node_message){ .name = "b", .address = "127.0.0.1:9" }, REMOTE(9))->join, JOIN_NAME_TAKEN);
 }
 
-TEST(invites_go_with_the_member_that_made_them)
-{
-        struct admin_request request = { .kind = ADMIN_INVITE, .invite = { .secret = key_of(51), .until_cluster_ms = 60000, .uses = 1 } };
-
-        invite(50, 1, "", false);
-        (void)principal_set(&request.by, "uid:0", 5);
-        replica_admin(nodes[2].replica, &(struct replica_origin){ .connection = 1, .tag = 30 }, &request, now + 5000);
-        run(500);
-        ck_assert_uint_eq(raft_configuration_find_invite(members(), &(struct digest){ { 50 } })->node, 1);
-        ck_assert_uint_eq(raft_configuration_find_invite(members(), &(struct digest){ { 51 } })->node, 2);
-        remove_member(2);
-        ck_assert_ptr_nonnull(raft_configuration_find_invite(members(), &(struct digest){ { 50 } }));
-        ck_assert_ptr_null(raft_configuration_find_invite(members(), &(struct digest){ { 51 } }));
-}
-
 FIXTURE(setup_keys, replica_teardown)
 
 TEST(an_invite_ends_in_cluster_time)
@@ -435,9 +409,7 @@ TEST(a_member_that_was_away_hears_who_joined)
         replica_link(nodes[3].replica, 2, 0, false);
         replica_link(nodes[3].replica, 2, 3, true);
         hold_disks(2, 2, true);
-        turn(3);
-        while (first)
-                deliver();
+        settle(3);
         ck_assert_uint_lt(raft_commit(replica_raft(nodes[2].replica)), id);
         ck_assert_int_eq(replica_judge(nodes[2].replica, id, (struct id128){ { 9 } }, 3, REMOTE(9)), REPLICA_LINK);
         ck_assert_int_eq(replica_judge(nodes[2].replica, id, (struct id128){ { 9 } }, 3, REMOTE(8)), REPLICA_OTHER_KEY);

@@ -21,19 +21,8 @@ static uint64_t below(uint64_t limit)
 
 static void setup_guest(void)
 {
-        for (uint64_t id = 0; id <= NODES; id++)
-                own_level[id] = 3;
-        guest = GUEST;
-        start(NODES);
-        run(3000);
+        start_at_level(3, GUEST);
         cut[GUEST] = true;                   /* the test speaks for it */
-}
-
-static void deliver_all(void)
-{
-        turn(1);
-        while (first)
-                deliver();
 }
 
 /* As it comes from a link. */
@@ -48,7 +37,7 @@ static bool say(const struct node_message *message)
         if (is_read)
                 replica_node_message(nodes[1].replica, GUEST, &read);
         bytes_done(&bytes);
-        deliver_all();
+        settle(1);
         return is_read;
 }
 
@@ -146,11 +135,10 @@ static void distort(struct lock_request *request)
 }
 
 /* What the others have on disk must be readable. */
-static void check_disk(const struct node *node)
+static void check_disk(uint64_t id)
 {
-        struct replica *again = make(2, &node->base);
+        struct replica *again = load_kept(id);
 
-        load_kept(node, again);
         ck_assert(replica_load_finish(again));
         replica_free(again);
 }
@@ -177,7 +165,7 @@ TEST_LOOP(requests_that_no_client_makes_stop_no_node, 0, 4)
         ck_assert_uint_gt(taken, 1500);
         run(1500);                           /* the base follows after a second */
         check_others();
-        check_disk(&nodes[2]);
+        check_disk(2);
 }
 
 static void ask_as_guest(uint64_t connection, uint64_t tag, const char *lock)
@@ -234,9 +222,7 @@ TEST(a_guest_does_not_fill_the_memory_of_the_leader)
         turn(GUEST);
         replica_read(nodes[GUEST].replica, &(struct replica_origin){ .connection = 3, .tag = 2 }, 0, true, now + 60000);
         replica_admin(nodes[GUEST].replica, &(struct replica_origin){ .connection = 3, .tag = 3 }, &reset, now + 60000);
-        turn(GUEST);
-        while (first)
-                deliver();
+        settle(GUEST);
         ck_assert_uint_eq(replica_pending_count(leader), LIMIT_GUEST_QUESTIONS);
         ask(2, 7, LOCK_CHANGE_PREEMPT, 3, 1, "alice", "a");
         ck_assert_uint_eq(replica_pending_count(leader), LIMIT_GUEST_QUESTIONS + 1);
@@ -265,7 +251,7 @@ TEST_LOOP(acknowledgements_of_what_was_never_sent_stop_no_node, 0, 4)
 
                 message.term = below(4) ? raft_term(replica_raft(nodes[1].replica)) : any_number() / 4;
                 ck_assert(replica_raft_message(nodes[1].replica, &message));
-                deliver_all();
+                settle(1);
                 if (below(100) == 0)
                         check_others();
         }

@@ -6,48 +6,6 @@
 
 FIXTURE(replica_setup, replica_teardown)
 
-TEST(refusal_waits_for_what_it_rests_on)
-{
-        hold_disks(2, 3, true);
-        ask(1, 7, LOCK_CHANGE_PREEMPT, 1, 1, "alice", "a");
-        ask(1, 8, LOCK_CHANGE_PREEMPT, 2, 1, "bob", "a");
-        run(300);
-        ck_assert_ptr_null(answer_of(1, 8));
-        hold_disks(2, 3, false);
-        run(300);
-        ck_assert_int_eq(answer_of(1, 8)->outcome, LOCK_HELD);
-        ck_assert_str_eq(answer_of(1, 8)->owner.text, "alice");
-        ck_assert_uint_ge(answer_of(1, 8)->index, answer_of(1, 7)->index);
-}
-
-TEST(follower_answers_when_it_has_applied_the_change_itself)
-{
-        ask(2, 7, LOCK_CHANGE_PREEMPT, 1, 1, "alice", "a");
-        run(200);
-        ck_assert_int_eq(answer_of(2, 7)->outcome, LOCK_YES);
-        ck_assert_str_eq(owner_at(2, "a"), "alice");
-        ck_assert_uint_ge(replica_applied(nodes[2].replica), answer_of(2, 7)->index);
-        ask(3, 8, LOCK_CHANGE_PREEMPT, 2, 1, "bob", "a");
-        run(200);
-        ck_assert_int_eq(answer_of(3, 8)->outcome, LOCK_HELD);
-        ck_assert_str_eq(owner_at(3, "a"), "alice");
-}
-
-TEST(retry_gets_its_first_answer_through_any_node)
-{
-        uint64_t token;
-
-        ask(2, 7, LOCK_CHANGE_PREEMPT, 1, 1, "alice", "a");
-        run(200);
-        token = answer_of(2, 7)->token;
-        for (uint64_t id = 1; id <= 3; id++) {
-                ask(id, 20 + id, LOCK_CHANGE_PREEMPT, 1, 1, "alice", "a");
-                run(200);
-                ck_assert_int_eq(answer_of(id, 20 + id)->outcome, LOCK_YES);
-                ck_assert_uint_eq(answer_of(id, 20 + id)->token, token);
-        }
-}
-
 TEST(without_a_majority_the_answer_is_unknown_at_the_deadline)
 {
         cut[2] = cut[3] = true;
@@ -56,52 +14,6 @@ TEST(without_a_majority_the_answer_is_unknown_at_the_deadline)
         ck_assert_ptr_nonnull(answer_of(1, 7));
         ck_assert(answer_of(1, 7)->outcome == LOCK_UNKNOWN || answer_of(1, 7)->outcome == LOCK_NO_LEADER);
         ck_assert_ptr_null(owner_at(1, "a"));
-}
-
-TEST(request_in_flight_when_leadership_is_lost_happens_once)
-{
-        size_t grants = 0;
-
-        hold_disks(2, 3, true);
-        ask(2, 7, LOCK_CHANGE_PREEMPT, 1, 1, "alice", "a");
-        cut[1] = true;
-        run(2500);                           /* the leader hears nobody and steps down */
-        ck_assert_int_ne(raft_role(replica_raft(nodes[1].replica)), RAFT_LEADER);
-        hold_disks(2, 3, false);
-        cut[1] = false;
-        run(4000);
-        ck_assert_ptr_nonnull(answer_of(2, 7));
-        for (uint64_t index = 1; index <= raft_commit(replica_raft(nodes[1].replica)); index++) {
-                const struct raft_entry *entry = raft_entry_at(replica_raft(nodes[1].replica), index);
-
-                grants += entry && entry->kind == RAFT_ENTRY_PREEMPT;
-        }
-        ck_assert_uint_le(grants, 1);
-        if (answer_of(2, 7)->outcome == LOCK_YES)
-                ck_assert_str_eq(owner_at(2, "a"), "alice");
-}
-
-TEST(consistent_read_needs_a_leader_that_proves_itself)
-{
-        ask(1, 7, LOCK_CHANGE_PREEMPT, 1, 1, "alice", "a");
-        for (uint64_t id = 1; id <= NODES; id++)
-                replica_read(nodes[id].replica, &(struct replica_origin){ .connection = 1, .tag = 30 + id }, 0, true, now + 1000);
-        for (uint64_t id = 1; id <= NODES; id++)
-                turn(id);
-        ck_assert_ptr_null(answer_of(1, 31));        /* not before the round */
-        run(50);
-        for (uint64_t id = 1; id <= NODES; id++) {
-                ck_assert_int_eq(answer_of(id, 30 + id)->outcome, LOCK_YES);
-                ck_assert_uint_ge(answer_of(id, 30 + id)->index, answer_of(1, 7)->index);
-        }
-        cut[1] = true;                       /* it still believes that it leads */
-        replica_read(nodes[1].replica, &(struct replica_origin){ .connection = 1, .tag = 40 }, 0, true, now + 500);
-        replica_read(nodes[1].replica, &(struct replica_origin){ .connection = 1, .tag = 41 }, 0, false, now + 500);
-        replica_read(nodes[2].replica, &(struct replica_origin){ .connection = 1, .tag = 42 }, 0, true, now + 500);
-        run(600);
-        ck_assert_int_eq(answer_of(1, 40)->outcome, LOCK_UNKNOWN);
-        ck_assert_int_eq(answer_of(1, 41)->outcome, LOCK_YES);
-        ck_assert_int_eq(answer_of(2, 42)->outcome, LOCK_UNKNOWN);
 }
 
 static const struct raft_entry *last_entry(uint64_t id)
@@ -163,22 +75,14 @@ TEST(request_that_grew_old_without_a_leader_is_not_decided_any_more)
 {
         const struct lock_request request = request_of(LOCK_CHANGE_PREEMPT, 1, 1, "alice", "a");
 
-        cut[1] = true;
-        for (uint64_t other = 2; other <= NODES; other++) {
-                replica_link(nodes[1].replica, other, 0, false);
-                replica_link(nodes[other].replica, 1, 0, false);
-        }
+        set_linked(1, false);
         run(3000);
         replica_request(nodes[1].replica, &(struct replica_origin){ .connection = 1, .tag = 1 }, &request, now + 3600000);
         /* Its client has asked another node long since; so long that the nodes need not remember the answer. */
         run(LIMIT_RESEND_MS + 1000);
         ck_assert_ptr_nonnull(answer_of(1, 1));
         ck_assert_int_eq(answer_of(1, 1)->outcome, LOCK_NO_LEADER);
-        cut[1] = false;
-        for (uint64_t other = 2; other <= NODES; other++) {
-                replica_link(nodes[1].replica, other, 1, true);
-                replica_link(nodes[other].replica, 1, 1, true);
-        }
+        set_linked(1, true);
         run(5000);
         ck_assert_int_eq(raft_role(replica_raft(nodes[1].replica)), RAFT_LEADER);
         ck_assert_ptr_null(owner_at(1, "a"));

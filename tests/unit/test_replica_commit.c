@@ -12,13 +12,6 @@ static uint64_t lag(uint64_t id)
         return replica_applied(nodes[1].replica) - replica_applied(nodes[id].replica);
 }
 
-static void settle(uint64_t id)
-{
-        turn(id);
-        while (first)
-                deliver();
-}
-
 static void pass(uint64_t ms)
 {
         now += ms;

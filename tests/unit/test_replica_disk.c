@@ -18,8 +18,7 @@ TEST(tables_on_disk_make_the_same_state_again)
         ask(1, 3, LOCK_CHANGE_RELEASE, 2, 2, "bob", "b");
         run(1500);
         ck_assert_uint_eq(nodes[2].base.index, replica_applied(nodes[2].replica));
-        again = make(2, &nodes[2].base);
-        load_kept(&nodes[2], again);
+        again = load_kept(2);
         ck_assert(replica_load_finish(again));
         ck_assert_uint_eq(lock_table_lock_count(replica_table(again)), 1);
         ck_assert_uint_eq(lock_table_client_count(replica_table(again)), lock_table_client_count(replica_table(nodes[2].replica)));
@@ -34,8 +33,7 @@ TEST(a_member_that_went_back_in_time_gets_what_it_lost)
         struct replica *back;
 
         run(1500);
-        back = make(3, &nodes[3].base);
-        load_kept(&nodes[3], back);
+        back = load_kept(3);
         ck_assert(replica_load_finish(back));
         ask(1, 7, LOCK_CHANGE_PREEMPT, 1, 1, "alice", "a");
         ck_assert_str_eq(owner_at(3, "a"), "alice");
@@ -98,8 +96,7 @@ TEST(addresses_of_many_that_came_and_went_do_not_keep_a_node_from_starting)
                 nodes[1].answer_count = 0;
         }
         run(3000);
-        again = make(2, &nodes[2].base);
-        load_kept(&nodes[2], again);
+        again = load_kept(2);
         ck_assert(replica_load_finish(again));
         ck_assert_str_eq(replica_address(again, 1), "127.0.0.1:7001");
         ck_assert_str_eq(replica_address(again, 3), "127.0.0.1:7003");
@@ -121,8 +118,7 @@ TEST(whole_log_becomes_the_state_when_a_cluster_begins_anew)
         ask(1, 4, LOCK_CHANGE_PREEMPT, 3, 1, "carol", "c");
         last_index = raft_last(raft);
         ck_assert_uint_gt(last_index, raft_commit(raft));
-        again = make(1, &nodes[1].base);
-        load_kept(&nodes[1], again);
+        again = load_kept(1);
         for (uint64_t index = nodes[1].base.index + 1; index <= last_index; index++)
                 ck_assert(replica_load_entry(again, raft_entry_at(raft, index)));
         ck_assert(replica_load_finish(again));
@@ -133,8 +129,7 @@ TEST(whole_log_becomes_the_state_when_a_cluster_begins_anew)
         /* The tables of before with what the effects have are the state at the last entry. */
         keep_base(&nodes[1], effects);
         again = replica_free(again);
-        again = make(1, &nodes[1].base);
-        load_kept(&nodes[1], again);
+        again = load_kept(1);
         ck_assert(replica_load_finish(again));
         replica_free(nodes[1].replica);
         nodes[1].replica = again;

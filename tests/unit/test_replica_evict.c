@@ -83,9 +83,7 @@ TEST(eviction_that_a_leader_began_is_no_failure_at_the_next)
         take_many(40, 0);
         hold_disks(2, 3, true);
         evict(1, 50, "uid:1", 20000);
-        turn(1);
-        while (first)
-                deliver();
+        settle(1);
         cut[1] = true;
         hold_disks(2, 3, false);
         run(5000);

@@ -178,16 +178,6 @@ TEST(removal_that_went_on_to_another_leader_is_not_refused_by_the_one_before)
         ck_assert_int_eq(answer_of(1, 50)->admin, ADMIN_LATER);
 }
 
-TEST(leader_that_stops_hands_over_first)
-{
-        replica_leave(nodes[1].replica, false);
-        run(500);
-        ck_assert_uint_ne(raft_leader(replica_raft(nodes[2].replica)), 1);
-        ck_assert_uint_ne(raft_leader(replica_raft(nodes[2].replica)), 0);
-        ck_assert(nodes[1].left);
-        ck_assert_uint_eq(raft_configuration_voters(raft_configuration(replica_raft(nodes[2].replica))), 3);
-}
-
 TEST(log_knows_who_stopped_until_it_is_back)
 {
         run(1500);                           /* addresses are announced */

@@ -15,13 +15,6 @@ static void ask_through_2(uint64_t connection, uint64_t tag, const char *user, c
         replica_request(nodes[2].replica, &origin, &request, now + 60000);
 }
 
-static void forward_all(void)
-{
-        turn(2);
-        while (first)
-                deliver();
-}
-
 FIXTURE(replica_setup, replica_teardown)
 
 /* The follower forgets the requests of a client that has left, and so would forward any number of them. */
@@ -31,7 +24,7 @@ TEST(leader_keeps_a_limited_number_of_requests_of_one_user)
         for (uint64_t tag = 100; tag < 100 + 2 * LIMIT_USER_QUESTIONS; tag++) {
                 ask_through_2(2, tag, "uid:1000", "x");
                 if (tag % LIMIT_USER_REQUESTS == 0) {
-                        forward_all();
+                        settle(2);
                         replica_forget(nodes[2].replica, 2);
                 }
         }
@@ -39,7 +32,7 @@ TEST(leader_keeps_a_limited_number_of_requests_of_one_user)
         ck_assert_uint_eq(replica_pending_count(nodes[1].replica), LIMIT_USER_QUESTIONS);
         ask_through_2(3, 1, "uid:1000", "y");
         ask_through_2(4, 2, "uid:1001", "z");
-        forward_all();
+        settle(2);
         ck_assert_uint_eq(replica_pending_count(nodes[1].replica), LIMIT_USER_QUESTIONS + 1);
 
         hold_disks(1, 2, false);
