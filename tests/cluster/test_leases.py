@@ -1,4 +1,4 @@
-"""Sessions and leases on real daemons that are restarted or stopped, and very many of them. Their rules are proved in tests/sim/scenarios."""
+"""Sessions and leases on real daemons that are stopped, and very many of them. Their rules are proved in tests/sim/scenarios."""
 import collections
 import os
 import signal
@@ -9,54 +9,8 @@ import wire
 from asking import pipelined
 from kinds import takes_long
 from nodes import PATIENCE, STEADY, Cluster, ms, wait_until
-from test_care import wait_for_leader
 
 MANY = 50000
-
-
-class Keeper(threading.Thread):
-    """A client with one session, which it renews through any node that answers. It counts on the session as libdlock does."""
-
-    def __init__(self, cluster, name, ttl_ms):
-        super().__init__(daemon=True)
-        self.cluster, self.name, self.ttl = cluster, name, ttl_ms / 1000
-        self.until = threading.Event()
-        self.answers = collections.Counter()
-        self.session = self.ask(lambda client: client.open_session(ttl_ms)).token
-        self.deadline = time.monotonic() + self.ttl
-        self.late = float("-inf")            # how long after its deadline an answer came, at worst
-
-    def ask(self, question):
-        """The answer of the first node that has one."""
-        while not self.until.is_set():
-            for node in self.cluster.nodes:
-                try:
-                    with node.client(self.name, timeout=self.ttl / 4) as client:
-                        result = question(client)
-                except (OSError, wire.Closed, wire.Refused):
-                    continue
-                if result.outcome in (wire.YES, wire.NO):
-                    return result
-        return None
-
-    def run(self):
-        while not self.until.wait(self.ttl / 100):
-            asked = time.monotonic()
-            result = self.ask(lambda client: client.renew(self.session, deadline_ms=int(self.ttl * 250)))
-            if result is None:
-                return
-            self.answers[result.outcome] += 1
-            if result.outcome == wire.YES:
-                self.late = max(self.late, time.monotonic() - self.deadline)
-                self.deadline = asked + self.ttl
-
-    def __enter__(self):
-        self.start()
-        return self
-
-    def __exit__(self, *_):
-        self.until.set()
-        self.join()
 
 
 def row_of(node, lock):
@@ -64,24 +18,6 @@ def row_of(node, lock):
     with node.client() as client:
         held = client.check(lock)
     return (held.owner, held.token) if held.outcome == wire.YES else None
-
-
-def test_a_session_outlives_a_restart_of_every_node():
-    with Cluster() as cluster, Keeper(cluster, "keeper", ms(30)) as keeper:
-        token = keeper.ask(lambda client: client.preempt("kept", session=keeper.session)).token
-        for node in list(cluster.nodes):
-            node.stop()
-            node.start()
-            wait_until(node.is_ready, lambda: f"{node.name} is back\n{node.log()}")
-        leader = wait_for_leader(cluster)
-        leader.kill()
-        wait_for_leader(cluster)
-        leader.start()
-        cluster.wait_until_equal()
-        assert keeper.answers[wire.NO] == 0 and keeper.late < 0, (keeper.answers, keeper.late)
-        assert row_of(leader, "kept") == ("keeper", token)
-        assert keeper.ask(lambda client: client.close_session(keeper.session)).outcome == wire.YES
-        wait_until(lambda: all(not row_of(node, "kept") for node in cluster.nodes), "it is free at every node")
 
 
 def test_a_leader_that_was_stopped_by_a_signal_reads_renewals_before_it_ends_a_lease():

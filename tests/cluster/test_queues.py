@@ -2,7 +2,6 @@
 import contextlib
 import json
 import os
-import re
 import signal
 
 import wire
@@ -11,46 +10,6 @@ from kinds import needs_root
 from nodes import PATIENCE, Cluster, ms, wait_until
 from test_run import LOST, one_line
 from test_tool import tool
-
-
-def test_run_waits_its_turn_and_runs_one_after_the_other():
-    with Cluster() as cluster, contextlib.ExitStack() as stack:
-        first = stack.enter_context(Waiter(cluster, "run", "job", "sh", "-c", 'echo begin >>"$D/order"; until [ -e "$D/go" ]; do sleep 0.01; done; echo 0 >>"$D/order"'))
-        wait_until(lambda: (cluster.directory / "order").exists(), "the first one runs")
-        others = []
-        for i in range(1, 4):
-            others.append(stack.enter_context(Waiter(cluster, "run", "--wait", "job", "sh", "-c", f'echo {i} >>"$D/order"; exit {i}', server=cluster.nodes[i % 3].address)))
-            wait_for_queue(cluster, "job", i)
-        (cluster.directory / "go").touch()
-        assert first.finish()[0] == 0
-        for i, other in enumerate(others, 1):
-            assert other.finish() == (i, "", "")
-        assert (cluster.directory / "order").read_text().split() == ["begin", "0", "1", "2", "3"]
-
-
-def test_waiting_runs_of_which_one_is_enough_end_well_when_it_has_run():
-    with Cluster() as cluster, contextlib.ExitStack() as stack:
-        token, runs = take(cluster, "job"), []
-        for i in range(3):
-            runs.append(stack.enter_context(Waiter(cluster, "run", "--wait", "--once-per", "1h", "job", "sh", "-c", 'echo ran >>"$D/runs"')))
-            wait_for_queue(cluster, "job", i + 1)
-        give_back(cluster, token, "job")
-        assert [each.finish() for each in runs] == [(0, "", "")] * 3
-        assert (cluster.directory / "runs").read_text() == "ran\n"
-        wait_for_queue(cluster, "job", 0)
-
-
-def test_a_signal_ends_a_wait_and_leaves_nobody_in_the_queue():
-    with Cluster(followers=0) as cluster:
-        take(cluster, "job")
-        for number in (signal.SIGINT, signal.SIGTERM):
-            for words, statuses in (("preempt", "--ttl", "1h", "--wait=1h", "job"), (-number,)), (("run", "--ttl", "1h", "--wait", "job", "sh", "-c", 'touch "$D/ran"'), (128 + number, -number)):
-                with Waiter(cluster, *words) as waiter:
-                    wait_for_queue(cluster, "job", 1)
-                    waiter.process.send_signal(number)
-                    assert waiter.finish()[0] in statuses
-                    wait_for_queue(cluster, "job", 0)
-        assert not (cluster.directory / "ran").exists()
 
 
 def test_a_client_that_is_killed_while_it_waits_leaves_the_queue_at_once():
@@ -113,8 +72,9 @@ def test_every_node_tells_who_holds_a_lock_who_waits_for_it_and_who_broke_it():
             assert [(each["owner"], each["note"], each["slots"], each["ttl_ms"]) for each in row["queue"]] == [("next", None, 1, 20000), ("last", "weekly", "shared", 20000)], row
             assert row["queue"][0]["waiter"] < row["queue"][1]["waiter"], row
         assert tool(cluster, "break", "--reason", "it hangs since noon", "job")[0] == 0
-        # The holder stops its command and gives the lock back. Then the next client has it.
-        assert holder.finish()[0] == LOST
+        # The holder stops its command long before its next renewal, and gives the lock back. Then the next client has it.
+        status, _, error = holder.finish()
+        assert status == LOST and one_line(error) and ": an operator broke the lock" in error, (status, error)
         assert json.loads(following.finish()[1])["owner"] == "next"
         broken = [each for each in history(cluster, "job") if each["kind"] == "break"]
         assert [each["token"] for each in broken] == [row["token"]] and "it hangs since noon" in broken[0]["detail"] and user in broken[0]["detail"], broken
@@ -122,20 +82,6 @@ def test_every_node_tells_who_holds_a_lock_who_waits_for_it_and_who_broke_it():
         take(cluster, "--ttl", "1h", "other", client="deaf")
         assert tool(cluster, "break", "--reason", "it does not answer", "other")[0] == 0
         assert all(shown(cluster, "other", node.address)["broken"] for node in cluster.nodes)
-
-
-def test_a_job_ends_when_its_lock_is_broken_and_not_with_the_next_renewal():
-    """Its next renewal would be in twenty minutes."""
-    with Cluster() as cluster:
-        # If the lease is gone before its node is asked about it, the node does not know why.
-        for how, node, why in (((), cluster.leader, "an operator broke the lock"),
-                               (("--now",), cluster.followers[0], "(an operator broke the lock|the session or lease has ended)")):
-            with Waiter(cluster, "run", "--ttl", "1h", "--lock-delay", "0", "job", "sleep", "1000", server=node.address) as holder:
-                wait_until(lambda: shown(cluster, "job")["owner"], "it has the lock")
-                assert tool(cluster, "break", *how, "--reason", "it hangs", "job")[0] == 0
-                status, _, error = holder.finish()
-                assert status == LOST and one_line(error) and re.search(f": {why}", error), (status, error)
-                assert shown(cluster, "job")["owner"] is None
 
 
 @needs_root

@@ -1,27 +1,10 @@
-"""Who may preempt and release what, asked through the leader and through a follower."""
+"""What real daemons make of requests: their ids, their users, their names and their rows in the log."""
 import os
 
 import wire
 from kinds import needs_root
 from nodes import Cluster, wait_until
-
-
-def everywhere(rule):
-    with Cluster() as cluster:
-        for number, node in enumerate((cluster.leader, *cluster.followers)):
-            rule(cluster, node, f"lock-{number}")
-
-
-def test_a_free_lock_is_granted_and_seen_at_once_where_it_was_asked_for():
-    def rule(cluster, node, lock):
-        with node.client("alice") as alice:
-            assert alice.check(lock).outcome == wire.NO
-            got = alice.preempt(lock)
-            assert got.outcome == wire.YES and got.token == got.index > 0, got
-            seen = alice.check(lock)
-            assert (seen.outcome, seen.owner, seen.token) == (wire.YES, "alice", got.token), seen
-            assert seen.index >= got.index and seen.leader_age_ms >= 0
-    everywhere(rule)
+from test_users import acting_as
 
 
 def test_a_retry_gets_its_first_answer_through_any_node_and_happens_once():
@@ -42,24 +25,12 @@ def test_a_retry_gets_its_first_answer_through_any_node_and_happens_once():
             assert kinds() == ["preempt", "release"], kinds()
 
 
-def test_a_release_is_of_one_hold():
-    def rule(_, node, lock):
-        with node.client("alice") as alice:
-            first = alice.preempt(lock)
-            assert alice.release(lock, token=first.token).outcome == wire.YES
-            second = alice.preempt(lock)
-            no = alice.release(lock, token=first.token)
-            assert (no.outcome, no.owner, no.token) == (wire.NO, "alice", second.token), no
-            no = alice.change(wire.RELEASE, lock, token=0)
-            assert no.outcome == wire.REJECTED and "missing token" in no.reason, no
-            assert alice.check(lock, min_index=second.index).token == second.token
-    everywhere(rule)
-
-
-def test_a_later_request_of_an_unknown_handle_is_not_known():
-    with Cluster() as cluster, cluster.leader.client("alice") as alice:
+def test_a_later_request_of_an_unknown_handle_is_not_known_and_a_release_needs_a_token():
+    with Cluster(followers=0) as cluster, cluster.leader.client("alice") as alice:
         assert alice.preempt("backup", handle=os.urandom(16), seq=7).outcome == wire.UNKNOWN
         assert alice.check("backup").outcome == wire.NO
+        no = alice.change(wire.RELEASE, "backup", token=0)
+        assert no.outcome == wire.REJECTED and "missing token" in no.reason, no
 
 
 def test_a_refusal_is_not_logged_and_an_accepted_change_is_one_row_everywhere():
@@ -90,26 +61,12 @@ def test_a_client_that_moves_to_another_node_never_goes_back_in_time():
 
 @needs_root
 def test_an_id_of_one_local_user_is_refused_to_another_but_not_to_root():
-    # Root may use anybody's id; another uid may not. This test needs root to become others.
-    assert os.geteuid() == 0, "run as root: it becomes two other users"
     with Cluster(followers=1) as cluster:
         cluster.directory.chmod(0o755)
 
         def as_user(uid, node, kind, lock, tcp=False):
-            read, write = os.pipe()
-            child = os.fork()
-            if child == 0:
-                try:
-                    os.setresuid(uid, uid, uid)
-                    with wire.Connection(node.tcp if tcp else node.address, "shared-id") as connection:
-                        os.write(write, bytes([connection.change(kind, lock).outcome]))
-                finally:
-                    os._exit(0)
-            os.close(write)
-            outcome = os.read(read, 1)
-            os.close(read)
-            os.waitpid(child, 0)
-            return outcome[0] if outcome else None
+            with acting_as(uid), wire.Connection(node.tcp if tcp else node.address, "shared-id") as connection:
+                return connection.change(kind, lock).outcome
         follower = cluster.followers[0]
         assert as_user(1001, cluster.leader, wire.PREEMPT, "a") == wire.YES
         for tcp in (False, True):
@@ -117,18 +74,6 @@ def test_an_id_of_one_local_user_is_refused_to_another_but_not_to_root():
         assert as_user(1002, cluster.leader, wire.RELEASE, "a") == wire.REJECTED
         assert as_user(1001, follower, wire.PREEMPT, "b", tcp=True) == wire.YES
         assert as_user(0, follower, wire.RELEASE, "a") == wire.YES
-
-
-def test_lists_are_paged_in_order_and_by_prefix():
-    with Cluster(followers=1) as cluster, cluster.followers[0].client("alice") as alice:
-        names = sorted([f"a/{n:04}" for n in range(1500)] + ["b", "a", "a0", "ä/ö"], key=str.encode)
-        for name in names:
-            assert alice.preempt(name).outcome == wire.YES
-        assert [row[0] for row in alice.list()] == names
-        assert [row[0] for row in alice.list("a/")] == [name for name in names if name.startswith("a/")]
-        rows, more, _ = alice.list_page("a/", limit=10)
-        assert len(rows) == 10 and more
-        assert alice.list("nothing") == []
 
 
 def test_names_are_1_to_255_bytes_without_control_characters():

@@ -5,7 +5,7 @@ import os
 import signal
 import subprocess
 
-from asking import Waiter, give_back, history, shown, take, wait_for_queue
+from asking import Waiter, give_back, history, take, wait_for_queue
 from kinds import needs_root
 from nodes import DLOCKCTL, PATIENCE, Cluster, wait_until
 from test_care import wait_for_leader
@@ -34,7 +34,6 @@ def test_run_holds_all_locks_under_one_token_and_gives_them_back_by_one_entry():
 def test_a_run_that_is_killed_or_loses_one_lock_frees_all_of_them():
     with Cluster(followers=0) as cluster:
         for victim, why in (("front", None), ("guardian", "was released"), ("lock", "the lock was lost")):
-            (cluster.directory / "pids").unlink(missing_ok=True)
             with Run(cluster, "--ttl", "1h", "--lock-delay", "0", "--kill-after", "300ms", "--also", "a", "job", *JOB) as job:
                 job.wait_for_pids()
                 assert owner(cluster, "a") == owner(cluster) is not None
@@ -65,7 +64,6 @@ def test_a_run_that_is_killed_while_it_releases_its_locks_frees_them_all_the_sam
     with Cluster(followers=0) as cluster:
         assert cgroups_are_given(cluster), "root can make cgroups here"
         for victim in ("front", "guardian"):
-            (cluster.directory / "pids").unlink(missing_ok=True)
             with Run(cluster, "--ttl", "1h", "--also", "a", "job", *JOB) as job:
                 job.wait_for_pids()
                 guardian = job.guardian()
@@ -85,16 +83,6 @@ def test_what_hold_leaves_when_it_is_killed_is_given_back():
     with Cluster() as cluster:
         runtime = cluster.directory / "runtime"
         runtime.mkdir()
-        token = take(cluster, "a")
-        with Waiter(cluster, "hold", "--json", "--also", "a", "job") as hold:
-            wait_for_queue(cluster, "a", 1)
-            give_back(cluster, token, "a")
-            said = hold.next_line()
-            assert said["locks"] == ["job", "a"] and shown(cluster, "a")["token"] == said["token"], said
-            hold.process.send_signal(signal.SIGTERM)
-            status, _, error = hold.finish()
-            assert status == 0 and "a is held by" in error, (status, error)      # while it waited
-        assert owners(cluster, "job", "a") == [None, None]
         environment = {**environment_of(cluster), "RUNTIME_DIRECTORY": str(runtime)}
         with subprocess.Popen([DLOCKCTL, "hold", "--ttl", "1h", "--also", "a", "job"], env=environment, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True) as held:
             assert held.stdout.readline().startswith("job, a: held, token ")

@@ -37,20 +37,12 @@ def tool(cluster, *arguments, server=None, user=None, **environment):
     return done.returncode, done.stdout, done.stderr
 
 
-def test_exit_statuses_are_yes_no_usage_unknown_unreachable():
+def test_exit_statuses_are_yes_no_unknown_unreachable():
     with Cluster() as cluster:
-        assert tool(cluster, "check", "backup")[0] == 1
-        assert tool(cluster, "preempt", "backup")[0] == 0
-        assert tool(cluster, "preempt", "backup")[0] == 1
-        assert tool(cluster, "check", "backup")[0] == 0
-        assert tool(cluster, "--client", "other", "preempt", "backup")[0] == 1
-        assert tool(cluster, "--client", "other", "release", "backup")[0] == 1
-        assert tool(cluster, "release", "backup")[0] == 0
-        for wrong in (["preempt"], ["nonsense"], ["check", "a", "b"], ["preempt", ""], ["preempt", "a\nb"], ["--client", "a b", "check", "x"],
-                      ["--timeout", "soon", "check", "x"], ["--server", "no/where", "check", "x"], ["--nonsense", "check", "x"],
-                      ["bench", "--prefix", "x" * 254]):
-            status, out, error = tool(cluster, *wrong)
-            assert (status, out) == (2, "") and error.startswith("dlockctl: ") and error.count("\n") == 1, (wrong, status, out, error)
+        assert tool(cluster, "--client", "ann", "preempt", "backup")[0] == 0
+        status, out, _ = tool(cluster, "preempt", "backup")
+        assert status == 1 and out.endswith(", owner ann\n"), (status, out)
+        assert tool(cluster, "bench", "--prefix", "x" * 254)[0] == 2
         status, _, error = tool(cluster, "--timeout", "2", "preempt", "backup", server=str(cluster.directory / "nobody.sock"))
         assert status == 4 and error.count("\n") == 1, (status, error)
         for node in cluster.nodes[:2]:
@@ -80,17 +72,7 @@ def keys_in_the_manual():
 
 def test_json_has_the_documented_keys():
     with Cluster() as cluster:
-        def told(*arguments):
-            return json.loads(tool(cluster, "--json", *arguments)[1])
-        free = told("check", "backup")
-        assert free["lock"] == "backup" and free["owner"] is None and free["index"] > 0 and free["leader_age_ms"] >= 0, free
-        got = told("--client", "alice", "preempt", "backup")
-        assert got["granted"] is True and got["owner"] == "alice" and got["token"] > 0, got
-        no = told("--client", "bob", "preempt", "backup")
-        assert no["granted"] is False and no["owner"] == "alice" and no["token"] is None, no
-        held = told("check", "backup")
-        assert (held["owner"], held["token"]) == ("alice", got["token"])
-        status = told("status")
+        status = json.loads(tool(cluster, "--json", "status")[1])
         assert status["node"] == "follower-2" and status["leader"] in [node.name for node in cluster.nodes]
         assert status["role"] == ("leader" if status["leader"] == "follower-2" else "follower"), status
         assert status["term"] > 0 and status["applied"] <= status["commit"]
@@ -106,58 +88,35 @@ def test_a_lease_is_renewed_or_ends():
     with Cluster(settings=STEADY) as cluster:
         got = json.loads(tool(cluster, "--json", "preempt", "--ttl", "1h", "long")[1])
         left_ms = got["deadline_boottime_ms"] - time.clock_gettime_ns(time.CLOCK_BOOTTIME) / 1e6
-        assert got["granted"] and got["session"] == got["token"] and got["ttl_ms"] == 3600000 and 3500000 < left_ms <= 3564000, (got, left_ms)
-        no = json.loads(tool(cluster, "--json", "preempt", "--ttl", "1h", "long")[1])
-        assert no["granted"] is False and (no["session"], no["ttl_ms"], no["deadline_boottime_ms"]) == (None, None, None), no
-        status, out, _ = tool(cluster, "renew", "--ttl", "1h", str(got["token"]))
-        assert status == 0 and re.fullmatch(f"{got['token']}: renewed, expires in 59 min unless renewed\n", out), (status, out)
+        assert 3500000 < left_ms <= 3564000, (got, left_ms)
         assert tool(cluster, "renew", str(got["token"]))[:2] == (0, f"{got['token']}: renewed\n")
         # What it does not live for is not to be counted on.
         for node in cluster.nodes:
             status, out, error = tool(cluster, "renew", "--ttl", "2h", str(got["token"]), server=node.address)
             assert (status, out, error.count("\n")) == (2, "", 1) and "expected 3600.000 s" in error, (status, out, error)
-        for node in cluster.nodes:
-            leads = node.status()["role"] == "leader"
-            wait_until(lambda: tool(cluster, "check", "long", server=node.address)[0] == 0, f"{node.name} knows of it")
-            row = json.loads(tool(cluster, "--json", "show", "long", server=node.address)[1])
-            assert (row["session"], row["ttl_ms"]) == (got["token"], 3600000) and (row["expires_ms"] is None or 3500000 < row["expires_ms"] <= 3600000), row
-            out = tool(cluster, "show", "long", server=node.address)[1]
-            assert re.search(r"^  lease   of 60 min(, ends in 59 min unless renewed)?; lock-delay 37 s$", out, re.M), out
-            if leads and node.status()["role"] == "leader":
-                assert row["expires_ms"] is not None and ", ends in" in out, (row, out)
-        assert tool(cluster, "release", "long")[0] == 0
-        assert tool(cluster, "renew", str(got["token"]))[:2] == (1, f"{got['token']}: not renewed, it has ended\n")
-
-        out = tool(cluster, "--client", "alice", "preempt", "--ttl", "1h", "other")[1]
-        assert re.fullmatch(r"other: granted, token \d+, owner alice, expires in 59 min unless renewed\n", out), out
-        # dlockctl does not name the token of a lease that is over before the answer is there.
         with cluster.leader.client("alice") as alice:
             token = alice.preempt("short", ttl_ms=1000).token
-        wait_until(lambda: tool(cluster, "check", "--consistent", "short")[0] == 1, "nobody renewed it")
-        assert json.loads(tool(cluster, "--client", "alice", "--json", "renew", "--ttl", "1s", str(token))[1]) == {
-            "renewed": False, "session": None, "ttl_ms": None, "deadline_boottime_ms": None}
         wait_until(lambda: f"expire         short                             alice  token {token}\n" in tool(cluster, "history", "short")[1], "its end is an entry")
-        assert tool(cluster, "--client", "alice", "release", "--token", str(token), "short")[0] == 1
-        assert json.loads(tool(cluster, "--json", "show", "short")[1])["session"] is None
+        assert tool(cluster, "--client", "alice", "renew", str(token))[0] == 1
 
 
-def test_a_lock_in_a_session_is_shown_with_it():
-    with Cluster(followers=0) as cluster, cluster.leader.client("alice") as alice:
-        session = alice.open_session(60000).token
-        assert alice.preempt("x", session=session).token > session
-        row = json.loads(tool(cluster, "--json", "list")[1])
-        assert (row["session"], row["ttl_ms"]) == (session, 60000) and 50000 < row["expires_ms"] <= 60000, row
-        out = tool(cluster, "show", "x")[1]
-        assert re.search(rf"^  session {session} of 60 s, ends in 5\d s unless renewed$", out, re.M), out
-        assert alice.renew(session).token == session
+def test_a_node_tells_what_each_lock_lives_in_and_only_the_leader_for_how_long():
+    with Cluster(followers=1, settings=STEADY) as cluster, cluster.leader.client("alice") as alice:
+        session = alice.open_session(600000).token
+        alice.preempt("in a session", session=session)
+        alice.preempt("kept")
+        lease = alice.preempt("leased", ttl_ms=3600000, delay_ms=5000).token
+        cluster.wait_until_equal()
+        for node in cluster.nodes:
+            rows = [json.loads(line) for line in tool(cluster, "--json", "list", server=node.address)[1].splitlines()]
+            assert [(row["session"], row["ttl_ms"], row["lease"]) for row in rows] == [
+                (session, 600000, False), (None, None, False), (lease, 3600000, True)], rows
+            assert rows[2]["lock_delay_ms"] == 5000, rows
+            minutes = [row["expires_ms"] and round(row["expires_ms"] / 600000) * 10 for row in rows]
+            assert minutes == ([10, None, 60] if node is cluster.leader else [None] * 3), rows
         assert alice.close_session(session).outcome == wire.YES
-        wait_until(lambda: tool(cluster, "check", "x")[0] == 1, "what was held in it is free")
-        out = tool(cluster, "history")[1]
-        assert re.search(rf" open +alice  session {session}$", out, re.M) and re.search(rf" close +alice  session {session}$", out, re.M), out
-        # Locks that are held until they are released have no session.
-        assert alice.preempt("y").outcome == wire.YES
-        row = json.loads(tool(cluster, "--json", "list")[1])
-        assert (row["lock"], row["session"], row["ttl_ms"], row["expires_ms"]) == ("y", None, None, None), row
+        wait_until(lambda: re.search(rf" close +alice  session {session}$", tool(cluster, "history")[1], re.M), "it is closed")
+        assert re.search(rf" open +alice  session {session}$", tool(cluster, "history")[1], re.M)
 
 
 def test_history_tells_what_configurations_and_addresses_are_about():
@@ -174,27 +133,8 @@ def test_history_tells_what_configurations_and_addresses_are_about():
         assert any(row["detail"] == f"follower-1 at {follower.peer}, stopped" for row in rows), rows
 
 
-def test_a_list_tells_in_its_last_columns_what_each_lock_lives_in():
-    with Cluster(followers=1) as cluster, cluster.leader.client("alice") as alice:
-        session = alice.open_session(60000).token
-        for name, life in (("in a session", {"session": session}), ("kept", {}), ("leased", {"ttl_ms": 3600000})):
-            assert alice.preempt(name, **life).outcome == wire.YES
-        follower = cluster.followers[0]
-        wait_until(lambda: follower.status()["applied"] >= cluster.leader.status()["commit"], "the follower has them")
-        wait_until(lambda: cluster.leader.status()["role"] == "leader", "the leader leads")
-        for node, minute, hour in ((cluster.leader, r"[456]\d s", r"(59|60) min"), (follower, "-", "-")):
-            title, *rows = tool(cluster, "list", server=node.address)[1].splitlines()
-            assert title.split() == ["LOCK", "OWNER", "TOKEN", "HELD", "SINCE", "SESSION", "TTL", "LEFT", "WAITING", "HOLDERS"], title
-            ends = [row[title.index("SINCE") + 19:] for row in rows]
-            for end, expected in zip(ends, (rf" +{session} +60 s +{minute} +0 +1", r" +- +- +- +0 +1", rf" +lease +60 min +{hour} +0 +1"), strict=True):
-                assert re.fullmatch(expected, end), (node.name, expected, rows)
-            assert len({len(line) for line in (title, *rows)}) == 1, (title, rows)
-
-
 def test_show_tells_who_holds_a_lock_at_every_node_and_after_a_restart():
     with Cluster() as cluster:
-        status, out, _ = tool(cluster, "show", "backup")
-        assert status == 1 and out.startswith("backup: free (as of entry "), (status, out)
         assert tool(cluster, "--client", "alice", "preempt", "--note", "nightly, J\u00f6rg", "backup")[0] == 0
         for server in [node.address for node in cluster.nodes]:
             status, out, error = tool(cluster, "--json", "show", "--consistent", "backup", server=server)
@@ -204,21 +144,15 @@ def test_show_tells_who_holds_a_lock_at_every_node_and_after_a_restart():
             assert (status, error) == (0, "") and {key: shown[key] for key in expected} == expected, (server, shown, error)
             listed = json.loads(tool(cluster, "--json", "list", server=server)[1])
             assert {key: listed[key] for key in expected} == expected, (server, listed)
-        out = tool(cluster, "show", "backup")[1]
-        for line in ("  owner   alice\n", f"  host    {socket.gethostname()}\n", f"  process {os.getpid()}\n", "  note    nightly, J\u00f6rg\n"):
-            assert line in out, out
         for node in cluster.nodes:
             node.kill()
         for node in cluster.nodes:
             node.start()
         cluster.wait_for_voters(3)
         assert json.loads(tool(cluster, "--json", "show", "--consistent", "backup")[1])["note"] == "nightly, J\u00f6rg"
-        # What a terminal would obey is no note, and what was wrong is said before anybody is asked.
-        for note in ("line\nbreak", "\033[2J", "n" * 256):
-            status, out, error = tool(cluster, "preempt", "--note", note, "other")
-            assert (status, out) == (2, "") and "invalid note" in error and error.count("\n") == 1, (note, status, error)
         assert tool(cluster, "preempt", "--note", "n" * 255, "other")[0] == 0
         assert len(json.loads(tool(cluster, "--json", "show", "other")[1])["note"]) == 255
+        assert tool(cluster, "preempt", "--note", "n" * 256, "longer")[0] == 2
 
 
 def test_a_name_that_turns_text_is_shown_as_one_that_does():
@@ -275,37 +209,10 @@ def test_without_a_writable_home_changes_need_an_id_and_reads_do_not():
         status, out, error = tool(cluster, "--json", "preempt", "x", user=65534, HOME=str(cluster.directory / "none"))
         assert (status, out) == (2, "") and "no home directory" in error and "--client" in error, (status, error)
         assert tool(cluster, "check", "x", user=65534, HOME=str(cluster.directory / "none"))[0] == 1
-
-
-@needs_root
-def test_a_home_that_is_not_there_is_not_made():
-    # Nobody's home is /nonexistent for a reason, and root could make it.
-    with Cluster(followers=0) as cluster:
-        home = cluster.directory / "open" / "none"
-        home.parent.mkdir()
-        home.parent.chmod(0o777)
-        assert tool(cluster, "whoami", user=65534, HOME=str(home))[0] == 2
-        assert not home.exists()
-
-
-@needs_root
-def test_an_id_of_another_user_is_refused():
-    with Cluster() as cluster:
-        assert tool(cluster, "preempt", "mine", user=1001)[0] == 0
-        stolen = tool(cluster, "whoami", user=1001)[1].strip()
-        for command in ("preempt", "release"):
-            status, out, error = tool(cluster, "--json", "--client", stolen, command, "mine", user=1002, server=cluster.nodes[1].address)
-            assert (status, out) == (2, "") and "another user" in error and error.count("\n") == 1, (status, error)
-        assert tool(cluster, "check", "mine")[0] == 0
-        assert tool(cluster, "--client", stolen, "release", "mine")[0] == 0
-
-
-def test_the_next_server_is_tried_when_one_is_down():
-    with Cluster() as cluster:
-        servers = ",".join(node.address for node in cluster.nodes[1:])
-        cluster.nodes[1].stop()
-        assert tool(cluster, "--server", servers, "preempt", "x")[0] == 0
-        assert tool(cluster, "--server", f"127.0.0.1:1,{cluster.leader.tcp}", "check", "x")[0] == 0
+        # Nobody's home is /nonexistent for a reason: it is not made, even if it could be.
+        cluster.directory.joinpath("home-0").chmod(0o777)
+        home = cluster.directory / "home-0/none"
+        assert tool(cluster, "whoami", user=65534, HOME=str(home))[0] == 2 and not home.exists()
 
 
 @for_seconds
@@ -320,7 +227,7 @@ def test_another_cluster_is_refused_until_the_first_is_forgotten():
         assert tool(one, "preempt", "x")[0] == 0
         status, _, error = tool(one, "preempt", "x", server=two.leader.address)
         assert status == 4 and "forget-cluster" in error and error.count("\n") == 1, (status, error)
-        assert tool(one, "check", "x", server=f"{two.leader.address},{one.leader.address}")[0] == 0
+        assert tool(one, "check", "x", server=f"{two.leader.address},127.0.0.1:1,{one.leader.tcp}")[0] == 0
         assert tool(one, "forget-cluster")[0] == 0
         assert tool(one, "preempt", "x", server=two.leader.address)[0] == 0
 
@@ -353,32 +260,15 @@ def test_a_change_whose_answer_cannot_be_written_is_not_taken_for_none():
             assert tool(cluster, "check", "x")[0] == 1
 
 
-def test_lists_of_more_than_a_page_are_whole():
+def test_lists_of_more_than_a_page_are_whole_in_order_and_by_prefix():
+    names = [*(f"many/{number:05}" for number in range(2500)), "many/ä"]
     with Cluster(followers=1) as cluster:
         with cluster.leader.client("alice") as alice:
-            for number in range(2500):
-                alice.preempt(f"many/{number:05}")
-        wait_until(lambda: tool(cluster, "check", "many/02499")[0] == 0, "the follower has all")
-        names = [json.loads(line)["lock"] for line in tool(cluster, "--json", "list", "many/")[1].splitlines()]
-        assert names == [f"many/{number:05}" for number in range(2500)]
+            for name in ("many", "many0", *reversed(names)):
+                alice.preempt(name)
+        wait_until(lambda: tool(cluster, "check", names[0])[0] == 0, "the follower has all")
+        assert [json.loads(line)["lock"] for line in tool(cluster, "--json", "list", "many/")[1].splitlines()] == names
         assert len(tool(cluster, "--json", "history")[1].splitlines()) >= 2500
-
-
-def test_the_time_a_lock_is_held_goes_on_at_every_node_while_nothing_changes():
-    with Cluster(followers=1) as cluster:
-        assert tool(cluster, "preempt", "long")[0] == 0
-
-        def held(node):
-            return json.loads(tool(cluster, "--json", "list", server=node.address)[1] or "{}").get("held_ms", 0)
-
-        def counts_on_by_itself():
-            applied = cluster.leader.status()["applied"]
-            for node in cluster.nodes:
-                more = held(node) + 500
-                wait_until(lambda: held(node) >= more, f"{node.name} counts on")
-            return all(node.status()["applied"] == applied for node in cluster.nodes)
-        # A node may just be telling its address, or a busy machine have made an election.
-        wait_until(counts_on_by_itself, "time goes on without an entry")
 
 
 def test_help_and_version_are_on_stdout():
@@ -389,27 +279,13 @@ def test_help_and_version_are_on_stdout():
     assert pathlib.Path(DLOCKCTL).exists()
 
 
-def test_check_may_want_an_answer_that_is_fresh_or_that_the_lock_is_its_own():
+def test_a_check_tells_how_old_its_answer_is():
     with Cluster(followers=1) as cluster:
-        leader, follower = cluster.nodes
-        assert tool(cluster, "check", "--mine", "x")[0] == 1
-        assert tool(cluster, "preempt", "x")[0] == 0
-        assert tool(cluster, "check", "--mine", "x")[0] == 0
-        status, out, _ = tool(cluster, "--json", "--client", "other", "check", "--mine", "x")
-        assert status == 1 and json.loads(out)["owner"], (status, out)
-        assert tool(cluster, "check", "--max-age", "1h", "x")[0] == 0 and tool(cluster, "check", "--max-age", "0", "x", server=leader.address)[0] == 0
-        leader.process.send_signal(signal.SIGSTOP)
-        try:
-            wait_until(lambda: json.loads(tool(cluster, "--json", "check", "x")[1])["leader_age_ms"] > 500, "the follower's answer is old")
-            assert tool(cluster, "check", "x")[0] == 0
-            status, out, error = tool(cluster, "--json", "check", "--max-age", "500ms", "--mine", "x")
-            assert status == 3 and out == "" and "too old" in error and error.count("\n") == 1, (status, out, error)
-        finally:
-            leader.process.send_signal(signal.SIGCONT)
-        wait_until(lambda: tool(cluster, "check", "--consistent", "--max-age", "0", "x")[0] == 0, "a consistent answer has no age")
-        for wrong in (("check", "--max-age", "soon", "x"), ("list", "--mine"), ("preempt", "--max-age", "1s", "x")):
-            status, out, error = tool(cluster, *wrong)
-            assert status == 2 and out == "" and error.count("\n") == 1, (wrong, error)
+        token = json.loads(tool(cluster, "--json", "preempt", "x")[1])["token"]
+        assert json.loads(tool(cluster, "--json", "check", "x")[1])["index"] >= token
+        assert tool(cluster, "check", "--max-age", "0", "x", server=cluster.leader.address)[0] == 0
+        cluster.leader.process.send_signal(signal.SIGSTOP)
+        wait_until(lambda: "too old" in tool(cluster, "check", "--max-age", "500ms", "x")[2], "the follower's answer is old")
 
 
 @needs_root

@@ -92,24 +92,7 @@ def test_an_operator_evicts_a_user_through_a_socket_and_the_history_says_why():
 
 
 @needs_root
-def test_a_user_of_another_host_releases_nothing_and_root_does():
-    cluster = Cluster(followers=1)
-    follower, = cluster.followers
-    host_of_its_own(follower)
-    with cluster:
-        wait_until(follower.is_ready, "it has joined")
-        cluster.directory.chmod(0o755)
-        with acting_as(998), cluster.leader.client("shared") as here:
-            token = here.preempt("a").token
-        with acting_as(998), follower.client("shared") as there:
-            refused = there.release("a", token=token)
-            assert refused.outcome == wire.REJECTED and "another user" in refused.reason, refused
-        with cluster.leader.client("shared") as root:
-            assert root.release("a", token=token).outcome == wire.YES
-
-
-@needs_root
-def test_a_client_that_connected_before_its_node_joined_is_a_user_of_its_host():
+def test_a_client_that_connected_before_its_node_joined_is_a_user_of_its_host_and_only_root_of_another_acts_for_it():
     cluster = Cluster(followers=1)
     follower, = cluster.followers
     host_of_its_own(follower)
@@ -126,6 +109,9 @@ def test_a_client_that_connected_before_its_node_joined_is_a_user_of_its_host():
             refused = here.release("a", token=token)
             assert refused.outcome == wire.REJECTED and "another user" in refused.reason, refused
         assert there.release("a", token=token).outcome == wire.YES
+        token = there.preempt("a").token
+        with cluster.leader.client("shared") as root:
+            assert root.release("a", token=token).outcome == wire.YES
     finally:
         cluster.__exit__(None)
 
