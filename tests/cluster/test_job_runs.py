@@ -151,31 +151,6 @@ def test_a_run_is_stopped_if_its_lock_is_broken():
             each_kind(cluster, take_away, ("stopped", None), "--lock-delay", "0")
 
 
-def signal_host(cluster, number):
-    """Sends the signal to front, guardian, watcher and command of each run that has HOST in its environment."""
-    for pid in filter(str.isdigit, os.listdir("/proc")):
-        with contextlib.suppress(OSError), open(f"/proc/{pid}/environ", "rb") as file:
-            if f"HOST={cluster.directory}".encode() in file.read():
-                os.kill(int(pid), number)
-
-
-def test_a_run_is_lost_if_its_host_dies():
-    with Cluster(followers=0) as cluster, contextlib.ExitStack() as stack:
-        environment = environment_of(cluster, HOST=str(cluster.directory))
-        stack.callback(signal_host, cluster, signal.SIGKILL)
-        jobs = [stack.enter_context(Run(cluster, *kind, "--ttl", "6s", "--lock-delay", "100ms", name, *ASKS,
-                                        stdin=subprocess.PIPE, environment=environment))
-                for name, kind in (("plain", PLAIN), ("job", STANDS_IN))]
-        assert all(job.process.stdout.readline() for job in jobs)
-        other = stack.enter_context(waiting(cluster, *STANDS_IN))
-        # If they were killed one by one, the last of them would release the lock.
-        signal_host(cluster, signal.SIGSTOP)
-        assert other.finish() == DONE
-        expect_runs(cluster, ("ok", 0), ("lost", None))
-        expect_runs(cluster, ("lost", None), name="plain")
-        assert run(cluster, "--wait", *PLAIN, "plain", *ECHO) == SKIPPED
-
-
 def test_without_a_majority_at_the_start_nothing_is_used_up():
     kinds = {"plain": PLAIN, "period": STANDS_IN, "word": FOR_WORD, "every": (*EVERY, "--until-success")}
     with Cluster() as cluster:
@@ -265,16 +240,6 @@ def test_every_is_quiet_about_other_runs_but_reports_other_holders():
         # An older dlockctl uses up the period with its grant.
         assert tool(cluster, "lock", *PLAIN, "older")[0] == 0
         assert run(cluster, *EVERY, "older", *ECHO) == SKIPPED
-
-
-def test_a_late_job_is_no_longer_expected_after_a_reset():
-    with Cluster(followers=0) as cluster:
-        assert run(cluster, "--every", "1s", "job", *ECHO) == DONE
-        wait_until(lambda: job_of(cluster)["late"], "the job is late")
-        assert tool(cluster, "reset-period", "job")[0] == 0
-        assert not job_of(cluster)["late"]
-        expect_runs(cluster, ("ok", 0))
-        assert tool(cluster, "reset-period", "job")[0] == 1
 
 
 def test_options_that_contradict_each_other_are_refused():

@@ -109,6 +109,7 @@ def test_one_job_shows_its_runs_and_a_command_that_repeats_it():
         assert tool(cluster, "jobs", "--check", "other")[0] == 0
         tool(cluster, "reset-period", "--", name)
         assert tool(cluster, "jobs", "--check")[0] == 0
+        assert tool(cluster, "reset-period", "--", name)[0] == 1
         assert tool(cluster, "jobs", "none")[:2] == (1, "")
         assert tool(cluster, "jobs", "--alarm", "other")[0] == 2
 

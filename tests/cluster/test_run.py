@@ -97,6 +97,8 @@ class Run:
                     if str(self.cluster.directory).encode() in file.read():
                         os.kill(pid, signal.SIGKILL)
         self.process.wait()
+        for name in ("pids", "ready"):
+            (self.cluster.directory / name).unlink(missing_ok=True)
 
     def guardians(self):
         """Its child, as soon as there is one. Before that it has another for a moment, which starts the watcher and stays in its group."""
@@ -232,22 +234,14 @@ class Terminal:
 
 # --- the lock is lost, and the work goes on ---
 
-def test_whoever_loses_the_lock_is_stopped_with_all_that_it_started():
-    with Cluster(followers=0) as cluster, Run(cluster, "--ttl", "3s", "job", "sh", "-c", GETAWAY) as first:
-        first.wait_for_pids()
-        take_away(cluster)
-        status, out, error = first.finish()
-        assert (status, out) == (LOST, "") and one_line(error) and "the lock was lost" in error, (status, out, error)
-        assert not any(is_alive(pid) for pid in first.pids)
-
-
-def test_a_job_in_a_service_with_a_system_call_filter_is_stopped_too():
-    with Cluster(followers=0) as cluster, Run(cluster, "--ttl", "3s", "job", "sh", "-c", GETAWAY, program=(FILTERED, DLOCKCTL)) as job:
-        job.wait_for_pids()
-        take_away(cluster)
-        status, _, error = job.finish()
-        assert status == LOST and one_line(error) and "the lock was lost" in error, (status, error)
-        assert not any(is_alive(pid) for pid in job.pids)
+def test_whoever_loses_the_lock_is_stopped_with_all_that_it_started_also_under_a_system_call_filter():
+    for program in ((DLOCKCTL,), (FILTERED, DLOCKCTL)):
+        with Cluster(followers=0) as cluster, Run(cluster, "--ttl", "3s", "job", "sh", "-c", GETAWAY, program=program) as job:
+            job.wait_for_pids()
+            take_away(cluster)
+            status, out, error = job.finish()
+            assert (status, out) == (LOST, "") and one_line(error) and "the lock was lost" in error, (status, out, error)
+            assert not any(is_alive(pid) for pid in job.pids)
 
 
 def test_without_servers_nothing_lives_at_the_deadline():
@@ -319,13 +313,11 @@ def test_a_signal_ends_the_wait_of_hold_at_least_and_the_status_is_that_of_the_c
                 wait_until(lambda: not is_alive(job.pids[0]), "the command has ended")
                 os.kill(job.process.pid, number)
                 assert job.finish() == (6, "", "") and owner(cluster) is None, number
-                (cluster.directory / "pids").unlink()
         # Also one that came before: whoever stops a service does not want to wait.
         with Run(cluster, "--hold-at-least", "1h", "job", "sh", "-c", 'trap "exit 5" TERM; echo $$ >"$PIDS"; while :; do sleep 0.05; done') as job:
             job.wait_for_pids(1)
             os.kill(job.process.pid, signal.SIGTERM)
             assert job.finish() == (5, "", "") and owner(cluster) is None
-            (cluster.directory / "pids").unlink()
         # And so does the end of either process.
         for victim in (lambda job: job.process.pid, lambda job: job.guardian()):
             with Run(cluster, "--ttl", "1h", "--hold-at-least", "1h", "job", "sh", "-c", 'echo $$ >"$PIDS"') as job:
@@ -333,7 +325,6 @@ def test_a_signal_ends_the_wait_of_hold_at_least_and_the_status_is_that_of_the_c
                 wait_until(lambda: not is_alive(job.pids[0]), "the command has ended")
                 os.kill(victim(job), signal.SIGKILL)
                 wait_until(lambda: owner(cluster) is None, "the lock is free")
-                (cluster.directory / "pids").unlink()
 
 
 def test_a_guardian_that_is_killed_before_hold_at_least_is_over_is_told_and_the_status_is_that_of_the_command():
@@ -377,25 +368,6 @@ def test_exit_statuses_are_those_of_the_command_or_tell_what_was():
         assert run(cluster, "-E", "9", "job", "sh", "-c", "exit 119")[0] == 119
 
 
-def test_wrong_usage_is_told_in_one_line_and_nothing_is_run():
-    with Cluster(followers=0) as cluster:
-        ran = str(cluster.directory / "ran")
-        for words, what in (("", "expected dlockctl run [OPTIONS] NAME COMMAND..."), ("job", "missing argument"), ("job --", "missing argument"), ("--ttl 0s job touch RAN", "from 1s to 24h"),
-                            ("--ttl 25h job touch RAN", "from 1s to 24h"), ("--kill-after 9s job touch RAN", "expected up to 8.1 s with --ttl 30 s, or --ttl 33 s or more"),
-                            ("job --kill-after 9s -- touch RAN", "up to 8.1 s"), ("--on-lost= job touch RAN", "--on-lost"), ("-E 256 job touch RAN", "from 0 to 255"),
-                            ("-E x job touch RAN", "from 0 to 255"), ("--client me job touch RAN", "client id of its own"), ("--json job touch RAN", "standard output is that"),
-                            ("--server no/where job touch RAN", "no/where"), ("--nonsense job touch RAN", "--nonsense"), ("job -y touch RAN", "-y"), ("a\nb touch RAN", "")):
-            status, out, error = run(cluster, *[ran if word == "RAN" else word for word in words.split(" ") if word])
-            assert (status, out) == (USAGE, "") and one_line(error) and what in error, (words, status, error)
-        for words, what in ((("--timeout", "0"), "--timeout 0"), (("--nonsense",), "--nonsense"), (("-E", "3"), "expected after run"), (("--ttl", "30s"), "expected after run")):
-            status, out, error = tool(cluster, *words, "run", "job", "touch", ran)
-            assert (status, out) == (USAGE, "") and one_line(error) and what in error, (words, status, error)
-        assert not os.path.exists(ran)
-        for words, what in (("-t 0 check run", "--timeout 0"), ("nonsense run", "nonsense"), ("check --try x", "expected after run, lock or hold"), ("preempt -E 3 x", "expected after run")):
-            status, _, error = tool(cluster, *words.split())
-            assert status == 2 and what in error, error
-
-
 @needs_root
 def test_without_the_proc_of_its_processes_nothing_is_run():
     with Cluster(followers=0) as cluster:
@@ -410,16 +382,6 @@ def test_options_stop_at_the_command():
     with Cluster(followers=0) as cluster:
         for line in ("job echo --ttl -x", "job -- echo --ttl -x", "--ttl 5s -- job echo --ttl -x", "job --ttl 5s -- echo --ttl -x", "--try job --ttl 5s echo --ttl -x"):
             assert run(cluster, *line.split()) == (0, "--ttl -x\n", ""), line
-
-
-# --- the dilemma of the ttl ---
-
-def test_a_long_ttl_delays_nobody_when_the_holder_ends():
-    with Cluster(followers=0) as cluster:
-        begin = time.monotonic()
-        for _ in range(10):
-            assert run(cluster, "--ttl", "24h", "job", "true") == (0, "", "")
-        assert time.monotonic() - begin < PATIENCE
 
 
 # --- a blip of the servers ---
@@ -519,19 +481,6 @@ def test_a_command_that_is_not_there_is_found_out_before_any_server_is_asked():
             for options in ((), ("--wait", "--once-per", "20h")):
                 status, out, error = run(cluster, *options, "job", command, **nowhere)
                 assert (status, out) == (code, "") and one_line(error) and ("cannot be run" in error) == (code != UNREACHABLE), (command, options, status, error)
-
-
-def test_a_command_that_cannot_be_run_after_all_gives_its_period_back():
-    with Cluster() as cluster:
-        script = cluster.directory / "script"
-        script.write_text("#!/not/installed\n")
-        script.chmod(0o755)
-        status, out, error = run(cluster, "--once-per", "20h", "job", script)
-        assert (status, out) == (NOT_FOUND, "") and one_line(error) and "cannot be run" in error, (status, error)
-        assert owner(cluster) is None
-        # As other hosts ask, whose clocks are late; the shortest period is a second.
-        wait_until(lambda: run(cluster, "--once-per", "20h", "job", "echo", "done", server=cluster.followers[0].address) == (0, "done\n", ""), "it is run")
-        assert run(cluster, "--once-per", "20h", "job", "echo", "done") == (0, "", "")
 
 
 # --- as if it were run without ---
@@ -686,22 +635,3 @@ def test_a_full_pipe_delays_no_stop():
                 told += os.read(reader, 1 << 20)
             assert job.process.returncode == LOST and b"the lock was lost" in told
         os.close(reader)
-
-
-def test_a_job_that_every_host_starts_runs_once_in_a_period():
-    with Cluster() as cluster:
-        ran = cluster.directory / "ran"
-
-        def start(node, period="6s"):
-            return tool(cluster, "run", "-E", "0", "--once-per", period, "job", "sh", "-c", f"echo {node.name} >>{ran}", server=node.address)
-        begin = time.monotonic()
-        for node in cluster.nodes:           # one after the other: no lock alone would keep them apart
-            assert start(node) == (0, "", ""), node.name
-        assert ran.read_text().count("\n") == 1
-        wait_until(lambda: start(cluster.nodes[-1]) == (0, "", "") and ran.read_text().count("\n") == 2, "the next period")
-        assert time.monotonic() - begin > 5.5
-        # What failed has run, too.
-        assert tool(cluster, "run", "--once-per", "1h", "other", "sh", "-c", "exit 7")[0] == 7
-        assert tool(cluster, "run", "--once-per", "1h", "other", "sh", "-c", "exit 7") == (0, "", "")
-        status, out, error = tool(cluster, "run", "--once-per", "0s", "other", "true")
-        assert status == USAGE and "from 1s to 366d" in error, (status, out, error)

@@ -119,7 +119,6 @@ def test_the_tree_of_a_user_without_privileges_dies_too():
         # The tree may be in a home that others may not look into.
         shutil.copy(DLOCKCTL, cluster.directory)
         for victim in ("front", "guardian", "lock"):
-            (cluster.directory / "pids").unlink(missing_ok=True)
             with Run(cluster, "--ttl", "3s", "job", "sh", "-c", GETAWAY, program=(cluster.directory / "dlockctl",), user=54321, cwd=cluster.directory) as job:
                 job.wait_for_pids()
                 if victim == "lock":
@@ -168,7 +167,6 @@ def test_sigkill_of_both_with_a_cgroup_kills_the_tree_and_frees_the_lock_at_once
     with Cluster(followers=0) as cluster:
         assert cgroups_are_given(cluster), "root can make cgroups here"
         for by_name in (False, True):
-            (cluster.directory / "pids").unlink(missing_ok=True)
             with Run(cluster, "--ttl", "1h", "--kill-after", "2min", "job", "sh", "-c", GETAWAY) as job:
                 job.wait_for_pids()
                 cgroup = cgroup_of(job.pids[0])

@@ -97,7 +97,6 @@ def interrupt_service(job):
 def test_a_signal_to_the_group_or_to_the_whole_service_reaches_the_command_once():
     with Cluster(followers=0) as cluster:
         for interrupt, own_group in ((interrupt_group, ()), (interrupt_group, ("setsid",)), (interrupt_service, ()), (interrupt_service, ("setsid",))):
-            (cluster.directory / "ready").unlink(missing_ok=True)
             with Run(cluster, "job", *own_group, sys.executable, "-c", LISTENER) as job:
                 job.wait_for_file("ready")
                 for _ in range(2):
@@ -118,7 +117,6 @@ def test_who_outlives_the_command_gets_no_second_signal():
     """A shell dies of the first, and its child still cleans up."""
     with Cluster(followers=0) as cluster:
         for interrupt in (interrupt_group, interrupt_service):
-            (cluster.directory / "ready").unlink(missing_ok=True)
             with Run(cluster, "--kill-after", "1s", "job", "sh", "-c", f"{sys.executable} -c '{LISTENER}'; true") as job:
                 job.wait_for_file("ready")
                 interrupt(job)
