@@ -28,10 +28,6 @@ class Waiter:
             os.killpg(self.process.pid, signal.SIGKILL)
         self.process.wait()
 
-    def next_line(self):
-        """The next JSON object that it prints."""
-        return json.loads(self.process.stdout.readline())
-
     def finish(self, bound=PATIENCE):
         out, error = self.process.communicate(timeout=bound)
         return self.process.returncode, out, error

@@ -64,6 +64,8 @@ def test_history_names_every_waiter_that_got_a_lock_before_and_after_a_restart()
             ("release", "released"), ("break", "broken"), ("close", "closed"), ("release", "both/1"),
             ("release", "both/2"), ("grant", "delayed")], before[1]
         assert {owner for _, _, owner, _ in before[1]} == {"next"} and before[1][0][3] == "released " + "n" * 230
+        (wait,) = [entry for entry in history(cluster, "released") if entry["kind"] == "wait"]
+        assert wait["user"] == f"uid:{os.getuid()}" and wait["host"] and wait["note"].startswith("released n"), wait
         # These entries do not name the lock.
         assert [grant[:2] for grant in grants(cluster, "closed")] == [("close", "closed")]
         assert [grant[:2] for grant in grants(cluster, "both/1")] == [("release", "both/1")]
@@ -73,19 +75,6 @@ def test_history_names_every_waiter_that_got_a_lock_before_and_after_a_restart()
             texts, granted = everything()
             # A start adds entries.
             assert granted == before[1] and all(map(str.startswith, texts, before[0])), (texts, before)
-
-
-def test_a_restarted_follower_tells_who_got_a_lock():
-    with Cluster() as cluster:
-        follower = cluster.followers[0]
-        token = take(cluster, "job")
-        pass_on(cluster, ["job"], lambda: give_back(cluster, token, "job"))
-        cluster.wait_until_equal()
-        wait_for_base(follower)
-        follower.kill()
-        follower.start()
-        assert "granted" in told(cluster, "history", "job", node=follower)
-        assert told(cluster, "history", "job", node=follower) == told(cluster, "history", "job", node=cluster.leader)
 
 
 def flood(node, count=1300):

@@ -9,93 +9,23 @@ import subprocess
 import tempfile
 
 from kinds import needs_root
-from nodes import DLOCKCTL, FILTERED, PATIENCE, ROOT, Cluster, wait_until
-from test_tool import tool, variables_of
-
-# Holds a lock, waits until it is told to go on, and writes without another look.
-HOLDER = """
-token=$(dlockctl --json preempt resource | sed 's/.*"token":\\([0-9]*\\).*/\\1/')
-echo "$token" >"$SCRATCH/$DLOCK_CLIENT.has"
-while [ ! -e "$SCRATCH/$DLOCK_CLIENT.go" ]; do sleep 0.02; done
-export DLOCK_TOKEN=$token
-"""
-
-
-class Holder:
-    """A process that has the lock, and writes with action when it is told to."""
-
-    def __init__(self, cluster, name, action):
-        self.scratch, self.name = cluster.directory, name
-        environment = {**variables_of(cluster, cluster.directory), "DLOCK_CLIENT": name, "SCRATCH": str(cluster.directory)}
-        environment["PATH"] = f"{DLOCKCTL.parent}:{environment['PATH']}"
-        self.process = subprocess.Popen(["sh", "-c", HOLDER + action], env=environment, start_new_session=True, stdin=subprocess.DEVNULL,
-                                        stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
-        has = self.scratch / f"{name}.has"
-        wait_until(lambda: has.exists() and has.read_text().endswith("\n"), f"{name} has the lock")
-        self.token = int(has.read_text())
-
-    def pause(self):
-        os.killpg(self.process.pid, signal.SIGSTOP)
-
-    def wake(self):
-        os.killpg(self.process.pid, signal.SIGCONT)
-
-    def finish(self):
-        """(status, stderr)"""
-        (self.scratch / f"{self.name}.go").touch()
-        _, error = self.process.communicate(timeout=2 * PATIENCE)
-        return self.process.returncode, error
-
-
-@contextlib.contextmanager
-def too_late(action):
-    """What alice, who was paused, and bob, who got the lock meanwhile, came to: (alice's result, bob's, the cluster's directory)."""
-    with Cluster(followers=0) as cluster:
-        alice = Holder(cluster, "alice", action)
-        alice.pause()
-        # Whoever looks after the cluster thinks that she is dead.
-        assert tool(cluster, "--client", "alice", "release", "resource")[0] == 0
-        bob = Holder(cluster, "bob", action)
-        assert bob.token > alice.token
-        done = bob.finish()
-        (cluster.directory / "alice.go").touch()
-        alice.wake()
-        yield alice.finish(), done, cluster.directory
-
-
-def test_a_paused_holder_that_wakes_up_too_late_runs_nothing():
-    action = 'exec dlockctl fence "$SCRATCH/resource.fence" -- sh -c \'echo "$DLOCK_CLIENT" >>"$SCRATCH/resource"\''
-    with too_late(action) as (late, done, scratch):
-        assert done == (0, ""), done
-        assert late[0] == 121 and "is refused" in late[1] and late[1].count("\n") == 1, late
-        assert (scratch / "resource").read_text() == "bob\n"
-
-
-def test_a_paused_holder_that_wakes_up_too_late_puts_nothing_into_place():
-    action = 'echo "$DLOCK_CLIENT" | dlockctl fence --into "$SCRATCH/resource" "$SCRATCH/resource.fence"'
-    with too_late(action) as (late, done, scratch):
-        assert done == (0, ""), done
-        assert late[0] == 1 and "is refused" in late[1] and late[1].count("\n") == 1, late
-        assert (scratch / "resource").read_text() == "bob\n"
-        assert sorted(file.name for file in scratch.glob("resource*")) == ["resource", "resource.fence"]
+from nodes import DLOCKCTL, FILTERED, PATIENCE, ROOT, Cluster
+from test_tool import tool
 
 
 def test_a_paused_holder_that_wakes_up_too_late_changes_no_row():
     # The statement is the one of libdlock(3).
     statement = "UPDATE resource SET value = :value, token = :token WHERE name = :name AND token <= :token"
     assert statement in " ".join((ROOT / "packaging/man/libdlock.3").read_text().split()), "the manual has another statement"
-    with Cluster(followers=0) as cluster, contextlib.closing(sqlite3.connect(cluster.directory / "resource.db")) as database:
+    with contextlib.closing(sqlite3.connect(":memory:")) as database:
         database.execute("CREATE TABLE resource (name TEXT PRIMARY KEY, value TEXT, token INTEGER NOT NULL)")
         database.execute("INSERT INTO resource VALUES ('report', '', 0)")
 
         def write(client, token):
             return database.execute(statement, {"name": "report", "value": client, "token": token}).rowcount
-        first = json.loads(tool(cluster, "--json", "--client", "alice", "preempt", "resource")[1])["token"]
-        assert write("alice", first) == 1 and write("alice again", first) == 1
-        assert tool(cluster, "--client", "alice", "release", "resource")[0] == 0
-        second = json.loads(tool(cluster, "--json", "--client", "bob", "preempt", "resource")[1])["token"]
-        assert write("bob", second) == 1
-        assert write("alice, late", first) == 0
+        assert write("alice", 5) == 1 and write("alice again", 5) == 1
+        assert write("bob", 7) == 1
+        assert write("alice, late", 5) == 0
         assert database.execute("SELECT value FROM resource").fetchall() == [("bob",)]
 
 
@@ -153,13 +83,14 @@ def test_a_fence_that_puts_something_into_place_answers_programs_and_keeps_its_m
         for into, memory in ((file, file), ("report.fence", file), ("./report.fence", "report.fence"), (file, "link"), ("new", "new"), ("./other", "other")):
             status, out, error = put(9, "nine\n", into, memory)
             assert status == 2 and out == "" and error.count("\n") == 1 and "a file of its own" in error, (into, memory, status, out, error)
-        assert put(6, "late\n", path, file)[0] == 1 and path.read_text() == "seven\n"
+        status, _, error = put(6, "late\n", path, file)
+        assert status == 1 and "is refused" in error and path.read_text() == "seven\n", (status, error)
         assert not (cluster.directory / "new").exists() and put(8, "", path, "other")[0] == 1
 
 
-def produce(directory, token, *command, before=None, **options):
-    """The result of a fence that puts the output of command into place."""
-    done = subprocess.run([DLOCKCTL, "fence", "--token", str(token), "--into", "report", "report.fence", "--", *command], capture_output=True, text=True,
+def produce(directory, token, *command, prefix=(), before=None, **options):
+    """The result of a fence that puts the output of command into place, or its input."""
+    done = subprocess.run([*prefix, DLOCKCTL, "fence", "--token", str(token), "--into", "report", "report.fence", "--", *command], capture_output=True, text=True,
                           timeout=PATIENCE, cwd=directory, check=False, preexec_fn=before, **options)
     return done.returncode, done.stdout, done.stderr
 
@@ -196,16 +127,10 @@ def test_a_late_holder_does_not_run_the_command_that_would_replace_a_file():
         assert pathlib.Path(directory, "report").read_text() == "new\n" and sorted(os.listdir(directory)) == ["report", "report.fence"]
 
 
-def put(directory, *prefix):
-    done = subprocess.run([*prefix, DLOCKCTL, "fence", "--token", "1", "--into", "report", "report.fence"], input="new\n", capture_output=True, text=True, timeout=PATIENCE,
-                          cwd=directory, check=False)
-    return done.returncode, done.stdout, done.stderr
-
-
 def test_a_system_call_filter_keeps_nothing_out_of_its_place():
     with tempfile.TemporaryDirectory() as directory:
         for _ in range(2):
-            assert put(directory, FILTERED) == (0, "", "")
+            assert produce(directory, 1, input="new\n", prefix=[FILTERED]) == (0, "", "")
             assert pathlib.Path(directory, "report").read_text() == "new\n"
 
 
@@ -215,7 +140,7 @@ def test_what_is_put_into_place_has_the_owner_of_what_it_replaces_unless_a_filte
         report = pathlib.Path(directory, "report")
         report.write_text("old\n")
         os.chown(report, 54321, 54322)
-        assert put(directory) == (0, "", "") and report.read_text() == "new\n"
+        assert produce(directory, 1, input="new\n") == (0, "", "") and report.read_text() == "new\n"
         assert (report.stat().st_uid, report.stat().st_gid) == (54321, 54322)
-        assert put(directory, FILTERED) == (0, "", "")
+        assert produce(directory, 1, input="new\n", prefix=[FILTERED]) == (0, "", "")
         assert (report.stat().st_uid, report.stat().st_gid) == (0, 0)

@@ -149,24 +149,18 @@ def test_the_terminal_is_restored_after_signals_that_top_does_not_use():
             assert is_as_before(terminal, modes)
 
 
-def test_top_once_measures_each_server_that_it_is_given():
-    with Cluster() as cluster:
-        take(cluster, "w/a")
-        status, out, error = tool(cluster, "top", "--once", "--json", server=",".join(node.address for node in cluster.nodes))
-        answer = json.loads(out)
-        assert (status, error) == (0, "") and [hold["lock"] for hold in answer["longest_held"]] == ["w/a"]
-        assert {node["name"]: node["answer_ms"] is not None for node in answer["nodes"]} == {"leader": True, "follower-1": True, "follower-2": True}, answer
-        assert answer["changes_per_second"] >= 0
-
-
 def test_top_once_does_not_wait_long_for_a_node_that_hangs():
     with Cluster(settings=STEADY) as cluster:
+        take(cluster, "w/a")
+        cluster.wait_until_equal()
         os.kill(cluster.followers[0].process.pid, signal.SIGSTOP)
         begin = time.monotonic()
         status, out, _ = tool(cluster, "top", "--once", "--json", "--timeout", "1h", server=",".join(node.address for node in cluster.nodes))
         os.kill(cluster.followers[0].process.pid, signal.SIGCONT)
         assert status == 0 and time.monotonic() - begin < PATIENCE
-        assert {node["name"]: node["answer_ms"] is not None for node in json.loads(out)["nodes"]} == {"leader": True, "follower-1": False, "follower-2": True}
+        answer = json.loads(out)
+        assert [hold["lock"] for hold in answer["longest_held"]] == ["w/a"], answer
+        assert {node["name"]: node["answer_ms"] is not None for node in answer["nodes"]} == {"leader": True, "follower-1": False, "follower-2": True}
 
 
 def test_top_measures_what_nodes_do():
@@ -184,6 +178,7 @@ def test_top_measures_what_nodes_do():
             wait_until(all_answer, "every node answers in time")
         answer = answers[-1]
         leader, *others = sorted(answer["nodes"], key=lambda node: node["state"] != "leads")
+        assert answer["changes_per_second"] >= 0, answer
         assert leader["requests_per_second"] > 10 and 0 < leader["commit_median_ms"] <= leader["commit_p99_ms"], answer
         assert all(0 < node["sync_median_ms"] <= node["sync_p99_ms"] for node in answer["nodes"]), answer
         assert all(node["requests_per_second"] < 10 and node["commit_median_ms"] is None for node in others), answer

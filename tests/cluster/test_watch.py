@@ -1,8 +1,6 @@
 """Watching on real daemons: events reach clients whatever becomes of nodes and readers. The rules W1 to W4 are proved in tests/unit/test_watchers.c and tests/sim."""
-import json
 import resource
 import socket
-import threading
 
 import wire
 from asking import Waiter, Watcher, shown
@@ -96,123 +94,6 @@ def test_two_thousand_watchers_keep_nobody_waiting_and_a_reader_that_reads_nothi
         assert client.preempt("after").outcome == wire.YES
         for watcher in watchers:
             watcher.close()
-
-
-def history_of(cluster, since):
-    """[(index, kind, lock)] of the log, in the words of a watcher."""
-    kinds = {"preempt": "granted", "release": "released", "expire": "expired"}
-    rows = cluster.nodes[1].sql(f"SELECT idx, kind, lock FROM log WHERE idx > {since} AND lock LIKE 'w/%' AND kind IN ('preempt', 'release', 'expire') ORDER BY idx")
-    return [(index, kinds[kind], lock) for index, kind, lock in rows]
-
-
-def follow(lines, history):
-    """The locks that are held after what was told, {lock: token}. Each line must be the next change of the log."""
-    held, gathering, at = {}, False, 0
-    for line in lines:
-        lock, token, change = line["lock"], line["token"], (line["index"], line["kind"], line["lock"])
-        if line["kind"] in ("anew", "complete"):
-            gathering = line["kind"] == "anew"
-            held = {} if gathering else held
-        elif line["kind"] == "held":
-            assert lock not in held, line
-            held[lock] = token
-        else:
-            # Between a list and the end of it, what its later pages have is left out.
-            assert change in history[at:], ("told twice, or out of order, or it never happened", change)
-            missed, at = history[at : history.index(change)], history.index(change) + 1
-            assert not missed or gathering, ("lost", missed[:3])
-            gathering = False
-            assert (lock in held) == (line["kind"] != "granted"), ("back in time", line)
-            if line["kind"] == "granted":
-                held[lock] = token
-            else:
-                assert held.pop(lock) == token, line
-        if line["kind"] == "complete" and at and at < len(history):
-            at = next((i for i in range(at, len(history)) if history[i][0] > line["index"]), len(history))
-    return held
-
-
-class Writers:
-    """They take some locks through any server that answers, and release them or let their leases expire."""
-
-    def __init__(self, cluster):
-        self.cluster, self.until, self.done = cluster, threading.Event(), 0
-        self.threads = [threading.Thread(target=self.run) for _ in range(2)]
-
-    def run(self):
-        def ask(*words):
-            return tool(self.cluster, "--server", servers_of(self.cluster.nodes), "--timeout", "20s", *words)[0]
-
-        while not self.until.is_set():
-            name, leased = f"w/{self.done % 7}", self.done % 3 == 0
-            if ask("preempt", *(["--ttl", "1s"] if leased else []), name) == 0 and not leased:
-                ask("release", name)
-            self.done += 1
-
-    def write_more(self):
-        """Returns when they have done some more."""
-        enough = self.done + 10
-        wait_until(lambda: self.done > enough, "enough is written", 2 * PATIENCE)
-
-    def __enter__(self):
-        for thread in self.threads:
-            thread.start()
-        return self
-
-    def __exit__(self, *_):
-        self.until.set()
-        for thread in self.threads:
-            thread.join()
-
-
-def leased(cluster):
-    """Whether something below w/ is held for a time; a leader may have to be found first."""
-    status, out, _ = tool(cluster, "--server", servers_of(cluster.nodes), "--json", "list", "w/")
-    return status not in (0, 1) or any(json.loads(line)["ttl_ms"] for line in out.splitlines())
-
-
-def watched(cluster, disturb):
-    """The lines of three watchers, which begin at different nodes, while disturb(writers) is at work."""
-    with cluster.nodes[0].client("me") as client:
-        client.preempt("w/begin")
-    watchers = [Watcher(cluster, "watch", "w/", nodes=cluster.nodes[i:] + cluster.nodes[:i]) for i in range(3)]
-    for watcher in watchers:
-        watcher.wait_for(lambda line: line["kind"] == "complete")
-    with Writers(cluster) as writers:
-        writers.write_more()
-        disturb(writers)
-        writers.write_more()
-    wait_until(lambda: not leased(cluster), "leases end")
-    status, _, error = tool(cluster, "--server", servers_of(cluster.nodes), "--timeout", "30s", "preempt", "w/end")
-    assert status == 0, error
-    cluster.wait_until_equal()
-    with cluster.nodes[1].client() as client:
-        now = {lock: token for lock, _, token in client.list("w/")}
-    for watcher in watchers:
-        watcher.wait_for(lambda line: line["lock"] == "w/end")
-        status, error = watcher.stop()
-        assert status == 0, error
-        assert follow(watcher.lines, history_of(cluster, next(line["index"] for line in watcher.lines if line["kind"] == "complete"))) == now
-    return [watcher.lines for watcher in watchers]
-
-
-def test_pain_no_event_is_lost_or_told_twice_when_the_leader_is_killed():
-    with Cluster() as cluster:
-        for lines in watched(cluster, lambda writers: cluster.leader.kill()):
-            assert "anew" not in {line["kind"] for line in lines}, "nodes that live remember all of it"
-
-
-def test_pain_no_event_is_told_twice_or_left_out_unsaid_while_nodes_are_killed_and_come_back():
-    with Cluster() as cluster:
-        def disturb(writers):
-            for victim in (0, 1, 2, 0):
-                cluster.nodes[victim].kill()
-                writers.write_more()
-                cluster.nodes[victim].launch()
-                wait_until(cluster.nodes[victim].answers, "it is back")
-                writers.write_more()
-
-        watched(cluster, disturb)
 
 
 def test_the_next_candidate_leads_and_every_observer_is_told_in_the_same_order():

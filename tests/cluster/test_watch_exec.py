@@ -142,37 +142,23 @@ def test_a_command_that_fails_is_named_and_the_next_change_follows():
 
 
 def test_a_terminal_that_interrupts_both_leaves_the_change_for_the_next_watch():
-    with Cluster(followers=0) as cluster:
-        state = str(cluster.directory / "state")
-        with Hook(cluster, "--state", state, "w/", command=f'{TELL}; [ "$DLOCK_CHANGE" != granted ] || exec sleep 1000') as hook:
-            hook.wait_for("complete|")
-            take(cluster, "w/a")
-            hook.wait_for("granted|w/a")
-            # The session has this group only, as a job in a terminal.
-            os.killpg(hook.process.pid, signal.SIGINT)
-            status, _, error = hook.finish()
-            assert status == 1 and "ended by signal 2 for: granted w/a" in error, (status, error)
-        with Hook(cluster, "--state", state, "w/") as hook:
-            wait_until(lambda: sum("granted|w/a" in line for line in hook.told()) == 2, hook.told)
-            assert hook.stop()[0] == 0
-
-
-def test_a_command_that_fails_because_of_the_interrupt_runs_again():
-    with Cluster(followers=0) as cluster:
-        state = str(cluster.directory / "state")
-        command = f'trap "exit 3" INT; {TELL}; [ "$DLOCK_CHANGE" != granted ] || while :; do sleep 0.02; done'
-        with Hook(cluster, "--state", state, "w/", command=command) as hook:
-            hook.wait_for("complete|")
-            take(cluster, "w/a")
-            hook.wait_for("granted|w/a")
-            os.killpg(hook.process.pid, signal.SIGINT)
-            status, _, error = hook.finish()
-            assert status == 1 and "exited with 3 for: granted w/a" in error, (status, error)
-        with Hook(cluster, "--state", state, "w/") as hook:
-            take(cluster, "w/b")
-            hook.wait_for("granted|w/b")
-            assert hook.stop()[0] == 0
-            assert [line.split("|")[1] for line in hook.told()] == ["", "w/a", "w/a", "w/b"], hook.told()
+    for trap, rest, end in (("", "exec sleep 1000", "ended by signal 2"),
+                            ('trap "exit 3" INT; ', "while :; do sleep 0.02; done", "exited with 3")):
+        with Cluster(followers=0) as cluster:
+            state = str(cluster.directory / "state")
+            with Hook(cluster, "--state", state, "w/", command=f'{trap}{TELL}; [ "$DLOCK_CHANGE" != granted ] || {rest}') as hook:
+                hook.wait_for("complete|")
+                take(cluster, "w/a")
+                hook.wait_for("granted|w/a")
+                # The session has this group only, as a job in a terminal.
+                os.killpg(hook.process.pid, signal.SIGINT)
+                status, _, error = hook.finish()
+                assert status == 1 and f"{end} for: granted w/a" in error, (status, error)
+            with Hook(cluster, "--state", state, "w/") as hook:
+                take(cluster, "w/b")
+                hook.wait_for("granted|w/b")
+                assert hook.stop()[0] == 0
+                assert [line.split("|")[1] for line in hook.told()] == ["", "w/a", "w/a", "w/b"], hook.told()
 
 
 def test_a_command_that_cannot_be_started_is_tried_again():
