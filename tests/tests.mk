@@ -14,7 +14,6 @@ ROOMS_quota := lock base
 ROOMS_orders := lock base
 ROOMS_events := lock base
 ROOMS_result := lock base
-ROOMS_raft := raft base
 ROOMS_replica := replica raft lock base
 ROOMS_admission := replica raft lock base
 ROOMS_guest := replica raft lock base
@@ -63,7 +62,6 @@ ROOMS_stream := net base
 ROOMS_owner := net base
 ROOMS_loop := net base
 LIBS_store := $(SQLITE_LIBS) $(MD_LIBS) -lpthread
-KIT_raft := raft_kit
 KIT_tls := tls_kit
 KIT_wire := wire_kit
 KIT_stream := tls_kit
@@ -84,6 +82,7 @@ KIT_orders_pairs := lock_kit
 KIT_result := lock_kit
 KIT_watchers := lock_kit
 KIT_store := store_kit
+KIT_hub := hub_kit
 KIT_secrecy := hub_kit
 KIT_links := hub_kit
 KIT_strangers := hub_kit
@@ -144,7 +143,7 @@ unit: $(UNIT_RUNS)
 $(UNIT_RUNS): run-unit-%: $(BUILD)/tests/unit_%
 	@$< || { echo "error: $<: status $$?"; exit 1; }
 # Hundreds of short tests: a process and a leak check for each would take most of the time.
-run-unit-orders_pairs run-unit-raft: export CK_FORK := no
+run-unit-orders_pairs: export CK_FORK := no
 
 check: unit
 

@@ -9,12 +9,15 @@
 #include <unistd.h>
 
 #include "base/diag.h"
+#include "base/parse.h"
 #include "net/stream.h"
 
 struct loop *loop;
 struct node nodes[NODES_MAX];
 enum owner_kind owner = OWNER_REMOTE;
-bool is_flushed = true, is_quiet;
+uid_t owner_uid = (uid_t)-1;
+enum peer_meeting meeting = PEER_MEET;
+bool are_at_home = true, is_flushed = true, is_quiet;
 uint64_t now = 1000;
 
 static struct loop_source *timer;
@@ -29,7 +32,7 @@ enum owner_kind __wrap_owner_of_peer(int fd, uid_t *ret_uid)
 {
         (void)fd;
         if (owner == OWNER_LOCAL)
-                *ret_uid = geteuid();
+                *ret_uid = owner_uid == (uid_t)-1 ? geteuid() : owner_uid;
         return owner;
 }
 
@@ -96,17 +99,18 @@ static bool is_at_home(void *context, const struct peer_hello *hello, const char
         (void)context;
         (void)hello;
         (void)host;
-        return true;
+        return are_at_home;
 }
 
 static enum peer_meeting meet(void *context, uint64_t node, struct id128 run, bool at_home, bool linked_at_home)
 {
-        (void)context;
+        struct node *self = context;
+
         (void)node;
-        (void)run;
-        (void)at_home;
         (void)linked_at_home;
-        return PEER_MEET;
+        self->run = run;
+        self->found = at_home;
+        return meeting;
 }
 
 static void on_join_up(void *context, const struct peer_hello *welcome, const char *local_host, const struct link_proof *proof)
@@ -147,8 +151,8 @@ static void on_crowded(void *context)
 
 static void on_refusal(void *context, uint64_t node)
 {
-        (void)context;
         (void)node;
+        ((struct node *)context)->verdicts++;
 }
 
 /* --- life --- */
@@ -164,6 +168,31 @@ int listen_somewhere(char address[32])
         ck_assert_int_eq(getsockname(fd, (struct sockaddr *)&bound, &size), 0);
         (void)snprintf(address, 32, "127.0.0.1:%u", (unsigned)ntohs(bound.sin_port));
         return fd;
+}
+
+int connect_from(const char *host)
+{
+        struct sockaddr_in source = { .sin_family = AF_INET }, target = { .sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK) };
+        int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+        struct address address;
+
+        ck_assert(address_parse(nodes[0].address, 0, &address));
+        target.sin_port = htons(address.port);
+        ck_assert_int_eq(inet_pton(AF_INET, host, &source.sin_addr), 1);
+        ck_assert_int_eq(bind(fd, (struct sockaddr *)&source, sizeof(source)), 0);
+        ck_assert_int_eq(connect(fd, (struct sockaddr *)&target, sizeof(target)), 0);
+        return fd;
+}
+
+void say(int fd, const void *data, size_t size)
+{
+        ck_assert_int_eq(send(fd, data, size, MSG_NOSIGNAL), (ssize_t)size);
+}
+
+struct peer_hello member_hello(uint16_t version)
+{
+        return (struct peer_hello){ .version_min = 1, .version_max = version, .cluster = { .bytes = { 1 } }, .node = 2,
+                                    .level = 1, .incarnation = { .bytes = { 2 } }, .name = "node-1" };
 }
 
 static struct tls_key *make_key(void)

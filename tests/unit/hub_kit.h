@@ -25,9 +25,12 @@ struct node {
         bool wants_tls;                      /* of newcomers */
         bool heeds_vouchers;                 /* of nodes that are no members, whoever signed */
         unsigned ups, downs, losses;         /* reports of the handler */
+        unsigned verdicts;                   /* that it is removed or outdated, as it believed them */
         unsigned hellos;                     /* that it was asked to judge */
         uint64_t sent, received;             /* messages between nodes 0 and 1 */
         struct link_proof proof;             /* of the last hello or join link */
+        struct id128 run;                    /* the process that it met last */
+        bool found;                          /* and whether that was at home */
         char join_end[512];
         unsigned crowded;                    /* how often it wanted another turn */
         bool joined;
@@ -37,6 +40,9 @@ struct node {
 extern struct loop *loop;
 extern struct node nodes[NODES_MAX];
 extern enum owner_kind owner;                /* of all other ends */
+extern uid_t owner_uid;                      /* if they are local; -1, at first: the nodes' own */
+extern enum peer_meeting meeting;            /* what the nodes make of each process; PEER_MEET at first */
+extern bool are_at_home;                     /* of members that dial a node; at first */
 extern bool is_flushed;                      /* the nodes end their turns */
 extern bool is_quiet;                        /* nodes 0 and 1 no longer send messages */
 extern uint64_t now;
@@ -47,6 +53,11 @@ void stop_nodes(void);
 void learn_key(size_t node, size_t of);
 /* A listening socket on loopback, and its address. */
 int listen_somewhere(char address[32]);
+/* A connection to node 0 from this address of loopback. */
+int connect_from(const char *host);
+void say(int fd, const void *data, size_t size);
+/* What the member with the id 2 says of itself. */
+struct peer_hello member_hello(uint16_t version);
 /* Runs the nodes. Once a round, it calls scene with the number of the step, and goes on to the next step when that returns true. */
 void play(bool (*scene)(unsigned step), unsigned steps);
 /* The current step lasts for this time. */

@@ -1,5 +1,4 @@
 /* Which of several links to a member carries its messages. */
-#include <arpa/inet.h>
 #include <check.h>
 #include <stdlib.h>
 #include <string.h>
@@ -12,24 +11,13 @@
 
 static int fds[2];                           /* the member's ends of both links */
 
-static void connect_to_node(void)
-{
-        struct sockaddr_in address = { .sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK),
-                                       .sin_port = htons((uint16_t)strtoul(strchr(nodes[0].address, ':') + 1, NULL, 10)) };
-
-        for (size_t i = 0; i < ARRAY_SIZE(fds); i++) {
-                fds[i] = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-                ck_assert_int_eq(connect(fds[i], (struct sockaddr *)&address, sizeof(address)), 0);
-        }
-}
-
 static void greet(int fd)
 {
-        const struct peer_hello hello = { .version_min = 1, .version_max = 1, .cluster = { .bytes = { 1 } }, .node = 2, .level = 1, .incarnation = { .bytes = { 2 } }, .name = "node-1" };
+        const struct peer_hello hello = member_hello(1);
         struct bytes says = { 0 };
 
         peer_write_hello(&says, PEER_HELLO, &hello);
-        ck_assert_int_eq(send(fd, says.data, says.size, 0), (ssize_t)says.size);
+        say(fd, says.data, says.size);
         bytes_done(&says);
 }
 
@@ -46,7 +34,8 @@ static bool link_twice(unsigned step)
 {
         switch (step) {
         case 0:
-                connect_to_node();
+                fds[0] = connect_from("127.0.0.1");
+                fds[1] = connect_from("127.0.0.1");
                 greet(fds[1]);
                 return true;
         case 1:

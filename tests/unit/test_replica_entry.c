@@ -22,8 +22,6 @@ static const char *detail_of(enum raft_entry_kind kind, const struct bytes *body
         return text;
 }
 
-FIXTURE(replica_setup, replica_teardown)
-
 TEST(details_of_what_is_longest_are_whole_words)
 {
         struct raft_configuration *members = raft_configuration_copy(NULL, LIMIT_MEMBERS);

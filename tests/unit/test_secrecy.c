@@ -291,7 +291,7 @@ static bool until_relay_is_named(unsigned step)
 
 TEST(who_answers_tls_with_plain_text_or_ends_it_gets_no_link_and_the_log_says_why)
 {
-        const struct peer_hello hello = { .version_min = 1, .version_max = 2, .cluster = { .bytes = { 1 } }, .node = 2, .level = 1, .incarnation = { .bytes = { 2 } }, .name = "node-1" };
+        const struct peer_hello hello = member_hello(2);
         struct bytes welcome = { 0 };
 
         peer_write_hello(&welcome, PEER_WELCOME, &hello);

@@ -1,5 +1,4 @@
 /* Who gets in while others open connections and say nothing, or too much. */
-#include <arpa/inet.h>
 #include <check.h>
 #include <errno.h>
 #include <stdio.h>
@@ -8,7 +7,6 @@
 #include <sys/socket.h>
 
 #include "base/cleanup.h"
-#include "base/parse.h"
 #include "unit/hub_kit.h"
 #include "unit/suite.h"
 
@@ -17,26 +15,11 @@
 static int clients[CLIENTS];
 static size_t client_count;
 
-/* A connection to node 0 from this address of loopback. */
 static int dial_from(const char *host)
 {
-        struct sockaddr_in source = { .sin_family = AF_INET }, target = { .sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK) };
-        int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-        struct address address;
-
-        ck_assert(address_parse(nodes[0].address, 0, &address));
-        target.sin_port = htons(address.port);
-        ck_assert_int_eq(inet_pton(AF_INET, host, &source.sin_addr), 1);
-        ck_assert_int_eq(bind(fd, (struct sockaddr *)&source, sizeof(source)), 0);
-        ck_assert_int_eq(connect(fd, (struct sockaddr *)&target, sizeof(target)), 0);
         ck_assert_uint_lt(client_count, CLIENTS);
-        clients[client_count++] = fd;
-        return fd;
-}
-
-static void say(int fd, const void *data, size_t size)
-{
-        ck_assert_int_eq(send(fd, data, size, MSG_NOSIGNAL), (ssize_t)size);
+        clients[client_count] = connect_from(host);
+        return clients[client_count++];
 }
 
 enum state { SILENT, ANSWERED, CLOSED };
@@ -143,7 +126,7 @@ static bool flood_member(unsigned step)
 
 TEST(a_flood_from_many_addresses_keeps_no_member_out)
 {
-        const struct peer_hello says = { .version_min = 1, .version_max = 2, .cluster = { .bytes = { 1 } }, .node = 2, .level = 1, .incarnation = { .bytes = { 2 } }, .name = "far" };
+        const struct peer_hello says = member_hello(2);
 
         nodes[1].self = says;
         peer_hub_set_host(nodes[0].hub, 2, "127.0.0.7");
