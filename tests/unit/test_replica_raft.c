@@ -56,7 +56,8 @@ TEST(leader_hands_over_to_no_node_that_stops)
 
 static void tell_to_campaign(uint64_t index)
 {
-        const struct raft_message message = { .kind = RAFT_TIMEOUT_NOW, .node = 1, .term = raft_term(raft(1)), .index = index };
+        const struct raft_message message = { .kind = RAFT_TIMEOUT_NOW, .node = 1, .term = raft_term(raft(1)),
+                                              .index = index };
 
         raft_receive(raft(3), &message);
 }
