@@ -220,16 +220,6 @@ static void say_page(const struct cli_reply *reply, struct wire_page *page)
         node_say(0, &out);
 }
 
-static void say_state(const struct wire_state *told_state, uint64_t tag)
-{
-        struct wire_state state = *told_state;
-        struct bytes out = { 0 };
-
-        state.tag = tag;
-        wire_write_state(&out, &state);
-        node_say(0, &out);
-}
-
 static void say_text(const struct cli_reply *reply, uint64_t tag)
 {
         struct wire_piece piece = { .tag = tag, .outcome = reply->outcome };
@@ -264,7 +254,7 @@ static void say_reply(const struct cli_reply *reply, uint64_t tag)
         if (reply->outcome == 0)
                 return;
         if (reply->state) {
-                say_state(reply->state, tag);
+                node_say_state(tag, *reply->state);
                 return;
         }
         if (cli_is_answered_by_text(reply->to)) {

@@ -269,11 +269,11 @@ static inline void node_answer(unsigned n, const struct wire_request *request, e
         node_reply(n, request, result);
 }
 
-static inline void node_say_state(const struct wire_request *request, struct wire_state state)
+static inline void node_say_state(uint64_t tag, struct wire_state state)
 {
         struct bytes out = { 0 };
 
-        state.tag = request->tag;
+        state.tag = tag;
         wire_write_state(&out, &state);
         node_say(0, &out);
 }

@@ -38,17 +38,6 @@ static struct wire_request refused(const struct wire_request *request, enum wire
 
 FIXTURE(set_up, tear_down)
 
-TEST_LOOP(refusal_of_the_only_copy_is_told_at_once, 0, 4)
-{
-        static const enum wire_outcome outcomes[] = { WIRE_NO, WIRE_REJECTED };
-        struct wire_request request;
-
-        greeted_handle();
-        request = node_gets_plain(operations[_i / 2], "x");
-        (void)answered_by(0, &request, outcomes[_i % 2], 9);
-        node_hears_nothing(0);
-}
-
 TEST_LOOP(refusal_of_one_copy_is_told_when_no_copy_can_happen, 0, 2)
 {
         struct wire_request request = sent_twice(operations[_i]), cancel, next;

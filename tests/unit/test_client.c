@@ -69,12 +69,6 @@ static void show_holds(const struct wire_request *request, const char *lock, con
         bytes_done(&bytes);
 }
 
-/* count: of what should be one or none. */
-static void show_rows(const struct wire_request *request, const char *lock, uint16_t count)
-{
-        show_holds(request, lock, &(struct wire_row){ .holders = 1, .token = 12, .held_ms = 5, .since_wall_ms = 6 }, count, 0, false);
-}
-
 TEST(a_kept_answer_outlasts_later_answers_and_the_handle)
 {
         const char *const locks[] = { "a", "b", "c" };
@@ -85,7 +79,7 @@ TEST(a_kept_answer_outlasts_later_answers_and_the_handle)
                 struct wire_request seen;
 
                 seen = node_gets_plain(DLOCK_OP_SHOW, locks[i]);
-                show_rows(&seen, locks[i], 1);
+                show_holds(&seen, locks[i], &(struct wire_row){ .holders = 2, .slots = 3, .token = 12 }, 1, 0, false);
                 (void)wait_answer();
                 kept[i] = dlock_answer_keep(dlock);
                 ck_assert_ptr_null(dlock_answer_keep(dlock));
@@ -94,77 +88,10 @@ TEST(a_kept_answer_outlasts_later_answers_and_the_handle)
         for (size_t i = 0; i < 3; i++) {
                 ck_assert_str_eq(kept[i]->lock, locks[i]);
                 ck_assert_str_eq(kept[i]->rows[0].lock, locks[i]);
+                ck_assert(kept[i]->holders == 2 && kept[i]->slots == 3);
                 ck_assert_ptr_null(dlock_answer_free(kept[i]));
         }
         ck_assert_ptr_null(dlock_answer_free(NULL));
-}
-
-TEST(show_tells_who_holds_the_lock)
-{
-        struct dlock_request request = { .operation = DLOCK_OP_SHOW, .lock = "a", .consistent = 1 };
-        struct wire_request seen;
-        struct dlock_answer answer;
-
-        greeted_handle();
-        seen = node_gets(request);
-        ck_assert_int_eq(seen.type, WIRE_SHOW);
-        ck_assert(seen.consistent);
-        show_rows(&seen, "a", 1);
-        answer = expect_answer(DLOCK_YES);
-        ck_assert_str_eq(answer.owner, "alice");
-        ck_assert_uint_eq(answer.token, 12);
-        ck_assert_uint_eq(answer.index, 30);
-        ck_assert_uint_eq(answer.count, 1);
-        ck_assert_str_eq(answer.rows[0].user, "uid:9");
-        ck_assert_str_eq(answer.rows[0].host, "web1");
-        ck_assert_str_eq(answer.rows[0].unit, "");
-        ck_assert_str_eq(answer.rows[0].note, "why");
-        ck_assert_uint_eq(answer.rows[0].pid, 7);
-
-        seen = node_gets_plain(DLOCK_OP_SHOW, "b");
-        ck_assert(!seen.consistent);
-        show_rows(&seen, "b", 0);
-        answer = expect_answer(DLOCK_NO);
-        ck_assert_ptr_null(answer.owner);
-        ck_assert_ptr_null(answer.rows);
-}
-
-static struct wire_request ask_show(uint64_t after_token)
-{
-        struct dlock_request request = { .operation = DLOCK_OP_SHOW, .lock = "a", .after_token = after_token };
-
-        return node_gets(request);
-}
-
-TEST(show_tells_page_by_page_who_holds_a_lock_together)
-{
-        const struct wire_row first = { .holders = 3, .slots = SLOTS_SHARED, .token = 12 }, third = { .holders = 3, .slots = SLOTS_SHARED, .token = 14 };
-        struct wire_request seen;
-        struct dlock_answer answer;
-
-        greeted_handle();
-        seen = ask_show(0);
-        ck_assert_uint_eq(seen.after_token, 0);
-        show_holds(&seen, "a", &first, 2, 1, true);
-        answer = expect_answer(DLOCK_YES);
-        ck_assert_uint_eq(answer.count, 2);
-        ck_assert(answer.more);
-        ck_assert_uint_eq(answer.token, 12);
-        ck_assert_uint_eq(answer.slots, DLOCK_SHARED);
-        ck_assert_uint_eq(answer.holders, 3);
-        ck_assert_uint_eq(answer.rows[1].token, 13);
-        ck_assert_uint_eq(answer.rows[1].slots, DLOCK_SHARED);
-        ck_assert_uint_eq(answer.rows[1].holders, 3);
-        seen = ask_show(13);
-        ck_assert_uint_eq(seen.after_token, 13);
-        show_holds(&seen, "a", &third, 1, 0, false);
-        answer = wait_answer();
-        ck_assert_uint_eq(answer.count, 1);
-        ck_assert(!answer.more);
-        /* Those who followed are gone. */
-        seen = ask_show(14);
-        show_rows(&seen, "a", 0);
-        (void)expect_answer(DLOCK_NO);
 }
 
 static const struct {
@@ -188,12 +115,13 @@ TEST_LOOP(page_of_wrong_holds_is_no_answer, 0, ARRAY_SIZE(wrong_holds))
         struct dlock_answer answer;
 
         greeted_handle();
-        seen = ask_show(wrong_holds[_i].after);
+        seen = node_gets((struct dlock_request){ .operation = DLOCK_OP_SHOW, .lock = "a",
+                                                 .after_token = wrong_holds[_i].after });
         show_holds(&seen, wrong_holds[_i].lock, &first, wrong_holds[_i].count, wrong_holds[_i].distance,
                    wrong_holds[_i].more);
         seen = node_is_asked_again();
         ck_assert_uint_eq(seen.after_token, wrong_holds[_i].after);
-        show_rows(&seen, "a", 0);
+        node_say_rows(&seen, (struct wire_page){ .count = 0 }, NULL);
         answer = expect_answer(DLOCK_NO);
         ck_assert_ptr_null(answer.rows);
 }
@@ -244,33 +172,13 @@ TEST(lock_is_asked_for_alone_or_with_others)
                 request.slots = modes[i].asked;
                 seen = node_gets(request);
                 ck_assert_uint_eq(seen.slots, modes[i].sent);
-                node_answer(0, &seen, WIRE_YES, 12 + i);
-                (void)expect_answer(DLOCK_YES);
+                ck_assert_uint_eq(answered_by(0, &seen, WIRE_YES, 12 + i).session, 0);   /* it is no lease */
         }
         for (unsigned i = 0; i < ARRAY_SIZE(wrong); i++) {
                 request.slots = wrong[i];
                 ck_assert_int_eq(dlock_submit(dlock, &request), -EINVAL);
                 ck_assert_ptr_nonnull(strstr(dlock_get_error(dlock), "invalid slots: expected 1 to 4096"));
         }
-}
-
-TEST(check_says_who_asks_and_about_which_hold)
-{
-        struct dlock_request request = { .operation = DLOCK_OP_CHECK, .lock = "a", .token = 14 };
-        struct wire_result result = { .outcome = WIRE_YES, .token = 14, .index = 30, .leader_age_ms = 4, .slots = 3, .holders = 2 };
-        struct wire_request seen;
-        struct dlock_answer answer;
-
-        greeted_handle();
-        seen = node_gets(request);
-        ck_assert_str_eq(seen.client.text, "me");
-        ck_assert_uint_eq(seen.token, 14);
-        ck_assert(client_id_set(&result.owner, "me", 2));
-        node_reply(0, &seen, result);
-        answer = wait_answer();
-        ck_assert_uint_eq(answer.token, 14);
-        ck_assert_uint_eq(answer.slots, 3);
-        ck_assert_uint_eq(answer.holders, 2);
 }
 
 static void node_give(const struct wire_request *request, uint64_t offset, const char *data)

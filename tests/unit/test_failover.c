@@ -142,7 +142,7 @@ TEST_LOOP(slow_node_is_asked_how_it_is_and_left_only_if_it_does_not_say, 0, 2)
                         (void)node_wait_copy(1, &first);
                         return;
                 }
-                node_say_state(&ping, state);
+                node_say_state(ping.tag, state);
                 go_on(10);
         }
         (void)answered_by(0, &first, WIRE_YES, 8);

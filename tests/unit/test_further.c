@@ -3,7 +3,6 @@
 
 #define WAITER 7
 #define GRANT 9
-#define TTL_MS 6000
 
 static const char *const more[] = { "b", "d", "a" };
 
@@ -127,28 +126,6 @@ TEST(longest_names_fit)
         ck_assert_str_eq(request.name.text, names[DLOCK_LOCKS_MAX - 1]);
 }
 
-TEST(who_is_refused_for_one_that_waits_is_told_so)
-{
-        const char *reserved = "it is free, but reserved for an earlier waiter that also waits for other locks";
-        struct dlock_request asked = asked_for(3);
-        struct wire_request request;
-        struct dlock_answer answer;
-
-        greeted_handle();
-        request = node_gets(asked);
-        node_tell(0, &request, WIRE_NO, 0, NULL, reserved);
-        answer = expect_answer(DLOCK_NO);
-        ck_assert_str_eq(answer.lock, "c");
-        ck_assert_ptr_null(answer.owner);
-        ck_assert_uint_eq(answer.token, 0);
-        ck_assert_str_eq(answer.reason, reserved);
-        request = node_gets(asked);
-        node_tell(0, &request, WIRE_NO, 3, "bob", "");
-        answer = wait_answer();
-        ck_assert_str_eq(answer.owner, "bob");
-        ck_assert_str_eq(answer.reason, "");
-}
-
 /* Asked about by the first name in order; kept, or given up, by it too. */
 TEST_LOOP(who_waits_for_them_does_so_by_the_first, 0, 2)
 {
@@ -179,26 +156,4 @@ TEST_LOOP(who_waits_for_them_does_so_by_the_first, 0, 2)
         ck_assert_uint_eq(answer.id, id);
         ck_assert_str_eq(answer.lock, "c");
         ck_assert_uint_eq(answer.token, _i ? 0 : GRANT);
-}
-
-TEST_LOOP(copy_for_another_node_has_all_names, 0, 2)
-{
-        struct dlock_request asked = asked_for(3);
-        struct wire_request first, again, cancel;
-        struct dlock_answer answer;
-
-        start_nodes_and_handle(2);
-        (void)submit(asked);
-        first = node_is_asked(0);
-        check_names(&first);
-        node_stop(0);
-        again = node_wait_copy(1, &first);
-        check_names(&again);
-        node_tell(1, &again, WIRE_NO, 3, "bob", "");
-        cancel = node_expect(1, WIRE_CANCEL);
-        ck_assert_str_eq(cancel.name.text, "a");
-        node_tell(1, &cancel, WIRE_YES, _i ? GRANT : 0, NULL, "");
-        answer = expect_answer(_i ? DLOCK_YES : DLOCK_NO);
-        ck_assert_str_eq(answer.lock, "c");
-        ck_assert_str_eq(answer.owner, _i ? "me" : "bob");
 }

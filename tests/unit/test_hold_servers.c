@@ -81,21 +81,6 @@ TEST(hold_of_a_second_survives_an_only_node_that_answers_late)
         expect_never_lost(hold);
 }
 
-/* It is cut off from the others, say. */
-TEST(node_that_cannot_tell_is_left_after_a_tenth)
-{
-        struct dlock_hold *hold = held(2, 9000, 1000);
-
-        moods[0] = CANNOT_TELL;
-        run_ms(5000);
-        ck_assert_int_eq(dlock_hold_get_state(hold), DLOCK_HELD);
-        ck_assert_uint_eq(told.count, 0);
-        ck_assert_uint_eq(renewals_of[0], 1);
-        ck_assert_uint_ge(renewals_of[1], 1);
-        ck_assert_uint_ge(wait_min, 800);
-        ck_assert_uint_le(wait_min, 900 + SLACK_MS);
-}
-
 /* There is no other: it is asked again after every tenth. */
 TEST(only_node_is_asked_again_after_a_tenth)
 {

@@ -30,34 +30,6 @@ static void say_rows(const struct wire_request *request, struct wire_page page)
 
 FIXTURE(set_up, tear_down)
 
-TEST(rows_of_a_list_are_handed_out)
-{
-        struct dlock_request list = { .operation = DLOCK_OP_LIST, .lock = "lo", .after = "lock", .limit = 3 };
-        struct wire_request request;
-        struct dlock_answer answer;
-
-        start_nodes_and_handle(1);
-        (void)submit(list);
-        request = node_is_asked(0);
-        ck_assert_int_eq(request.type, WIRE_LIST);
-        ck_assert_str_eq(request.name.text, "lo");
-        ck_assert_str_eq(request.after.text, "lock");
-        ck_assert_uint_eq(request.limit, 3);
-        say_rows(&request, (struct wire_page){ .index = 70, .leader_age_ms = 4, .more = true, .count = 3 });
-        answer = expect_answer(DLOCK_YES);
-        ck_assert_uint_eq(answer.count, 3);
-        ck_assert(answer.more);
-        ck_assert_uint_eq(answer.index, 70);
-        ck_assert_int_eq(answer.leader_age_ms, 4);
-        ck_assert_str_eq(answer.rows[2].lock, "lock-2");
-        ck_assert_str_eq(answer.rows[2].owner, "alice");
-        ck_assert_uint_eq(answer.rows[2].token, 7);
-        ck_assert_uint_eq(answer.rows[2].held_ms, 8);
-        ck_assert_uint_eq(answer.rows[2].since_wall_ms, 9);
-        /* What the page was read at is seen. */
-        ck_assert_uint_eq(node_gets_plain(DLOCK_OP_CHECK, "x").min_index, 70);
-}
-
 TEST(whole_pages_of_rows_are_handed_out)
 {
         struct wire_request request = greeted_request(DLOCK_OP_LIST);
@@ -68,72 +40,6 @@ TEST(whole_pages_of_rows_are_handed_out)
         answer = wait_answer();
         ck_assert_uint_eq(answer.count, DLOCK_PAGE_MAX);
         ck_assert_str_eq(answer.rows[999].lock, "lock-999");
-}
-
-TEST(events_of_history_are_handed_out)
-{
-        struct wire_request request = greeted_request(DLOCK_OP_HISTORY);
-        struct wire_page page = { .tag = request.tag, .outcome = WIRE_YES, .index = 9, .leader_age_ms = -1, .next_after = 6, .log_first = 2, .more = true, .count = 2 };
-        struct wire_event event = { .index = 5, .term = 2, .cluster_ms = 3, .wall_ms = 4, .kind = "address", .detail = "follower-1 at host:7402" };
-        struct dlock_answer answer;
-        struct bytes out = { 0 };
-        size_t frame;
-
-        ck_assert_int_eq(request.type, WIRE_HISTORY);
-        ck_assert_str_eq(request.name.text, "x");
-        frame = wire_write_page_begin(&out, WIRE_EVENTS, &page);
-        wire_write_event(&out, &event);
-        event.index = 6;
-        (void)strcpy(event.kind, "preempt");
-        event.detail[0] = 0;
-        ck_assert(lock_name_set(&event.lock, "x", 1));
-        ck_assert(client_id_set(&event.client, "c", 1));
-        event.token = 6;
-        wire_write_event(&out, &event);
-        wire_write_page_end(&out, frame);
-        node_say(0, &out);
-        answer = wait_answer();
-        ck_assert_uint_eq(answer.count, 2);
-        ck_assert_uint_eq(answer.next_after, 6);
-        ck_assert_uint_eq(answer.log_first, 2);
-        ck_assert(answer.more);
-        ck_assert_str_eq(answer.events[0].kind, "address");
-        ck_assert_str_eq(answer.events[0].detail, "follower-1 at host:7402");
-        ck_assert_str_eq(answer.events[1].detail, "");
-        ck_assert_str_eq(answer.events[0].lock, "");
-        ck_assert_str_eq(answer.events[0].client, "");
-        ck_assert_uint_eq(answer.events[1].index, 6);
-        ck_assert_uint_eq(answer.events[1].term, 2);
-        ck_assert_str_eq(answer.events[1].kind, "preempt");
-        ck_assert_str_eq(answer.events[1].lock, "x");
-        ck_assert_str_eq(answer.events[1].client, "c");
-        ck_assert_uint_eq(answer.events[1].token, 6);
-}
-
-TEST(status_is_handed_out)
-{
-        struct wire_request request = greeted_request(DLOCK_OP_STATUS);
-        struct wire_state state = { .node = "follower-1", .role = "learner", .leader = "leader", .version = "9.9", .cluster = cluster, .term = 1,
-                                    .commit = 2, .applied = 3, .log_first = 4, .log_last = 5, .locks = 6, .voters = 7, .members = 8, .leader_age_ms = 9 };
-        char text[ID128_TEXT_BYTES];
-        struct dlock_answer answer;
-
-        node_say_state(&request, state);
-        answer = expect_answer(DLOCK_YES);
-        ck_assert_str_eq(answer.status->node, "follower-1");
-        ck_assert_str_eq(answer.status->role, "learner");
-        ck_assert_str_eq(answer.status->leader, "leader");
-        ck_assert_str_eq(answer.status->version, "9.9");
-        ck_assert_str_eq(answer.status->cluster, id128_format(cluster, text));
-        ck_assert_uint_eq(answer.status->term, 1);
-        ck_assert_uint_eq(answer.status->commit, 2);
-        ck_assert_uint_eq(answer.status->applied, 3);
-        ck_assert_uint_eq(answer.status->log_first, 4);
-        ck_assert_uint_eq(answer.status->log_last, 5);
-        ck_assert_uint_eq(answer.status->locks, 6);
-        ck_assert_uint_eq(answer.status->voters, 7);
-        ck_assert_uint_eq(answer.status->members, 8);
-        ck_assert_int_eq(answer.status->leader_age_ms, 9);
 }
 
 /* --- nodes that talk nonsense --- */

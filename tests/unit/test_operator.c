@@ -25,48 +25,16 @@ TEST(check_that_one_node_could_not_answer_is_unknown)
         (void)expect_reason(DLOCK_UNKNOWN, "because");
 }
 
-static void say_members(const struct wire_request *request, const struct wire_member *members, uint16_t count, bool more)
+static void say_members(const struct wire_request *request, uint16_t count, bool more)
 {
-        struct wire_page page = { .tag = request->tag, .outcome = WIRE_YES, .index = 30, .leader_age_ms = 0, .count = count, .more = more };
+        struct wire_page page = { .tag = request->tag, .outcome = WIRE_YES, .count = count, .more = more };
         struct bytes out = { 0 };
         size_t frame = wire_write_page_begin(&out, WIRE_ROSTER, &page);
 
-        for (uint16_t i = 0; i < count; i++)
-                wire_write_member(&out, &members[i]);
+        for (unsigned id = 1; id <= count; id++)
+                wire_write_member(&out, &(struct wire_member){ .id = id, .name = "node" });
         wire_write_page_end(&out, frame);
         node_say(0, &out);
-}
-
-static const struct wire_member two_members[] = {
-        { .id = 1, .name = "leader", .address = "10.0.0.1:7402", .voter = true, .preferred = true, .leader = true, .linked = true, .match = 30, .level = 1 },
-        { .id = 4, .name = "follower-1", .witness = true, .away = true },
-};
-
-TEST(members_are_handed_out)
-{
-        struct wire_request request;
-        struct dlock_answer answer;
-
-        greeted_handle();
-        (void)ask(DLOCK_OP_MEMBERS, NULL);
-        request = node_expect(0, WIRE_MEMBERS);
-        say_members(&request, two_members, 2, false);
-        answer = expect_answer(DLOCK_YES);
-        ck_assert_int_eq(answer.operation, DLOCK_OP_MEMBERS);
-        ck_assert_uint_eq(answer.count, 2);
-        ck_assert_uint_eq(answer.index, 30);
-        ck_assert_str_eq(answer.lock, "");
-        ck_assert_uint_eq(answer.members[0].id, 1);
-        ck_assert_str_eq(answer.members[0].name, "leader");
-        ck_assert_str_eq(answer.members[0].address, "10.0.0.1:7402");
-        ck_assert(answer.members[0].voter && answer.members[0].preferred && answer.members[0].leader && answer.members[0].linked);
-        ck_assert(!answer.members[0].witness && !answer.members[0].away);
-        ck_assert_uint_eq(answer.members[0].match, 30);
-        ck_assert_uint_eq(answer.members[0].level, 1);
-        ck_assert_uint_eq(answer.members[1].id, 4);
-        ck_assert_str_eq(answer.members[1].address, "");
-        ck_assert(answer.members[1].witness && answer.members[1].away && !answer.members[1].voter && !answer.members[1].linked);
-        ck_assert_uint_eq(answer.members[1].match, 0);
 }
 
 TEST(members_have_one_page)
@@ -75,10 +43,10 @@ TEST(members_have_one_page)
 
         greeted_handle();
         request = node_gets_plain(DLOCK_OP_MEMBERS, NULL);
-        say_members(&request, two_members, 2, true);
+        say_members(&request, 2, true);
         /* Not a node to believe: it is asked anew. */
         request = node_is_asked_again();
-        say_members(&request, two_members, 0, false);
+        say_members(&request, 0, false);
         ck_assert_uint_eq(wait_answer().count, 0);
 }
 

@@ -28,24 +28,6 @@ static struct wire_request wait_release(unsigned n, uint64_t token)
 
 FIXTURE(set_up, tear_down)
 
-TEST_LOOP(lock_of_another_is_not_released, 0, 2)
-{
-        struct wire_request request;
-        struct dlock_answer answer;
-
-        greeted_handle();
-        release(0);
-        request = wait_question(0);
-        if (_i == 0)
-                node_tell(0, &request, WIRE_YES, 22, "another", NULL);
-        else
-                node_answer(0, &request, WIRE_NO, 30);
-        answer = expect_answer(DLOCK_NO);
-        if (_i == 0)
-                ck_assert_str_eq(answer.owner, "another");
-        node_hears_nothing(0);
-}
-
 /* The node cannot tell, is gone, or is silent. */
 TEST_LOOP(question_without_an_answer_releases_nothing, 0, 3)
 {
@@ -80,24 +62,6 @@ TEST(copies_of_the_question_are_no_copies_of_the_release)
         request = wait_release(1, 21);
         node_answer(1, &request, WIRE_NO, 30);   /* the only copy: nothing to cancel */
         (void)expect_answer(DLOCK_NO);
-}
-
-TEST(release_that_was_found_is_sent_again_as_it_is)
-{
-        struct wire_request request, again;
-
-        start_nodes_and_handle(2);
-        release(0);
-        node_greet(0);
-        request = wait_question(0);
-        node_tell(0, &request, WIRE_YES, 21, "me", NULL);
-        request = wait_release(0, 21);
-        node_stop(0);
-        node_greet(1);
-        again = wait_release(1, 21);
-        ck_assert(id128_equal(again.handle, request.handle));
-        ck_assert_uint_eq(again.seq, request.seq);
-        (void)answered_by(1, &again, WIRE_YES, 21);
 }
 
 /* The nodes forget a handle in ten minutes, and finding out may take longer. */

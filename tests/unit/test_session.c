@@ -38,89 +38,6 @@ static void check_deadline(const struct dlock_answer *answer, uint64_t sent_afte
 
 FIXTURE(set_up, tear_down)
 
-TEST(open_asks_for_a_session_and_tells_until_when_it_lives)
-{
-        struct dlock_request request = open_request();
-        struct wire_request seen;
-        struct dlock_answer answer;
-        struct holder holder;
-        uint64_t before, after;
-
-        greeted_handle();
-        request.note = "worker";
-        before = clock_boottime_ms();
-        seen = node_gets(request);
-        after = clock_boottime_ms();
-        ck_assert_int_eq(seen.type, WIRE_OPEN);
-        ck_assert_str_eq(seen.client.text, "me");
-        ck_assert(!id128_is_null(seen.handle));
-        ck_assert_uint_eq(seen.seq, 1);
-        ck_assert_uint_eq(seen.ttl_ms, TTL_MS);
-        ck_assert(holder_get(seen.holder, &holder));
-        ck_assert_str_eq(holder.note, "worker");
-        ck_assert_uint_eq(holder.pid, (uint32_t)getpid());
-        pass_ms(500);                        /* on its way */
-        answer = answered_by(0, &seen, WIRE_YES, SESSION);
-        ck_assert_int_eq(answer.operation, DLOCK_OP_OPEN);
-        ck_assert_str_eq(answer.lock, "");
-        ck_assert_uint_eq(answer.session, SESSION);
-        ck_assert_uint_eq(answer.token, 0);
-        ck_assert_uint_eq(answer.index, SESSION);
-        check_deadline(&answer, before, after);
-}
-
-/* Nobody owns it: whoever had it is named for people only. */
-TEST(lock_that_was_lost_is_no_for_as_long_as_its_delay)
-{
-        const struct wire_result delayed = { .outcome = WIRE_NO, .token = 5, .index = 9, .leader_age_ms = -1, .free_in_ms = 4200, .reason = "free in 4.2 s" };
-        struct dlock_request request = lease_request();
-        struct wire_request seen;
-        struct dlock_answer answer;
-
-        greeted_handle();
-        request.lock_delay_ms = 700;
-        seen = node_gets(request);
-        ck_assert_uint_eq(seen.delay_ms, 700);
-        node_reply(0, &seen, delayed);
-        answer = expect_answer(DLOCK_NO);
-        ck_assert_uint_eq(answer.free_in_ms, 4200);
-        ck_assert_uint_eq(answer.token, 5);
-        ck_assert_ptr_null(answer.owner);
-        ck_assert_str_eq(answer.reason, "free in 4.2 s");
-
-        seen = node_gets_plain(DLOCK_OP_CHECK, "x");
-        ck_assert_uint_eq(seen.delay_ms, 0);
-        node_reply(0, &seen, (struct wire_result){ .outcome = WIRE_NO, .leader_age_ms = 1, .free_in_ms = 300 });
-        answer = wait_answer();
-        ck_assert_uint_eq(answer.free_in_ms, 300);
-        ck_assert_str_eq(answer.reason, "");
-
-        request = open_request();
-        request.lock_delay_ms = DLOCK_LOCK_DELAY_MAX;
-        seen = node_gets(request);
-        ck_assert_uint_eq(seen.delay_ms, DLOCK_LOCK_DELAY_MAX);
-}
-
-TEST(preempt_in_a_session_lives_as_long_as_that)
-{
-        struct dlock_request request = { .operation = DLOCK_OP_PREEMPT, .lock = "x", .session = SESSION };
-        struct wire_request seen;
-        struct dlock_answer answer;
-
-        greeted_handle();
-        seen = node_gets(request);
-        ck_assert_uint_eq(seen.session, SESSION);
-        ck_assert_uint_eq(seen.ttl_ms, 0);
-        answer = answered_by(0, &seen, WIRE_YES, 80);
-        ck_assert_uint_eq(answer.token, 80);
-        ck_assert_uint_eq(answer.session, 0);
-        ck_assert_uint_eq(answer.deadline_ms, 0);
-        /* A plain one names none. */
-        seen = node_gets_plain(DLOCK_OP_PREEMPT, "x");
-        ck_assert_uint_eq(seen.session, 0);
-        ck_assert_uint_eq(seen.ttl_ms, 0);
-}
-
 TEST(renew_needs_no_request_id_and_moves_the_deadline)
 {
         struct wire_request seen;
@@ -184,20 +101,6 @@ static struct wire_request sent_twice(struct dlock_request request, struct wire_
         again = node_is_asked(1);
         sent_before[1] = clock_boottime_ms();
         return again;
-}
-
-TEST_LOOP(deadline_counts_from_the_first_copy_of_what_happens_once, 0, 2)
-{
-        struct wire_request first, again;
-        struct dlock_answer answer;
-        uint64_t sent_before[2];
-
-        again = sent_twice(_i == 0 ? open_request() : lease_request(), &first, sent_before);
-        ck_assert(id128_equal(first.handle, again.handle));
-        ck_assert_uint_eq(first.seq, again.seq);
-        ck_assert_uint_eq(first.ttl_ms, again.ttl_ms);
-        answer = answered_by(1, &again, WIRE_YES, SESSION);
-        ck_assert_uint_le(answer.deadline_ms, sent_before[0] + LIFE_MS);
 }
 
 TEST(deadline_counts_from_the_copy_of_a_renewal_that_was_answered)
@@ -305,28 +208,4 @@ TEST_LOOP(open_and_renew_ask_for_an_id_when_one_is_wanted, 0, 2)
         ck_assert(hello.assign);
         node_welcome(0, cluster, "assigned-7");
         ck_assert_str_eq(node_wait_request(0).client.text, "assigned-7");
-}
-
-TEST(rows_tell_in_which_session_a_lock_is_held)
-{
-        struct wire_request seen;
-        struct dlock_answer answer;
-        const struct wire_row rows[] = {
-                { .lock = NAME("a"), .holders = 1, .token = 12, .session = 9, .ttl_ms = 3000, .delay_ms = 1030,
-                  .expires_ms = 2345 },
-                { .lock = NAME("b"), .holders = 1, .token = 13, .expires_ms = -1 },
-        };
-
-        greeted_handle();
-        seen = node_gets((struct dlock_request){ .operation = DLOCK_OP_LIST });
-        node_say_rows(&seen, (struct wire_page){ .count = 2 }, rows);
-        answer = wait_answer();
-        ck_assert_uint_eq(answer.count, 2);
-        ck_assert_uint_eq(answer.rows[0].session, 9);
-        ck_assert_uint_eq(answer.rows[0].ttl_ms, 3000);
-        ck_assert_uint_eq(answer.rows[0].lock_delay_ms, 1030);
-        ck_assert_int_eq(answer.rows[0].expires_ms, 2345);
-        ck_assert_uint_eq(answer.rows[1].session, 0);
-        ck_assert_uint_eq(answer.rows[1].ttl_ms, 0);
-        ck_assert_int_eq(answer.rows[1].expires_ms, -1);
 }

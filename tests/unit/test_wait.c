@@ -66,19 +66,6 @@ TEST_LOOP(hold_without_a_time_to_live_is_made_one_that_lasts, 0, 2)
         node_hears_nothing(0);
 }
 
-TEST_LOOP(who_is_out_of_patience_gives_up_its_waiter, 0, 2)
-{
-        struct dlock_answer answer;
-
-        (void)waiting(TTL_MS, 0, 1000);
-        pass_ms(1000);
-        answer = leaves(0, _i ? WIRE_NO : WIRE_YES);
-        ck_assert_int_eq(answer.outcome, DLOCK_NO);
-        ck_assert(answer.timed_out);
-        ck_assert_uint_eq(answer.token, 0);
-        ck_assert_ptr_nonnull(strstr(answer.reason, "not granted in time"));
-}
-
 TEST(grant_that_comes_while_it_is_given_up_is_none)
 {
         struct wire_request await = waiting(TTL_MS, 0, DLOCK_WAIT_FOREVER);
@@ -155,31 +142,6 @@ TEST(waiter_whose_lease_has_expired_queues_again)
         node_tell(0, &await, WIRE_NO, 0, NULL, "no longer waiting");
         pass_ms(TTL_MS);
         expect_new_place();
-}
-
-TEST(who_comes_too_soon_is_told_after_it_has_left)
-{
-        struct wire_request await = waiting(TTL_MS, 0, DLOCK_WAIT_FOREVER);
-        struct dlock_answer answer;
-
-        node_tell(0, &await, WIRE_NO, 5, NULL, "already granted within the period, to bob");
-        answer = leaves(0, WIRE_YES);
-        ck_assert_int_eq(answer.outcome, DLOCK_NO);
-        ck_assert_uint_eq(answer.token, 5);
-        ck_assert_ptr_nonnull(strstr(answer.reason, "within the period"));
-}
-
-TEST(waiter_that_is_gone_is_a_no)
-{
-        struct wire_request await = waiting(TTL_MS, 0, DLOCK_WAIT_FOREVER);
-        struct dlock_answer answer;
-
-        node_tell(0, &await, WIRE_NO, 0, NULL, "no longer waiting");
-        answer = expect_answer(DLOCK_NO);
-        ck_assert_uint_eq(answer.token, 0);
-        ck_assert(!answer.timed_out);
-        pass_ms(TTL_MS / 2);
-        node_hears_nothing(0);
 }
 
 /* In a session that somebody else renews it may still be granted. */

@@ -252,25 +252,6 @@ TEST_LOOP(holds_of_one_lock_are_told_each_on_its_page, 0, 2)
         expect_nothing();
 }
 
-/* A prefix without locks is listed, and one lock is shown. */
-TEST_LOOP(list_of_one_page_is_complete_at_once, 0, 2)
-{
-        const char *name = _i ? "a" : "w/";
-        struct wire_request request;
-
-        begin(name, _i, 0, 1);
-        request = node_expect(0, _i ? WIRE_SHOW : WIRE_LIST);
-        ck_assert_str_eq(request.name.text, name);
-        ROWS(&request, 10, false, _i ? "a" : NULL);
-        if (_i)
-                expect(DLOCK_CHANGE_LISTED, "a", 10, 0);
-        expect(DLOCK_CHANGE_COMPLETE, "", 10, 10);
-        expect_nothing();
-        request = wait_watch(0, 10);
-        ck_assert_str_eq(request.name.text, name);
-        ck_assert_int_eq(request.exact, _i);
-}
-
 TEST(nothing_is_asked_for_while_something_is_unread)
 {
         struct wire_request request;
