@@ -85,13 +85,17 @@ class Hosts(Encrypted):
         process.stdin = None
         return process
 
-    def joined(self, number, member, code):
-        """(the node, None) or (None, why not)"""
+    def ask_to_join(self, number, member, code):
+        """(exit status, {key: value}, standard error) of that program."""
         process = self.join(number, member, code)
         out, error = process.communicate(timeout=2 * PATIENCE)
-        if process.returncode != 0:
+        return process.returncode, dict(line.split("=", 1) for line in out.splitlines()), error
+
+    def joined(self, number, member, code):
+        """(the node, None) or (None, why not)"""
+        status, said, error = self.ask_to_join(number, member, code)
+        if status != 0:
             return None, error
-        said = dict(line.split("=", 1) for line in out.splitlines())
         node = self.node(said["name"], [said["join"]], number)
         node.data = self.directory / f"host-{number}/state" / said["name"]
         node.configure([said["join"]], self.settings)
@@ -104,6 +108,10 @@ class Hosts(Encrypted):
         assert node, error
         self.nodes.append(node)
         return node.start()
+
+    def remove(self, node):
+        status, _, error = tool(self, "remove", node.name, server=self.leader.address)
+        assert status == 0, error
 
     def __exit__(self, kind, *_):
         super().__exit__(kind)

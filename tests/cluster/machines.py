@@ -115,6 +115,12 @@ class Machine:
         return "join", address(self.number), self.tool("invite", "--quiet", *options).stdout.strip()
 
 
+def make_cluster(first, *others):
+    first.lead()
+    for host in others:
+        host.tool(*first.invite())
+
+
 class Machines:
     """A context manager that gives the hosts 1 to count."""
 

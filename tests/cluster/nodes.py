@@ -4,6 +4,7 @@ import functools
 import os
 import pathlib
 import random
+import resource
 import shutil
 import signal
 import socket
@@ -132,6 +133,23 @@ class Node:
         wait_until(self.answers, lambda: f"{self.name} answers\n{self.log()[-2000:]}")
         return self
 
+    def bring_up(self):
+        """Starts it, and waits until it knows a leader."""
+        wait_until(self.start().is_ready, lambda: f"{self.name} knows a leader\n{self.log()[-2000:]}")
+        return self
+
+    def restart_with_limit(self, kind, limit):
+        self.stop()
+        self.preexec = lambda: resource.setrlimit(kind, (limit, limit))
+        self.bring_up()
+
+    def refusal(self, status=1):
+        """It does not start: the one line that says why."""
+        said = len(self.log())
+        self.launch()
+        assert self.wait_for_exit() == status and self.log()[said:].count("\n") == 1, self.log()[said:]
+        return self.log()[said:]
+
     def answers(self):
         assert self.process.poll() is None, f"{self.name} ended with {self.process.returncode}:\n{self.log()[-3000:]}"
         return self.status()
@@ -167,6 +185,9 @@ class Node:
     def log(self):
         return self.log_path.read_text(errors="replace") if self.log_path.exists() else ""
 
+    def wait_for_words(self, words):
+        wait_until(lambda: words in self.log(), lambda: f"{self.name} says: {words}\n{self.log()[-2000:]}")
+
     def sql(self, statement):
         with contextlib.closing(sqlite3.connect(f"file:{self.data}/dlock.db?mode=ro", uri=True, timeout=10)) as database:
             return database.execute(statement).fetchall()
@@ -187,6 +208,25 @@ class Node:
             at += 13 + body[at + 12] if flags & 128 else 0  # the names of its users
         assert form == 2 or at == len(body)
         return level, members
+
+
+def pause(nodes):
+    for node in nodes:
+        node.process.send_signal(signal.SIGSTOP)
+
+
+def go_on(nodes):
+    for node in nodes:
+        node.process.send_signal(signal.SIGCONT)
+
+
+def empty(node):
+    shutil.rmtree(node.data)
+    node.data.mkdir()
+
+
+def picture(directory):
+    return {file.name: file.read_bytes() for file in directory.iterdir()}
 
 
 class Cluster:
@@ -233,6 +273,10 @@ class Cluster:
                 node.kill()
         if kind is None or not os.environ.get("KEEP"):
             shutil.rmtree(self.directory, ignore_errors=True)
+
+    def kill(self):
+        for node in self.nodes:
+            node.kill()
 
     def wait_for_voters(self, count):
         for node in self.nodes:

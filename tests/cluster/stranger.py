@@ -13,15 +13,14 @@ import wire
 from hosts import on_host
 from network import address
 from nodes import PATIENCE
-from test_hostile import peer_frame
 
 HELLO, WELCOME, REFUSAL, _, NODE, _, RUN, READY, VOUCHER = range(1, 10)
 ENTER, ENTER_REPLY = 12, 13
-WITNESS, PREFERRED, GUEST, INVITED = 1, 2, 4, 8
+INVITED = 8
 # Above the last entry of any log here: as if the entry of this member were still on its way.
 UNKNOWN_NODE = 1 << 40
 # The answers to a request to join.
-JOINED, NO_INVITE, UNKNOWN_CODE, USED, EXPIRED, REVOKED, COPY = 1, 6, 7, 8, 9, 10, 11
+UNKNOWN_CODE, USED, REVOKED, COPY = 7, 8, 10, 11
 # What a member says to a node before it ends the link for good (src/peer/hub.h).
 OUTDATED = "the refused node's program is older than what the cluster uses by now: upgrade dlock-server on its host"
 GONE = "not a member any more: empty its state directory to let it join as a new one"
@@ -63,9 +62,13 @@ def secret_of(code):
     return number.to_bytes(20, "big")[10:]
 
 
-def hello(kind, identity, name):
+def peer_frame(kind, body):
+    return struct.pack("<IB", 1 + len(body), kind) + body
+
+
+def hello(kind, identity, name, protocol=2):
     cluster, number, incarnation = identity
-    body = struct.pack("<IHH", 0x506B6C64, 1, 2) + cluster + struct.pack("<Q", number) + incarnation
+    body = struct.pack("<IHH", 0x506B6C64, 1, protocol) + cluster + struct.pack("<Q", number) + incarnation
     # Of a program that knows all that this cluster may use.
     return peer_frame(kind, body + struct.pack("<QH", 0, 99) + wire.text8(name) + struct.pack("<H", 0))
 

@@ -12,7 +12,7 @@ import time
 
 import wire
 from kinds import needs_root, takes_long
-from nodes import DLOCKCTL, PATIENCE, STEADY, Cluster, lasting, ms, wait_until
+from nodes import DLOCKCTL, PATIENCE, STEADY, Cluster, empty, go_on, lasting, ms, pause, wait_until
 from test_tool import tool, variables_of
 
 # Leadership goes back after so long; a transfer by hand outlasts it.
@@ -182,8 +182,7 @@ def test_without_a_majority_dlockctl_says_unknown_and_with_nobody_unreachable():
 def test_a_leader_that_loses_its_majority_says_so_of_what_it_has_begun():
     # Asked before it knows, it knows before it has to answer.
     with Cluster(settings=f"[election]\ntimeout = {lasting(4)}\n") as cluster, cluster.leader.client("alice", timeout=2 * PATIENCE) as alice:
-        for node in cluster.followers:
-            node.process.send_signal(signal.SIGSTOP)
+        pause(cluster.followers)
         alice.send(wire.PREEMPT, wire.request_body(wire.PREEMPT, ms(8), "begun", os.urandom(16), 1))
         # It waits for the node a little longer than that has time: where all is slow not long enough for its reason.
         said(tool(cluster, "--timeout", lasting(8), "preempt", "begun-too", server=cluster.leader.address), 3, cluster.leader.address, "it may have happened or not")
@@ -239,11 +238,6 @@ def test_every_node_tells_its_journal_who_is_a_member_who_was_handed_leadership_
         said(tool(cluster, "remove", "follower-2"), 0)
         for node in (leader, first):
             wait_until(lambda: f"follower-2 (node {ids['follower-2']}) is no longer a member\n" in node.log(), lambda: node.log())
-
-
-def empty(node):
-    for file in node.data.iterdir():
-        file.unlink()
 
 
 def is_removed(node):
@@ -343,8 +337,7 @@ def test_a_removed_node_that_runs_on_or_is_started_again_does_not_wake_who_is_st
                     peer = None
             assert not peer, f"somebody dials who was stopped\n{first.log()[-600:]}\n{second.log()[-600:]}"
             wait_until(lambda: is_removed(second), lambda: f"it is removed: {second.status()}")
-            leader.start()
-            wait_until(leader.is_ready, lambda: f"it is back\n{leader.log()}")
+            leader.bring_up()
 
 
 
@@ -377,8 +370,7 @@ def test_an_old_answer_says_how_old_it_is_and_who_wants_none_gets_none():
         assert alice.release("x").outcome == wire.YES
         after = bob.preempt("x")
         assert after.outcome == wire.YES, after
-        for node in (leader, second):
-            node.process.send_signal(signal.SIGSTOP)
+        pause([leader, second])
         # It has what it had, and hears of nothing new.
         first.start()
         with first.client("reader", timeout=2 * PATIENCE) as reader:
@@ -390,8 +382,7 @@ def test_an_old_answer_says_how_old_it_is_and_who_wants_none_gets_none():
             assert reader.check("x", consistent=True, deadline_ms=500).outcome == wire.UNKNOWN
             said(tool(cluster, "check", "x", server=first.address), 0, f"as of entry {old.index}", "never heard from a leader")
             said(tool(cluster, "check", "--max-age", "1h", "x", server=first.address), 3, "too old")
-            for node in (leader, second):
-                node.process.send_signal(signal.SIGCONT)
+            go_on([leader, second])
             new = reader.check("x", consistent=True, deadline_ms=int(1000 * PATIENCE))
             assert (new.outcome, new.owner, new.token) == (wire.YES, "bob", after.token), new
 
@@ -485,8 +476,7 @@ def test_who_is_away_to_the_leader_and_had_its_bye_is_linked_with_it_again():
         leader, (*others, late) = cluster.leader, cluster.followers
         late.stop()
         late.configure([others[0].peer])     # nor does it ask there
-        for node in others:
-            node.process.send_signal(signal.SIGSTOP)
+        pause(others)
         wait_until(lambda: (leader.status() or {}).get("leader") == "", "it leads no more")
         said_before = late.log().count("link to leader is up")
         late.start()
@@ -494,10 +484,8 @@ def test_who_is_away_to_the_leader_and_had_its_bye_is_linked_with_it_again():
         leader.stop()
         wait_until(lambda: "link to leader is down" in late.log().partition("leader is stopping\n")[2], late.log)
         late.process.send_signal(signal.SIGSTOP)
-        for node in others:
-            node.process.send_signal(signal.SIGCONT)
-        leader.start()
-        wait_until(leader.is_ready, "there is a leader")
+        go_on(others)
+        leader.bring_up()
         with leader.client("operator") as operator:
             wait_until(lambda: operator.status()["leader"] == "leader" or operator.transfer("leader").outcome == wire.YES, "it leads again")
         late.process.send_signal(signal.SIGCONT)

@@ -12,40 +12,34 @@ import time
 
 import wire
 from kinds import needs_root, takes_long
-from nodes import DLOCKD, PATIENCE, STEADY, Cluster, wait_until
-
-
-def picture(node):
-    return {file.name: file.read_bytes() for file in node.data.iterdir()}
+from nodes import DLOCKD, PATIENCE, STEADY, Cluster, picture, wait_until
 
 
 def assert_refused(node, *words):
     """It ends with one line that has these words, and leaves every byte of the database as it was."""
-    before, said = picture(node), len(node.log())
-    node.launch()
-    assert node.wait_for_exit() == 1
-    line = node.log()[said:].strip()
-    assert "\n" not in line and all(word in line for word in words), line
-    assert picture(node) == before
+    before = picture(node.data)
+    line = node.refusal()
+    assert all(word in line for word in words), line
+    assert picture(node.data) == before
 
 
-def stopped_follower(cluster):
-    follower = cluster.followers[0]
-    follower.stop()
-    return follower, follower.data / "dlock.db"
+@contextlib.contextmanager
+def stopped_follower():
+    with Cluster(followers=1) as cluster:
+        follower = cluster.followers[0]
+        follower.stop()
+        yield follower, follower.data / "dlock.db"
 
 
 def test_a_database_of_a_newer_schema_is_refused_untouched():
-    with Cluster(followers=1) as cluster:
-        follower, path = stopped_follower(cluster)
+    with stopped_follower() as (follower, path):
         with contextlib.closing(sqlite3.connect(path)) as database:
             database.execute("PRAGMA user_version = 999")
         assert_refused(follower, "dlock.db", "newer")
 
 
 def test_a_damaged_database_is_refused_untouched():
-    with Cluster(followers=1) as cluster:
-        follower, path = stopped_follower(cluster)
+    with stopped_follower() as (follower, path):
         whole = path.read_bytes()
         for damage in (whole[:2000], b"not a database" * 500, whole[:4096] + os.urandom(len(whole) - 4096)):
             path.write_bytes(damage)
@@ -55,35 +49,28 @@ def test_a_damaged_database_is_refused_untouched():
 
 
 def test_a_database_behind_a_link_is_refused_untouched_also_when_the_link_leads_nowhere():
-    with Cluster(followers=1) as cluster:
-        follower, path = stopped_follower(cluster)
+    with stopped_follower() as (follower, path):
         elsewhere = path.parent.parent / "elsewhere.db"
         path.rename(elsewhere)
         path.symlink_to(elsewhere)
         for target in (elsewhere, elsewhere.with_suffix(".unmounted")):
             if target != elsewhere:
                 elsewhere.rename(target)
-            said = len(follower.log())
-            follower.launch()
-            assert follower.wait_for_exit() == 1
-            assert "dlock.db is a symbolic link" in follower.log()[said:] and path.is_symlink(), follower.log()[said:]
+            assert "dlock.db is a symbolic link" in follower.refusal() and path.is_symlink(), follower.log()
         path.unlink()
         target.rename(path)
         follower.start()
 
 
 def test_what_the_user_of_a_node_may_not_open_is_refused_with_what_would_be_right():
-    with Cluster(followers=1) as cluster:
-        follower, path = stopped_follower(cluster)
+    with stopped_follower() as (follower, path):
         if os.geteuid() == 0:
             follower.prefix = ["setpriv", "--inh-caps=-all", "--bounding-set=-all"]
         for closed, status, words in ((path, 1, "make the node's user its owner"), (follower.config, 2, "that the user of this node")):
-            mode, said = closed.stat().st_mode, len(follower.log())
+            mode = closed.stat().st_mode
             closed.chmod(0)
-            follower.launch()
-            assert follower.wait_for_exit() == status
-            line = follower.log()[said:].strip()
-            assert "\n" not in line and str(closed) in line and "Permission denied" in line and words in line, line
+            line = follower.refusal(status)
+            assert str(closed) in line and "Permission denied" in line and words in line, line
             closed.chmod(mode)
         follower.start()
 
@@ -124,8 +111,7 @@ def test_a_database_that_contradicts_itself_is_refused_by_words_not_by_a_crash()
                 assert alice.preempt(f"early/{number}").outcome == wire.YES
         wait_until(lambda: leader.sql("SELECT count(*) FROM log WHERE kind = 'address'")[0][0] > 0, "it has written down where it is")
         leader.stop()
-        leader.start()
-        wait_until(leader.is_ready, "it leads again")
+        leader.bring_up()
         time.sleep(0.1)  # cluster time passes, so that time that falls can be seen
         with leader.client("alice") as alice:
             for number in range(5):
@@ -139,11 +125,8 @@ def test_a_database_that_contradicts_itself_is_refused_by_words_not_by_a_crash()
             with contextlib.closing(sqlite3.connect(leader.data / "dlock.db")) as database:
                 assert database.execute(sql).rowcount > 0, sql
                 database.commit()
-            said = len(leader.log())
-            leader.launch()
-            assert leader.wait_for_exit() == 1, sql
-            line = leader.log()[said:].strip()
-            assert "\n" not in line and "dlock.db" in line and "restore a backup" in line, (sql, line)
+            line = leader.refusal()
+            assert "dlock.db" in line and "restore a backup" in line, (sql, line)
 
 
 def move_in_bodies(database, table, key, old, new):
@@ -174,13 +157,10 @@ def test_a_session_a_lease_and_a_token_that_no_entry_up_to_the_state_made_are_re
                 for table, key, old in rows:
                     move_in_bodies(database, table, key, old, far)
                 database.commit()
-            said = len(leader.log())
-            leader.launch()
             if rows:
-                assert leader.wait_for_exit() == 1, rows
-                line = leader.log()[said:].strip()
-                assert "\n" not in line and "dlock.db" in line and "is newer than the state" in line and "restore a backup" in line, (rows, line)
-        wait_until(leader.is_ready, lambda: f"what was not moved is loaded\n{leader.log()}")
+                line = leader.refusal()
+                assert "dlock.db" in line and "is newer than the state" in line and "restore a backup" in line, (rows, line)
+        leader.bring_up()                    # what was not moved is loaded
 
 
 def test_a_second_daemon_on_the_same_directory_is_refused():
@@ -287,8 +267,7 @@ def full_disk(cluster, node, make_room):
     last = node.log().strip().splitlines()[-1]
     assert "dlock.db" in last and ("room" in last or "space" in last or "limit" in last), last
     make_room()
-    node.launch()
-    wait_until(node.is_ready, lambda: "it comes back\n" + node.log()[-2000:])
+    node.bring_up()
     cluster.wait_until_equal()
     with node.client("filler") as connection:
         held = {lock: token for lock, _, token in connection.list()}
@@ -298,13 +277,10 @@ def full_disk(cluster, node, make_room):
 def test_a_leader_whose_file_may_not_grow_stops_says_what_to_do_and_comes_back():
     with Cluster() as cluster:
         leader = cluster.leader
-        leader.stop()
-        leader.preexec = lambda: resource.setrlimit(resource.RLIMIT_FSIZE, (1 << 20, 1 << 20))
-        leader.start()
+        leader.restart_with_limit(resource.RLIMIT_FSIZE, 1 << 20)
 
         def make_room():
             leader.preexec = None
-        wait_until(leader.is_ready, "it leads again")
         full_disk(cluster, leader, make_room)
 
 
@@ -319,8 +295,7 @@ def small_disk(cluster, size):
     try:
         for file in kept.iterdir():
             shutil.copy(file, leader.data)
-        leader.start()
-        wait_until(leader.is_ready, "it leads again")
+        leader.bring_up()
         yield lambda new_size: subprocess.run(["mount", "-o", f"remount,size={new_size}", leader.data], check=True)
         leader.stop()
     finally:
@@ -336,7 +311,6 @@ def test_a_leader_on_a_full_disk_stops_says_what_to_do_and_comes_back():
 
 @needs_root
 def test_a_snapshot_that_cannot_be_kept_is_tried_again_in_peace_until_it_can():
-    assert os.geteuid() == 0, "run as root: it mounts a small file system"
     cluster = Cluster(followers=2, settings=f"[log]\nkeep_entries = 1000\n{STEADY}")     # another leader has room
     leader, away = cluster.leader, cluster.followers[0]
     subprocess.run(["mount", "-t", "tmpfs", "-o", "size=200m,nr_inodes=50", "tmpfs", leader.data], check=True)
@@ -404,4 +378,3 @@ def test_a_million_locks_under_one_prefix_are_listed_without_delaying_others():
         follower.stop()
         follower.launch()
         wait_until(lambda: (follower.status() or {}).get("locks") == total, "it has read them again", 2 * PATIENCE)
-

@@ -6,13 +6,12 @@ import resource
 import signal
 import socket
 import struct
-import uuid
 
 import wire
 from kinds import needs_root
 from network import Network, address
-from nodes import NETWORK, PATIENCE, Cluster, wait_until
-from test_hostile import peer_frame
+from nodes import NETWORK, PATIENCE, Cluster
+from stranger import HELLO, REFUSAL, UNKNOWN_NODE, WELCOME, hello, identity_of
 
 NOBODY = 65534
 
@@ -76,10 +75,7 @@ def test_one_user_cannot_take_all_connections_of_a_node():
     with Cluster(followers=0) as cluster:
         leader = cluster.leader
         cluster.directory.chmod(0o755)
-        leader.stop()
-        leader.preexec = lambda: resource.setrlimit(resource.RLIMIT_NOFILE, (200, 200))      # 100 of them for clients
-        leader.start()
-        wait_until(leader.is_ready, "it leads again")
+        leader.restart_with_limit(resource.RLIMIT_NOFILE, 200)      # 100 of them for clients
 
         def hold():
             with wire.Connection(leader.address, "holder") as holder:
@@ -142,26 +138,19 @@ def test_a_node_takes_orders_of_operators_through_its_unix_socket_only():
         assert alice.transfer(follower.name).outcome == wire.YES
 
 
-def hello_of(kind, identity):
-    cluster, number, incarnation = identity
-    body = struct.pack("<IHH", 0x506B6C64, 1, 1) + uuid.UUID(cluster).bytes + struct.pack("<Q", number) + uuid.UUID(incarnation).bytes
-    # Of a program that knows all that this cluster may use.
-    return peer_frame(kind, body + struct.pack("<QH", 0, 99) + wire.text8("follower-9") + struct.pack("<H", 0))
-
-
-HELLO, WELCOME, REFUSAL = 1, 2, 3
+def hello_of_a_new_member(node):
+    return hello(HELLO, (identity_of(node)[0], UNKNOWN_NODE, os.urandom(16)), "follower-9", protocol=1)
 
 
 @needs_root
 def test_another_user_is_no_node():
     with Cluster(followers=1) as cluster:
         leader = cluster.leader
-        cluster_id = leader.sql("SELECT cluster FROM meta")[0][0]
+        greeting = hello_of_a_new_member(leader)
 
         def greet():
-            # A number above the last entry is that of a member whose entry is still on its way.
             with wire.connect(leader.peer) as connection:
-                connection.sendall(hello_of(HELLO, (cluster_id, 1 << 40, str(uuid.uuid4()))))
+                connection.sendall(greeting)
                 return connection.recv(5)[4]
         assert as_user(NOBODY, greet) == str(REFUSAL)
         assert greet() == WELCOME, "root is refused"
@@ -172,7 +161,7 @@ def test_another_user_is_no_node():
 def test_a_node_tells_nothing_to_another_user_who_listens_at_the_address_of_a_dead_member():
     with Cluster() as cluster:
         victim = cluster.followers[0]
-        identity = victim.sql("SELECT cluster, node, incarnation FROM meta")[0]
+        identity = identity_of(victim)
         victim.kill()
 
         def answer():
@@ -182,7 +171,7 @@ def test_a_node_tells_nothing_to_another_user_who_listens_at_the_address_of_a_de
                 connection.settimeout(PATIENCE)
                 with connection:
                     connection.recv(4096)
-                    connection.sendall(hello_of(WELCOME, identity))
+                    connection.sendall(hello(WELCOME, identity, "follower-9", protocol=1))
                     return connection.recv(5)[4]
         assert as_user(NOBODY, answer) == str(REFUSAL)
 
@@ -195,7 +184,7 @@ def test_a_local_user_is_known_behind_each_address_of_the_host():
     try:
         with cluster, leader.client("of-root") as root:
             token = root.preempt("job").token
-            cluster_id = leader.sql("SELECT cluster FROM meta")[0][0]
+            greeting = hello_of_a_new_member(leader)
 
             def from_other_address(server, data):
                 connection = socket.socket()
@@ -208,7 +197,7 @@ def test_a_local_user_is_known_behind_each_address_of_the_host():
             def act():
                 network.enter(1)
                 become(NOBODY)
-                with from_other_address(leader.peer_port, hello_of(HELLO, (cluster_id, 1 << 40, str(uuid.uuid4())))) as node:
+                with from_other_address(leader.peer_port, greeting) as node:
                     answer = node.recv(5)[4]
                 with from_other_address(leader.client_port, wire.hello("of-nobody") + release("job", token)) as client, client.makefile("rb") as said:
                     for _ in ("welcome", "result"):

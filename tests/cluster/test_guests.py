@@ -18,9 +18,8 @@ def join(cluster, number, *options):
     shutil.rmtree(cluster.directory / f"host-{number}", ignore_errors=True)
     node, error = cluster.joined(number, address(cluster.leader.number), cluster.invite(*options))
     assert node, error
-    cluster.nodes.append(node.start())
-    wait_until(node.is_ready, lambda: f"{node.name} knows the leader\n{node.log()}")
-    return node
+    cluster.nodes.append(node)
+    return node.bring_up()
 
 
 def lose(cluster, node):
@@ -30,8 +29,7 @@ def lose(cluster, node):
 
 
 def remove(cluster, node):
-    status, _, error = tool(cluster, "remove", node.name, server=cluster.leader.address)
-    assert status == 0, error
+    cluster.remove(node)
     lose(cluster, node)
 
 
@@ -94,12 +92,11 @@ def test_users_of_a_guest_keep_their_locks_in_a_recovered_cluster():
         leader = cluster.leader
         guest = join(cluster, 3, "--guest")
         works(cluster, guest, "lock", "a")
-        for node in cluster.nodes:
-            node.kill()
+        cluster.kill()
         cluster.nodes = [leader]
         subprocess.run([DLOCKD, "--config-dir", leader.config, "--recover", "--accept-loss", "--grants-after=0", "leader"],
                        check=True, capture_output=True, timeout=PATIENCE)
-        wait_until(leader.start().is_ready, "the new cluster has a leader")
+        leader.bring_up()
         for user in None, USER:
             tool(cluster, "forget-cluster", user=user)
         is_refused(cluster, join(cluster, 4, "--guest"), "unlock", "a")

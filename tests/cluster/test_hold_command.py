@@ -63,6 +63,12 @@ class Hold:
         return self.process.returncode, out, error
 
 
+def ended(cluster, *arguments, **more):
+    """(status, stdout, stderr) of a hold that ends by itself."""
+    with Hold(cluster, *arguments, **more) as hold:
+        return hold.end()
+
+
 def fill(address):
     """Whoever is there takes nothing more, from nobody."""
     sent = 1
@@ -105,17 +111,15 @@ def test_it_waits_as_long_as_it_is_told_to():
         one.line()
         for options, least in ((("--try",), 0), (("--wait=4s",), 4)):
             begin = time.monotonic()
-            with Hold(cluster, *options, "job") as two:
-                status, out, error = two.end()
-                took = time.monotonic() - begin
+            status, out, error = ended(cluster, *options, "job")
+            took = time.monotonic() - begin
             assert (status, out) == (HELD if least == 0 else TIMED_OUT, ""), (status, out, error)
             assert error.splitlines()[-1].startswith("dlockctl: job is held by "), error
             assert least <= took < least + PATIENCE / 3, took
     with Cluster(followers=0) as cluster:
         cluster.leader.stop()
-        with Hold(cluster, "--try", "job") as hold:
-            status, out, error = hold.end()
-            assert (status, out) == (UNREACHABLE, "") and one_line(error)
+        status, out, error = ended(cluster, "--try", "job")
+        assert (status, out) == (UNREACHABLE, "") and one_line(error)
 
 
 def test_a_loss_is_told_in_time():
@@ -171,29 +175,25 @@ def test_after_sigkill_what_is_left_is_done_by_finish():
             hold.line()
             hold.end(signal.SIGKILL)
             assert owner(cluster)
-        with Hold(cluster, "--finish", "job", environment=dict(environment)) as finish:
-            status, out, error = finish.end()
-            assert (status, out) == (0, "") and one_line(error) and owner(cluster) is None
+        status, out, error = ended(cluster, "--finish", "job", environment=dict(environment))
+        assert (status, out) == (0, "") and one_line(error) and owner(cluster) is None
         # Nothing is left of one that has ended by itself, and nothing is done.
         with Hold(cluster, "job", environment=dict(environment)) as hold:
             hold.line()
             assert hold.end(signal.SIGTERM)[0] == 0
-        with Hold(cluster, "--finish", "job", environment=dict(environment)) as finish:
-            assert finish.end() == (0, "", "")
+        assert ended(cluster, "--finish", "job", environment=dict(environment)) == (0, "", "")
         # Nor by a file that is none.
         for text in ("", "\n\n", "job\n", "job\nx 1 2\n", "job\nclient 5 99999999999999999999999 1\n", "job\nclient 5 1 2\n", "x" * 70000, "job\nclient 5 1 1\nx.service ../..\n\0\n"):
             (cluster.directory / "hold").write_text(text)
-            with Hold(cluster, "--finish", "job", environment=dict(environment)) as finish:
-                assert finish.end()[0] == 0, text
+            assert ended(cluster, "--finish", "job", environment=dict(environment))[0] == 0, text
 
 
 def test_wrong_words_are_told_in_one_line():
     with Cluster(followers=0) as cluster:
         for arguments in ((), ("a", "b"), ("--unit", "x", "job"), ("--unit", "a/b.service", "job"), ("--unit", "app.service", "job"), ("--ttl", "10s", "--kill-after", "9s", "job"),
                           ("--client", "me", "job"), ("--wait=soon", "job"), ("x" * 256,), ("",), ("--on-lost", "kill", "job")):
-            with Hold(cluster, *arguments) as hold:
-                status, out, error = hold.end()
-                assert (status, out) == (USAGE, "") and one_line(error), (arguments, status, out, error)
+            status, out, error = ended(cluster, *arguments)
+            assert (status, out) == (USAGE, "") and one_line(error), (arguments, status, out, error)
         assert tool(cluster, "check", "--unit", "a.service", "job")[0] == 2
         status, _, error = tool(cluster, "--timeout", "0", "hold", "job")
         assert status == USAGE and one_line(error), (status, error)

@@ -17,6 +17,7 @@ import wire
 from kinds import needs_root, takes_long
 from lab import Lab
 from nodes import PATIENCE, STEADY, Cluster, wait_until
+from stranger import HELLO, hello, peer_frame
 
 
 def assert_serves(cluster):
@@ -90,10 +91,6 @@ def test_a_request_without_a_request_id_is_rejected_and_changes_nothing():
         for handle, seq in ((bytes(16), 1), (os.urandom(16), 0)):
             assert alice.preempt("x", handle=handle, seq=seq).outcome == wire.REJECTED
         assert alice.list() == []
-
-
-def peer_frame(kind, body):
-    return struct.pack("<IB", 1 + len(body), kind) + body
 
 
 def test_malformed_peer_frames_end_only_their_own_connection():
@@ -232,10 +229,7 @@ def test_a_client_that_leaves_with_much_unread_keeps_no_node_busy():
 def test_a_node_without_descriptors_says_so_once_and_serves_whom_it_has():
     with Cluster(followers=1) as cluster:
         leader = cluster.leader
-        leader.stop()
-        leader.preexec = lambda: resource.setrlimit(resource.RLIMIT_NOFILE, (60, 60))
-        leader.start()
-        wait_until(leader.is_ready, "it leads again")
+        leader.restart_with_limit(resource.RLIMIT_NOFILE, 60)
         with leader.client("early") as early:
             said, crowd = len(leader.log()), []
             for _ in range(300):
@@ -272,19 +266,14 @@ def test_random_bytes_after_a_good_hello_never_stop_a_node():
 
 
 def test_a_thousand_idle_strangers_do_not_lock_anybody_out():
-    with Cluster(followers=1) as cluster:
-        strangers = []
-        try:
-            for _ in range(400):
-                strangers.append(wire.connect(cluster.leader.address))
-                strangers.append(wire.connect(cluster.leader.peer))
-            assert_serves(cluster)
-            cluster.followers[0].kill()
-            cluster.followers[0].launch()
-            wait_until(cluster.followers[0].is_ready, "a member comes back among strangers", PATIENCE + 10)
-        finally:
-            for stranger in strangers:
-                stranger.close()
+    with Cluster(followers=1) as cluster, contextlib.ExitStack() as strangers:
+        for _ in range(400):
+            strangers.enter_context(wire.connect(cluster.leader.address))
+            strangers.enter_context(wire.connect(cluster.leader.peer))
+        assert_serves(cluster)
+        cluster.followers[0].kill()
+        cluster.followers[0].launch()
+        wait_until(cluster.followers[0].is_ready, "a member comes back among strangers", PATIENCE + 10)
 
 
 @contextlib.contextmanager
@@ -330,25 +319,15 @@ def test_members_come_back_during_a_flood_of_half_open_handshakes():
                 assert client.preempt("during/flood").outcome == wire.YES
 
 
-def stranger_hello(name, cluster=bytes(16), node=0):
-    body = struct.pack("<IHH", 0x506B6C64, 1, 1) + cluster + struct.pack("<Q", node) + os.urandom(16) + struct.pack("<QH", 0, 99)
-    return peer_frame(1, body + wire.text8(name) + struct.pack("<H", 0))
-
-
 def test_a_node_joins_past_strangers_that_wait_to_be_let_in():
-    with Cluster(followers=0) as cluster:
-        strangers = []
-        try:
-            for number in range(100):
-                strangers.append(wire.connect(cluster.leader.peer))
-                strangers[-1].sendall(stranger_hello(f"follower-{number + 100}"))
-                assert strangers[-1].recv(5)[4] == 2, "it was not greeted"
-            follower = cluster.add(1).start()
-            # Nobody waits for so long that they give up: that is after a minute.
-            wait_until(follower.is_ready, "it was let in", 45)
-        finally:
-            for stranger in strangers:
-                stranger.close()
+    with Cluster(followers=0) as cluster, contextlib.ExitStack() as strangers:
+        for number in range(100):
+            stranger = strangers.enter_context(wire.connect(cluster.leader.peer))
+            stranger.sendall(hello(HELLO, (bytes(16), 0, os.urandom(16)), f"follower-{number + 100}", protocol=1))
+            assert stranger.recv(5)[4] == 2, "it was not greeted"
+        follower = cluster.add(1).start()
+        # Nobody waits for so long that they give up: that is after a minute.
+        wait_until(follower.is_ready, "it was let in", 45)
 
 
 def test_strangers_that_come_again_and_again_do_not_fill_the_journal():
@@ -358,7 +337,7 @@ def test_strangers_that_come_again_and_again_do_not_fill_the_journal():
         for number in range(200):
             name = "follower-9" if number < 100 else f"follower-{number}"
             with wire.connect(leader.peer) as foreign:
-                foreign.sendall(stranger_hello(name, cluster_id, 5))
+                foreign.sendall(hello(HELLO, (cluster_id, 5, os.urandom(16)), name, protocol=1))
                 # The node waits for this end to close, so that a node on its host can see who refuses it.
                 assert b"foreign cluster" in foreign.recv(65536)
         lines = leader.log()[said:].strip().splitlines()

@@ -17,6 +17,16 @@ def closed(**options):
     return Hosts(followers=0, is_open=False, **options)
 
 
+@contextlib.contextmanager
+def three_voters(spare):
+    """They have joined with codes. spare: hosts without a node."""
+    with closed(spare=2 + spare) as cluster:
+        for _ in range(2):
+            cluster.grow()
+        cluster.wait_for_voters(3)
+        yield cluster
+
+
 def assert_refused(cluster, number, code, why):
     node, error = cluster.joined(number, address(cluster.leader.number), code)
     assert node is None and error.count("\n") == 1 and why in error, error
@@ -101,10 +111,7 @@ def test_of_two_hosts_that_use_a_code_at_once_one_joins():
 
 @needs_root
 def test_a_host_joins_through_a_follower_while_the_leader_dies():
-    with closed(spare=3) as cluster:
-        for _ in range(2):
-            cluster.grow()
-        cluster.wait_for_voters(3)
+    with three_voters(spare=1) as cluster:
         leader, follower = cluster.nodes[:2]
         code = cluster.invite(node=follower)
         joining = cluster.join(4, address(follower.number), code)
@@ -160,10 +167,7 @@ def test_a_relay_that_removes_the_encryption_does_not_get_the_secret():
 
 @needs_root
 def test_a_node_that_lost_its_key_or_its_disk_is_replaced_by_name():
-    with closed(spare=3) as cluster:
-        for _ in range(2):
-            cluster.grow()
-        cluster.wait_for_voters(3)
+    with three_voters(spare=1) as cluster:
         leader, follower = cluster.nodes[:2]
         status, _, error = tool(cluster, "invite", "leader", server=follower.address)
         assert status == 2 and "connected" in error, (status, error)
@@ -187,8 +191,7 @@ def test_clocks_do_not_matter():
         leader = cluster.leader
         leader.stop()
         leader.environment |= in_year(1980)
-        leader.start()
-        wait_until(leader.is_ready, "it leads")
+        leader.bring_up()
         joining = cluster.join(2, address(leader.number), cluster.invite(), "env", *(f"{name}={value}" for name, value in in_year(2090).items()))
         error = joining.communicate(timeout=2 * PATIENCE)[1]
         assert joining.returncode == 0, error
@@ -214,10 +217,7 @@ def replace(cluster, nodes):
 
 @takes_long
 def test_a_node_that_returns_after_all_others_were_replaced_twice_says_how_to_join_again():
-    with closed(spare=7) as cluster:
-        for _ in range(2):
-            cluster.grow()
-        cluster.wait_for_voters(3)
+    with three_voters(spare=5) as cluster:
         *others, old = cluster.nodes
         old.kill()
         # It links to the first new ones, because it knows who let them in.

@@ -7,9 +7,10 @@ import subprocess
 import tempfile
 
 import wire
+from hosts import Hosts
 from kinds import needs_root
-from network import Network, address
-from nodes import DLOCKCTL, DLOCKD, NETWORK, PATIENCE, Node, wait_until
+from network import address
+from nodes import DLOCKCTL, DLOCKD, PATIENCE, Node, wait_until
 from test_ids import let_it_listen
 
 LEADER = address(1)
@@ -20,39 +21,27 @@ def wait_for_voters(node, count):
     wait_until(lambda: (node.status() or {}).get("voters") == count, lambda: f"{node.name} sees {count} voters\n{node.log()[-2000:]}")
 
 
-def wait_for_words(node, words):
-    wait_until(lambda: words in node.log(), lambda: f"{node.name} says: {words}\n{node.log()[-2000:]}")
+class Site(Hosts):
+    """Hosts 1 to count, each with any nodes. The leader runs on the first. is_open: new nodes need no invite."""
 
+    def __init__(self, count=3, is_open=False):
+        super().__init__(followers=0, spare=count - 1, is_open=is_open)
 
-class Site:
-    """Hosts 1 to count. The leader runs on the first. listen: more settings of all nodes."""
-
-    def __init__(self, count=3, listen=""):
-        self.listen = listen
-        self.directory = pathlib.Path(tempfile.mkdtemp(prefix="dlock-site-"))
-        self.network = Network(NETWORK, range(1, count + 1))
-        self.nodes = []
-        self.leader = self.run(1, "leader")
+    def node(self, name, join, *place):
+        """It serves no clients of other hosts."""
+        node = super().node(name, join, *place)
+        node.tcp = None
+        node.configure(join)
+        return node
 
     def run(self, host, name, join=(), data=None, settings="", peer=None):
         directory = self.directory / f"host-{host}"
         directory.mkdir(exist_ok=True)
-        node = Node(directory, name, list(join), settings, host=address(host))
-        node.listen, node.tcp = self.listen, f"127.77.0.{len(self.nodes) + 1}:7401"
-        node.prefix = self.network.prefix(host)
+        node = self.node(name, list(join), host, directory)
         node.data, node.peer = data or node.data, peer or node.peer
         node.configure(list(join), settings)
         self.nodes.append(node)
         return node.start()
-
-    def __enter__(self):
-        return self
-
-    def __exit__(self, *_):
-        for node in self.nodes:
-            node.kill()
-        self.network.close()
-        shutil.rmtree(self.directory, ignore_errors=True)
 
     def tool(self, *words, node=None):
         node = node or self.leader
@@ -60,24 +49,20 @@ class Site:
         environment = {**os.environ, "XDG_STATE_HOME": str(self.directory / f"user-of-{node.name}")}
         return subprocess.run(command, capture_output=True, text=True, timeout=PATIENCE, check=False, env=environment)
 
-    def invite(self, *options, node=None):
-        done = self.tool("invite", "--quiet", *options, node=node)
-        assert done.returncode == 0, done
-        return done.stdout.strip()
-
     def state(self, host):
-        return self.directory / f"state-{host}"
+        return self.directory / f"host-{host}/state"
 
-    def command(self, host, member):
-        """--config-dir: not the files of the machine that runs the tests."""
-        config = self.directory / f"etc-{host}"
-        config.mkdir(exist_ok=True)
-        return [*self.network.prefix(host), DLOCKD, "-c", config, f"--join={member}", f"--state-dir={self.state(host)}"]
+    def welcome(self, host, code, member=LEADER):
+        """What dlockd says of the new node."""
+        status, said, error = self.ask_to_join(host, member, code)
+        assert status == 0, (status, said, error)
+        return said
 
-    def join(self, host, code, member=LEADER):
-        """(exit status, {key: value}, standard error)"""
-        done = subprocess.run(self.command(host, member), input=code + "\n", capture_output=True, text=True, timeout=2 * PATIENCE, check=False)
-        return done.returncode, dict(line.split("=", 1) for line in done.stdout.splitlines()), done.stderr
+    def refusal(self, host, code, member=LEADER):
+        """Why the host does not join."""
+        status, said, error = self.ask_to_join(host, member, code)
+        assert (status, said) == (1, {}), (status, said, error)
+        return error
 
     def start(self, host, said, settings=""):
         """What dlockctl join does with the answer."""
@@ -87,12 +72,13 @@ class Site:
         for node in self.nodes:
             wait_for_voters(node, count)
 
+    def add(self, host, *options):
+        """The host joins with a code of its own."""
+        return self.start(host, self.welcome(host, self.invite(*options)))
+
     def grow(self):
         """Two more hosts join, and vote."""
-        followers = []
-        for host in (2, 3):
-            _, said, _ = self.join(host, self.invite())
-            followers.append(self.start(host, said))
+        followers = [self.add(host) for host in (2, 3)]
         self.voters(3)
         return followers
 
@@ -102,8 +88,7 @@ def test_two_hosts_join_with_one_code_and_need_no_setting():
     with Site() as site:
         code = site.invite("--uses", "2")
         for host in (2, 3):
-            status, said, error = site.join(host, code)
-            assert status == 0, (status, said, error)
+            said = site.welcome(host, code)
             name = f"follower-{host - 1}"
             assert said == {
                 "name": name, "number": str(host - 1), "role": "voter", "address": f"{address(host)}:7402", "member": "leader", "join": f"{LEADER}:7402",
@@ -118,9 +103,8 @@ def test_two_hosts_join_with_one_code_and_need_no_setting():
 def test_a_code_that_is_used_says_by_whom():
     with Site() as site:
         code = site.invite()
-        assert site.join(2, code)[0] == 0
-        status, said, error = site.join(3, code)
-        assert (status, said) == (1, {}), (status, said, error)
+        site.welcome(2, code)
+        error = site.refusal(3, code)
         assert error == f'dlockd: follower-1 ({address(2)}) has already used this code; run "dlockctl invite" on a member for a new one\n', error
 
 
@@ -128,8 +112,7 @@ def test_a_code_that_is_used_says_by_whom():
 def test_the_same_host_may_join_again_with_its_code():
     with Site() as site:
         code = site.invite()
-        first = site.join(2, code)
-        assert first[0] == 0 and first == site.join(2, code.lower().replace("-", " ")), first
+        assert site.welcome(2, code) == site.welcome(2, code.lower().replace("-", " "))
 
 
 @needs_root
@@ -138,15 +121,11 @@ def test_a_join_that_is_cut_off_at_any_point_can_be_repeated():
         for number, moment in enumerate(("node.key", "dlock.db", "members", "joined"), 1):
             code = site.invite()
             unfinished = site.state(2) / "joining"
-            pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.DEVNULL, "stderr": subprocess.DEVNULL}
-            with subprocess.Popen(site.command(2, LEADER), text=True, **pipes) as process:
-                process.stdin.write(code + "\n")
-                process.stdin.close()
+            with site.join(2, LEADER, code) as process:
                 while not (unfinished / moment).exists() and process.poll() is None:
                     pass
                 process.kill()
-            status, said, error = site.join(2, code)
-            assert (status, said["name"]) == (0, f"follower-{number}"), (moment, status, said, error)
+            assert site.welcome(2, code)["name"] == f"follower-{number}", moment
 
 
 @needs_root
@@ -154,7 +133,7 @@ def test_each_reason_not_to_join_has_its_line():
     with Site() as site:
         code = site.invite()
         other = site.run(3, "follower-9", [f"{address(1)}:7402"])
-        wait_for_words(other, 'run "dlockctl invite" on a member, and "dlockctl join" here')
+        other.wait_for_words('run "dlockctl invite" on a member, and "dlockctl join" here')
         other.kill()
         for member, typed, words in (
             (address(1), MISTYPED, 'the code is mistyped; compare it with the output of "dlockctl invite"'),
@@ -162,10 +141,10 @@ def test_each_reason_not_to_join_has_its_line():
             (address(3), code, f"{address(3)} does not answer on port 7402; check that its node runs and its firewall allows the port"),
             (f"{address(1)}:7403", code, f"{address(1)} does not answer on port 7403; check"),
         ):
-            status, said, error = site.join(2, typed, member)
-            assert (status, said) == (1, {}) and error.splitlines()[-1].startswith(f"dlockd: {words}"), (words, status, said, error)
+            error = site.refusal(2, typed, member)
+            assert error.splitlines()[-1].startswith(f"dlockd: {words}"), (words, error)
         # Nothing was used up.
-        assert site.join(2, code)[0] == 0
+        site.welcome(2, code)
 
 
 @needs_root
@@ -173,20 +152,19 @@ def test_only_the_node_that_made_a_code_learns_its_secret():
     with Site() as site:
         code = site.invite()
         stranger = site.run(3, "leader")
-        status, said, error = site.join(2, code, address(3))
-        assert (status, said) == (1, {}) and error.startswith(f"dlockd: {address(3)} is not the node that made this code; "), (status, said, error)
+        error = site.refusal(2, code, address(3))
+        assert error.startswith(f"dlockd: {address(3)} is not the node that made this code; "), error
         assert "new node from" not in stranger.log()
 
 
 @needs_root
 def test_a_code_of_a_follower_leads_to_the_leader():
     with Site() as site:
-        _, said, _ = site.join(2, site.invite())
-        follower = site.start(2, said)
+        follower = site.add(2)
         site.voters(2)
         code = site.invite(node=follower)
-        status, said, error = site.join(3, code, address(2))
-        assert (status, said.get("member"), said.get("join")) == (0, "leader", f"{address(1)}:7402"), (status, said, error)
+        said = site.welcome(3, code, address(2))
+        assert (said.get("member"), said.get("join")) == ("leader", f"{address(1)}:7402"), said
 
 
 @needs_root
@@ -194,30 +172,28 @@ def test_an_address_that_is_taken_is_found_before_the_code_is_used():
     with Site() as site:
         code = site.invite()
         taken = site.run(2, "follower-7", [f"{address(1)}:7402"])
-        status, said, error = site.join(2, code)
-        assert (status, said) == (1, {}) and f"already listens on {address(2)}:7402" in error and error.count("\n") == 1, (status, said, error)
+        error = site.refusal(2, code)
+        assert f"already listens on {address(2)}:7402" in error and error.count("\n") == 1, error
         taken.kill()
-        assert site.join(2, code)[0] == 0
+        site.welcome(2, code)
 
 
 @needs_root
 def test_a_host_whose_node_is_a_member_needs_no_other():
     with Site() as site:
         for host, option in ((2, "--witness"), (3, "--guest")):
-            _, said, _ = site.join(host, site.invite(option))
+            said = site.welcome(host, site.invite(option))
             node = site.start(host, said)
-            shutil.copy(node.config / "follower.ini", site.directory / f"etc-{host}/{node.name}.ini")
+            shutil.copy(node.config / "follower.ini", site.directory / f"host-{host}/etc/{node.name}.ini")
             code = site.invite()
-            again, here, error = site.join(host, code)
             del said["cluster"]
-            assert (again, here) == (0, {"here": "yes", **said}), (again, here, error)
+            assert site.welcome(host, code) == {"here": "yes", **said}
             with site.leader.client() as client:
                 assert client.remove(node.name).outcome == wire.YES
-            again, here, error = site.join(host, code)
-            assert (again, here) == (1, {}) and "was removed from the cluster: run" in error, (again, here, error)
+            assert "was removed from the cluster: run" in site.refusal(host, code)
             node.kill()
-            again, back, error = site.join(host, code)
-            assert (again, back["name"], back["role"]) == (0, node.name, "voter"), (again, back, error)
+            back = site.welcome(host, code)
+            assert (back["name"], back["role"]) == (node.name, "voter"), back
 
 
 @needs_root
@@ -226,8 +202,8 @@ def test_a_join_waits_for_a_leader():
         followers = site.grow()
         code = site.invite(node=followers[0])
         site.leader.kill()
-        status, said, error = site.join(1, code, address(2))
-        assert (status, said.get("name")) == (0, "follower-3"), (status, said, error)
+        said = site.welcome(1, code, address(2))
+        assert said.get("name") == "follower-3", said
 
 
 @needs_root
@@ -237,29 +213,18 @@ def test_a_lost_leader_is_replaced_by_a_node_with_its_name():
         site.leader.kill()
         site.nodes.remove(site.leader)
         wait_until(lambda: any((node.status() or {}).get("role") == "leader" for node in followers), "a follower leads")
-        status, said, error = site.join(1, site.invite("leader", node=followers[0]), address(2))
-        assert (status, said.get("name"), said.get("number")) == (0, "leader", "0"), (status, said, error)
+        said = site.welcome(1, site.invite("leader", node=followers[0]), address(2))
+        assert (said.get("name"), said.get("number")) == ("leader", "0"), said
         shutil.rmtree(site.leader.data)
         site.leader = site.start(1, said)
         site.voters(3)
 
 
 @needs_root
-def test_a_guest_never_votes_and_its_users_have_a_name_of_its_own():
-    with Site() as site:
-        status, said, error = site.join(2, site.invite("--guest"))
-        assert (status, said["role"]) == (0, "guest"), (status, said, error)
-        guest = site.start(2, said)
-        wait_until(guest.is_ready, lambda: f"the guest knows the leader\n{guest.log()}")
-        with guest.client("someone") as client:
-            assert client.preempt("a").outcome == wire.YES
-        wait_until(lambda: site.leader.sql("SELECT 1 FROM client WHERE principal GLOB 'uid:0@*.g???????'"), "the leader knows the user as one of the guest")
-
-
-@needs_root
-def test_a_new_guest_names_its_users_before_it_has_the_log():
+def test_a_new_guest_gives_its_users_a_name_of_its_own_before_it_has_the_log():
     with Site(count=2) as site:
-        _, said, _ = site.join(2, site.invite("--guest"))
+        said = site.welcome(2, site.invite("--guest"))
+        assert said["role"] == "guest", said
         site.leader.process.send_signal(signal.SIGSTOP)
         guest = site.start(2, said)
         with guest.client("someone") as client:
@@ -269,21 +234,21 @@ def test_a_new_guest_names_its_users_before_it_has_the_log():
             kind, answered, body = client.receive()
             assert (kind, answered) == (wire.RESULT, tag)
             assert wire.Result(wire.Reader(body)).outcome == wire.YES
+        wait_until(lambda: site.leader.sql("SELECT 1 FROM client WHERE principal GLOB 'uid:0@*.g???????'"), "the leader knows the user as one of the guest")
 
 
 @needs_root
 def test_a_host_whose_node_was_removed_joins_again_under_the_same_name():
     with Site() as site:
-        first = site.join(2, site.invite())[1]
+        first = site.welcome(2, site.invite())
         node = site.start(2, first)
         site.voters(2)
         with site.leader.client() as client:
             assert client.remove("follower-1").outcome == wire.YES
         code = site.invite()
-        status, said, error = site.join(2, code)
-        assert (status, said) == (1, {}) and f"already listens on {address(2)}:7402" in error, (status, said, error)
+        assert f"already listens on {address(2)}:7402" in site.refusal(2, code)
         node.kill()
-        status, said, error = site.join(2, code)
+        status, said, error = site.ask_to_join(2, LEADER, code)
         assert (status, said) == (0, first) and "kept the earlier state directory" in error, (status, said, error)
         site.start(2, said)
         site.voters(2)
@@ -293,7 +258,7 @@ def test_a_host_whose_node_was_removed_joins_again_under_the_same_name():
 def test_a_removed_host_cannot_use_its_code_again_and_others_can():
     with Site() as site:
         code = site.invite("--uses", "3")
-        node = site.start(2, site.join(2, code)[1])
+        node = site.start(2, site.welcome(2, code))
         site.voters(2)
         stale = site.invite(node=node)
         done = site.tool("remove", "follower-1")
@@ -301,19 +266,16 @@ def test_a_removed_host_cannot_use_its_code_again_and_others_can():
         node.kill()
         site.nodes.remove(node)
         shutil.rmtree(site.state(2))
-        status, said, error = site.join(2, code)
-        assert (status, said) == (1, {}) and "the node of this host that joined with this code was removed from the cluster" in error, (status, said, error)
-        status, said, error = site.join(3, stale, address(1))
-        assert (status, said) == (1, {}), (status, said, error)
-        status, said, error = site.join(3, code)
-        assert status == 0, (status, said, error)
-        assert site.join(2, site.invite())[0] == 0
+        assert "the node of this host that joined with this code was removed from the cluster" in site.refusal(2, code)
+        site.refusal(3, stale, address(1))
+        site.welcome(3, code)
+        site.welcome(2, site.invite())
 
 
 @needs_root
 def test_locks_that_a_removed_guest_leaves_behind_are_named():
     with Site(count=2) as site:
-        guest = site.start(2, site.join(2, site.invite("--guest"))[1])
+        guest = site.add(2, "--guest")
         wait_until(guest.is_ready, "the guest knows the leader")
         for words in ("lock", "nightly"), ("lock", "--ttl", "10min", "leased"):
             done = site.tool(*words, node=guest)
@@ -333,31 +295,30 @@ def test_locks_that_a_removed_guest_leaves_behind_are_named():
 def test_a_node_that_lost_its_key_says_how_to_get_a_new_one():
     with Site() as site:
         code = site.invite("--uses", "2")
-        node, _ = (site.start(host, site.join(host, code)[1]) for host in (2, 3))
+        node, _ = (site.start(host, site.welcome(host, code)) for host in (2, 3))
         site.voters(3)
         node.kill()
         (node.data / "node.key").unlink()
         node.launch()
-        wait_for_words(node, 'run "dlockctl invite follower-1" on another member, and "dlockctl join" here')
+        node.wait_for_words('run "dlockctl invite follower-1" on another member, and "dlockctl join" here')
         node.kill()
-        status, said, error = site.join(2, site.invite("follower-1"))
-        assert (status, said["name"]) == (0, "follower-1"), (status, said, error)
+        assert site.welcome(2, site.invite("follower-1"))["name"] == "follower-1"
         node.start()
         site.voters(3)
 
 
 @needs_root
 def test_nodes_of_scripts_for_the_first_version_join_and_can_be_replaced():
-    with Site(listen="allow_insecure = yes\n") as site:
+    with Site(is_open=True) as site:
         named = site.run(2, "follower-1", [f"{address(1)}:7402"], settings="[node]\nname = web1\n")
         site.run(3, "follower-2", [f"{address(1)}:7402"])
         site.voters(3)
         for node in site.nodes:
-            wait_for_words(node, 'all links between nodes are encrypted; remove "allow_insecure = yes" from [listen]')
+            node.wait_for_words('all links between nodes are encrypted; remove "allow_insecure = yes" from [listen]')
         site.nodes.remove(named)
         named.kill()
-        status, said, error = site.join(2, site.invite("web1"))
-        assert (status, said.get("name"), said.get("number")) == (0, "web1", "1"), (status, said, error)
+        said = site.welcome(2, site.invite("web1"))
+        assert (said.get("name"), said.get("number")) == ("web1", "1"), said
         site.run(2, "follower-1", [said["join"]], site.state(2) / "follower-1", "[node]\nname = web1\n")
         site.voters(3)
 
@@ -369,16 +330,15 @@ def test_a_leader_that_only_its_own_host_reaches_is_named_with_the_setting():
         leader = site.run(3, "leader", peer=local)
         follower = site.run(3, "follower-1", [local])
         wait_for_voters(leader, 2)
-        status, said, error = site.join(2, site.invite(node=follower), address(3))
-        assert (status, said) == (1, {}), (status, said, error)
+        error = site.refusal(2, site.invite(node=follower), address(3))
         assert error == f'dlockd: the leader listens on 127.0.0.1 only; set "peers = {address(3)}" in its leader.ini and restart its sockets\n', error
 
 
 @needs_root
 def test_a_node_on_the_host_of_a_member_joins_on_loopback():
     with Site() as site:
-        status, said, error = site.join(1, site.invite())
-        assert (status, said.get("address")) == (0, "127.77.0.1:7402"), (status, said, error)
+        said = site.welcome(1, site.invite())
+        assert said.get("address") == "127.77.0.1:7402", said
         site.run(1, said["name"], [said["join"]], site.state(1) / said["name"], peer=said["address"])
         site.voters(2)
 
@@ -386,13 +346,13 @@ def test_a_node_on_the_host_of_a_member_joins_on_loopback():
 @needs_root
 def test_a_host_that_has_joined_makes_no_cluster_of_its_own():
     with Site(count=2) as site:
-        assert site.join(2, site.invite())[0] == 0
+        site.welcome(2, site.invite())
         node = Node(site.state(2), "leader", [])
         let_it_listen(node)
         node.prefix = site.network.prefix(2)
         site.nodes.append(node)
         node.launch()
-        wait_for_words(node, f"this host is in a cluster already, by the node in {site.state(2)}/follower-1")
+        node.wait_for_words(f"this host is in a cluster already, by the node in {site.state(2)}/follower-1")
         assert node.status()["role"] == "joining" and "created a new cluster" not in node.log()
 
 
@@ -412,4 +372,4 @@ def test_a_host_where_a_trial_begins_does_not_join():
                                   capture_output=True, text=True, timeout=2 * PATIENCE, check=False, env=environment)
             trial.kill()
             assert done.returncode == 2 and "this host runs a cluster of its own" in done.stderr, f"{done}\n{trial.log()}"
-        assert site.join(2, code)[0] == 0, "the code is not used up"
+        site.welcome(2, code)                # the code is not used up

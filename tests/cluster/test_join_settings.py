@@ -5,7 +5,7 @@ import pwd
 import shutil
 
 from kinds import needs_root
-from machines import Machines
+from machines import Machines, make_cluster
 from network import address
 
 
@@ -72,9 +72,7 @@ def test_settings_that_do_not_fit_leave_the_code_unused():
 @needs_root
 def test_a_witness_is_not_invited_in_the_place_of_the_leader():
     with Machines(3) as (first, second, third):
-        first.lead()
-        for host in (second, third):
-            host.tool(*first.invite())
+        make_cluster(first, second, third)
         first.cut_power()
         second.wait_for_leader()
         done = second.tool("invite", "--witness", "leader", check=False)

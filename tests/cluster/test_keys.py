@@ -10,16 +10,10 @@ import wire
 from hosts import Encrypted, Hosts, on_host
 from kinds import needs_root
 from network import address
-from nodes import wait_until
+from nodes import empty, wait_until
 from stranger import GONE, OUTDATED, REVOKED, UNKNOWN_NODE, WELCOME, Impostor, Key, Link, enter, greet, hello, identity_of
-from test_care import empty
 from test_ids import let_it_listen
 from test_tool import tool
-
-
-def remove(cluster, node):
-    status, _, error = tool(cluster, "remove", node.name, server=cluster.leader.address)
-    assert status == 0, error
 
 
 @needs_root
@@ -71,7 +65,7 @@ def test_a_removed_node_is_cut_off_and_its_key_is_refused_for_good():
         keys = [Key(cluster.directory, node.data / "node.key") for node in (running, off)]
         off.kill()
         for node in (running, off):
-            remove(cluster, node)
+            cluster.remove(node)
         wait_until(lambda: running.process.poll() is not None or not running.status()["leader"], "the removed node hears no leader")
         off.launch()
         wait_until(lambda: all("was removed from the cluster" in node.log() for node in (running, off)),
@@ -96,7 +90,7 @@ def test_a_node_that_was_off_finds_a_leader_among_nodes_that_it_does_not_know():
         off.kill()
         new = cluster.grow()
         wait_until(lambda: new.status()["voters"] == 4, "the new node votes")
-        remove(cluster, removed)
+        cluster.remove(removed)
         wait_until(lambda: new.status()["voters"] == 3, "the removed node does not")
         for node in (removed, leader):
             node.kill()

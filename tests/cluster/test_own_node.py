@@ -6,18 +6,12 @@ import socket
 import threading
 
 from kinds import needs_root, takes_long
-from machines import Machines
+from machines import Machines, make_cluster
 from network import address
 from nodes import wait_until
 
 THREE = "leader", "follower-1", "follower-2"
 FOLLOWER_1 = "dlock-follower@1"
-
-
-def make_cluster(first, *others):
-    first.lead()
-    for host in others:
-        host.tool(*first.invite())
 
 
 def start_trial(host):

@@ -48,7 +48,7 @@ class Host:
     """It has a name and directories /etc and /run of its own."""
     word = "--service"
 
-    def __init__(self, cluster, check="true", settings="", node=None, machine=MACHINE, name=HERE, prefix=(), identity=None):
+    def __init__(self, cluster, check="true", settings="", node=None, machine=MACHINE, name=HERE, prefix=(), identity=None, needs_reboot=False):
         """node: the one of this host that serves clients; None: there is none. prefix: of its command.
         identity: its node, whose key says which host this is."""
         self.cluster, self.directory, self.name, self.prefix = cluster, cluster.directory / f"host-{identity.name if identity else machine}", name, prefix
@@ -65,6 +65,8 @@ class Host:
         (self.directory / "run/dlock").mkdir()
         if node:
             self.socket(node.name).symlink_to(node.address)
+        if needs_reboot:
+            self.require()
 
     def socket(self, name):
         return self.directory / f"run/dlock/{name}.sock"
@@ -109,12 +111,15 @@ def reboot(host):
         wait_until(lambda: host.has("reboots"), host.log)
 
 
+def run_to_its_end(host):
+    with host:
+        assert host.process.wait(PATIENCE) == 0, host.log()
+
+
 @needs_root
 def test_a_host_whose_turn_was_taken_away_does_not_reboot():
     with Cluster(followers=0) as cluster:
-        host = Host(cluster, SLOW)
-        host.require()
-        with host:
+        with Host(cluster, SLOW, needs_reboot=True) as host:
             wait_until(lambda: tool(cluster, "check", "reboot")[0] == 0, host.log)
             # It looks once more whether it may go.
             (host.directory / "slow").touch()
@@ -141,9 +146,8 @@ def test_a_host_says_why_it_is_not_healthy_whatever_its_checks_print():
 def test_two_voting_nodes_that_may_go_at_the_same_moment_leave_a_majority():
     with Hosts() as cluster:
         cluster.wait_until_encrypted()
-        first, second = (Host(cluster, settings="hosts = 2", node=node, machine=f"{number:032x}") for number, node in enumerate(cluster.followers, 1))
-        for host in (first, second):
-            host.require()
+        first, second = (Host(cluster, settings="hosts = 2", node=node, machine=f"{number:032x}", needs_reboot=True)
+                         for number, node in enumerate(cluster.followers, 1))
         with first, second:
             wait_until(lambda: any("1 of 3 voting nodes are left" in host.log() for host in (first, second)), lambda: first.log() + second.log())
             wait_until(lambda: first.has("reboots") or second.has("reboots"), lambda: first.log() + second.log())
@@ -153,8 +157,7 @@ def test_two_voting_nodes_that_may_go_at_the_same_moment_leave_a_majority():
 @needs_root
 def test_a_host_does_not_reboot_while_packages_are_installed_or_somebody_inhibits_it():
     with Cluster(followers=0) as cluster:
-        host = Host(cluster)
-        host.require()
+        host = Host(cluster, needs_reboot=True)
         with open(host.directory / "run/unattended-upgrades.lock", "w", encoding="utf-8") as lock:
             fcntl.lockf(lock, fcntl.LOCK_EX)
             with host:
@@ -182,15 +185,11 @@ def test_a_host_waits_for_another_one_with_the_same_machine_id():
 def test_copies_of_a_host_with_one_name_do_not_end_each_others_turn():
     with Cluster(followers=1) as cluster:
         first, second = (Host(cluster, identity=node) for node in cluster.nodes)
-        first.require()
-        with first:
-            wait_until(lambda: first.has("reboots"), first.log)
-        with second:
-            assert second.process.wait(PATIENCE) == 0, second.log()
+        reboot(first)
+        run_to_its_end(second)
         assert tool(cluster, "check", "reboot")[0] == 0, second.log()
         first.boot("renamed")
-        with first:
-            assert first.process.wait(PATIENCE) == 0, first.log()
+        run_to_its_end(first)
         assert tool(cluster, "check", "reboot")[0] == 1, first.log()
 
 
@@ -200,8 +199,7 @@ def test_a_host_without_a_node_ends_its_turn_under_a_new_name():
         host = Host(cluster)
         reboot(host)
         host.boot("renamed")
-        with host:
-            assert host.process.wait(PATIENCE) == 0, host.log()
+        run_to_its_end(host)
         assert tool(cluster, "check", "reboot")[0] == 1, host.log()
 
 
@@ -228,18 +226,15 @@ def test_a_key_of_no_member_is_not_used_for_a_turn():
         (cluster.directory / "trial").mkdir()
         (cluster.directory / "trial/node.id").write_text("7" * 64 + "\n", encoding="utf-8")
         reboot(Host(cluster, identity=SimpleNamespace(name="trial", data=cluster.directory / "trial")))
-        with Host(cluster, machine="2" * 32, name="other") as other:
-            assert other.process.wait(PATIENCE) == 0, other.log()
+        run_to_its_end(Host(cluster, machine="2" * 32, name="other"))
         assert tool(cluster, "check", "reboot")[0] == 0
 
 
 @needs_root
 def test_a_host_in_the_queue_names_the_one_that_stays_away_and_the_command():
     with Cluster(followers=0) as cluster:
-        host = Host(cluster, settings="patience = 5s", machine="2" * 32, name="other")
         assert tool(cluster, "--client", client_of(MACHINE), "lock", "reboot")[0] == 0
-        host.require()
-        with host:
+        with Host(cluster, settings="patience = 5s", machine="2" * 32, name="other", needs_reboot=True) as host:
             command = wait_until(lambda: re.search(f"{HERE} has not come back .* run: dlockctl (.*)\n", host.log()), host.log)[1]
             assert tool(cluster, *shlex.split(command))[0] == 0
             wait_until(lambda: host.has("reboots"), host.log)
@@ -264,9 +259,7 @@ def test_a_host_that_needs_a_reboot_after_each_boot_reboots_twice():
 def test_a_turn_from_before_the_upgrade_ends_after_the_reboot():
     with Cluster(followers=0) as cluster:
         assert tool(cluster, "--client", client_of(MACHINE), "lock", "reboot")[0] == 0
-        host = Host(cluster, identity=cluster.leader)
-        host.require()
-        with host:
+        with Host(cluster, identity=cluster.leader, needs_reboot=True) as host:
             wait_until(lambda: host.has("reboots"), host.log)
             owner = shown(cluster, "reboot")["owner"]
         assert owner.startswith("reboot-") and owner != client_of(MACHINE), owner
@@ -308,8 +301,7 @@ def test_the_turn_of_a_host_lasts_until_its_own_node_has_caught_up():
 def test_a_host_whose_turn_comes_after_the_window_leaves_it_to_others():
     with Cluster(followers=0) as cluster:
         token = take(cluster, "reboot")
-        host = Host(cluster, settings="window = 00:00-12:00")
-        host.require()
+        host = Host(cluster, settings="window = 00:00-12:00", needs_reboot=True)
         host.set_hour(6)
         with host:
             wait_for_queue(cluster, "reboot", 1)
@@ -328,8 +320,7 @@ def test_a_witness_counts_for_the_majority():
         witness = cluster.grow("--witness")
         (follower,) = cluster.followers[:1]
         cluster.wait_until_encrypted()
-        host = Host(cluster, prefix=cluster.network.prefix(witness.number))
-        host.require()
+        host = Host(cluster, prefix=cluster.network.prefix(witness.number), needs_reboot=True)
         follower.kill()
         with host:
             wait_until(lambda: "1 of 3 voting nodes are left" in host.log(), host.log)
@@ -345,9 +336,7 @@ def test_a_host_that_may_have_a_witness_does_not_reboot():
         witness.stop()
         witness.configure([cluster.leader.peer], f"{cluster.settings}[peer]\nadvertise = witness.invalid:7402\n")
         witness.start()
-        host = Host(cluster, prefix=cluster.network.prefix(witness.number))
-        host.require()
-        with host:
+        with Host(cluster, prefix=cluster.network.prefix(witness.number), needs_reboot=True) as host:
             wait_until(lambda: "cannot resolve its address witness.invalid:7402" in host.log() or host.has("reboots"), host.log)
             assert not host.has("reboots")
 
@@ -355,9 +344,7 @@ def test_a_host_that_may_have_a_witness_does_not_reboot():
 @needs_root
 def test_a_host_does_not_reboot_when_packages_are_installed_since_its_checks_began():
     with Cluster(followers=0) as cluster:
-        host = Host(cluster, SLOW)
-        host.require()
-        with host, open(host.directory / "run/unattended-upgrades.lock", "w", encoding="utf-8") as lock:
+        with Host(cluster, SLOW, needs_reboot=True) as host, open(host.directory / "run/unattended-upgrades.lock", "w", encoding="utf-8") as lock:
             wait_until(lambda: tool(cluster, "check", "reboot")[0] == 0, host.log)
             (host.directory / "slow").touch()
             wait_until(lambda: host.has("checks"), host.log)
@@ -371,8 +358,7 @@ def test_a_host_does_not_reboot_when_packages_are_installed_since_its_checks_beg
 def test_a_host_that_is_not_healthy_stops_all_others_also_while_it_looks_again():
     with Cluster(followers=0) as cluster:
         assert tool(cluster, "--client", client_of(MACHINE), "lock", "--slots=2", "reboot")[0] == 0
-        other = Host(cluster, settings="hosts = 2", machine="1" * 32)
-        other.require()
+        other = Host(cluster, settings="hosts = 2", machine="1" * 32, needs_reboot=True)
         with Host(cluster, BROKEN, settings="hosts = 2") as host:
             wait_until(lambda: host.has("looks"), host.log)
             with other:
@@ -409,9 +395,7 @@ def test_a_reboot_that_systemd_refuses_does_not_come_later():
 def test_a_command_that_keeps_all_hosts_up_for_long_is_no_host_that_was_lost():
     with Cluster(followers=0) as cluster:
         token = take(cluster, "reboot")
-        host = Host(cluster, settings="patience = 1ms")
-        host.require()
-        with host:
+        with Host(cluster, settings="patience = 1ms", needs_reboot=True) as host:
             wait_until(lambda: "\n" in host.log(), host.log)
             assert host.log() == "waits for its turn\n"
             wait_for_queue(cluster, "reboot", 1)
@@ -423,8 +407,7 @@ def test_a_command_that_keeps_all_hosts_up_for_long_is_no_host_that_was_lost():
 def test_a_command_that_waits_until_all_hosts_are_up_is_no_complaint():
     with Cluster(followers=0) as cluster:
         assert tool(cluster, "--client", client_of(MACHINE), "lock", "--slots=2", "reboot")[0] == 0
-        host = Host(cluster, settings="hosts = 2", machine="1" * 32)
-        host.require()
+        host = Host(cluster, settings="hosts = 2", machine="1" * 32, needs_reboot=True)
         with Waiter(cluster, "lock", "--wait=10min", "reboot", client="backup"):
             wait_for_queue(cluster, "reboot", 1)
             with host:
@@ -435,9 +418,7 @@ def test_a_command_that_waits_until_all_hosts_are_up_is_no_complaint():
 @needs_root
 def test_a_host_with_bad_settings_says_so_once_and_waits_for_better_ones():
     with Cluster(followers=0) as cluster:
-        host = Host(cluster, settings="hosts = 0")
-        host.require()
-        with host:
+        with Host(cluster, settings="hosts = 0", needs_reboot=True) as host:
             wait_until(lambda: 'invalid hosts "0"' in host.log(), host.log)
             assert host.process.poll() is None
             (host.directory / "etc/dlock/reboot.ini").write_text("[reboot]\n", encoding="utf-8")

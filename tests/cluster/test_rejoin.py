@@ -2,7 +2,7 @@
 from kinds import needs_root
 from machines import Machines
 from nodes import Cluster, wait_until
-from test_join import LEADER, Site, wait_for_words
+from test_join import LEADER, Site
 
 THREE = "leader", "follower-1", "follower-2"
 UNIT = "dlock-follower@1"
@@ -54,8 +54,7 @@ def test_a_node_beside_the_leader_whose_database_was_moved_away_joins_by_itself(
         for _ in range(2):
             node.kill()
             delete_database(node.data)
-            node.start()
-            wait_until(node.is_ready, node.log)
+            node.bring_up()
             cluster.wait_for_voters(3)
         assert cluster.leader.status()["members"] == 3
 
@@ -65,10 +64,9 @@ def test_a_node_without_a_code_does_not_take_the_place_of_another_host():
     with Site() as site:
         rebooted, _ = site.grow()
         rebooted.kill()
-        wait_for_words(site.leader, "link to follower-1 is down")
+        site.leader.wait_for_words("link to follower-1 is down")
         second = site.run(1, "follower-1", [f"{LEADER}:7402"], peer="127.77.0.1:7402")
         wait_until(lambda: "on another host, has this node's name" in second.log() or "joined the" in second.log(), second.log)
         assert "joined the" not in second.log(), second.log()
-        rebooted.start()
-        wait_until(rebooted.is_ready, rebooted.log)
+        rebooted.bring_up()
         assert second.status()["role"] == "joining"

@@ -4,7 +4,6 @@ import errno
 import itertools
 import json
 import os
-import pathlib
 import re
 import shutil
 import sqlite3
@@ -12,11 +11,11 @@ import struct
 import subprocess
 import threading
 import time
-from contextlib import closing
+from contextlib import closing, contextmanager
 
 import wire
 from kinds import needs_root, takes_long
-from nodes import BUILD, DLOCKCTL, DLOCKD, PATIENCE, Cluster, open_files, wait_until
+from nodes import BUILD, DLOCKCTL, DLOCKD, PATIENCE, Cluster, empty, open_files, picture, wait_until
 from test_disk import small_disk, write_entries
 from test_load import finish, run_load
 from test_tool import tool, variables_of
@@ -47,10 +46,6 @@ def assert_said(done, status, *words):
     assert done[0] == status, done
     assert done[2].startswith("dlockd: ") or "/" in done[2], done
     assert done[2].count("\n") == 1 and all(word in done[2] for word in words), done
-
-
-def picture(directory):
-    return {file.name: file.read_bytes() for file in pathlib.Path(directory).iterdir()}
 
 
 def sql(file, statement):
@@ -89,9 +84,25 @@ def held_by(node):
         return {lock: (client, token) for lock, client, token in connection.list()}
 
 
-def empty(node):
-    shutil.rmtree(node.data)
-    node.data.mkdir()
+def begin_anew(node, file, *options):
+    """The node loses its disk, and leads a new cluster that is made of this backup. Returns what dlockd said."""
+    node.kill()
+    empty(node)
+    status, out, error = restore(node, file, "--accept-loss", *options)
+    assert status == 0 and not error, (status, out, error)
+    node.bring_up()
+    return out
+
+
+@contextmanager
+def only_a_backup(*locks):
+    """(a node that is stopped and emptied, its backup with these locks)"""
+    with Cluster(followers=0) as cluster:
+        take_locks(cluster.leader, *locks)
+        file = backup(cluster, "backup")
+        cluster.leader.stop()
+        empty(cluster.leader)
+        yield cluster.leader, file
 
 
 def wait_for_base(node):
@@ -123,8 +134,7 @@ def test_backups_under_load_are_of_one_moment_and_a_new_cluster_goes_on_from_it_
         wait_until(lambda: len({tuple(log_of(node)[-1]) for node in cluster.nodes}) == 1, "the logs are equal")
         log = log_of(cluster.leader)
         newest = log[-1][0]
-        for node in cluster.nodes:
-            node.kill()
+        cluster.kill()
         leader = cluster.leader
         for file, acknowledged, node in files:
             index = sql(file, "SELECT max(idx) FROM log")[0][0]
@@ -133,11 +143,7 @@ def test_backups_under_load_are_of_one_moment_and_a_new_cluster_goes_on_from_it_
             assert sql(file, "SELECT quick_check FROM pragma_quick_check") == [("ok",)]
             rows = sql(file, "SELECT idx, kind, lock, client, token FROM log ORDER BY idx")
             assert rows == log[rows[0][0] - 1 : index], "the backup's log is not that of the cluster"
-            empty(leader)
-            status, out, error = restore(leader, file, "--accept-loss")
-            assert status == 0 and not error, (status, out, error)
-            leader.start()
-            wait_until(leader.is_ready, "the new cluster leads")
+            begin_anew(leader, file)
             state = leader.status()
             assert state["members"] == state["voters"] == 1 and state["log_first"] > index + RAISE
             assert held_by(leader) == held_after(log, index), file
@@ -161,8 +167,7 @@ def test_clients_ids_and_results_of_requests_come_back_with_a_backup():
         assert restore(leader, file, "--accept-loss")[0] == 0
         assert leader.sql("SELECT id, principal, last_index FROM client ORDER BY id") == clients
         assert leader.sql("SELECT count(*) FROM address") == [(0,)]
-        leader.start()
-        wait_until(leader.is_ready, "it leads")
+        leader.bring_up()
         assert leader.status()["cluster"] != cluster_id
         with leader.client(client) as connection:
             again = connection.preempt("kept", handle=handle, seq=1)
@@ -187,28 +192,17 @@ def test_a_restored_cluster_grows_again_and_may_be_backed_up_and_restored_again(
         assert token > RAISE
         assert tool(cluster, "forget-cluster")[0] == 0
         again = backup(cluster, "again", cluster.followers[1])
-        for node in cluster.nodes:
-            node.kill()
-            empty(node)
-        assert restore(cluster.leader, again, "--accept-loss")[0] == 0
-        cluster.leader.start()
-        wait_until(cluster.leader.is_ready, "it leads")
+        cluster.kill()
+        begin_anew(cluster.leader, again)
         assert take_locks(cluster.leader, "d")["d"] > token + RAISE // 2
         assert set(held_by(cluster.leader)) == {"a", "b", "c", "d"}
 
 
 def test_the_same_backup_restored_again_goes_on_above_the_tokens_of_the_first_time():
-    with Cluster(followers=0) as cluster:
-        leader = cluster.leader
-        take_locks(leader, "a")
-        file = backup(cluster, "backup")
+    with only_a_backup("a") as (leader, file):
         highest = 0
         for more in ([], [f"--tokens-above={RAISE * 3}"]):
-            leader.kill()
-            empty(leader)
-            assert restore(leader, file, *more, "--accept-loss")[0] == 0
-            leader.start()
-            wait_until(leader.is_ready, "it leads")
+            begin_anew(leader, file, *more)
             token = take_locks(leader, "b")["b"]
             assert token > highest + RAISE // 2
             highest = token
@@ -243,9 +237,8 @@ def test_restore_wants_a_flag_a_backup_and_an_empty_directory_of_a_stopped_node_
         assert_said(restore(leader, file, "--accept-loss"), 1, "token")
         assert picture(leader.data) == {}
         shutil.copy(file, leader.data / "dlock.db")
-        leader.launch()
-        assert leader.wait_for_exit() == 1
-        assert "is a backup" in leader.log().splitlines()[-1] and "--restore" in leader.log().splitlines()[-1]
+        line = leader.refusal()
+        assert "is a backup" in line and "--restore" in line, line
 
 
 def test_no_restore_once_tokens_would_reach_two_to_the_53rd():
@@ -278,8 +271,7 @@ def test_a_follower_goes_on_alone_when_the_other_two_are_gone_and_the_cluster_gr
         cluster.wait_until_equal()
         old_id = survivor.status()["cluster"]
         assert_said(recover(survivor, "--accept-loss"), 1, "in use by another process", "systemctl stop dlock-follower@1.socket dlock-follower-peer@1.socket dlock-follower@1.service")
-        for node in cluster.nodes:
-            node.kill()
+        cluster.kill()
         last = survivor.sql("SELECT max(idx) FROM log")[0][0]
         done = recover(survivor)
         assert_said(done, 2, "nothing was changed", "--accept-loss")
@@ -292,8 +284,7 @@ def test_a_follower_goes_on_alone_when_the_other_two_are_gone_and_the_cluster_gr
         assert sorted(file.name for file in survivor.data.iterdir() if file.name != "origin") == sorted(["dlock.db", "members", "node.id", "node.key", *[file.name for file in kept]]), out
         assert len(kept) == 1 and sql(kept[0], "SELECT max(idx) FROM log") == [(last,)] and str(kept[0]) in out
 
-        survivor.start()
-        wait_until(survivor.is_ready, lambda: "the survivor leads\n" + survivor.log()[-2000:])
+        survivor.bring_up()
         state = survivor.status()
         assert state["cluster"] != old_id and state["role"] == "leader" and state["members"] == 1
         assert held_by(survivor) == held and set(held) == set(tokens)
@@ -327,13 +318,11 @@ def test_a_survivor_whose_terms_are_used_up_begins_anew_and_others_join_it():
         leader, survivor = cluster.nodes
         take_locks(leader, "a")
         cluster.wait_until_equal()
-        for node in cluster.nodes:
-            node.kill()
+        cluster.kill()
         with closing(sqlite3.connect(survivor.data / "dlock.db")) as database, database:
             database.execute("UPDATE meta SET term = ?", [(1 << 63) - 2])
         assert recover(survivor, "--accept-loss")[0] == 0
-        survivor.start()
-        wait_until(survivor.is_ready, lambda: "it leads\n" + survivor.log())
+        survivor.bring_up()
         empty(leader)
         leader.configure([survivor.peer])
         leader.start()
@@ -347,13 +336,12 @@ def test_there_is_nothing_to_recover_without_a_database_or_for_the_only_voter():
         leader.stop()
         before = picture(leader.data)
         assert_said(recover(leader, "--accept-loss"), 1, "only voter")
-        assert {name: data for name, data in picture(leader.data).items()} == before
+        assert picture(leader.data) == before
         empty(leader)
         assert_said(recover(leader, "--accept-loss"), 1, "dlock.db", "No such file")
         assert picture(leader.data) == {}
         leader.data.rmdir()
         assert_said(recover(leader, "--accept-loss"), 1, "create it first")
-        leader.data.mkdir()
 
 
 def last_call(number, full):
@@ -392,8 +380,7 @@ def end_recover_at_every_call(full):
         follower = cluster.followers[0]
         take_locks(cluster.leader, "a", "b")
         cluster.wait_until_equal()
-        for node in cluster.nodes:
-            node.kill()
+        cluster.kill()
         keep = cluster.directory / "keep"
         shutil.copytree(follower.data, keep)
         old = follower.sql("SELECT cluster FROM meta")[0][0]
@@ -419,8 +406,7 @@ def end_recover_at_every_call(full):
 
         calls = ends_at_every_call(follower, attempt, check, full)
         assert calls > 40 and seen[True] > 2 and seen[False] > (STRIDE == 1), (calls, seen)
-        follower.start()
-        wait_until(follower.is_ready, lambda: "it leads\n" + follower.log()[-2000:])
+        follower.bring_up()
         assert set(held_by(follower)) == {"a", "b"}
 
 
@@ -436,11 +422,7 @@ def test_a_disk_that_is_full_at_any_moment_of_a_restore_keeps_no_database_or_the
 
 
 def end_restore_at_every_call(full):
-    with Cluster(followers=0) as cluster:
-        leader = cluster.leader
-        take_locks(leader, "a", "b")
-        file = backup(cluster, "backup")
-        leader.stop()
+    with only_a_backup("a", "b") as (leader, file):
         seen = collections.Counter()
 
         def attempt(options):
@@ -459,8 +441,7 @@ def end_restore_at_every_call(full):
 
         calls = ends_at_every_call(leader, attempt, check, full)
         assert calls > 40 and seen[False] > 2 and seen[True] > 0, (calls, seen)
-        leader.start()
-        wait_until(leader.is_ready, lambda: "it leads\n" + leader.log()[-2000:])
+        leader.bring_up()
         assert set(held_by(leader)) == {"a", "b"}
 
 
@@ -476,8 +457,7 @@ def test_root_leaves_every_file_to_the_nodes_user():
         take_locks(leader, "a")
         file = backup(cluster, "backup")
         assert file.stat().st_uid == 0 and file.stat().st_mode & 0o777 == 0o600
-        for node in cluster.nodes:
-            node.kill()
+        cluster.kill()
         cluster.directory.chmod(0o755)
         empty(leader)
         for path in (leader.data, follower.data, *follower.data.iterdir()):
@@ -638,12 +618,7 @@ def test_an_operator_ends_the_time_for_which_a_new_cluster_grants_nothing():
         with leader.client("alice") as alice:
             assert alice.preempt("long", ttl_ms=3600_000).outcome == wire.YES
         file = backup(cluster, "backup")
-        leader.stop()
-        empty(leader)
-        done = restore(leader, file, "--accept-loss")
-        assert done[0] == 0 and "Grants:   nothing for 3600 s" in done[1], done
-        leader.start()
-        wait_until(leader.is_ready, "it leads")
+        assert "Grants:   nothing for 3600 s" in begin_anew(leader, file)
         with leader.client("bob") as bob:
             assert "grants no locks for" in bob.preempt("a").reason
         # Every client that meets the wait is told: also one that stands in a queue, and one that asks how the cluster is.
@@ -661,8 +636,7 @@ def test_an_operator_ends_the_time_for_which_a_new_cluster_grants_nothing():
         assert "nothing for 300 s" in recover(leader, "--grants-after=5min")[1]
         done = recover(leader, "--grants-after=0", "--accept-loss")
         assert done[0] == 0 and "nothing for 0 s" in done[1], done
-        leader.start()
-        wait_until(leader.is_ready, "it leads again")
+        leader.bring_up()
         with leader.client("bob") as bob:
             assert bob.preempt("a").outcome == wire.YES
             assert bob.preempt("long").outcome == wire.NO
@@ -680,13 +654,11 @@ def test_a_cluster_that_begins_anew_grants_nothing_while_a_lease_of_before_may_b
             file = backup(cluster, "backup")
             lost = alice.preempt("after", ttl_ms=6000)       # no copy knows of it, and alice counts on it
         leader.stop()
-        shutil.rmtree(leader.data)
-        leader.data.mkdir()
+        empty(leader)
         done = restore(leader, file, "--accept-loss")
         assert done[0] == 0 and "Grants:   nothing for 6 s" in done[1], done
         begin = time.monotonic()
-        leader.start()
-        wait_until(leader.is_ready, "it leads")
+        leader.bring_up()
         with leader.client("bob") as bob:
             refused = bob.preempt("after")
             assert refused.outcome == wire.REJECTED and "grants no locks for" in refused.reason, refused
@@ -694,13 +666,7 @@ def test_a_cluster_that_begins_anew_grants_nothing_while_a_lease_of_before_may_b
             assert time.monotonic() - begin > 5.5 and granted.token > lost.token
             # What the copy has is held for its whole time, and then free.
             wait_until(lambda: bob.preempt("before").outcome == wire.YES, "the lease of before ends")
-        leader.stop()
-        shutil.rmtree(leader.data)
-        leader.data.mkdir()
-        done = restore(leader, file, "--accept-loss", "--grants-after=0", f"--tokens-above={granted.token}")
-        assert done[0] == 0 and "nothing for 0 s" in done[1], done
-        leader.start()
-        wait_until(leader.is_ready, "it leads")
+        assert "nothing for 0 s" in begin_anew(leader, file, "--grants-after=0", f"--tokens-above={granted.token}")
         with leader.client("bob") as bob:
             assert bob.preempt("after").outcome == wire.YES
         for wrong in (["--grants-after=1"], ["--recover", "--grants-after=soon"], ["--recover", "--grants-after=86401"], ["--recover", "--grants-after=25h"]):

@@ -7,20 +7,15 @@ import sqlite3
 import subprocess
 from contextlib import closing
 
-from nodes import ROOT, Cluster, wait_until
-from test_rescue import assert_said, backup, empty, held_by, picture, recover, restore, take_locks
+from nodes import ROOT, Cluster, empty, picture
+from test_rescue import assert_said, backup, held_by, only_a_backup, recover, restore, take_locks
 
 CHECKSUM_BYTES = 94
 
 
 def test_a_backup_with_a_flipped_bit_or_without_its_end_is_refused():
-    with Cluster(followers=0) as cluster:
-        leader = cluster.leader
-        take_locks(leader, "job")
-        whole = backup(cluster, "backup").read_bytes()
-        leader.stop()
-        empty(leader)
-        file = cluster.directory / "damaged"
+    with only_a_backup("job") as (leader, file):
+        whole = file.read_bytes()
         # The page size, the change counters, the number of pages, a holder, the checksum, and anywhere.
         places = [16, 27, 31, 95, whole.index(b"uid:") + 4, *range(len(whole) - CHECKSUM_BYTES, len(whole), 10),
                   *random.Random(1).sample(range(100, len(whole)), 20)]
@@ -35,12 +30,7 @@ def test_a_backup_with_a_flipped_bit_or_without_its_end_is_refused():
 
 
 def test_restore_says_if_no_checksum_protects_a_backup():
-    with Cluster(followers=0) as cluster:
-        leader = cluster.leader
-        take_locks(leader, "job")
-        file = backup(cluster, "backup")
-        leader.stop()
-        empty(leader)
+    with only_a_backup("job") as (leader, file):
         with closing(sqlite3.connect(file)) as database:
             assert database.execute("PRAGMA integrity_check").fetchall() == [("ok",)]
             database.execute("UPDATE meta SET term = term + 1")
@@ -65,16 +55,13 @@ def test_the_kept_database_is_refused_beside_the_new_wal_and_comes_back_as_the_m
         cluster.wait_until_equal()
         survivor.kill()
         assert recover(survivor, "--accept-loss")[0] == 0
-        survivor.start()
-        wait_until(survivor.is_ready, "the survivor leads")
+        survivor.bring_up()
         take_locks(survivor, "new")
         survivor.kill()
         rename, delete = undo_of_the_manual(survivor.data)
         subprocess.run(rename, shell=True, check=True)
         before = picture(survivor.data)
-        survivor.launch()
-        assert survivor.wait_for_exit() == 1
-        assert "delete the -wal" in survivor.log().splitlines()[-1] and picture(survivor.data) == before
+        assert "delete the -wal" in survivor.refusal() and picture(survivor.data) == before
         subprocess.run(delete, shell=True, check=True)
         survivor.start()
         cluster.wait_for_voters(3)
@@ -117,8 +104,7 @@ def test_restore_disables_a_leader_that_lost_its_directory_and_says_what_it_coul
         with Cluster(followers=1) as cluster:
             leader, follower = cluster.nodes
             file = backup(cluster, "backup")
-            for node in cluster.nodes:
-                node.kill()
+            cluster.kill()
             empty(follower)
             if not fails:
                 shutil.rmtree(leader.data)

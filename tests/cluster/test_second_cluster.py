@@ -7,11 +7,10 @@ import socket
 import wire
 from hosts import Hosts
 from kinds import needs_root, takes_long
-from nodes import Cluster, wait_until
+from nodes import Cluster, empty, wait_until
 from stranger import Key, Link, greet
-from test_care import empty
 from test_ids import let_it_listen
-from test_join import Site, wait_for_words
+from test_join import Site
 
 CREATED = "created a new cluster"
 
@@ -31,8 +30,7 @@ def test_bootstrap_now_that_is_left_in_the_file_makes_no_second_cluster():
     with Cluster() as cluster:
         leader, first = cluster.leader, cluster.leader.status()["cluster"]
         lose_disk(leader)
-        leader.start()
-        wait_until(leader.is_ready, leader.log)
+        leader.bring_up()
         assert leader.status()["cluster"] == first and CREATED not in leader.log(), leader.log()
 
 
@@ -64,7 +62,7 @@ def test_a_first_host_without_join_waits_for_the_members_that_it_knew():
         assert leader.status()["role"] == "joining" and CREATED not in leader.log(), leader.log()
         for node in followers:
             node.start()
-        wait_for_words(leader, 'run "dlockctl invite leader" on a member, and "dlockctl join" here')
+        leader.wait_for_words('run "dlockctl invite leader" on a member, and "dlockctl join" here')
 
         # The setting that the journal names was not used for the old cluster, so it counts.
         assert "to create a new cluster instead, set [cluster] bootstrap = now\n" in leader.log()
@@ -79,7 +77,7 @@ def test_a_first_host_without_join_waits_for_the_members_that_it_knew():
 def test_the_journal_says_how_to_use_bootstrap_now_again():
     with Site(count=2) as site:
         leader = site.leader
-        follower = site.start(2, site.join(2, site.invite())[1])
+        follower = site.add(2)
         wait_until(lambda: knows(leader, follower), "the leader notes the member")
         lose_disk(leader)
         leader.start()
@@ -94,8 +92,8 @@ def test_the_journal_says_how_to_use_bootstrap_now_again():
 def test_a_leader_that_cannot_note_the_members_says_what_to_set():
     with Site(count=2) as site:
         (site.leader.config / "cluster").write_text("not a directory")
-        site.start(2, site.join(2, site.invite())[1])
-        wait_for_words(site.leader, "name other members in [cluster] join, and set bootstrap = auto")
+        site.add(2)
+        site.leader.wait_for_words("name other members in [cluster] join, and set bootstrap = auto")
 
 
 @needs_root

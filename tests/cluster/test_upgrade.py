@@ -1,18 +1,17 @@
 """From one feature level to the next, node by node: build/next is the same program one level higher, which adds an entry "next".
 And from the released version, whose links are not encrypted."""
 import fcntl
-import shutil
 import struct
 import threading
 
 import wire
 from hosts import Hosts
 from kinds import takes_long
-from nodes import BUILD, DLOCKD, Cluster, wait_until
+from nodes import BUILD, DLOCKD, Cluster, empty, picture, wait_until
 from test_care import members
 from test_install import make
 from test_load import check_history, finish, run_load
-from test_rescue import backup, dlockd, restore
+from test_rescue import backup, dlockd, only_a_backup, restore
 
 NEXT = BUILD / "next/dlockd"
 # Feature levels: of this program, and of build/next.
@@ -30,11 +29,10 @@ def tables(node):
     return {name: node.sql(f"SELECT * FROM {name}") for name in names}
 
 
-def upgrade(node):
+def upgrade(node, program=NEXT):
     node.stop()
-    node.program = NEXT
-    node.start()
-    wait_until(node.is_ready, lambda: f"{node.name} is back\n{node.log()[-2000:]}")
+    node.program = program
+    node.bring_up()
 
 
 def check_the_step(cluster):
@@ -114,19 +112,15 @@ def test_a_node_that_is_put_back_to_the_old_program_ends_with_what_to_do_and_its
             node.stop()
             before = tables(node)
             for start in range(2):
-                said = len(node.log())
-                node.launch()
-                assert node.wait_for_exit() == 1
-                line = node.log()[said:]
-                assert line.count("\n") == 1 and f"{node.data}/dlock.db belongs to a cluster" in line and "upgrade dlock-server on this host" in line, line
+                line = node.refusal()
+                assert f"{node.data}/dlock.db belongs to a cluster" in line and "upgrade dlock-server on this host" in line, line
                 assert tables(node) == before, "the database has changed"
                 # From the second time on there is nothing left in the WAL either.
-                files = {file.name: file.read_bytes() for file in node.data.iterdir()}
+                files = picture(node.data)
                 assert start == 0 or files == kept, "the files have changed"
                 kept = files
             node.program = new
-            node.start()
-            wait_until(node.is_ready, f"{node.name} is back")
+            node.bring_up()
         cluster.wait_for_voters(3)
 
 
@@ -143,8 +137,7 @@ def test_an_old_program_is_refused_by_a_newer_cluster_as_a_member_and_as_one_tha
         cluster.wait_for_voters(3)
         # What a node that was left behind may have: a database of before, and the identity of a member.
         joiner.kill()
-        old = Cluster(followers=2)
-        with old:
+        with Cluster(followers=2) as old:
             behind = old.followers[1]
             behind.stop()
             upgrade(old.leader)
@@ -171,28 +164,21 @@ def test_a_backup_keeps_its_level_and_an_old_program_refuses_one_of_a_newer_clus
         for done in (dlockd(leader, "--recover"), restore(leader, file)):
             assert done[0] == 1 and done[2].startswith("dlockd: ") and done[2].count("\n") == 1, done
         assert tables(leader) == before
-        shutil.rmtree(leader.data)
-        leader.data.mkdir()
+        empty(leader)
         status, out, error = restore(leader, file, "--accept-loss")
         assert status == 1 and out == "" and str(file) in error and "upgrade dlock-server" in error and error.count("\n") == 1, (status, out, error)
         assert list(leader.data.iterdir()) == []
         leader.program = NEXT
         assert restore(leader, file, "--accept-loss")[0] == 0
         assert leader.sql("SELECT substr(configuration, 2, 2) FROM meta") == [(struct.pack("<H", THEN),)]
-        leader.start()
-        wait_until(leader.is_ready, "it leads")
+        leader.bring_up()
         with leader.client("alice") as alice:
             kept = alice.check("kept")
             assert (kept.owner, kept.token) == ("alice", token), kept
 
 
 def test_a_backup_of_an_old_cluster_is_taken_by_a_newer_program():
-    with Cluster(followers=0) as cluster:
-        leader = cluster.leader
-        file = backup(cluster, "backup")
-        leader.stop()
-        shutil.rmtree(leader.data)
-        leader.data.mkdir()
+    with only_a_backup() as (leader, file):
         leader.program = NEXT
         assert restore(leader, file, "--accept-loss")[0] == 0
         assert leader.sql("SELECT substr(configuration, 2, 2) FROM meta") == [(struct.pack("<H", NOW),)]
@@ -217,10 +203,7 @@ def upgrade_of_the_released_version(order):
             wait_until(lambda: "before/" in capture.seen, "names of locks pass the network")
             for node in order(cluster):
                 before = recorder.counts["yes"]
-                node.stop()
-                node.program = DLOCKD
-                node.start()
-                wait_until(node.is_ready, lambda: f"{node.name} is back\n{node.log()[-2000:]}")
+                upgrade(node, DLOCKD)
                 expected = {each.name: "1.1.0" if each.program is DLOCKD else "1.0.0" for each in cluster.nodes}
                 wait_until(lambda: {name: member["version"] for name, member in members(cluster, node).items()} == expected, "members tells who is upgraded")
                 wait_until(lambda: recorder.counts["yes"] > before + 50 or any(thread.error for thread in threads), f"the cluster goes on with {node.name} upgraded")

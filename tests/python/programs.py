@@ -8,7 +8,7 @@ import sys
 import textwrap
 import threading
 
-from nodes import BUILD, PATIENCE, ROOT
+from nodes import BUILD, PATIENCE, ROOT, STEADY, Cluster
 from test_run import environment_of
 
 FOR_PYTHON = {"PYTHONPATH": str(ROOT / "src/python"), "LD_LIBRARY_PATH": str(BUILD)}
@@ -72,3 +72,9 @@ def run(cluster, text, **options):
     """The lines that such a program prints. It must succeed."""
     with Program(cluster, text, **options) as program:
         return program.finish()
+
+
+def run_alone(text, **options):
+    """The same on a new cluster of one node."""
+    with Cluster(followers=0, settings=STEADY) as cluster:
+        return run(cluster, text, **options)

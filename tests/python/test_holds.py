@@ -3,7 +3,7 @@ import sys
 
 from asking import shown
 from nodes import DLOCKCTL, STEADY, Cluster
-from programs import Program, run
+from programs import Program, run_alone
 from test_outage import started
 
 
@@ -43,131 +43,126 @@ def test_a_leader_changes_its_note():
 
 
 def test_a_thread_waits_for_a_hold_that_it_has_handed_on():
-    with Cluster(followers=0, settings=STEADY) as cluster:
-        run(cluster, """
-            import dlock, threading, time
-            from concurrent.futures import ThreadPoolExecutor
-            lock = dlock.lock("a", wait=True, slots=1)
+    run_alone("""
+        import dlock, threading, time
+        from concurrent.futures import ThreadPoolExecutor
+        lock = dlock.lock("a", wait=True, slots=1)
 
-            def release_for_waiter(held):
-                while not dlock.check("a").waiting:
-                    time.sleep(0.01)
-                held.release()
+        def release_for_waiter(held):
+            while not dlock.check("a").waiting:
+                time.sleep(0.01)
+            held.release()
 
-            threading.Thread(target=release_for_waiter, args=(lock.acquire(),), daemon=True).start()
-            lock.acquire().release()
-            with ThreadPoolExecutor(1) as pool:
-                for _ in range(2):
-                    pool.submit(release_for_waiter, lock.acquire())
-                    lock.acquire().release()
-                first = pool.submit(lock.acquire).result()
-                second = pool.submit(lock.acquire)
-                release_for_waiter(first)
-                second.result().release()
-        """)
+        threading.Thread(target=release_for_waiter, args=(lock.acquire(),), daemon=True).start()
+        lock.acquire().release()
+        with ThreadPoolExecutor(1) as pool:
+            for _ in range(2):
+                pool.submit(release_for_waiter, lock.acquire())
+                lock.acquire().release()
+            first = pool.submit(lock.acquire).result()
+            second = pool.submit(lock.acquire)
+            release_for_waiter(first)
+            second.result().release()
+    """)
 
 
 def test_no_thread_waits_for_itself():
-    with Cluster(followers=0, settings=STEADY) as cluster:
-        assert run(cluster, """
-            import asyncio, dlock, threading, time
+    assert run_alone("""
+        import asyncio, dlock, threading, time
 
-            def refused(wait):
-                try:
-                    dlock.lock("a", wait=wait).acquire().release()
-                except dlock.Held as error:
-                    print(error)
+        def refused(wait):
+            try:
+                dlock.lock("a", wait=wait).acquire().release()
+            except dlock.Held as error:
+                print(error)
 
-            def work():
-                held = dlock.lock("a").acquire()
-                other = threading.Thread(target=refused, args=(True,))
-                other.start()
-                while not dlock.check("a").waiting:
-                    time.sleep(0.01)
-                refused(3600)
-                held.release()
-                other.join()
+        def work():
+            held = dlock.lock("a").acquire()
+            other = threading.Thread(target=refused, args=(True,))
+            other.start()
+            while not dlock.check("a").waiting:
+                time.sleep(0.01)
+            refused(3600)
+            held.release()
+            other.join()
 
-            async def main():
-                async with dlock.lock("a"):
-                    refused(True)
+        async def main():
+            async with dlock.lock("a"):
+                refused(True)
 
-            thread = threading.Thread(target=work)
-            thread.start()
-            thread.join()
-            asyncio.run(main())
-        """) == ["a: this thread holds a, and would wait for itself"] * 2
+        thread = threading.Thread(target=work)
+        thread.start()
+        thread.join()
+        asyncio.run(main())
+    """) == ["a: this thread holds a, and would wait for itself"] * 2
 
 
 def test_a_program_does_not_wait_for_the_run_above_it():
-    with Cluster(followers=0, settings=STEADY) as cluster:
-        (line,) = run(cluster, """
-            import dlock
-            dlock.lock("ab", wait=True).acquire()
-            try:
-                dlock.lock("a", wait=True).acquire()
-            except dlock.Held as error:
-                print(error)
-        """, command=(DLOCKCTL, "run", "a", "--", sys.executable, "-c"))
-        assert line.startswith("a: your own caller holds a"), line
+    (line,) = run_alone("""
+        import dlock
+        dlock.lock("ab", wait=True).acquire()
+        try:
+            dlock.lock("a", wait=True).acquire()
+        except dlock.Held as error:
+            print(error)
+    """, command=(DLOCKCTL, "run", "a", "--", sys.executable, "-c"))
+    assert line.startswith("a: your own caller holds a"), line
 
 
 def test_a_returned_generator_or_future_keeps_the_lock():
-    with Cluster(followers=0, settings=STEADY) as cluster:
-        run(cluster, """
-            import asyncio, dlock, threading
-            from concurrent.futures import ThreadPoolExecutor
-            lock = dlock.lock("a", wait=True)
+    run_alone("""
+        import asyncio, dlock, threading
+        from concurrent.futures import ThreadPoolExecutor
+        lock = dlock.lock("a", wait=True)
 
-            def is_held():
-                return dlock.check("a", consistent=True) is not None
+        def is_held():
+            return dlock.check("a", consistent=True) is not None
 
-            rows = lock(lambda: (is_held() for _ in range(2)))
-            assert list(rows()) == [True, True] and not is_held()
-            unused = rows()
-            assert is_held()
-            unused.close()
-            assert not is_held()
-            rows()
-            assert not is_held()
+        rows = lock(lambda: (is_held() for _ in range(2)))
+        assert list(rows()) == [True, True] and not is_held()
+        unused = rows()
+        assert is_held()
+        unused.close()
+        assert not is_held()
+        rows()
+        assert not is_held()
 
-            go = threading.Event()
-            with ThreadPoolExecutor(1) as pool:
-                future = lock(lambda: pool.submit(lambda: go.wait() and is_held()))()
-                go.set()
-                assert future.result()
-            with lock:
-                pass
+        go = threading.Event()
+        with ThreadPoolExecutor(1) as pool:
+            future = lock(lambda: pool.submit(lambda: go.wait() and is_held()))()
+            go.set()
+            assert future.result()
+        with lock:
+            pass
 
-            async def work():
-                return await asyncio.to_thread(is_held)
+        async def work():
+            return await asyncio.to_thread(is_held)
 
-            async def main():
-                assert await lock(lambda: asyncio.ensure_future(work()))()
-                hidden = lock(lambda: work())
-                first = asyncio.create_task(hidden())
-                await asyncio.sleep(0)
-                assert await hidden() and await first
+        async def main():
+            assert await lock(lambda: asyncio.ensure_future(work()))()
+            hidden = lock(lambda: work())
+            first = asyncio.create_task(hidden())
+            await asyncio.sleep(0)
+            assert await hidden() and await first
 
-            asyncio.run(main())
-            assert not is_held()
-        """)
+        asyncio.run(main())
+        assert not is_held()
+    """)
 
 
 def test_a_hold_notices_a_fork_and_closed_descriptors_at_any_call():
-    with Cluster(followers=0, settings=STEADY) as cluster:
-        assert run(cluster, """
-            import ctypes, dlock, os
-            held = dlock.lock("a").acquire()
-            if ctypes.PyDLL(None).fork() == 0:
-                print(held.wait(), flush=True)
-                os._exit(0)
-            os.wait()
-            os.closerange(3, 1024)
-            files = [open(f"data{number}", "w") for number in range(20)]
-            if os.fork() == 0:
-                print(all(os.fstat(file.fileno()) for file in files), flush=True)
-                os._exit(0)
-            os.wait()
-            print(held.lost)
-        """) == ["True"] * 3
+    assert run_alone("""
+        import ctypes, dlock, os
+        held = dlock.lock("a").acquire()
+        if ctypes.PyDLL(None).fork() == 0:
+            print(held.wait(), flush=True)
+            os._exit(0)
+        os.wait()
+        os.closerange(3, 1024)
+        files = [open(f"data{number}", "w") for number in range(20)]
+        if os.fork() == 0:
+            print(all(os.fstat(file.fileno()) for file in files), flush=True)
+            os._exit(0)
+        os.wait()
+        print(held.lost)
+    """) == ["True"] * 3

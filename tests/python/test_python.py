@@ -4,7 +4,7 @@ import signal
 
 from asking import give_back, shown, take, wait_for_queue
 from nodes import STEADY, Cluster, for_seconds, wait_until
-from programs import Program, run
+from programs import Program, run, run_alone
 from test_care import wait_for_leader
 from test_tool import tool
 
@@ -83,114 +83,111 @@ def test_waiting_sharing_and_several_locks():
 
 
 def test_one_object_serves_many_with_statements():
-    with Cluster(followers=0, settings=STEADY) as cluster:
-        assert run(cluster, """
-            import asyncio, dlock, threading
-            lock = dlock.lock("db", shared=True)
+    assert run_alone("""
+        import asyncio, dlock, threading
+        lock = dlock.lock("db", shared=True)
 
-            async def read(meeting):
-                async with lock as held:
-                    await meeting.wait()
-                    held.check()
+        async def read(meeting):
+            async with lock as held:
+                await meeting.wait()
+                held.check()
 
-            async def main():
-                meeting = asyncio.Barrier(2)
-                await asyncio.gather(read(meeting), read(meeting))
+        async def main():
+            meeting = asyncio.Barrier(2)
+            await asyncio.gather(read(meeting), read(meeting))
 
-            asyncio.run(main())
-            assert dlock.check("db", consistent=True) is None
+        asyncio.run(main())
+        assert dlock.check("db", consistent=True) is None
 
-            alone = dlock.lock("alone", wait=True)
-            def work():
-                for _ in range(5):
-                    with alone as held:
-                        assert dlock.check("alone", consistent=True).token == held.token
-            threads = [threading.Thread(target=work) for _ in range(3)]
-            for thread in threads:
-                thread.start()
-            for thread in threads:
-                thread.join()
-            with dlock.lock("a").acquire() as held, lock:
-                assert dlock.check("a").token == held.token and dlock.check("db")
-            print([dlock.check(name, consistent=True) for name in ("a", "db", "alone")])
-        """) == ["[None, None, None]"]
+        alone = dlock.lock("alone", wait=True)
+        def work():
+            for _ in range(5):
+                with alone as held:
+                    assert dlock.check("alone", consistent=True).token == held.token
+        threads = [threading.Thread(target=work) for _ in range(3)]
+        for thread in threads:
+            thread.start()
+        for thread in threads:
+            thread.join()
+        with dlock.lock("a").acquire() as held, lock:
+            assert dlock.check("a").token == held.token and dlock.check("db")
+        print([dlock.check(name, consistent=True) for name in ("a", "db", "alone")])
+    """) == ["[None, None, None]"]
 
 
 def test_nobody_waits_for_itself():
-    with Cluster(followers=0, settings=STEADY) as cluster:
-        lines = run(cluster, """
-            import dlock, threading
+    lines = run_alone("""
+        import dlock, threading
 
-            def refused(*names, **options):
-                try:
-                    dlock.lock(*names, wait=True, **options).acquire().release()
-                except dlock.Held as error:
-                    print(error)
+        def refused(*names, **options):
+            try:
+                dlock.lock(*names, wait=True, **options).acquire().release()
+            except dlock.Held as error:
+                print(error)
 
-            with dlock.lock("a") as held:
-                refused("a")
-                refused("b", "a")
-                refused("a", shared=True)
-                other = threading.Thread(target=refused, args=("a",))
-                other.start()
-            other.join()
-            with dlock.lock("r", shared=True):
-                refused("r", shared=True)
-            with dlock.lock("a", slots=2), dlock.lock("a", slots=2, wait=True):
-                refused("a", slots=2)
-            held = dlock.lock("a").acquire()
+        with dlock.lock("a") as held:
             refused("a")
-            held.release()
-            refused("a")
-        """)
-        assert lines == [f"{names}: this thread holds a, and would wait for itself" for names in ("a", "b, a", "a", "a", "a")], lines
+            refused("b", "a")
+            refused("a", shared=True)
+            other = threading.Thread(target=refused, args=("a",))
+            other.start()
+        other.join()
+        with dlock.lock("r", shared=True):
+            refused("r", shared=True)
+        with dlock.lock("a", slots=2), dlock.lock("a", slots=2, wait=True):
+            refused("a", slots=2)
+        held = dlock.lock("a").acquire()
+        refused("a")
+        held.release()
+        refused("a")
+    """)
+    assert lines == [f"{names}: this thread holds a, and would wait for itself" for names in ("a", "b, a", "a", "a", "a")], lines
 
 
 def test_a_decorated_function_has_the_lock_until_it_is_finished():
-    with Cluster(followers=0, settings=STEADY) as cluster:
-        lines = run(cluster, """
-            import asyncio, contextlib, dlock, functools
+    lines = run_alone("""
+        import asyncio, contextlib, dlock, functools
 
-            def plain(function):
-                @functools.wraps(function)
-                def wrapper(*arguments):
-                    return function(*arguments)
-                return wrapper
+        def plain(function):
+            @functools.wraps(function)
+            def wrapper(*arguments):
+                return function(*arguments)
+            return wrapper
 
-            def finished(function):
-                @functools.wraps(function)
-                def wrapper(*arguments):
-                    return asyncio.run(function(*arguments))
-                return wrapper
+        def finished(function):
+            @functools.wraps(function)
+            def wrapper(*arguments):
+                return asyncio.run(function(*arguments))
+            return wrapper
 
-            async def work(where):
-                await asyncio.sleep(0.01)
-                print(where, (await asyncio.to_thread(dlock.check, "a", consistent=True)) is not None)
+        async def work(where):
+            await asyncio.sleep(0.01)
+            print(where, (await asyncio.to_thread(dlock.check, "a", consistent=True)) is not None)
 
-            wrapped = dlock.lock("a", wait=True)(plain(work))
-            asyncio.run(wrapped("made outside"))
+        wrapped = dlock.lock("a", wait=True)(plain(work))
+        asyncio.run(wrapped("made outside"))
 
-            async def main():
-                await asyncio.gather(wrapped("first"), wrapped("second"))
-            asyncio.run(main())
-            dlock.lock("a")(finished(work))("finished")
-            asyncio.run(dlock.lock("a")(lambda: work("lambda"))())
+        async def main():
+            await asyncio.gather(wrapped("first"), wrapped("second"))
+        asyncio.run(main())
+        dlock.lock("a")(finished(work))("finished")
+        asyncio.run(dlock.lock("a")(lambda: work("lambda"))())
 
-            @contextlib.contextmanager
-            def made():
-                print("begun")
-                yield
-            async def rows():
-                yield print("begun")
-            for call in (dlock.lock("a")(made), dlock.lock("a")(plain(rows))):
-                try:
-                    call()
-                except TypeError as error:
-                    print("refused")
-            print(dlock.check("a", consistent=True))
-        """)
-        assert sorted(lines[1:3]) == ["first True", "second True"], lines
-        assert [lines[0], *lines[3:]] == ["made outside True", "finished True", "lambda True", "refused", "refused", "None"], lines
+        @contextlib.contextmanager
+        def made():
+            print("begun")
+            yield
+        async def rows():
+            yield print("begun")
+        for call in (dlock.lock("a")(made), dlock.lock("a")(plain(rows))):
+            try:
+                call()
+            except TypeError as error:
+                print("refused")
+        print(dlock.check("a", consistent=True))
+    """)
+    assert sorted(lines[1:3]) == ["first True", "second True"], lines
+    assert [lines[0], *lines[3:]] == ["made outside True", "finished True", "lambda True", "refused", "refused", "None"], lines
 
 
 def test_a_program_names_its_servers():
@@ -216,64 +213,61 @@ def test_a_program_names_its_servers():
 
 
 def test_the_module_notices_what_became_of_its_process():
-    with Cluster(followers=0, settings=STEADY) as cluster:
-        # uWSGI forks in C, and python-daemon closes all descriptors. The numbers then belong to other files.
-        assert run(cluster, """
-            import ctypes, dlock, os
-            with dlock.lock("a") as held:
-                child = ctypes.CDLL(None).fork()
-                if child == 0:
-                    with dlock.lock("b"):
-                        print(held.lost, flush=True)
-                    os._exit(0)
-                assert os.waitpid(child, 0)[1] == 0 and not held.lost
-            held = dlock.lock("c").acquire()
-            os.closerange(3, 1024)
-            files = [open(f"data{number}", "w+b", buffering=0) for number in range(20)]
-            with dlock.lock("d"):
-                pass
-            try:
-                held.release()
-            except dlock.Lost as error:
-                print(error)
-            print(sum(os.path.getsize(file.name) for file in files))
-        """) == ["True", "c: the program closed the descriptors of dlock", "0"]
+    # uWSGI forks in C, and python-daemon closes all descriptors. The numbers then belong to other files.
+    assert run_alone("""
+        import ctypes, dlock, os
+        with dlock.lock("a") as held:
+            child = ctypes.CDLL(None).fork()
+            if child == 0:
+                with dlock.lock("b"):
+                    print(held.lost, flush=True)
+                os._exit(0)
+            assert os.waitpid(child, 0)[1] == 0 and not held.lost
+        held = dlock.lock("c").acquire()
+        os.closerange(3, 1024)
+        files = [open(f"data{number}", "w+b", buffering=0) for number in range(20)]
+        with dlock.lock("d"):
+            pass
+        try:
+            held.release()
+        except dlock.Lost as error:
+            print(error)
+        print(sum(os.path.getsize(file.name) for file in files))
+    """) == ["True", "c: the program closed the descriptors of dlock", "0"]
 
 
 def test_no_caller_waits_for_a_thread_that_has_ended():
-    with Cluster(followers=0, settings=STEADY) as cluster:
-        assert run(cluster, """
-            import dlock, sys, threading
-            threading.excepthook = lambda arguments: None
-            held = dlock.lock("a").acquire()
-            held._engine.post(sys.exit)
-            print(held.wait())
-            with dlock.lock("b"):
-                print("a new one")
-        """) == ["True", "a new one"]
+    assert run_alone("""
+        import dlock, sys, threading
+        threading.excepthook = lambda arguments: None
+        held = dlock.lock("a").acquire()
+        held._engine.post(sys.exit)
+        print(held.wait())
+        with dlock.lock("b"):
+            print("a new one")
+    """) == ["True", "a new one"]
 
 
 def test_wrong_arguments_are_refused_before_anything_happens():
-    with Cluster(followers=0) as cluster:
-        run(cluster, """
-            import dlock, math
-            wrong = [dict(ttl=0), dict(ttl=-1), dict(ttl=1e9), dict(ttl=math.inf), dict(ttl=math.nan), dict(wait=math.nan), dict(wait=-1), dict(slots=-1),
-                     dict(slots=5000), dict(slots=65535), dict(slots=2**32 + 2), dict(slots=2.5),
-                     dict(shared=True, slots=2), dict(lock_delay=-1), dict(timeout=-1), dict(note="a\\0b"), dict(note="x" * 300)]
-            calls = [lambda options=options: dlock.lock("x", **options).acquire() for options in wrong]
-            calls += [lambda name=name: dlock.lock(name).acquire() for name in ("", "a\\0b", "x" * 256, "a\\nb")]
-            calls += [lambda: dlock.lock(), lambda: dlock.lock("a", "a").acquire(), lambda: dlock.lock(*map(str, range(9))).acquire()]
-            calls += [lambda: dlock.check("a\\0b"), lambda: list(dlock.locks("x" * 256)), lambda: next(iter(dlock.watch("", exact=True)))]
-            calls += [lambda token=token: dlock.fence("fence", token).__enter__() for token in (-1, 0, 2**64)] + [lambda: dlock.fence("a\\0b", 1).__enter__()]
-            for number, call in enumerate(calls):
-                try:
-                    call()
-                except ValueError as error:
-                    assert str(error) and "\\n" not in str(error), error
-                else:
-                    raise AssertionError(f"call {number} is accepted")
-            assert not list(dlock.locks())
-        """)
+    run_alone("""
+        import dlock, math
+        wrong = [dict(ttl=0), dict(ttl=-1), dict(ttl=1e9), dict(ttl=math.inf), dict(ttl=math.nan), dict(wait=math.nan), dict(wait=-1), dict(slots=-1),
+                 dict(slots=5000), dict(slots=65535), dict(slots=2**32 + 2), dict(slots=2.5),
+                 dict(shared=True, slots=2), dict(lock_delay=-1), dict(timeout=-1), dict(note="a\\0b"), dict(note="x" * 300)]
+        calls = [lambda options=options: dlock.lock("x", **options).acquire() for options in wrong]
+        calls += [lambda name=name: dlock.lock(name).acquire() for name in ("", "a\\0b", "x" * 256, "a\\nb")]
+        calls += [lambda: dlock.lock(), lambda: dlock.lock("a", "a").acquire(), lambda: dlock.lock(*map(str, range(9))).acquire()]
+        calls += [lambda: dlock.check("a\\0b"), lambda: list(dlock.locks("x" * 256)), lambda: next(iter(dlock.watch("", exact=True)))]
+        calls += [lambda token=token: dlock.fence("fence", token).__enter__() for token in (-1, 0, 2**64)] + [lambda: dlock.fence("a\\0b", 1).__enter__()]
+        for number, call in enumerate(calls):
+            try:
+                call()
+            except ValueError as error:
+                assert str(error) and "\\n" not in str(error), error
+            else:
+                raise AssertionError(f"call {number} is accepted")
+        assert not list(dlock.locks())
+    """)
 
 
 def test_a_loss_is_told_while_the_block_runs_and_at_its_end():
@@ -329,44 +323,41 @@ def test_a_lock_is_lost_in_time_when_the_nodes_are_gone(seconds):
                 print(error)
         """) as program:
         assert program.line() == "held"
-        for node in cluster.nodes:
-            node.kill()
+        cluster.kill()
         assert program.line() == "lost"
         assert len(program.finish()) == 2
 
 
 @for_seconds
 def test_a_thread_that_kept_the_gil_for_too_long_sees_that_the_lock_is_lost(seconds):
-    with Cluster(followers=0) as cluster:
-        assert run(cluster, f"""
-            import ctypes, dlock
-            try:
-                with dlock.lock("a", ttl={seconds}) as held:
-                    ctypes.PyDLL(None).sleep({seconds} + 1)
-                    assert held.lost
-            except dlock.Lost as error:
-                print(error)
-        """)[0].startswith("a: ")
+    assert run_alone(f"""
+        import ctypes, dlock
+        try:
+            with dlock.lock("a", ttl={seconds}) as held:
+                ctypes.PyDLL(None).sleep({seconds} + 1)
+                assert held.lost
+        except dlock.Lost as error:
+            print(error)
+    """)[0].startswith("a: ")
 
 
 def test_a_busy_program_keeps_its_lock():
-    with Cluster(followers=0, settings=STEADY) as cluster:
-        # Several threads that compute, and more than a time to live.
-        run(cluster, """
-            import dlock, os, threading, time
-            seconds = max(3, float(os.environ["PATIENCE"]) / 10)
-            with dlock.lock("a", ttl=seconds) as held:
-                end = time.monotonic() + 1.5 * seconds
-                def compute():
-                    while time.monotonic() < end:
-                        sum(range(1000))
-                threads = [threading.Thread(target=compute) for _ in range(3)]
-                for thread in threads:
-                    thread.start()
-                for thread in threads:
-                    thread.join()
-                held.check()
-        """)
+    # Several threads that compute, and more than a time to live.
+    run_alone("""
+        import dlock, os, threading, time
+        seconds = max(3, float(os.environ["PATIENCE"]) / 10)
+        with dlock.lock("a", ttl=seconds) as held:
+            end = time.monotonic() + 1.5 * seconds
+            def compute():
+                while time.monotonic() < end:
+                    sum(range(1000))
+            threads = [threading.Thread(target=compute) for _ in range(3)]
+            for thread in threads:
+                thread.start()
+            for thread in threads:
+                thread.join()
+            held.check()
+    """)
 
 
 def test_after_fork_a_lock_belongs_to_the_parent():
@@ -398,23 +389,22 @@ def test_after_fork_a_lock_belongs_to_the_parent():
 
 
 def test_a_finalizer_can_release_a_lock_in_any_thread():
-    with Cluster(followers=0) as cluster:
-        run(cluster, """
-            import dlock, gc, time
+    run_alone("""
+        import dlock, gc, time
 
-            class Work:
-                def __init__(self):
-                    self.held, self.cycle = dlock.lock("a").acquire(), self
+        class Work:
+            def __init__(self):
+                self.held, self.cycle = dlock.lock("a").acquire(), self
 
-                def __del__(self):
-                    self.held.release()
+            def __del__(self):
+                self.held.release()
 
-            gc.disable()
-            thread = Work().held._engine
-            thread.post(gc.collect)
-            while dlock.check("a"):
-                time.sleep(0.01)
-        """)
+        gc.disable()
+        thread = Work().held._engine
+        thread.post(gc.collect)
+        while dlock.check("a"):
+            time.sleep(0.01)
+    """)
 
 
 def test_a_lock_is_free_when_its_program_ends_in_any_way():
@@ -504,62 +494,61 @@ def test_an_interrupted_wait_leaves_nothing_behind():
 
 
 def test_an_interrupt_at_any_instruction_leaves_no_lock():
-    with Cluster(followers=0, settings=STEADY) as cluster:
-        lines = run(cluster, """
-            import dis, dlock, gc, itertools, sys
+    lines = run_alone("""
+        import dis, dlock, gc, itertools, sys
 
-            # The release must not need the collector. It would also run finalizers of earlier rounds in the middle of later ones.
-            gc.disable()
+        # The release must not need the collector. It would also run finalizers of earlier rounds in the middle of later ones.
+        gc.disable()
 
-            def interrupt(left):
-                \"""Raises at the instruction of the module that has this number.\"""
-                def trace(frame, event, argument):
-                    nonlocal left
-                    # Python handles no signal in the middle of Descriptor.close.
-                    if "/dlock/_" not in frame.f_code.co_filename or frame.f_code.co_name == "close":
-                        return None
-                    frame.f_trace_opcodes = True
-                    # Between the last instruction of a function and the next one of its caller, Python handles no signal.
-                    left -= event == "opcode" and frame.f_code.co_code[frame.f_lasti] != dis.opmap["RETURN_VALUE"]
-                    if left == 0:
-                        raise KeyboardInterrupt
-                    return trace
-                sys.settrace(trace)
+        def interrupt(left):
+            \"""Raises at the instruction of the module that has this number.\"""
+            def trace(frame, event, argument):
+                nonlocal left
+                # Python handles no signal in the middle of Descriptor.close.
+                if "/dlock/_" not in frame.f_code.co_filename or frame.f_code.co_name == "close":
+                    return None
+                frame.f_trace_opcodes = True
+                # Between the last instruction of a function and the next one of its caller, Python handles no signal.
+                left -= event == "opcode" and frame.f_code.co_code[frame.f_lasti] != dis.opmap["RETURN_VALUE"]
+                if left == 0:
+                    raise KeyboardInterrupt
+                return trace
+            sys.settrace(trace)
 
-            def use():
-                with make():
+        def use():
+            with make():
+                pass
+
+        def acquire():
+            held = make().acquire()
+            sys.settrace(None)
+            held.release()
+
+        def make():
+            # If the last one has left something, this waits in vain.
+            return dlock.lock("a", ttl=3600, wait=True, timeout=600)
+
+        def write():
+            with dlock.fence("fence", 1, wait=False):
+                pass
+
+        for work in (use, acquire, write):
+            # Never. Python 3.12 tells of instructions only from the second time on.
+            interrupt(-1)
+            work()
+            for number in itertools.count(1):
+                interrupt(number)
+                try:
+                    work()
+                    break
+                except KeyboardInterrupt:
                     pass
-
-            def acquire():
-                held = make().acquire()
-                sys.settrace(None)
-                held.release()
-
-            def make():
-                # If the last one has left something, this waits in vain.
-                return dlock.lock("a", ttl=3600, wait=True, timeout=600)
-
-            def write():
-                with dlock.fence("fence", 1, wait=False):
-                    pass
-
-            for work in (use, acquire, write):
-                # Never. Python 3.12 tells of instructions only from the second time on.
-                interrupt(-1)
-                work()
-                for number in itertools.count(1):
-                    interrupt(number)
-                    try:
-                        work()
-                        break
-                    except KeyboardInterrupt:
-                        pass
-                    finally:
-                        sys.settrace(None)
-                    print(number)
-                print("done")
-        """)
-        assert lines.count("done") == 3 and len(lines) > 500, lines[-1]
+                finally:
+                    sys.settrace(None)
+                print(number)
+            print("done")
+    """)
+    assert lines.count("done") == 3 and len(lines) > 500, lines[-1]
 
 
 def test_many_waits_do_not_keep_a_program_from_releasing():
@@ -583,37 +572,35 @@ def test_many_waits_do_not_keep_a_program_from_releasing():
 
 
 def test_any_number_of_locks_is_acquired_and_released_at_once():
-    with Cluster(followers=0, settings=STEADY) as cluster:
-        run(cluster, """
-            import dlock
-            from concurrent.futures import Future
-            futures = [Future() for _ in range(3000)]
-            for number, future in enumerate(futures):
-                dlock.lock(f"n/{number}", ttl=3600)._ask(future)
-            holds = [future.result() for future in futures]
-            for hold in holds:
-                hold._begin_release()
-            for hold in holds:
-                hold.release()
-            assert not list(dlock.locks())
-        """)
+    run_alone("""
+        import dlock
+        from concurrent.futures import Future
+        futures = [Future() for _ in range(3000)]
+        for number, future in enumerate(futures):
+            dlock.lock(f"n/{number}", ttl=3600)._ask(future)
+        holds = [future.result() for future in futures]
+        for hold in holds:
+            hold._begin_release()
+        for hold in holds:
+            hold.release()
+        assert not list(dlock.locks())
+    """)
 
 
 def test_a_lock_that_cannot_be_renewed_is_given_back():
-    with Cluster(followers=0, settings=STEADY) as cluster:
-        run(cluster, """
-            import dlock, errno
-            from dlock import _library
-            # As with too many holds, or without memory.
-            _library.library.dlock_hold_new = lambda *arguments: -errno.EAGAIN
-            try:
-                dlock.lock("a", ttl=3600).acquire()
-            except dlock.Error:
-                while dlock.check("a"):
-                    pass
-            else:
-                raise AssertionError("nobody renews it")
-        """)
+    run_alone("""
+        import dlock, errno
+        from dlock import _library
+        # As with too many holds, or without memory.
+        _library.library.dlock_hold_new = lambda *arguments: -errno.EAGAIN
+        try:
+            dlock.lock("a", ttl=3600).acquire()
+        except dlock.Error:
+            while dlock.check("a"):
+                pass
+        else:
+            raise AssertionError("nobody renews it")
+    """)
 
 
 def test_asyncio():
@@ -710,39 +697,38 @@ def test_watches_tell_every_change_across_a_failover():
 
 
 def test_a_fence_refuses_former_holders_and_lets_one_write_at_a_time():
-    with Cluster(followers=0) as cluster:
-        run(cluster, """
-            import dlock, threading
-            writes = []
+    run_alone("""
+        import dlock, threading
+        writes = []
 
-            def write(token):
-                with dlock.fence("fence", token):
-                    writes.append(token)
+        def write(token):
+            with dlock.fence("fence", token):
+                writes.append(token)
 
-            with dlock.fence("fence", 12):
-                try:
-                    dlock.fence("fence", 13, wait=False).__enter__()
-                except BlockingIOError:
-                    pass
-                else:
-                    raise AssertionError("two write")
-                thread = threading.Thread(target=write, args=(13,))
-                thread.start()
-                assert not writes
-            thread.join()
-            write(13)
-            assert writes == [13, 13]
+        with dlock.fence("fence", 12):
             try:
-                write(12)
-            except dlock.Lost as error:
-                assert str(error) == "fence: token 12 is refused, because 13 was accepted before", error
+                dlock.fence("fence", 13, wait=False).__enter__()
+            except BlockingIOError:
+                pass
             else:
-                raise AssertionError("a former holder writes")
-            try:
-                dlock.fence("no/directory/fence", 1).__enter__()
-            except FileNotFoundError as error:
-                assert error.filename == "no/directory/fence"
-        """)
+                raise AssertionError("two write")
+            thread = threading.Thread(target=write, args=(13,))
+            thread.start()
+            assert not writes
+        thread.join()
+        write(13)
+        assert writes == [13, 13]
+        try:
+            write(12)
+        except dlock.Lost as error:
+            assert str(error) == "fence: token 12 is refused, because 13 was accepted before", error
+        else:
+            raise AssertionError("a former holder writes")
+        try:
+            dlock.fence("no/directory/fence", 1).__enter__()
+        except FileNotFoundError as error:
+            assert error.filename == "no/directory/fence"
+    """)
 
 
 def test_the_examples_of_the_docstrings():

@@ -3,7 +3,7 @@ import subprocess
 
 from kinds import needs_more_packages
 from nodes import PATIENCE, STEADY, Cluster, wait_until
-from programs import Program, run
+from programs import Program, run_alone
 
 # These libraries are packages for Debian's Python.
 DEBIAN = ("/usr/bin/python3", "-u", "-c")
@@ -26,15 +26,13 @@ GREEN = """
 
 
 def test_a_program_without_poll_works():
-    with Cluster(followers=0, settings=STEADY) as cluster:
-        assert run(cluster, GREEN.format(patch="import select; del select.poll, select.epoll")) == [str([True] * 5)]
+    assert run_alone(GREEN.format(patch="import select; del select.poll, select.epoll")) == [str([True] * 5)]
 
 
 @needs_more_packages
 def test_green_threads_wait_for_locks():
-    with Cluster(followers=0, settings=STEADY) as cluster:
-        for patch in "import eventlet; eventlet.monkey_patch()", "import gevent.monkey; gevent.monkey.patch_all()":
-            assert run(cluster, GREEN.format(patch=patch), command=DEBIAN) == [str([True] * 5)], patch
+    for patch in "import eventlet; eventlet.monkey_patch()", "import gevent.monkey; gevent.monkey.patch_all()":
+        assert run_alone(GREEN.format(patch=patch), command=DEBIAN) == [str([True] * 5)], patch
 
 
 @needs_more_packages

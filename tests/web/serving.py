@@ -107,6 +107,9 @@ class Web:
         described.compare(method, path, answer.status, answer.headers, answer.body)
         return answer
 
+    def wait_until_read(self):
+        wait_until(lambda: all(unread == 0 for _, unread in connections_to(self.port)), "dlock-web reads the requests")
+
     def get(self, path, **more):
         """The JSON of a success."""
         answer = self.ask("GET", path, **more)

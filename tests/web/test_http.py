@@ -204,27 +204,26 @@ def test_one_user_leaves_clients_and_streams_to_others():
             assert begin(stack, web, "GET", "/v1/events").getresponse().status == 200
 
 
-def elsewhere(network, web, *request):
-    """The status of a request from another host."""
-    return on_host(network, CLIENTS, lambda: web.ask(*request)).status
+@contextlib.contextmanager
+def on_its_own_host(cluster, settings):
+    """(a dlock-web, a function that returns the status of a request from another host)"""
+    with contextlib.closing(Network(NETWORK, [1])) as network:
+        port, path = Port().number, cluster.directory / "remote.sock"
+        web = Web(cluster, settings, network.prefix(1), f"{path}, {address(1)}:{port}")
+        web.socket, web.host, web.port = path, address(1), port
+        with web:
+            yield web, lambda *request: on_host(network, CLIENTS, lambda: web.ask(*request)).status
 
 
 @needs_root
 def test_other_hosts_can_read_only_if_the_settings_say_so():
-    network = Network(NETWORK, [1])
-    try:
-        with Cluster(followers=0) as cluster:
-            port = Port().number
-            for settings, status in (("", 403), ("[web]\nallow_remote = yes\n", 200)):
-                web = Web(cluster, settings, network.prefix(1), f"{cluster.directory}/remote.sock, {address(1)}:{port}")
-                web.socket, web.host, web.port = cluster.directory / "remote.sock", address(1), port
-                with web:
-                    assert elsewhere(network, web, "GET", "/v1/locks") == status
-                    for method, path, body in (("PUT", "/v1/locks/a", {}), ("LOCK", "/terraform/a", {"ID": "x"})):
-                        assert elsewhere(network, web, method, path, body) == 403
-                    assert not web.get("/v1/locks/a", local=True)["held"]
-    finally:
-        network.close()
+    with Cluster(followers=0) as cluster:
+        for settings, status in (("", 403), ("[web]\nallow_remote = yes\n", 200)):
+            with on_its_own_host(cluster, settings) as (web, elsewhere):
+                assert elsewhere("GET", "/v1/locks") == status
+                for method, path, body in (("PUT", "/v1/locks/a", {}), ("LOCK", "/terraform/a", {"ID": "x"})):
+                    assert elsewhere(method, path, body) == 403
+                assert not web.get("/v1/locks/a", local=True)["held"]
 
 
 @needs_root

@@ -12,8 +12,8 @@ import urllib.parse
 
 from asking import give_back, shown, take, tokens_of, wait_for_queue
 from kinds import takes_long
-from nodes import PATIENCE, ROOT, Cluster, ms, wait_until
-from serving import Events, Web, connections_to, hold_all
+from nodes import PATIENCE, ROOT, Cluster, go_on, ms, pause, wait_until
+from serving import Events, Web, hold_all
 from test_http import begin, kind
 from test_memory import is_sanitized, own_mib
 from test_tool import tool
@@ -75,9 +75,8 @@ def test_a_holder_that_asks_again_has_one_lock():
 
 def send(stack, web, fields):
     """Asks for the lock "db", and waits for no answer."""
-    connection = stack.enter_context(contextlib.closing(web.connect()))
-    connection.request("PUT", "/v1/locks/db", json.dumps(fields), {"Content-Type": "application/json"})
-    wait_until(lambda: all(unread == 0 for _, unread in connections_to(web.port)), "dlock-web reads the request")
+    connection = begin(stack, web, "PUT", "/v1/locks/db", fields)
+    web.wait_until_read()
     return connection
 
 
@@ -113,14 +112,12 @@ def test_clients_whose_answers_are_lost_at_its_end_hold_no_locks():
     info = {"ID": "0c7a5dbf-8a3c-4f0a-9d1e-000000000001"}
     with Cluster() as cluster, contextlib.ExitStack() as stack:
         with Web(cluster) as web:
-            for node in cluster.followers:
-                node.process.send_signal(signal.SIGSTOP)
+            pause(cluster.followers)
             connections = [begin(stack, web, "PUT", "/v1/locks/db", {"ttl_ms": ms(600)}), begin(stack, web, "LOCK", "/terraform/shop", info)]
-            wait_until(lambda: all(unread == 0 for _, unread in connections_to(web.port)), "dlock-web reads the requests")
+            web.wait_until_read()
             web.process.send_signal(signal.SIGTERM)
             assert [connection.getresponse().status for connection in connections] == [503, 503]
-            for node in cluster.followers:
-                node.process.send_signal(signal.SIGCONT)
+            go_on(cluster.followers)
         wait_until(lambda: tokens_of(cluster, "db") == tokens_of(cluster, "terraform/shop") == [], "the locks are released")
 
 
@@ -188,11 +185,10 @@ def test_a_request_waits_for_its_lock_while_the_leader_is_lost():
 
 
 def test_a_wait_ends_with_its_time_or_its_client():
-    with Cluster(followers=0) as cluster, Web(cluster) as web:
+    with Cluster(followers=0) as cluster, Web(cluster) as web, contextlib.ExitStack() as stack:
         token = web.take("db", ttl_ms=ms(600))
         assert kind(web.acquire("db", wait_ms=100)) == (409, "held")
-        connection = web.connect()
-        connection.request("PUT", "/v1/locks/db", b'{"wait_ms": 3600000}', {"Content-Type": "application/json"})
+        connection = begin(stack, web, "PUT", "/v1/locks/db", {"wait_ms": 3_600_000})
         wait_for_queue(cluster, "db", 1)
         connection.close()
         wait_for_queue(cluster, "db", 0)
@@ -201,11 +197,10 @@ def test_a_wait_ends_with_its_time_or_its_client():
 
 
 def test_a_holder_that_lost_its_connection_waits_on():
-    with Cluster(followers=0) as cluster, Web(cluster) as web:
+    with Cluster(followers=0) as cluster, Web(cluster) as web, contextlib.ExitStack() as stack:
         token = web.take("db", ttl_ms=ms(600))
         for _ in range(3):
-            connection = web.connect()
-            connection.request("PUT", "/v1/locks/db", b'{"holder": "job", "wait_ms": 3600000}', {"Content-Type": "application/json"})
+            connection = begin(stack, web, "PUT", "/v1/locks/db", {"holder": "job", "wait_ms": 3_600_000})
             wait_for_queue(cluster, "db", 1)
             connection.close()
         waiter = Asking(web, "db", holder="job", wait_ms=ms(600), ttl_ms=ms(60))

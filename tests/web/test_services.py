@@ -6,11 +6,10 @@ import struct
 import wire
 from hosts import Hosts
 from kinds import needs_browser, needs_root
-from network import Network, address
-from nodes import NETWORK, Cluster, Port, for_seconds, ms, wait_until
+from nodes import Cluster, for_seconds, ms, wait_until
 from serving import Web
 from test_guests import join
-from test_http import elsewhere
+from test_http import on_its_own_host
 from test_page import HOSTILE, opened
 
 
@@ -76,19 +75,12 @@ def test_only_the_host_that_holds_the_lock_says_here_also_if_it_is_a_guest():
 
 @needs_root
 def test_allow_remote_health_shows_other_hosts_nothing_else():
-    network = Network(NETWORK, [1])
-    try:
-        with Cluster(followers=0) as cluster:
-            port, path = Port().number, cluster.directory / "remote.sock"
-            web = Web(cluster, "[web]\nallow_remote = health\n", network.prefix(1), f"{path}, {address(1)}:{port}")
-            web.socket, web.host, web.port = path, address(1), port
-            ask_as_hold(cluster.leader, "first", "app", "")
-            with web:
-                expected = {"/health": 200, "/here/app": 200, "/here/../v1/locks": 503, "/healthy": 403, "/": 403,
-                            "/v1/locks/app": 403, "/v1/services": 403, "/metrics": 403}
-                assert {path: elsewhere(network, web, "GET", path) for path in expected} == expected
-    finally:
-        network.close()
+    with Cluster(followers=0) as cluster:
+        ask_as_hold(cluster.leader, "first", "app", "")
+        with on_its_own_host(cluster, "[web]\nallow_remote = health\n") as (_, elsewhere):
+            expected = {"/health": 200, "/here/app": 200, "/here/../v1/locks": 503, "/healthy": 403, "/": 403,
+                        "/v1/locks/app": 403, "/v1/services": 403, "/metrics": 403}
+            assert {path: elsewhere("GET", path) for path in expected} == expected
 
 
 def host(name, **more):

@@ -5,11 +5,10 @@ import re
 import subprocess
 
 from asking import give_back, take, wait_for_queue
-from nodes import PATIENCE, Cluster, ms, wait_until
+from nodes import PATIENCE, Cluster, go_on, ms, pause, wait_until
 from serving import Web
 from test_http import begin, kind
 from test_proxies import MANUAL
-from test_undone import go_on, pause
 
 LONG = {"ttl_ms": ms(600)}
 

@@ -82,7 +82,7 @@ def send_and_leave(web, lock_info):
     """Terraform asks for the lock, and does not wait for the answer."""
     connection = web.connect()
     connection.request("LOCK", "/terraform/shop", json.dumps(lock_info), {"Content-Type": "application/json"})
-    wait_until(lambda: all(unread == 0 for _, unread in connections_to(web.port)), "dlock-web reads the request")
+    web.wait_until_read()
     connection.close()
 
 

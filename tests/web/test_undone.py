@@ -1,22 +1,11 @@
 """Locks over HTTP whose clients were told "unknown", or nothing: nobody holds them for good."""
 import contextlib
-import signal
 
 from asking import history, shown, tokens_of
-from nodes import Cluster, ms, wait_until
+from nodes import Cluster, go_on, ms, pause, wait_until
 from serving import Web
 from test_http import begin
 from test_terraform import info
-
-
-def pause(nodes):
-    for node in nodes:
-        node.process.send_signal(signal.SIGSTOP)
-
-
-def go_on(nodes):
-    for node in nodes:
-        node.process.send_signal(signal.SIGCONT)
 
 
 def test_a_lock_that_was_answered_with_503_is_not_held_later():
