@@ -6,9 +6,8 @@ import subprocess
 from hosts import Hosts, on_host
 from kinds import needs_root
 from network import address
-from nodes import DLOCKD, PATIENCE, Cluster, wait_until
+from nodes import DLOCKD, PATIENCE, wait_until
 from test_tool import tool
-from test_witness import Witness
 
 USER = 12345
 
@@ -101,16 +100,3 @@ def test_users_of_a_guest_keep_their_locks_in_a_recovered_cluster():
             tool(cluster, "forget-cluster", user=user)
         is_refused(cluster, join(cluster, 4, "--guest"), "unlock", "a")
         works(cluster, join(cluster, 3, "--guest"), "unlock", "a")
-
-
-def test_the_last_voter_that_serves_clients_is_not_removed():
-    with Cluster(followers=1) as cluster:
-        leader, follower = cluster.nodes
-        witness = Witness(cluster.directory, "follower-2", [leader.peer])
-        cluster.nodes.append(witness)
-        witness.launch()
-        wait_until(lambda: leader.status()["voters"] == 3, lambda: f"the witness votes\n{witness.log()}")
-        assert tool(cluster, "remove", follower.name, server=leader.address)[0] == 0
-        status, _, error = tool(cluster, "remove", leader.name, server=leader.address)
-        assert status == 2 and "the only voter that serves clients" in error, (status, error)
-        assert tool(cluster, "remove", witness.name, server=leader.address)[0] == 0

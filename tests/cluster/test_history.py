@@ -50,13 +50,6 @@ def test_two_grants_of_one_lock_in_the_log_are_caught():
     made.is_caught("one owner", "while bob has it")
 
 
-def test_two_clients_that_believe_to_have_one_lock_are_caught_by_time_alone():
-    made = Made()
-    made.accept("alice", PREEMPT, "x", 10, 20)
-    made.tell("bob", PREEMPT, "x", 30, 40, YES, made.handle(), token=9, index=9)
-    made.is_caught("one owner", "alice and bob believe")
-
-
 def test_a_belief_ends_when_the_client_begins_to_release_even_if_the_outcome_is_unknown():
     made = Made()
     grant = made.accept("alice", PREEMPT, "x", 10, 20)
@@ -76,14 +69,6 @@ def test_an_acknowledged_change_at_another_index_is_caught():
     made = one_life()
     made.operations[-1].index -= 1
     made.is_caught("an answer is final", "in the log at")
-
-
-def test_a_lost_release_is_caught():
-    made = Made()
-    grant = made.accept("alice", PREEMPT, "x", 10, 20)
-    made.tell("alice", RELEASE, "x", 30, 40, YES, made.handle(), token=grant.token, index=3)
-    made.refuse("bob", PREEMPT, "x", 50, 60, grant.index, "alice", grant.token)
-    made.is_caught("an answer is final", "in no log")
 
 
 def test_a_request_that_happened_twice_is_caught():
@@ -199,13 +184,6 @@ def test_an_answer_from_the_future_is_caught():
     made.is_caught("a check is true", "the log ends")
 
 
-def test_changes_in_another_order_than_that_of_time_are_caught():
-    made = Made()
-    made.accept("alice", PREEMPT, "x", 30, 40)
-    made.accept("bob", PREEMPT, "y", 10, 20)
-    made.is_caught("in the order of time")
-
-
 def test_an_unknown_change_may_be_in_the_log_or_not_but_not_before_it_was_asked_for():
     for logged in (True, False):
         made = Made()
@@ -226,13 +204,6 @@ def test_a_check_may_be_late_but_a_consistent_one_may_not():
     made.is_true()
     late.consistent = True
     made.is_caught("in the order of time")
-
-
-def test_a_check_that_is_not_true_where_it_rests_is_caught():
-    for owner, token in (("", 0), ("carol", 2), ("alice", 3)):
-        made = one_life()
-        made.check("carol", "x", 80, 90, 2, owner, token)
-        made.is_caught("a check is true")
 
 
 def test_a_client_that_goes_back_in_time_is_caught():

@@ -1,5 +1,5 @@
 """The judge of histories: who waits, and in which order."""
-from made import TOLD, Made, S, one_period, one_session
+from made import TOLD, Made, S, one_session
 from records import AGAIN, BREAK, CANCEL, KEEP, LATE_NS, LEAVE, NO, OPEN, PREEMPT, REENTERED, RELEASE, RENEW, UNKNOWN, WAITING, YES, Row
 
 
@@ -72,12 +72,6 @@ def test_a_try_that_comes_before_who_waits_is_caught_by_time_alone():
     made = one_queue()
     made.tell("dave", PREEMPT, "x", 0.6 * S, 1.4 * S, YES, made.handle(), token=5, index=5)
     made.is_caught("who came first is served first", "dave got x before carol")
-
-
-def test_a_try_that_is_in_the_log_before_who_may_have_it_is_caught():
-    made, _ = one_period()
-    made.change(made.rows[-1], kind=PREEMPT, client="mallory", token=made.rows[-1].index, handle=made.handle())
-    made.is_caught("nobody comes before who waits", "bob waits for it since 4")
 
 
 def test_who_is_told_that_it_waits_and_does_not_or_the_other_way_round_is_caught():

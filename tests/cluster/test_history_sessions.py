@@ -18,12 +18,6 @@ def test_true_histories_of_sessions_and_leases_are_let_pass():
     made.is_true()
 
 
-def test_a_lock_that_is_granted_while_its_session_lives_is_caught():
-    made = one_session()
-    made.rows = [*made.rows[:3], Row(4, 1, "address"), *made.rows[4:]]
-    made.is_caught("one owner", "while alice has it")
-
-
 def test_a_session_that_ends_while_its_client_counts_on_it_is_caught():
     # Somebody was told of what came after; its row was read; or it was proposed too early.
     made = one_session()

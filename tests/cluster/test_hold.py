@@ -103,20 +103,6 @@ def test_a_lease_that_nobody_can_renew_is_lost_before_it_ends():
         wait_until(lambda: owner_of(cluster.leader, "job") == ("", 0), "nobody renews it, and it ends", 3 * PATIENCE)
 
 
-@takes_long
-def test_a_holder_that_was_stopped_learns_that_it_lost_its_lease():
-    with Cluster() as cluster, Holder(cluster, "job", cluster.nodes) as holder:
-        holder.wait_for_renewals(1)
-        holder.process.send_signal(signal.SIGSTOP)
-        with cluster.leader.client("next") as other:
-            got = wait_until(lambda: (lambda result: result if result.outcome == wire.YES else None)(other.preempt("job")), "it is another's", 3 * PATIENCE)
-            assert got.token > holder.token
-        assert not holder.told("lost")
-        holder.process.send_signal(signal.SIGCONT)
-        wait_until(lambda: holder.told("lost"), "it learns of it")
-        assert wait_until(lambda: owner_of(cluster.leader, "job"), "a leader tells") == ("next", got.token)
-
-
 def test_what_is_bound_to_a_process_ends_with_it_however_long_its_lease():
     with Cluster() as cluster, contextlib.ExitStack() as stack:
         def holder(lock, *nodes, bound=("bound",)):

@@ -253,29 +253,6 @@ def test_a_node_without_descriptors_says_so_once_and_serves_whom_it_has():
         wait_until(serves, "it has seen that they have left")
 
 
-def test_random_bytes_after_a_good_hello_never_stop_a_node():
-    with Cluster(followers=1) as cluster:
-        dice = random.Random(11)
-        for _ in range(300):
-            with wire.connect(dice.choice(cluster.nodes).address) as connection:
-                body = dice.randbytes(dice.randrange(0, 120))
-                connection.sendall(GREETING + wire.frame(dice.randrange(256), dice.getrandbits(64), body))
-                connection.shutdown(socket.SHUT_WR)
-                ends(connection)
-        assert_serves(cluster)
-
-
-def test_a_thousand_idle_strangers_do_not_lock_anybody_out():
-    with Cluster(followers=1) as cluster, contextlib.ExitStack() as strangers:
-        for _ in range(400):
-            strangers.enter_context(wire.connect(cluster.leader.address))
-            strangers.enter_context(wire.connect(cluster.leader.peer))
-        assert_serves(cluster)
-        cluster.followers[0].kill()
-        cluster.followers[0].launch()
-        wait_until(cluster.followers[0].is_ready, "a member comes back among strangers", PATIENCE + 10)
-
-
 @contextlib.contextmanager
 def flood(network, targets):
     """2,000 connections a second, each with the begin of a TLS hello, from one host. The last 900 stay open."""

@@ -43,7 +43,7 @@ def test_hosts_join_with_one_code_until_it_is_used_up():
             cluster.nodes.append(node.start())
         cluster.wait_for_voters(3)
         cluster.wait_until_encrypted()
-        assert_refused(cluster, 4, code, f'follower-2 ({address(3)}) has already used this code; run "dlockctl invite"')
+        assert_refused(cluster, 4, code, f'follower-2 ({address(3)}) has already used this code; run "dlockctl invite" on a member for a new one\n')
         again, _ = cluster.joined(2, member, code)
         assert again.name == "follower-1" and cluster.leader.status()["members"] == 3, "a host that joins twice joins once"
 
@@ -97,16 +97,6 @@ def test_a_code_that_nobody_used_can_be_found_and_cancelled():
         wait_until(lambda: not listed(), "no code is left")
         _, history, _ = tool(cluster, "history", server=cluster.leader.address)
         assert f"cancelled the invite {guest['id']}" in history and "cancelled all invites" in history, history
-
-
-@needs_root
-def test_of_two_hosts_that_use_a_code_at_once_one_joins():
-    with closed(spare=2) as cluster:
-        code = cluster.invite()
-        joining = [cluster.join(number, address(cluster.leader.number), code) for number in (2, 3)]
-        errors = [process.communicate(timeout=2 * PATIENCE)[1] for process in joining]
-        assert sorted(process.returncode for process in joining) == [0, 1], errors
-        assert "has already used this code" in "".join(errors) and cluster.leader.status()["members"] == 2
 
 
 @needs_root

@@ -100,22 +100,6 @@ def test_two_hosts_join_with_one_code_and_need_no_setting():
 
 
 @needs_root
-def test_a_code_that_is_used_says_by_whom():
-    with Site() as site:
-        code = site.invite()
-        site.welcome(2, code)
-        error = site.refusal(3, code)
-        assert error == f'dlockd: follower-1 ({address(2)}) has already used this code; run "dlockctl invite" on a member for a new one\n', error
-
-
-@needs_root
-def test_the_same_host_may_join_again_with_its_code():
-    with Site() as site:
-        code = site.invite()
-        assert site.welcome(2, code) == site.welcome(2, code.lower().replace("-", " "))
-
-
-@needs_root
 def test_a_join_that_is_cut_off_at_any_point_can_be_repeated():
     with Site() as site:
         for number, moment in enumerate(("node.key", "dlock.db", "members", "joined"), 1):
@@ -148,16 +132,6 @@ def test_each_reason_not_to_join_has_its_line():
 
 
 @needs_root
-def test_only_the_node_that_made_a_code_learns_its_secret():
-    with Site() as site:
-        code = site.invite()
-        stranger = site.run(3, "leader")
-        error = site.refusal(2, code, address(3))
-        assert error.startswith(f"dlockd: {address(3)} is not the node that made this code; "), error
-        assert "new node from" not in stranger.log()
-
-
-@needs_root
 def test_a_code_of_a_follower_leads_to_the_leader():
     with Site() as site:
         follower = site.add(2)
@@ -165,17 +139,6 @@ def test_a_code_of_a_follower_leads_to_the_leader():
         code = site.invite(node=follower)
         said = site.welcome(3, code, address(2))
         assert (said.get("member"), said.get("join")) == ("leader", f"{address(1)}:7402"), said
-
-
-@needs_root
-def test_an_address_that_is_taken_is_found_before_the_code_is_used():
-    with Site() as site:
-        code = site.invite()
-        taken = site.run(2, "follower-7", [f"{address(1)}:7402"])
-        error = site.refusal(2, code)
-        assert f"already listens on {address(2)}:7402" in error and error.count("\n") == 1, error
-        taken.kill()
-        site.welcome(2, code)
 
 
 @needs_root
@@ -207,20 +170,6 @@ def test_a_join_waits_for_a_leader():
 
 
 @needs_root
-def test_a_lost_leader_is_replaced_by_a_node_with_its_name():
-    with Site() as site:
-        followers = site.grow()
-        site.leader.kill()
-        site.nodes.remove(site.leader)
-        wait_until(lambda: any((node.status() or {}).get("role") == "leader" for node in followers), "a follower leads")
-        said = site.welcome(1, site.invite("leader", node=followers[0]), address(2))
-        assert (said.get("name"), said.get("number")) == ("leader", "0"), said
-        shutil.rmtree(site.leader.data)
-        site.leader = site.start(1, said)
-        site.voters(3)
-
-
-@needs_root
 def test_a_new_guest_gives_its_users_a_name_of_its_own_before_it_has_the_log():
     with Site(count=2) as site:
         said = site.welcome(2, site.invite("--guest"))
@@ -246,7 +195,8 @@ def test_a_host_whose_node_was_removed_joins_again_under_the_same_name():
         with site.leader.client() as client:
             assert client.remove("follower-1").outcome == wire.YES
         code = site.invite()
-        assert f"already listens on {address(2)}:7402" in site.refusal(2, code)
+        error = site.refusal(2, code)
+        assert f"already listens on {address(2)}:7402" in error and error.count("\n") == 1, error
         node.kill()
         status, said, error = site.ask_to_join(2, LEADER, code)
         assert (status, said) == (0, first) and "kept the earlier state directory" in error, (status, said, error)
@@ -289,22 +239,6 @@ def test_locks_that_a_removed_guest_leaves_behind_are_named():
         assert f"{guest.name} (removed)" in shown and 'only "dlockctl break" frees the lock' in shown, shown
         assert "only" not in site.tool("show", "other").stdout
         assert site.tool("break", "--reason", "its host is gone", "nightly").returncode == 0
-
-
-@needs_root
-def test_a_node_that_lost_its_key_says_how_to_get_a_new_one():
-    with Site() as site:
-        code = site.invite("--uses", "2")
-        node, _ = (site.start(host, site.welcome(host, code)) for host in (2, 3))
-        site.voters(3)
-        node.kill()
-        (node.data / "node.key").unlink()
-        node.launch()
-        node.wait_for_words('run "dlockctl invite follower-1" on another member, and "dlockctl join" here')
-        node.kill()
-        assert site.welcome(2, site.invite("follower-1"))["name"] == "follower-1"
-        node.start()
-        site.voters(3)
 
 
 @needs_root

@@ -162,7 +162,7 @@ def test_a_copied_state_directory_takes_nobodys_place():
         original.kill()
         (copy.data / "node.key").unlink()
         copy.launch()
-        wait_until(lambda: 'run "dlockctl invite follower-1"' in copy.log(), lambda: f"it says what to do\n{copy.log()}")
+        copy.wait_for_words('run "dlockctl invite follower-1" on another member, and "dlockctl join" here')
         assert not copy.status()["leader"]
         copy.kill()
         cluster.nodes.pop()

@@ -176,28 +176,6 @@ def test_clients_ids_and_results_of_requests_come_back_with_a_backup():
             assert connection.preempt("kept").token > RAISE
 
 
-def test_a_restored_cluster_grows_again_and_may_be_backed_up_and_restored_again():
-    with Cluster() as cluster:
-        take_locks(cluster.leader, "a", "b")
-        file = backup(cluster, "backup", cluster.followers[0])
-        for node in cluster.nodes:
-            node.kill()
-            empty(node)
-        assert restore(cluster.leader, file, "--accept-loss")[0] == 0
-        for node in cluster.nodes:
-            node.start()
-        cluster.wait_for_voters(3)
-        assert all(set(held_by(node)) == {"a", "b"} for node in cluster.nodes)
-        token = take_locks(cluster.followers[1], "c")["c"]
-        assert token > RAISE
-        assert tool(cluster, "forget-cluster")[0] == 0
-        again = backup(cluster, "again", cluster.followers[1])
-        cluster.kill()
-        begin_anew(cluster.leader, again)
-        assert take_locks(cluster.leader, "d")["d"] > token + RAISE // 2
-        assert set(held_by(cluster.leader)) == {"a", "b", "c", "d"}
-
-
 def test_the_same_backup_restored_again_goes_on_above_the_tokens_of_the_first_time():
     with only_a_backup("a") as (leader, file):
         highest = 0

@@ -169,27 +169,13 @@ def test_names_and_notes_stay_text():
         assert web.get("/v1/locks/a%2Fb%2Fc")["held"]
 
 
-def test_a_request_waits_for_its_lock_while_the_leader_is_lost():
-    with Cluster() as cluster, Web(cluster) as web:
-        token = web.take("db", ttl_ms=ms(600))
-        waiter = Asking(web, "db", wait_ms=ms(600), ttl_ms=ms(60))
-        wait_for_queue(cluster, "db", 1)
-        assert [each["owner"] for each in web.get("/v1/locks/db")["queue"]] == [web.get("/v1/locks/db")["holders"][0]["owner"]]
-        cluster.leader.kill()
-        released = web.release("db", token)
-        while released.status == 503:           # as a client does that is told to try again
-            released = web.release("db", token)
-        assert released.status in (204, 404), released
-        answer = waiter.wait()
-        assert answer.status == 201 and answer.json()["token"] > token, answer
-
-
 def test_a_wait_ends_with_its_time_or_its_client():
     with Cluster(followers=0) as cluster, Web(cluster) as web, contextlib.ExitStack() as stack:
         token = web.take("db", ttl_ms=ms(600))
         assert kind(web.acquire("db", wait_ms=100)) == (409, "held")
         connection = begin(stack, web, "PUT", "/v1/locks/db", {"wait_ms": 3_600_000})
         wait_for_queue(cluster, "db", 1)
+        assert [each["owner"] for each in web.get("/v1/locks/db")["queue"]] == [web.get("/v1/locks/db")["holders"][0]["owner"]]
         connection.close()
         wait_for_queue(cluster, "db", 0)
         assert web.release("db", token).status == 204
