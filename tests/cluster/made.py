@@ -84,6 +84,12 @@ class Made:
         self.rows[row.index - 1] = dataclasses.replace(row, **values)
         return self.rows[row.index - 1]
 
+    def but(self, place, **values):
+        """The operation at this place has other values."""
+        for name, value in values.items():
+            setattr(self.operations[place], name, value)
+        return self
+
     def timed(self):
         """Rows are proposed when they are told of."""
         self.realtime = 0
@@ -104,12 +110,25 @@ class Made:
         found = self.verdict()
         assert not found, "\n".join(map(str, found))
 
+    def is_true_only_if(self, is_right, rule):
+        if is_right:
+            self.is_true()
+        else:
+            self.is_caught(rule)
+
     def is_caught(self, rule, *words):
         found = [each for each in self.verdict() if each.rule == rule and all(word in each.text for word in words)]
         assert found, f"not caught: {rule}: " + "\n".join(map(str, self.verdict()))
         log = Log()
         log.add("leader", self.rows)
         assert relevant(found[0], self.operations, log) or not found[0].operations
+
+
+def one_hold(**more):
+    """alice has x with token 2."""
+    made = Made()
+    made.accept("alice", PREEMPT, "x", 0, 0.1 * S, **more)
+    return made
 
 
 def one_session():

@@ -225,6 +225,12 @@ def empty(node):
     node.data.mkdir()
 
 
+def edit(database_file, *statements):
+    """As a person with sqlite3 would. Returns how many rows the last statement has changed."""
+    with contextlib.closing(sqlite3.connect(database_file)) as database, database:
+        return [database.execute(statement).rowcount for statement in statements][-1]
+
+
 def picture(directory):
     return {file.name: file.read_bytes() for file in directory.iterdir()}
 

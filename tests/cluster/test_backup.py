@@ -1,11 +1,10 @@
 """dlockctl backup -: the database of a node on standard output."""
 import gzip
 import os
-import sqlite3
 import subprocess
-from contextlib import closing
 
 from nodes import DLOCKCTL, PATIENCE, Cluster
+from test_rescue import sql
 from test_tool import tool, variables_of
 
 
@@ -26,9 +25,8 @@ def test_a_backup_goes_through_a_pipe():
         assert not (cluster.directory / "-").exists()
         copy = cluster.directory / "copy.db"
         copy.write_bytes(gzip.decompress((cluster.directory / "backup.gz").read_bytes()))
-        with closing(sqlite3.connect(copy)) as database:
-            assert database.execute("PRAGMA integrity_check").fetchall() == [("ok",)]
-            assert database.execute("SELECT client FROM log WHERE lock = 'precious' AND kind = 'preempt'").fetchall() == [("alice",)]
+        assert sql(copy, "PRAGMA integrity_check") == [("ok",)]
+        assert sql(copy, "SELECT client FROM log WHERE lock = 'precious' AND kind = 'preempt'") == [("alice",)]
 
 
 def test_a_backup_that_cannot_be_written_fails():

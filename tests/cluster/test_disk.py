@@ -12,7 +12,7 @@ import time
 
 import wire
 from kinds import needs_root, takes_long
-from nodes import DLOCKD, PATIENCE, STEADY, Cluster, picture, wait_until
+from nodes import DLOCKD, PATIENCE, STEADY, Cluster, edit, picture, wait_until
 
 
 def assert_refused(node, *words):
@@ -33,8 +33,7 @@ def stopped_follower():
 
 def test_a_database_of_a_newer_schema_is_refused_untouched():
     with stopped_follower() as (follower, path):
-        with contextlib.closing(sqlite3.connect(path)) as database:
-            database.execute("PRAGMA user_version = 999")
+        edit(path, "PRAGMA user_version = 999")
         assert_refused(follower, "dlock.db", "newer")
 
 
@@ -122,9 +121,7 @@ def test_a_database_that_contradicts_itself_is_refused_by_words_not_by_a_crash()
         for sql in CONTRADICTIONS:
             shutil.rmtree(leader.data)
             shutil.copytree(keep, leader.data)
-            with contextlib.closing(sqlite3.connect(leader.data / "dlock.db")) as database:
-                assert database.execute(sql).rowcount > 0, sql
-                database.commit()
+            assert edit(leader.data / "dlock.db", sql) > 0, sql
             line = leader.refusal()
             assert "dlock.db" in line and "restore a backup" in line, (sql, line)
 

@@ -83,9 +83,7 @@ def test_a_change_that_nobody_asked_for_or_not_so_is_caught():
     made = one_life()
     made.row(PREEMPT, "y", "mallory", handle=made.handle())
     made.is_caught("once", "by nobody")
-    made = one_life()
-    made.operations[0].lock = "z"
-    made.is_caught("once", "not what was asked for")
+    one_life().but(0, lock="z").is_caught("once", "not what was asked for")
 
 
 def test_a_refused_request_that_happens_later_is_caught():
@@ -145,9 +143,7 @@ def test_a_belief_outlives_the_release_of_an_earlier_hold():
 
 
 def test_wrong_tokens_are_caught():
-    made = one_life()
-    made.operations[0].token = 77
-    made.is_caught("tokens", "77")
+    one_life().but(0, token=77).is_caught("tokens", "77")
     made = Made()
     made.row(PREEMPT, "x", "alice", token=9)
     made.is_caught("tokens", "has token 9")

@@ -1,5 +1,5 @@
 """The judge of histories: what is wanted once in a period, and lock-delays."""
-from made import TOLD, Made, S, one_period
+from made import TOLD, Made, S, one_hold, one_period
 from records import EXPIRE, GRANT, LATE_NS, NO, OPEN, PREEMPT, RELEASE, WAIT, WAITING, YES
 
 
@@ -49,8 +49,7 @@ def test_a_lock_that_is_free_while_somebody_may_have_it_is_caught():
 
 def test_the_place_of_who_waits_twice_or_ends_with_its_session_is_kept_true():
     """Two waits and a hold in one session, which is closed: all of it is gone with that row, and the next one is served."""
-    made = Made()
-    made.accept("alice", PREEMPT, "x", 0, 0.1 * S)
+    made = one_hold()
     session = made.accept("bob", OPEN, "", 0.1 * S, 0.2 * S, ttl_ms=3000).token
     x = made.wait("bob", "x", 0.2 * S, 0.3 * S, session=session)
     made.accept("bob", PREEMPT, "y", 0.3 * S, 0.4 * S, session=session)

@@ -1,5 +1,5 @@
 """The judge of histories: who waits, and in which order."""
-from made import TOLD, Made, S, one_session
+from made import TOLD, Made, S, one_hold, one_session
 from records import AGAIN, BREAK, CANCEL, KEEP, LATE_NS, LEAVE, NO, OPEN, PREEMPT, REENTERED, RELEASE, RENEW, UNKNOWN, WAITING, YES, Row
 
 
@@ -29,25 +29,14 @@ def test_a_true_history_of_a_queue_is_let_pass():
     one_queue().is_true()
     one_queue().timed().is_true()
     # A retry is told that it waits, also when it has got the lock by now; and a node that lags does not know of it yet.
-    made = one_queue()
-    made.operations[BOB_WAITS].index = 5
-    made.operations[CAROL_STANDS].index = 2
-    made.is_true()
+    one_queue().but(BOB_WAITS, index=5).but(CAROL_STANDS, index=2).is_true()
 
 
 def test_who_is_told_of_a_grant_and_has_none_is_caught():
-    made = one_queue()
-    made.operations[CAROL_GOT].token = 5
-    made.is_caught(TOLD, "has not got token 5")
-    made = one_queue()
-    made.operations[CAROL_GOT].index = 5
-    made.is_caught(TOLD, "has not got token 6")
-    made = one_queue()
-    made.operations[CAROL_GOT].index = 7
-    made.is_caught(TOLD, "has not got token 6")
-    made = one_queue()
-    made.operations[BOB_GOT].owner = "alice"
-    made.is_caught(TOLD)
+    one_queue().but(CAROL_GOT, token=5).is_caught(TOLD, "has not got token 5")
+    one_queue().but(CAROL_GOT, index=5).is_caught(TOLD, "has not got token 6")
+    one_queue().but(CAROL_GOT, index=7).is_caught(TOLD, "has not got token 6")
+    one_queue().but(BOB_GOT, owner="alice").is_caught(TOLD)
 
 
 def test_who_came_last_and_is_served_first_is_caught():
@@ -75,19 +64,11 @@ def test_a_try_that_comes_before_who_waits_is_caught_by_time_alone():
 
 
 def test_who_is_told_that_it_waits_and_does_not_or_the_other_way_round_is_caught():
-    made = one_queue()
-    made.operations[CAROL_STANDS].index = 6
-    made.is_caught(TOLD, "it waits no more")
-    made = one_queue()
-    made.operations[CAROL_STANDS].outcome, made.operations[CAROL_STANDS].token = NO, 0
-    made.is_caught(TOLD, "as of 5 it waits")
+    one_queue().but(CAROL_STANDS, index=6).is_caught(TOLD, "it waits no more")
+    one_queue().but(CAROL_STANDS, outcome=NO, token=0).is_caught(TOLD, "as of 5 it waits")
     for index in (6, 5):
-        made = one_queue()
-        made.operations[CAROL_KNOWS].index = index
-        made.is_caught(TOLD, "got token 6")
-    made = one_queue()
-    made.operations[CAROL_STANDS].named = 77
-    made.is_caught(TOLD, "nobody has ever waited so")
+        one_queue().but(CAROL_KNOWS, index=index).is_caught(TOLD, "got token 6")
+    one_queue().but(CAROL_STANDS, named=77).is_caught(TOLD, "nobody has ever waited so")
     # At once, and told that it waits.
     made = Made()
     made.wait("bob", "x", 0.2 * S, 0.3 * S)
@@ -95,10 +76,8 @@ def test_who_is_told_that_it_waits_and_does_not_or_the_other_way_round_is_caught
     made.operations[0].outcome = YES
     made.is_true()
     # As another, and as of an index that has to do with nothing.
-    for name, value in (("token", 4), ("index", 4), ("outcome", YES)):
-        made = one_queue()
-        setattr(made.operations[BOB_WAITS], name, value)
-        made.is_caught(TOLD, "it waits since 3")
+    for wrong in ({"token": 4}, {"index": 4}, {"outcome": YES}):
+        one_queue().but(BOB_WAITS, **wrong).is_caught(TOLD, "it waits since 3")
 
 
 def test_a_ghost_of_who_gave_up_is_caught():
@@ -127,9 +106,7 @@ def test_a_ghost_of_who_gave_up_is_caught():
     made.change(made.rows[4], kind=LEAVE, client="bob", token=3)
     made.is_caught("only the owner releases", "where alice has it")
     # What was not asked for is not given up.
-    made = one_queue()
-    made.operations[CAROL_GAVE_UP].named = 3
-    made.is_caught("once", "not what was asked for")
+    one_queue().but(CAROL_GAVE_UP, named=3).is_caught("once", "not what was asked for")
 
 
 def test_a_retry_that_is_answered_otherwise_is_caught():
@@ -137,16 +114,12 @@ def test_a_retry_that_is_answered_otherwise_is_caught():
         made = one_queue()
         bob = made.operations[BOB_WAITS]
         made.tell("bob", AGAIN, "x", 0.9 * S, S, outcome, bob.handle, index=5, token=token)
-        if right:
-            made.is_true()
-        else:
-            made.is_caught("a retry is answered alike")
+        made.is_true_only_if(right, "a retry is answered alike")
 
 
 def test_a_wait_that_is_cancelled_and_stays_or_was_none_is_caught():
     def cancelled(waiter, period_ms=0):
-        made = Made()
-        made.accept("alice", PREEMPT, "x", 0, 0.1 * S, period_ms=period_ms)
+        made = one_hold(period_ms=period_ms)
         bob = made.wait("bob", "x", 0.2 * S, 0.3 * S, period_ms=period_ms)
         carol = made.wait("carol", "x", 0.4 * S, 0.5 * S)
         made.cancel(bob, 0.6 * S, 0.7 * S, waiter)
@@ -172,18 +145,13 @@ def test_a_wait_that_is_cancelled_and_stays_or_was_none_is_caught():
     made, bob = cancelled(3)
     made.rows[4] = Row(5, 1, "address", cluster_ms=5)
     made.operations.pop()
-    made.operations[3].outcome, made.operations[3].token, made.operations[3].index = WAITING, 3, 6
-    made.operations[3].end = 2 * S
-    made.is_true()
-    made.operations[3].index = 5
-    made.is_caught(TOLD, "too late to cancel")
-    made.operations[3].outcome, made.operations[3].token = YES, 9
-    made.is_caught("an answer is final", "had happened")
+    made.but(3, outcome=WAITING, token=3, index=6, end=2 * S).is_true()
+    made.but(3, index=5).is_caught(TOLD, "too late to cancel")
+    made.but(3, outcome=YES, token=9).is_caught("an answer is final", "had happened")
 
 
 def test_who_waits_and_is_ended_while_it_counts_on_its_lease_is_caught():
-    made = Made()
-    made.accept("alice", PREEMPT, "x", 0, 0.1 * S)
+    made = one_hold()
     bob = made.wait("bob", "x", 0.2 * S, 0.3 * S)
     made.renew("bob", 3, S, 1.1 * S)
     made.expire("bob", 3, "x")
@@ -199,8 +167,7 @@ def test_who_waits_and_is_ended_while_it_counts_on_its_lease_is_caught():
     made.is_true()
     # So it is by the token, which it was not told as who waits; and an operator may take it away at once.
     for kind, client in ((RELEASE, "bob"), (BREAK, "root")):
-        made = Made()
-        made.accept("alice", PREEMPT, "x", 0, 0.1 * S)
+        made = one_hold()
         made.wait("bob", "x", 0.2 * S, 0.3 * S)
         made.hold_ends("alice", RELEASE, "x", 0.7 * S, 0.8 * S, 2)
         ended = made.hold_ends(client, kind, "x", S, 1.1 * S, 4, now=kind == BREAK)
@@ -212,8 +179,7 @@ def test_who_waits_and_is_ended_while_it_counts_on_its_lease_is_caught():
 
 def test_beliefs_in_what_came_of_a_queue_that_overlap_are_caught_by_time_alone():
     for begin, caught in ((2.5 * S, True), (3.3 * S, False)):
-        made = Made()
-        made.accept("alice", PREEMPT, "x", 0, 0.1 * S)
+        made = one_hold()
         bob = made.wait("bob", "x", 0.2 * S, 0.3 * S)
         made.hold_ends("alice", RELEASE, "x", 0.7 * S, 0.8 * S, 2)
         made.look(bob, 0.8 * S, 0.9 * S, YES, 4, 4)
@@ -230,8 +196,7 @@ def test_beliefs_in_what_came_of_a_queue_that_overlap_are_caught_by_time_alone()
 
 def test_what_is_broken_is_believed_in_until_its_lease_is_over_unless_it_is_broken_at_once():
     for lease, now, kept in ((True, False, False), (True, True, False), (True, False, True), (False, False, False)):
-        made = Made()
-        made.accept("alice", PREEMPT, "x", 0, 0.1 * S, **({"ttl_ms": 3000} if lease else {}))
+        made = one_hold(**({"ttl_ms": 3000} if lease else {}))
         if kept:
             made.hold_ends("alice", KEEP, "x", 0.5 * S, 0.6 * S, 2)
         broken = made.hold_ends("root", BREAK, "x", S, 1.1 * S, 2, now=now)
@@ -243,8 +208,7 @@ def test_what_is_broken_is_believed_in_until_its_lease_is_over_unless_it_is_brok
 
 
 def test_a_lease_that_is_broken_is_renewed_no_more():
-    made = Made()
-    made.accept("alice", PREEMPT, "x", 0, 0.1 * S, ttl_ms=3000)
+    made = one_hold(ttl_ms=3000)
     no = made.renew("alice", 2, 1.2 * S, 1.3 * S, NO, 3)
     made.hold_ends("root", BREAK, "x", S, 1.1 * S, 2)
     made.is_true()
@@ -264,13 +228,9 @@ def test_a_lease_that_is_broken_is_renewed_no_more():
 def test_refusals_to_keep_or_to_break_or_to_enter_again_that_are_not_true_are_caught():
     for kind, client, named, right in ((KEEP, "dave", 2, True), (KEEP, "alice", 9, True), (KEEP, "alice", 2, False),
                                        (BREAK, "dave", 9, True), (BREAK, "dave", 2, False)):
-        made = Made()
-        made.accept("alice", PREEMPT, "x", 0, 0.1 * S)
+        made = one_hold()
         made.refuse(client, kind, "x", 0.2 * S, 0.3 * S, 2, "alice", 2, named=named)
-        if right:
-            made.is_true()
-        else:
-            made.is_caught("a refusal is true")
+        made.is_true_only_if(right, "a refusal is true")
     # What is held in a session with others can only be broken at once; and who has it there enters it once.
     made = one_session()
     no = made.refuse("root", BREAK, "x", 0.4 * S, 0.5 * S, 3, "alice", 3, named=3, rejected=True)
@@ -283,12 +243,10 @@ def test_refusals_to_keep_or_to_break_or_to_enter_again_that_are_not_true_are_ca
 
 
 def test_a_hold_that_another_keeps_or_that_is_broken_under_another_token_is_caught():
-    made = Made()
-    made.accept("alice", PREEMPT, "x", 0, 0.1 * S, ttl_ms=3000)
+    made = one_hold(ttl_ms=3000)
     made.hold_ends("dave", KEEP, "x", 0.2 * S, 0.3 * S, 2)
     made.is_caught("only the owner keeps")
-    made = Made()
-    made.accept("alice", PREEMPT, "x", 0, 0.1 * S)
+    made = one_hold()
     made.hold_ends("root", BREAK, "x", 0.2 * S, 0.3 * S, 9)
     made.is_caught("a break is of the hold that was meant")
 
@@ -313,8 +271,7 @@ def test_two_locks_that_one_entry_hands_on_are_of_one_token_and_go_their_own_way
 def test_who_died_and_is_waited_for_is_caught():
     def died(late, *rows):
         """bob waits first and renews once; alice gives it back; so long after his time was over he is ended, and carol has it."""
-        made = Made()
-        made.accept("alice", PREEMPT, "x", 0, 0.1 * S)
+        made = one_hold()
         made.wait("bob", "x", 0.2 * S, 0.3 * S)
         carol = made.wait("carol", "x", 0.4 * S, 0.5 * S)
         made.renew("bob", 3, S, 1.1 * S)

@@ -1,5 +1,5 @@
 """The judge of histories: sessions and leases."""
-from made import Made, S, one_session
+from made import Made, S, one_hold, one_session
 from records import CLOSE, EXPIRE, FREED_AT_ONCE, NO, OPEN, PREEMPT, RELEASE, RENEW, UNKNOWN, YES, Row
 
 
@@ -20,9 +20,7 @@ def test_true_histories_of_sessions_and_leases_are_let_pass():
 
 def test_a_session_that_ends_while_its_client_counts_on_it_is_caught():
     # Somebody was told of what came after; its row was read; or it was proposed too early.
-    made = one_session()
-    made.operations[4].begin, made.operations[4].end = 3.8 * S, 3.9 * S
-    made.is_caught("nobody is ended who counts on it", "known at 3.9")
+    one_session().but(4, begin=3.8 * S, end=3.9 * S).is_caught("nobody is ended who counts on it", "known at 3.9")
     made = one_session()
     made.seen = {4: 3.9 * S}
     made.is_caught("nobody is ended who counts on it", "known at 3.9")
@@ -32,15 +30,12 @@ def test_a_session_that_ends_while_its_client_counts_on_it_is_caught():
     made.realtime = None
     made.is_true()
     # Itself it was told that it has ended.
-    made = one_session()
-    made.operations[5].begin, made.operations[5].end = 3.7 * S, 3.8 * S
-    made.is_caught("nobody is ended who counts on it", "known at 3.8")
+    one_session().but(5, begin=3.7 * S, end=3.8 * S).is_caught("nobody is ended who counts on it", "known at 3.8")
 
 
 def test_a_renewal_counts_when_it_is_answered_before_the_deadline():
     for end, caught in ((2.9 * S, True), (3.0 * S, False)):
-        made = one_session()
-        made.operations[2].begin, made.operations[2].end = 2.5 * S, end
+        made = one_session().but(2, begin=2.5 * S, end=end)
         made.rows[3] = Row(4, 1, EXPIRE, "", "alice", 2, 4, b"", 1, session=2, wall_ms=5000)
         made.seen = {4: 3.1 * S}
         assert caught == any(each.rule == "nobody is ended who counts on it" for each in made.verdict())
@@ -112,8 +107,7 @@ def test_a_grant_or_a_close_in_a_session_that_has_ended_or_is_anothers_or_a_leas
         made = one_session()
         made.close(client, session, 6 * S, 6.1 * S)
         made.is_caught("sessions", "closes", word)
-    made = Made()
-    made.accept("alice", PREEMPT, "x", 0, 0.1 * S, ttl_ms=3000)
+    made = one_hold(ttl_ms=3000)
     made.accept("alice", PREEMPT, "y", 0.2 * S, 0.3 * S, session=2)
     made.is_caught("sessions", "for a lease")
 
@@ -127,10 +121,7 @@ def test_an_end_of_nothing_or_of_anothers_session_is_caught():
 
 def test_another_session_or_time_than_was_asked_for_is_caught():
     for at, wrong in ((0, {"ttl_ms": 4000}), (1, {"session": 7}), (4, {"ttl_ms": 0})):
-        made = one_session()
-        for name, value in wrong.items():
-            setattr(made.operations[at], name, value)
-        made.is_caught("once", "not what was asked for")
+        one_session().but(at, **wrong).is_caught("once", "not what was asked for")
 
 
 def test_one_that_holds_much_is_freed_in_parts():

@@ -1,12 +1,11 @@
 """The judge of histories: locks that several hold together."""
-from made import TOLD, Made, S
+from made import TOLD, Made, S, one_hold
 from records import OPEN, PREEMPT, RELEASE, SHARED, WAITING, YES
 
 
 def one_pool(slots=2):
     """alice and bob have x as two of so many; carol waits for it so, and dave alone; alice gives hers back, and then bob."""
-    made = Made()
-    made.accept("alice", PREEMPT, "x", 0, 0.1 * S, slots=slots)
+    made = one_hold(slots=slots)
     made.accept("bob", PREEMPT, "x", 0.2 * S, 0.3 * S, slots=slots)
     made.check("erin", "x", 0.2 * S, 0.3 * S, 3, "bob", 3)
     dave = made.wait("dave", "x", 0.3 * S, 0.4 * S)
@@ -26,8 +25,7 @@ def test_a_true_history_of_a_lock_that_is_held_together_is_let_pass():
     made.operations[-2].token = 6
     made.is_caught(TOLD, "has not got")
     # At the end there are two.
-    made = Made()
-    made.accept("alice", PREEMPT, "x", 0, 0.1 * S, slots=2)
+    made = one_hold(slots=2)
     made.accept("bob", PREEMPT, "x", 0.2 * S, 0.3 * S, slots=2)
     made.maps = {"leader": {"x": [("alice", 2), ("bob", 3)]}}
     made.is_true()
@@ -44,12 +42,9 @@ def test_more_than_may_have_it_together_and_others_beside_them_are_caught():
             found = {each.text.split()[3] for each in made.verdict() if each.rule == "one owner"}
             # By the log, and by what they believe alone.
             assert len(found) == 2 * (caught or other != slots), (slots, other, made.verdict())
-    made = one_pool()
-    made.operations[1].slots = 3
-    made.is_caught("once", "not what was asked for")
+    one_pool().but(1, slots=3).is_caught("once", "not what was asked for")
     # What it gave back, or has no more, is not in the way of anybody.
-    made = Made()
-    made.accept("alice", PREEMPT, "x", 0, 0.1 * S, slots=2, ttl_ms=3000)
+    made = one_hold(slots=2, ttl_ms=3000)
     made.accept("bob", PREEMPT, "x", 0.2 * S, 0.3 * S, slots=2)
     made.expire("alice", 2, "x")
     made.accept("carol", PREEMPT, "x", 4 * S, 4.1 * S, slots=2)
@@ -75,8 +70,7 @@ def test_who_shares_and_passes_one_that_waits_alone_is_caught():
     made.accept("erin", PREEMPT, "x", 2 * S, 2.1 * S, slots=2)
     made.is_caught("nobody comes before who waits", "dave waits for it since 4")
     # With nobody in the way it is let in, and a refusal is not true.
-    made = Made()
-    made.accept("alice", PREEMPT, "x", 0, 0.1 * S, slots=2)
+    made = one_hold(slots=2)
     no = made.refuse("bob", PREEMPT, "x", 0.2 * S, 0.3 * S, 2, "alice", 2, slots=2)
     made.is_caught("a refusal is true")
     no.slots = 3
@@ -87,11 +81,7 @@ def test_who_shares_and_passes_one_that_waits_alone_is_caught():
 
 def test_a_check_of_a_lock_that_is_held_together_names_one_of_them():
     for owner, token, right in (("alice", 2, True), ("bob", 3, True), ("bob", 2, False), ("", 0, False)):
-        made = Made()
-        made.accept("alice", PREEMPT, "x", 0, 0.1 * S, slots=SHARED)
+        made = one_hold(slots=SHARED)
         made.accept("bob", PREEMPT, "x", 0.2 * S, 0.3 * S, slots=SHARED)
         made.check("carol", "x", 0.4 * S, 0.5 * S, 3, owner, token)
-        if right:
-            made.is_true()
-        else:
-            made.is_caught("a check is true")
+        made.is_true_only_if(right, "a check is true")

@@ -15,7 +15,7 @@ from contextlib import closing, contextmanager
 
 import wire
 from kinds import needs_root, takes_long
-from nodes import BUILD, DLOCKCTL, DLOCKD, PATIENCE, Cluster, empty, open_files, picture, wait_until
+from nodes import BUILD, DLOCKCTL, DLOCKD, PATIENCE, Cluster, edit, empty, open_files, picture, wait_until
 from test_disk import small_disk, write_entries
 from test_load import finish, run_load
 from test_tool import tool, variables_of
@@ -209,9 +209,7 @@ def test_restore_wants_a_flag_a_backup_and_an_empty_directory_of_a_stopped_node_
         for wrong in (["--restore", str(file), "--recover"], ["--accept-loss"], ["--tokens-above=5"], ["--restore", str(file), "--tokens-above=high"]):
             assert dlockd(leader, *wrong)[0] == 2
         assert picture(leader.data) == {}
-        with closing(sqlite3.connect(file)) as database:
-            database.execute("UPDATE log SET token = 99 WHERE kind = 'preempt' AND lock = 'b'")
-            database.commit()
+        edit(file, "UPDATE log SET token = 99 WHERE kind = 'preempt' AND lock = 'b'")
         assert_said(restore(leader, file, "--accept-loss"), 1, "token")
         assert picture(leader.data) == {}
         shutil.copy(file, leader.data / "dlock.db")
@@ -229,10 +227,7 @@ def test_no_restore_once_tokens_would_reach_two_to_the_53rd():
         for last, fits in (((1 << 53) - 1 - 2 * RAISE, True), ((1 << 53) - 2 * RAISE, False)):
             high = cluster.directory / f"high-{last}"
             shutil.copy(file, high)
-            with closing(sqlite3.connect(high)) as database:
-                database.execute("DELETE FROM log")
-                database.execute("UPDATE meta SET base_index = ?", (last,))
-                database.commit()
+            edit(high, "DELETE FROM log", f"UPDATE meta SET base_index = {last}")
             empty(leader)
             done = restore(leader, high, "--accept-loss")
             assert (done[0] == 0) == fits, done
@@ -297,8 +292,7 @@ def test_a_survivor_whose_terms_are_used_up_begins_anew_and_others_join_it():
         take_locks(leader, "a")
         cluster.wait_until_equal()
         cluster.kill()
-        with closing(sqlite3.connect(survivor.data / "dlock.db")) as database, database:
-            database.execute("UPDATE meta SET term = ?", [(1 << 63) - 2])
+        edit(survivor.data / "dlock.db", f"UPDATE meta SET term = {(1 << 63) - 2}")
         assert recover(survivor, "--accept-loss")[0] == 0
         survivor.bring_up()
         empty(leader)

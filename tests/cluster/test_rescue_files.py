@@ -3,12 +3,10 @@ import os
 import random
 import re
 import shutil
-import sqlite3
 import subprocess
-from contextlib import closing
 
-from nodes import ROOT, Cluster, empty, picture
-from test_rescue import assert_said, backup, held_by, only_a_backup, recover, restore, take_locks
+from nodes import ROOT, Cluster, edit, empty, picture
+from test_rescue import assert_said, backup, held_by, only_a_backup, recover, restore, sql, take_locks
 
 CHECKSUM_BYTES = 94
 
@@ -31,10 +29,8 @@ def test_a_backup_with_a_flipped_bit_or_without_its_end_is_refused():
 
 def test_restore_says_if_no_checksum_protects_a_backup():
     with only_a_backup("job") as (leader, file):
-        with closing(sqlite3.connect(file)) as database:
-            assert database.execute("PRAGMA integrity_check").fetchall() == [("ok",)]
-            database.execute("UPDATE meta SET term = term + 1")
-            database.commit()
+        assert sql(file, "PRAGMA integrity_check") == [("ok",)]
+        edit(file, "UPDATE meta SET term = term + 1")
         assert "Checksum: not compared: somebody changed" in restore(leader, file)[1]
         os.truncate(file, file.stat().st_size - CHECKSUM_BYTES)
         status, out, _ = restore(leader, file, "--accept-loss")

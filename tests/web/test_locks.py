@@ -200,6 +200,9 @@ def test_without_a_majority_nobody_is_told_that_he_holds_a_lock():
     with Cluster() as cluster, Web(cluster) as web:
         health = web.get("/health")
         assert health["healthy"] and health["leader"]
+        nodes = web.get("/v1/nodes")
+        assert {node["name"] for node in nodes["nodes"]} == {"leader", "follower-1", "follower-2"} and nodes["voters"] == 3, nodes
+        assert {node["state"] for node in nodes["nodes"]} == {"connected"} and nodes["majority"] and nodes["leader"] == "leader"
         for node in cluster.followers:
             node.kill()
         wait_until(lambda: web.ask("GET", "/health").status == 503, "an unhealthy cluster")
@@ -213,13 +216,6 @@ def test_without_a_majority_nobody_is_told_that_he_holds_a_lock():
         for node in cluster.nodes:
             node.start()
         wait_until(lambda: web.ask("GET", "/health").status == 200, "a healthy cluster")
-
-
-def test_nodes_are_shown_with_their_lag():
-    with Cluster() as cluster, Web(cluster) as web:
-        nodes = web.get("/v1/nodes")
-        assert {node["name"] for node in nodes["nodes"]} == {"leader", "follower-1", "follower-2"} and nodes["voters"] == 3, nodes
-        assert {node["state"] for node in nodes["nodes"]} == {"connected"} and nodes["majority"] and nodes["leader"] == "leader"
 
 
 def test_the_examples_of_the_manual_work():
