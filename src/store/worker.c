@@ -95,11 +95,16 @@ bool worker_claim(struct worker *worker)
 void worker_work(struct worker *worker)
 {
         struct job_list jobs = STAILQ_HEAD_INITIALIZER(jobs);
+        struct job *first;
         bool more;
 
         (void)pthread_mutex_lock(&worker->mutex);
         assert(worker->claimed);
-        STAILQ_CONCAT(&jobs, &worker->queue);
+        first = STAILQ_FIRST(&worker->queue);
+        if (first) {
+                STAILQ_REMOVE_HEAD(&worker->queue, next);
+                STAILQ_INSERT_TAIL(&jobs, first, next);
+        }
         (void)pthread_mutex_unlock(&worker->mutex);
         worker->run(worker->context, &jobs);
         (void)pthread_mutex_lock(&worker->mutex);

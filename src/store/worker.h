@@ -29,7 +29,7 @@ struct worker {
 /* 0 or -errno. The thread takes no signals. */
 int worker_start(struct worker *worker, const char *name, void (*run)(void *context, struct job_list *jobs), void *context);
 void worker_push(struct worker *worker, struct job *job);
-/* True: the thread has nothing to do, and waits. The caller does what is pushed from here on, by worker_work. */
+/* True: the thread has nothing to do, and waits. The caller does the next job that is pushed, by worker_work. */
 bool worker_claim(struct worker *worker);
 void worker_work(struct worker *worker);
 /* Waits until nothing is queued or running. */

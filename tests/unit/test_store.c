@@ -235,8 +235,8 @@ TEST(claimed_writes_wait_for_the_caller_and_are_durable_afterwards)
         ck_assert_uint_eq(seen.token, 0);
         store_work(store);
         store_process(store, keep, &seen);
-        ck_assert_uint_eq(seen.token, 2);
-        (void)append(store, 1, 5, 5, NULL);          /* the thread's again */
+        ck_assert_uint_ge(seen.token, 1);
+        (void)append(store, 1, 5, 5, NULL);
         store = flush_and_reopen(store, &loaded);
         ck_assert_uint_eq(loaded.content.log_last, 5);
         store_close(store);

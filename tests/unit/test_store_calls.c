@@ -7,6 +7,7 @@
 static int (*real_fcntl)(int fd, int command, ...);
 static ssize_t (*real_pwrite)(int fd, const void *data, size_t size, off_t offset);
 static atomic_uint fcntls, pwrites;
+static _Thread_local size_t bytes_of_thread;
 static uint64_t last;
 
 /* Nothing in these tests makes SQLite pass another argument than a pointer. */
@@ -19,6 +20,7 @@ static int count_fcntl(int fd, int command, void *argument)
 static ssize_t count_pwrite(int fd, const void *data, size_t size, off_t offset)
 {
         pwrites++;
+        bytes_of_thread += size;
         return real_pwrite(fd, data, size, offset);
 }
 
@@ -31,6 +33,13 @@ static sqlite3_syscall_ptr exchange(const char *name, sqlite3_syscall_ptr functi
         ck_assert_msg(former, "SQLite has no %s", name);
         ck_assert_int_eq(vfs->xSetSystemCall(vfs, name, function), SQLITE_OK);
         return former;
+}
+
+static const char *pwrite_name(void)
+{
+        sqlite3_vfs *vfs = sqlite3_vfs_find(NULL);
+
+        return vfs->xGetSystemCall(vfs, "pwrite64") ? "pwrite64" : "pwrite";
 }
 
 static void write_here(struct store *store, uint64_t entries)
@@ -71,18 +80,16 @@ FIXTURE(make_directory, remove_directory)
 
 TEST(a_transaction_in_a_stream_is_one_write_and_takes_no_lock)
 {
-        sqlite3_vfs *vfs = sqlite3_vfs_find(NULL);
-        const char *pwrite_name = vfs->xGetSystemCall(vfs, "pwrite64") ? "pwrite64" : "pwrite";
         struct store *store = open_and_write();
 
         real_fcntl = (__typeof__(real_fcntl))exchange("fcntl", (sqlite3_syscall_ptr)count_fcntl);
-        real_pwrite = (__typeof__(real_pwrite))exchange(pwrite_name, (sqlite3_syscall_ptr)count_pwrite);
+        real_pwrite = (__typeof__(real_pwrite))exchange(pwrite_name(), (sqlite3_syscall_ptr)count_pwrite);
         for (unsigned i = 0; i < 50; i++) {
                 write_here(store, 16);
                 store_tick(store);
         }
         (void)exchange("fcntl", (sqlite3_syscall_ptr)real_fcntl);
-        (void)exchange(pwrite_name, (sqlite3_syscall_ptr)real_pwrite);
+        (void)exchange(pwrite_name(), (sqlite3_syscall_ptr)real_pwrite);
         ck_assert_uint_eq(fcntls, 0);
         ck_assert_uint_eq(pwrites, 50);
         store_close(store);
@@ -136,4 +143,20 @@ TEST_LOOP(a_failed_write_of_the_caller_is_reported_and_loses_nothing_earlier, 0,
         store = open_and_load(&loaded);
         ck_assert_uint_ge(loaded.content.log_last, 1);
         store_close(store);
+}
+
+TEST(the_caller_does_one_write_and_the_writer_thread_the_rest)
+{
+        struct store *store = open_and_write();
+
+        real_pwrite = (__typeof__(real_pwrite))exchange(pwrite_name(), (sqlite3_syscall_ptr)count_pwrite);
+        ck_assert(store_claim(store));
+        (void)append(store, 1, 2, 2, NULL);
+        (void)append(store, 1, 3, 3000, NULL);
+        store_work(store);
+        ck_assert_uint_gt(bytes_of_thread, 0);
+        ck_assert_uint_lt(bytes_of_thread, 32 * 1024);
+        ck_assert_int_eq(store_flush(store), 0);
+        store_close(store);
+        (void)exchange(pwrite_name(), (sqlite3_syscall_ptr)real_pwrite);
 }
