@@ -10,6 +10,8 @@ LOWDOWN ?= $(shell command -v lowdown)
 GUIDES := $(patsubst packaging/man/%.md,$(BUILD)/man/%,$(wildcard packaging/man/*.md)) $(BUILD)/man/dlock.7
 TO_MAN = sed 1d | $(LOWDOWN) -s -tman -m title=$(basename $(@F)) -m section=$(subst .,,$(suffix $@)) \
 	-m 'source=dlock $(VERSION)' -m shiftheadinglevelby=-1 | sed -f packaging/guides.sed
+# In some locales, sed has other capital letters and other ranges of letters.
+$(GUIDES): export LC_ALL := C.UTF-8
 $(BUILD)/man/%: packaging/man/%.md packaging/guides.sed
 	@mkdir -p $(@D)
 	$(call say,MAN,$<)
