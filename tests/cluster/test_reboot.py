@@ -28,9 +28,9 @@ start) [ ! -e "$D/refuses" ] ;;
 esac
 """
 # It tells when it has begun, and waits.
-SLOW = '[ ! -e "$D/slow" ] || { touch "$D/checks"; until [ -e "$D/go" ]; do sleep 0.02; done; }'
+SLOW = '[ ! -e "$D/slow" ] || { touch "$D/checks"; until [ -e "$D/go" ] || [ ! -d "$D" ]; do sleep 0.02; done; }'
 # It fails, and waits when it is run again.
-BROKEN = '[ ! -e "$D/looked" ] || { touch "$D/looks"; until [ -e "$D/go" ]; do sleep 0.02; done; }; touch "$D/looked"; echo broken; exit 1'
+BROKEN = '[ ! -e "$D/looked" ] || { touch "$D/looks"; until [ -e "$D/go" ] || [ ! -d "$D" ]; do sleep 0.02; done; }; touch "$D/looked"; echo broken; exit 1'
 BUSCTL = """#!/bin/sh
 [ ! -e "$D/inhibited" ] || echo 's "shutdown:sleep"'
 """
