@@ -34,7 +34,8 @@ BROKEN = '[ ! -e "$D/looked" ] || { touch "$D/looks"; until [ -e "$D/go" ] || [ 
 BUSCTL = """#!/bin/sh
 [ ! -e "$D/inhibited" ] || echo 's "shutdown:sleep"'
 """
-BEGIN = 'mount --bind "$D/etc" /etc; mount --bind "$D/run" /run; echo "$NAME" >/proc/sys/kernel/hostname; exec "$@"'
+BEGIN = ('mount -t tmpfs none /var/lib/dpkg; mount --bind "$D/etc" /etc; mount --bind "$D/run" /run; '
+         'echo "$NAME" >/proc/sys/kernel/hostname; exec "$@"')
 
 
 def client_of(machine):
@@ -45,7 +46,7 @@ def client_of(machine):
 
 
 class Host:
-    """It has a name and directories /etc and /run of its own."""
+    """It has a name and directories /etc, /run and /var/lib/dpkg of its own."""
     word = "--service"
 
     def __init__(self, cluster, check="true", settings="", node=None, machine=MACHINE, name=HERE, prefix=(), identity=None, needs_reboot=False):
