@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/clock.h"
 #include "base/diag.h"
@@ -23,8 +24,13 @@
 /* The same for a learner without clients, and for one that rests. */
 #define LEARNER_TICK_MS 100
 #define REST_TICK_MS 625
-/* After its own write, a leader waits at most so long for the commit before it takes the next turn. */
+/* After its own write, a leader waits at most so long for the commit before it decides again. */
 #define GATHER_MS 2
+/* So long it then waits for the next requests of the clients that it has answered. The kernel adds about as much. */
+#define RETURN_US 50
+/* After a slow write in its loop, a leader is wary of its disk for a multiple of that write's time. */
+#define SLOW_WRITE_MS 5
+#define SLOW_WRITE_MULTIPLE 4
 /* How long a stopping node waits for its answers and for the leader's leave. */
 #define STOP_MS 2000
 /* A node that was up for as long is well: the failures before are past. */
@@ -201,20 +207,37 @@ static void sleep_until_tick(struct daemon *daemon)
 
 static void write_here(void *context)
 {
-        const struct daemon *daemon = context;
+        struct daemon *daemon = context;
+        uint64_t begin = clock_monotonic_ms();
 
         store_work(daemon->store);
+        daemon->write_ms = clock_monotonic_ms() - begin;
 }
 
 static void on_written(void *context);
 
-/* Requests that arrive during a commit share the next append and write. */
+/* Requests that arrive during a commit share the next append and write. If that commit has several entries,
+ * their clients get the answers first, so that their next requests are in it too. */
 static bool gathers(const struct daemon *daemon)
 {
         const struct raft *raft = replica_raft(daemon->replica);
 
         return daemon->now < daemon->gathers_until && raft_role(raft) == RAFT_LEADER &&
-               raft_commit(raft) < raft_last(raft);
+               (raft_commit(raft) < raft_last(raft) || raft_commit(raft) > replica_applied(daemon->replica) + 1);
+}
+
+/* A turn that decides, appends and writes nothing. */
+static void gather(struct daemon *daemon)
+{
+        const struct raft *raft = replica_raft(daemon->replica);
+
+        apply(daemon);
+        if (raft_commit(raft) < raft_last(raft)) {
+                loop_timer_set(daemon->timer, MIN(daemon->gathers_until, next_tick(daemon)));
+                return;
+        }
+        (void)usleep(RETURN_US);
+        daemon_want_turn(daemon);
 }
 
 /* P5: nothing is answered, and nothing sent, that the disk refused. */
@@ -223,13 +246,13 @@ static void take_turn(struct daemon *daemon, bool may_write)
         if (daemon->failed)
                 return;
         look_at_clock(daemon);
+        daemon_members_turn(daemon);
+        replica_tick(daemon->replica, daemon->now, clock_wall_ms());
         if (gathers(daemon)) {
-                loop_timer_set(daemon->timer, MIN(daemon->gathers_until, next_tick(daemon)));
+                gather(daemon);
                 return;
         }
         daemon->gathers_until = 0;
-        daemon_members_turn(daemon);
-        replica_tick(daemon->replica, daemon->now, clock_wall_ms());
         if (replicate(daemon, may_write)) {
                 loop_work(daemon->loop, write_here, on_written, daemon);
                 /* The leader waits for a follower's write, but a leader's clients have their answers before its own. */
@@ -255,8 +278,11 @@ static void on_turn(void *context, _unused_ uint32_t events)
 static void on_written(void *context)
 {
         struct daemon *daemon = context;
+        uint64_t now = clock_monotonic_ms();
 
-        daemon->gathers_until = clock_monotonic_ms() + GATHER_MS;
+        if (daemon->write_ms >= SLOW_WRITE_MS && raft_role(replica_raft(daemon->replica)) == RAFT_LEADER)
+                daemon->wary_until = now + SLOW_WRITE_MULTIPLE * daemon->write_ms;
+        daemon->gathers_until = now + GATHER_MS;
         daemon_take_results(daemon);
         take_turn(daemon, false);
 }

@@ -61,7 +61,7 @@ struct daemon {
         unsigned level_found;                /* of the newest configuration in the database, while it is loaded */
         struct loop_source *turn, *timer, *store_source, *signals[4];
         uint64_t now, ticked_at;
-        uint64_t gathers_until;              /* a leader takes no turn before this time, unless its log is committed */
+        uint64_t gathers_until;              /* a leader decides nothing before this time, unless its log is committed */
 
         LIST_HEAD(, read_request) reads;     /* asked for, not answered yet */
         LIST_HEAD(, backup) backups;         /* that clients take */
@@ -71,6 +71,8 @@ struct daemon {
 
         uint64_t disk_judged_at, disk_worst_ms;      /* when it was last said that the disk is slow, and how slow */
         bool disk_is_quick;                  /* so was the last write */
+        uint64_t write_ms;                   /* what the last write in the loop took */
+        uint64_t wary_until;                 /* until then, the loop writes only if one entry is in flight */
         uint64_t snapshot_again;             /* 0: none failed */
 
         enum join_state join;

@@ -434,8 +434,10 @@ bool daemon_claim_store(struct daemon *daemon)
 {
         const struct replica_effects *effects = replica_effects(daemon->replica);
         uint64_t first = effects->raft->first, last = effects->raft->last;
+        bool are_few = daemon->now < daemon->wary_until ? last == raft_commit(replica_raft(daemon->replica)) + 1
+                                                        : last - first < HERE_ENTRIES;
 
-        return daemon->disk_is_quick && effects->raft->persist_id != 0 && first <= last && last - first < HERE_ENTRIES &&
+        return daemon->disk_is_quick && effects->raft->persist_id != 0 && first <= last && are_few &&
                effects->raft->stage_count == 0 && !effects->joined && loop_may_work(daemon->loop) &&
                store_claim(daemon->store);
 }

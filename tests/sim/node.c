@@ -120,6 +120,11 @@ void node_turn(struct sim *sim, struct sim_node *node)
         if (sim->script)
                 script_mind_timer(node);
         replica_tick(node->replica, now, wall_clock(sim, node));
+        /* A leader that gathers requests applies entries before it decides (src/dlockd/daemon.c). */
+        if (!sim->script && sim->now % 4 == 0 && raft_role(replica_raft(node->replica)) == RAFT_LEADER) {
+                replica_apply(node->replica);
+                carry_out(sim, node);
+        }
         replica_turn(node->replica);
         carry_out(sim, node);
         replica_apply(node->replica);
