@@ -19,7 +19,7 @@ from usage import SystemCalls, processor_seconds
 
 CLIENTS = (1, 16, 64, 256)
 WAITERS = 16
-LEADERS = ("dlock", "Redis")
+LEADERS = ("dlock", "Redis", "copies")
 LOADS = [(f"{clients}", clients, "own") for clients in CLIENTS] + [(f"1 lock, {WAITERS} waiters", WAITERS + 1, "contended")]
 
 Result = collections.namedtuple("Result", "rate p50 p99 server leader calls load busy")
@@ -94,18 +94,19 @@ def show(results: dict[tuple[str, str], list[Result]], names: list[str], seconds
     table("Processor time of an operation in us, all servers + the load (in brackets: the part of one core that the load used):", names, processor)
 
 
-def show_leader(results: dict[tuple[str, str], list[Result]], calls: dict) -> None:
+def show_leader(results: dict[tuple[str, str], list[Result]], calls: dict, names: list[str]) -> None:
     def cell(load, column):
         name, _, what = column.partition(", ")
-        if name == "ratio":
-            pairs = zip(*(results[load, each] for each in LEADERS))
+        if what == "ratio":
+            pairs = zip(results[load, name], results[load, "Redis"])
             return f"{statistics.median(own.leader / other.leader for own, other in pairs):.2f}"
         if what == "us":
             return f"{median(results[load, name], 'leader'):.1f}"
         return f"{calls[load, name]:.1f}" if calls[load, name] else "-"
 
+    columns = ["dlock, us", "Redis, us", "dlock, ratio", "dlock, calls", "Redis, calls"]
     table("Processor time and system calls of an operation, of dlock's leader and of Redis:",
-          ["dlock, us", "Redis, us", "ratio", "dlock, calls", "Redis, calls"], cell)
+          columns + (["copies, ratio", "copies, calls"] if "copies" in names else []), cell)
     if not all(calls.values()):
         print("\nTo count system calls, install linux-perf and run this as root.")
 
@@ -134,7 +135,7 @@ def main() -> None:
         results, calls = measure_all(services, seconds, rounds)
     show(results, names, seconds, rounds)
     if "Redis" in names:
-        show_leader(results, calls)
+        show_leader(results, calls, names)
     if shutil.which("gnuplot"):
         plot(results, names, sys.argv[3])
     else:
