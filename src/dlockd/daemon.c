@@ -162,6 +162,7 @@ static void apply(struct daemon *daemon)
         hold_clients(daemon);
         connection_flush(daemon->connections);
         peer_hub_flush(daemon->hub);
+        metrics_end_turn(daemon);
 }
 
 static void on_timer(void *context, uint32_t events);
@@ -232,12 +233,14 @@ static void gather(struct daemon *daemon)
         const struct raft *raft = replica_raft(daemon->replica);
 
         apply(daemon);
-        if (raft_commit(raft) < raft_last(raft)) {
+        if (replica_applied(daemon->replica) < raft_commit(raft)) {
+                daemon_want_turn(daemon);
+        } else if (raft_commit(raft) < raft_last(raft)) {
                 loop_timer_set(daemon->timer, MIN(daemon->gathers_until, next_tick(daemon)));
-                return;
+        } else {
+                (void)usleep(RETURN_US);
+                daemon_want_turn(daemon);
         }
-        (void)usleep(RETURN_US);
-        daemon_want_turn(daemon);
 }
 
 /* P5: nothing is answered, and nothing sent, that the disk refused. */
@@ -260,7 +263,6 @@ static void take_turn(struct daemon *daemon, bool may_write)
                         return;
         }
         apply(daemon);
-        metrics_end_turn(daemon);
         notify_watchdog(daemon->now);
         if (daemon->stopping)
                 stop_when_done(daemon);
