@@ -12,6 +12,7 @@ from kinds import needs_root, takes_long
 from network import Network
 from nodes import NETWORK, PATIENCE, Cluster, ms, open_files, wait_until
 from test_counts import metrics
+from test_memory import is_sanitized
 from test_tool import tool
 
 
@@ -199,16 +200,16 @@ def test_128_nodes_have_a_leader_soon_and_cost_little_when_idle():
     try:
         for node in cluster.nodes:
             node.prefix = network.prefix(1)
-        results = []
         for start in "first", "second":
-            results.append((start_at_once(cluster), *cost_when_idle(cluster)))
+            results = start_at_once(cluster), *cost_when_idle(cluster)
             print("      {} nodes, {} start: a leader after {:.1f} s; idle: {:.3f} cores, {:.0f} packets a second"
-                  .format(NODES, start, *results[-1]), flush=True)
+                  .format(NODES, start, *results), flush=True)
+            seconds, cores, rate = results
+            assert rate <= 2000 and (is_sanitized(cluster.leader) or (seconds <= 10 and cores <= 0.2)), results
             for node in cluster.nodes:
                 node.process.kill()
             for node in cluster.nodes:
                 node.wait_for_exit()
-        assert all(seconds <= 10 and cores <= 0.2 and rate <= 2000 for seconds, cores, rate in results), results
         assert not [node.name for node in cluster.nodes if "belongs to another node" in node.log()]
     finally:
         cluster.__exit__(True)
