@@ -173,7 +173,9 @@ def test_a_timer_on_every_host_runs_its_job_once_in_a_period_while_hosts_lose_po
     lab.each(stop_timer)
     assert abs(time.time() - time.clock_gettime(time.CLOCK_BOOTTIME) - clocks) < 0.1, "the clock was set meanwhile: the log's times say nothing"
     found = sorted((run for host in hosts for run in runs(host)), key=lambda run: run[2])
-    granted = grants(hosts[0], "backup", "begin")
+    # A host that hears of its BEGIN too late runs nothing. Its release has no status, and gives the period back.
+    in_vain = {row["token"] for row in grants(hosts[0], "backup", "release") if not row["detail"]}
+    granted = [row for row in grants(hosts[0], "backup", "begin") if row["token"] not in in_vain]
     lost, gap = lost_to_a_cut(found, granted, cuts), longest_gap(granted, begin, end, cuts)
     print(told(found, gap, lost, cuts, seed), flush=True)
     assert_once_at_most(found, granted)
