@@ -8,6 +8,7 @@ MUTATION=name looks for one bug, and PART=k/n for each n-th, from the k-th on.
 import concurrent.futures
 import os
 import pathlib
+import signal
 import subprocess
 import sys
 import time
@@ -34,7 +35,7 @@ def run(name, *arguments):
     if done.returncode == 0:
         return False, "not found"
     if not lines:
-        return done.returncode == 1, f"status {done.returncode}: " + " ".join(done.stderr.splitlines()[-1:])
+        return done.returncode in (1, -signal.SIGSEGV), f"status {done.returncode}: " + " ".join(done.stderr.splitlines()[-1:])
     return True, lines[-1].removeprefix("sim: ")
 
 
