@@ -1,5 +1,6 @@
 """Nodes that know each other by host names, and a name server that stops answering."""
 import contextlib
+import os
 import socket
 import struct
 import threading
@@ -8,8 +9,8 @@ import wire
 from kinds import needs_root
 from nodes import Cluster, wait_until
 
-# Where the nodes' resolv.conf says that a name server is, which the test makes.
-SERVER = "127.77.53.1"
+# The address of the test's name server. Its port is fixed, so each run of the tests has an address of its own.
+SERVER = f"127.77.{os.getpid() // 250 % 250}.{os.getpid() % 250 + 1}"
 
 
 class NameServer(threading.Thread):
