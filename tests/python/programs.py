@@ -14,8 +14,9 @@ from test_run import environment_of
 FOR_PYTHON = {"PYTHONPATH": str(ROOT / "src/python"), "LD_LIBRARY_PATH": str(BUILD)}
 if (BUILD / "libdlock.so.0").exists() and b"__asan_init" in (BUILD / "libdlock.so.0").read_bytes():
     # Python has no sanitizer in it, but must begin with its library. It frees little at its end.
+    # greenlet throws C++ exceptions, and the sanitizer finds that function only in a library that is there at the start.
     runtime = subprocess.run(["gcc", "-print-file-name=libasan.so"], capture_output=True, text=True, check=True).stdout.strip()
-    FOR_PYTHON |= {"LD_PRELOAD": runtime, "ASAN_OPTIONS": "detect_leaks=0"}
+    FOR_PYTHON |= {"LD_PRELOAD": f"{runtime} libstdc++.so.6", "ASAN_OPTIONS": "detect_leaks=0"}
 
 
 class Program:
