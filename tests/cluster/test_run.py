@@ -292,12 +292,14 @@ def held_for(cluster, lock="job"):
 
 
 def test_a_lock_is_held_at_least_as_long_as_was_said_and_renewed_meanwhile():
-    with Cluster(followers=0) as cluster, Run(cluster, "--ttl", "4s", "--hold-at-least", "6s", "job", "sh", "-c", "exit 7") as job:
+    with Cluster(followers=0) as cluster:
         begin = time.clock_gettime(time.CLOCK_BOOTTIME)
-        wait_until(lambda: owner(cluster), "the lock is held")
-        wait_until(lambda: (held_for(cluster) or 0) > 4500, "it is held for longer than its time to live")
-        assert job.finish() == (7, "", "")
-        assert time.clock_gettime(time.CLOCK_BOOTTIME) - begin >= 6 and owner(cluster) is None
+        with Run(cluster, "--ttl", "4s", "--hold-at-least", "6s", "job", "sh", "-c", "exit 7") as job:
+            wait_until(lambda: owner(cluster), "the lock is held")
+            wait_until(lambda: (held_for(cluster) or 0) > 4500, "it is held for longer than its time to live")
+            assert job.finish() == (7, "", "")
+        assert time.clock_gettime(time.CLOCK_BOOTTIME) - begin >= 6
+        assert owner(cluster) is None
         # Who takes longer is not kept up.
         begin = time.monotonic()
         assert run(cluster, "--hold-at-least", "100ms", "job", "sleep", "0.3")[0] == 0 and time.monotonic() - begin < PATIENCE
