@@ -229,9 +229,10 @@ def test_a_client_that_leaves_with_much_unread_keeps_no_node_busy():
 def test_a_node_without_descriptors_says_so_once_and_serves_whom_it_has():
     with Cluster(followers=1) as cluster:
         leader = cluster.leader
-        leader.restart_with_limit(resource.RLIMIT_NOFILE, 60)
         with leader.client("early") as early:
             said, crowd = len(leader.log()), []
+            # A node that knows its limit from the start refuses a user other than root before descriptors run out.
+            resource.prlimit(leader.process.pid, resource.RLIMIT_NOFILE, (60, 60))
             for _ in range(300):
                 crowd.append(socket.socket(socket.AF_UNIX))
                 crowd[-1].setblocking(False)
