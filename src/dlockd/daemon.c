@@ -24,11 +24,11 @@
 /* The same for a learner without clients, and for one that rests. */
 #define LEARNER_TICK_MS 100
 #define REST_TICK_MS 625
-/* After its own write, a leader waits at most so long for the commit before it decides again. */
+/* The longest time that a leader waits for the commit of its write before it decides again. */
 #define GATHER_MS 2
-/* So long it then waits for the next requests of the clients that it has answered. The kernel adds about as much. */
+/* The leader then sleeps for this time, so that the clients that it has answered can send their next requests. */
 #define RETURN_US 50
-/* After a slow write in its loop, a leader is wary of its disk for a multiple of that write's time. */
+/* After a slow write in its loop, a leader leaves batches to the writer thread for a multiple of that write's time. */
 #define SLOW_WRITE_MS 5
 #define SLOW_WRITE_MULTIPLE 4
 /* How long a stopping node waits for its answers and for the leader's leave. */

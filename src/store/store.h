@@ -101,7 +101,7 @@ uint64_t store_write(struct store *store, const struct store_batch *batch);
 
 /* A caller that can wait for the disk spares two wake-ups: of the writer thread, and its own. True: the writer has
  * nothing to do, and leaves the next write to store_work. This blocks, and may run in another thread. Call
- * store_take_results afterwards, because store_fd does not tell. Later writes are the writer's again. */
+ * store_take_results afterwards, because store_fd does not tell. The writer thread does all later writes. */
 bool store_claim(struct store *store);
 void store_work(struct store *store);
 /* Call this many times a second. After a write, no other program can write until two calls have none between. */

@@ -56,7 +56,7 @@ int listen_somewhere(char address[32]);
 /* A connection to node 0 from this address of loopback. */
 int connect_from(const char *host);
 void say(int fd, const void *data, size_t size);
-/* What the member with the id 2 says of itself. */
+/* The hello of the member with the id 2. */
 struct peer_hello member_hello(uint16_t version);
 /* Runs the nodes. Once a round, it calls scene with the number of the step, and goes on to the next step when that returns true. */
 void play(bool (*scene)(unsigned step), unsigned steps);

@@ -288,7 +288,7 @@ TEST(bad_requests_are_told_and_not_sent)
         ck_assert_int_eq(dlock_set_client(dlock, "other"), 0);
         (void)ask(DLOCK_OP_CHECK, "x");
         ck_assert_int_eq(dlock_set_client(dlock, "third"), -EBUSY);
-        /* What is not of its operation is not looked at. */
+        /* The library ignores fields that an operation does not use. */
         (void)submit((struct dlock_request){ .operation = DLOCK_OP_RELEASE, .lock = "x", .token = 4,
                                              .ttl_ms = 1, .session = 9 });
         (void)submit((struct dlock_request){ .operation = DLOCK_OP_CLOSE, .session = 9, .ttl_ms = 1 });

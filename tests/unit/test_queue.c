@@ -271,7 +271,7 @@ TEST(who_comes_too_soon_is_passed_over_until_its_period_is_over)
         ck_assert_uint_eq(queue_length("a"), 1);
         ck_assert(lock_table_next_held_up(table, NULL, index_next * 10, &waiter));
         ck_assert_uint_eq(waiter.id, 0);
-        /* Whoever just wants it is not kept from it. */
+        /* A client that does not wait still gets the free lock. */
         token = hold("dan", "a");
         ck_assert(!lock_table_next_held_up(table, NULL, index_next * 10, &waiter));
         give_back("dan", "a", token);

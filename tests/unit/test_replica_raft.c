@@ -1,4 +1,4 @@
-/* What no scenario can see of consensus: single messages, and what a node knows of its leader. */
+/* Tests of consensus that no scenario can state: single messages, and a node's knowledge of its leader. */
 #include "unit/replica_kit.h"
 #include "unit/suite.h"
 
