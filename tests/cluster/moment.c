@@ -4,12 +4,16 @@
  *   leave   the guardian leaves the process group of the front, while SIGTSTP is on its way to it
  *   join    the command's process is about to join that group, which gets SIGTERM
  *   begin   the command's process is about to execute the command, and is stopped
+ *   look    the command has ended, and the guardian is about to look whether the front is busy; the front gets SIGTERM, and waits for its sender
  *   report  the guardian has read its last order, and has not sent its final report; the front gets SIGUSR1, and passes it on
  *   thread  in dlockd: a thread has the number of each process that the node asks the kernel about */
 #include <errno.h>
+#include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
+#include <stdarg.h>
 #include <stdbool.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/pidfd.h>
@@ -18,6 +22,13 @@
 
 #include "dlockctl/run/run.h"
 #include "preloaded.h"
+
+static pid_t front;
+
+__attribute__((constructor)) static void note_front(void)
+{
+        front = getpid();
+}
 
 static bool is_moment(const char *name)
 {
@@ -42,6 +53,40 @@ ssize_t send(int fd, const void *data, size_t size, int flags)
         if (is_moment("report") && size == sizeof(struct run_order) && ((const struct run_order *)data)->number == SIGUSR1)
                 (void)poll(&end, 1, -1);
         return sent;
+}
+
+static bool is_asleep(const char *stat_path)
+{
+        FILE *file = fopen(stat_path, "re");
+        char state = 0;
+
+        if (!file || fscanf(file, "%*d (dlockctl) %c", &state) != 1)
+                abort();
+        (void)fclose(file);
+        return state == 'S';
+}
+
+__attribute__((visibility("default"))) int open(const char *path, int flags, ...);
+int open(const char *path, int flags, ...)
+{
+        int (*next)(const char *, int, ...);
+        static bool has_looked;
+        char front_stat[32];
+        va_list more;
+        mode_t mode;
+
+        find("open", &next);
+        va_start(more, flags);
+        mode = flags & O_CREAT ? va_arg(more, mode_t) : 0;
+        va_end(more);
+        (void)snprintf(front_stat, sizeof(front_stat), "/proc/%d/stat", front);
+        if (is_moment("look") && getppid() == front && !has_looked && strcmp(path, front_stat) == 0) {
+                has_looked = true;
+                (void)kill(front, SIGTERM);
+                while (!is_asleep(front_stat)) {
+                }
+        }
+        return next(path, flags, mode);
 }
 
 __attribute__((visibility("default"))) int setpgid(pid_t pid, pid_t group);

@@ -88,6 +88,15 @@ def test_a_signal_just_before_the_end_changes_nothing():
         assert job.finish() == (6, "", "")
 
 
+def test_a_signal_that_is_on_its_way_when_the_command_ends_does_not_shorten_the_release():
+    with Cluster(followers=0) as cluster:
+        stop_node = f"kill -STOP {cluster.leader.process.pid}"
+        with Run(cluster, "--ttl", "1h", "--timeout", "3s", "job", "sh", "-c", stop_node, environment=at_moment(cluster, "look")) as job:
+            status, _, error = job.finish()
+        cluster.leader.process.send_signal(signal.SIGCONT)
+        assert status == 0 and "could not be released" in error and "a signal ended the wait" not in error, (status, error)
+
+
 def interrupt_service(job):
     """As systemctl stop does it: the main process first, then all others of the service."""
     for pid in below(job.process.pid):

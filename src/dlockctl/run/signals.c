@@ -201,6 +201,7 @@ void signals_wait_for_front(const struct run_plan *plan, uint64_t end_ms)
         uint64_t settled_ms = clock_boottime_ms() + SETTLE_MS_MAX;
 
         end_ms = end_ms < settled_ms ? end_ms : settled_ms;
-        while ((atomic_load(&plan->shared->passing_on) || tree_is_busy(plan->front)) && clock_boottime_ms() < end_ms)
+        /* In this order: the front sets passing_on while it is busy, and sleeps afterwards. */
+        while ((tree_is_busy(plan->front) || atomic_load(&plan->shared->passing_on)) && clock_boottime_ms() < end_ms)
                 (void)poll(NULL, 0, 1);
 }
