@@ -37,6 +37,47 @@ TEST(follower_whose_link_is_back_gets_entries_at_once)
         ck_assert_uint_eq(raft_durable(raft(3)), raft_last(raft(1)));
 }
 
+TEST(entries_that_were_lost_with_a_link_are_sent_again_at_once)
+{
+        cut[3] = true;
+        append();
+        settle(1);
+        set_linked(3, false);
+        set_linked(3, true);
+        settle(1);
+        ck_assert_uint_eq(raft_durable(raft(3)), raft_last(raft(1)));
+}
+
+TEST(follower_hears_its_leader_while_old_entries_are_read_for_it)
+{
+        set_linked(3, false);
+        append();
+        append();
+        settle(1);
+        raft_rest(raft(1));                  /* the entries leave memory, and the kit reads none from a disk */
+        set_linked(3, true);
+        run(5000);
+        ck_assert_uint_lt(raft_last(raft(3)), raft_last(raft(1)));
+        ck_assert_int_le(replica_leader_age_ms(nodes[3].replica), 200);
+}
+
+TEST(node_that_refuses_its_vote_does_not_restart_its_timer)
+{
+        struct raft_message with_empty_log = { .kind = RAFT_VOTE, .node = 3 };
+        bool campaigned = false;
+
+        set_linked(1, false);
+        run(2500);
+        for (unsigned i = 0; i < 4; i++) {
+                with_empty_log.term = raft_term(raft(1)) + 1;
+                raft_receive(raft(1), &with_empty_log);
+                ck_assert_int_eq(raft_role(raft(1)), RAFT_FOLLOWER);
+                run(500);
+                campaigned = campaigned || raft_role(raft(1)) == RAFT_PRE_CANDIDATE;
+        }
+        ck_assert(campaigned);
+}
+
 /* The last leader that it knows of was itself, for as long as a majority answered. */
 TEST(leader_that_steps_down_knows_when_it_last_heard_a_majority)
 {
