@@ -4,20 +4,29 @@
 #include <stdlib.h>
 
 #include "base/alloc.h"
+#include "base/cleanup.h"
 #include "base/parse.h"
 #include "lock/record.h"
 
 /* First byte of an entry and of a record. */
 #define RULE_FORMAT 1
 
-#define BUILT_IN(number, lock, allowed) { .name = { sizeof(lock) - 1, lock }, .who = allowed, .index = (number) }
+/* A refusal names its rule by the index, so those of built-in rules differ from those of all entries. */
+#define BUILT_IN_INDEX (UINT64_C(1) << 63)
+#define BUILT_IN(number, lock, allowed) \
+        { .name = { sizeof(lock) - 1, lock }, .who = allowed, .index = BUILT_IN_INDEX + (number) }
 
 /* G4. Every host runs the alarm of jobs and can be drained, also a guest. The longest names come last. */
-static const struct lock_rule built_in[LOCK_RULES_BUILT_IN] = {
+static const struct lock_rule built_in[] = {
         BUILT_IN(0, RULE_RESERVED, "root"),
         BUILT_IN(1, RULE_RESERVED "alarm/", "root@*"),
         BUILT_IN(2, RULE_RESERVED "drained", "root@*"),
 };
+
+static bool is_built_in(uint64_t index)
+{
+        return index >= BUILT_IN_INDEX && index < BUILT_IN_INDEX + ARRAY_SIZE(built_in);
+}
 
 const struct lock_rules *lock_table_rules(const struct lock_table *table)
 {
@@ -66,7 +75,7 @@ const struct lock_rule *lock_rules_find(const struct lock_rules *rules, const ch
 {
         size_t whole = strlen(lock), place;
 
-        for (size_t i = rule_is_reserved(lock) ? LOCK_RULES_BUILT_IN : 0; i-- > 0;)
+        for (size_t i = rule_is_reserved(lock) ? ARRAY_SIZE(built_in) : 0; i-- > 0;)
                 if (rule_covers(built_in[i].name.text, lock))
                         return &built_in[i];
         for (size_t size = whole; size > 0; size--) {
@@ -91,9 +100,9 @@ static bool is_over_tcp(const struct principal *principal, const struct lock_ask
 static const char *user_of(const struct lock_rule *rule, const struct principal *principal,
                            const struct lock_asker *asker)
 {
-        bool is_built_in = rule->index < LOCK_RULES_BUILT_IN;
+        bool is_root = principal_is_root(principal->text) || (is_built_in(rule->index) && asker->runs_node);
 
-        return principal_is_root(principal->text) || (is_built_in && asker->runs_node) ? "root" : asker->user.text;
+        return is_root ? "root" : asker->user.text;
 }
 
 enum lock_outcome lock_rule_judge(const struct lock_rule *rule, const struct principal *principal,
@@ -151,7 +160,7 @@ static const struct lock_rule *find_index(const struct lock_rules *rules, uint64
         for (size_t i = 0; i < rules->count; i++)
                 if (rules->sorted[i]->index == index)
                         return rules->sorted[i];
-        return index < LOCK_RULES_BUILT_IN ? &built_in[index] : NULL;
+        return is_built_in(index) ? &built_in[index - BUILT_IN_INDEX] : NULL;
 }
 
 /* A reason keeps at least this many bytes for whom the rule allows, even if the names are long. */

@@ -14,10 +14,9 @@ struct lock_rule {
         struct lock_name name;
         char who[LIMIT_RULE_BYTES + 1];      /* "": the entry removes the rule */
         char by[RULE_BY_BYTES + 1];
-        uint64_t index, wall_ms;             /* of the entry. A built-in rule has an index below LOCK_RULES_BUILT_IN */
+        uint64_t index, wall_ms;             /* of the entry. A built-in rule has an index that no log reaches */
         unsigned slot;                       /* in the key of its record */
 };
-#define LOCK_RULES_BUILT_IN 3
 
 struct lock_rules {
         size_t count, dirty_count;

@@ -22,13 +22,7 @@ static const char *rule_for(const char *lock, const char *except)
         return rule ? rule->name.text : "";
 }
 
-static void setup(void)
-{
-        lock_setup();
-        index_next = 11;
-}
-
-FIXTURE(setup, lock_teardown)
+FIXTURE(lock_setup, lock_teardown)
 
 TEST(longest_rule_wins_among_256)
 {
@@ -104,6 +98,26 @@ TEST_LOOP(refusal_with_the_longest_names_still_says_whom_the_rule_allows, 0, 8)
         set(name, "");
         lock_rules_explain(lock_table_rules(table), &answer, host, reason);
         ck_assert_ptr_nonnull(strstr(reason, "may not take it. The rule has changed"));
+}
+
+/* The first rule of a new cluster can be its second entry. */
+TEST_LOOP(rule_at_the_start_of_the_log_is_no_built_in_one, 1, 4)
+{
+        struct lock_request request = { .name = name_of("a"), .asker = { .runs_node = true, .host = "db1" } };
+        char reason[LIMIT_REASON_BYTES + 1];
+        struct lock_answer answer;
+
+        ck_assert(principal_set(&request.principal, "uid:7", 5) && client_id_set(&request.asker.user, "ann", 3));
+        index_next = (uint64_t)_i;
+        set("a", "ann");
+        ck_assert_int_eq(lock_rules_judge(lock_table_rules(table), &request).outcome, LOCK_YES);
+
+        request.name = name_of("dlock/drained");
+        ck_assert_int_eq(lock_rules_judge(lock_table_rules(table), &request).outcome, LOCK_YES);
+        request.asker.runs_node = false;
+        answer = lock_rules_judge(lock_table_rules(table), &request);
+        lock_rules_explain(lock_table_rules(table), &answer, "db1", reason);
+        ck_assert_str_eq(reason, "ann on db1 may not take it. Rule dlock/drained allows: root@*");
 }
 
 TEST(record_loads_only_whole_and_once)
