@@ -281,8 +281,9 @@ def test_a_follower_goes_on_alone_when_the_other_two_are_gone_and_the_cluster_gr
         assert status != 0 and "forget-cluster" in error, (status, error)
         assert tool(cluster, "forget-cluster")[0] == 0
         assert tool(cluster, "check", "lock/1", server=survivor.address)[0] == 0
-        status, out, error = tool(cluster, "members", "--keys", server=survivor.address)
-        assert status == 0 and len(re.findall("[0-9a-f]{64}", out)) == 3, f"the new cluster knows the keys of its members\n{out}{error}"
+        # The survivor adds its own key when no other change of the members is in flight.
+        wait_until(lambda: len(re.findall("[0-9a-f]{64}", tool(cluster, "members", "--keys", server=survivor.address)[1])) == 3,
+                   "the new cluster knows the keys of its members")
 
 
 def test_a_survivor_whose_terms_are_used_up_begins_anew_and_others_join_it():
