@@ -28,7 +28,7 @@ COUNTS = (
 # A line that names a failed test, or what ended a command.
 FAILURE = re.compile(r"^(FAIL|MISSED|not ok|error:|sim: seed|make(\[\d+\])?: \*\*\*|E: )|^\S+:\d+:[FE]:| error: |: not so: |Sanitizer: |runtime error:")
 NAMED_MAX = 40
-# Of the output of a step that failed: so much behind each such line, or at the end when there is none.
+# A step that failed shows so many lines from each such line on. It also shows its last lines: a reason stands before make's error.
 EXCERPT_LINES = 16
 
 
@@ -145,7 +145,7 @@ def run(name, command):
 def excerpt(lines):
     found = [number for number, line in enumerate(lines) if FAILURE.search(line)][:NAMED_MAX]
     shown = {each for number in found for each in range(number, number + EXCERPT_LINES)}
-    return [line for number, line in enumerate(lines) if number in shown] or lines[-EXCERPT_LINES:]
+    return [line for number, line in enumerate(lines) if number in shown or number >= len(lines) - EXCERPT_LINES]
 
 
 def counted(lines):
