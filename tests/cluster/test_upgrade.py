@@ -204,7 +204,7 @@ def upgrade_of_the_released_version(order):
             for node in order(cluster):
                 before = recorder.counts["yes"]
                 upgrade(node, DLOCKD)
-                expected = {each.name: "1.1.0" if each.program is DLOCKD else "1.0.0" for each in cluster.nodes}
+                expected = {each.name: "1.2.0" if each.program is DLOCKD else "1.0.0" for each in cluster.nodes}
                 wait_until(lambda: {name: member["version"] for name, member in members(cluster, node).items()} == expected, "members tells who is upgraded")
                 wait_until(lambda: recorder.counts["yes"] > before + 50 or any(thread.error for thread in threads), f"the cluster goes on with {node.name} upgraded")
             cluster.wait_until_encrypted()
