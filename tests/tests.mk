@@ -288,16 +288,19 @@ $(BUILD)/tests/%.so: tests/cluster/%.c tests/cluster/preloaded.h
 next:
 	@$(MAKE) --no-print-directory BUILD=$(BUILD)/next CPPFLAGS='$(CPPFLAGS) -DRAFT_FEATURE_LEVEL=5' CFLAGS='$(CFLAGS) -O0' $(BUILD)/next/dlockd
 
-# Released versions, from which clusters are upgraded: "released" knows feature level 1, and "released-3" level 3. They need the history of this tree.
+# Released versions, from which clusters are upgraded: "released" knows feature level 1, the others the level
+# in their name. They need the history of this tree.
 $(BUILD)/released/Makefile: COMMIT := 847d499
 $(BUILD)/released-3/Makefile: COMMIT := 598ac9e
-$(BUILD)/released/Makefile $(BUILD)/released-3/Makefile:
+$(BUILD)/released-4/Makefile: COMMIT := e4cae52
+$(BUILD)/released/Makefile $(BUILD)/released-3/Makefile $(BUILD)/released-4/Makefile:
 	@mkdir -p $(@D)
 	@git archive $(COMMIT) | tar -x -m -C $(@D)
-.PHONY: released-dlockd released-deb released-3-deb released-3-programs
+.PHONY: released-dlockd released-deb released-3-deb released-3-programs released-4-deb released-4-programs
 released-dlockd released-deb: $(BUILD)/released/Makefile
 released-3-deb released-3-programs: $(BUILD)/released-3/Makefile
-released-dlockd released-deb released-3-deb released-3-programs:
+released-4-deb released-4-programs: $(BUILD)/released-4/Makefile
+released-dlockd released-deb released-3-deb released-3-programs released-4-deb released-4-programs:
 	@env -u MAKEFLAGS -u CPPFLAGS -u CFLAGS -u LDFLAGS -u SANITIZE DEB_BUILD_OPTIONS=nocheck \
 		make --no-print-directory -j$$(nproc) -C $(<D) BUILD=build $(if $(filter %-deb,$@),deb,build/dlockd $(if $(filter %-programs,$@),build/dlockctl))
 
