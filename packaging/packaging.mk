@@ -7,16 +7,17 @@ $(BUILD)/install/libdlock.pc: packaging/libdlock.pc.in
 
 # lowdown turns the guides from Markdown into manual pages. Their first line is a title for readers of the Markdown.
 LOWDOWN ?= $(shell command -v lowdown)
-GUIDES := $(patsubst packaging/man/%.md,$(BUILD)/man/%,$(wildcard packaging/man/*.md)) $(BUILD)/man/dlock.7
-TO_MAN = sed 1d | $(LOWDOWN) -s -tman -m title=$(basename $(@F)) -m section=$(subst .,,$(suffix $@)) \
-	-m 'source=dlock $(VERSION)' -m shiftheadinglevelby=-1 | sed -f packaging/guides.sed
+GUIDES := $(patsubst packaging/man/%.md,$(BUILD)/man/%,$(wildcard packaging/man/*.[1-8].md)) $(BUILD)/man/dlock.7
+TO_MAN = sed -e 1d -f packaging/links.sed | $(LOWDOWN) -s -tman -m title=$(basename $(@F)) \
+	-m section=$(subst .,,$(suffix $@)) -m 'source=dlock $(VERSION)' -m shiftheadinglevelby=-1 | \
+	sed -f packaging/guides.sed
 # In some locales, sed has other capital letters and other ranges of letters.
 $(GUIDES): export LC_ALL := C.UTF-8
-$(BUILD)/man/%: packaging/man/%.md packaging/guides.sed
+$(BUILD)/man/%: packaging/man/%.md packaging/links.sed packaging/guides.sed
 	@mkdir -p $(@D)
 	$(call say,MAN,$<)
 	$(Q)cat $< | $(TO_MAN) > $@
-$(BUILD)/man/dlock.7: README.md packaging/readme.sed packaging/guides.sed
+$(BUILD)/man/dlock.7: README.md packaging/readme.sed packaging/links.sed packaging/guides.sed
 	@mkdir -p $(@D)
 	$(call say,MAN,$<)
 	$(Q)sed -f packaging/readme.sed $< | $(TO_MAN) > $@

@@ -9,4 +9,3 @@ dlock - run a cron job or a service on one of several hosts\
 /^## Develop/,$d
 /^!\[/d
 /^## /s/.*/\U&/
-s/\[\([a-z-]*\)\(([1-8])\)\]([^)]*)/**\1**\2/g

@@ -7,6 +7,9 @@ A fenced block is an example for a shell, or a program in Python. A comment abov
     <!-- booted hosts -->       by root, on hosts with systemd: tests/system/test_guides.py
 
 A "text" block is the output of the example before it, see prints().
+
+A reference to a page of dlock links to its file: [dlock-locks(7)](dlock-locks.7.md), [dlockctl(1)](dlockctl.1).
+A reference to a page of other software is **crontab**(5). tests/cluster/test_pages.py checks both.
 """
 import pathlib
 import re

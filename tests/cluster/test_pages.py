@@ -1,0 +1,38 @@
+"""The pages of the manual as text: their links and their words."""
+import re
+
+from nodes import ROOT
+
+MAN = ROOT / "packaging/man"
+MARKDOWN = sorted(MAN.glob("*.md"))
+LINK = re.compile(r"\[([^]\n]*)\]\(([^)\s]*)\)")
+
+
+def prose(path):
+    """A page without its examples."""
+    return re.sub(r"^```.*?^```$|`[^`\n]*`", "", path.read_text(encoding="utf-8"), flags=re.M | re.S)
+
+
+def file_of(reference):
+    """The source of a page such as dlock-locks(7). None: dlock has no such page."""
+    name = re.sub(r"\((\d)\)$", r".\1", reference)
+    files = [ROOT / "README.md"] if name == "dlock.7" else [MAN / f"{name}.md", MAN / name]
+    return next((file for file in files if file.exists()), None)
+
+
+def test_each_link_leads_to_the_page_that_it_names():
+    for path in [*MARKDOWN, ROOT / "README.md"]:
+        for text, target in LINK.findall(prose(path)):
+            if "://" in target:
+                continue
+            file = (path.parent / (target.partition("#")[0] or path.name)).resolve()
+            assert file.exists(), f"{path.name}: there is no {target}"
+            if re.fullmatch(r"\S+\(\d\)", text):
+                assert file == file_of(text), f"{path.name}: {text} leads to {target}"
+
+
+def test_each_reference_to_a_page_of_dlock_is_a_link():
+    for path in MARKDOWN:
+        text = LINK.sub("", prose(path).partition("\n")[2]).replace("*", "")
+        plain = re.findall(r"[\w.@-]*dlock[\w.@-]*\(\d\)", text)
+        assert not plain, f"{path.name}: write {plain} as links, see tests/guides.py"
