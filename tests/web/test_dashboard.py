@@ -15,7 +15,7 @@ def test_it_stays_right_through_a_failover():
             client.preempt("earlier")
             client.release("earlier")
         page.open(f"http://127.0.0.1:{web.port}/")
-        page.wait_for("h1", "The cluster is well")
+        page.wait_for("h1", "The cluster is healthy")
         page.wait_for("#locks", "No lock is held")
         page.wait_for("#changes", "released on ")                # and that was earlier
         with cluster.leader.client("me") as client:
@@ -29,10 +29,10 @@ def test_it_stays_right_through_a_failover():
         page.wait_for("#changes", "meanwhile")
         page.wait_for("#locks", "meanwhile")
         cluster.followers[0].kill()
-        page.wait_for("h1", "No lock can change hands")
+        page.wait_for("h1", "No majority")
         cluster.leader.start()
         cluster.followers[0].start()
-        page.wait_for("h1", "The cluster is well")
+        page.wait_for("h1", "The cluster is healthy")
 
 
 @needs_browser

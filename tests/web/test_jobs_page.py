@@ -25,7 +25,7 @@ def test_the_card_comes_first_with_each_result_and_a_late_job_is_the_headline():
         assert page.run("document.querySelector('#jobs').offsetTop == document.querySelector('main').offsetTop")
         assert page.run("document.documentElement.scrollWidth") <= 360
         web.majority = False
-        page.wait_for("h1", "No lock can change hands")
+        page.wait_for("h1", "No majority")
 
 
 @needs_browser
@@ -45,7 +45,7 @@ def test_of_1000_jobs_the_late_ones_are_on_each_page():
 def test_there_is_no_card_without_jobs_or_with_an_older_node():
     with opened(lambda web: setattr(web, "jobs", None)) as (web, page):
         page.wait_for("#locks", "backup/database")
-        assert page.text("h1") == "The cluster is well" and "Jobs" not in page.text("main")
+        assert page.text("h1") == "The cluster is healthy" and "Jobs" not in page.text("main")
         for jobs, wait in (([job("import", "ok")], page.wait_for), ([], page.wait_without)):
             web.jobs = jobs
             # The page asks at once when somebody looks at it again.

@@ -46,7 +46,7 @@ def test_it_is_green_only_while_a_node_may_fail():
 @needs_browser
 def test_it_says_whether_the_cluster_is_well_and_who_blocks_whom():
     with opened() as (web, page):
-        page.wait_for("h1", "The cluster is well")
+        page.wait_for("h1", "The cluster is healthy")
         page.wait_for("#blocked", "backup/database\n\nheld by root@web1 for 3 min: nightly dump\n\nwanted by uid:1000@web3 for 1 min: weekly dump and 1 more")
         page.wait_for("#nodes", "web1\tleads\tconnected\t0")
         page.wait_for("#locks", "terraform/production\napply by maria")
@@ -55,7 +55,7 @@ def test_it_says_whether_the_cluster_is_well_and_who_blocks_whom():
         web.nodes[1]["state"] = "not connected"
         page.wait_for("h1", "Locks work, but web2 is not connected")
         web.majority = False
-        page.wait_for("h1", "No lock can change hands")
+        page.wait_for("h1", "No majority")
         web.majority, web.no_grants = True, "the cluster was restored, and grants no locks for 30 s"
         page.wait_for("#reason", "was restored")
 
@@ -206,7 +206,7 @@ def test_the_server_goes_and_comes_back():
         assert "certificates" in page.text("#locks")
         web.locks = [hold("after/the-break", 900)]
         web.start()
-        page.wait_for("h1", "The cluster is well")
+        page.wait_for("h1", "The cluster is healthy")
         page.wait_for("#locks", "after/the-break")
         page.wait_without("#age", "from")
         wait_until(lambda: web.streams, "the page listens again")

@@ -100,7 +100,7 @@ def test_the_card_says_where_each_service_runs_since_when_and_where_it_would_go(
         web.services["services"] = [service("my-app", ["web1"], ["web2", "web3"]), service("mail", [], blocked=True),
                                     service("x" * 200, ["y" * 64], [f"host{n}" for n in range(9)])]
         web.services["drained"] = [host("web4", reason=HOSTILE[0])]
-        page.wait_for("#services", "my-app\n\tweb1\t3 days\tweb2, web3\u00a0(ill)")
+        page.wait_for("#services", "my-app\n\tweb1\t3 days\tweb2, web3\u00a0(unhealthy)")
         page.wait_for("#services", "nowhere\t\tnobody\nAnother client is first in the queue.")
         page.wait_for("#services", "host3 and 5 more")
         page.wait_for("#services", f"web4 is drained for 3 days: {HOSTILE[0]}")

@@ -1,4 +1,4 @@
-// cluster.js - whether the cluster is well, and its nodes.
+// cluster.js - whether the cluster is healthy, and its nodes.
 
 /** Older answers are not called the present. */
 const FRESH = 5 * SECOND;
@@ -27,9 +27,14 @@ function judge() {
     const voters = cluster.nodes.filter((node) => node.role !== 'learner');
     const missing = voters.filter((node) => node.state !== 'connected');
     const reserve = cluster.may_fail > 0 ? `Locks keep working if up to ${plural(cluster.may_fail, 'more node')} ${cluster.may_fail === 1 ? 'fails' : 'fail'}.`
-        : `If one more node fails, ${cluster.warnings.length ? 'locks can stop working' : 'no lock can change hands'}.`;
+        : `If one more node fails, ${cluster.warnings.length ? 'locks can stop working' : 'there is no majority'}.`;
     if (!cluster.majority)
-        return { level: 'bad', title: 'No lock can change hands', reason: 'There is no leader, because too few nodes are connected. Whoever holds a lock without a lease keeps it.' };
+        return {
+            level: 'bad',
+            title: 'No majority',
+            reason: 'Too few nodes are connected to elect a leader, so nobody can acquire or release a lock. '
+                + 'Holders keep locks that have no lease.',
+        };
     if (cluster.no_grants)
         return { level: 'warning', title: 'No lock is granted for now', reason: visible(cluster.no_grants) };
     if (cluster.warnings.length)
@@ -44,7 +49,7 @@ function judge() {
         return { level: 'warning', title: 'Locks work, but no node may fail', reason: 'Two nodes vote, and the cluster needs both. Add a third node or a witness.' };
     return {
         level: 'good',
-        title: 'The cluster is well',
+        title: 'The cluster is healthy',
         reason: voters.length === 1 ? 'It has one node, and no other to take over.' : `All ${voters.length} voting nodes are connected. ${reserve.replace(' more', '')}`,
     };
 }

@@ -51,7 +51,7 @@ function lockRow(row, at) {
 }
 
 function firstLock() {
-    return [element('p', 'No lock is held. To take a first one, run this on any host of the cluster:'),
+    return [element('p', 'No lock is held. To acquire one, run this on any host of the cluster:'),
         element('pre', element('code', 'dlockctl run backup -- sleep 60')),
         element('p', 'The lock is here while the command runs.')];
 }

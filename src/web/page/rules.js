@@ -1,4 +1,4 @@
-// rules.js - who may take which locks. The card is hidden while there is no rule.
+// rules.js - who may acquire which locks. The card is hidden while there is no rule.
 
 let rules = [];
 

@@ -10,10 +10,10 @@ const servicesLoad = new Repeated(async (signal) => {
     return true;
 }, 2 * SECOND);
 
-/** "web2, web3 (ill) and 5 more" */
+/** "web2, web3 (unhealthy) and 5 more" */
 function hostList(hosts) {
     const names = hosts.slice(0, NEXT_SHOWN)
-        .map((each) => `${hostOf(each) || 'unknown'}${each.ill ? '\u00a0(ill)' : ''}`);
+        .map((each) => `${hostOf(each) || 'unknown'}${each.ill ? '\u00a0(unhealthy)' : ''}`);
     return foreign(`${names.join(', ')}${hosts.length > NEXT_SHOWN ? ` and ${hosts.length - NEXT_SHOWN} more` : ''}`);
 }
 
