@@ -7,6 +7,9 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/id128.h"
+#include "base/text.h"
+
 static bool is_this_host(const char *host)
 {
         char self[HOST_NAME_MAX + 1] = "";
@@ -57,6 +60,30 @@ const char *who_format(const char *user, const char *host, char buffer[WHO_SIZE]
                 user = name_of_uid(user);
         (void)snprintf(buffer, WHO_SIZE, "%s%s%s", user, *host ? "@" : "", host);
         return buffer;
+}
+
+static bool has_hex_after(const char *client, const char *prefix)
+{
+        size_t size = strlen(prefix);
+
+        return strncmp(client, prefix, size) == 0 && strspn(client + size, "0123456789abcdef") >= 8;
+}
+
+/* The leader, libdlock, dlock-web and dlock-reboot generate client ids. */
+static bool is_generated(const char *client)
+{
+        struct id128 id;
+
+        return id128_parse(client, &id) || has_hex_after(client, "web-") || has_hex_after(client, "reboot-") ||
+               has_hex_after(client, "reboot-node-");
+}
+
+/* The id comes last: a client can choose any id, and a column that is cut must keep the user and the host. */
+const char *who_add_client(char who[WHO_SIZE], const char *client)
+{
+        if (isatty(STDOUT_FILENO) && !is_generated(client))
+                (void)text_add(who, WHO_SIZE, "%s%s", *who ? " as " : "", client);
+        return who;
 }
 
 static bool copy(char place[80], const char *text, size_t size)

@@ -20,6 +20,8 @@ const char *who_host(const char *host, int is_verified, char buffer[WHO_SIZE]);
 void who_put_host(struct json_object *object, const char *host);
 /* "root@web1", "uid:1000@web1". host: as who_host. The names of other users are known only on their own host. "": neither is known. Returns buffer. */
 const char *who_format(const char *user, const char *host, char buffer[WHO_SIZE]);
+/* On a terminal, adds a client id that a person chose to the text of who_format: "root@web1 as alice". Returns who. */
+const char *who_add_client(char who[WHO_SIZE], const char *client);
 /* A preempt or a wait. */
 bool who_is_request(const struct dlock_event *event);
 /* Reads the detail of a request. ret_who->note points into it. False: it is no request, or one for several locks, which has their names there. */

@@ -19,6 +19,7 @@ const char history_details[] =
         "NAME limits the list to one lock. The log keeps recent changes only. What\n"
         "operators did stays for 10,000 such entries, and the top says since when.\n"
         "Each line shows when a request came, its kind, the lock, the user and the host.\n"
+        "On a terminal, a client id that somebody chose follows: root@web1 as alice.\n"
         "A waiter that gets the lock has a line of its own, \"granted\".\n"
         "\n"
         "  --wide                  show long texts whole, as on a very wide terminal\n"
@@ -140,7 +141,10 @@ static const char *name_client(const struct dlock_answer *answer, size_t at, con
 {
         struct who who;
 
-        return who_find(answer, at, client, &who) ? who_format(who.user, who.host, buffer) : client;
+        if (!who_find(answer, at, client, &who))
+                return client;
+        (void)who_format(who.user, who.host, buffer);
+        return who_add_client(buffer, client);
 }
 
 static void add_event(struct table *table, const struct dlock_answer *answer, size_t at)

@@ -10,6 +10,7 @@ const char list_details[] =
         "PREFIX limits the list to locks whose names begin with it.\n"
         "On a terminal, each line shows the lock, the user and host that hold it, since\n"
         "when, how many clients wait, and the note. Long texts are cut to fit.\n"
+        "A client id that somebody chose follows the host: root@web1 as alice.\n"
         "A host with a question mark is what the client reported: no node verified it.\n"
         "In a pipe, each line has LOCK, OWNER (the client id), TOKEN, HELD, SINCE,\n"
         "SESSION, TTL, LEFT, WAITING and HOLDERS.\n"
@@ -80,6 +81,7 @@ static void print_page_for_people(const struct tool *tool, const struct dlock_an
                 (void)tool_time(row->since_wall_ms, since);
                 since[sizeof("2026-12-19 18:00") - 1] = 0;       /* seconds do not matter here */
                 (void)who_format(row->user, who_host(row->host, row->host_verified, host), who);
+                (void)who_add_client(who, row->owner);
                 (void)snprintf(waiting, sizeof(waiting), "%" PRIu32, row->waiting);
                 table_add(&table, (const char *const[]){ row->lock, who, since, waiting, row->note });
         }
