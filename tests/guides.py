@@ -3,10 +3,11 @@
 A fenced block is an example for a shell, or a program in Python. A comment above it says where it runs:
 
     (none)                      by any user, on a cluster of three nodes: tests/cluster/test_guides.py
+    <!-- exits with 3 -->       the same, and the example fails with this status
     <!-- in the background -->  the same, and it goes on while the next examples run
     <!-- booted hosts -->       by root, on hosts with systemd: tests/system/test_guides.py
 
-A "text" block is the output of the example before it, see prints().
+A "text" block is the whole output of the example before it, as a reader sees it: see prints().
 
 A reference to a page of dlock links to its file: [dlock-locks(7)](dlock-locks.7.md), [dlockctl(1)](dlockctl.1).
 A reference to a page of other software is **crontab**(5). tests/cluster/test_pages.py checks both.
@@ -18,6 +19,7 @@ from typing import NamedTuple
 ROOT = pathlib.Path(__file__).resolve().parents[1]
 HERE, BACKGROUND, HOSTS = "", "in the background", "booted hosts"
 BLOCK = re.compile(r"^(?:<!-- (?P<where>[^\n]*) -->\n)?```(?P<language>\w*)\n(?P<text>.*?)^```$|^#+ (?P<heading>[^\n]*)$", re.M | re.S)
+RANDOM_ID = re.compile(r"\b(?:[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}|[0-9a-f]{16})\b")
 
 
 class Example(NamedTuple):
@@ -26,6 +28,7 @@ class Example(NamedTuple):
     text: str
     output: str | None = None
     language: str = "sh"
+    status: int = 0
 
 
 def names():
@@ -45,6 +48,8 @@ def examples(name, *places):
         elif block["language"] == "text":
             assert found and found[-1].output is None, f"{name}: output without an example:\n{block['text']}"
             found[-1] = found[-1]._replace(output=block["text"])
+        elif failure := re.fullmatch(r"exits with (\d+)", block["where"] or ""):
+            found.append(Example(heading, HERE, block["text"], language=block["language"], status=int(failure[1])))
         else:
             assert (block["where"] or HERE) in (HERE, BACKGROUND, HOSTS), f"{name}: nobody runs examples {block['where']}"
             found.append(Example(heading, block["where"] or HERE, block["text"], language=block["language"]))
@@ -64,7 +69,11 @@ def readme(heading):
 
 
 def prints(expected, output):
-    """Whether the output is as expected. Numbers may differ, and ... stands for anything."""
+    """Whether the output is as expected. Numbers and random ids may differ, and web1, web2 and so on stand for any host.
+
+    A test may put ... into the expected text, which stands for anything. A page may not.
+    """
     def plain(text):
-        return re.sub(r"\d+", "0", " ".join(text.split()))
-    return re.fullmatch(".*".join(re.escape(part.strip()) for part in plain(expected).split("...")), plain(output)) is not None
+        return re.sub(r"\d+", "0", RANDOM_ID.sub("ID", " ".join(text.split())))
+    pattern = ".*".join(re.escape(part.strip()) for part in plain(expected).split("..."))
+    return re.fullmatch(re.sub(r"\bweb0\b", r"[\\w.-]+", pattern), plain(output)) is not None

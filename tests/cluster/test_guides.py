@@ -51,7 +51,7 @@ class Reader:
             if example.where == BACKGROUND:
                 self.stack.callback(self.end, process, text)
             else:
-                assert process.wait(PATIENCE) == 0, f"{text}\n{self.output()}"
+                assert process.wait(PATIENCE) == example.status, f"{text}\n{self.output()}"
         wait_until(lambda: all(self.calls(name) > count for name, count in called.items()), lambda: f"{list(called)} to run:\n{text}\n{self.output()}")
         if example.output is not None:
             wait_until(lambda: prints(example.output, self.output()), lambda: f"{text}\n{self.output()}\nis not\n{example.output}",

@@ -36,3 +36,10 @@ def test_each_reference_to_a_page_of_dlock_is_a_link():
         text = LINK.sub("", prose(path).partition("\n")[2]).replace("*", "")
         plain = re.findall(r"[\w.@-]*dlock[\w.@-]*\(\d\)", text)
         assert not plain, f"{path.name}: write {plain} as links, see tests/guides.py"
+
+
+def test_examples_have_no_wildcards_and_hide_no_failures():
+    """tests/guides.py says what may differ in an output, and how an example fails on purpose."""
+    for path in MARKDOWN:
+        for block in re.findall(r"^```\w*\n(.*?)^```$", path.read_text(encoding="utf-8"), re.M | re.S):
+            assert not re.search(r"\.\.\.|\|\| *(true|:|echo)(\s|$)", block), f"{path.name}:\n{block}"
