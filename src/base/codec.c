@@ -97,12 +97,19 @@ void codec_principal(struct codec codec, struct principal *field)
                 principal_get(codec.in, false, field);
 }
 
-void codec_holder(struct codec codec, struct holder_view *field)
+void codec_holder_with_state(struct codec codec, struct holder_view *field)
 {
         if (codec.out)
                 holder_view_put(codec.out, *field);
         else
                 holder_view_get(codec.in, field);
+}
+
+void codec_holder(struct codec codec, struct holder_view *field)
+{
+        codec_holder_with_state(codec, field);
+        if (codec.in)
+                codec_check(codec, !holder_view_has_state(*field));
 }
 
 void codec_names(struct codec codec, const struct lock_name *first, struct names_view *field)

@@ -61,6 +61,8 @@ void codec_client_id(struct codec codec, bool may_be_empty, struct client_id *fi
 void codec_principal(struct codec codec, struct principal *field);
 /* These are read in place: they show a part of what is read. */
 void codec_blob(struct codec codec, size_t size_max, const uint8_t **data, size_t *size);
+/* Only a hold or a waiter has a state. Everywhere else, a holder with one is malformed. */
 void codec_holder(struct codec codec, struct holder_view *field);
+void codec_holder_with_state(struct codec codec, struct holder_view *field);
 /* In order after first. */
 void codec_names(struct codec codec, const struct lock_name *first, struct names_view *field);

@@ -12,7 +12,8 @@ enum {
         HOST_REMOVED = 4                     /* the same, to clients only */
 };
 
-static_assert(LIMIT_HOLDER_BYTES == 1 + 1 + LIMIT_NOTE_BYTES + 1 + LIMIT_HOST_BYTES + 1 + LIMIT_UNIT_BYTES + 4, "all fields at their longest");
+static_assert(LIMIT_HOLDER_BYTES == 1 + 1 + LIMIT_NOTE_BYTES + 1 + LIMIT_HOST_BYTES + 1 + LIMIT_UNIT_BYTES + 4 +
+                                    1 + LIMIT_STATE_BYTES, "all fields at their longest");
 
 static void put_text(struct bytes *bytes, const char *text, size_t size_max)
 {
@@ -25,13 +26,15 @@ static void put_text(struct bytes *bytes, const char *text, size_t size_max)
 
 void holder_put(struct bytes *bytes, const struct holder *holder)
 {
-        if (!*holder->note && !*holder->host && !*holder->unit && holder->pid == 0)
+        if (!*holder->note && !*holder->host && !*holder->unit && holder->pid == 0 && !*holder->state)
                 return;
         bytes_put_u8(bytes, holder->is_host_removed ? HOST_REMOVED : holder->is_host_verified ? HOST_VERIFIED : HOST_REPORTED);
         put_text(bytes, holder->note, LIMIT_NOTE_BYTES);
         put_text(bytes, holder->host, LIMIT_HOST_BYTES);
         put_text(bytes, holder->unit, LIMIT_UNIT_BYTES);
         bytes_put_u32(bytes, holder->pid);
+        if (*holder->state)
+                put_text(bytes, holder->state, LIMIT_STATE_BYTES);
 }
 
 /* buffer NULL: only looked at. */
@@ -64,6 +67,8 @@ static bool is_well_formed(struct holder_view view, struct holder *holder)
         get_text(&reader, holder ? holder->host : NULL, LIMIT_HOST_BYTES);
         get_text(&reader, holder ? holder->unit : NULL, LIMIT_UNIT_BYTES);
         pid = bytes_get_u32(&reader);
+        if (reader.left > 1)                 /* an empty state is left out */
+                get_text(&reader, holder ? holder->state : NULL, LIMIT_STATE_BYTES);
         if (holder) {
                 holder->pid = pid;
                 holder->is_host_verified = format != HOST_REPORTED;
@@ -76,6 +81,24 @@ bool holder_get(struct holder_view view, struct holder *ret_holder)
 {
         *ret_holder = (struct holder){ .pid = 0 };
         return view.size == 0 || is_well_formed(view, ret_holder);
+}
+
+struct holder_view holder_view_without_state(struct holder_view view)
+{
+        size_t size = 1;
+
+        if (view.size == 0)
+                return view;
+        for (int text = 0; text < 3; text++)
+                size += 1u + view.data[size];
+        size += sizeof(uint32_t);
+        assert(size <= view.size);
+        return (struct holder_view){ .data = view.data, .size = (uint16_t)size };
+}
+
+bool holder_view_has_state(struct holder_view view)
+{
+        return holder_view_without_state(view).size != view.size;
 }
 
 static struct holder_view with_format(struct holder_view view, uint8_t format, uint8_t buffer[LIMIT_HOLDER_BYTES])

@@ -1,9 +1,10 @@
 /* holder.h - who holds a lock and what for, in words: for people who want to know
- * whom to call. Nothing is ever decided by it.
+ * whom to call. Only --once-for decides by it, and compares the note.
  *
  * The client reports it. The node that the client uses writes the name of its own
  * host into it, and then nodes carry it as these bytes, through the log into the
- * table. */
+ * table. The state is the last part, and is left out if it is empty. So a view
+ * without it is a prefix, which programs before 1.2.0 can read. */
 #pragma once
 
 #include <stdbool.h>
@@ -18,6 +19,7 @@ struct holder {
         char note[LIMIT_NOTE_BYTES + 1];
         char host[LIMIT_HOST_BYTES + 1];
         char unit[LIMIT_UNIT_BYTES + 1];     /* of systemd */
+        char state[LIMIT_STATE_BYTES + 1];   /* what the holder is doing. From LEVEL_STATE on */
         uint32_t pid;                        /* on that host; 0: not known */
         bool is_host_verified;               /* a node wrote the host; otherwise the client reported it */
         bool is_host_removed;                /* that node was removed from the cluster since. Only clients are told */
@@ -33,6 +35,10 @@ struct holder_view {
 void holder_put(struct bytes *bytes, const struct holder *holder);
 /* False: not well formed. */
 bool holder_get(struct holder_view view, struct holder *ret_holder);
+
+/* The view must be well formed. */
+struct holder_view holder_view_without_state(struct holder_view view);
+bool holder_view_has_state(struct holder_view view);
 
 /* For programs of 1.0.0, which read only hosts that a client reported. Returns view, or the same without the difference, in buffer. */
 struct holder_view holder_view_plain(struct holder_view view, uint8_t buffer[LIMIT_HOLDER_BYTES]);

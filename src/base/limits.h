@@ -21,8 +21,10 @@
 #define LIMIT_IP_BYTES 45
 /* The longest name of a systemd unit. */
 #define LIMIT_UNIT_BYTES 255
-/* Note, host, unit and pid as bytes: the texts with their sizes, four bytes, and one for the format. */
-#define LIMIT_HOLDER_BYTES 582
+/* What a holder is doing: a word, and a reason that fits a line. */
+#define LIMIT_STATE_BYTES 160
+/* Note, host, unit, pid and state as bytes: the texts with their sizes, four bytes, and one for the format. */
+#define LIMIT_HOLDER_BYTES 743
 /* How long a session or a lease lives without a sign of life: shorter than a change of leaders would be lost in every one,
  * longer is a lock that is held until it is released. */
 #define LIMIT_TTL_MIN_MS 1000
@@ -184,6 +186,8 @@ static inline uint16_t slots_capacity(uint16_t slots)
 #define LIMIT_BACKUP_IDLE_MS 60000
 /* Rows of one page of list or history. */
 #define LIMIT_PAGE_ROWS 1000
+/* The states of its rows may make a page longer than other replies. Clients before 1.2.0 get no states. */
+#define LIMIT_CLIENT_PAGE_BYTES (LIMIT_CLIENT_REPLY_BYTES + LIMIT_PAGE_ROWS * (1 + LIMIT_STATE_BYTES))
 /* Peer frames: an append, or a snapshot chunk, and its header. */
 #define LIMIT_PEER_FRAME_BYTES (LIMIT_APPEND_BYTES + LIMIT_ENTRY_BYTES + 4096)
 

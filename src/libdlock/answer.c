@@ -248,12 +248,21 @@ static bool take_holder(struct dlock_row *row, const struct wire_row *wire, char
         if (!holder_get(wire->holder, &holder))
                 return false;
         row->user = add_text(arena, wire->principal.text, wire->principal.size);
+        (void)add_text(arena, holder.state, strlen(holder.state));   /* for dlock_answer_state */
         row->host = *holder.host ? add_text(arena, holder.host, strlen(holder.host)) : "";
         row->unit = *holder.unit ? add_text(arena, holder.unit, strlen(holder.unit)) : "";
         row->note = *holder.note ? add_text(arena, holder.note, strlen(holder.note)) : "";
         row->pid = holder.pid;
         row->host_verified = holder.is_host_removed ? DLOCK_HOST_REMOVED : holder.is_host_verified;
         return true;
+}
+
+/* A row cannot grow, so its state follows the text of its user. */
+const char *dlock_answer_state(const struct dlock_answer *answer, size_t row)
+{
+        if (!answer->rows || row >= answer->count)
+                return "";
+        return answer->rows[row].user + strlen(answer->rows[row].user) + 1;
 }
 
 static bool take_rows(struct request *request, const struct wire_page *page, struct bytes_reader *reader)
@@ -633,6 +642,7 @@ bool answer_take(struct dlock *dlock, const struct wire_frame *frame)
         case DLOCK_OP_KEEP:
         case DLOCK_OP_BEGIN:
         case DLOCK_OP_NOTE:
+        case DLOCK_OP_STATE:
         case DLOCK_OP_BREAK:
                 return take_result(dlock, request, frame);
         case DLOCK_OP_SHOW:

@@ -275,46 +275,64 @@ int dlock_process(struct dlock *dlock)
         return 0;
 }
 
-static void hand_out(struct dlock *dlock, struct request *request, struct dlock_answer *ret_answer)
+static void hand_out(struct dlock *dlock, struct request *request, struct dlock_answer *ret_answer, size_t size)
 {
         TAILQ_REMOVE(&dlock->answered, request, link);
         dlock->current = request;
-        if (ret_answer)
-                *ret_answer = request->answer;
+        if (!ret_answer)
+                return;
+        (void)memset(ret_answer, 0, size);
+        (void)memcpy(ret_answer, &request->answer, MIN(size, sizeof(request->answer)));
 }
 
-int dlock_next(struct dlock *dlock, struct dlock_answer *ret_answer)
+static int refuse_answer_size(struct dlock *dlock)
+{
+        return set_error(dlock, -EINVAL, "invalid size of an answer: expected sizeof(struct dlock_answer)");
+}
+
+int dlock_next_sized(struct dlock *dlock, struct dlock_answer *ret_answer, size_t answer_size)
 {
         struct request *request;
 
         if (is_forked(dlock))
                 return -ECHILD;
+        if (answer_size < ANSWER_BYTES_1)
+                return refuse_answer_size(dlock);
         forget_current(dlock);
         request = TAILQ_FIRST(&dlock->answered);
         if (!request)
                 return 0;
-        hand_out(dlock, request, ret_answer);
+        hand_out(dlock, request, ret_answer, answer_size);
         return 1;
+}
+
+int dlock_next(struct dlock *dlock, struct dlock_answer *ret_answer)
+{
+        return dlock_next_sized(dlock, ret_answer, ANSWER_BYTES_1);
 }
 
 /* --- blocking --- */
 
-static bool take_answer(struct dlock *dlock, uint64_t id, struct dlock_answer *ret_answer)
+static bool take_answer(struct dlock *dlock, uint64_t id, struct dlock_answer *ret_answer, size_t size)
 {
         struct request *request;
 
         TAILQ_FOREACH(request, &dlock->answered, link)
                 if (request->id == id) {
-                        hand_out(dlock, request, ret_answer);
+                        hand_out(dlock, request, ret_answer, size);
                         return true;
                 }
         return false;
 }
 
-int dlock_ask(struct dlock *dlock, const struct dlock_request *request, struct dlock_answer *ret_answer)
+int dlock_ask_sized(struct dlock *dlock, const struct dlock_request *request, struct dlock_answer *ret_answer,
+                    size_t request_size, size_t answer_size)
 {
-        int64_t id = dlock_submit(dlock, request);
+        int64_t id;
 
+        if (answer_size < ANSWER_BYTES_1)
+                return refuse_answer_size(dlock);
+        id = dlock_submit_sized(dlock, request, request_size);
         if (id < 0)
                 return (int)id;
         for (;;) {
@@ -323,11 +341,16 @@ int dlock_ask(struct dlock *dlock, const struct dlock_request *request, struct d
 
                 if (r < 0)
                         return r;
-                if (take_answer(dlock, (uint64_t)id, ret_answer))
+                if (take_answer(dlock, (uint64_t)id, ret_answer, answer_size))
                         return 0;
                 /* Answers to other requests do not shorten the wait: they are for dlock_next. */
                 (void)poll(&wait, 1, time_until(next_wake(dlock), POLL_MS));
         }
+}
+
+int dlock_ask(struct dlock *dlock, const struct dlock_request *request, struct dlock_answer *ret_answer)
+{
+        return dlock_ask_sized(dlock, request, ret_answer, REQUEST_BYTES_1, ANSWER_BYTES_1);
 }
 
 int dlock_preempt(struct dlock *dlock, const char *lock, struct dlock_answer *ret_answer)
@@ -450,7 +473,7 @@ int dlock_observe(struct dlock *dlock, const char *lock, int consistent, uint32_
                 show = !(show && nobody_then);
         }
         if (ret_answer)
-                *ret_answer = answer;
+                (void)memcpy(ret_answer, &answer, ANSWER_BYTES_1);
         return 0;
 }
 

@@ -15,15 +15,32 @@ static const struct holder *find_process(struct dlock *dlock, uint32_t pid)
         return &dlock->holder;
 }
 
+static int set_text(struct dlock *dlock, char *field, const char *text, size_t size_max, const char *what)
+{
+        size_t size = text ? strnlen(text, size_max + 1) : 0;
+
+        if (size == 0)
+                return 0;
+        if (size > size_max || !name_is_clean_utf8(text, size))
+                return set_error(dlock, -EINVAL, "invalid %s: expected up to %zu bytes of UTF-8 without control characters",
+                                 what, size_max);
+        (void)memcpy(field, text, size + 1);
+        return 0;
+}
+
 int holder_describe(struct dlock *dlock, const struct dlock_request *asked, struct request *request)
 {
-        struct holder holder = *find_process(dlock, asked->pid != 0 ? asked->pid : (uint32_t)getpid());
-        size_t size = asked->note ? strnlen(asked->note, LIMIT_NOTE_BYTES + 1) : 0;
+        struct holder holder = { .pid = 0 };
+        int r = 0;
 
-        if (size > LIMIT_NOTE_BYTES || (size > 0 && !name_is_clean_utf8(asked->note, size)))
-                return set_error(dlock, -EINVAL, "invalid note: expected up to %d bytes of UTF-8 without control characters", LIMIT_NOTE_BYTES);
-        if (size > 0)
-                (void)memcpy(holder.note, asked->note, size + 1);
+        if (asked->operation != DLOCK_OP_STATE) {
+                holder = *find_process(dlock, asked->pid != 0 ? asked->pid : (uint32_t)getpid());
+                r = set_text(dlock, holder.note, asked->note, LIMIT_NOTE_BYTES, "note");
+        }
+        if (r == 0 && (asked->operation == DLOCK_OP_STATE || asked->operation == DLOCK_OP_PREEMPT))
+                r = set_text(dlock, holder.state, asked->state, LIMIT_STATE_BYTES, "state");
+        if (r < 0)
+                return r;
         holder_put(&request->holder_bytes, &holder);
         request->holder = (struct holder_view){ .data = request->holder_bytes.data, .size = (uint16_t)request->holder_bytes.size };
         return 0;

@@ -46,6 +46,15 @@
 /* A request id's handle is used on while its last success is younger than this: half of what the nodes remember. */
 #define HANDLE_KEPT_MS (LIMIT_REQUEST_KEPT_MS / 2)
 
+/* The sizes of the public structs in 1.0.0 and 1.1.0. The first field that a later release adds must begin at the size
+ * that the struct had in the release before, on every architecture: a caller's padding may hold anything. */
+#define REQUEST_BYTES_1 offsetof(struct dlock_request, state)
+#define ANSWER_BYTES_1 (offsetof(struct dlock_answer, size) + sizeof(size_t))
+/* The library defines the functions of these names, for programs that were compiled without the macros. */
+#undef dlock_ask
+#undef dlock_submit
+#undef dlock_next
+
 TAILQ_HEAD(request_list, request);
 
 struct request {
@@ -200,7 +209,7 @@ static inline bool request_changes_lock(const struct request *request)
 {
         return (request->operation == DLOCK_OP_PREEMPT && !request->awaits) || request->operation == DLOCK_OP_RELEASE || request->operation == DLOCK_OP_KEEP ||
                request->operation == DLOCK_OP_BREAK || request->operation == DLOCK_OP_BEGIN ||
-               request->operation == DLOCK_OP_NOTE;
+               request->operation == DLOCK_OP_NOTE || request->operation == DLOCK_OP_STATE;
 }
 
 /* It changes what the log says: it has a request id, and happens once. */
@@ -363,7 +372,7 @@ bool request_reject_unknown(struct dlock *dlock);
 /* No server is there: ends what can be said not to have happened. */
 void request_give_up(struct dlock *dlock);
 struct request *request_of_tag(struct dlock *dlock, uint64_t tag);
-/* Appends the request's frame to the connection. */
+/* Appends the request's frame to the connection, or answers the request if the node is too old for it. */
 void request_send(struct dlock *dlock, struct request *request, uint64_t now);
 /* Accepts NULL. */
 void request_free(struct dlock *dlock, struct request *request);

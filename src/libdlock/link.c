@@ -424,7 +424,7 @@ static void take_frames(struct dlock *dlock)
         struct wire_frame frame;
 
         while (link->state != LINK_NONE) {
-                switch (wire_frame_parse(link->in.data + link->in_taken, link->in.size - link->in_taken, LIMIT_CLIENT_REPLY_BYTES, &frame)) {
+                switch (wire_frame_parse(link->in.data + link->in_taken, link->in.size - link->in_taken, LIMIT_CLIENT_PAGE_BYTES, &frame)) {
                 case WIRE_FRAME_INCOMPLETE:
                         return;
                 case WIRE_FRAME_TOO_LONG:

@@ -165,22 +165,34 @@ static int64_t submit(struct dlock *dlock, struct request *request)
         return (int64_t)request->id;
 }
 
-int64_t dlock_submit(struct dlock *dlock, const struct dlock_request *asked)
+int64_t dlock_submit_sized(struct dlock *dlock, const struct dlock_request *given, size_t size)
 {
+        struct dlock_request asked = { 0 };
         struct request *request;
         int64_t r;
 
         if (is_forked(dlock))
                 return -ECHILD;
+        if (size < REQUEST_BYTES_1)
+                return set_error(dlock, -EINVAL, "invalid size of a request: expected sizeof(struct dlock_request)");
+        for (size_t i = sizeof(asked); i < size; i++)
+                if (((const char *)given)[i] != 0)
+                        return set_error(dlock, -EINVAL, "the request has a field of a later version: upgrade libdlock");
+        (void)memcpy(&asked, given, MIN(size, sizeof(asked)));
         request = request_new(dlock);
         if (!request)
                 return set_error(dlock, -ENOMEM, "out of memory");
-        r = request_set_fields(dlock, asked, request);
+        r = request_set_fields(dlock, &asked, request);
         if (r == 0)
                 r = submit(dlock, request);
         if (r < 0)
                 request_free(dlock, request);
         return r;
+}
+
+int64_t dlock_submit(struct dlock *dlock, const struct dlock_request *request)
+{
+        return dlock_submit_sized(dlock, request, REQUEST_BYTES_1);
 }
 
 /* --- on the wire --- */
@@ -213,6 +225,7 @@ static const enum wire_type types[] = {
         [DLOCK_OP_BREAK] = WIRE_BREAK,
         [DLOCK_OP_BEGIN] = WIRE_BEGIN,
         [DLOCK_OP_NOTE] = WIRE_NOTE,
+        [DLOCK_OP_STATE] = WIRE_SET_STATE,
         [DLOCK_OP_JOBS] = WIRE_JOBS,
         [DLOCK_OP_RULES] = WIRE_RULES,
         [DLOCK_OP_SET_RULE] = WIRE_SET_RULE,
@@ -246,10 +259,24 @@ static uint32_t patience_for_node(const struct dlock *dlock, const struct reques
         return (uint32_t)(left - MIN(left / 10, UINT64_C(100)));
 }
 
+/* An older node would close the connection, on which leases are renewed. A newer one may have an earlier copy. */
+static void refuse_state(struct dlock *dlock, struct request *request)
+{
+        (void)strcpy(request->server, dlock->link.server);
+        request_finish(dlock, request, request->copies > 0 ? DLOCK_UNKNOWN : DLOCK_REJECTED,
+                       "this node runs an older version, which has no states: upgrade dlock-server on its host");
+}
+
 void request_send(struct dlock *dlock, struct request *request, uint64_t now)
 {
         struct slot *slot = &dlock->slots[request->slot];
+        const struct holder_view holder = request->holder;
+        bool has_states = dlock->link.version >= WIRE_VERSION_STATE;
 
+        if (request->operation == DLOCK_OP_STATE && !request->cancelling && !has_states) {
+                refuse_state(dlock, request);
+                return;
+        }
         /* Not before: it may have waited for longer than the nodes know a handle. */
         if (request_changes(request) && !request->finding && !request->cancelling && request->first_sent == 0)
                 next_request_id(slot, now);
@@ -260,9 +287,12 @@ void request_send(struct dlock *dlock, struct request *request, uint64_t now)
         request->handle = slot->handle;
         request->seq = slot->seq;
         request->client = dlock->client;
-        if ((request->type == WIRE_HISTORY || request->type == WIRE_LIST) && dlock->link.version < 2)
+        if ((request->type == WIRE_HISTORY || request->type == WIRE_LIST) && dlock->link.version < WIRE_VERSION_HOSTS)
                 request->exact = false;
+        if (!has_states)
+                request->holder = holder_view_without_state(holder);
         wire_write_request(&dlock->link.out, &request->frame);
+        request->holder = holder;            /* the next node may be newer */
         if (request->first_sent == 0)
                 request->first_sent = now;
         request->last_sent = now;

@@ -54,6 +54,7 @@ static int set_names(struct dlock *dlock, const struct dlock_request *asked, str
         case DLOCK_OP_BREAK:
         case DLOCK_OP_BEGIN:
         case DLOCK_OP_NOTE:
+        case DLOCK_OP_STATE:
         case DLOCK_OP_CHECK:
         case DLOCK_OP_SHOW:
         case DLOCK_OP_QUEUE:
@@ -101,7 +102,8 @@ static int set_names(struct dlock *dlock, const struct dlock_request *asked, str
 static bool names_hold(const struct dlock_request *asked)
 {
         return asked->operation == DLOCK_OP_KEEP || asked->operation == DLOCK_OP_BREAK || asked->operation == DLOCK_OP_BEGIN ||
-               asked->operation == DLOCK_OP_NOTE || asked->operation == DLOCK_OP_RESET_PERIOD;
+               asked->operation == DLOCK_OP_NOTE || asked->operation == DLOCK_OP_STATE ||
+               asked->operation == DLOCK_OP_RESET_PERIOD;
 }
 
 /* Fields that the operation does not use are not checked. */
@@ -229,7 +231,7 @@ int request_set_fields(struct dlock *dlock, const struct dlock_request *asked, s
         if (asked->operation == DLOCK_OP_INVITE && set_invite(dlock, asked, request) < 0)
                 return -EINVAL;
         r = asked->operation == DLOCK_OP_PREEMPT || asked->operation == DLOCK_OP_OPEN || asked->operation == DLOCK_OP_BREAK ||
-                            asked->operation == DLOCK_OP_NOTE ||
+                            asked->operation == DLOCK_OP_NOTE || asked->operation == DLOCK_OP_STATE ||
                             asked->operation == DLOCK_OP_EVICT || asked->operation == DLOCK_OP_RESET_PERIOD ? holder_describe(dlock, asked, request) : 0;
         if (r == 0)
                 r = identity_load_cluster(dlock);

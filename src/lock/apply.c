@@ -138,7 +138,8 @@ static void tell(const struct lock_table *table, const struct lock_record *lock,
                 .name_size = lock->name_size,
                 .client_size = lock->owner->id.size,
                 .slots = lock->crowd ? lock->crowd->slots : 0,
-                .holder = kind == LOCK_EVENT_GRANTED ? lock_record_holder(lock) : (struct holder_view){ .data = NULL },
+                .holder = kind == LOCK_EVENT_GRANTED ? holder_view_without_state(lock_record_holder(lock)) :
+                                                       (struct holder_view){ .data = NULL },
                 .is_repeated = kind == LOCK_EVENT_GRANTED && lock->token != table->last_index,
         });
 }
@@ -660,13 +661,37 @@ static void apply_begin(struct lock_table *table, const struct lock_change *chan
                 look_after(table, &change->name);
 }
 
+/* The hold gets the state of stated, and all else of described. Either may be its own holder. */
+static void replace_holder(struct lock_table *table, struct lock_record *lock, struct holder_view described,
+                           struct holder_view stated)
+{
+        struct bytes bytes = { 0 };
+        struct holder holder, other;
+        bool valid = holder_get(described, &holder) && holder_get(stated, &other);
+
+        assert(valid);
+        memcpy(holder.state, other.state, sizeof(holder.state));
+        holder_put(&bytes, &holder);
+        lock_table_set_holder(table, lock, (struct holder_view){ .data = bytes.data, .size = (uint16_t)bytes.size });
+        bytes_done(&bytes);
+}
+
+/* H4: watches are not told, because their scripts would run again. */
+static void apply_state(struct lock_table *table, const struct lock_change *change)
+{
+        struct lock_record *lock = lock_table_get_hold(table, &change->name, change->token);
+
+        assert(lock);
+        replace_holder(table, lock, lock_record_holder(lock), change->holder);
+}
+
 /* Watches report the grant again, because clients take any other kind of change for the end of the hold. */
 static void apply_note(struct lock_table *table, const struct lock_change *change)
 {
         struct lock_record *lock = lock_table_get_hold(table, &change->name, change->token);
 
         assert(lock);
-        lock_table_set_holder(table, lock, change->holder);
+        replace_holder(table, lock, change->holder, lock_record_holder(lock));
         tell(table, lock, LOCK_EVENT_GRANTED, 0);
 }
 
@@ -741,6 +766,9 @@ void lock_table_apply(struct lock_table *table, const struct lock_moment *moment
                 break;
         case LOCK_CHANGE_NOTE:
                 apply_note(table, change);
+                break;
+        case LOCK_CHANGE_STATE:
+                apply_state(table, change);
                 break;
         case LOCK_CHANGE_BREAK:
                 apply_break(table, moment, change);

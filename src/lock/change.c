@@ -18,6 +18,7 @@ uint64_t lock_change_token(const struct lock_change *change, uint64_t index)
         case LOCK_CHANGE_RESET_PERIOD:
         case LOCK_CHANGE_BEGIN:
         case LOCK_CHANGE_NOTE:
+        case LOCK_CHANGE_STATE:
                 return change->token;
         case LOCK_CHANGE_CLOSE:
         case LOCK_CHANGE_EXPIRE:
@@ -71,7 +72,7 @@ size_t lock_change_adds_bytes(const struct lock_change *change)
 
         while (names_view_take(&further, &name))
                 bytes += (size_t)name.size + change->holder.size;
-        if (change->kind == LOCK_CHANGE_NOTE)
+        if (change->kind == LOCK_CHANGE_NOTE || change->kind == LOCK_CHANGE_STATE)
                 return change->holder.size;
         return lock_change_wants(change->kind) || change->kind == LOCK_CHANGE_OPEN ? bytes : 0;
 }
@@ -101,7 +102,7 @@ static void code_change(struct codec codec, struct lock_change *change)
         case LOCK_CHANGE_WAIT:
                 codec_lock_name(codec, false, &change->name);
                 lock_fields_code(codec, &change->fields);
-                codec_holder(codec, &change->holder);
+                codec_holder_with_state(codec, &change->holder);
                 codec_check(codec, lock_fields_agree(&change->fields));
                 codec_check(codec, change->kind == LOCK_CHANGE_PREEMPT || change->ttl_ms != 0 || change->session != 0);
                 code_origin(codec, change);
@@ -149,6 +150,12 @@ static void code_change(struct codec codec, struct lock_change *change)
                 codec_principal(codec, &change->evicted);
                 codec_holder(codec, &change->holder);
                 codec_check(codec, (change->session != 0) != (change->token != 0) && (change->session == 0 || change->name.size == 0));
+                return;
+        case LOCK_CHANGE_STATE:
+                codec_lock_name(codec, false, &change->name);
+                codec_u64(codec, &change->token);
+                codec_holder_with_state(codec, &change->holder);
+                codec_check(codec, change->token != 0);
                 return;
         case LOCK_CHANGE_NOTE:
         case LOCK_CHANGE_RESET_PERIOD:

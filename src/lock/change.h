@@ -33,6 +33,7 @@ enum lock_change_kind {
                                               * A hold under token stays */
         LOCK_CHANGE_BEGIN = 18,              /* client, who owns name under token, begins what it wanted name for: this uses the period up */
         LOCK_CHANGE_NOTE = 19,               /* client, who owns name under token, replaces the holder's description */
+        LOCK_CHANGE_STATE = 21,              /* the same for the holder's state, which is all that counts of holder */
 };
 
 /* Locks that one entry may free, waiters that it may send away, and locks that it may grant to them: some eight records each. What belongs together
@@ -47,14 +48,15 @@ static inline bool lock_change_names(enum lock_change_kind kind)
 {
         return kind == LOCK_CHANGE_PREEMPT || kind == LOCK_CHANGE_RELEASE || kind == LOCK_CHANGE_CANCEL || kind == LOCK_CHANGE_WAIT ||
                kind == LOCK_CHANGE_LEAVE || kind == LOCK_CHANGE_KEEP || kind == LOCK_CHANGE_GRANT ||
-               kind == LOCK_CHANGE_BREAK || kind == LOCK_CHANGE_BEGIN || kind == LOCK_CHANGE_NOTE;
+               kind == LOCK_CHANGE_BREAK || kind == LOCK_CHANGE_BEGIN || kind == LOCK_CHANGE_NOTE ||
+               kind == LOCK_CHANGE_STATE;
 }
 
 /* As a request, it names one hold by its token. */
 static inline bool lock_change_names_hold(enum lock_change_kind kind)
 {
         return kind == LOCK_CHANGE_RELEASE || kind == LOCK_CHANGE_KEEP || kind == LOCK_CHANGE_BREAK ||
-               kind == LOCK_CHANGE_BEGIN || kind == LOCK_CHANGE_NOTE;
+               kind == LOCK_CHANGE_BEGIN || kind == LOCK_CHANGE_NOTE || kind == LOCK_CHANGE_STATE;
 }
 
 /* Its holder wants a lock: at once or in its turn. */

@@ -561,13 +561,13 @@ static void decide_begin(const struct lock_table *table, const struct lock_fligh
                 refuse_too_soon(table, flight, request, decision);
 }
 
-static void decide_note(const struct lock_table *table, const struct lock_flight *flight,
-                        const struct lock_request *request, struct lock_decision *decision)
+static void decide_note_or_state(const struct lock_table *table, const struct lock_flight *flight,
+                                 const struct lock_request *request, struct lock_decision *decision)
 {
         struct lock_view view;
 
         if (find_settled(table, flight, request, &view, decision))
-                accept_if_there_is_room(table, flight, request, LOCK_CHANGE_NOTE, view.token, decision);
+                accept_if_there_is_room(table, flight, request, request->kind, view.token, decision);
 }
 
 /* --- any request --- */
@@ -608,7 +608,8 @@ static void decide(const struct lock_table *table, const struct lock_flight *fli
                 decide_begin(table, flight, request, decision);
                 return;
         case LOCK_CHANGE_NOTE:
-                decide_note(table, flight, request, decision);
+        case LOCK_CHANGE_STATE:
+                decide_note_or_state(table, flight, request, decision);
                 return;
         case LOCK_CHANGE_CLOSE:
                 decide_close(table, flight, request, decision);

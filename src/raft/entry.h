@@ -5,10 +5,14 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/level.h"
+
 /* What this program knows of entries, configurations and messages between nodes. It goes up by one with a release that
  * adds to them; the cluster's own level, in its configuration, follows when every member knows it. */
-#ifndef RAFT_FEATURE_LEVEL
-#define RAFT_FEATURE_LEVEL 4
+#ifdef RAFT_NEXT_LEVEL
+#define RAFT_FEATURE_LEVEL LEVEL_NEXT
+#else
+#define RAFT_FEATURE_LEVEL LEVEL_1_2
 #endif
 
 /* Numbers are on disk and on the wire: never reused. A kind newer than the
@@ -35,7 +39,8 @@ enum raft_entry_kind {
         RAFT_ENTRY_BEGIN = 18,               /* level 4: a holder begins its run, body by lock/change */
         RAFT_ENTRY_NOTE = 19,                /* level 4: a holder changes its note, body by lock/change */
         RAFT_ENTRY_RULE = 20,                /* level 4: who may take which locks, body by lock/rules */
-#if RAFT_FEATURE_LEVEL > 4
+        RAFT_ENTRY_STATE = 21,               /* level 5: a holder changes its state, body by lock/change */
+#ifdef RAFT_NEXT_LEVEL
         RAFT_ENTRY_NEXT = 100,               /* stands for what the next level brings, in tests of upgrades; empty body */
 #endif
 };
@@ -43,7 +48,13 @@ enum raft_entry_kind {
 /* The level a cluster needs to be at before such an entry is proposed. */
 static inline unsigned raft_entry_kind_level(enum raft_entry_kind kind)
 {
-        return kind < RAFT_ENTRY_EVICT ? 1 : kind <= RAFT_ENTRY_RESET_PERIOD ? 2 : kind < 100 ? 4 : 5;
+        if (kind < RAFT_ENTRY_EVICT)
+                return LEVEL_FIRST;
+        if (kind <= RAFT_ENTRY_RESET_PERIOD)
+                return LEVEL_USERS;
+        if (kind <= RAFT_ENTRY_RULE)
+                return LEVEL_1_1;
+        return kind <= RAFT_ENTRY_STATE ? LEVEL_1_2 : LEVEL_NEXT;
 }
 
 /* The word for a kind, in the database and for people: as permanent as the number. NULL: no such kind. */
@@ -90,7 +101,9 @@ static inline const char *raft_entry_kind_name(enum raft_entry_kind kind)
                 return "note";
         case RAFT_ENTRY_RULE:
                 return "rule";
-#if RAFT_FEATURE_LEVEL > 4
+        case RAFT_ENTRY_STATE:
+                return "state";
+#ifdef RAFT_NEXT_LEVEL
         case RAFT_ENTRY_NEXT:
                 return "next";
 #endif

@@ -28,6 +28,7 @@ static_assert((int)LOCK_CHANGE_EVICT == (int)RAFT_ENTRY_EVICT, "one numbering");
 static_assert((int)LOCK_CHANGE_RESET_PERIOD == (int)RAFT_ENTRY_RESET_PERIOD, "one numbering");
 static_assert((int)LOCK_CHANGE_BEGIN == (int)RAFT_ENTRY_BEGIN, "one numbering");
 static_assert((int)LOCK_CHANGE_NOTE == (int)RAFT_ENTRY_NOTE, "one numbering");
+static_assert((int)LOCK_CHANGE_STATE == (int)RAFT_ENTRY_STATE, "one numbering");
 
 static bool describe_change(const struct raft_entry *entry, struct entry_columns *columns)
 {
@@ -90,8 +91,9 @@ bool entry_describe(const struct raft_entry *entry, struct entry_columns *ret_co
         case RAFT_ENTRY_RESET_PERIOD:
         case RAFT_ENTRY_BEGIN:
         case RAFT_ENTRY_NOTE:
+        case RAFT_ENTRY_STATE:
                 return describe_change(entry, ret_columns);
-#if RAFT_FEATURE_LEVEL > 4
+#ifdef RAFT_NEXT_LEVEL
         case RAFT_ENTRY_NEXT:
                 return entry->size == 0;
 #endif
@@ -213,6 +215,15 @@ static void detail_end(const struct raft_entry *entry, char detail[LIMIT_REASON_
                 (void)snprintf(detail, LIMIT_REASON_BYTES + 1, "status %d", change.run - RUN_EXITED);
 }
 
+static void detail_state(const struct raft_entry *entry, char detail[LIMIT_REASON_BYTES + 1])
+{
+        struct lock_change change;
+        struct holder holder;
+
+        if (lock_change_get(LOCK_CHANGE_STATE, entry->body, entry->size, &change) && holder_get(change.holder, &holder))
+                (void)snprintf(detail, LIMIT_REASON_BYTES + 1, "%s", holder.state);
+}
+
 void entry_detail(const struct raft_entry *entry, const struct raft_configuration *members, const struct lock_name *about, bool marks_hosts,
                   char detail[LIMIT_REASON_BYTES + 1])
 {
@@ -225,6 +236,8 @@ void entry_detail(const struct raft_entry *entry, const struct raft_configuratio
                 detail_user(entry, false, detail);
         else if (entry->kind == RAFT_ENTRY_RELEASE)
                 detail_end(entry, detail);
+        else if (entry->kind == RAFT_ENTRY_STATE)
+                detail_state(entry, detail);
         else if (entry->kind == RAFT_ENTRY_RULE)
                 detail_rule(entry, detail);
         else if (entry->kind == RAFT_ENTRY_ADDRESS)

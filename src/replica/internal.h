@@ -138,7 +138,7 @@ struct replica {
         struct directory staged_directory;
         uint64_t installed;
 
-#if RAFT_FEATURE_LEVEL > 4
+#ifdef RAFT_NEXT_LEVEL
         uint64_t next_term;                  /* the last term in which this leader made use of the next level */
 #endif
         bool leaving, returns;

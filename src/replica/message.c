@@ -29,7 +29,8 @@ static bool request_agrees(const struct lock_request *request)
         if (request->ttl_ms == 0 ? opens : !(opens || renews) || !limit_ttl_is_valid(request->ttl_ms))
                 return false;
         return limit_delay_is_valid(request->ttl_ms, request->delay_ms) && (renews || request->kind == LOCK_CHANGE_CLOSE) == (request->session != 0) &&
-               (opens || breaks || request->kind == LOCK_CHANGE_NOTE || request->holder.size == 0) &&
+               (opens || breaks || request->kind == LOCK_CHANGE_NOTE || request->kind == LOCK_CHANGE_STATE ||
+                request->holder.size == 0) &&
                (lock_change_names(request->kind) || request->name.size == 0);
 }
 
@@ -45,7 +46,10 @@ static void code_request(struct codec codec, struct lock_request *request)
         lock_fields_code(codec, &request->fields);
         codec_flags(codec, 5, (bool *const[]){ &request->wait, &request->now, &request->if_waits,
                                                &request->asker.over_tcp, &request->asker.runs_node });
-        codec_holder(codec, &request->holder);
+        if (request->kind == LOCK_CHANGE_PREEMPT || request->kind == LOCK_CHANGE_STATE)
+                codec_holder_with_state(codec, &request->holder);
+        else
+                codec_holder(codec, &request->holder);
         if (codec.out ? request->asker.user.size > 0 : codec.in->left > 0)
                 codec_client_id(codec, false, &request->asker.user);
         codec_check(codec, may_be_asked(request->kind) && request_agrees(request));

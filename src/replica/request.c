@@ -159,12 +159,21 @@ void replica_forget_refusals(struct replica *replica)
                         forget_refusal(replica, &replica->refusals[i]);
 }
 
-/* Feature level 4: older members cannot read the entries that follow from it. */
+/* Older members cannot read the entries that follow from it. */
 static bool is_too_new(const struct replica *replica, const struct lock_request *request)
 {
         bool is_new = request->kind == LOCK_CHANGE_BEGIN || (request->kind == LOCK_CHANGE_RELEASE && request->run != 0) || (request->period_ms & PERIOD_AT_BEGIN) != 0;
+        unsigned level = raft_configuration(replica->raft)->level;
 
-        return (is_new || request->kind == LOCK_CHANGE_NOTE) && raft_configuration(replica->raft)->level < 4;
+        return (is_new && level < LEVEL_JOBS) || (request->kind == LOCK_CHANGE_NOTE && level < LEVEL_NOTES) ||
+               (request->kind == LOCK_CHANGE_STATE && level < LEVEL_STATE);
+}
+
+/* H4: older members cannot read a state, and the client wants the lock also without it. */
+static void drop_early_state(const struct replica *replica, struct lock_request *request)
+{
+        if (request->kind == LOCK_CHANGE_PREEMPT && raft_configuration(replica->raft)->level < LEVEL_STATE)
+                request->holder = holder_view_without_state(request->holder);
 }
 
 /* --- deciding: leader --- */
@@ -252,6 +261,7 @@ static void decide(struct replica *replica, struct pending *pending)
         pending->waiter = 0;
         pending->request.cluster_ms = replica_cluster_ms(replica);
         replica_find_host(replica, pending->question.node, &pending->request);
+        drop_early_state(replica, &pending->request);
         if (is_too_new(replica, &pending->request))
                 decision = (struct lock_decision){ .outcome = LOCK_OLD_MEMBER };
         else
@@ -346,6 +356,7 @@ static void forward(struct replica *replica, struct question *question)
         }
         if (raft_configuration(replica->raft)->level < 4)
                 pending->request.asker = (struct lock_asker){ .node = 0 };   /* older nodes cannot read it */
+        drop_early_state(replica, &pending->request);
         pending->sent = true;
         replica_send(replica, replica->leader, &(struct node_message){
                 .kind = NODE_FORWARD,

@@ -82,7 +82,7 @@ static void apply_entry(struct replica *replica, const struct raft_entry *entry)
         case RAFT_ENTRY_NOOP:
                 lock_table_grow_old(replica->table, entry->cluster_ms, raft_entry_age_ms(entry));
                 break;
-#if RAFT_FEATURE_LEVEL > 4
+#ifdef RAFT_NEXT_LEVEL
         case RAFT_ENTRY_NEXT:
                 break;
 #endif
@@ -112,6 +112,7 @@ static void apply_entry(struct replica *replica, const struct raft_entry *entry)
         case RAFT_ENTRY_RESET_PERIOD:
         case RAFT_ENTRY_BEGIN:
         case RAFT_ENTRY_NOTE:
+        case RAFT_ENTRY_STATE:
                 valid = lock_change_get((enum lock_change_kind)entry->kind, entry->body, entry->size, &change);
                 if (valid)
                         apply_change(replica, &moment, &change);

@@ -163,7 +163,7 @@ size_t wire_write_page_begin(struct bytes *out, enum wire_type type, const struc
 
 void wire_write_page_end(struct bytes *out, size_t frame_offset)
 {
-        wire_frame_end(out, frame_offset, LIMIT_CLIENT_REPLY_BYTES);
+        wire_frame_end(out, frame_offset, LIMIT_CLIENT_PAGE_BYTES);
 }
 
 bool wire_read_page(const struct wire_frame *frame, struct wire_page *ret_page, struct bytes_reader *ret_rows)
@@ -198,7 +198,7 @@ static void code_row(struct codec codec, struct wire_row *row)
         codec_u16(codec, &row->slots);
         codec_u16(codec, &row->holders);
         codec_principal(codec, &row->principal);
-        codec_holder(codec, &row->holder);
+        codec_holder_with_state(codec, &row->holder);
         codec_check(codec, limit_slots_is_valid(row->slots) && row->holders > 0 && row->holders <= slots_capacity(row->slots));
         codec_check(codec, (row->session == 0) == (row->ttl_ms == 0) && limit_delay_is_valid(row->ttl_ms, row->delay_ms));
         codec_check(codec, (!row->lease || row->session != 0) && (!row->broken || row->lease));

@@ -38,7 +38,8 @@ bool wire_read_hello(const struct wire_frame *frame, struct wire_hello *ret_hell
 
 static bool names_hold(enum wire_type type)
 {
-        return type == WIRE_RELEASE || type == WIRE_KEEP || type == WIRE_BREAK || type == WIRE_BEGIN || type == WIRE_NOTE;
+        return type == WIRE_RELEASE || type == WIRE_KEEP || type == WIRE_BREAK || type == WIRE_BEGIN ||
+               type == WIRE_NOTE || type == WIRE_SET_STATE;
 }
 
 static void code_change(struct codec codec, struct wire_request *request)
@@ -52,13 +53,15 @@ static void code_change(struct codec codec, struct wire_request *request)
         if (request->type == WIRE_PREEMPT) {
                 lock_fields_code(codec, &request->fields);
                 codec_bool(codec, &request->wait);
-                codec_holder(codec, &request->holder);
+                codec_holder_with_state(codec, &request->holder);
                 codec_check(codec, lock_fields_agree(&request->fields));
         } else if (request->type == WIRE_BREAK) {
                 codec_bool(codec, &request->now);
                 codec_holder(codec, &request->holder);
         } else if (request->type == WIRE_NOTE) {
                 codec_holder(codec, &request->holder);
+        } else if (request->type == WIRE_SET_STATE) {
+                codec_holder_with_state(codec, &request->holder);
         } else if (request->type == WIRE_BEGIN) {
                 lock_fields_code_begin(codec, &request->fields);
         } else if (request->type == WIRE_RELEASE) {
@@ -154,13 +157,13 @@ static void code_limit(struct codec codec, struct wire_request *request)
 /* An exact LIST or HISTORY ends with two more bytes: the version of the protocol that introduced it. */
 static void code_exact(struct codec codec, struct wire_request *request)
 {
-        uint16_t version = 2;
+        uint16_t version = WIRE_VERSION_HOSTS;
 
         if (codec.in)
                 request->exact = codec.in->left > 0;
         if (request->exact)
                 codec_u16(codec, &version);
-        codec_check(codec, version == 2);
+        codec_check(codec, version == WIRE_VERSION_HOSTS);
 }
 
 static void code_request(struct codec codec, struct wire_request *request)
@@ -175,6 +178,7 @@ static void code_request(struct codec codec, struct wire_request *request)
         case WIRE_BREAK:
         case WIRE_BEGIN:
         case WIRE_NOTE:
+        case WIRE_SET_STATE:
                 code_change(codec, request);
                 return;
         case WIRE_AWAIT:

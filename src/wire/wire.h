@@ -18,7 +18,10 @@
 
 #define WIRE_VERSION_MIN 1
 /* Version 2 tells which hosts of holders a node has verified (base/holder.h), and marks the others in the text of a request in the history. */
-#define WIRE_VERSION_MAX 2
+#define WIRE_VERSION_HOSTS 2
+/* Version 3 has SET_STATE, and states in the holders of PREEMPT and of rows. */
+#define WIRE_VERSION_STATE 3
+#define WIRE_VERSION_MAX WIRE_VERSION_STATE
 /* As after_token of SHOW: of all grants the last that --once-per counts, in a row whose expires_ms says for how long. Older nodes answer without a row. */
 #define WIRE_LAST_GRANT UINT64_MAX
 /* u32 length, u8 type, u64 tag. */
@@ -60,6 +63,7 @@ enum wire_type {
         WIRE_METRICS = 28,                   /* what the node counts. Answered by a text in the format 0.0.4 of Prometheus */
         WIRE_BEGIN = 29,                     /* the holder under that token begins its run, which uses up the period. From feature level 4 on */
         WIRE_NOTE = 30,                      /* the holder under that token changes its note. From feature level 4 on */
+        WIRE_SET_STATE = 31,                 /* the holder under that token changes its state. From LEVEL_STATE on */
         WIRE_JOBS = 40,                      /* the job of that name, or a page of the jobs behind after. Answered by a text */
         WIRE_RULES = 32,                     /* all rules by name, or the one for a lock. Answered by the text of DLOCK_OP_RULES */
         WIRE_SET_RULE = 33,                  /* an operator sets or removes a rule. From feature level 4 on */
@@ -125,7 +129,7 @@ struct wire_refusal {
  *   slots, further, wait
  *                 PREEMPT
  *   run           BEGIN, RELEASE. A release that has it needs feature level 4, and so does a period with PERIOD_AT_BEGIN
- *   NOTE has the fields of KEEP, and holder
+ *   NOTE and SET_STATE have the fields of KEEP, and holder. Of that, SET_STATE uses only the state
  *   now           BREAK
  *   holder        PREEMPT, OPEN. BREAK, EVICT, RESET_PERIOD: who does it, with the reason as the note */
 struct wire_request {

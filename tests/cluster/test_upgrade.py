@@ -15,7 +15,7 @@ from test_rescue import backup, dlockd, only_a_backup, restore
 
 NEXT = BUILD / "next/dlockd"
 # Feature levels: of this program, and of build/next.
-NOW, THEN = 4, 5
+NOW, THEN = 5, 6
 TOO_OLD = "the refused node's program is older than what the cluster uses by now: upgrade dlock-server on its host"
 
 

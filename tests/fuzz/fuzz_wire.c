@@ -129,6 +129,6 @@ static void take_stream(const uint8_t *data, size_t size, size_t frame_max, void
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
         take_stream(data, size, LIMIT_CLIENT_REQUEST_BYTES, as_node);
-        take_stream(data, size, LIMIT_CLIENT_REPLY_BYTES, as_client);
+        take_stream(data, size, LIMIT_CLIENT_PAGE_BYTES, as_client);
         return 0;
 }

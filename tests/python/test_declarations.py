@@ -46,7 +46,9 @@ def test_structures_and_constants_are_those_of_the_header():
     claims = [f"{constant(name)} == {value}U" if value < 2**32 else f"{constant(name)} == UINT64_C({value})" for name, value in constants.items()]
     for name, fields in structures.items():
         structure = f"struct dlock_{name.lower()}"
-        claims.append(f"sizeof({structure}) == {fields.pop('')[1]}")
+        # The module calls dlock_submit, which reads the fields of 1.1.0.
+        end = f"offsetof({structure}, state)" if name == "Request" else f"sizeof({structure})"
+        claims.append(f"{end} == {fields.pop('')[1]}")
         for field, (offset, size, sign) in fields.items():
             claims += [f"offsetof({structure}, {field}) == {offset}", f"sizeof((({structure} *)0)->{field}) == {size}"]
             if sign is not None:

@@ -185,6 +185,7 @@ static void write_row(struct bytes *out, enum wire_type type, const struct cli_r
         (void)lock_name_set(&lock, text_of(row->lock), strlen(text_of(row->lock)));
         (void)client_id_set(&owner, text_of(row->owner), strlen(text_of(row->owner)));
         (void)snprintf(holder.note, sizeof(holder.note), "%s", text_of(row->note));
+        (void)snprintf(holder.state, sizeof(holder.state), "%s", text_of(row->state));
         (void)snprintf(holder.host, sizeof(holder.host), "%s", text_of(row->host));
         (void)snprintf(holder.unit, sizeof(holder.unit), "%s", text_of(row->unit));
         holder_put(&bytes, &holder);

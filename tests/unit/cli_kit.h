@@ -22,7 +22,7 @@ struct cli_row {
         uint32_t ttl_ms, delay_ms;
         bool lease, broken;
         int64_t expires_ms;                  /* 0: not known */
-        const char *host, *unit, *note;
+        const char *host, *unit, *note, *state;
         bool reported;                       /* the host: no node has verified it */
         bool root;                           /* its user is uid:0, not uid:1000 */
         uint32_t pid;

@@ -149,6 +149,7 @@ TEST(holder_has_limits_and_clean_texts)
         memset(holder.note, 'n', LIMIT_NOTE_BYTES);
         memset(holder.host, 'h', LIMIT_HOST_BYTES);
         memset(holder.unit, 'u', LIMIT_UNIT_BYTES);
+        memset(holder.state, 's', LIMIT_STATE_BYTES);
         view = put_holder(&bytes, &holder);
         ck_assert_uint_eq(view.size, LIMIT_HOLDER_BYTES);
         ck_assert(holder_get(view, &seen));

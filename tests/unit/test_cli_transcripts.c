@@ -84,7 +84,7 @@ static const struct field reply_fields[] = {
 static const struct field row_fields[] = {
         F(kind), F(entry), F(lock), F(owner), F(token), F(index), F(slots), F(holders), F(waiting), F(held_ms),
         F(session), F(ttl_ms), F(delay_ms), F(expires_ms), F(lease), F(broken), F(root), F(host), F(reported),
-        F(unit), F(pid), F(note), F(detail), { 0 },
+        F(unit), F(pid), F(note), F(state), F(detail), { 0 },
 };
 #undef F
 #define F(name) FIELD(struct wire_member, name)

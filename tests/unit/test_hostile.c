@@ -87,7 +87,7 @@ TEST_LOOP(frame_that_is_too_long_or_of_another_type_is_not_believed, 0, 4)
         struct bytes out = { 0 };
 
         if (_i < 2)
-                bytes_put_u32(&out, _i == 0 ? LIMIT_CLIENT_REPLY_BYTES : UINT32_MAX);
+                bytes_put_u32(&out, _i == 0 ? LIMIT_CLIENT_PAGE_BYTES : UINT32_MAX);
         else if (_i == 2)
                 wire_write_request(&out, &request);
         else

@@ -260,6 +260,7 @@ TEST(largest_pages_fit_their_limit)
         memset(holder.note, 'n', LIMIT_NOTE_BYTES);
         memset(holder.host, 'h', LIMIT_HOST_BYTES);
         memset(holder.unit, 'u', LIMIT_UNIT_BYTES);
+        memset(holder.state, 's', LIMIT_STATE_BYTES);
         holder_put(&bytes, &holder);
         row.holder = (struct holder_view){ .data = bytes.data, .size = (uint16_t)bytes.size };
         row.session = LIMIT_TOKEN;

@@ -33,7 +33,7 @@ const struct wire_frame *only_frame(void)
 {
         static struct wire_frame frame;
 
-        ck_assert_int_eq(wire_frame_parse(out.data, out.size, LIMIT_CLIENT_REPLY_BYTES, &frame), WIRE_FRAME_READY);
+        ck_assert_int_eq(wire_frame_parse(out.data, out.size, LIMIT_CLIENT_PAGE_BYTES, &frame), WIRE_FRAME_READY);
         ck_assert_uint_eq(frame.total, out.size);
         return &frame;
 }

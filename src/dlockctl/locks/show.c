@@ -11,8 +11,8 @@
 const char show_details[] =
         "\n"
         "For a held lock, shows the client id, token, user, host, unit and process of\n"
-        "each holder, since when it has held the lock, its note, and the rest of its\n"
-        "lease. Then follow the waiters, in their order.\n"
+        "each holder, since when it has held the lock, its note and state, and the rest\n"
+        "of its lease. Then follow the waiters, in their order.\n"
         "For a free lock, shows the last holder, if the log still has it, and when\n"
         "--once-per allows the lock again.\n"
         "A host with a question mark is what the client reported: no node verified it.\n"
@@ -21,9 +21,9 @@ const char show_details[] =
         "\n"
         "--json: lock, owner, token, held_ms, since_wall_ms, session, ttl_ms,\n"
         "lock_delay_ms, expires_ms, lease, broken, user, host, host_verified, unit, pid,\n"
-        "note, waiting, slots, holders (an object for each), free_in_ms, last (owner,\n"
-        "user, host, host_verified, token, since_wall_ms and until_wall_ms of the last\n"
-        "hold), once_per_free_in_ms, queue, rule, index, leader_age_ms.\n";
+        "note, state, waiting, slots, holders (an object for each), free_in_ms, last\n"
+        "(owner, user, host, host_verified, token, since_wall_ms and until_wall_ms of the\n"
+        "last hold), once_per_free_in_ms, queue, rule, index, leader_age_ms.\n";
 
 /* The most waiters that a person is shown. */
 #define QUEUE_SHOWN 20
@@ -57,7 +57,7 @@ static void print_life(const struct dlock_row *row)
         (void)printf("\n");
 }
 
-static void print_hold(const struct tool *tool, const struct dlock_row *row)
+static void print_hold(const struct tool *tool, const struct dlock_row *row, const char *state)
 {
         char held[48], since[48], host[WHO_SIZE];
 
@@ -79,6 +79,7 @@ static void print_hold(const struct tool *tool, const struct dlock_row *row)
         if (row->pid != 0)
                 (void)printf("  %-8s%" PRIu32 "\n", "process", row->pid);
         print_line("note", row->note);
+        print_line("state", state);
 }
 
 /* Prints how the holders share the lock. */
@@ -108,7 +109,7 @@ static void print_page(const struct tool *tool, const struct dlock_answer *answe
         for (size_t i = 0; i < answer->count; i++) {
                 if (row[i].slots != 0)
                         (void)printf("\n");
-                print_hold(tool, &row[i]);
+                print_hold(tool, &row[i], dlock_answer_state(answer, i));
                 if (row[i].slots == 0 && row[i].waiting > 0)
                         (void)printf("  %-8s%" PRIu32 "\n", "waiting", row[i].waiting);
         }
@@ -119,6 +120,12 @@ static void print_end(uint64_t index, int64_t leader_age_ms)
         char age[64];
 
         (void)printf("as of entry %" PRIu64 ", %s\n", index, tool_age(leader_age_ms, age));
+}
+
+static struct json_object *put_state(struct json_object *object, const struct dlock_answer *answer, size_t row)
+{
+        json_object_object_add(object, "state", tool_json_text(dlock_answer_state(answer, row)));
+        return object;
 }
 
 /* The fields of the lock and of its first holder. */
@@ -133,6 +140,7 @@ static struct json_object *begin_json(const struct dlock_answer *answer)
                 tool_json_row(object, answer->rows);
         for (size_t i = 0; answer->count == 0 && i < ARRAY_SIZE(names); i++)
                 json_object_object_add(object, names[i], NULL);
+        (void)put_state(object, answer, 0);
         json_object_object_add(object, "holders", json_object_new_array());
         json_object_object_add(object, "free_in_ms", tool_json_token(answer->free_in_ms));
         json_object_object_add(object, "last", NULL);
@@ -147,7 +155,7 @@ static void put_page(struct json_object *object, const struct dlock_answer *answ
         for (size_t i = 0; i < answer->count; i++) {
                 hold = json_object_new_object();
                 tool_json_hold(hold, &answer->rows[i]);
-                (void)json_object_array_add(holders, hold);
+                (void)json_object_array_add(holders, put_state(hold, answer, i));
         }
 }
 
@@ -196,7 +204,8 @@ static void show_queue(struct tool *tool, const char *lock, struct json_object *
         count = object || answer.count <= QUEUE_SHOWN ? answer.count : QUEUE_SHOWN;
         for (size_t i = 0; i < count; i++) {
                 if (object)
-                        (void)json_object_array_add(json_object_object_get(object, "queue"), tool_json_waiter(&answer.rows[i]));
+                        (void)json_object_array_add(json_object_object_get(object, "queue"),
+                                                    put_state(tool_json_waiter(&answer.rows[i]), &answer, i));
                 else
                         print_waiter(i + 1, &answer.rows[i]);
         }

@@ -177,6 +177,7 @@ static const enum lock_change_kind kinds[] = {
         [WIRE_BREAK] = LOCK_CHANGE_BREAK,
         [WIRE_BEGIN] = LOCK_CHANGE_BEGIN,
         [WIRE_NOTE] = LOCK_CHANGE_NOTE,
+        [WIRE_SET_STATE] = LOCK_CHANGE_STATE,
         [WIRE_RENEW] = LOCK_RENEW,
 };
 
@@ -548,6 +549,7 @@ bool ask_request(struct connection *connection, const struct wire_frame *frame)
         case WIRE_BREAK:
         case WIRE_BEGIN:
         case WIRE_NOTE:
+        case WIRE_SET_STATE:
         case WIRE_OPEN:
         case WIRE_CLOSE:
         case WIRE_RENEW:

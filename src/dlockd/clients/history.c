@@ -66,7 +66,7 @@ void page_write_history(const struct daemon *daemon, struct bytes *out, const st
                 row.lock = columns.further.count > 0 && request->name.size > 0 ? request->name : columns.lock;
                 row.client = columns.client;
                 row.token = columns.token;
-                entry_detail(entry, raft_configuration(replica_raft(daemon->replica)), &row.lock, request->version >= 2, row.detail);
+                entry_detail(entry, raft_configuration(replica_raft(daemon->replica)), &row.lock, request->version >= WIRE_VERSION_HOSTS, row.detail);
                 wire_write_event(out, &row);
         }
         if (event && request->exact)

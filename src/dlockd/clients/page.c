@@ -65,11 +65,15 @@ static void write_check(const struct daemon *daemon, struct bytes *out, const st
 
 static struct holder_view holder_for(const struct daemon *daemon, const struct wire_request *request, const struct lock_view *view, uint8_t buffer[LIMIT_HOLDER_BYTES])
 {
-        if (request->version < 2)
-                return holder_view_plain(view->holder, buffer);
+        struct holder_view holder = view->holder;
+
+        if (request->version < WIRE_VERSION_STATE)
+                holder = holder_view_without_state(holder);
+        if (request->version < WIRE_VERSION_HOSTS)
+                return holder_view_plain(holder, buffer);
         if (users_is_left_behind(raft_configuration(replica_raft(daemon->replica)), view->principal))
-                return holder_view_removed(view->holder, buffer);
-        return view->holder;
+                return holder_view_removed(holder, buffer);
+        return holder;
 }
 
 static void write_row(const struct daemon *daemon, struct bytes *out, const struct wire_request *request, const struct lock_view *view, struct wire_row *row)

@@ -1,0 +1,133 @@
+"""The state of a hold: with real nodes, on their disks, and beside programs of version 1.1.0."""
+import concurrent.futures
+import fcntl
+import json
+import os
+import subprocess
+
+from kinds import takes_long
+from nodes import BUILD, DLOCKCTL, DLOCKD, PATIENCE, Cluster, empty, wait_until
+from test_install import make
+from test_rescue import backup, restore, wait_for_base
+
+LEVEL_STATE = 5
+
+
+def run(node, *command, client="ann"):
+    """Returns the output of a program that talks to the node."""
+    environment = {**os.environ, "XDG_STATE_HOME": str(node.data.parent / "home"), "DLOCK_CLIENT": client,
+                   "DLOCK_SERVER": node.address}
+    done = subprocess.run(command, env=environment, capture_output=True, text=True, timeout=PATIENCE, check=False)
+    assert done.returncode == 0, done
+    return done.stdout
+
+
+def ask(node, operation, text, token=0, lock="db", client="ann"):
+    """Returns (outcome, token)."""
+    words = run(node, BUILD / "tests/with_state", node.address, operation, lock, str(token), text, client=client).split()
+    return words[0], int(words[1])
+
+
+def show(node, lock="db", program=DLOCKCTL):
+    return json.loads(run(node, program, "--json", "show", "--consistent", lock))
+
+
+def hold(node, lock="db"):
+    shown = show(node, lock)
+    return shown["token"], shown["note"], shown["state"]
+
+
+def history(node, program=DLOCKCTL):
+    return [json.loads(line) for line in run(node, program, "--json", "history", "db").splitlines()]
+
+
+def test_a_state_changes_alone_and_passes_from_a_waiter_to_its_hold():
+    with concurrent.futures.ThreadPoolExecutor(1) as pool, Cluster() as cluster:
+        leader, follower = cluster.leader, cluster.followers[0]
+        _, token = ask(follower, "preempt", "starting")
+        assert hold(leader) == (token, "first", "starting")
+        assert ask(follower, "state", "running", token) == ("yes", token)
+        assert ask(leader, "note", "second", token) == ("yes", token)
+        assert ask(leader, "state", "stolen", token, client="bob")[0] == "no"
+        for node in cluster.nodes:
+            assert hold(node) == (token, "second", "running") and show(node)["lease"]
+        assert [event["detail"] for event in history(leader) if event["kind"] == "state"] == ["running"]
+        assert ask(leader, "state", "", token)[0] == "yes" and hold(follower) == (token, "second", None)
+
+        waiter = pool.submit(ask, leader, "preempt", "starting", client="bob")
+        assert [row["state"] for row in wait_until(lambda: show(follower)["queue"], "bob waits")] == ["starting"]
+        run(leader, DLOCKCTL, "release", "db")
+        assert hold(follower) == (waiter.result()[1], "first", "starting")
+        assert ask(follower, "state", "late", token)[0] == "no"
+
+
+def test_a_state_survives_restarts_and_a_backup():
+    with Cluster(followers=0) as cluster:
+        node, longest = cluster.leader, "ä" * 80
+        _, token = ask(node, "preempt", "starting")
+        assert ask(node, "state", longest, token)[0] == "yes"
+        node.kill()
+        node.bring_up()
+        assert hold(node) == (token, "first", longest)
+        wait_for_base(node)
+        file = backup(cluster, "backup")
+        node.stop()
+        node.bring_up()
+        assert hold(node) == (token, "first", longest)
+        node.stop()
+        empty(node)
+        assert restore(node, file, "--accept-loss")[0] == 0
+        node.bring_up()
+        run(node, DLOCKCTL, "forget-cluster")
+        assert hold(node) == (token, "first", longest)
+
+
+def programs_of_level_4():
+    """The directory with dlockd and dlockctl of version 1.1.0."""
+    with open(BUILD / "released.lock", "w", encoding="utf-8") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        make("released-4-programs")
+    return BUILD / "released-4/build"
+
+
+def upgrade(cluster, node):
+    node.stop()
+    node.program = DLOCKD
+    node.bring_up()
+    cluster.wait_for_voters(3)
+
+
+def check_mixed_cluster(cluster, leader, token):
+    """Each node grants a lock without its state, and refuses to change one."""
+    run(leader, DLOCKCTL, "transfer", leader.name)
+    for node in cluster.nodes:
+        lock = f"{leader.name}/{node.name}"
+        outcome, granted = ask(node, "preempt", "starting", lock=lock)
+        assert outcome == "yes" and hold(node, lock) == (granted, "first", None)
+        assert ask(node, "state", "running", token)[0] == "rejected"
+    cluster.wait_until_equal()
+
+
+@takes_long
+def test_a_hold_gets_its_state_when_the_last_node_is_upgraded_and_old_clients_go_on():
+    old, cluster = programs_of_level_4(), Cluster()
+    for node in cluster.nodes:
+        node.program = old / "dlockd"
+    with cluster:
+        first, second, third = cluster.nodes
+        _, token = ask(second, "preempt", "starting")
+        upgrade(cluster, second)
+        check_mixed_cluster(cluster, first, token)       # a new node forwards to an old leader
+        upgrade(cluster, third)
+        check_mixed_cluster(cluster, second, token)      # an old node and a new one forward to a new leader
+        upgrade(cluster, first)
+        wait_until(lambda: all(node.configuration()[0] >= LEVEL_STATE for node in cluster.nodes), "the level rises")
+
+        for node in cluster.nodes:
+            assert ask(node, "state", f"running on {node.name}", token) == ("yes", token)
+            assert hold(node) == (token, "first", f"running on {node.name}")
+            assert show(node, program=old / "dlockctl")["note"] == "first"
+            assert "db" in run(node, old / "dlockctl", "list")
+            assert history(node, old / "dlockctl")[-1]["kind"] == "state"
+            assert f"running on {node.name}" in run(node, old / "dlockctl", "history", "--wide", "db")
+        run(first, old / "dlockctl", "release", "db")
