@@ -7,6 +7,7 @@
 #include <stdint.h>
 #include <stdio.h>
 
+#include "base/level.h"
 #include "dlock.h"
 #include "report/json.h"
 

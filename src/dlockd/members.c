@@ -163,7 +163,7 @@ static enum peer_need need_of(const struct daemon *daemon, const struct view *vi
 
         if (view->self_votes && votes)
                 return PEER_NEED_VOTERS;
-        if (view->self_votes || votes || replica_members(daemon->replica)->level < 4)
+        if (view->self_votes || votes || replica_members(daemon->replica)->level < LEVEL_NEWS)
                 return PEER_NEED_RESERVE;
         return node == view->searched ? PEER_NEED_SEARCH : PEER_NEED_NONE;
 }

@@ -165,10 +165,10 @@ static void remember_members(struct raft_configuration *configuration, const str
         memcpy(configuration->revoked, old->revoked, sizeof(old->revoked));
         for (size_t i = 0; i < old->count; i++) {
                 if (old->members[i].guest)
-                        configuration->level = MAX(configuration->level, 4u);
+                        configuration->level = MAX(configuration->level, (unsigned)LEVEL_ENTRANCE);
                 raft_configuration_revoke(configuration, &old->members[i])->key = (struct digest){ { 0 } };
         }
-        if (configuration->level < 4)
+        if (configuration->level < LEVEL_ENTRANCE)
                 configuration->revoked_count = 0;
 }
 

@@ -6,13 +6,11 @@
 #include "peer/internal.h"
 
 /* Older programs close a link that brings news. */
-#define NEWS_LEVEL 4
-
 void hub_send_news(struct peer_link *link)
 {
         const struct bytes *news = &link->hub->news;
 
-        if (link->state == LINK_UP && link->hello.level >= NEWS_LEVEL)
+        if (link->state == LINK_UP && link->hello.level >= LEVEL_NEWS)
                 bytes_put(&link->stream.out, news->data, news->size);
 }
 

@@ -6,13 +6,12 @@
 #include <string.h>
 
 #include "base/alloc.h"
+#include "base/level.h"
 #include "base/name.h"
 
-/* First byte of every body. Format 2 has keys, guests, invites, revoked keys and the cause, from the level on at which every member reads it. */
+/* First byte of every body. Format 2 has keys, guests, invites, revoked keys and the cause, from LEVEL_KEYS on.
+ * From LEVEL_ENTRANCE on, it also has where invites were made, how members joined, and the names of their users. */
 enum { FORMAT_1 = 1, FORMAT_2 = 2 };
-#define FORMAT_2_LEVEL 3
-/* From then on it also has where invites were made, how members joined, and the names of their users. */
-#define ENTRANCE_LEVEL 4
 
 enum { FLAG_PREFERRED = 1, FLAG_WITNESS = 2, FLAG_GUEST = 4, FLAG_KEY = 8, FLAG_BY = 16, FLAG_ENTRANCE = 32, FLAG_NODE = 64,
        FLAG_USERS = 128, FLAG_STEM = 128 /* of an invite */ };
@@ -23,7 +22,7 @@ struct raft_configuration *raft_configuration_copy(const struct raft_configurati
         struct raft_configuration *copy;
 
         copy = alloc_zeroed(1, sizeof(*copy) + (count + extra) * sizeof(copy->members[0]));
-        copy->level = 1;
+        copy->level = LEVEL_FIRST;
         if (!source)
                 return copy;
         copy->index = source->index;
@@ -197,7 +196,7 @@ static void get_users(struct bytes_reader *reader, struct raft_users *ret_users)
 static void put_revoked(struct bytes *bytes, const struct raft_revoked *revoked, unsigned level)
 {
         digest_put(bytes, &revoked->key);
-        if (level < ENTRANCE_LEVEL)
+        if (level < LEVEL_ENTRANCE)
                 return;
         put_entrance(bytes, &revoked->entrance);
         put_users(bytes, &revoked->users);
@@ -208,9 +207,9 @@ static void put_member(struct bytes *bytes, const struct raft_member *member, un
 {
         int flags = (member->preferred ? FLAG_PREFERRED : 0) | (member->witness ? FLAG_WITNESS : 0);
 
-        if (level >= FORMAT_2_LEVEL)
+        if (level >= LEVEL_KEYS)
                 flags |= (member->guest ? FLAG_GUEST : 0) | (digest_is_null(&member->key) ? 0 : FLAG_KEY);
-        if (level >= ENTRANCE_LEVEL)
+        if (level >= LEVEL_ENTRANCE)
                 flags |= (member->entrance.host != 0 ? FLAG_ENTRANCE : 0) | (has_users(&member->users) ? FLAG_USERS : 0);
         bytes_put_u64(bytes, member->id);
         id128_put(bytes, member->incarnation);
@@ -228,7 +227,7 @@ static void put_member(struct bytes *bytes, const struct raft_member *member, un
 static void put_invite(struct bytes *bytes, const struct raft_invite *invite, unsigned level)
 {
         int flags = (invite->witness ? FLAG_WITNESS : 0) | (invite->guest ? FLAG_GUEST : 0) | (invite->by.size > 0 ? FLAG_BY : 0) |
-                    (level >= ENTRANCE_LEVEL && invite->node != 0 ? FLAG_NODE : 0) | (*invite->stem ? FLAG_STEM : 0);
+                    (level >= LEVEL_ENTRANCE && invite->node != 0 ? FLAG_NODE : 0) | (*invite->stem ? FLAG_STEM : 0);
 
         digest_put(bytes, &invite->secret);
         bytes_put_u64(bytes, invite->until_cluster_ms);
@@ -246,7 +245,7 @@ static void put_invite(struct bytes *bytes, const struct raft_invite *invite, un
 
 void raft_configuration_put(struct bytes *bytes, const struct raft_configuration *configuration)
 {
-        int format = configuration->level < FORMAT_2_LEVEL ? FORMAT_1 : FORMAT_2;
+        int format = configuration->level < LEVEL_KEYS ? FORMAT_1 : FORMAT_2;
 
         assert(configuration->count <= LIMIT_MEMBERS);
         bytes_put_u8(bytes, (uint8_t)format);
@@ -268,8 +267,8 @@ void raft_configuration_put(struct bytes *bytes, const struct raft_configuration
 /* previous: the id before, which this one must exceed. */
 static bool get_member(struct bytes_reader *reader, unsigned level, uint64_t previous, struct raft_member *member)
 {
-        int known = FLAG_PREFERRED | FLAG_WITNESS | (level >= FORMAT_2_LEVEL ? FLAG_GUEST | FLAG_KEY : 0) |
-                    (level >= ENTRANCE_LEVEL ? FLAG_ENTRANCE | FLAG_USERS : 0);
+        int known = FLAG_PREFERRED | FLAG_WITNESS | (level >= LEVEL_KEYS ? FLAG_GUEST | FLAG_KEY : 0) |
+                    (level >= LEVEL_ENTRANCE ? FLAG_ENTRANCE | FLAG_USERS : 0);
         uint8_t standing, flags;
         size_t size;
 
@@ -305,7 +304,7 @@ static bool get_optional_name(struct bytes_reader *reader, char name[LIMIT_NODE_
 
 static bool get_invite(struct bytes_reader *reader, unsigned level, struct raft_invite *invite)
 {
-        int known = FLAG_WITNESS | FLAG_GUEST | FLAG_BY | (level >= ENTRANCE_LEVEL ? FLAG_NODE | FLAG_STEM : 0);
+        int known = FLAG_WITNESS | FLAG_GUEST | FLAG_BY | (level >= LEVEL_ENTRANCE ? FLAG_NODE | FLAG_STEM : 0);
         uint8_t flags;
 
         digest_get(reader, &invite->secret);
@@ -329,7 +328,7 @@ static bool get_invite(struct bytes_reader *reader, unsigned level, struct raft_
 static bool get_revoked(struct bytes_reader *reader, unsigned level, struct raft_revoked *revoked)
 {
         digest_get(reader, &revoked->key);
-        if (level < ENTRANCE_LEVEL)
+        if (level < LEVEL_ENTRANCE)
                 return true;
         get_entrance(reader, &revoked->entrance);
         get_users(reader, &revoked->users);
@@ -379,7 +378,7 @@ struct raft_configuration *raft_configuration_get(uint64_t index, const void *bo
         unsigned level = bytes_get_u16(&reader);
         size_t count = bytes_get_u16(&reader);
 
-        if (reader.bad || level == 0 || format != (level < FORMAT_2_LEVEL ? FORMAT_1 : FORMAT_2) || count > LIMIT_MEMBERS)
+        if (reader.bad || level == 0 || format != (level < LEVEL_KEYS ? FORMAT_1 : FORMAT_2) || count > LIMIT_MEMBERS)
                 return NULL;
         configuration = raft_configuration_copy(NULL, count);
         configuration->index = index;

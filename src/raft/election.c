@@ -97,7 +97,7 @@ void raft_open_term(struct raft *raft)
 
         assert(raft->vote_count > 0);
         qsort(raft->vote_ages, raft->vote_count, sizeof(raft->vote_ages[0]), compare_ages);
-        if (raft_configuration(raft)->level >= 4 && raft->vote_ages[(raft->vote_count - 1) / 2] > 0)
+        if (raft_configuration(raft)->level >= LEVEL_AGE && raft->vote_ages[(raft->vote_count - 1) / 2] > 0)
                 bytes_put_u64(&body, raft->vote_ages[(raft->vote_count - 1) / 2]);
         (void)raft_propose(raft, RAFT_ENTRY_NOOP, body.data, body.size);
         bytes_done(&body);

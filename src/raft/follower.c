@@ -31,7 +31,7 @@ static uint64_t wanted_pause(const struct raft *raft)
 {
         const struct raft_configuration *configuration = raft_configuration(raft);
 
-        if (configuration->level < 4 || raft_configuration_votes(configuration, raft->id) ||
+        if (configuration->level < LEVEL_NEWS || raft_configuration_votes(configuration, raft->id) ||
             raft->now < raft->read_until_ms)
                 return 0;
         return MIN(REST_HEARTBEATS * raft->settings.heartbeat_ms, raft->settings.election_timeout_ms / 2);

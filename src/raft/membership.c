@@ -105,7 +105,7 @@ uint64_t raft_set_key(struct raft *raft, uint64_t id, const struct digest *key)
         const struct raft_member *member = raft_configuration_find(old, id);
         struct raft_configuration *configuration;
 
-        if (!raft_may_change(raft) || old->level < 3 || !member || !digest_is_null(&member->key) || raft_configuration_find_key(old, key) ||
+        if (!raft_may_change(raft) || old->level < LEVEL_KEYS || !member || !digest_is_null(&member->key) || raft_configuration_find_key(old, key) ||
             raft_configuration_is_revoked(old, key))
                 return 0;
         configuration = raft_configuration_copy(old, 0);
@@ -146,7 +146,7 @@ uint64_t raft_add_invite(struct raft *raft, const struct raft_invite *invite, co
         struct raft_configuration *configuration;
         struct raft_invite *place;
 
-        if (!raft_may_change(raft) || raft_configuration(raft)->level < 3)
+        if (!raft_may_change(raft) || raft_configuration(raft)->level < LEVEL_KEYS)
                 return 0;
         configuration = raft_configuration_copy(raft_configuration(raft), 0);
         place = room_for_invite(configuration, raft_cluster_ms(raft));

@@ -14,7 +14,7 @@ struct raft *raft_new(const struct raft_settings *settings, const struct raft_st
         struct raft_configuration *configuration;
 
         raft->settings = *settings;
-        raft->settings.level = MAX(settings->level, 1u);
+        raft->settings.level = MAX(settings->level, (unsigned)LEVEL_FIRST);
         raft->id = start->id;
         raft->random = settings->seed | 1;
         raft->hard = raft->durable_hard = start->hard;

@@ -142,7 +142,7 @@ static enum admin_outcome add_invite(struct replica *replica, uint64_t node, con
                 return 0;
         invite.until_cluster_ms += replica_cluster_ms(replica);
         invite.by = request->by;
-        if (configuration->level >= 4)
+        if (configuration->level >= LEVEL_ENTRANCE)
                 invite.node = node != 0 ? node : raft_id(replica->raft);
         if (invite.name[0])
                 invite.uses = 1;             /* there is one place */
@@ -186,15 +186,15 @@ static unsigned level_of(const struct admin_request *request)
         switch (request->kind) {
         case ADMIN_TRANSFER:
         case ADMIN_REMOVE:
-                return 1;
+                return LEVEL_FIRST;
         case ADMIN_EVICT:
         case ADMIN_RESET_PERIOD:
-                return 2;
+                return LEVEL_USERS;
         case ADMIN_INVITE:
         case ADMIN_CANCEL_INVITE:
-                return *request->invite.stem ? 4 : 3;
+                return *request->invite.stem ? LEVEL_ENTRANCE : LEVEL_KEYS;
         case ADMIN_RULE:
-                return 4;
+                return LEVEL_RULES;
         }
         abort();
 }
@@ -342,7 +342,7 @@ static void forward(struct replica *replica, struct question *question)
                 return;
         }
         /* Older nodes don't read who removes a member. */
-        if (message.admin.kind == ADMIN_REMOVE && raft_configuration(replica->raft)->level < 3)
+        if (message.admin.kind == ADMIN_REMOVE && raft_configuration(replica->raft)->level < LEVEL_KEYS)
                 message.admin.by.size = 0;
         admin->leaders_asked++;
         message.id = question_queue(replica, question, FOR_REPLY);

@@ -68,7 +68,7 @@ void replica_tell_members(struct replica *replica, uint64_t node)
 
         if (replica->heard_members && replica->heard_members->index > newest->index)
                 newest = replica->heard_members;
-        if (newest->level < 3)
+        if (newest->level < LEVEL_KEYS)
                 return;
         raft_configuration_put(&body, newest);
         message.configuration_index = newest->index;
@@ -100,7 +100,7 @@ static enum replica_verdict judge_stranger(const struct replica *replica, uint64
 
         if (node <= known)
                 return REPLICA_GONE;
-        return members->level < 3 || proof->is_local || is_vouched_for(replica, proof) ? REPLICA_LINK : REPLICA_NOT_YET;
+        return members->level < LEVEL_KEYS || proof->is_local || is_vouched_for(replica, proof) ? REPLICA_LINK : REPLICA_NOT_YET;
 }
 
 /* K1 */
@@ -123,7 +123,7 @@ enum replica_verdict replica_judge(const struct replica *replica, uint64_t node,
         if (level < members->level)
                 return REPLICA_OUTDATED;
         if (node == 0)                       /* it may ask to join */
-                return members->level >= 3 && !proof->is_local && digest_is_null(&proof->key) ? REPLICA_PLAIN : REPLICA_LINK;
+                return members->level >= LEVEL_KEYS && !proof->is_local && digest_is_null(&proof->key) ? REPLICA_PLAIN : REPLICA_LINK;
         if (!member)
                 return judge_stranger(replica, node, proof);
         if (!id128_equal(member->incarnation, incarnation))
@@ -147,7 +147,7 @@ void replica_tell_key(struct replica *replica)
         const struct raft_configuration *configuration = raft_configuration(replica->raft);
         const struct raft_member *self = raft_configuration_find(configuration, raft_id(replica->raft));
 
-        if (configuration->level < 3 || !self || !digest_is_null(&self->key) || digest_is_null(&replica->settings.key) || replica->leader == 0 ||
+        if (configuration->level < LEVEL_KEYS || !self || !digest_is_null(&self->key) || digest_is_null(&replica->settings.key) || replica->leader == 0 ||
             replica->now < replica->key_next)
                 return;
         replica->key_next = replica->now + REPLICA_REPEAT_MS;

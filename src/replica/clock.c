@@ -72,7 +72,7 @@ bool replica_write_born(struct replica *replica, struct raft_record *ret_record)
         struct age *age = &replica->age;
         uint64_t differs = MAX(age->born_ms, age->written_ms) - MIN(age->born_ms, age->written_ms);
 
-        if (age->at_ms == 0 || differs < BORN_DIFFERS_MS || raft_configuration_at(replica->raft, replica->applied)->level < 4)
+        if (age->at_ms == 0 || differs < BORN_DIFFERS_MS || raft_configuration_at(replica->raft, replica->applied)->level < LEVEL_AGE)
                 return false;
         age->written_ms = age->born_ms;
         (void)snprintf(age->node, sizeof(age->node), "%" PRIu64, raft_id(replica->raft));

@@ -198,7 +198,7 @@ static enum join_outcome consider(struct replica *replica, struct candidate *can
         outcome = check_invite(replica, candidate->invite, reply);
         if (outcome != JOIN_WELCOME)
                 return outcome;
-        if (configuration->level >= 4 && candidate->message->host != 0)
+        if (configuration->level >= LEVEL_ENTRANCE && candidate->message->host != 0)
                 candidate->member.entrance = (struct raft_entrance){ .invite = bytes_load_u64(secret->bytes), .host = candidate->message->host };
         return raft_configuration_is_barred(configuration, &candidate->member.entrance) ? JOIN_BARRED : make_invited(replica, candidate);
 }
@@ -217,7 +217,7 @@ static uint64_t admit(struct replica *replica, struct candidate *candidate, cons
 
         if (!raft_may_change(replica->raft))
                 return 0;
-        if (raft_configuration(replica->raft)->level >= 4)
+        if (raft_configuration(replica->raft)->level >= LEVEL_ENTRANCE)
                 candidate->member.users = users_of_newcomer(raft_configuration(replica->raft), &newcomer);
         replica_propose_own_address(replica);        /* members look for this node there if it is lost, with its database or without */
         (void)snprintf(cause, sizeof(cause), "%s%s joined%s", candidate->replaced ? "a new " : "", candidate->member.name,
@@ -284,7 +284,7 @@ void replica_enter(struct replica *replica, const struct replica_origin *origin,
         uint64_t id = 0, index = configuration->index;
         struct join *join;
 
-        if (configuration->level >= 3)
+        if (configuration->level >= LEVEL_KEYS)
                 candidate.member.key = proof->is_local && digest_is_null(&proof->key) ? message->key : proof->key;
         if (raft_role(replica->raft) != RAFT_LEADER) {
                 name_leader(replica, &reply);

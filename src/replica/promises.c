@@ -9,7 +9,7 @@
 
 static bool all_know_it(const struct replica *replica)
 {
-        return raft_configuration_at(replica->raft, replica->applied)->level >= 4;
+        return raft_configuration_at(replica->raft, replica->applied)->level >= LEVEL_PROMISES;
 }
 
 void replica_remind(struct replica *replica, uint64_t node)
@@ -18,7 +18,7 @@ void replica_remind(struct replica *replica, uint64_t node)
 
         if (!promise)
                 return;
-        if (raft_level_of(replica->raft, node) >= 4)
+        if (raft_level_of(replica->raft, node) >= LEVEL_PROMISES)
                 replica_send(replica, node, &(struct node_message){ .kind = NODE_PROMISED, .promise = *promise });
         else if (!raft_is_linked(replica->raft, node))
                 replica->promises.is_due = all_know_it(replica);     /* its machine may be set back now */

@@ -85,7 +85,7 @@ static bool look(struct replica *replica)
                         voters[count++] = configuration->members[i].id;
         for (size_t i = 0; i < count; i++)
                 own.linked[i] = raft_is_linked(replica->raft, voters[i]) ? voters[i] : 0;
-        if (configuration->level >= 4 && raft_configuration_votes(configuration, self))
+        if (configuration->level >= LEVEL_NEWS && raft_configuration_votes(configuration, self))
                 own.node = self;
         is_new = memcmp(&own, &replica->reach.own, sizeof(own)) != 0;
         replica->reach.own = own;

@@ -354,7 +354,7 @@ static void forward(struct replica *replica, struct question *question)
                 answer(replica, pending);
                 return;
         }
-        if (raft_configuration(replica->raft)->level < 4)
+        if (raft_configuration(replica->raft)->level < LEVEL_RULES)
                 pending->request.asker = (struct lock_asker){ .node = 0 };   /* older nodes cannot read it */
         drop_early_state(replica, &pending->request);
         pending->sent = true;

@@ -56,14 +56,14 @@ static void apply_change(struct replica *replica, const struct lock_moment *mome
 /* What the table writes is for all members to read. */
 void replica_follow_level(struct replica *replica, uint64_t index)
 {
-        lock_table_name_users(replica->table, raft_configuration_at(replica->raft, index)->level >= 2);
+        lock_table_name_users(replica->table, raft_configuration_at(replica->raft, index)->level >= LEVEL_USERS);
 }
 
 static void apply_address(struct replica *replica, uint64_t index, const struct directory_change *change)
 {
         struct directory_item *item = directory_apply(&replica->directory, index, change);
 
-        if (raft_configuration_at(replica->raft, index)->level < 4)
+        if (raft_configuration_at(replica->raft, index)->level < LEVEL_NEWS)
                 item->moved = 0;             /* older programs cannot read such a record */
 }
 

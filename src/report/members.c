@@ -3,12 +3,8 @@
 #include <string.h>
 
 #include "base/alloc.h"
+#include "base/level.h"
 #include "base/parse.h"
-
-/* Nodes of a lower feature level take DLOCK_OP_LINKS for malformed. */
-#define LEVEL_LINKS 3
-/* Programs of a lower one all call themselves 1.0.0. */
-#define LEVEL_VERSION 4
 
 const struct members members_none = { .connected = -1 };
 
@@ -37,11 +33,12 @@ struct members *members_take(struct dlock *dlock)
                 member->role = member->leader ? "leader" : member->voter ? "voter" : "learner";
                 member->duty = member->leader ? "leads" : member->voter ? "votes" : "learns";
                 member->state = member->linked ? "connected" : member->away ? "stopped" : "not connected";
-                member->version = member->level != 0 && member->level < LEVEL_VERSION ? "1.0.0" : "";
+                member->version = member->level != 0 && member->level < LEVEL_1_1 ? "1.0.0" : "";
                 member->behind = leads && member->match != 0 ? (int64_t)lacking : -1;
                 if (address_parse(member->address, 1, &address))
                         (void)strcpy(member->host, address.host);
-                if (member->level != 0 && member->level < LEVEL_LINKS)
+                /* Such a node takes DLOCK_OP_LINKS for malformed. */
+                if (member->level != 0 && member->level < LEVEL_KEYS)
                         members->knows_links = false;
                 connected += member->voter && member->linked;
         }

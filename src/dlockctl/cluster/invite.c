@@ -243,7 +243,7 @@ int command_invite(struct tool *tool, char **operands)
         r = tool_open(tool);
         if (r)
                 return r;
-        if (tool_refuse_old_member(tool, 3))
+        if (tool_refuse_old_member(tool, LEVEL_KEYS))
                 return EXIT_USAGE;
         if (tool->lists)
                 return list_codes(tool);

@@ -253,7 +253,7 @@ static int change_rule(struct tool *tool, struct change *change)
         struct dlock_request request = { .operation = DLOCK_OP_PREVIEW, .lock = change->name, .note = change->who };
         _cleanup_answer_ struct dlock_answer *preview = NULL;
         struct dlock_answer answer;
-        int code = tool_refuse_old_member(tool, 4) ? EXIT_USAGE : tool_request(tool, &request, &answer);
+        int code = tool_refuse_old_member(tool, LEVEL_RULES) ? EXIT_USAGE : tool_request(tool, &request, &answer);
 
         if (code)
                 return code;

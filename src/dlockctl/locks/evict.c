@@ -40,7 +40,7 @@ int command_evict(struct tool *tool, char **operands)
         if (code)
                 return code;
         /* A node of version 1.0.0 takes the request for malformed, and it would be asked again and again. */
-        if (tool_refuse_old_member(tool, 2))
+        if (tool_refuse_old_member(tool, LEVEL_USERS))
                 return EXIT_USAGE;
         code = tool_request(tool, &request, &answer);
         if (code != EXIT_YES && code != EXIT_NO)

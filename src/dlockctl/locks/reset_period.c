@@ -57,7 +57,7 @@ int command_reset_period(struct tool *tool, char **operands)
                 return code;
         code = tool_request(tool, &request, &answer);
         /* A node of version 1.0.0 does not report such a grant. */
-        if (code == EXIT_NO && tool_refuse_old_member(tool, 2))
+        if (code == EXIT_NO && tool_refuse_old_member(tool, LEVEL_USERS))
                 return EXIT_USAGE;
         if (code > EXIT_NO)
                 return code;

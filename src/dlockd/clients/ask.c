@@ -492,7 +492,7 @@ static void answer_about_rules(struct connection *connection, struct waiting *wa
         } else if (waiting->type == WIRE_TEST_RULE) {
                 rules_test(waiting);
                 return;
-        } else if (replica_members(daemon->replica)->level < 4) {
+        } else if (replica_members(daemon->replica)->level < LEVEL_RULES) {
                 reject_piece(connection, waiting->tag, old.outcome, old.reason);
         } else {
                 rules_read_log(waiting);

@@ -124,12 +124,12 @@ struct principal connection_principal(const struct connection *connection)
         struct principal principal = connection->principal;
         char tag[PRINCIPAL_TAG_BYTES];
 
-        if (replica_members(replica)->level < 2) {
+        if (replica_members(replica)->level < LEVEL_USERS) {
                 principal.size = (uint8_t)principal_user_size(principal.text);
                 principal.text[principal.size] = 0;
         } else if (is_local(connection) && replica_guest_tag(replica, tag)) {
                 name_guest(&principal, tag);
-        } else if (*connection->address && replica_members(replica)->level >= 4) {
+        } else if (*connection->address && replica_members(replica)->level >= LEVEL_HOSTS) {
                 name_remote(&principal, connection->address);
         }
         return principal;
@@ -147,7 +147,7 @@ static void name_host(const struct connection *connection, struct holder *holder
                 (void)strcpy(holder->host, self->name);
         else
                 (void)strcpy(holder->host, table->now < table->host_name_until ? table->host_name : find_name(table));
-        holder->is_host_verified = members->level >= 4 && *holder->host;
+        holder->is_host_verified = members->level >= LEVEL_HOSTS && *holder->host;
 }
 
 /* Hosts give their services up to a unit dlock-hold@, and any user can report that name. The sandbox of the node hides

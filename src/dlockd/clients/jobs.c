@@ -77,7 +77,7 @@ void page_write_jobs(const struct daemon *daemon, struct bytes *out, const struc
         struct bytes text = { 0 };
         struct lock_job_view view;
 
-        if (!fresh || raft_configuration(replica_raft(daemon->replica))->level < 4) {
+        if (!fresh || raft_configuration(replica_raft(daemon->replica))->level < LEVEL_JOBS) {
                 refusal.outcome = fresh ? WIRE_REJECTED : WIRE_UNKNOWN;
                 (void)snprintf(refusal.reason, sizeof(refusal.reason), "%s",
                                fresh ? "a member runs an older version, which has no jobs: upgrade all nodes"

@@ -163,7 +163,7 @@ static void on_join_up(void *context, const struct peer_hello *welcome, const ch
         struct node_message *request = &attempt->request;
 
         attempt->met = true;
-        if (welcome->level < 3) {
+        if (welcome->level < LEVEL_KEYS) {
                 fail(attempt, "%s runs an older dlock, which has no invites; upgrade it", asked(attempt).host);
                 return;
         }
@@ -175,7 +175,7 @@ static void on_join_up(void *context, const struct peer_hello *welcome, const ch
         memcpy(request->secret, enter->code.secret, sizeof(request->secret));
         if (!enter->only_asks)
                 neighbour_followers(enter->join, welcome->cluster, request->followers);
-        if (welcome->level >= 4) {
+        if (welcome->level >= LEVEL_ENTRANCE) {
                 request->host = mark_host(local_host);
                 request->machine = host_machine();
                 request->wants_offer = enter->accepts != NULL;

@@ -145,7 +145,8 @@ void daemon_on_met_cluster(void *context, const struct peer_hello *hello, const 
 /* Nodes of version 1.0.0 know only NODE_JOIN. */
 static void ask(struct daemon *daemon, unsigned level)
 {
-        struct node_message join = { .kind = level >= 3 ? NODE_ENTER : NODE_JOIN, .incarnation = daemon->identity.incarnation };
+        struct node_message join = { .kind = level >= LEVEL_KEYS ? NODE_ENTER : NODE_JOIN,
+                                     .incarnation = daemon->identity.incarnation };
 
         join.witness = daemon->config.witness;
         join.preferred = daemon->config.role == CONFIG_LEADER;
