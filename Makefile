@@ -88,7 +88,7 @@ all: $(PROGRAMS)
 
 help:
 	@echo 'make            build the daemon, the tool and the library in $(BUILD)/; V=1 shows the commands'
-	@echo 'make run        start a small cluster in a scratch directory and show it at work'
+	@echo 'make run        start three nodes in a scratch directory, use a lock, and kill the leader'
 	@echo 'make test       run the tests for a commit: some minutes, no root'
 	@echo 'make deb        build the Debian packages in $(BUILD)/deb'
 	@echo 'make install    install; PREFIX=, DESTDIR= and every directory variable work'
@@ -133,9 +133,11 @@ $(BUILD)/obj/tests/%.o: tests/%.c
 	$(Q)$(CC) $(ALL_CPPFLAGS) -Itests $(ALL_CFLAGS) -MMD -MP -c $< -o $@
 
 # --- programs ------------------------------------------------------------------
-$(BUILD)/dlockd: $(BUILD)/obj/dlockd/main.o $(call rooms,dlockd replica peer net store config wire lock raft base)
+DLOCKD_PARTS := $(BUILD)/obj/dlockd/main.o $(call rooms,dlockd replica peer net store config wire lock raft base)
+DLOCKD_LIBS := $(SYSTEMD_LIBS) $(SQLITE_LIBS) $(GNUTLS_LIBS) $(INIH_LIBS) $(MD_LIBS) -lpthread
+$(BUILD)/dlockd: $(DLOCKD_PARTS)
 	$(call say,LD,$@)
-	$(Q)$(CC) $(ALL_CFLAGS) $(ALL_LDFLAGS) -o $@ $^ $(SYSTEMD_LIBS) $(SQLITE_LIBS) $(GNUTLS_LIBS) $(INIH_LIBS) $(MD_LIBS) -lpthread
+	$(Q)$(CC) $(ALL_CFLAGS) $(ALL_LDFLAGS) -o $@ $^ $(DLOCKD_LIBS)
 
 $(BUILD)/dlock-generator: $(BUILD)/obj/config/main_generator.o $(call rooms,config base)
 	$(call say,LD,$@)

@@ -1,17 +1,23 @@
 #!/bin/sh
-# make run: a leader and two followers on loopback in a scratch directory, shown at work; no systemd, no root.
-# With a terminal they stay until Enter is pressed; without one they stop at the end of the show.
+# make run: a leader and two followers on loopback, in a scratch directory. It needs no systemd and no root.
+# Each step prints its commands, runs them, and checks their exit status and their output.
+# On a terminal, the cluster then stays until Enter is pressed.
+# shellcheck disable=SC2016 # The commands are printed with their variables, and expanded when they run.
 set -eu
+for program in curl sqlite3; do
+        command -v $program >/dev/null || { echo "run: $program is missing: apt-get install $program" >&2; exit 1; }
+done
 build=$(cd "${BUILD:-build}" && pwd)
 here=$(mktemp -d "${TMPDIR:-/tmp}/dlock-run-XXXXXX")
-pids=
+port=${PORT:-$((20000 + $$ % 10000))}
+patience=${PATIENCE:-30}
+step=0
 
 finish() {
         status=$?
         trap - EXIT INT TERM
-        [ -z "$pids" ] || kill $pids 2>/dev/null || :
+        cat "$here"/*.pid 2>/dev/null | xargs -r kill 2>/dev/null || :
         wait
-        [ "$status" = 0 ] || tail -n 20 "$here"/*.log >&2 || :
         rm -rf "$here"
         exit "$status"
 }
@@ -19,56 +25,143 @@ trap finish EXIT
 trap 'exit 130' INT
 trap 'exit 143' TERM
 
-# Ports are the kernel's choice on addresses of their own, so that nothing that runs here is in the way.
-start() { # NAME INI ADDRESS ROLE...
-        name=$1 ini=$2 address=$3 cluster=$4
-        shift 4
-        mkdir -p "$here/$name"
-        printf '[node]\ndirectory = %s\n[listen]\nclients = %s\npeers = %s:%s\n[cluster]\n%s\n' \
-                "$here/$name" "$here/$name.sock" "$address" "$port" "$cluster" > "$here/$ini"
-        "$build/dlockd" --config-dir "$here" "$@" > "$here/$name.log" 2>&1 &
-        pids="$pids $!"
+fail() {
+        printf '\nStep %s FAILED: %s\n\n' "$step" "$1" >&2
+        tail -n 10 ./*.log >&2
+        exit 1
 }
 
-show() { # prints a command so that it can be typed in any directory, then runs it; its status is part of the show
-        printf '\n$ %s\n' "$build/$*"
+tell() {
+        step=$((step + 1))
+        printf '\n%s. %s\n\n' "$step" "$1"
+}
+
+now_ms() {
+        date +%s%3N
+}
+
+# gives STATUS PATTERN COMMAND: whether the command ends with that status, and its whole output matches the pattern.
+gives() {
         status=0
-        "$build/$@" || status=$?
-        [ "$status" = 0 ] || echo "(exit status $status)"
+        eval "$3" >output 2>&1 </dev/null || status=$?
+        # shellcheck disable=SC2254 # It is a pattern.
+        case $(cat output) in
+        $2) [ "$status" = "$1" ] ;;
+        *) false ;;
+        esac
 }
 
-export XDG_STATE_HOME="$here/state"
-port=${PORT:-$((20000 + $$ % 20000))}
-start leader leader.ini 127.77.1.1 'bootstrap = now' leader
-start follower-1 follower-1.ini 127.77.1.2 "join = 127.77.1.1:$port" follower 1
-start follower-2 follower-2.ini 127.77.1.3 "join = 127.77.1.1:$port" follower 2
-leader=$here/leader.sock one=$here/follower-1.sock two=$here/follower-2.sock
+# show STATUS PATTERN COMMAND: the same for the reader. Any other result ends the show.
+show() {
+        printf '%s\n' "$3" | sed '1s/^/   $ /; 2,$s/^/   > /'
+        is_expected=true
+        gives "$@" || is_expected=false
+        sed 's/^/   /' output
+        $is_expected || fail "expected status $1 and the output '$2', but the status was $status."
+}
 
-# Ready is when each of them knows a leader.
-for node in "$leader" "$one" "$two"; do
-        tries=0
-        until "$build/dlockctl" --server "$node" --timeout 2 --json status 2>/dev/null | grep -q '"leader": *"leader"'; do
-                tries=$((tries + 1))
-                [ "$tries" -lt 100 ] || { echo "the nodes found no leader in 20 s:" >&2; exit 1; }
-                sleep 0.2
+# await STATUS PATTERN COMMAND: repeats a question silently, because a node can be behind for a moment.
+await() {
+        deadline=$(($(now_ms) + patience * 1000))
+        until gives "$@"; do
+                [ "$(now_ms)" -lt "$deadline" ] || fail "after $patience s, $3 still says: $(cat output)"
+                sleep 0.02
         done
-done
+}
 
-echo "A leader and two followers run in $here."
-# The user's own state should not remember a cluster that is gone in a minute.
-printf '\n$ export XDG_STATE_HOME=%s\n' "$XDG_STATE_HOME"
-show dlockctl --server "$one" status
-show dlockctl --server "$one" --client alice lock backup
-show dlockctl --server "$two" check backup
-show dlockctl --server "$two" --client bob lock backup
-show dlockctl --server "$leader" --client bob unlock backup
-show dlockctl --server "$leader" list
-show dlockctl --server "$two" --client alice unlock backup
-show dlockctl --server "$one" check backup
-show dlockctl --server "$leader" history backup
-show dlockctl --server "$two" run backup echo working
+# configure NODE ADDRESS CLUSTER-SETTING. Each node has an address of its own, where no other program listens.
+configure() {
+        mkdir "$1"
+        printf '[node]\ndirectory = %s\n[listen]\nclients = %s\npeers = %s\n[cluster]\n%s\n' \
+                "$here/$1" "$here/$1.sock" "$2:$port" "$3" >"$1.ini"
+}
+
+# Waits until each of the three databases has the same log as the others.
+await_equal_logs() {
+        await 0 1 'for node in leader follower-1 follower-2; do
+                sqlite3 -readonly $node/dlock.db "SELECT idx, term, kind, hex(body) FROM log" | cksum
+        done | uniq | wc -l'
+}
+
+# The user's own settings stay out of this, and the user's state does not remember this cluster.
+cat >"$here/env" <<END
+cd '$here'
+unset DLOCK_CLIENT
+leader='$here/leader.sock' follower1='$here/follower-1.sock' follower2='$here/follower-2.sock'
+export PATH='$build':"\$PATH" XDG_STATE_HOME='$here/state' DLOCK_SERVER="\$leader,\$follower1,\$follower2"
+END
+# shellcheck disable=SC1091 # It was written just now.
+. "$here/env"
+
+configure leader 127.77.1.1 'bootstrap = now'
+configure follower-1 127.77.1.2 "join = 127.77.1.1:$port"
+configure follower-2 127.77.1.3 "join = 127.77.1.1:$port"
+start_leader='dlockd --config-dir . leader 2>>leader.log & echo $! >leader.pid'
+eval "$start_leader" >/dev/null
+for number in 1 2; do
+        dlockd --config-dir . follower $number >follower-$number.log 2>&1 &
+        echo $! >follower-$number.pid
+done
+for node in follower1 follower2; do
+        await 0 '*"role":"follower"*"leader":"leader"*"voters":3,*' "dlockctl -s \$$node --json status"
+done
+printf '\nA leader and two followers run in %s.\n' "$here"
+echo 'In the commands, -s names the node to ask, and -c the client that asks.'
+
+tell 'alice preempts a lock at follower 1, which forwards it to the leader.'
+show 0 'db: granted, token *, owner alice' 'dlockctl -s $follower1 -c alice preempt db'
+token=$(sed 's/.*token \([0-9]*\).*/\1/' output)
+owned="db: owner alice, token $token (*"
+await 0 "$owned" 'dlockctl -s $leader check db'
+
+tell 'Follower 2 answers a check from its own map of the locks.'
+await 0 "$owned" 'dlockctl -s $follower2 check db'
+show 0 "$owned" 'dlockctl -s $follower2 check db'
+
+tell 'bob is refused, and he cannot release the lock of alice.'
+show 1 "db: held, token $token, owner alice" 'dlockctl -s $follower2 -c bob preempt db'
+show 1 "db: not released, token $token, owner alice" 'dlockctl -s $leader -c bob release db'
+echo '   Both answers are "no", as they must be.'
+
+tell 'The three SQLite files have the same entries.'
+await_equal_logs
+show 0 '' "query=\"SELECT idx, kind, lock, client FROM log WHERE lock = 'db'\""
+for node in leader follower-1 follower-2; do
+        show 0 "$token|preempt|db|alice*" "sqlite3 -readonly $node/dlock.db \"\$query\""
+done
+echo '   With "keep", alice confirmed the grant, so it lasts until she releases it.'
+
+tell 'The leader is killed, a follower takes over, and alice still owns the lock.'
+killed_ms=$(now_ms)
+show 0 '' 'kill -9 $(cat leader.pid)'
+wait "$(cat leader.pid)" 2>/dev/null || :
+rm leader.pid
+show 0 "$owned" 'dlockctl -s $follower1 check --consistent db'
+show 0 "db: released, token $token" 'dlockctl -s $follower1 -c alice release db'
+took_ms=$(($(now_ms) - killed_ms))
+await 0 '*"leader":"follower-[12]"*' 'dlockctl -s $follower1 --json status'
+echo "   $(sed 's/.*"leader":"\([^"]*\)".*/\1/' output) leads now. From the kill to the release, it took $took_ms ms."
+
+tell 'The old leader comes back, and catches up on the release that it missed.'
+show 0 '' "$start_leader"
+await_equal_logs
+await 1 'db: free (*' 'dlockctl -s $leader check db'
+show 0 "$token|preempt|db|alice*|release|db|alice" 'sqlite3 -readonly leader/dlock.db "$query"'
+
+tell 'Three hosts, here the three nodes, start the same daily job, and one runs it.'
+show 0 'backup ran at *' 'printf "%s\n" leader follower-1 follower-2 | xargs -P 3 -I NODE \
+  dlockctl -s $PWD/NODE.sock run --every 1d backup echo backup ran at NODE'
+[ "$(wc -l <output)" = 1 ] || fail 'expected one run.'
+await 0 'JOB*backup * ok' 'dlockctl jobs'
+show 0 'JOB*backup * ok' 'dlockctl jobs'
+
 if [ -t 0 ]; then
-        printf '\nTry it yourself in another terminal:\n  export XDG_STATE_HOME=%s DLOCK_SERVER=%s\n  %s/dlockctl status\nEnter stops the nodes and removes %s. ' \
-                "$XDG_STATE_HOME" "$one" "$build" "$here"
-        read -r _ || :
+        dlock-web --config /dev/null --listen "127.0.0.1:$port" >web.log 2>&1 &
+        echo $! >web.pid
+        await 0 '*' 'curl -fsS --noproxy "*" http://127.0.0.1:$port/health'
+        printf '\nThe cluster stays until you press Enter.\n'
+        printf '   Its dashboard:        http://127.0.0.1:%s/\n' "$port"
+        printf '   In another terminal:  . %s/env && dlockctl members\n' "$here"
 fi
+printf '\nAll %s steps went as expected.\n' "$step"
+[ ! -t 0 ] || read -r _ || :

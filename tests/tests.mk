@@ -352,10 +352,17 @@ sanitize-cluster:
 	PATIENCE=90 NEMESIS_SECONDS=70 MANY_LOCKS=100000 $(MAKE) BUILD=$(BUILD)/asan $(ASAN) cluster
 	PATIENCE=90 $(MAKE) BUILD=$(BUILD)/tsan $(TSAN) cluster WORDS='200_clients rules 30_kills_of_followers'
 
-# The show of README.md.
+# The first command of README.md.
 .PHONY: run
-run: $(BUILD)/dlockd $(BUILD)/dlockctl
+run: $(BUILD)/dlockd $(BUILD)/dlockctl $(BUILD)/dlock-web
 	@BUILD=$(BUILD) tests/run.sh
+
+# A daemon with bugs that "make run" must notice. MUTATION turns one on.
+cluster test-programs: $(BUILD)/planted/dlockd
+$(BUILD)/planted/dlockd: tests/cluster/planted.txt $(DLOCKD_PARTS)
+	@rm -rf $(@D) && python3 tests/mutations/plant.py $(@D) $<
+	$(Q)$(CC) $(ALL_CPPFLAGS) -Itests $(ALL_CFLAGS) $(ALL_LDFLAGS) -o $@ $(@D)/src/*/*.c tests/mutations/switch.c \
+		$(DLOCKD_PARTS) $(DLOCKD_LIBS)
 
 # What a contributor runs before a commit, and what takes longer: tests/README.md. STEPS picks some of the steps.
 .PHONY: test long test-programs

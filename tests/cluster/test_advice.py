@@ -1,11 +1,10 @@
 """What the programs print is true, and its commands can be typed. Readers may stop reading."""
 import os
-import pty
 import re
 import subprocess
 
 from asking import shown, take
-from nodes import BUILD, DLOCKCTL, PATIENCE, ROOT, Cluster
+from nodes import BUILD, DLOCKCTL, PATIENCE, Cluster
 from test_rescue import dlockd
 from test_tool import tool, variables_of
 
@@ -63,19 +62,3 @@ def test_a_key_for_one_address_says_so_about_two():
                 (node.config / "follower.ini").write_text(f"{key} = 127.0.0.1:7402{between}127.0.0.2:7402\n")
                 status, _, error = dlockd(node, "--check-config")
                 assert status != 0 and "takes one address" in error and "comma" not in error, error
-
-
-def test_the_commands_that_make_run_shows_can_be_typed():
-    keyboard, terminal = pty.openpty()
-    with subprocess.Popen(["tests/run.sh"], cwd=ROOT, stdin=terminal, stdout=subprocess.PIPE, text=True,
-                          env=os.environ | {"BUILD": str(BUILD)}) as show:
-        try:
-            lines = iter(show.stdout.readline, "")
-            commands = [line[2:] for line in iter(lambda: next(lines), "Try it yourself in another terminal:\n") if line[:2] == "$ "]
-            script = "".join(f"{command.strip()} >/dev/null; echo $?\n" for command in commands)
-            done = subprocess.run(["sh", "-c", script], cwd="/", capture_output=True, text=True, timeout=PATIENCE, check=False)
-        finally:
-            os.write(keyboard, b"\n")
-    os.close(keyboard)
-    os.close(terminal)
-    assert len(commands) > 5 and set(done.stdout.split()) == {"0", "1"}, (script, done)

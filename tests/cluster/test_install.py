@@ -82,7 +82,7 @@ def shell(directory, script, **variables):
 def test_a_shallow_clone_by_url_and_an_archive_build_programs_and_packages_that_work():
     with tempfile.TemporaryDirectory() as scratch:
         shell(ROOT, f"git clone -q --depth 1 file://{ROOT} {scratch}/clone; mkdir {scratch}/archive; git archive HEAD | tar -x -C {scratch}/archive")
-        assert shell(f"{scratch}/clone", "make -j2 run CFLAGS=-O0").endswith("\nworking\n")
+        assert shell(f"{scratch}/clone", "make -j2 run CFLAGS=-O0").endswith(" as expected.\n")
         # Each package has its programs in a place of its own, and the show of "make run" wants them in one.
         unpacked = "for deb in build/deb/*.deb; do dpkg-deb -x $deb unpacked; done; mkdir show; mv unpacked/usr/sbin/dlockd unpacked/usr/bin/dlockctl show"
-        assert shell(f"{scratch}/archive", f"make deb; {unpacked}; BUILD=show tests/run.sh", DEB_BUILD_OPTIONS="nocheck noopt").endswith("\nworking\n")
+        assert shell(f"{scratch}/archive", f"make deb; {unpacked}; BUILD=show tests/run.sh", DEB_BUILD_OPTIONS="nocheck noopt").endswith(" as expected.\n")
