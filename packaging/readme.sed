@@ -1,11 +1,20 @@
-# Turns README.md into the guide dlock(7).
+# Turns README.md into the guide dlock(7). Its reader has the packages, and may not have the source.
 1a\
 \
 ## NAME\
 \
-dlock - run a cron job or a service on one of several hosts\
+dlock - distributed lock service, also for cron jobs and services on one of several hosts\
 \
 ## DESCRIPTION
-/^## Develop/,$d
+/^## Run it/,/^## /{/^## One/!d}
+s/^As root, build and install the packages\. Then start/As root, start/
+/^    make deb /d
+/^    apt-get /d
 /^!\[/d
+# A table would break its commands into several lines.
+/^| for |/,/^|-/d
+s/^| \([a-z]*\) | `\([^`]*\)` | \(.*\) |$/**\u\1:** \3.\n\n    \2\n/
+/^To work on dlock/d
+s/: see \[the [a-z]*\]([^)]*)//
+s/^## More$/## See also/
 /^## /s/.*/\U&/

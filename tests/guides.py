@@ -62,9 +62,9 @@ def section(name, heading):
 
 
 def readme(heading):
-    """The indented blocks of README.md under that heading. None: above the first one."""
+    """The indented blocks of README.md under that heading."""
     text = (ROOT / "README.md").read_text(encoding="utf-8")
-    text = (text.partition(f"\n## {heading}\n")[2] if heading else text).partition("\n## ")[0]
+    text = text.partition(f"\n## {heading}\n")[2].partition("\n## ")[0]
     return [re.sub(r"^ {4}", "", block, flags=re.M) for block in re.findall(r"(?:^ {4}.*\n)+", text, re.M)]
 
 

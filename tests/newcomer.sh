@@ -1,10 +1,10 @@
 #!/bin/sh
 # make newcomer: runs the commands of README.md by the letter, on a clone of this tree in a fresh minimal Debian.
-# PARTS picks some of: run (build and run it), test (as root), user (test as another user).
+# PARTS picks: run (build and run it), test (as root), deb (build the packages), user (test as another user).
 # Needs root, git, debootstrap and the package archive that this machine's own apt uses.
 set -eu
 cd "$(dirname "$0")/.."
-parts=${PARTS:-run test user}
+parts=${PARTS:-run test deb user}
 
 for program in git unshare; do
         command -v $program >/dev/null || { echo "newcomer: $program is missing: apt-get install git util-linux"; exit 1; }
@@ -19,13 +19,13 @@ tests/debian.sh "$root"
 git clone -q --depth 1 "file://$PWD" "$root/srv/dlock"
 
 passed=0 failed=0 number=0
-# "run" and "test" are the indented lines that install gcc. tests/system/ten_minutes.py runs the others.
-sed -n 's/^    \(apt-get update .* gcc .*\)/\1/p' README.md > "$root/srv/lines"
-[ "$(wc -l < "$root/srv/lines")" = 2 ] || { echo "newcomer: README.md has not two command lines that install gcc"; exit 1; }
+# tests/system/test_readme.py runs the other commands.
+sed -En 's/^    ((apt-get update|make) .*)/\1/p' README.md > "$root/srv/lines"
+[ "$(wc -l < "$root/srv/lines")" = 3 ] || { echo "newcomer: README.md has not three command lines with make"; exit 1; }
 echo 'useradd --create-home newcomer; chown -R newcomer .; su newcomer -c "make test"' >> "$root/srv/lines"
 while read -r line; do
         number=$((number + 1))
-        part=$(echo run test user | cut -d ' ' -f $number)
+        part=$(echo run test deb user | cut -d ' ' -f $number)
         case " $parts " in *" $part "*) ;; *) continue ;; esac
         printf 'set -e\nexport DEBIAN_FRONTEND=noninteractive\ncd /srv/dlock\n%s\n' "$line" > "$root/srv/line"
         echo "newcomer: $line"

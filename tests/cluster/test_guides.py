@@ -108,7 +108,7 @@ def test_the_readme_becomes_a_manual_page():
         with open(f"{scratch}/man/dlock.7", encoding="utf-8") as file:
             page = file.read().replace(r"\-", "-")
     assert re.search(r"^\.SH NAME\n(\.\w+\n)?dlock - \w", page, re.M) and "dlockctl create 10.0.0.1" in page, page
-    assert not any(words in page for words in ("make test", ".md", ".png")), page
+    assert not any(words in page for words in ("make test", "make deb", "build and", ".md", ".png")), page
 
 
 def test_no_guide_has_examples_that_are_not_run():
@@ -116,12 +116,16 @@ def test_no_guide_has_examples_that_are_not_run():
     assert {name for name in names() if examples(name, HERE, BACKGROUND)} == followed
 
 
-def test_the_lists_of_packages_agree():
-    """Those of README.md, of CI and of the Debian packages."""
-    lines = re.findall(r"^ {4}apt-get update && apt-get install -y (gcc .*?) && make", (ROOT / "README.md").read_text(encoding="utf-8"), re.M)
-    run_it, test_it = [set(line.split()) for line in lines]
-    ci = [set(line.split()) for line in (ROOT / ".ci/packages.txt").read_text(encoding="utf-8").splitlines() if not line.startswith("#")]
-    assert run_it == ci[0] and run_it < test_it <= ci[0] | ci[1], (run_it, test_it, ci)
+def test_ci_installs_what_the_readme_installs():
+    """README.md installs the build dependencies of the Debian packages."""
+    ci = set(re.sub("#.*", "", (ROOT / ".ci/packages.txt").read_text(encoding="utf-8")).split())
     control = (ROOT / "packaging/debian/control").read_text(encoding="utf-8")
     build = set(re.findall(r"^(?:Build-Depends:)? +([\w.+-]+)", control.split("\nStandards-Version")[0], re.M))
-    assert run_it - {"gcc", "make"} <= build <= set().union(*ci) | {"debhelper-compat"}, (run_it, build)
+    assert build - ci == {"debhelper-compat"}, build - ci
+
+
+def test_the_figures_of_the_readme_are_those_of_the_measurements():
+    def figures(text):
+        return set(re.findall(r"\d+(?:[.,]\d+)?", text))
+    claimed = re.search(r"\*\*Failover.*?the method", (ROOT / "README.md").read_text(encoding="utf-8"), re.S)[0]
+    assert figures(claimed) <= figures((ROOT / "tests/bench/README.md").read_text(encoding="utf-8"))

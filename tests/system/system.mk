@@ -4,7 +4,7 @@ system: deb next released-deb released-3-deb
 	python3 tests/system/selftest.py
 	BUILD=$(BUILD) python3 tests/system/run.py $(SYSTEM)
 
-# The short test on every suite, side by side. The bases are made while the packages are built.
+# The short tests on every suite, side by side. The bases are made while the packages are built.
 SUITES := bookworm trixie
 SMOKES := $(SUITES:%=smoke-%)
 BASES := $(SUITES:%=base-%)
@@ -12,7 +12,7 @@ BASES := $(SUITES:%=base-%)
 smoke:
 	$(MAKE) --no-print-directory --output-sync -j4 $(SMOKES)
 $(SMOKES): smoke-%: deb base-%
-	BUILD=$(BUILD) SUITE=$* python3 tests/system/run.py smoke.
+	BUILD=$(BUILD) SUITE=$* python3 tests/system/run.py smoke. readme.test_one_host
 $(BASES): base-%:
 	SUITE=$* python3 tests/system/enclosure.py
 
@@ -20,7 +20,7 @@ $(BASES): base-%:
 soak-timers: deb
 	BUILD=$(BUILD) SEED=$(SEED) TIMERS_SECONDS=$$(($(SOAK_SECONDS) / 2)) python3 tests/system/run.py timer_on_every_host
 
-# README.md by the letter and against the clock, on fresh hosts.
+# The first steps of dlock-jobs(7) by the letter and against the clock, on fresh hosts.
 .PHONY: ten-minutes
 ten-minutes:
 	python3 tests/system/ten_minutes.py

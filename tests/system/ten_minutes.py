@@ -1,7 +1,7 @@
-"""make ten-minutes: README.md leads from three fresh Debian hosts to a nightly job in ten minutes. SUITE: as usual.
+"""make ten-minutes: dlock-jobs(7) leads from three fresh hosts to a nightly job in ten minutes. SUITE: as usual.
 
 The hosts have a minimal Debian with systemd and ssh, and the first one has the source. They reach no archive, so apt
-downloads what README.md installs into their cache before they boot. That time counts, as if each host did it in turn.
+downloads what the page installs into their cache before they boot. That time counts, as if each host did it in turn.
 The reader works on one host after the other, and changes only the addresses and the code in the commands.
 """
 import os
@@ -20,7 +20,7 @@ from lab import wait_until
 from test_guides import CODE, FIRST_STEPS, here, type_in
 
 sys.path.append(str(ROOT / "tests"))
-from guides import prints, readme
+from guides import HOSTS, examples, prints, section
 
 SECONDS_MAX = 600
 SOURCE = "/root/dlock"
@@ -113,15 +113,15 @@ def test(labs):
     print(f"ten-minutes: {sum(seconds.values()):.0f} s: {steps}", flush=True)
 
     ran_on = let_the_night_come(hosts)
-    (table,), (morning,) = readme(None), readme("The next morning")
+    (table,) = [example.output for example in examples("dlock-jobs", HOSTS) if example.output]
+    morning, tunnel = section("dlock-jobs", "The next morning")
     wait_until(lambda: prints(table.replace("12 min", "..."), third.out("dlockctl jobs")), "the job to be listed")
     assert f" {ran_on.name} " in type_in(first, morning)
-    (tunnel,) = [words for words in (ROOT / "README.md").read_text().split("`") if words.startswith("ssh -L")]
     ssh = second.start(here(tunnel))
     wait_until(lambda: "<title>" in second.run(["bash", "-c", GET_PAGE], check=False).stdout, "the dashboard")
     ssh.communicate("exit\n", 60)
 
-    # "If something fails": one host is down, and the job is repeated by hand.
+    # "If a host fails": one host is down, and the job is repeated by hand.
     first.power_cut()
     job = second.read("/etc/cron.d/backup").partition(" root ")[2]
     type_in(second, f"dlockctl reset-period backup\n{job}\ndlockctl status")

@@ -1,4 +1,4 @@
-"""What README.md and the guides tell root to do on hosts with systemd, by the letter: see tests/guides.py."""
+"""What the guides tell root to do on hosts with systemd, by the letter: see tests/guides.py."""
 import json
 import re
 import sys
@@ -26,7 +26,7 @@ from lab import wait_until
 
 sys.path.append(str(ROOT / "tests"))
 from capture import Capture, packets
-from guides import HOSTS, examples, names, readme, section
+from guides import HOSTS, examples, names, section
 
 
 def type_in(host, text, **options):
@@ -64,7 +64,7 @@ def test_one_host(labs):
 
 
 CODE = re.compile(r"\b(?:\w{5}-){6}\w{3}\b")
-FIRST_STEPS = readme("A nightly job on three hosts")
+FIRST_STEPS = section("dlock-jobs", "A NIGHTLY JOB ON THREE HOSTS")
 
 
 def here(text):
@@ -79,12 +79,12 @@ def invite(host, text):
 
 
 def create(host):
-    """As README.md says. The command that it prints for the other hosts."""
+    """As dlock-jobs(7) says. The command that it prints for the other hosts."""
     return invite(host, here(FIRST_STEPS[2]))
 
 
 def three_hosts_as_printed(lab):
-    """By the lines of README.md. ten_minutes.py runs the others."""
+    """By the lines of dlock-jobs(7). ten_minutes.py runs the others."""
     a, b, c = lab.hosts[:3]
     start = time.monotonic()
     join = create(a)
@@ -282,6 +282,6 @@ def test_hosts_leave_join_again_and_are_replaced(labs):
 
 def test_no_guide_has_examples_for_hosts_that_are_not_run(_):
     """By the headings that the tests of booted hosts ask for."""
-    source = "".join(path.read_text(encoding="utf-8") for path in (ROOT / "tests/system").glob("test_*.py"))
+    source = "".join(path.read_text(encoding="utf-8") for path in (ROOT / "tests/system").glob("*.py"))
     missing = [(name, example.heading) for name in names() for example in examples(name, HOSTS) if f'section("{name}", "{example.heading}")' not in source]
     assert not missing, missing
