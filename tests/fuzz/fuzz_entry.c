@@ -39,13 +39,13 @@ static void as_entry(const uint8_t *data, size_t size)
         }
         if (size > 0 && entry_describe(entry, &columns)) {
                 must(columns.kind && raft_entry_kind_name(entry->kind));
-                if (entry->kind == RAFT_ENTRY_CONFIGURATION) {
+                if (entry->kind == RAFT_ENTRY_CONFIGURATION || entry->kind == RAFT_ENTRY_STATE) {
                         char detail[LIMIT_REASON_BYTES + 1];
 
                         entry_detail(entry, NULL, NULL, true, detail);
                         must(name_is_clean_utf8(detail, strlen(detail)));
                 }
-                if (entry->kind >= RAFT_ENTRY_CLIENT) {
+                if (entry->kind >= RAFT_ENTRY_CLIENT && entry->kind != RAFT_ENTRY_RULE) {
                         must(lock_change_get((enum lock_change_kind)entry->kind, entry->body, entry->size, &change));
                         lock_change_put(&out, &change);
                         must_be_same(&out, entry->body, entry->size);
