@@ -35,6 +35,7 @@ void client_begin(struct sim *sim)
 static void set_request(struct sim *sim, struct sim_client *client, enum lock_change_kind kind, unsigned lock, unsigned as)
 {
         struct lock_request *request = &client->request;
+        struct holder holder = { .pid = 0 };
         struct bytes bytes = { 0 };
         char text[32];
 
@@ -62,11 +63,15 @@ static void set_request(struct sim *sim, struct sim_client *client, enum lock_ch
         (void)lock_name_set(&request->name, text, strlen(text));
         if (kind == LOCK_CHANGE_RELEASE)
                 request->token = MAX(client->tokens[lock], UINT64_C(1));
-        if (kind != LOCK_CHANGE_PREEMPT && kind != LOCK_CHANGE_NOTE)
+        if (kind != LOCK_CHANGE_PREEMPT && kind != LOCK_CHANGE_NOTE && kind != LOCK_CHANGE_STATE)
                 return;
         /* A process that no other handle has. The note is the word of a job: every second client has the same. */
-        holder_put(&bytes, &(struct holder){ .note = { client->number % 2 ? '1' : '0' }, .host = "sim",
-                                             .pid = (uint32_t)sim->handle_next });
+        if (kind != LOCK_CHANGE_STATE)
+                holder = (struct holder){ .note = { client->number % 2 ? '1' : '0' }, .host = "sim",
+                                          .pid = (uint32_t)sim->handle_next };
+        if (kind != LOCK_CHANGE_NOTE)
+                (void)strcpy(holder.state, client->state);
+        holder_put(&bytes, &holder);
         assert(bytes.size <= sizeof(client->holder));
         memcpy(client->holder, bytes.data, bytes.size);
         request->holder = (struct holder_view){ .data = client->holder, .size = (uint16_t)bytes.size };
@@ -348,7 +353,8 @@ static void believe(struct sim *sim, struct sim_client *client, enum lock_outcom
                 client->holds[lock] = client->unsure[lock] = true;   /* maybe: it will try to give it back */
                 return;
         }
-        if (client->request.kind == LOCK_CHANGE_BEGIN || client->request.kind == LOCK_CHANGE_NOTE)
+        if (client->request.kind == LOCK_CHANGE_BEGIN || client->request.kind == LOCK_CHANGE_NOTE ||
+            client->request.kind == LOCK_CHANGE_STATE)
                 return;
         client->unsure[lock] = false;
         client->periods[lock] = granted && client->request.period_ms & PERIOD_AT_BEGIN ? client->request.period_ms & ~PERIOD_AT_BEGIN : 0;
@@ -558,6 +564,8 @@ static const char *word_of(enum lock_change_kind kind)
                 return "begin";
         case LOCK_CHANGE_NOTE:
                 return "note";
+        case LOCK_CHANGE_STATE:
+                return "state";
         case LOCK_CHANGE_OPEN:
                 return "open";
         case LOCK_CHANGE_CLOSE:
@@ -648,7 +656,7 @@ static void prepare_request(struct sim *sim, struct sim_client *client, enum loc
 void client_ask(struct sim *sim, struct sim_client *client, struct sim_node *node, enum lock_change_kind kind, unsigned lock)
 {
         prepare_request(sim, client, kind, lock);
-        if (kind == LOCK_CHANGE_KEEP || kind == LOCK_CHANGE_NOTE)
+        if (kind == LOCK_CHANGE_KEEP || kind == LOCK_CHANGE_NOTE || kind == LOCK_CHANGE_STATE)
                 client->request.token = client->tokens[lock];
         if (kind == LOCK_CHANGE_RELEASE)
                 lease_let_go(client, lock);

@@ -105,6 +105,7 @@ static void ask(struct sim *sim, struct sim_socket *socket, const struct wire_re
                 [WIRE_PREEMPT] = LOCK_CHANGE_PREEMPT, [WIRE_RELEASE] = LOCK_CHANGE_RELEASE, [WIRE_RENEW] = LOCK_RENEW,
                 [WIRE_CANCEL] = LOCK_CHANGE_CANCEL, [WIRE_OPEN] = LOCK_CHANGE_OPEN, [WIRE_CLOSE] = LOCK_CHANGE_CLOSE,
                 [WIRE_KEEP] = LOCK_CHANGE_KEEP, [WIRE_BREAK] = LOCK_CHANGE_BREAK, [WIRE_BEGIN] = LOCK_CHANGE_BEGIN,
+                [WIRE_SET_STATE] = LOCK_CHANGE_STATE,
         };
         struct pending *pending = alloc_zeroed(1, sizeof(*pending));
         struct replica_origin origin = { .connection = connection_of(socket), .tag = ++sim->connection_next };

@@ -606,6 +606,8 @@ static void commit_change(struct sim *sim, const struct raft_entry *entry)
 
         if (!lock_change_get((enum lock_change_kind)entry->kind, entry->body, entry->size, &change))
                 sim_fail(sim, "entry %" PRIu64 " is malformed", entry->index);
+        if (holder_view_has_state(change.holder) && sim->configuration->level < LEVEL_STATE)
+                sim_fail(sim, "H4: entry %" PRIu64 " has a state, which some members cannot read", entry->index);
         handle = history_handle_of(change.handle);
         history->delays[entry->index] = change.delay_ms;
         history->leases[entry->index] = change.ttl_ms != 0 && lock_change_wants(change.kind);

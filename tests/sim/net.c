@@ -285,6 +285,9 @@ static void take(struct sim *sim, struct sim_node *node, const struct sim_event 
 
         if (message->kind != MESSAGE_RAFT && !node_message_get(message->data.data, message->data.size, &decoded))
                 sim_fail(sim, "node %u got a malformed message", node->number + 1);
+        if (message->kind == MESSAGE_NODE && decoded.kind == NODE_FORWARD && node->level < LEVEL_STATE &&
+            holder_view_has_state(decoded.request.holder))
+                sim_fail(sim, "H4: node %u got a state, which it cannot read", node->number + 1);
         switch (message->kind) {
         case MESSAGE_RAFT:
                 if (raft_contradicts(replica_raft(node->replica), &message->raft))

@@ -69,6 +69,7 @@ static void submit(struct program *program, unsigned place, unsigned locks, stru
         request.pid = 1;
         if (request.operation == DLOCK_OP_PREEMPT || request.operation == DLOCK_OP_BREAK)
                 request.note = note;
+        request.state = note;
         asking->id = dlock_submit(program->dlock, &request);
         sim_trace(sim, "program %u: request %u: operation %u, %s, token %" PRIu64 ", session %" PRIu64 ", ttl %u, "
                   "wait %" PRIu64 ", timeout %u", program->number, asking->number, request.operation,
@@ -129,7 +130,9 @@ static void use_lock(struct program *program, unsigned lock)
                 request.period_ms = belief->period_ms | (sim_chance(sim, 500) ? DLOCK_RUN_UNTIL_SUCCESS : 0);
                 belief->period_ms = 0;
         } else if (belief->token != 0 && sim_chance(sim, 400)) {
-                return;
+                if (belief->token % 4 != 0)
+                        return;
+                request.operation = DLOCK_OP_STATE;
         } else if (belief->token == 0 && sim_chance(sim, 20) && history_token(sim, lock) != 0) {
                 request = (struct dlock_request){ .operation = DLOCK_OP_BREAK, .token = history_token(sim, lock) };
         } else {

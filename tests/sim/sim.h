@@ -134,7 +134,8 @@ struct sim_client {
         char guest_tag[PRINCIPAL_TAG_BYTES]; /* of its host; "": that is no guest */
         bool is_root, over_tcp;              /* in a scenario */
         struct lock_request request;
-        uint8_t holder[16];                  /* what request.holder shows */
+        uint8_t holder[32];                  /* what request.holder shows */
+        char state[16];                      /* of its holds, in scenarios */
         bool is_read, consistent;
         uint64_t min_index, seen;            /* SEEN: the highest index it was told */
         uint64_t acked_before;               /* the highest index told to anybody before it asked */
