@@ -102,7 +102,7 @@ static const struct command commands[] = {
           command_service, COMMAND_SERVICE, .group = "Services" },
         { "drain", "", 0, 0, "Move all services away from this host", drain_details, command_drain, COMMAND_DRAIN,
           .changes = true },
-        { "undrain", "", 0, 0, "Let this host take services again", undrain_details, command_undrain, .changes = true },
+        { "undrain", "", 0, 0, "Let this host run services again", undrain_details, command_undrain, .changes = true },
 
         { "members", "", 0, 0, "List the nodes of the cluster", members_details, command_members, COMMAND_MEMBERS, .group = "Administration" },
         { "metrics", "", 0, 0, "Show what a node counts, for monitoring", metrics_details, .run = command_metrics },
@@ -112,7 +112,7 @@ static const struct command commands[] = {
         { "join", "ADDRESS CODE", 2, INT_MAX, "Let this host join a cluster", join_details, command_join, COMMAND_JOIN, .changes = true },
         { "transfer", "NODE", 1, 1, "Make a node the leader", transfer_details, command_transfer, .changes = true },
         { "remove", "NODE", 1, 1, "Remove a node from the cluster", remove_details, command_remove, COMMAND_REMOVE, .changes = true },
-        { "allow", "[NAME WHO...]", 0, INT_MAX, "Say who may take which locks", allow_details, command_allow, COMMAND_ALLOW,
+        { "allow", "[NAME WHO...]", 0, INT_MAX, "Say who may acquire which locks", allow_details, command_allow, COMMAND_ALLOW,
           .changes = true },
         { "break", "NAME", 1, 1, "Take a lock away from its holder", break_details, command_break, COMMAND_BREAK, .changes = true },
         { "evict", "USER", 1, 1, "Take away everything that a user holds", evict_details, command_evict, COMMAND_EVICT, .changes = true },

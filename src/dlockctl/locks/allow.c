@@ -15,14 +15,14 @@
 
 const char allow_details[] =
         "\n"
-        "Sets the rule for NAME: only WHO may take that lock, or with a / at its end all\n"
+        "Sets the rule for NAME: only WHO may acquire that lock, or with a final / all\n"
         "locks below it. The longest rule wins. Without operands, it lists the rules.\n"
         "WHO is USER, USER@HOSTS or @HOSTS. HOSTS is the name of a member, with * for any\n"
         "text. USER alone does not count on guests. See dlock-rules(7).\n"
         "\n"
         "  --yes                   change the rule even if recent users would be refused\n"
         "  --remove                remove the rule for NAME\n"
-        "  --test                  tell whether you may take the lock NAME (125: no)\n"
+        "  --test                  tell whether you may acquire the lock NAME (125: no)\n"
         "\n"
         "--json: locks, who, set_by, set_wall_ms, in one object per rule. For a change:\n"
         "locks, who, changed, refused, other_holders. With --test: lock, allowed, reason.\n";

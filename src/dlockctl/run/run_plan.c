@@ -34,7 +34,7 @@ const char run_details[] =
         "  --every TIME            run it on one host every TIME; exit 0 if another host\n"
         "                          runs it or did so. Without a success, the job is late\n"
         "  --until-success         with --every or --once-per: wait while another host\n"
-        "                          runs it, and stand in if that run fails\n"
+        "                          runs it, and take over if that run fails\n"
         "  --once-for WORD         the same, once for WORD instead of once in a period\n"
         "  --on-lost ACTION        if the lock is lost, send SIGTERM first (TERM, the\n"
         "                          default), send SIGKILL at once (KILL), or run ACTION\n"
