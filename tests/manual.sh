@@ -34,6 +34,9 @@ done
 while read -r word; do
         expect "a short screen shows $word, but help --all does not" grep -qE -- "^  (-.*)?$word\\b" "$scratch/help"
 done < <(grep -oP -- '^  \K[a-z-]{3,}|--[a-z-]+' "$scratch/screens" | grep -vx dlockctl | sort -u)
+for command in check members; do
+        expect "dlockctl help does not list $command" grep -q "^  $command " "$scratch/screens"
+done
 is_narrow() { ! grep -E '^.{81}' "$@"; }
 expect 'help of dlockctl is wider than 80 columns' is_narrow "$scratch/help" "$scratch/screens"
 for command in $(sed -n '/^  [a-z]/s/^  \([a-z-]*\) .*/\1/p' "$scratch/help"); do

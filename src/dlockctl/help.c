@@ -41,18 +41,19 @@ static const char first_screen[] =
         "  jobs [JOB]              Show when and where jobs ran, and how they ended\n"
         "  lock NAME...            Acquire a lock, or several at once\n"
         "  unlock NAME...          Release locks that you hold\n"
-        "  show NAME               Show who holds a lock, and who waits\n"
+        "  check NAME              Show who holds a lock\n"
+        "  show NAME               Show all details of a lock, and who waits\n"
         "  list [PREFIX]           List the locks that are held\n"
         "  service add UNIT        Run a systemd service on one host of several\n"
         "\n"
         "The cluster:\n"
         "  status                  Show whether the cluster works (the default)\n"
+        "  members                 List the nodes of the cluster\n"
         "  create ADDRESS          Create a cluster on this host\n"
         "  invite [NODE]           Let another host join the cluster\n"
         "  join ADDRESS CODE       Let this host join a cluster\n"
         "\n"
-        "dlockctl help COMMAND shows the options of a command.\n"
-        "dlockctl help --all lists all commands. man dlock shows how to start.\n";
+        "More: dlockctl help COMMAND, dlockctl help --all, man dlock\n";
 
 static const char run_screen[] =
         "Usage: dlockctl run [OPTIONS] NAME COMMAND...\n"
