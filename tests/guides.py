@@ -6,6 +6,7 @@ A fenced block is an example for a shell, or a program in Python. A comment abov
     <!-- exits with 3 -->       the same, and the example fails with this status
     <!-- in the background -->  the same, and it goes on while the next examples run
     <!-- booted hosts -->       by root, on hosts with systemd: tests/system/test_guides.py
+    <!-- in a container -->     by root, in namespaces of its own: tests/cluster/test_container.py
 
 A "text" block is the whole output of the example before it, as a reader sees it: see prints().
 
@@ -17,7 +18,7 @@ import re
 from typing import NamedTuple
 
 ROOT = pathlib.Path(__file__).resolve().parents[1]
-HERE, BACKGROUND, HOSTS = "", "in the background", "booted hosts"
+HERE, BACKGROUND, HOSTS, CONTAINER = "", "in the background", "booted hosts", "in a container"
 BLOCK = re.compile(r"^(?:<!-- (?P<where>[^\n]*) -->\n)?```(?P<language>\w*)\n(?P<text>.*?)^```$|^#+ (?P<heading>[^\n]*)$", re.M | re.S)
 RANDOM_ID = re.compile(r"\b(?:[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}|[0-9a-f]{16})\b")
 
@@ -51,8 +52,9 @@ def examples(name, *places):
         elif failure := re.fullmatch(r"exits with (\d+)", block["where"] or ""):
             found.append(Example(heading, HERE, block["text"], language=block["language"], status=int(failure[1])))
         else:
-            assert (block["where"] or HERE) in (HERE, BACKGROUND, HOSTS), f"{name}: nobody runs examples {block['where']}"
-            found.append(Example(heading, block["where"] or HERE, block["text"], language=block["language"]))
+            where = block["where"] or HERE
+            assert where in (HERE, BACKGROUND, HOSTS, CONTAINER), f"{name}: nobody runs examples {where}"
+            found.append(Example(heading, where, block["text"], language=block["language"]))
     return [example for example in found if example.where in places]
 
 
@@ -69,7 +71,7 @@ def readme(heading):
 
 
 def prints(expected, output):
-    """Whether the output is as expected. Numbers and random ids may differ, and web1, web2 and so on stand for any host.
+    """Whether the output is as expected. Numbers and random ids may differ, and web1 or web2 stands for any host.
 
     A test may put ... into the expected text, which stands for anything. A page may not.
     """
