@@ -16,7 +16,7 @@ sys.path.append(str(ROOT / "tests"))
 from guides import BACKGROUND, BLOCK, HERE, examples, names, prints, text_of
 
 # Programs of the reader: each notes how it was called.
-PROGRAMS = {name: "" for name in ("backup.sh", "read-it", "write-it", "build-it", "move-it")}
+PROGRAMS = {name: "" for name in ("backup.sh", "read-it", "write-it", "build-it", "move-it", "systemctl")}
 PROGRAMS |= {"make-report": "echo a report", "app": "exec sleep infinity"}
 GRANTED = re.compile(r"granted.*?, token (\d+)")
 
