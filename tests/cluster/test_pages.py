@@ -2,6 +2,7 @@
 import re
 
 from nodes import ROOT
+from test_install import make
 
 MAN = ROOT / "packaging/man"
 MARKDOWN = sorted(MAN.glob("*.md"))
@@ -43,3 +44,14 @@ def test_examples_have_no_wildcards_and_hide_no_failures():
     for path in MARKDOWN:
         for block in re.findall(r"^```\w*\n(.*?)^```$", path.read_text(encoding="utf-8"), re.M | re.S):
             assert not re.search(r"\.\.\.|\|\| *(true|:|echo)(\s|$)", block), f"{path.name}:\n{block}"
+
+
+def test_the_index_lists_each_page():
+    listed = {target for _, target in LINK.findall(prose(MAN / "README.md"))}
+    pages = {path.name for path in MAN.glob("*.[1-8]*") if not path.read_text(encoding="utf-8").startswith(".so ")}
+    assert pages <= listed, pages - listed
+
+
+def test_the_index_is_not_installed():
+    commands = make("--dry-run", "install", "DESTDIR=/nonexistent")
+    assert "man/dlock-locks.7" in commands and "man/README" not in commands, commands
