@@ -22,8 +22,9 @@ static int set_text(struct dlock *dlock, char *field, const char *text, size_t s
         if (size == 0)
                 return 0;
         if (size > size_max || !name_is_clean_utf8(text, size))
-                return set_error(dlock, -EINVAL, "invalid %s: expected up to %zu bytes of UTF-8 without control characters",
-                                 what, size_max);
+                return set_error(dlock, -EINVAL,
+                                 "invalid %s: expected up to %zu bytes of UTF-8 without control characters", what,
+                                 size_max);
         (void)memcpy(field, text, size + 1);
         return 0;
 }

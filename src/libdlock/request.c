@@ -177,7 +177,7 @@ int64_t dlock_submit_sized(struct dlock *dlock, const struct dlock_request *give
                 return set_error(dlock, -EINVAL, "invalid size of a request: expected sizeof(struct dlock_request)");
         for (size_t i = sizeof(asked); i < size; i++)
                 if (((const char *)given)[i] != 0)
-                        return set_error(dlock, -EINVAL, "the request has a field of a later version: upgrade libdlock");
+                        return set_error(dlock, -EINVAL, "unknown field in the request: upgrade libdlock");
         (void)memcpy(&asked, given, MIN(size, sizeof(asked)));
         request = request_new(dlock);
         if (!request)

@@ -10,6 +10,7 @@ from nodes import BUILD, DLOCKCTL, DLOCKD, PATIENCE, Cluster, empty, wait_until
 from test_install import make
 from test_rescue import backup, restore, wait_for_base
 
+WITH_STATE = BUILD / "tests/with_state"
 LEVEL_STATE = 5
 
 
@@ -24,7 +25,7 @@ def run(node, *command, client="ann"):
 
 def ask(node, operation, text, token=0, lock="db", client="ann"):
     """Returns (outcome, token)."""
-    words = run(node, BUILD / "tests/with_state", node.address, operation, lock, str(token), text, client=client).split()
+    words = run(node, WITH_STATE, node.address, operation, lock, str(token), text, client=client).split()
     return words[0], int(words[1])
 
 
