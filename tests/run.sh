@@ -16,7 +16,9 @@ step=0
 finish() {
         status=$?
         trap - EXIT INT TERM
-        cat "$here"/*.pid 2>/dev/null | xargs -r kill 2>/dev/null || :
+        for file in "$here"/*.pid; do
+                { kill "$(cat "$file")" || :; } 2>/dev/null
+        done
         wait
         rm -rf "$here"
         exit "$status"
