@@ -152,7 +152,7 @@ $(SERVICE_PROGRAMS): $(BUILD)/dlock-%: $(BUILD)/obj/service/main_%.o $(call room
 	$(Q)$(CC) $(ALL_CFLAGS) $(ALL_LDFLAGS) -o $@ $^ $(SYSTEMD_LIBS)
 
 DLOCKCTL_OBJECTS := $(patsubst src/%.c,$(BUILD)/obj/%.o,$(call sources,dlockctl))
-$(BUILD)/dlockctl: $(DLOCKCTL_OBJECTS) $(call rooms,report libdlock config wire base)
+$(BUILD)/dlockctl: $(DLOCKCTL_OBJECTS) $(call rooms,service report libdlock config wire base)
 	$(call say,LD,$@)
 	$(Q)$(CC) $(ALL_CFLAGS) $(ALL_LDFLAGS) -o $@ $^ $(DLOCKCTL_LIBS)
 

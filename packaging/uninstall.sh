@@ -28,5 +28,7 @@ find "$root/etc/systemd/system" -type l -path '*/dlock-*' -delete 2>/dev/null ||
 ldconfig
 systemctl daemon-reload
 journalctl --update-catalog >/dev/null
+grep -ls '^ConditionPathExists=/run/dlock-hold/' /etc/systemd/system/*.d/dlock.conf |
+        sed 's/^/uninstall: a unit cannot start until you delete its gate, which only one host may do: /'
 echo 'uninstall: databases and changed settings stay. To delete them, with all locks, and the users:'
 echo "rm -rf /etc/dlock /run/dlock* /var/lib/dlock*; for user in dlock dlock-hold dlock-watch dlock-web; do userdel \$user; done"

@@ -112,7 +112,7 @@ LIBS_further := $(LIBDLOCK_LIBS)
 LIBS_watch := $(LIBDLOCK_LIBS)
 LIBS_names := $(LIBDLOCK_LIBS) -Wl,--wrap=getaddrinfo
 # Command lines of dlockctl: all of its objects, with another name for main.
-ROOMS_cli := report libdlock config wire base
+ROOMS_cli := service report libdlock config wire base
 OBJECTS_cli := $(patsubst src/%.c,%,$(filter-out %/main.c,$(call sources,dlockctl)))
 KIT_cli := cli_kit dlockctl_main
 LIBS_cli := $(DLOCKCTL_LIBS) -Wl,--wrap=dlock_new,--wrap=dlock_free

@@ -9,6 +9,7 @@
 
 #include "base/cleanup.h"
 #include "base/parse.h"
+#include "base/text.h"
 
 static bool can_move(const struct floating *floating)
 {
@@ -46,6 +47,12 @@ static const unsigned char *bytes_of(const struct sockaddr *address, int family)
         return ((const struct sockaddr_in6 *)(const void *)address)->sin6_addr.s6_addr;
 }
 
+bool floating_is(const struct floating *floating, const struct sockaddr *address)
+{
+        return address->sa_family == floating->family &&
+               memcmp(bytes_of(address, floating->family), floating->bytes, floating->size) == 0;
+}
+
 /* The number of leading bits that are equal. */
 static unsigned common_bits(const unsigned char *a, const unsigned char *b, unsigned size)
 {
@@ -54,6 +61,20 @@ static unsigned common_bits(const unsigned char *a, const unsigned char *b, unsi
         while (bits < size * 8 && ((a[bits / 8] ^ b[bits / 8]) & (0x80 >> bits % 8)) == 0)
                 bits++;
         return bits;
+}
+
+/* Networks of two addresses have no such address (RFC 3021), and neither has IPv6. */
+static bool is_broadcast(const struct floating *floating, const struct ifaddrs *one, unsigned common, unsigned prefix)
+{
+        uint32_t address, host_mask;
+
+        if (floating->family != AF_INET || prefix > 30 || common < prefix)
+                return false;
+        if ((one->ifa_flags & IFF_BROADCAST) && one->ifa_broadaddr && floating_is(floating, one->ifa_broadaddr))
+                return true;
+        memcpy(&address, floating->bytes, sizeof(address));
+        host_mask = UINT32_MAX >> prefix;
+        return (ntohl(address) & host_mask) == 0 || (ntohl(address) & host_mask) == host_mask;
 }
 
 const char *floating_find(struct floating *floating)
@@ -66,13 +87,18 @@ const char *floating_find(struct floating *floating)
         if (getifaddrs(&all) < 0)
                 return strerror(errno);
         memset(ones, 0xff, sizeof(ones));
+        floating->is_here = floating->is_broadcast = false;
         for (const struct ifaddrs *one = all; one; one = one->ifa_next) {
                 unsigned common, prefix;
 
-                if (!one->ifa_addr || one->ifa_addr->sa_family != floating->family || (one->ifa_flags & IFF_LOOPBACK))
+                if (!one->ifa_addr || one->ifa_addr->sa_family != floating->family)
                         continue;
                 common = common_bits(floating->bytes, bytes_of(one->ifa_addr, floating->family), floating->size);
                 prefix = common_bits(ones, bytes_of(one->ifa_netmask, floating->family), floating->size);
+                floating->is_here = floating->is_here || common == all_bits;
+                if (one->ifa_flags & IFF_LOOPBACK)
+                        continue;
+                floating->is_broadcast = floating->is_broadcast || is_broadcast(floating, one, common, prefix);
                 /* dlock-address adds an address without a network, so somebody else added this one. */
                 if (common == all_bits && prefix < all_bits) {
                         problem = "this host has it as an address of its own";
@@ -83,7 +109,47 @@ const char *floating_find(struct floating *floating)
                 problem = NULL;
                 best_bits = common;
                 floating->interface = if_nametoindex(one->ifa_name);
+                floating->has_carrier = one->ifa_flags & IFF_RUNNING;
         }
         freeifaddrs(all);
         return problem;
+}
+
+size_t floating_parse_all(const char *text, struct floating ret_all[FLOATING_MAX])
+{
+        char word[INET6_ADDRSTRLEN + 8];
+        size_t count = 0;
+
+        for (text += strspn(text, " "); *text && count < FLOATING_MAX; text += strspn(text, " ")) {
+                size_t size = strcspn(text, " ");
+
+                (void)snprintf(word, sizeof(word), "%.*s", (int)size, text);
+                count += !floating_parse(word, &ret_all[count]);
+                text += size;
+        }
+        return count;
+}
+
+static int compare_texts(const void *one, const void *two)
+{
+        return strcmp(one, two);
+}
+
+void floating_format_all(const struct floating *all, size_t count, char *text, size_t size)
+{
+        char names[FLOATING_MAX][INET6_ADDRSTRLEN], list[sizeof(names)] = "";
+        uint32_t sum = 0;
+
+        for (size_t i = 0; i < count; i++)
+                (void)inet_ntop(all[i].family, all[i].bytes, names[i], sizeof(names[i]));
+        qsort(names, count, sizeof(*names), compare_texts);
+        for (size_t i = 0; i < count; i++)
+                text_add(list, sizeof(list), "%s%s", i > 0 ? "," : "", names[i]);
+        if (strlen(list) < size) {
+                (void)snprintf(text, size, "%s", count > 0 ? list : "none");
+                return;
+        }
+        for (const char *at = list; *at; at++)
+                sum = sum * 65599 + (unsigned char)*at;
+        (void)snprintf(text, size, "%.*s... (%08x)", (int)(size - sizeof("... (12345678)")), list, sum);
 }

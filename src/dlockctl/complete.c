@@ -272,6 +272,7 @@ static void offer_verbs(struct line *line)
 {
         offer(line, "add", "let a unit run on only one host");
         offer(line, "remove", "undo that on this host");
+        offer(line, "move", "move it to another host");
 }
 
 /* Without templates, and without ".service". */
@@ -325,7 +326,7 @@ static void offer_for(struct line *line, const char *word, size_t size)
                 { "ADDRESS[,ADDRESS...]", offer_servers },
                 { "[NAME", offer_rules }, { "WHO...]", offer_hosts },
                 { "ACTION", offer_signals },
-                { "[VERB", offer_verbs }, { "UNIT]", offer_units },
+                { "[VERB", offer_verbs }, { "UNIT", offer_units },
         };
 
         for (size_t i = 0; i < ARRAY_SIZE(kinds); i++)

@@ -98,7 +98,7 @@ static const struct command commands[] = {
         { "top", "", 0, 0, "Show nodes and busy locks, and refresh it", top_details, command_top, .kind = COMMAND_TOP },
         { "history", "[NAME]", 0, 1, "List past changes of locks", history_details, command_history, .kind = COMMAND_LIST },
 
-        { "service", "[VERB UNIT]", 0, 2, "Run a service on one host of several, or list them", service_details,
+        { "service", "[VERB UNIT [HOST]]", 0, 3, "Run a service on one host of several, or list them", service_details,
           command_service, COMMAND_SERVICE, .group = "Services" },
         { "drain", "", 0, 0, "Move all services away from this host", drain_details, command_drain, COMMAND_DRAIN,
           .changes = true },

@@ -107,6 +107,7 @@ static const struct known_option {
         { OPTION(COMMAND_INVITE, "cancel", VALUE_POINTER, IN(cancelled),
                  .expected = "the id of a code, as --list shows it, or all") },
         { OPTION(COMMAND_JOIN | COMMAND_SERVICE, "print", VALUE_FLAG, IN(print)) },
+        { OPTION(COMMAND_SERVICE, "again", VALUE_FLAG, IN(again)) },
         { OPTION(COMMAND_SERVICE, "check", VALUE_POINTER, IN(service_check), .expected = "a shell command") },
         { OPTION(COMMAND_SERVICE, "address", VALUE_OWN, .parse = parse_address,
                  .expected = "up to " TEXT_OF(TOOL_ADDRESSES_MAX) " addresses") },

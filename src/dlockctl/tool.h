@@ -83,6 +83,7 @@ struct tool {
         const char *service_check;           /* NULL: not given */
         const char *addresses[TOOL_ADDRESSES_MAX];
         size_t address_count;
+        bool again;
 
         struct dlock *dlock;
 

@@ -9,8 +9,11 @@
 
 #include "base/alloc.h"
 #include "base/name.h"
+#include "base/text.h"
 
 #define COPY(place, text) (void)snprintf(place, sizeof(place), "%s", text)
+/* A hold stops its service if the cluster is silent for 4 s of a lease of 10 s. An election takes less than this. */
+#define STALE_MS_MIN 3000
 
 /* --- names --- */
 
@@ -67,6 +70,94 @@ bool services_has_successor(const struct dlock_answer *queue, bool healthy)
         return false;
 }
 
+bool services_can_reach(const struct dlock_answer *queue, const char *client)
+{
+        for (size_t i = 0; queue->outcome == DLOCK_YES && i < queue->count && services_is_hold(&queue->rows[i]); i++)
+                if (strcmp(queue->rows[i].owner, client) == 0)
+                        return true;
+        return false;
+}
+
+bool services_move_lock(const char *lock, char ret_lock[DLOCK_NAME_MAX + 1])
+{
+        return snprintf(ret_lock, DLOCK_NAME_MAX + 1, SERVICES_MOVE "%s", lock) <= DLOCK_NAME_MAX;
+}
+
+/* Below feature level 4, every user can acquire the lock. */
+bool services_read_move(const struct dlock_answer *show, struct service_move *ret_move)
+{
+        char *rest;
+
+        if (show->outcome != DLOCK_YES || show->count != 1 || strcmp(show->rows->user, "uid:0") != 0)
+                return false;
+        ret_move->token = strtoull(show->rows->note, &rest, 10);
+        COPY(ret_move->client, rest + strspn(rest, " "));
+        return *ret_move->client;
+}
+
+/* --- states --- */
+
+bool services_is_stale(const struct dlock_answer *answer)
+{
+        int64_t ttl_ms = answer->count > 0 ? answer->rows->ttl_ms : 0;
+
+        return answer->leader_age_ms < 0 || answer->leader_age_ms >= MAX(STALE_MS_MIN, ttl_ms * 3 / 10);
+}
+
+void services_state_of(const struct dlock_answer *answer, size_t row, struct service_state *ret_state)
+{
+        service_state_parse(dlock_answer_state(answer, row), ret_state);
+        if (!services_is_stale(answer))
+                return;
+        ret_state->phase = SERVICE_UNKNOWN;
+        COPY(ret_state->reason, "the node has no majority");
+}
+
+/* The holders, then the waiters. NULL: there are no more. */
+static const struct service_host *host_at(const struct service *service, size_t at)
+{
+        if (at < service->holders.count)
+                return &service->holders.all[at];
+        at -= service->holders.count;
+        return at < service->next.count ? &service->next.all[at] : NULL;
+}
+
+static bool warn_of_addresses(const struct service *service, char text[SERVICES_WARNING_BYTES])
+{
+        const struct service_host *host;
+        const char *first = NULL;
+        bool differ = false;
+
+        (void)snprintf(text, SERVICES_WARNING_BYTES, "The hosts have different addresses for %s:", service->name);
+        for (size_t i = 0; (host = host_at(service, i)); i++) {
+                if (!*host->state.addresses)
+                        continue;
+                text_add(text, SERVICES_WARNING_BYTES, "%s %s has %s", first ? ";" : "", host->name,
+                         host->state.addresses);
+                first = first ? first : host->state.addresses;
+                differ = differ || strcmp(first, host->state.addresses) != 0;
+        }
+        text_add(text, SERVICES_WARNING_BYTES, ". Run \"dlockctl service add\" with the same --address on each.");
+        return differ;
+}
+
+bool services_next_warning(const struct service *service, size_t *at, char text[SERVICES_WARNING_BYTES])
+{
+        const struct service_host *host;
+
+        while ((host = host_at(service, *at))) {
+                ++*at;
+                if (!*host->state.outside)
+                        continue;
+                *text = 0;
+                text_add(text, SERVICES_WARNING_BYTES, "%s on %s is outside the group of %s, so it may run on several "
+                         "hosts. Run add again there: \"dlockctl service add --again %s\".", host->state.outside,
+                         host->name, service->name, service->name);
+                return true;
+        }
+        return (*at)++ == service->holders.count + service->next.count && warn_of_addresses(service, text);
+}
+
 /* --- the list --- */
 
 struct services *services_new(const char *units, unsigned pages)
@@ -117,21 +208,21 @@ void services_add(struct services *services, const char *name, const char *lock)
         COPY(service->lock, lock);
 }
 
-static void add_enabled(struct services *services)
+static void add_enabled(struct services *services, const char *template)
 {
         char pattern[PATH_MAX], name[LIMIT_UNIT_BYTES + 1], lock[DLOCK_NAME_MAX + 1];
         glob_t found = { 0 };
 
-        (void)snprintf(pattern, sizeof(pattern), "%s/*.wants/dlock-hold-boot@*.service", services->units);
+        (void)snprintf(pattern, sizeof(pattern), "%s/*.wants/%s*.service", services->units, template);
         (void)glob(pattern, GLOB_NOSORT, NULL, &found);
         for (size_t i = 0; i < found.gl_pathc; i++)
-                if (find_instance(strrchr(found.gl_pathv[i], '/') + 1, "dlock-hold-boot@", name) &&
+                if (find_instance(strrchr(found.gl_pathv[i], '/') + 1, template, name) &&
                     !find_service(services, name) && services_lock_of(name, lock))
                         services_add(services, name, lock);
         globfree(&found);
 }
 
-static void add_host(struct service_hosts *hosts, const struct dlock_row *row, bool ill)
+static struct service_host *add_host(struct service_hosts *hosts, const struct dlock_row *row, bool ill)
 {
         struct service_host *host;
 
@@ -142,6 +233,7 @@ static void add_host(struct service_hosts *hosts, const struct dlock_row *row, b
         COPY(host->name, row->host);
         COPY(host->client, row->owner);
         COPY(host->note, row->note);
+        return host;
 }
 
 /* --- a reading --- */
@@ -156,6 +248,7 @@ void services_again(struct services *services)
         if (services->count > 0)
                 qsort(services->all, services->count, sizeof(*services->all), compare_names);
         services->at = 0;
+        services->unsure = false;
         services->step = services->count > 0 ? SERVICES_HOLDERS : SERVICES_DRAINS;
 }
 
@@ -194,7 +287,8 @@ static void take_page(struct services *services, const struct dlock_answer *answ
                 if (find_instance(answer->rows[i].unit, "dlock-hold@", name))
                         services_add(services, name, answer->rows[i].lock);
         if (!answer->more || answer->count == 0 || services->step == SERVICES_WAITED) {
-                add_enabled(services);
+                add_enabled(services, "dlock-check@");
+                add_enabled(services, "dlock-hold-boot@");
                 services_again(services);
                 return;
         }
@@ -218,7 +312,7 @@ static void take_holders(struct service *service, const struct dlock_answer *ans
         service->holders.count = 0;
         for (size_t i = 0; i < answer->count; i++)
                 if (looks_like_hold(&answer->rows[i]))
-                        add_host(&service->holders, &answer->rows[i], false);
+                        services_state_of(answer, i, &add_host(&service->holders, &answer->rows[i], false)->state);
 }
 
 /* An ill host passes the lock on, so all others come before it. */
@@ -228,7 +322,8 @@ static void take_queue(struct service *service, const struct dlock_answer *answe
         for (int ill = 0; ill <= 1; ill++)
                 for (size_t i = 0; i < answer->count; i++)
                         if (looks_like_hold(&answer->rows[i]) && is_ill(&answer->rows[i]) == ill)
-                                add_host(&service->next, &answer->rows[i], ill);
+                                service_state_parse(dlock_answer_state(answer, i),
+                                                    &add_host(&service->next, &answer->rows[i], ill)->state);
         service->blocked = answer->count > 0 && !looks_like_hold(&answer->rows[0]);
         service->movable = services_has_successor(answer, false);
 }
@@ -242,6 +337,7 @@ void services_take(struct services *services, const struct dlock_answer *answer)
                 break;
         case SERVICES_HOLDERS:
                 take_holders(&services->all[services->at], answer);
+                services->unsure = services->unsure || services_is_stale(answer);
                 services->step = SERVICES_QUEUE;
                 break;
         case SERVICES_QUEUE:
@@ -253,7 +349,7 @@ void services_take(struct services *services, const struct dlock_answer *answer)
                 services->drained.count = 0;
                 for (size_t i = 0; i < answer->count; i++)
                         if (strcmp(answer->rows[i].user, "uid:0") == 0)
-                                add_host(&services->drained, &answer->rows[i], false);
+                                (void)add_host(&services->drained, &answer->rows[i], false);
                 services->step = SERVICES_DONE;
                 break;
         case SERVICES_DONE:

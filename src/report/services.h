@@ -7,14 +7,17 @@
 
 #include <stdbool.h>
 
-#include "base/limits.h"
+#include "base/service_state.h"
 #include "report/report.h"
 
 #define SERVICES_UNITS "/etc/systemd/system"
 /* Root of each drained host shares this lock. The note is the reason. */
 #define SERVICES_DRAINED "dlock/drained"
-/* The client id of a waiter begins so if the service was ill on its host. */
+/* "dlockctl service move" holds this lock, with the service's lock at its end. The note is "TOKEN CLIENT". */
+#define SERVICES_MOVE "dlock/move/"
+/* The client id of a waiter begins so if the service was unhealthy on its host. */
 #define SERVICES_ILL "ill-"
+#define SERVICES_WARNING_BYTES 1024
 
 /* A holder, a waiter, or a drained host. */
 struct service_host {
@@ -24,6 +27,7 @@ struct service_host {
         char note[DLOCK_NOTE_MAX + 1];
         uint64_t token, held_ms, since_wall_ms;
         bool ill;                            /* only of a waiter */
+        struct service_state state;          /* of a waiter, only the addresses and the unit outside count */
 };
 
 struct service_hosts {
@@ -45,6 +49,7 @@ struct services {
         size_t count, capacity;
         struct service_hosts drained;
         bool incomplete;                     /* too many locks: a service of other hosts may lack if nobody waits */
+        bool unsure;                         /* the node has no majority, so the reading may be old */
 
         /* Where the reading is. */
         const char *units;
@@ -53,6 +58,12 @@ struct services {
         size_t at;
         char after[DLOCK_NAME_MAX + 1];
         uint64_t after_token;
+};
+
+/* The holder under this token shall give the service up, and the waiter with this client id shall get it. */
+struct service_move {
+        uint64_t token;
+        char client[DLOCK_CLIENT_MAX + 1];
 };
 
 /* Begins a reading. The services that are enabled in the directory units are listed even if they run nowhere.
@@ -76,9 +87,22 @@ void services_add(struct services *services, const char *name, const char *lock)
 bool services_lock_of(const char *name, char ret_lock[DLOCK_NAME_MAX + 1]);
 /* The row is of a dlock-hold@ unit, and its node vouches for that. */
 bool services_is_hold(const struct dlock_row *row);
+/* The state of a holder in the answer to a list or show. It is unknown if the node has no majority. */
+void services_state_of(const struct dlock_answer *answer, size_t row, struct service_state *ret_state);
+/* The node that gave this answer has not heard from a leader for so long that a holder may have stopped. */
+bool services_is_stale(const struct dlock_answer *answer);
+/* Writes the next thing that is wrong with the setup of a service, as sentences. *at begins with 0.
+ * False: there are no more. */
+bool services_next_warning(const struct service *service, size_t *at, char text[SERVICES_WARNING_BYTES]);
 /* Would a hold get the lock if it were released now? queue: the answer to DLOCK_OP_QUEUE.
  * healthy: only a host that is not ill counts. Ill hosts before it pass the lock on. */
 bool services_has_successor(const struct dlock_answer *queue, bool healthy);
+/* The hold with this client id waits, and only holds are before it. */
+bool services_can_reach(const struct dlock_answer *queue, const char *client);
+/* The lock of a move. False: the name would be too long. */
+bool services_move_lock(const char *lock, char ret_lock[DLOCK_NAME_MAX + 1]);
+/* show: the answer about that lock. False: root asks for no move. */
+bool services_read_move(const struct dlock_answer *show, struct service_move *ret_move);
 
 /* services_json.c: {"services": [...], "drained": [...], "incomplete": false} */
 struct json_object *services_json(const struct services *services);

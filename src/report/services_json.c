@@ -8,6 +8,8 @@ static void add_holder(struct json_object *object, const struct service_host *ho
         json_object_object_add(object, "token", host ? json_object_new_uint64(host->token) : NULL);
         json_object_object_add(object, "held_ms", host ? json_object_new_uint64(host->held_ms) : NULL);
         json_object_object_add(object, "since_wall_ms", host ? json_object_new_uint64(host->since_wall_ms) : NULL);
+        json_object_object_add(object, "state", tool_json_text(host ? service_phase_name(host->state.phase) : NULL));
+        json_object_object_add(object, "reason", tool_json_text(host ? host->state.reason : NULL));
 }
 
 static void add_waiter(struct json_object *object, const struct service_host *host)
@@ -38,6 +40,16 @@ static struct json_object *list_hosts(const struct service_hosts *hosts,
         return list;
 }
 
+static struct json_object *list_warnings(const struct service *service)
+{
+        struct json_object *list = json_object_new_array();
+        char text[SERVICES_WARNING_BYTES];
+
+        for (size_t at = 0; services_next_warning(service, &at, text);)
+                (void)json_object_array_add(list, json_object_new_string(text));
+        return list;
+}
+
 struct json_object *services_json(const struct services *services)
 {
         struct json_object *whole = json_object_new_object(), *list = json_object_new_array();
@@ -49,9 +61,12 @@ struct json_object *services_json(const struct services *services)
                 json_object_object_add(object, "service", json_object_new_string(service->name));
                 json_object_object_add(object, "lock", json_object_new_string(service->lock));
                 add_holder(object, service->holders.count > 0 ? service->holders.all : NULL);
+                if (services->unsure)
+                        json_object_object_add(object, "state", tool_json_text(service_phase_name(SERVICE_UNKNOWN)));
                 json_object_object_add(object, "holders", list_hosts(&service->holders, add_holder));
                 json_object_object_add(object, "next", list_hosts(&service->next, add_waiter));
                 json_object_object_add(object, "blocked", json_object_new_boolean(service->blocked));
+                json_object_object_add(object, "warnings", list_warnings(service));
                 (void)json_object_array_add(list, object);
         }
         json_object_object_add(whole, "services", list);

@@ -1,125 +1,229 @@
-/* dlock-check - finds out whether a service is ill on this host.
+/* dlock-check - the supervisor of a service. It runs as root on each host, in dlock-check@NAME.service.
  *
- * Usage: dlock-check DIRECTORY NAME. $CHECK is a shell command, or empty. $EVERY and $GRACE are durations.
+ *   dlock-check DIRECTORY NAME UNIT        supervises NAME.service. UNIT is its own unit
+ *   dlock-check DIRECTORY NAME --stopped   says that nobody does so any more
  *
- * While NAME.service is ill, the file DIRECTORY/NAME says why. dlock-hold@ reads the file, and gives the lock up. */
+ * $CHECK is a shell command, or empty. $EVERY and $GRACE are durations. The hold reads the files in DIRECTORY:
+ *
+ *   NAME.state    a line of base/service_state.h
+ *   NAME          the mark: why the service is unhealthy here. A second line "down" says that it does not run
+ *   NAME.tried    with $ONCE, it only runs the check once, and writes the result here for "dlockctl service add" */
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
 #include <poll.h>
 #include <string.h>
-#include <systemd/sd-bus.h>
+#include <sys/stat.h>
+#include <systemd/sd-daemon.h>
 
-#include "base/child.h"
 #include "base/clock.h"
 #include "base/diag.h"
-#include "base/file.h"
+#include "base/floating.h"
 #include "base/parse.h"
-#include "base/plain.h"
+#include "check.h"
+#include "group.h"
+#include "supervisor.h"
 
-#define FAILURES_MIN 3                       /* in a row */
-#define STARTING_MS 1000                     /* between two runs in the grace, so that a success ends it early */
+#define LOOK_MS 1000
+/* Between two looks while units change, and between two looks at the gate. */
+#define QUICK_MS UINT64_C(100)
+/* The hold starts after the supervisor, and becomes active after it opens the gate. Looks are quick for so long. */
+#define ALERT_MS 2000
+#define SETUP_MS 5000
+#define SYSTEMD_MS 2000
 #define TIME_MS_MAX 86400000
-#define SYSTEMD_US 2000000                   /* for an answer */
-#define REASON_BYTES 512
+#define DPKG_LOCK "/var/lib/dpkg/lock-frontend"
 #define EXIT_USAGE 2
 
-enum verdict {
-        VERDICT_UNKNOWN,                     /* no command, and the unit is stopped or starts */
-        VERDICT_WELL,
-        VERDICT_FAILS,                       /* the service may still be starting */
-        VERDICT_DEAD,                        /* systemd has given the unit up, so waiting does not help */
+struct program {
+        int directory;
+        const char *name, *unit, *command;
+        struct systemd systemd;
+        struct supervisor supervisor;
+        struct check check;
+        struct floating addresses[FLOATING_MAX];
+        size_t address_count;
+        char written[SERVICE_STATE_BYTES];   /* into NAME.state */
+        uint64_t answered_ms;                /* when systemd last answered a whole look */
+        uint64_t alert_ms, setup_ms;         /* until when looks are quick; when to read the setup again */
 };
 
-struct check {
-        const char *directory, *name, *command;
-        uint64_t every_ms;
-        uint64_t count_from_ms;              /* failures before this time do not count */
-        unsigned failures;                   /* in a row, up to FAILURES_MIN */
-        sd_bus *bus;
-        char reason[REASON_BYTES];           /* of the last failure */
-};
+/* --- files --- */
 
-/* Asks about PREFIXNAME.service. */
-static enum verdict judge_unit(struct check *check, const char *prefix)
+/* Version 1.1.0 let the check write into the directory. So this opens no file that exists, and takes over no owner. */
+static void write_file(const struct program *program, const char *suffix, const char *line, const char *more)
 {
-        _cleanup_(sd_bus_message_unrefp) sd_bus_message *reply = NULL;
-        const char *active, *sub;
-        char unit[NAME_MAX + 1];
-        uint32_t job;
+        char name[NAME_MAX + 1], unfinished[NAME_MAX + 1];
+        _cleanup_close_ int fd = -1;
 
-        if (!check->bus && sd_bus_open_system(&check->bus) >= 0)
-                (void)sd_bus_set_method_call_timeout(check->bus, SYSTEMD_US);
-        (void)snprintf(unit, sizeof(unit), "%s%s.service", prefix, check->name);
-        if (!check->bus ||
-            sd_bus_call_method(check->bus, "org.freedesktop.systemd1", "/org/freedesktop/systemd1",
-                               "org.freedesktop.systemd1.Manager", "ListUnitsByNames", NULL, &reply,
-                               "as", 1, unit) < 0 ||
-            sd_bus_message_read(reply, "a(ssssssouso)", 1, NULL, NULL, NULL, &active, &sub, NULL, NULL, &job, NULL,
-                                NULL) < 0) {
-                check->bus = sd_bus_close_unref(check->bus);
-                return VERDICT_UNKNOWN;
-        }
-        if (strcmp(active, "failed") != 0 && strcmp(sub, "auto-restart") != 0)
-                return strcmp(active, "active") == 0 ? VERDICT_WELL : VERDICT_UNKNOWN;
-        (void)snprintf(check->reason, sizeof(check->reason), "%s has failed", unit);
-        return strcmp(active, "failed") == 0 && job == 0 ? VERDICT_DEAD : VERDICT_FAILS;
+        (void)snprintf(name, sizeof(name), "%s%s", program->name, suffix);
+        (void)snprintf(unfinished, sizeof(unfinished), ".%s%s", program->name, suffix);
+        (void)unlinkat(program->directory, unfinished, 0);
+        fd = openat(program->directory, unfinished, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+        if (fd < 0 || fchmod(fd, 0644) < 0 || dprintf(fd, "%s\n%s", line, more) < 0 ||
+            renameat(program->directory, unfinished, program->directory, name) < 0)
+                diag_error("cannot write the file %s: %s", name, strerror(errno));
 }
 
-static enum verdict judge_command(struct check *check)
+static void write_state(struct program *program)
 {
-        char last[CHILD_LINE_BYTES];
-        int r = child_run((const char *const[]){ "/bin/sh", "-c", check->command, NULL }, (int)check->every_ms, last);
+        const struct supervisor *supervisor = &program->supervisor;
+        const struct service_state *state = &supervisor->state;
+        char text[SERVICE_STATE_BYTES], name[NAME_MAX + 1];
+        bool has_changed = strcmp(service_state_format(state, text), program->written) != 0;
 
-        if (r == 0)
-                return VERDICT_WELL;
-        plain_make(last);
-        if (r > 0)
-                (void)snprintf(check->reason, REASON_BYTES, "the check exited with %d%s%s", r, *last ? ": " : "", last);
-        else if (r == -ETIMEDOUT)
-                (void)strcpy(check->reason, "the check timed out");
-        else if (r == -ECANCELED)
-                (void)strcpy(check->reason, "the check was killed");
-        else
-                (void)snprintf(check->reason, REASON_BYTES, "the check cannot start: %s", strerror(-r));
-        return VERDICT_FAILS;
-}
-
-static enum verdict judge(struct check *check)
-{
-        enum verdict service = judge_unit(check, "");
-
-        if (service >= VERDICT_FAILS)
-                return service;
-        if (judge_unit(check, "dlock-address@") >= VERDICT_FAILS)
-                return VERDICT_FAILS;
-        return *check->command ? judge_command(check) : service;
-}
-
-static void note_success(struct check *check)
-{
-        _cleanup_close_ int directory = open(check->directory, O_PATH | O_CLOEXEC);
-
-        if (unlinkat(directory, check->name, 0) == 0 || check->failures > 0)
-                diag_notice("%s is well again", check->name);
-        check->failures = 0;
-        check->count_from_ms = 0;
+        (void)snprintf(name, sizeof(name), "%s.state", program->name);
+        if (has_changed || faccessat(program->directory, name, F_OK, AT_SYMLINK_NOFOLLOW) < 0)
+                write_file(program, ".state", text, "");
+        (void)strcpy(program->written, text);
+        if (has_changed && supervisor->holds)
+                diag_info("%s is %s%s%s", program->name, service_phase_name(state->phase), *state->reason ? ": " : "",
+                          state->reason);
 }
 
 /* Each failure writes the file again, because the hold ignores an old one. */
-static void note_failure(struct check *check)
+static void write_mark(const struct program *program)
 {
-        char line[REASON_BYTES + 1];
-        int r, size;
+        enum supervisor_mark mark = program->supervisor.mark;
 
-        if (check->failures < FAILURES_MIN)
-                diag_warning("failure %u of %d: %s", ++check->failures, FAILURES_MIN, check->reason);
-        if (check->failures < FAILURES_MIN)
+        if (mark == MARK_UNHEALTHY || mark == MARK_DOWN)
+                write_file(program, "", program->supervisor.mark_reason, mark == MARK_DOWN ? "down\n" : "");
+        if (mark == MARK_HEALTHY && unlinkat(program->directory, program->name, 0) == 0)
+                diag_notice("%s is healthy again on this host", program->name);
+}
+
+/* The directory belongs to another user, so this does not follow the link. */
+static bool has_gate(const struct program *program)
+{
+        char path[PATH_MAX];
+        struct stat status;
+
+        (void)snprintf(path, sizeof(path), GROUP_GATE, program->name);
+        return lstat(path, &status) == 0;
+}
+
+static bool dpkg_runs(void)
+{
+        _cleanup_close_ int fd = open(DPKG_LOCK, O_RDONLY | O_CLOEXEC);
+        struct flock lock = { .l_type = F_WRLCK };
+
+        return fd >= 0 && fcntl(fd, F_GETLK, &lock) == 0 && lock.l_type != F_UNLCK;
+}
+
+/* --- the setup --- */
+
+static void read_setup(struct program *program)
+{
+        struct supervisor *supervisor = &program->supervisor;
+        _cleanup_free_ char *variables = systemd_get(&program->systemd, supervisor->address, "Service.Environment");
+        char outside[UNIT_NAME_BYTES];
+        struct group group;
+
+        group_find(&program->systemd, supervisor->service, &group);
+        (void)group_find_outside(&program->systemd, &group, outside);
+        if (program->systemd.error)
                 return;
-        size = snprintf(line, sizeof(line), "%s\n", check->reason);
-        r = file_replace(check->directory, check->name, line, (size_t)size, 0644);
-        if (r < 0)
-                diag_error("cannot write %s/%s: %s", check->directory, check->name, strerror(-r));
+        if (*outside && strncmp(outside, supervisor->state.outside, SERVICE_STATE_BYTES - 1) != 0)
+                diag_warning("%s is outside the group of %s, so it may run on several hosts: run "
+                             "\"dlockctl service add --again %s\"", outside, program->name, program->name);
+        (void)snprintf(supervisor->state.outside, SERVICE_STATE_BYTES, "%.*s", SERVICE_STATE_BYTES - 1, outside);
+        supervisor->has_address = false;
+        program->address_count = 0;
+        FOREACH_LINE(variable, variables)
+                if (strncmp(variable, "ADDRESS=", strlen("ADDRESS=")) == 0) {
+                        supervisor->has_address = variable[strlen("ADDRESS=")] != 0;
+                        program->address_count = floating_parse_all(variable + strlen("ADDRESS="), program->addresses);
+                }
+        floating_format_all(program->addresses, program->address_count, supervisor->state.addresses,
+                            sizeof(supervisor->state.addresses));
+        program->setup_ms = clock_monotonic_ms() + SETUP_MS;
+}
+
+static const char *find_dead_link(struct program *program)
+{
+        for (size_t i = 0; i < program->address_count; i++)
+                if (floating_find(&program->addresses[i]) || !program->addresses[i].has_carrier)
+                        return program->addresses[i].text;
+        return NULL;
+}
+
+/* --- the check --- */
+
+/* The "!" before ExecStart= leaves User= and its kin to this program, which applies them only to the check. */
+static void start_check(struct program *program)
+{
+        _cleanup_free_ char *user = systemd_get(&program->systemd, program->unit, "Service.User");
+        _cleanup_free_ char *group = systemd_get(&program->systemd, program->unit, "Service.Group");
+        _cleanup_free_ char *groups = systemd_get(&program->systemd, program->unit, "Service.SupplementaryGroups");
+
+        if (!program->systemd.error)
+                check_start(&program->check, program->command, program->supervisor.every_ms,
+                            &(struct check_user){ *user ? user : "root", group, groups });
+}
+
+static void wait_for_check(const struct program *program, int timeout_ms)
+{
+        (void)poll(&(struct pollfd){ .fd = program->check.result, .events = POLLIN }, 1, timeout_ms);
+}
+
+static int try_check(struct program *program)
+{
+        char result[CHECK_RESULT_BYTES] = "systemd does not answer";
+
+        start_check(program);
+        while (program->check.pid != 0 && !check_finish(&program->check, result))
+                wait_for_check(program, QUICK_MS);
+        write_file(program, ".tried", result, "");
+        return EXIT_SUCCESS;
+}
+
+/* --- the loop --- */
+
+static void look(struct program *program, const char *check_result)
+{
+        struct supervisor *supervisor = &program->supervisor;
+        struct supervisor_facts facts = { .check_runs = program->check.pid != 0, .check_result = check_result };
+
+        systemd_retry(&program->systemd);
+        if (clock_monotonic_ms() >= program->setup_ms)
+                read_setup(program);
+        facts.dpkg_runs = dpkg_runs();
+        facts.dead_link = find_dead_link(program);
+        facts.now_ms = clock_monotonic_ms();
+        supervisor_look(supervisor, &facts);
+        if (supervisor->wants_check)
+                start_check(program);
+        /* systemd is silent for a moment while it reloads. */
+        if (!program->systemd.error) {
+                program->answered_ms = clock_monotonic_ms();
+        } else if (clock_monotonic_ms() - program->answered_ms > SETUP_MS) {
+                supervisor->state.phase = SERVICE_NOT_WATCHED;
+                (void)strcpy(supervisor->state.reason, "systemd does not answer");
+        }
+        write_mark(program);
+        write_state(program);
+        (void)sd_notifyf(0, "READY=1\nWATCHDOG=1\nSTATUS=%s",
+                         supervisor->holds ? service_phase_name(supervisor->state.phase) : "standby");
+}
+
+/* Returns when the next look is due. True: a check has ended. */
+static bool wait_for_change(struct program *program, bool had_gate, char check_result[CHECK_RESULT_BYTES])
+{
+        uint64_t now_ms = clock_monotonic_ms();
+        bool is_quick = program->supervisor.is_changing || now_ms < program->alert_ms;
+        uint64_t due_ms = MAX(program->supervisor.due_ms, now_ms + 1);
+        uint64_t end_ms = MIN(now_ms + (is_quick ? QUICK_MS : LOOK_MS), due_ms);
+
+        for (; now_ms < end_ms; now_ms = clock_monotonic_ms()) {
+                wait_for_check(program, (int)MIN(end_ms - now_ms, QUICK_MS));
+                if (check_finish(&program->check, check_result))
+                        return true;
+                if (has_gate(program) != had_gate) {
+                        program->alert_ms = now_ms + ALERT_MS;
+                        break;
+                }
+        }
+        return false;
 }
 
 static bool read_time(const char *variable, uint64_t least_ms, uint64_t *ret_ms)
@@ -134,30 +238,34 @@ static bool read_time(const char *variable, uint64_t least_ms, uint64_t *ret_ms)
 
 int main(int argc, char **argv)
 {
-        const char *command = getenv("CHECK");
-        struct check check = { .command = command ? command : "" };
-        uint64_t grace_ms;
+        static struct program program = { .systemd.patience_ms = SYSTEMD_MS, .check.result = -1 };
+        char result[CHECK_RESULT_BYTES];
 
-        if (argc != 3) {
-                diag_error("expected a directory and the name of a service");
+        if (argc != 4) {
+                diag_error("expected a directory, the name of a service, and the unit of this program");
                 return EXIT_USAGE;
         }
-        if (!read_time("EVERY", 100, &check.every_ms) || !read_time("GRACE", 0, &grace_ms))
+        program.name = argv[2];
+        program.unit = argv[3];
+        program.command = getenv("CHECK");
+        program.directory = open(argv[1], O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+        if (strcmp(argv[3], "--stopped") == 0) {
+                write_file(&program, ".state", service_phase_name(SERVICE_NOT_WATCHED), "");
+                return EXIT_SUCCESS;
+        }
+        supervisor_init(&program.supervisor, &program.systemd, program.name);
+        program.supervisor.has_check = program.command && *program.command;
+        if (!read_time("EVERY", 100, &program.supervisor.every_ms) ||
+            !read_time("GRACE", 0, &program.supervisor.grace_ms))
                 return EXIT_USAGE;
-        check.directory = argv[1];
-        check.name = argv[2];
-        check.count_from_ms = clock_monotonic_ms() + grace_ms;
-        for (;;) {
-                uint64_t begin_ms = clock_monotonic_ms(), every_ms = check.every_ms, taken_ms;
-                enum verdict verdict = judge(&check);
+        if (getenv("ONCE") && program.supervisor.has_check)
+                return try_check(&program);
+        program.answered_ms = clock_monotonic_ms();
+        program.alert_ms = program.answered_ms + ALERT_MS;
+        for (bool has_result = false;;) {
+                bool had_gate = has_gate(&program);
 
-                if (verdict == VERDICT_WELL)
-                        note_success(&check);
-                else if (verdict == VERDICT_DEAD || (verdict == VERDICT_FAILS && begin_ms >= check.count_from_ms))
-                        note_failure(&check);
-                if (begin_ms < check.count_from_ms && check.failures == 0 && every_ms > STARTING_MS)
-                        every_ms = STARTING_MS;
-                taken_ms = clock_monotonic_ms() - begin_ms;
-                (void)poll(NULL, 0, (int)(every_ms - MIN(taken_ms, every_ms)));
+                look(&program, has_result ? result : NULL);
+                has_result = wait_for_change(&program, had_gate, result);
         }
 }

@@ -11,7 +11,7 @@
 #include <unistd.h>
 
 #include "base/cleanup.h"
-#include "dlockctl/lease/bus.h"
+#include "service/bus.h"
 
 #define DEPTH_MAX 16
 #define PROCESSES_MAX 4096                   /* killed in one pass */

@@ -19,6 +19,7 @@
 
 #define LOOK_MS 5000                         /* the bound units may change while the lock is held */
 #define LOOK_AT_END_MS 100
+#define SUCCESSOR_MS 500                     /* between two questions whether another host should have the lock */
 #define PATIENCE_MS_MAX 500                  /* for an answer of systemd */
 #define PING_MS_MAX 2000
 #define GIVE_BACK_MS 5000
@@ -81,6 +82,7 @@ void hold_wait(struct hold *hold, uint64_t at_ms)
         (void)!read(hold->timer, &times, sizeof(times));
         take_signals(hold);
         (void)dlock_process(hold->lease.dlock);
+        hold_former_release(hold);
 }
 
 /* The answer to a question about the holder may come after the lock was granted. While it is there, the handle always has something to do. */
@@ -89,8 +91,10 @@ static void wait_as_holder(struct hold *hold, uint64_t at_ms)
         struct dlock_answer answer;
 
         hold_wait(hold, at_ms);
-        while (dlock_next(hold->lease.dlock, &answer) > 0)
+        while (dlock_next(hold->lease.dlock, &answer) > 0) {
                 hold_hear(hold, &answer);
+                hold_hear_of_state(hold, &answer);
+        }
 }
 
 /* --- words --- */
@@ -194,11 +198,12 @@ static void look(struct hold *hold)
         warn_of_units(hold);
 }
 
-/* Returns when the lock is lost, when another host can take it from a drained or ill one, or after a signal. */
+/* Returns when the lock is lost, when another host should have it, or after a signal. */
 static void keep(struct hold *hold)
 {
         enum dlock_hold_state state = DLOCK_HELD;
         uint64_t look_ms = clock_boottime_ms() + LOOK_MS / 5, marks_ms = hold->bound.unit ? 0 : UINT64_MAX;
+        uint64_t successor_ms = marks_ms;
 
         for (;;) {
                 uint64_t now_ms = clock_boottime_ms(), lost_ms = hold->record.deadline_ms - hold->record.margin_ms - hold->times.grace_ms, next_ms;
@@ -207,8 +212,13 @@ static void keep(struct hold *hold)
                 if (hold->lost || hold->stopped_by || hold->leaves)
                         return;
                 if (now_ms >= marks_ms) {
-                        hold_ask_for_successor(hold);
+                        (void)hold_read_marks(hold);
+                        hold_tell_state(hold);
                         marks_ms = now_ms + HOLD_MARKS_MS;
+                }
+                if (now_ms >= successor_ms) {
+                        hold_ask_for_successor(hold);
+                        successor_ms = now_ms + SUCCESSOR_MS;
                 }
                 if (hold->bound.unit && now_ms >= look_ms) {
                         look(hold);
@@ -219,7 +229,7 @@ static void keep(struct hold *hold)
                 next_ms = hold->bound.unit && look_ms < lost_ms ? look_ms : lost_ms;
                 if (hold->systemd >= 0 && next_ping_ms(hold) < next_ms)
                         next_ms = next_ping_ms(hold);
-                wait_as_holder(hold, MIN(next_ms, marks_ms));
+                wait_as_holder(hold, MIN(next_ms, marks_ms < successor_ms ? marks_ms : successor_ms));
         }
 }
 
@@ -272,12 +282,14 @@ static void see_off(struct hold *hold)
                         (void)tool_fail_explained(0, MESSAGE_PROCESSES_LEFT, "%s: the lock has expired, but %s still runs", hold->label, who);
                         told = true;
                 }
+                hold_tell_stopping(hold, who);
                 /* Again, because systemd may have dropped the first one. */
                 (void)notify(hold->systemd, "STOPPING=1\nEXTEND_TIMEOUT_USEC=10000000\nSTATUS=%s %s until %s is stopped", hold->lost ? "has lost" : "keeps", hold->label, who);
                 wait_at_end(hold);
         }
 }
 
+/* Also disposes of the record. False: the lock was not lost, but could not be released. */
 static bool return_lock(struct hold *hold)
 {
         uint64_t now_ms = clock_boottime_ms(), deadline_ms = hold->hold ? dlock_hold_get_deadline(hold->hold) : hold->record.deadline_ms;
@@ -286,11 +298,14 @@ static bool return_lock(struct hold *hold)
         bool done;
 
         hold->hold = dlock_hold_free(hold->hold);
-        /* The lease has expired, and another client may hold the lock. */
-        if (left_ms == 0)
-                return hold->lost;
-        done = lease_release(&hold->lease, hold->record.token, hold->record.session, left_ms < GIVE_BACK_MS ? (uint32_t)left_ms : GIVE_BACK_MS, &ignored);
-        if (!done && !hold->lost)
+        /* After the deadline, another client may hold the lock. */
+        done = left_ms > 0 && hold->lease.dlock &&
+               lease_release(&hold->lease, hold->record.token, hold->record.session, left_ms < GIVE_BACK_MS ? (uint32_t)left_ms : GIVE_BACK_MS, &ignored);
+        if (done)
+                hold_remove_record(hold);
+        else
+                hold_retire_record(hold);
+        if (!done && !hold->lost && left_ms > 0)
                 (void)tool_fail(0, "%s could not be released; its lease expires", hold->label);
         return done || hold->lost;
 }
@@ -302,8 +317,10 @@ static int hold_it(struct hold *hold)
         int code;
 
         /* systemd calls --finish before it starts the service again. So a record that still exists belongs to a --finish that was killed. */
+        hold_close_gate(hold);
         if (hold->tool->unit)
                 hold_remove_record(hold);
+        hold_former_begin(hold);
         code = hold_get(hold);
         if (code >= 0)
                 return code;
@@ -312,6 +329,7 @@ static int hold_it(struct hold *hold)
         (void)notify(hold->systemd, "READY=1\nSTATUS=holds %s, token %" PRIu64, hold->record.lock, hold->record.token);
         ping(hold);
         keep(hold);
+        hold_close_gate(hold);
         (void)notify(hold->systemd, "STOPPING=1");
         if (hold->lost)
                 (void)tool_fail_explained(0, MESSAGE_LOCK_LOST, "%s was lost: %s", hold->label, *hold->reason ? hold->reason : "its lease was not renewed in time");
@@ -320,7 +338,6 @@ static int hold_it(struct hold *hold)
                                 hold_tell_standing(hold, (char[HOLD_STANDING_BYTES]){ 0 }));
         see_off(hold);
         code = return_lock(hold) ? 0 : LEASE_EXIT_UNKNOWN;
-        hold_remove_record(hold);
         /* Else a message has already said what happened. */
         if (hold->tool->json || (code == 0 && !hold->lost))
                 tell(hold, false);
@@ -332,13 +349,16 @@ static int finish(struct hold *hold)
 {
         char text[512];
 
+        hold_close_gate(hold);
         if (!hold_read_record(hold))
                 return 0;
         (void)tool_fail(0, "%s: the process that held the lock was killed: its bound units are stopped, then it is released", hold->record.lock);
+        hold->timer = lease_new_timer();
+        if (hold->timer >= 0)
+                (void)tool_make_handle(hold->tool, hold->record.client, &hold->lease.dlock, text, sizeof(text));
+        (void)hold_read_marks(hold);
         see_off(hold);
-        if (clock_boottime_ms() < hold->record.deadline_ms && tool_make_handle(hold->tool, hold->record.client, &hold->lease.dlock, text, sizeof(text)) == 0)
-                (void)return_lock(hold);
-        hold_remove_record(hold);
+        (void)return_lock(hold);
         return 0;
 }
 
@@ -384,6 +404,7 @@ int command_hold(struct tool *tool, char **operands)
                 code = tool->finish ? finish(&hold) : hold_it(&hold);
         hold.hold = dlock_hold_free(hold.hold);
         hold.lease.dlock = dlock_free(hold.lease.dlock);
+        hold.former.dlock = dlock_free(hold.former.dlock);
         bound_end(&hold.bound);
         return code;
 }

@@ -2,15 +2,17 @@
  *
  * hold_get.c waits for the lock, and hold.c renews it. When the lock is lost, bound.c finds the bound units and ends
  * their processes in time. hold_record.c keeps a record, from which ExecStopPost= does the same for a killed hold.
- * hold_move.c decides when a host that is drained or ill gives the lock up. */
+ * It also has the gate. hold_move.c decides when the hold gives the lock up to another host. hold_state.c tells the
+ * cluster what the service does. hold_former.c releases a lock that the unit lost without a majority. */
 #pragma once
 
+#include "base/service_state.h"
 #include "bound.h"
 #include "dlockctl/lease/lease.h"
 #include "dlockctl/service/marks.h"
 
 /* Between two looks at the files of marks.h. */
-#define HOLD_MARKS_MS 500
+#define HOLD_MARKS_MS 200
 #define HOLD_STANDING_BYTES (DLOCK_NOTE_MAX + 64)
 
 enum hold_standing { HOLD_FIT, HOLD_ILL, HOLD_DRAINED };
@@ -43,9 +45,25 @@ struct hold {
 
         enum hold_standing standing;         /* at the last look */
         struct mark mark;                    /* of that standing */
-        bool requeues;                       /* the standing has changed while it waited */
+        bool requeues;                       /* the standing or the first state has changed while it waited */
         bool leaves;                         /* it gives the lock up, because another host can take it */
         uint64_t stay_ms;                    /* until then it keeps the lock although it is ill */
+        uint64_t granted_ms;                 /* 0: it waits */
+        char chosen[DLOCK_CLIENT_MAX + 1];   /* the waiter that a move wants in its place; "": none */
+        bool was_chosen;                     /* by a move, so an older mark does not count */
+
+        struct service_state service;        /* as the supervisor last wrote it */
+        bool is_supervised;                  /* the service has a supervisor, which may be stopped */
+        bool was_watched;                    /* the supervisor has run since the grant */
+        char first_state[SERVICE_STATE_BYTES];       /* of its request for the lock */
+        char told[SERVICE_STATE_BYTES];      /* the state that it last sent as the holder */
+        uint64_t tell_ms;                    /* it sends no other before then */
+
+        struct {
+                struct hold_record record;
+                struct dlock *dlock;         /* NULL: there is nothing to release */
+                bool is_asked;
+        } former;
 };
 
 /* --- hold_get.c --- */
@@ -59,16 +77,31 @@ int hold_new_client(struct hold *hold);
 
 /* --- hold_move.c --- */
 
-/* Sets standing and mark. True: the standing has changed. */
+/* Sets standing, mark and service. True: a hold that waits must enter the queue anew. */
 bool hold_read_marks(struct hold *hold);
 /* "this host is drained: new disk". Returns text. */
 const char *hold_tell_standing(const struct hold *hold, char text[HOLD_STANDING_BYTES]);
 /* After the grant, before the service starts. True: release the lock, because a better host waits. */
 bool hold_passes_on(struct hold *hold);
-/* While it holds the lock: reads the marks, and asks who could take the lock. Does not wait. */
+/* While it holds the lock: asks who could take the lock. Does not wait. */
 void hold_ask_for_successor(struct hold *hold);
 /* Takes an answer to that question, and may set leaves. */
 void hold_hear(struct hold *hold, const struct dlock_answer *answer);
+
+/* --- hold_state.c --- */
+
+/* The state with which it waits; "": none. Returns text. */
+const char *hold_first_state(const struct hold *hold, char text[SERVICE_STATE_BYTES]);
+/* These send the state if it has changed, and do not wait. */
+void hold_tell_state(struct hold *hold);
+void hold_tell_stopping(struct hold *hold, const char *unit);
+void hold_hear_of_state(struct hold *hold, const struct dlock_answer *answer);
+
+/* --- hold_former.c --- */
+
+void hold_former_begin(struct hold *hold);
+/* Takes the next step, and does not wait. */
+void hold_former_release(struct hold *hold);
 
 /* --- hold_record.c --- */
 
@@ -77,6 +110,13 @@ bool hold_write_record(const struct hold *hold);
 /* Fills record and bound. False: there is no record. */
 bool hold_read_record(struct hold *hold);
 void hold_remove_record(const struct hold *hold);
+/* The record becomes that of the former process: its units have stopped, but its lock was not released. */
+void hold_retire_record(const struct hold *hold);
+bool hold_read_former(const struct hold *hold, struct hold_record *ret_record);
+void hold_remove_former(const struct hold *hold);
+/* The units of the group can start only while the gate is open. False: failed, after a message. */
+bool hold_open_gate(const struct hold *hold);
+void hold_close_gate(const struct hold *hold);
 
 /* --- hold.c --- */
 

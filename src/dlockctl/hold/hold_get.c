@@ -90,8 +90,11 @@ static int take(struct hold *hold, const struct dlock_answer *answer)
         } else {
                 hold->record.deadline_ms = dlock_hold_get_deadline(hold->hold);
                 hold->record.margin_ms = hold->times.margin_ms;
-                if (!hold->stopped_by && dlock_hold_get_state(hold->hold) != DLOCK_LOST && hold_write_record(hold))
+                if (!hold->stopped_by && dlock_hold_get_state(hold->hold) != DLOCK_LOST && hold_write_record(hold) &&
+                    hold_open_gate(hold)) {
+                        hold->granted_ms = clock_boottime_ms();
                         return -1;
+                }
         }
         hold->hold = dlock_hold_free(hold->hold);
         (void)lease_release(&hold->lease, hold->record.token, hold->record.session, LEAVE_MS, &ignored);
@@ -110,6 +113,7 @@ static int try_once(struct hold *hold, uint64_t end_ms)
         int r = 0;
 
         (void)hold_read_marks(hold);
+        lease->state = hold_first_state(hold, hold->first_state);
         hold->requeues = false;
         was_ill = strncmp(hold->record.client, SERVICES_ILL, strlen(SERVICES_ILL)) == 0;
         hold->hopeless = was_ill != (hold->standing == HOLD_ILL) && hold_new_client(hold) != 0;

@@ -2,10 +2,12 @@
  *
  *   the host is    while it waits                  while it holds the lock, it gives it up if
  *   drained        it stays out of the queue       another hold is next, or shares the lock
- *   ill            its client id begins with ill-  the hold of a host that is not ill is next
+ *   unhealthy      its client id begins with ill-  the hold of a healthy host is next; or any hold, if the service is
+ *                                                  down here, and has had its time
+ *   any                                            "dlockctl service move" has chosen a hold that waits
  *
- * The cluster knows nothing of this, and grants the lock in the order of the queue. So an ill host that gets the lock
- * looks at the queue first, and passes the lock on. */
+ * The cluster knows nothing of this, and grants the lock in the order of the queue. So a hold that gets the lock looks
+ * at the queue first, and passes the lock on if a better hold waits. */
 #include <string.h>
 
 #include "base/clock.h"
@@ -13,34 +15,88 @@
 #include "report/services.h"
 
 #define ANSWER_MS 1000
-/* If an ill host gets the lock back within this time, it keeps it. Otherwise the service might run nowhere. */
+/* If an unhealthy host gets the lock back within this time, it keeps it. Otherwise the service might run nowhere. */
 #define PASS_MS 60000
+/* A service that is down everywhere changes its host at most this often. */
+#define TURN_MS 10000
+/* The supervisor writes the mark at each failure, and tries again within 5 s. */
+#define DOWN_MS 6000
+/* A restart of the supervisor takes less. */
+#define UNWATCHED_MS 3000
+
+/* --- this host --- */
+
+/* While its supervisor is stopped, a holder keeps the lock. But a host that gets the lock then would start nothing. */
+static bool read_state(struct hold *hold)
+{
+        struct service_state state;
+        struct mark line;
+        bool runs;
+
+        hold->is_supervised = mark_read_state(hold->tool->unit, &line);
+        service_state_parse(hold->is_supervised ? line.reason : "", &state);
+        /* A supervisor that runs always names the addresses. */
+        runs = *state.addresses;
+        if (!runs) {
+                (void)strcpy(state.addresses, hold->service.addresses);
+                (void)strcpy(state.outside, hold->service.outside);
+        }
+        hold->service = state;
+        hold->was_watched = hold->was_watched || (runs && hold->granted_ms != 0);
+        return !hold->is_supervised || runs || hold->was_watched || line.age_ms < UNWATCHED_MS;
+}
+
+static bool is_mark_new(const struct hold *hold)
+{
+        return hold->granted_ms != 0 && hold->mark.age_ms < clock_boottime_ms() - hold->granted_ms;
+}
 
 bool hold_read_marks(struct hold *hold)
 {
         enum hold_standing before = hold->standing;
+        char first[SERVICE_STATE_BYTES];
+        bool can_start;
 
         if (!hold->tool->unit)
                 return false;
-        if (mark_is_drained(&hold->mark))
+        can_start = read_state(hold);
+        if (mark_is_drained(&hold->mark)) {
                 hold->standing = HOLD_DRAINED;
-        else
-                hold->standing = mark_is_ill(hold->tool->unit, &hold->mark) ? HOLD_ILL : HOLD_FIT;
-        return hold->standing != before;
+        } else if (!can_start) {
+                hold->standing = HOLD_ILL;
+                hold->mark = (struct mark){ .reason = "its supervisor does not run" };
+        } else {
+                bool is_ill = mark_is_ill(hold->tool->unit, &hold->mark) && (!hold->was_chosen || is_mark_new(hold));
+
+                hold->standing = is_ill ? HOLD_ILL : HOLD_FIT;
+        }
+        return hold->standing != before || strcmp(hold_first_state(hold, first), hold->first_state) != 0;
 }
 
 const char *hold_tell_standing(const struct hold *hold, char text[HOLD_STANDING_BYTES])
 {
+        if (hold->standing == HOLD_FIT)
+                return strcpy(text, "\"dlockctl service move\" asks for that");
         (void)snprintf(text, HOLD_STANDING_BYTES, "%s%s%s",
-                       hold->standing == HOLD_DRAINED ? "this host is drained" : "the service is ill on this host",
+                       hold->standing == HOLD_DRAINED ? "this host is drained" : "the service is unhealthy on this host",
                        *hold->mark.reason ? ": " : "", hold->mark.reason);
         return text;
 }
 
+/* Even a host that is unhealthy too may be able to start it. */
+static bool is_down(const struct hold *hold)
+{
+        return hold->standing == HOLD_ILL && hold->mark.is_down && hold->mark.age_ms < DOWN_MS && is_mark_new(hold) &&
+               clock_boottime_ms() - hold->granted_ms >= TURN_MS;
+}
+
 static bool wants_to_leave(const struct hold *hold)
 {
-        return hold->standing == HOLD_DRAINED || (hold->standing == HOLD_ILL && clock_boottime_ms() >= hold->stay_ms);
+        return hold->standing == HOLD_DRAINED || is_down(hold) ||
+               (hold->standing == HOLD_ILL && clock_boottime_ms() >= hold->stay_ms);
 }
+
+/* --- the other hosts --- */
 
 /* The read is consistent. Otherwise a host that is cut off could stop its service for a waiter that has left. */
 static struct dlock_request question(const struct hold *hold, enum dlock_operation operation)
@@ -57,27 +113,63 @@ static bool is_shared_with_hold(const struct hold *hold, const struct dlock_answ
         return false;
 }
 
+static bool has_better_host(const struct hold *hold, const struct dlock_answer *queue)
+{
+        if (*hold->chosen && services_can_reach(queue, hold->chosen))
+                return true;
+        return wants_to_leave(hold) && services_has_successor(queue, hold->standing == HOLD_ILL && !is_down(hold));
+}
+
+/* --- while it holds the lock --- */
+
 void hold_hear(struct hold *hold, const struct dlock_answer *answer)
 {
-        if (!wants_to_leave(hold))
+        struct service_move move;
+
+        if (answer->operation == DLOCK_OP_QUEUE && has_better_host(hold, answer))
+                hold->leaves = true;
+        if (answer->operation != DLOCK_OP_SHOW)
                 return;
-        if (answer->operation == DLOCK_OP_QUEUE && services_has_successor(answer, hold->standing == HOLD_ILL))
-                hold->leaves = true;
-        if (answer->operation == DLOCK_OP_SHOW && hold->standing == HOLD_DRAINED && is_shared_with_hold(hold, answer))
-                hold->leaves = true;
+        if (strcmp(answer->lock, hold->record.lock) == 0) {
+                hold->leaves = hold->leaves || (hold->standing == HOLD_DRAINED && is_shared_with_hold(hold, answer));
+                return;
+        }
+        *hold->chosen = 0;
+        if (services_read_move(answer, &move) && move.token == hold->record.token)
+                (void)strcpy(hold->chosen, move.client);
 }
 
 void hold_ask_for_successor(struct hold *hold)
 {
         const struct dlock_request queue = question(hold, DLOCK_OP_QUEUE), holders = question(hold, DLOCK_OP_SHOW);
+        char lock[DLOCK_NAME_MAX + 1];
+        const struct dlock_request move = { .operation = DLOCK_OP_SHOW, .lock = lock, .timeout_ms = ANSWER_MS };
 
-        (void)hold_read_marks(hold);
-        if (!wants_to_leave(hold))
-                return;
-        (void)dlock_submit(hold->lease.dlock, &queue);
+        if (services_move_lock(hold->record.lock, lock))
+                (void)dlock_submit(hold->lease.dlock, &move);
+        if (wants_to_leave(hold) || *hold->chosen)
+                (void)dlock_submit(hold->lease.dlock, &queue);
         if (hold->standing == HOLD_DRAINED && hold->tool->slots > 1)
                 (void)dlock_submit(hold->lease.dlock, &holders);
         (void)dlock_process(hold->lease.dlock);
+}
+
+/* --- at the grant --- */
+
+/* The node has applied the grant, so it knows of a move that caused it. */
+static void find_chosen(struct hold *hold)
+{
+        char lock[DLOCK_NAME_MAX + 1];
+        const struct dlock_request request = { .operation = DLOCK_OP_SHOW, .lock = lock, .timeout_ms = ANSWER_MS };
+        struct dlock_answer answer;
+        struct service_move move;
+
+        if (!services_move_lock(hold->record.lock, lock) || dlock_ask(hold->lease.dlock, &request, &answer) < 0 ||
+            !services_read_move(&answer, &move))
+                return;
+        hold->was_chosen = strcmp(move.client, hold->record.client) == 0;
+        if (!hold->was_chosen)
+                (void)strcpy(hold->chosen, move.client);
 }
 
 bool hold_passes_on(struct hold *hold)
@@ -85,12 +177,19 @@ bool hold_passes_on(struct hold *hold)
         const struct dlock_request queue = question(hold, DLOCK_OP_QUEUE);
         struct dlock_answer answer;
         char text[HOLD_STANDING_BYTES];
+        bool passes;
 
-        (void)hold_read_marks(hold);
-        if (!wants_to_leave(hold) || dlock_ask(hold->lease.dlock, &queue, &answer) < 0 ||
-            !services_has_successor(&answer, hold->standing == HOLD_ILL))
+        if (!hold->tool->unit)
                 return false;
-        hold->stay_ms = clock_boottime_ms() + PASS_MS;
-        (void)tool_fail(0, "%s goes to the next host, because %s", hold->label, hold_tell_standing(hold, text));
-        return true;
+        find_chosen(hold);
+        (void)hold_read_marks(hold);
+        passes = (wants_to_leave(hold) || *hold->chosen) && dlock_ask(hold->lease.dlock, &queue, &answer) >= 0 &&
+                 has_better_host(hold, &answer);
+        if (passes && !*hold->chosen)
+                hold->stay_ms = clock_boottime_ms() + PASS_MS;
+        if (passes)
+                (void)tool_fail(0, "%s goes to the next host, because %s", hold->label, hold_tell_standing(hold, text));
+        *hold->chosen = 0;
+        hold->was_chosen = hold->was_chosen && !passes;
+        return passes;
 }

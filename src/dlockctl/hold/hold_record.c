@@ -5,6 +5,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/cleanup.h"
 #include "hold.h"
 
 #define RECORD_PATH_BYTES 4096
@@ -126,4 +127,55 @@ void hold_remove_record(const struct hold *hold)
 
         if (make_path(hold, PLACE_OF_UNIT, "hold", path))
                 (void)unlink(path);
+}
+
+/* --- files that only the hold of a unit has --- */
+
+static bool make_unit_path(const struct hold *hold, const char *suffix, char path[RECORD_PATH_BYTES])
+{
+        return hold->tool->unit && make_path(hold, PLACE_OF_UNIT, suffix, path);
+}
+
+void hold_retire_record(const struct hold *hold)
+{
+        char path[RECORD_PATH_BYTES], former[RECORD_PATH_BYTES];
+
+        if (!make_unit_path(hold, "hold", path) || !make_unit_path(hold, "lost", former) || rename(path, former) < 0)
+                hold_remove_record(hold);
+}
+
+bool hold_read_former(const struct hold *hold, struct hold_record *ret_record)
+{
+        char path[RECORD_PATH_BYTES];
+        _cleanup_fclose_ FILE *file = make_unit_path(hold, "lost", path) ? fopen(path, "re") : NULL;
+
+        return file && read_head(file, ret_record) && ret_record->token != 0;
+}
+
+void hold_remove_former(const struct hold *hold)
+{
+        char path[RECORD_PATH_BYTES];
+
+        if (make_unit_path(hold, "lost", path))
+                (void)unlink(path);
+}
+
+/* The gate is a link to the record, so it is also closed when the record is gone. */
+bool hold_open_gate(const struct hold *hold)
+{
+        char gate[RECORD_PATH_BYTES], record[RECORD_PATH_BYTES];
+
+        if (!make_unit_path(hold, "gate", gate) || !make_unit_path(hold, "hold", record) || symlink(record, gate) == 0 ||
+            errno == EEXIST)
+                return true;
+        (void)tool_fail(0, "%s: %s", gate, strerror(errno));
+        return false;
+}
+
+void hold_close_gate(const struct hold *hold)
+{
+        char gate[RECORD_PATH_BYTES];
+
+        if (make_unit_path(hold, "gate", gate))
+                (void)unlink(gate);
 }

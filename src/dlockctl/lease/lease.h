@@ -4,7 +4,7 @@
  *   waiting.c, callers.c   why a request waits, and whether it would wait for its own caller
  *   keeper.c               the process that renews for lock --hold-for
  *   spawn.c, tree.c        start a program, and stop all of its descendants
- *   bus.c, notify.c        talk to systemd without waiting for long */
+ *   notify.c               talks to systemd without waiting for long */
 #pragma once
 
 #include "base/id128.h"
@@ -62,6 +62,7 @@ struct lease {
         const struct lease_times *times;
         struct dlock *dlock;
         uint32_t pid;                        /* the process that will hold them; 0: this one */
+        const char *state;                   /* their first state; NULL or "": none */
         bool runs;                           /* a command. Else it tells at once for whom it waits, also when nobody watches, and the caller tries again */
 
         /* Waits until the handle has something to do, for at most timeout_ms (-1: no limit), and may set the next two. NULL: it only waits. */

@@ -243,7 +243,8 @@ static int get_once(struct lease *lease, uint64_t wait_ms, struct dlock_answer *
 {
         const struct tool *tool = lease->tool;
         struct dlock_request request = { .operation = DLOCK_OP_PREEMPT, .lock = lease->lock, .ttl_ms = lease->times->ttl_ms, .lock_delay_ms = lease->times->lock_delay_ms, .period_ms = tool->period_ms,
-                                               .wait_ms = wait_ms, .slots = tool->slots, .further = tool->further, .further_count = tool->further_count, .note = tool->note, .pid = lease->pid };
+                                               .wait_ms = wait_ms, .slots = tool->slots, .further = tool->further, .further_count = tool->further_count, .note = tool->note, .pid = lease->pid,
+                                               .state = lease->state };
         uint64_t begin_ms = clock_boottime_ms();
         int r;
 

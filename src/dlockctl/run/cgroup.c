@@ -18,7 +18,7 @@
 
 #include "base/cleanup.h"
 #include "base/unit.h"
-#include "dlockctl/lease/bus.h"
+#include "service/bus.h"
 
 #define DEPTH_MAX 16                         /* of directories that are kept open */
 

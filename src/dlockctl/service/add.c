@@ -1,90 +1,74 @@
-/* add.c - binds a unit to its lock.
+/* add.c - gives a service and its group a gate and a supervisor.
  *
- * The hold starts first, while the unit is not bound yet. So a service that runs goes on if this host gets the lock.
- * Each step can be repeated. */
-#include <assert.h>
+ * The hold starts first, while nothing has a gate yet. So a service that runs goes on if this host gets the lock.
+ * Otherwise the supervisor stops it. Each step can be repeated. */
+#include <errno.h>
 #include <poll.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/alloc.h"
 #include "base/clock.h"
-#include "base/floating.h"
-#include "base/name.h"
 #include "base/text.h"
 #include "marks.h"
 #include "service.h"
 
-#define HEAD "# Written by \"dlockctl service add\". \"dlockctl service remove\" deletes this file.\n"
-#define TIMES "[Service]\nEnvironment=\"SERVICE=" SERVICE_TIMES "\"\n"
-#define WANTED "%i.service dlock-check@%i.service"
-#define CHECK_BYTES_MAX 4096
+#define SYSTEMD_MS 25000
 /* For the hold to get the lock or a place in the queue. */
 #define PATIENCE_MS 30000
-
-static_assert(TOOL_ADDRESSES_MAX <= FLOATING_MAX, "dlock-address takes all of them");
+/* For the hold to tell the cluster what the supervisor says. A cluster with a node of 1.1.0 never shows that. */
+#define TELL_MS 2000
 
 struct add {
         struct tool *tool;
-        struct setup *setup;
-        char texts[PARTS][SERVICE_TEXT_BYTES];       /* of the drop-ins; "": none */
+        const struct setup *setup;
+        struct systemd systemd;
+        struct group group;
+        struct drop_ins gated;               /* of the group */
+        char texts[PARTS][SERVICE_TEXT_BYTES];       /* of the drop-ins; "": none. The group has that of the service */
         struct view view;
         bool is_drained, ran;
 };
 
-/* --- what is refused --- */
+/* --- the group --- */
 
-static int check_arguments(const struct tool *tool)
+/* With --again, the rest of the group still gets its gate. */
+static int find_group(struct add *add)
 {
-        const char *check = tool->service_check;
+        struct group *group = &add->group;
+        char unit[UNIT_NAME_BYTES];
 
-        if (check && strlen(check) > CHECK_BYTES_MAX)
-                return tool_fail(EXIT_USAGE, "invalid --check: expected up to %d bytes", CHECK_BYTES_MAX);
-        for (size_t size; check && *check; check += size + (check[size] != 0)) {
-                size = strcspn(check, "\n\t");
-                if (!name_is_clean_utf8(check, size))
-                        return tool_fail(EXIT_USAGE, "invalid --check: expected UTF-8 without control characters");
+        if (!systemd_runs()) {
+                drop_ins_add(&add->gated, add->setup->units[PART_SERVICE]);
+                return EXIT_YES;
         }
-        for (size_t i = 0; i < tool->address_count; i++) {
-                struct floating floating;
-                const char *problem = floating_parse(tool->addresses[i], &floating);
-
-                if (!problem && !tool->print)
-                        problem = floating_find(&floating);
-                if (problem)
-                        return tool_fail(EXIT_USAGE, "invalid --address %s: %s", tool->addresses[i], problem);
+        group_find(&add->systemd, add->setup->units[PART_SERVICE], group);
+        for (size_t i = 0; i < group->count; i++) {
+                group_find_gated(&add->systemd, group, group->members[i], unit);
+                drop_ins_add(&add->gated, unit);
         }
-        return EXIT_YES;
+        if (add->systemd.error)
+                return tool_fail(EXIT_USAGE, "cannot find the units of %s: systemd does not answer: %s",
+                                 add->setup->name, strerror(-add->systemd.error));
+        if (!*group->refused)
+                return EXIT_YES;
+        return tool_fail(add->tool->again && group->count > 0 ? EXIT_YES : EXIT_USAGE, "%s", group->problem);
 }
 
-static int check_unit(const struct setup *setup)
+/* The first member that is not stopped. NULL: there is none. */
+static const char *find_running(struct add *add)
 {
-        const char *unit = setup->units[PART_SERVICE], *value = systemctl_get(unit, "LoadState");
+        for (size_t i = 0; i < add->group.count; i++) {
+                struct unit unit = { .phase = UNIT_ACTIVE };
 
-        if (strcmp(value, "not-found") == 0)
-                return tool_fail(EXIT_USAGE, "this host has no unit %s: expected an installed service", unit);
-        if (strcmp(value, "loaded") != 0)
-                return tool_fail(EXIT_USAGE, "systemd cannot start %s: its state is %s", unit, value);
-        if (strncmp(setup->lock, "dlock/", strlen("dlock/")) == 0)
-                return tool_fail(EXIT_USAGE, "%s would follow the lock %s, but such names belong to dlock itself", unit,
-                                 setup->lock);
-        if (strncmp(systemctl_get(unit, "SourcePath"), "/etc/init.d/", strlen("/etc/init.d/")) == 0)
-                return tool_fail(EXIT_USAGE, "%s is only an init script: expected a service with a unit file", unit);
-        value = systemctl_get(unit, "TriggeredBy");
-        if (*value)
-                return tool_fail(EXIT_USAGE, "%s is started by %s, not by a lock: expected a service without a socket, "
-                                 "timer or path unit; dlock-jobs(7) is for timers", unit, value);
-        if (strcmp(systemctl_get(setup->units[PART_HOLD], "LoadState"), "loaded") != 0)
-                return tool_fail(EXIT_USAGE, "systemd cannot load %s: expected the units of dlockctl",
-                                 setup->units[PART_HOLD]);
-        return EXIT_YES;
-}
-
-static bool runs(const struct setup *setup)
-{
-        const char *state = systemctl_get(setup->units[PART_SERVICE], "ActiveState");
-
-        return strcmp(state, "inactive") != 0 && strcmp(state, "failed") != 0;
+                (void)strcpy(unit.name, add->group.members[i]);
+                systemd_retry(&add->systemd);
+                systemd_get_units(&add->systemd, &unit, 1);
+                if (!unit_is_off(&unit))
+                        return add->group.members[i];
+        }
+        return NULL;
 }
 
 /* If this host cannot get the lock, the service must stop here. That is wrong if no other host runs it. */
@@ -97,7 +81,7 @@ static int check_lock(struct add *add)
 
         if (code)
                 return code;
-        add->ran = runs(setup);
+        add->ran = find_running(add);
         services_add(add->view.services, setup->name, setup->lock);
         code = tool_request(add->tool, &show, &answer);
         if (code > EXIT_NO)
@@ -133,38 +117,44 @@ static void compose(struct add *add)
 {
         const struct tool *tool = add->tool;
         const struct setup *setup = add->setup;
-        const char *hold = setup->units[PART_HOLD];
-        const char *wanted = tool->address_count > 0 ? WANTED " dlock-address@%i.service" : WANTED;
-        char *text = add->texts[PART_SERVICE];
+        char *check = add->texts[PART_CHECK], *address = add->texts[PART_ADDRESS];
 
-        text_add(text, SERVICE_TEXT_BYTES, HEAD "%s%s[Unit]\nBindsTo=%s\nAfter=%s\n",
-                 *setup->links ? "# It also puts these links back.\n" : "", setup->links, hold, hold);
-
-        /* On a host that waits, "systemctl stop" of the service cancels the job of Wants=. The host would then hold the
-         * lock and run nothing. So the hold also starts the units when it gets the lock. */
-        text_add(add->texts[PART_HOLD], SERVICE_TEXT_BYTES,
-                 HEAD "[Unit]\nWants=%s\n" TIMES "ExecStartPost=-+systemctl start --no-block %s\n", wanted, wanted);
-
-        text = add->texts[PART_CHECK];
-        if (tool->service_check) {
-                text_add(text, SERVICE_TEXT_BYTES, HEAD "[Service]\nEnvironment=\"CHECK=");
-                add_escaped(text, tool->service_check);
-                text_add(text, SERVICE_TEXT_BYTES, "\"\n");
+        text_add(add->texts[PART_SERVICE], SERVICE_TEXT_BYTES,
+                 SERVICE_HEAD "[Unit]\nConditionPathExists=" GROUP_GATE "\nStopPropagatedFrom=%s\n", setup->name,
+                 setup->units[PART_HOLD]);
+        /* This keeps the service loaded while it is stopped, so that the hold and the supervisor find the group. */
+        (void)strcpy(add->texts[PART_HOLD], SERVICE_HOLD_ALONE "[Unit]\nPropagatesStopTo=%i.service\n");
+        if (tool->again) {
+                (void)drop_in_read(setup->units[PART_CHECK], check);
+                (void)drop_in_read(setup->units[PART_ADDRESS], address);
         }
-
-        text = add->texts[PART_ADDRESS];
+        if (tool->service_check) {
+                text_add(check, SERVICE_TEXT_BYTES, SERVICE_HEAD "[Service]\nEnvironment=\"CHECK=");
+                add_escaped(check, tool->service_check);
+                text_add(check, SERVICE_TEXT_BYTES, "\"\n");
+        }
         for (size_t i = 0; i < tool->address_count; i++)
-                text_add(text, SERVICE_TEXT_BYTES, "%s%s%s", i == 0 ? HEAD "[Service]\nEnvironment=\"ADDRESS=" : " ",
-                         tool->addresses[i], i + 1 == tool->address_count ? "\"\n" : "");
+                text_add(address, SERVICE_TEXT_BYTES, "%s%s%s",
+                         i == 0 ? SERVICE_HEAD "[Service]\nEnvironment=\"ADDRESS=" : " ", tool->addresses[i],
+                         i + 1 == tool->address_count ? "\"\n" : "");
 }
 
-static unsigned parts_of(const struct add *add)
+static bool changes(const struct add *add, enum part part)
 {
-        unsigned parts = 0;
+        char old[SERVICE_TEXT_BYTES];
 
-        for (enum part part = 0; part < PARTS; part++)
-                parts |= *add->texts[part] ? 1U << part : 0;
-        return parts;
+        (void)drop_in_read(add->setup->units[part], old);
+        return strcmp(old, add->texts[part]) != 0;
+}
+
+static void tell(const struct add *add, const char *host, const char *line)
+{
+        struct drop_ins files = add->gated;
+
+        for (enum part part = PART_HOLD; part < PARTS; part++)
+                if (*add->texts[part])
+                        drop_ins_add(&files, add->setup->units[part]);
+        service_tell(add->tool, add->setup, &files, &add->group, host, "%s", line);
 }
 
 static void print_files(const struct add *add)
@@ -172,35 +162,69 @@ static void print_files(const struct add *add)
         char path[PATH_MAX];
 
         if (add->tool->json) {
-                service_tell(add->tool, add->setup, parts_of(add), NULL, "%s", "");
+                tell(add, NULL, "");
                 return;
         }
-        for (enum part part = 0; part < PARTS; part++)
+        for (size_t i = 0; i < add->gated.count; i++)
+                (void)printf("%s%s\n%s", i > 0 ? "\n" : "", drop_in_path(add->gated.units[i], path),
+                             add->texts[PART_SERVICE]);
+        for (enum part part = PART_HOLD; part < PARTS; part++)
                 if (*add->texts[part])
-                        (void)printf("%s%s\n%s", part > 0 ? "\n" : "", setup_path(add->setup, part, path),
-                                     add->texts[part]);
+                        (void)printf("\n%s\n%s", drop_in_path(add->setup->units[part], path), add->texts[part]);
 }
 
-/* A check or an address that changes stops first, while systemd still has its old settings. */
+/* An address that changes stops first, while systemd still has its old settings. */
 static int write_part(const struct add *add, enum part part)
 {
-        const struct setup *setup = add->setup;
-        char old[SERVICE_TEXT_BYTES], path[PATH_MAX];
+        const char *unit = add->setup->units[part];
+        char path[PATH_MAX];
         int code = EXIT_YES;
 
-        (void)setup_read(setup, part, old);
-        if (strcmp(old, add->texts[part]) == 0)
+        if (!changes(add, part))
                 return EXIT_YES;
-        if (part == PART_CHECK || part == PART_ADDRESS)
-                code = SYSTEMCTL("stop", setup->units[part]);
-        if (part == PART_CHECK)
-                (void)unlink(mark_ill_path(setup->name, path));
+        if (part == PART_ADDRESS)
+                code = SYSTEMCTL("stop", unit);
+        if (part != PART_HOLD)
+                (void)unlink(mark_path(add->setup->name, "", path));
         if (code == EXIT_YES)
-                code = setup_write(setup, part, add->texts[part]);
+                code = drop_in_write(unit, add->texts[part]);
         if (code == EXIT_YES && !*add->texts[part])
-                (void)tool_fail(0, "deleted %s, because this command has no %s", setup_path(setup, part, path),
+                (void)tool_fail(0, "deleted %s, because this command has no %s", drop_in_path(unit, path),
                                 part == PART_CHECK ? "--check" : "--address");
         return code;
+}
+
+/* systemd knows the relations of a unit only while it is loaded. So a unit that is not keeps its gate. */
+static int release_former_members(struct add *add)
+{
+        struct drop_ins before = { .count = 0 };
+        int code = EXIT_YES;
+
+        drop_ins_find_gated(&before, add->setup);
+        systemd_retry(&add->systemd);
+        for (size_t i = 0; code == EXIT_YES && i < before.count; i++) {
+                const char *unit = before.units[i];
+
+                if (group_has(&add->group, unit) ||
+                    !unit_has(&add->systemd, add->setup->units[PART_HOLD], "PropagatesStopTo", unit))
+                        continue;
+                code = drop_in_write(unit, "");
+                if (code == EXIT_YES)
+                        (void)tool_fail(0, "%s is no longer in the group of %s, and may start on any host", unit,
+                                        add->setup->name);
+        }
+        return code;
+}
+
+static int write_files(struct add *add)
+{
+        int code = upgrade_restore_links(add->setup);
+
+        for (size_t i = 0; code == EXIT_YES && i < add->gated.count; i++)
+                code = drop_in_write(add->gated.units[i], add->texts[PART_SERVICE]);
+        for (enum part part = PART_HOLD; code == EXIT_YES && part < PARTS; part++)
+                code = write_part(add, part);
+        return code || add->tool->again ? code : release_former_members(add);
 }
 
 /* --- the steps --- */
@@ -228,14 +252,13 @@ static int wait_for_hold(struct add *add)
         }
 }
 
-/* The first drop-in has no Wants=, which would start the service before it is bound. A failure changes nothing. */
+/* A failure changes nothing. */
 static int start_hold(struct add *add)
 {
-        const struct setup *setup = add->setup;
-        const char *hold = setup->units[PART_HOLD];
-        bool is_new = !setup_read(setup, PART_HOLD, (char[SERVICE_TEXT_BYTES]){ 0 });
+        const char *hold = add->setup->units[PART_HOLD];
+        bool is_new = !drop_in_read(hold, (char[SERVICE_TEXT_BYTES]){ 0 });
         bool holds = systemctl_is(hold, "active"), waits = systemctl_is(hold, "activating");
-        int code = is_new ? setup_write(setup, PART_HOLD, HEAD TIMES) : EXIT_YES;
+        int code = is_new ? drop_in_write(hold, SERVICE_HOLD_ALONE) : EXIT_YES;
 
         if (code == EXIT_YES)
                 code = SYSTEMCTL("daemon-reload");
@@ -248,96 +271,230 @@ static int start_hold(struct add *add)
                 return code;
         if (!holds && !waits)
                 (void)SYSTEMCTL("stop", hold);
-        if (setup_write(setup, PART_HOLD, "") == EXIT_YES)
+        if (drop_in_write(hold, "") == EXIT_YES)
                 (void)SYSTEMCTL("daemon-reload");
         return code;
 }
 
-static int bind_unit(struct add *add)
+/* A hold of 1.1.0 makes no gate, and would get the lock but start nothing. The link leads nowhere while it waits. */
+static int make_gate(const struct setup *setup)
+{
+        char gate[PATH_MAX], record[PATH_MAX];
+
+        (void)snprintf(gate, sizeof(gate), GROUP_GATE, setup->name);
+        (void)snprintf(record, sizeof(record), "dlock-hold@%s.hold", setup->name);
+        if (symlink(record, gate) < 0 && errno != EEXIST)
+                return tool_fail(EXIT_USAGE, "cannot make %s: %s", gate, strerror(errno));
+        return EXIT_YES;
+}
+
+/* --again also serves upgrades of the package. They must neither enable what the administrator has disabled, nor end
+ * a maintenance, in which the supervisor is stopped and the hold runs. */
+static int put_in_force(struct add *add)
 {
         const struct setup *setup = add->setup;
-        const char *hold = setup->units[PART_HOLD], *unit = setup->units[PART_SERVICE];
-        int code = EXIT_YES;
+        const char *hold = setup->units[PART_HOLD], *supervisor = setup->units[PART_CHECK];
+        bool waits = systemctl_is(hold, "activating"), runs = waits || systemctl_is(hold, "active");
+        bool enables = !add->tool->again || setup_has_link(setup, "dlock-hold-boot@");
+        bool starts = !add->tool->again || (runs ? changes(add, PART_HOLD) : enables || setup_has_link(setup, "dlock-check@"));
+        int code = runs ? make_gate(setup) : EXIT_YES;
 
-        for (enum part part = 0; code == EXIT_YES && part < PARTS; part++)
-                code = write_part(add, part);
         if (code == EXIT_YES)
-                code = SYSTEMCTL("enable", "--no-reload", hold);
-        if (code == EXIT_YES)
-                code = links_disable(setup);
+                code = write_files(add);
+        if (code == EXIT_YES && enables)
+                code = SYSTEMCTL("enable", "--no-reload", supervisor);
+        if (code == EXIT_YES && enables)
+                code = SYSTEMCTL("disable", "--no-reload", hold);
         setup_sync();
         if (code == EXIT_YES)
                 code = SYSTEMCTL("daemon-reload");
-        /* systemd does not stop a unit that is bound to a hold that waits. From now on it would not start it. */
-        if (code == EXIT_YES && runs(setup) && !systemctl_is(hold, "active"))
-                code = SYSTEMCTL("stop", unit);
-        /* If the hold runs already, this still starts the units that it wants. */
-        return code ? code : SYSTEMCTL("start", "--no-block", hold);
+        if (code == EXIT_YES)
+                code = SYSTEMCTL(starts ? "restart" : "try-restart", supervisor);
+        /* Only the new program tells the cluster the state of the service. */
+        if (code == EXIT_YES && waits && upgrade_runs_old_program(hold) && systemctl_is(hold, "activating"))
+                code = SYSTEMCTL("restart", "--no-block", hold);
+        return code;
 }
 
-/* Other units that start the service would wait for the lock, and the boot would not finish. */
-static void warn_of_others(const struct setup *setup)
-{
-        const char *unit = setup->units[PART_SERVICE], *others = systemctl_get(unit, "RequiredBy");
+/* --- the result --- */
 
-        if (!*others)
-                others = systemctl_get(unit, "WantedBy");
-        if (*others && strcmp(others, setup->units[PART_HOLD]) != 0)
-                (void)tool_fail(0, "these units start %s, and may now wait for its lock: %s", unit, others);
+static void read_state(const struct setup *setup, struct service_state *ret_state)
+{
+        struct mark line = { .reason = "" };
+
+        (void)mark_read_state(setup->units[PART_HOLD], &line);
+        service_state_parse(line.reason, ret_state);
+}
+
+/* Waits until the holder has started the service or has failed to, or until a standby has stopped it. */
+static bool wait_for_supervisor(struct add *add, struct service_state *ret_state)
+{
+        uint64_t end_ms = clock_boottime_ms() + SERVICE_START_MS;
+
+        for (;;) {
+                bool holds, is_settled;
+
+                systemd_retry(&add->systemd);
+                holds = unit_has(&add->systemd, add->setup->units[PART_HOLD], "ActiveState", "active");
+                read_state(add->setup, ret_state);
+                is_settled = ret_state->phase == SERVICE_RUNNING || ret_state->phase == SERVICE_STOPPED ||
+                             ret_state->phase == SERVICE_FAILING;
+                if ((holds ? is_settled : !find_running(add)) || clock_boottime_ms() >= end_ms)
+                        return holds;
+                (void)poll(NULL, 0, SERVICE_POLL_MS);
+        }
+}
+
+/* So that the next command sees what this one says. */
+static void wait_for_cluster(struct add *add, bool holds, const struct service_state *state)
+{
+        const struct service *service = add->view.services->all;
+        uint64_t end_ms = clock_boottime_ms() + TELL_MS;
+
+        while (view_read(add->tool, &add->view) == EXIT_YES && clock_boottime_ms() < end_ms) {
+                const struct service_host *here = view_find_here(&add->view, holds ? &service->holders : &service->next);
+
+                if (here ? here->state.phase == state->phase && strcmp(here->state.addresses, state->addresses) == 0
+                         : add->is_drained)
+                        return;
+                (void)poll(NULL, 0, SERVICE_POLL_MS);
+        }
+}
+
+static void warn(const struct add *add)
+{
+        char text[SERVICES_WARNING_BYTES];
+
+        for (size_t at = 0; services_next_warning(add->view.services->all, &at, text);)
+                (void)tool_fail(0, "%s", text);
+        if (add->view.voters == 2)
+                (void)tool_fail(0, "the cluster has two voters, so %s stops if either host fails, even the standby. "
+                                "A witness on a third host prevents that: run \"dlockctl invite --witness\"",
+                                add->setup->name);
+}
+
+static int conclude_as_holder(const struct add *add, const struct service_state *state)
+{
+        char line[1024] = "";
+
+        if (state->phase == SERVICE_RUNNING)
+                text_add(line, sizeof(line), "%s runs on this host.%s", add->setup->name,
+                         add->view.services->all->next.count > 0 ? "" : " Run the same command on the others.");
+        else
+                text_add(line, sizeof(line), "This host has the lock, but %s is %s%s%s.", add->setup->name,
+                         service_phase_name(state->phase), *state->reason ? ": " : "", state->reason);
+        tell(add, add->view.here, line);
+        return state->phase == SERVICE_RUNNING ? EXIT_YES : EXIT_NO;
+}
+
+static int conclude_as_standby(struct add *add)
+{
+        const struct service *service = add->view.services->all;
+        const struct service_host *holder = view_find_other(&add->view, &service->holders);
+        const struct service_host *place = view_find_here(&add->view, &service->next);
+        const char *left = find_running(add);
+        char line[1024] = "";
+
+        if (!holder)
+                text_add(line, sizeof(line), "%s runs nowhere now", service->name);
+        else if (holder->state.phase == SERVICE_RUNNING)
+                text_add(line, sizeof(line), "%s runs on %s", service->name, holder->name);
+        else
+                text_add(line, sizeof(line), "%s is %s on %s", service->name, service_phase_name(holder->state.phase),
+                         holder->name);
+        if (left)
+                text_add(line, sizeof(line), ", but %s has not stopped here yet", left);
+        else if (add->ran)
+                text_add(line, sizeof(line), "%s", holder ? ", so it was stopped here" : ", and was stopped here");
+        if (add->is_drained)
+                text_add(line, sizeof(line), ". This host is drained.");
+        else
+                text_add(line, sizeof(line), ". This host %s.",
+                         place && place == service->next.all ? "is next" : "waits in line");
+        tell(add, holder ? holder->name : NULL, line);
+        return left ? EXIT_NO : EXIT_YES;
 }
 
 static int conclude(struct add *add)
 {
-        const struct setup *setup = add->setup;
-        const struct service *service = add->view.services->all;
-        const struct service_host *holder, *place;
-        bool holds = systemctl_is(setup->units[PART_HOLD], "active");
-        bool has_failed = holds && SYSTEMCTL("start", setup->units[PART_SERVICE]) != EXIT_YES;
+        struct service_state state;
+        bool holds = wait_for_supervisor(add, &state);
 
-        (void)view_read(add->tool, &add->view);
-        holder = view_find_other(&add->view, &service->holders);
-        place = view_find_here(&add->view, &service->next);
-        if (holds)
-                service_tell(add->tool, setup, parts_of(add), add->view.here, "%s %s on this host.%s", setup->name,
-                             has_failed ? "has failed" : "runs",
-                             service->next.count > 0 ? "" : " Run the same command on the others.");
-        else
-                service_tell(add->tool, setup, parts_of(add), holder ? holder->name : NULL,
-                             "%s runs %s%s%s. This host %s.", setup->name,
-                             holder ? "on " : "nowhere now", holder ? holder->name : "",
-                             !add->ran ? "" : holder ? ", so it was stopped here" : ", and was stopped here",
-                             add->is_drained ? "is drained" : place == service->next.all ? "is next" : "waits in line");
-        return has_failed ? EXIT_NO : EXIT_YES;
+        wait_for_cluster(add, holds, &state);
+        warn(add);
+        return holds ? conclude_as_holder(add, &state) : conclude_as_standby(add);
 }
 
-int service_add(struct tool *tool, struct setup *setup)
-{
-        struct add add = { .tool = tool, .setup = setup, .is_drained = mark_is_drained(&(struct mark){ .age_ms = 0 }) };
-        int code = check_arguments(tool);
+/* --- the command --- */
 
-        if (code == EXIT_YES && systemd_runs())
-                code = check_unit(setup);
-        if (code == EXIT_YES && systemd_runs())
-                code = service_check_options(tool, setup);
-        if (code == EXIT_YES)
-                code = links_collect(setup);
+/* It needs no cluster, because an upgrade may be restarting the node. */
+static int add_again(struct add *add)
+{
+        char line[1024] = "";
+        int code = put_in_force(add);
+
         if (code)
                 return code;
-        compose(&add);
-        if (tool->print) {
-                print_files(&add);
+        tell(add, NULL, text_add(line, sizeof(line), "The gate and the supervisor of %s are set up.", add->setup->name));
+        return *add->group.refused ? EXIT_NO : EXIT_YES;
+}
+
+static int add_anew(struct add *add)
+{
+        const struct tool *tool = add->tool;
+        int code = check_lock(add);
+
+        if (code == EXIT_YES)
+                code = service_check_members(tool);
+        if (code == EXIT_YES && tool->service_check && *tool->service_check && changes(add, PART_CHECK) &&
+            systemctl_is(add->setup->units[PART_SERVICE], "active"))
+                code = service_try_check(tool, add->setup, add->texts[PART_CHECK]);
+        if (code == EXIT_YES)
+                code = start_hold(add);
+        if (code == EXIT_YES)
+                code = put_in_force(add);
+        return code ? code : conclude(add);
+}
+
+static int check_request(struct add *add)
+{
+        const struct setup *setup = add->setup;
+        int code;
+
+        if (add->tool->again && !drop_in_read(setup->units[PART_HOLD], (char[SERVICE_TEXT_BYTES]){ 0 }))
+                return tool_fail(EXIT_NO, "%s was not added on this host: run \"dlockctl service add %s\"", setup->name,
+                                 setup->name);
+        if (add->tool->again)
                 return EXIT_YES;
-        }
+        code = service_check_arguments(add->tool, setup);
+        if (code || !systemd_runs())
+                return code;
+        code = service_check_unit(&add->systemd, setup);
+        return code ? code : service_check_options(add->tool, setup);
+}
+
+int service_add(struct tool *tool, const struct setup *setup)
+{
+        _cleanup_free_ struct add *add = alloc_zeroed(1, sizeof(*add));
+        int code;
+
+        add->tool = tool;
+        add->setup = setup;
+        add->systemd.patience_ms = SYSTEMD_MS;
+        add->is_drained = mark_is_drained(&(struct mark){ .age_ms = 0 });
         (void)umask(022);
-        code = check_lock(&add);
+        compose(add);
+        /* systemd must know the mounts and parts that the administrator has just written. */
+        code = tool->print ? EXIT_YES : SYSTEMCTL("daemon-reload");
         if (code == EXIT_YES)
-                code = start_hold(&add);
+                code = check_request(add);
         if (code == EXIT_YES)
-                code = bind_unit(&add);
-        if (code == EXIT_YES) {
-                warn_of_others(setup);
-                code = conclude(&add);
-        }
-        view_close(&add.view);
+                code = find_group(add);
+        if (code == EXIT_YES && tool->print)
+                print_files(add);
+        else if (code == EXIT_YES)
+                code = tool->again ? add_again(add) : add_anew(add);
+        view_close(&add->view);
+        systemd_done(&add->systemd);
         return code;
 }

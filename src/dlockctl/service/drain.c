@@ -21,18 +21,16 @@
 
 /* A hold that has just given its service up needs a second to wait for it again. */
 #define SUCCESSOR_MS 2000
-/* For a hold to act on the file, and for the lease of a dead waiter to end. */
-#define PATIENCE_MS 15000
 
 const char drain_details[] =
         "\n"
-        "Run it as root before maintenance. It waits until other hosts have the services.\n"
-        "A service with nowhere to go stays, and the exit status is 1. This host takes no\n"
-        "services until undrain, also after a reboot.\n"
+        "Run it as root before maintenance. It waits until the services run on other\n"
+        "hosts. If one has nowhere to go or does not start there, the exit status is 1.\n"
+        "This host takes no services until undrain, also after a reboot.\n"
         "\n"
         "  --reason TEXT           tell people why (up to 255 bytes)\n"
         "\n"
-        "--json: service, moved, host, after_ms, in one object per service.\n";
+        "--json: service, moved, host, after_ms, state, in one object per service.\n";
 
 const char undrain_details[] = "\nRun it as root. Nothing moves back by itself. --json: drained.\n";
 
@@ -41,6 +39,7 @@ struct progress {
         bool was_here, is_told;
         bool had_ended;                      /* at the last look, its hold was neither active nor stopping */
         uint64_t since_ms;                   /* of the present wait */
+        struct arrival arrival;
 };
 
 struct drain {
@@ -110,66 +109,38 @@ static int catch_up(const struct tool *tool, struct view *view)
 
 /* --- the holds --- */
 
-static const char *hold_of(const struct service *service, char unit[SERVICE_UNIT_BYTES])
+static const char *hold_of(const struct service *service, char unit[UNIT_NAME_BYTES])
 {
-        (void)snprintf(unit, SERVICE_UNIT_BYTES, "dlock-hold@%.230s.service", service->name);
+        (void)snprintf(unit, UNIT_NAME_BYTES, "dlock-hold@%.230s.service", service->name);
         return unit;
 }
 
-/* An upgrade leaves the holds running, and older programs do not look for the file. */
-static bool runs_former_program(const char *unit)
-{
-        char path[64], program[PATH_MAX] = "";
-
-        (void)snprintf(path, sizeof(path), "/proc/%.20s/exe", systemctl_get(unit, "MainPID"));
-        return readlink(path, program, sizeof(program) - 1) > 0 && strstr(program, " (deleted)");
-}
-
+/* Holds of 1.0.0 do not look for the file. */
 static void restart_former_holds(const struct view *view)
 {
-        char unit[SERVICE_UNIT_BYTES];
+        char unit[UNIT_NAME_BYTES];
 
         for (size_t i = 0; systemd_runs() && i < view->services->count; i++) {
                 const struct service *service = &view->services->all[i];
                 bool can_leave = view_find_here(view, &service->holders) ? service->movable
                                                                          : view_find_here(view, &service->next) != NULL;
 
-                if (can_leave && runs_former_program(hold_of(service, unit)))
+                if (can_leave && upgrade_runs_old_program(hold_of(service, unit)))
                         (void)SYSTEMCTL("restart", "--no-block", unit);
         }
 }
 
-/* host has the lock now, or is NULL. problem is NULL if the service has moved. */
-static void tell(struct drain *drain, const struct service *service, const char *host, const char *problem)
+static void tell(struct drain *drain, const struct service *service, const struct service_host *holder,
+                 const char *problem)
 {
-        uint64_t after_ms = clock_boottime_ms() - drain->begin_ms;
-        char line[1024], after[48];
-
-        if (problem)
+        if (arrival_tell(drain->tool, service->name, holder, drain->begin_ms, problem) != EXIT_YES)
                 drain->code = EXIT_NO;
-        if (drain->tool->json) {
-                struct json_object *object = json_object_new_object();
-
-                json_object_object_add(object, "service", json_object_new_string(service->name));
-                json_object_object_add(object, "moved", json_object_new_boolean(!problem));
-                json_object_object_add(object, "host", tool_json_text(host));
-                json_object_object_add(object, "after_ms", json_object_new_uint64(after_ms));
-                tool_put_json(object);
-        } else {
-                if (problem)
-                        (void)snprintf(line, sizeof(line), "%s: %s", service->name, problem);
-                else
-                        (void)snprintf(line, sizeof(line), "%s: %s has it after %s", service->name, host,
-                                       tool_duration(after_ms, after));
-                tool_print_line(line);
-        }
-        (void)fflush(stdout);
 }
 
 /* A service may take its own time to stop. If its hold has just ended, the next reading shows that. */
 static bool is_leaving(const struct service *service, struct progress *progress)
 {
-        char unit[SERVICE_UNIT_BYTES];
+        char unit[UNIT_NAME_BYTES];
         const char *state = systemd_runs() ? systemctl_get(hold_of(service, unit), "ActiveState") : "active";
 
         if (strcmp(state, "deactivating") == 0)
@@ -185,13 +156,13 @@ static bool judge_held(struct drain *drain, const struct service *service, struc
 {
         bool can_go = service->movable || view_find_other(&drain->view, &service->holders);
 
-        if (clock_boottime_ms() - progress->since_ms < (can_go ? PATIENCE_MS : SUCCESSOR_MS))
+        if (clock_boottime_ms() - progress->since_ms < (can_go ? SERVICE_PATIENCE_MS : SUCCESSOR_MS))
                 return false;
         if (is_leaving(service, progress)) {
                 progress->since_ms = clock_boottime_ms();
                 return false;
         }
-        tell(drain, service, drain->view.here,
+        tell(drain, service, view_find_here(&drain->view, &service->holders),
              can_go ? "stays here, because its dlock-hold@ unit does not give it up"
              : service->blocked ? "stays here, because no other host can take it: another client waits first"
                                 : "stays here, because no other host can take it");
@@ -202,7 +173,7 @@ static bool judge_held(struct drain *drain, const struct service *service, struc
 static bool judge(struct drain *drain, const struct service *service, struct progress *progress)
 {
         const struct service_host *other = view_find_other(&drain->view, &service->holders);
-        bool is_late = clock_boottime_ms() - progress->since_ms >= PATIENCE_MS;
+        bool is_late = clock_boottime_ms() - progress->since_ms >= SERVICE_PATIENCE_MS;
 
         if (progress->is_told)
                 return true;
@@ -212,8 +183,10 @@ static bool judge(struct drain *drain, const struct service *service, struct pro
         } else if (!progress->was_here) {
                 return is_late || !view_find_here(&drain->view, &service->next);
         } else if (other) {
-                tell(drain, service, other->name, NULL);
-                progress->is_told = true;
+                progress->since_ms = clock_boottime_ms();
+                progress->is_told = arrival_is_over(&progress->arrival, other);
+                if (progress->is_told)
+                        tell(drain, service, other, NULL);
         } else if (is_late || service->next.count == 0) {
                 tell(drain, service, NULL, "was stopped here, but no other host has it yet");
                 progress->is_told = true;

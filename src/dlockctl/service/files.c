@@ -18,76 +18,48 @@
 static bool set_name(struct setup *setup, const char *unit)
 {
         static const char *const templates[PARTS] = { "", "dlock-hold@", "dlock-check@", "dlock-address@" };
-        const char *dot = strrchr(unit, '.');
-        size_t size = dot && strcmp(dot, ".service") == 0 ? (size_t)(dot - unit) : strlen(unit);
+        size_t size = strlen(unit) - (unit_is_kind(unit, ".service") ? strlen(".service") : 0);
 
         if (size == 0 || size > NAME_BYTES_MAX || unit[strspn(unit, UNIT_LETTERS)] || strchr("-.@", unit[0]) ||
             strchr("-@", unit[size - 1]))
                 return false;
         (void)snprintf(setup->name, sizeof(setup->name), "%.*s", (int)size, unit);
         for (enum part part = 0; part < PARTS; part++)
-                (void)snprintf(setup->units[part], SERVICE_UNIT_BYTES, "%s%.200s.service", templates[part],
-                               setup->name);
-        links_recall(setup);
+                (void)snprintf(setup->units[part], UNIT_NAME_BYTES, "%s%.200s.service", templates[part], setup->name);
         return services_lock_of(setup->name, setup->lock);
-}
-
-/* "add" deletes the aliases of a unit together with its other links. People still use them. */
-static void find_former_alias(struct setup *setup)
-{
-        struct setup other;
-        glob_t found = { 0 };
-
-        (void)glob(SERVICES_UNITS "/*.service.d/" DROP_IN, 0, NULL, &found);
-        for (size_t i = 0; i < found.gl_pathc; i++) {
-                char *unit = found.gl_pathv[i] + strlen(SERVICES_UNITS "/");
-
-                unit[strlen(unit) - strlen(".d/" DROP_IN)] = 0;
-                if (set_name(&other, unit) && links_have(&other, setup->units[PART_SERVICE])) {
-                        *setup = other;
-                        break;
-                }
-        }
-        globfree(&found);
 }
 
 int setup_find(const char *typed, struct setup *ret_setup)
 {
-        const char *unit = ret_setup->units[PART_SERVICE];
-
         if (!set_name(ret_setup, typed))
                 return tool_fail(EXIT_USAGE, "invalid unit %s: expected the name of a service, such as nginx", typed);
-        if (!systemd_runs())
-                return EXIT_YES;
-        if (strcmp(systemctl_get(unit, "LoadState"), "not-found") == 0)
-                find_former_alias(ret_setup);
-        else if (!set_name(ret_setup, systemctl_get(unit, "Id")))
+        if (systemd_runs() && !set_name(ret_setup, systemctl_get(ret_setup->units[PART_SERVICE], "Id")))
                 return tool_fail(EXIT_USAGE, "cannot find out which unit %s is", typed);
         return EXIT_YES;
 }
 
-const char *setup_path(const struct setup *setup, enum part part, char path[PATH_MAX])
+const char *drop_in_path(const char *unit, char path[PATH_MAX])
 {
-        (void)snprintf(path, PATH_MAX, SERVICES_UNITS "/%s.d/" DROP_IN, setup->units[part]);
+        (void)snprintf(path, PATH_MAX, SERVICES_UNITS "/%s.d/" DROP_IN, unit);
         return path;
 }
 
-bool setup_read(const struct setup *setup, enum part part, char text[SERVICE_TEXT_BYTES])
+bool drop_in_read(const char *unit, char text[SERVICE_TEXT_BYTES])
 {
-        _cleanup_close_ int fd = open(setup_path(setup, part, (char[PATH_MAX]){ 0 }), O_RDONLY | O_CLOEXEC);
+        _cleanup_close_ int fd = open(drop_in_path(unit, (char[PATH_MAX]){ 0 }), O_RDONLY | O_CLOEXEC);
         ssize_t size = fd < 0 ? 0 : read(fd, text, SERVICE_TEXT_BYTES - 1);
 
         text[size > 0 ? size : 0] = 0;
         return fd >= 0;
 }
 
-int setup_write(const struct setup *setup, enum part part, const char *text)
+int drop_in_write(const char *unit, const char *text)
 {
         char path[PATH_MAX], copy[PATH_MAX];
         const char *directory;
         int r;
 
-        (void)setup_path(setup, part, path);
+        (void)drop_in_path(unit, path);
         directory = dirname(strcpy(copy, path));
         if (!*text) {
                 if (unlink(path) < 0 && errno != ENOENT)
@@ -102,10 +74,52 @@ int setup_write(const struct setup *setup, enum part part, const char *text)
         return r < 0 ? tool_fail(EXIT_USAGE, "cannot write %s: %s", path, strerror(-r)) : EXIT_YES;
 }
 
+void drop_ins_add(struct drop_ins *drop_ins, const char *unit)
+{
+        for (size_t i = 0; i < drop_ins->count; i++)
+                if (strcmp(drop_ins->units[i], unit) == 0)
+                        return;
+        if (drop_ins->count < ARRAY_SIZE(drop_ins->units))
+                (void)snprintf(drop_ins->units[drop_ins->count++], UNIT_NAME_BYTES, "%s", unit);
+}
+
+void drop_ins_find(struct drop_ins *drop_ins, const char *pattern, const char *text)
+{
+        char content[SERVICE_TEXT_BYTES];
+        glob_t found = { 0 };
+
+        (void)glob(drop_in_path(pattern, (char[PATH_MAX]){ 0 }), 0, NULL, &found);
+        for (size_t i = 0; i < found.gl_pathc; i++) {
+                char *unit = found.gl_pathv[i] + strlen(SERVICES_UNITS "/");
+
+                unit[strlen(unit) - strlen(".d/" DROP_IN)] = 0;
+                if (drop_in_read(unit, content) && strstr(content, text))
+                        drop_ins_add(drop_ins, unit);
+        }
+        globfree(&found);
+}
+
+void drop_ins_find_gated(struct drop_ins *drop_ins, const struct setup *setup)
+{
+        char line[PATH_MAX];
+
+        (void)snprintf(line, sizeof(line), "=" GROUP_GATE "\n", setup->name);
+        drop_ins_find(drop_ins, "*", line);
+}
+
 void setup_sync(void)
 {
         _cleanup_close_ int fd = open(SERVICES_UNITS, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 
         if (fd >= 0)
                 (void)syncfs(fd);
+}
+
+bool setup_has_link(const struct setup *setup, const char *template)
+{
+        char path[PATH_MAX];
+        struct stat status;
+
+        (void)snprintf(path, sizeof(path), SERVICES_UNITS "/multi-user.target.wants/%s%s.service", template, setup->name);
+        return lstat(path, &status) == 0;
 }

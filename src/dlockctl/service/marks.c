@@ -20,14 +20,16 @@ const char *mark_drained_path(char path[PATH_MAX])
         return path;
 }
 
-const char *mark_ill_path(const char *name, char path[PATH_MAX])
+const char *mark_path(const char *name, const char *suffix, char path[PATH_MAX])
 {
-        (void)snprintf(path, PATH_MAX, "/run/dlock-check/%s", name);
+        const char *directory = getenv("DLOCK_CHECK_DIR");
+
+        (void)snprintf(path, PATH_MAX, "%s/%s%s", directory ? directory : "/run/dlock-check", name, suffix);
         return path;
 }
 
-/* The command of a check can put anything into its directory, also a pipe or a link. */
-static bool read_mark(const char *path, struct mark *ret_mark)
+/* Under 1.1.0, a check could put anything into the directory, also a pipe or a link. */
+bool mark_read(const char *path, struct mark *ret_mark)
 {
         _cleanup_close_ int fd = -1;
         uint64_t now_ms, then_ms;
@@ -43,6 +45,7 @@ static bool read_mark(const char *path, struct mark *ret_mark)
 
         fd = open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
         size = fd < 0 ? 0 : read(fd, ret_mark->reason, sizeof(ret_mark->reason) - 1);
+        ret_mark->is_down = strstr(ret_mark->reason, "\ndown\n");
         while (size > 0 && !name_is_clean_utf8(ret_mark->reason, (size_t)size))
                 ret_mark->reason[--size] = 0;
         return true;
@@ -50,10 +53,10 @@ static bool read_mark(const char *path, struct mark *ret_mark)
 
 bool mark_is_drained(struct mark *ret_mark)
 {
-        return read_mark(mark_drained_path((char[PATH_MAX]){ 0 }), ret_mark);
+        return mark_read(mark_drained_path((char[PATH_MAX]){ 0 }), ret_mark);
 }
 
-bool mark_is_ill(const char *unit, struct mark *ret_mark)
+static bool read_for_unit(const char *unit, const char *suffix, struct mark *ret_mark)
 {
         const char *at = strchr(unit, '@');
         char name[NAME_MAX + 1], path[PATH_MAX];
@@ -61,5 +64,15 @@ bool mark_is_ill(const char *unit, struct mark *ret_mark)
         if (!at)
                 return false;
         (void)snprintf(name, sizeof(name), "%.*s", (int)(strlen(at + 1) - strlen(".service")), at + 1);
-        return read_mark(mark_ill_path(name, path), ret_mark) && ret_mark->age_ms < ILL_MS;
+        return mark_read(mark_path(name, suffix, path), ret_mark);
+}
+
+bool mark_is_ill(const char *unit, struct mark *ret_mark)
+{
+        return read_for_unit(unit, "", ret_mark) && ret_mark->age_ms < ILL_MS;
+}
+
+bool mark_read_state(const char *unit, struct mark *ret_line)
+{
+        return read_for_unit(unit, ".state", ret_line);
 }

@@ -1,7 +1,8 @@
-/* marks.h - two files that tell a hold to give its service up. The first line of each is the reason.
+/* marks.h - the files that a hold reads. Two of them tell it to give its service up, and begin with the reason.
  *
- *   /etc/dlock/drained       "dlockctl drain" writes it. It counts until "dlockctl undrain" deletes it.
- *   /run/dlock-check/NAME    dlock-check@NAME writes it after each failure. It counts for ten minutes. */
+ *   /etc/dlock/drained           "dlockctl drain" writes it. It counts until "dlockctl undrain" deletes it.
+ *   /run/dlock-check/NAME        the supervisor writes it after each failure. It counts for ten minutes.
+ *   /run/dlock-check/NAME.state  the supervisor writes the state of the service here. */
 #pragma once
 
 #include <limits.h>
@@ -13,14 +14,18 @@
 #define MARK_DRAINED "drained"
 
 struct mark {
-        char reason[DLOCK_NOTE_MAX + 1];     /* may be "" */
+        char reason[DLOCK_NOTE_MAX + 1];     /* the first line; may be "" */
+        bool is_down;                        /* the service does not run at all */
         uint64_t age_ms;
 };
 
 const char *mark_drained_path(char path[PATH_MAX]);
-/* name: of the service, without ".service". */
-const char *mark_ill_path(const char *name, char path[PATH_MAX]);
+/* name: of the service, without ".service". suffix: "" for the mark, or such as ".state". */
+const char *mark_path(const char *name, const char *suffix, char path[PATH_MAX]);
+/* False: there is no such file. */
+bool mark_read(const char *path, struct mark *ret_mark);
 
 bool mark_is_drained(struct mark *ret_mark);
 /* unit: the unit of the hold, such as dlock-hold@app.service. */
 bool mark_is_ill(const char *unit, struct mark *ret_mark);
+bool mark_read_state(const char *unit, struct mark *ret_line);

@@ -3,6 +3,7 @@
  * The last host goes on running the service. Any other host stops it before the lock is free, or it would run twice.
  * The drop-in of the hold goes last, so that the command can be repeated after an interruption. */
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "marks.h"
@@ -12,10 +13,11 @@
 static bool is_set_up_by_hand(const struct setup *setup)
 {
         char path[PATH_MAX];
+        struct stat status;
 
         (void)snprintf(path, sizeof(path), SERVICES_UNITS "/%s.wants/%s", setup->units[PART_HOLD],
                        setup->units[PART_SERVICE]);
-        return links_have(setup, setup->units[PART_HOLD]) || access(path, F_OK) == 0;
+        return lstat(path, &status) == 0;
 }
 
 /* False also if the cluster does not answer. A drained host is in no queue, but may start the service later. */
@@ -31,62 +33,84 @@ static bool is_last_host(struct tool *tool, const struct setup *setup)
                !view_find_other(&view, &view.services->drained);
 }
 
-static int unbind(const struct setup *setup)
+/* Afterwards, the hold stops nothing but units that are bound by hand. */
+static int unbind(const struct setup *setup, const struct drop_ins *files)
 {
+        const char *hold = setup->units[PART_HOLD];
         int code = SYSTEMCTL("stop", setup->units[PART_CHECK], setup->units[PART_ADDRESS]);
+        char path[PATH_MAX];
 
-        (void)unlink(mark_ill_path(setup->name, (char[PATH_MAX]){ 0 }));
+        (void)unlink(mark_path(setup->name, "", path));
+        (void)unlink(mark_path(setup->name, ".state", path));
         if (code == EXIT_YES)
-                code = links_restore(setup);
-        for (enum part part = 0; code == EXIT_YES && part < PARTS; part++)
-                if (part != PART_HOLD)
-                        code = setup_write(setup, part, "");
+                code = SYSTEMCTL("disable", "--no-reload", setup->units[PART_CHECK]);
+        for (size_t i = 0; code == EXIT_YES && i < files->count; i++)
+                code = drop_in_write(files->units[i], strcmp(files->units[i], hold) == 0 ? SERVICE_HOLD_ALONE : "");
         return code ? code : SYSTEMCTL("daemon-reload");
 }
 
 static int end_hold(const struct setup *setup)
 {
-        char boot[SERVICE_UNIT_BYTES];
+        char boot[UNIT_NAME_BYTES];
         int code = SYSTEMCTL("disable", "--no-reload", setup->units[PART_HOLD]);
 
         (void)snprintf(boot, sizeof(boot), "dlock-hold-boot@%.200s.service", setup->name);
         return code ? code : SYSTEMCTL("stop", boot, setup->units[PART_HOLD]);
 }
 
-int service_remove(struct tool *tool, struct setup *setup)
+static void conclude(const struct tool *tool, const struct setup *setup, const struct drop_ins *files, bool by_hand)
 {
-        bool by_hand = is_set_up_by_hand(setup), runs;
-        const char *rest;
+        const char *unit = setup->units[PART_SERVICE], *name = setup->name;
+
+        if (by_hand)
+                service_tell(tool, setup, files, NULL, NULL,
+                             "Deleted these files. %s still follows the lock, as it was set up by hand.", name);
+        else if (systemctl_is(unit, "active"))
+                service_tell(tool, setup, files, NULL, NULL,
+                             "Deleted these files. %s goes on running here, without the lock.", name);
+        else if (strcmp(systemctl_get(unit, "UnitFileState"), "enabled") == 0)
+                service_tell(tool, setup, files, NULL, NULL, "Deleted these files. %s is stopped here. It starts at the "
+                             "next boot, without the lock, unless you run \"systemctl disable %s\".", name, name);
+        else
+                service_tell(tool, setup, files, NULL, NULL, "Deleted these files. %s is stopped here.", name);
+}
+
+int service_remove(struct tool *tool, const struct setup *setup)
+{
+        struct drop_ins files = { .count = 0 };
         char text[SERVICE_TEXT_BYTES];
-        unsigned parts = 0;
+        bool by_hand;
         int code;
 
-        for (enum part part = 0; part < PARTS; part++)
-                parts |= setup_read(setup, part, text) ? 1U << part : 0;
-        if (parts == 0)
+        if (drop_in_read(setup->units[PART_SERVICE], text) && !strstr(text, setup->units[PART_HOLD]))
+                return tool_fail(EXIT_NO, "%s is in the group of another service, which %s names: remove that one",
+                                 setup->name, drop_in_path(setup->units[PART_SERVICE], text));
+        if (*text)
+                drop_ins_add(&files, setup->units[PART_SERVICE]);
+        drop_ins_find_gated(&files, setup);
+        for (enum part part = PART_HOLD; part < PARTS; part++)
+                if (drop_in_read(setup->units[part], text))
+                        drop_ins_add(&files, setup->units[part]);
+        if (files.count == 0)
                 return tool_fail(EXIT_NO, "%s was not added on this host: there is no %s", setup->name,
-                                 setup_path(setup, PART_SERVICE, text));
-        code = by_hand || is_last_host(tool, setup) ? EXIT_YES : end_hold(setup);
-        if (code == EXIT_YES)
-                code = unbind(setup);
-        if (code == EXIT_YES && !by_hand)
+                                 drop_in_path(setup->units[PART_SERVICE], text));
+        code = upgrade_restore_links(setup);
+        by_hand = is_set_up_by_hand(setup);
+        if (code == EXIT_YES && !by_hand && !is_last_host(tool, setup))
                 code = end_hold(setup);
         if (code == EXIT_YES)
-                code = setup_write(setup, PART_HOLD, "");
+                code = unbind(setup, &files);
+        if (code == EXIT_YES)
+                code = by_hand ? SYSTEMCTL("enable", "--no-reload", setup->units[PART_HOLD]) : end_hold(setup);
+        if (code == EXIT_YES)
+                code = drop_in_write(setup->units[PART_HOLD], "");
         if (code == EXIT_YES)
                 code = SYSTEMCTL("daemon-reload");
+        /* The supervisor has cancelled the job that starts the service with the lock. */
+        if (code == EXIT_YES && by_hand && systemctl_is(setup->units[PART_HOLD], "activating"))
+                code = SYSTEMCTL("start", "--no-block", setup->units[PART_HOLD]);
         setup_sync();
-        if (code)
-                return code;
-        runs = systemctl_is(setup->units[PART_SERVICE], "active");
-        if (by_hand)
-                rest = "still follows the lock, as it was set up by hand";
-        else if (runs)
-                rest = "goes on running here, without the lock";
-        else if (strstr(setup->links, ".wants/"))
-                rest = "is stopped here. It starts at the next boot, without the lock";
-        else
-                rest = "is stopped here";
-        service_tell(tool, setup, parts, NULL, "Deleted these files. %s %s.", setup->name, rest);
-        return EXIT_YES;
+        if (code == EXIT_YES)
+                conclude(tool, setup, &files, by_hand);
+        return code;
 }

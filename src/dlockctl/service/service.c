@@ -1,6 +1,5 @@
 #include "service.h"
 
-#include <inttypes.h>
 #include <stdarg.h>
 #include <string.h>
 #include <unistd.h>
@@ -8,22 +7,23 @@
 #include "base/text.h"
 #include "dlockctl/cluster/join.h"
 #include "dlockctl/cluster/program.h"
-#include "dlockctl/table.h"
-#include "dlockctl/who.h"
 
 const char service_details[] =
         "\n"
-        "Alone, it lists where each service runs, since when, and which hosts are next.\n"
+        "Alone, it lists the host and the state of each service, and the next hosts.\n"
         "add UNIT, run as root on each host, lets the unit run on only one of them.\n"
-        "remove UNIT undoes that on this host. See dlock-services(7).\n"
+        "remove UNIT undoes that on this host. move UNIT [HOST], run as root on any host,\n"
+        "moves it to HOST or to the next host. See dlock-services(7).\n"
         "\n"
         "  --check SCRIPT          move the service if this shell command keeps failing\n"
         "  --address IP            move this IP address with the service; up to 8 times\n"
+        "  --again                 find the group anew; keep the check and the addresses\n"
         "  --print                 show the files that add would write, change nothing\n"
         "\n"
         "--json: services (service, lock, host, host_verified, token, held_ms,\n"
-        "since_wall_ms, holders, next, blocked), drained, incomplete.\n"
-        "add and remove: service, lock, host, files.\n";
+        "since_wall_ms, state, reason, holders, next, blocked, warnings), drained,\n"
+        "incomplete. add: service, lock, host, files, group. remove: the same without\n"
+        "group. move: service, moved, host, after_ms, state.\n";
 
 /* --- systemd --- */
 
@@ -66,11 +66,11 @@ bool systemctl_is(const char *unit, const char *active_state)
 
 /* --- the cluster --- */
 
-static int finish_reading(const struct tool *tool, struct services *services)
+int view_finish(const struct tool *tool, struct view *view)
 {
         struct dlock_answer answer;
 
-        return services_ask(services, tool->dlock, &answer) < 0 ? tool_call_failed(tool) : tool_outcome(&answer);
+        return services_ask(view->services, tool->dlock, &answer) < 0 ? tool_call_failed(tool) : tool_outcome(&answer);
 }
 
 /* A node names its host by the host name. Only a guest uses its own name. */
@@ -83,7 +83,7 @@ int view_open(struct tool *tool, struct view *ret_view)
 
         if (code)
                 return code;
-        *ret_view = (struct view){ .services = services_new(SERVICES_UNITS, UINT_MAX) };
+        *ret_view = (struct view){ .services = services_new(SERVICES_UNITS, UINT_MAX), .voters = answer.status->voters };
         (void)snprintf(ret_view->here, sizeof(ret_view->here), "%s", answer.status->node);
         members = members_ask(tool->dlock);
         node = members ? members_find(members, ret_view->here) : NULL;
@@ -96,13 +96,13 @@ int view_open_all(struct tool *tool, struct view *ret_view)
 {
         int code = view_open(tool, ret_view);
 
-        return code ? code : finish_reading(tool, ret_view->services);
+        return code ? code : view_finish(tool, ret_view);
 }
 
 int view_read(const struct tool *tool, struct view *view)
 {
         services_again(view->services);
-        return finish_reading(tool, view->services);
+        return view_finish(tool, view);
 }
 
 void view_close(struct view *view)
@@ -128,121 +128,91 @@ const struct service_host *view_find_other(const struct view *view, const struct
 
 /* --- for people --- */
 
-const char *service_age(uint64_t ms, char buffer[48])
+static struct json_object *list_group(const struct group *group)
 {
-        uint64_t hours = ms / 3600000;
+        struct json_object *list = json_object_new_array();
 
-        if (hours < 2)
-                return tool_duration(ms, buffer);
-        (void)snprintf(buffer, 48, "%" PRIu64 " %s", hours < 48 ? hours : hours / 24, hours < 48 ? "h" : "days");
-        return buffer;
+        for (size_t i = 0; i < group->count; i++)
+                (void)json_object_array_add(list, json_object_new_string(group->members[i]));
+        return list;
 }
 
-void service_tell(const struct tool *tool, const struct setup *setup, unsigned parts, const char *host,
-                  const char *format, ...)
+static void put_json(const struct setup *setup, const struct drop_ins *files, const struct group *group,
+                     const char *host)
 {
-        struct json_object *object = json_object_new_object(), *files = json_object_new_array();
-        char text[PATH_MAX];
-        va_list values;
+        struct json_object *object = json_object_new_object(), *paths = json_object_new_array();
+        char path[PATH_MAX];
 
+        for (size_t i = 0; i < files->count; i++)
+                (void)json_object_array_add(paths, json_object_new_string(drop_in_path(files->units[i], path)));
         json_object_object_add(object, "service", json_object_new_string(setup->name));
         json_object_object_add(object, "lock", json_object_new_string(setup->lock));
         json_object_object_add(object, "host", tool_json_text(host));
-        json_object_object_add(object, "files", files);
-        for (enum part part = 0; part < PARTS; part++) {
-                if (!(parts & 1U << part))
-                        continue;
-                (void)json_object_array_add(files, json_object_new_string(setup_path(setup, part, text)));
-                if (!tool->json)
-                        (void)printf("%s\n", text);
-        }
+        json_object_object_add(object, "files", paths);
+        if (group)
+                json_object_object_add(object, "group", list_group(group));
+        tool_put_json(object);
+}
+
+void service_tell(const struct tool *tool, const struct setup *setup, const struct drop_ins *files,
+                  const struct group *group, const char *host, const char *format, ...)
+{
+        char text[PATH_MAX];
+        va_list values;
+
         if (tool->json) {
-                tool_put_json(object);
+                put_json(setup, files, group, host);
                 return;
         }
-        (void)json_object_put(object);
+        for (size_t i = 0; i < files->count; i++)
+                (void)printf("%s\n", drop_in_path(files->units[i], text));
+        for (size_t i = 0; group && group->count > 1 && i < group->count; i++)
+                (void)printf("%s%s%s", i == 0 ? "This group moves together: " : ", ", group->members[i],
+                             i + 1 == group->count ? "\n" : "");
         va_start(values, format);
         (void)vsnprintf(text, sizeof(text), format, values);
         va_end(values);
         tool_print_line(text);
 }
 
-static const char *name_hosts(const struct service_hosts *hosts, const char *none, char text[SERVICE_TEXT_BYTES])
+/* --- the command --- */
+
+static int check_usage(const struct tool *tool, char **operands)
 {
-        char name[WHO_SIZE];
+        const char *verb = *operands ? *operands : "";
+        bool adds = strcmp(verb, "add") == 0, moves = strcmp(verb, "move") == 0;
+        bool has_settings = tool->service_check || tool->address_count > 0;
 
-        *text = 0;
-        for (size_t i = 0; i < hosts->count; i++)
-                text_add(text, SERVICE_TEXT_BYTES, "%s%s%s", i > 0 ? ", " : "",
-                         who_host(hosts->all[i].name, hosts->all[i].verified, name), hosts->all[i].ill ? " (ill)" : "");
-        return hosts->count > 0 ? text : none;
-}
-
-static void print_services(const struct services *services)
-{
-        struct table table = { .titles = (const char *const[]){ "SERVICE", "RUNS ON", "SINCE", "NEXT", NULL },
-                               .whole = 3 };
-        char holders[SERVICE_TEXT_BYTES], hosts[SERVICE_TEXT_BYTES], next[SERVICE_TEXT_BYTES], age[48];
-
-        for (size_t i = 0; i < services->count; i++) {
-                const struct service *service = &services->all[i];
-
-                *next = 0;
-                if (service->blocked)
-                        text_add(next, sizeof(next), "another client%s", service->next.count > 0 ? ", " : "");
-                text_add(next, sizeof(next), "%s", name_hosts(&service->next, service->blocked ? "" : "nobody", hosts));
-                table_add(&table, (const char *const[]){
-                        service->name, name_hosts(&service->holders, "nowhere", holders),
-                        service->holders.count > 0 ? service_age(service->holders.all->held_ms, age) : "-", next });
-        }
-        if (services->count > 0)
-                table_print(&table, table_terminal_columns());
-        else
-                (void)printf("no services: \"dlockctl service add UNIT\" sets one up\n");
-        for (size_t i = 0; i < services->drained.count; i++) {
-                const struct service_host *host = &services->drained.all[i];
-
-                (void)snprintf(next, sizeof(next), "%s is drained for %s%s%s",
-                               who_host(host->name, host->verified, hosts), service_age(host->held_ms, age),
-                               *host->note ? ": " : "", host->note);
-                tool_print_line(next);
-        }
-}
-
-static int list_services(struct tool *tool)
-{
-        _cleanup_services_ struct services *services = services_new(SERVICES_UNITS, UINT_MAX);
-        int code = tool_open(tool);
-
-        if (code == EXIT_YES)
-                code = finish_reading(tool, services);
-        if (code)
-                return code;
-        if (tool->json)
-                tool_put_json(services_json(services));
-        else
-                print_services(services);
+        if (*operands && ((!adds && !moves && strcmp(verb, "remove") != 0) || !operands[1] || (operands[2] && !moves)))
+                return tool_fail(EXIT_USAGE, "expected dlockctl service, service add UNIT, service remove UNIT or "
+                                 "service move UNIT [HOST]");
+        if (!adds && (tool->print || tool->again || has_settings))
+                return tool_fail(EXIT_USAGE, "misplaced option: --check, --address, --again and --print belong to "
+                                 "service add");
+        if (tool->again && has_settings)
+                return tool_fail(EXIT_USAGE, "contradictory options: --again keeps the check and the addresses");
+        if (!*operands || tool->print)
+                return EXIT_YES;
+        if (geteuid() != 0)
+                return tool_fail(EXIT_USAGE, "only root can %s a service", verb);
+        if (!moves && !systemd_runs())
+                return tool_fail(EXIT_USAGE, "cannot %s a service: systemd does not run on this host", verb);
         return EXIT_YES;
 }
 
 int command_service(struct tool *tool, char **operands)
 {
-        bool adds = *operands && strcmp(*operands, "add") == 0;
         struct setup setup;
-        int code;
+        int code = check_usage(tool, operands);
 
-        if (*operands && ((!adds && strcmp(*operands, "remove") != 0) || !operands[1]))
-                return tool_fail(EXIT_USAGE, "expected dlockctl service, service add UNIT or service remove UNIT");
-        if (!adds && (tool->print || tool->service_check || tool->address_count > 0))
-                return tool_fail(EXIT_USAGE, "misplaced option: --check, --address and --print belong to service add");
+        if (code)
+                return code;
         if (!*operands)
-                return list_services(tool);
-        if (!tool->print && geteuid() != 0)
-                return tool_fail(EXIT_USAGE, "only root can %s a service", *operands);
-        if (!tool->print && !systemd_runs())
-                return tool_fail(EXIT_USAGE, "cannot %s a service: systemd does not run on this host", *operands);
+                return service_list(tool);
         code = setup_find(operands[1], &setup);
         if (code)
                 return code;
-        return adds ? service_add(tool, &setup) : service_remove(tool, &setup);
+        if (strcmp(*operands, "move") == 0)
+                return service_move(tool, &setup, operands[2]);
+        return strcmp(*operands, "add") == 0 ? service_add(tool, &setup) : service_remove(tool, &setup);
 }

@@ -1,39 +1,54 @@
 /* service.h - the commands for services that run on one host of several.
  *
- *   service.c            lists the services, and has what the commands share
- *   add.c, remove.c      bind a unit to its lock, and undo that
+ *   service.c            picks the verb, and has what the commands share
+ *   list.c               where each service runs
+ *   add.c, remove.c      give a service and its group a gate and a supervisor, and undo that
+ *   refuse.c, options.c  what "add" refuses before it changes anything
+ *   trial.c              tries the check once
  *   files.c              the drop-ins of a service
- *   links.c              the links that start a unit at boot
- *   options.c            would dlock-hold@ accept the options of the site?
- *   drain.c, marks.c     ask the holds of this host to give their services up; hold/hold_move.c does that */
+ *   upgrade.c            what 1.1.0 left behind
+ *   drain.c, move.c      ask holds to give services up, by the files of marks.c or by a lock; hold/hold_move.c does it
+ *   arrival.c            waits until a service runs on its new host */
 #pragma once
 
 #include <limits.h>
 
 #include "dlockctl/tool.h"
 #include "report/services.h"
+#include "service/group.h"
 
 /* Another host has the lock after ttl + kill-after + ttl / 20 + 1 s = 13 s. An election can add 1.5 s. */
 #define SERVICE_TIMES "--ttl 10s --kill-after 1500ms"
-#define SERVICE_UNIT_BYTES (LIMIT_UNIT_BYTES + 1)
+#define SERVICE_HEAD "# Written by \"dlockctl service add\". \"dlockctl service remove\" deletes this file.\n"
+/* The drop-in of the hold while nothing is bound to it. */
+#define SERVICE_HOLD_ALONE SERVICE_HEAD "[Service]\nEnvironment=\"SERVICE=" SERVICE_TIMES "\"\n"
 #define SERVICE_TEXT_BYTES 16384
 /* Between two readings, while a command waits for the holds. */
 #define SERVICE_POLL_MS 100
+/* For a hold to act on a drain or a move, and for the lease of a dead waiter to end. */
+#define SERVICE_PATIENCE_MS 15000
+/* For a service to start and pass its check, whose grace is 90 s. */
+#define SERVICE_START_MS 120000
 
-/* The units that may have a drop-in, in the order in which their files are shown. */
 enum part { PART_SERVICE, PART_HOLD, PART_CHECK, PART_ADDRESS, PARTS };
 
 struct setup {
-        char name[SERVICE_UNIT_BYTES];       /* "my-app" */
+        char name[UNIT_NAME_BYTES];          /* "my-app" */
         char lock[DLOCK_NAME_MAX + 1];       /* "my/app" */
-        char units[PARTS][SERVICE_UNIT_BYTES];
-        char links[SERVICE_TEXT_BYTES];      /* lines for the drop-in of the service: see links.c */
+        char units[PARTS][UNIT_NAME_BYTES];
+};
+
+/* Units or templates that have a drop-in. */
+struct drop_ins {
+        char units[2 * GROUP_MAX][UNIT_NAME_BYTES];
+        size_t count;
 };
 
 /* A reading, and the name that this host has in it. */
 struct view {
         struct services *services;
         char here[LIMIT_HOST_BYTES + 1];
+        uint64_t voters;
 };
 
 extern const char service_details[], drain_details[], undrain_details[];
@@ -50,13 +65,13 @@ int view_open(struct tool *tool, struct view *ret_view);
 /* The same, but finds and reads all services. */
 int view_open_all(struct tool *tool, struct view *ret_view);
 int view_read(const struct tool *tool, struct view *view);
+/* Completes the reading that has begun. */
+int view_finish(const struct tool *tool, struct view *view);
 void view_close(struct view *view);
 #define _cleanup_view_ _cleanup_(view_close)
 /* The first entry of this host, or the last one of another host. NULL: there is none. */
 const struct service_host *view_find_here(const struct view *view, const struct service_hosts *hosts);
 const struct service_host *view_find_other(const struct view *view, const struct service_hosts *hosts);
-/* "3 days", "2 h", "5 min". Returns buffer. */
-const char *service_age(uint64_t ms, char buffer[48]);
 
 bool systemd_runs(void);
 /* SYSTEMCTL("stop", unit) */
@@ -66,34 +81,65 @@ int systemctl_run(const char *const words[], char output[SERVICE_TEXT_BYTES]);
 const char *systemctl_get(const char *unit, const char *property);
 bool systemctl_is(const char *unit, const char *active_state);
 
+/* The end of add and remove: the files, and a line for people. group and host may be NULL. */
+void service_tell(const struct tool *tool, const struct setup *setup, const struct drop_ins *files,
+                  const struct group *group, const char *host, const char *format, ...) TOOL_PRINTF(6, 7);
+
 /* --- files.c --- */
 
 /* Fills setup for the unit that a person named, also by an alias. */
 int setup_find(const char *typed, struct setup *ret_setup);
-const char *setup_path(const struct setup *setup, enum part part, char path[PATH_MAX]);
+/* The instance of this template, such as "dlock-check@", is enabled. */
+bool setup_has_link(const struct setup *setup, const char *template);
+const char *drop_in_path(const char *unit, char path[PATH_MAX]);
 /* False: there is no such file, and text is "". */
-bool setup_read(const struct setup *setup, enum part part, char text[SERVICE_TEXT_BYTES]);
+bool drop_in_read(const char *unit, char text[SERVICE_TEXT_BYTES]);
 /* Replaces the drop-in. "" deletes it. */
-int setup_write(const struct setup *setup, enum part part, const char *text);
+int drop_in_write(const char *unit, const char *text);
+/* Adds the unit, unless it is there. */
+void drop_ins_add(struct drop_ins *drop_ins, const char *unit);
+/* Adds the units that match the pattern of glob(7), and whose drop-in contains the text. */
+void drop_ins_find(struct drop_ins *drop_ins, const char *pattern, const char *text);
+/* Adds those that have the gate of this service. */
+void drop_ins_find_gated(struct drop_ins *drop_ins, const struct setup *setup);
 /* Writes to disk what systemctl has changed. */
 void setup_sync(void);
 
-/* --- links.c --- */
+/* --- upgrade.c --- */
 
-/* Sets setup->links to the links that the drop-in remembers. */
-void links_recall(struct setup *setup);
-/* Adds the links that exist now. */
-int links_collect(struct setup *setup);
-/* One of the links has this path below /etc/systemd/system, or begins with it. */
-bool links_have(const struct setup *setup, const char *path);
-int links_disable(const struct setup *setup);
-int links_restore(const struct setup *setup);
+/* Puts back the links that 1.1.0 took away from the service. */
+int upgrade_restore_links(const struct setup *setup);
+/* An upgrade leaves the holds running. */
+bool upgrade_runs_old_program(const char *hold);
 
-/* --- options.c, add.c, remove.c --- */
+/* --- refuse.c, options.c, trial.c --- */
 
+int service_check_arguments(const struct tool *tool, const struct setup *setup);
+int service_check_unit(struct systemd *systemd, const struct setup *setup);
+int service_check_members(const struct tool *tool);
 int service_check_options(const struct tool *tool, const struct setup *setup);
-int service_add(struct tool *tool, struct setup *setup);
-int service_remove(struct tool *tool, struct setup *setup);
-/* The end of add and remove: the files of these parts, one bit each, and a line for people. host may be NULL. */
-void service_tell(const struct tool *tool, const struct setup *setup, unsigned parts, const char *host,
-                  const char *format, ...) TOOL_PRINTF(5, 6);
+/* drop_in: the text that sets the check. */
+int service_try_check(const struct tool *tool, const struct setup *setup, const char *drop_in);
+
+/* --- arrival.c --- */
+
+struct arrival {
+        uint64_t since_ms, trouble_ms, unwatched_ms;         /* 0: not yet */
+};
+
+/* Call it after each reading with the new holder. True: the service runs there, or it has had its time. */
+bool arrival_is_over(struct arrival *arrival, const struct service_host *holder);
+/* Prints the result of a move that began at begin_ms. holder may be NULL. With a problem, or if the service does not
+ * run on the holder, it returns EXIT_NO. */
+int arrival_tell(const struct tool *tool, const char *name, const struct service_host *holder, uint64_t begin_ms,
+                 const char *problem);
+
+/* --- the verbs --- */
+
+/* "3 days", "2 h", "5 min". Returns buffer. */
+const char *service_age(uint64_t ms, char buffer[48]);
+int service_list(struct tool *tool);
+int service_add(struct tool *tool, const struct setup *setup);
+int service_remove(struct tool *tool, const struct setup *setup);
+/* host NULL: the next one. */
+int service_move(struct tool *tool, const struct setup *setup, const char *host);

@@ -1,0 +1,77 @@
+#include "base/service_state.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "base/name.h"
+#include "base/text.h"
+
+#define SEPARATOR "; "
+
+const char *service_phase_name(enum service_phase phase)
+{
+        static const char *const names[] = {
+                [SERVICE_NOT_WATCHED] = "not watched", [SERVICE_STARTING] = "starting", [SERVICE_RUNNING] = "running",
+                [SERVICE_STOPPING] = "stopping", [SERVICE_STOPPED] = "stopped", [SERVICE_FAILING] = "failing",
+                [SERVICE_UNKNOWN] = "unknown",
+        };
+
+        return names[phase];
+}
+
+bool service_phase_serves(enum service_phase phase)
+{
+        return phase == SERVICE_RUNNING || phase == SERVICE_NOT_WATCHED;
+}
+
+static void add_field(char text[SERVICE_STATE_BYTES], const char *key, const char *value)
+{
+        if (*value)
+                text_add(text, SERVICE_STATE_BYTES, SEPARATOR "%s%s", key, value);
+}
+
+const char *service_state_format(const struct service_state *state, char text[SERVICE_STATE_BYTES])
+{
+        (void)strcpy(text, service_phase_name(state->phase));
+        add_field(text, "address=", state->addresses);
+        add_field(text, "outside=", state->outside);
+        add_field(text, "reason=", state->reason);
+        for (size_t size = strlen(text); !name_is_clean_utf8(text, size);)
+                text[--size] = 0;
+        return text;
+}
+
+static enum service_phase parse_phase(const char *text, size_t size)
+{
+        for (enum service_phase phase = 0; phase < SERVICE_UNKNOWN; phase++) {
+                const char *name = service_phase_name(phase);
+
+                if (strlen(name) == size && strncmp(text, name, size) == 0)
+                        return phase;
+        }
+        return size == 0 ? SERVICE_NOT_WATCHED : SERVICE_UNKNOWN;
+}
+
+/* True if the field has this key. Its value then ends before any of the characters in ends. */
+static bool read_field(const char *field, const char *key, const char *ends, char *value, size_t size)
+{
+        if (strncmp(field, key, strlen(key)) != 0)
+                return false;
+        field += strlen(key);
+        (void)snprintf(value, size, "%.*s", (int)strcspn(field, ends), field);
+        return true;
+}
+
+void service_state_parse(const char *text, struct service_state *ret_state)
+{
+        struct service_state state = { .phase = parse_phase(text, strcspn(text, ";")) };
+
+        while ((text = strstr(text, SEPARATOR))) {
+                text += strlen(SEPARATOR);
+                (void)read_field(text, "address=", ";", state.addresses, sizeof(state.addresses));
+                (void)read_field(text, "outside=", ";", state.outside, sizeof(state.outside));
+                if (read_field(text, "reason=", "", state.reason, sizeof(state.reason)))
+                        break;
+        }
+        *ret_state = state;
+}

@@ -1,0 +1,41 @@
+/* service_state.h - what a host knows about its service, as one line of text.
+ *
+ * The supervisor writes the line to a file. The hold sends it to the cluster as the state of its lock.
+ *
+ *   stopped; address=10.0.0.100; outside=srv-data.mount; reason=dpkg runs
+ *
+ * The reason comes last, and may contain anything. Readers skip keys that they do not know. */
+#pragma once
+
+#include <stdbool.h>
+
+#include "base/limits.h"
+
+#define SERVICE_STATE_BYTES (LIMIT_STATE_BYTES + 1)
+#define SERVICE_ADDRESSES_BYTES 64
+
+enum service_phase {
+        SERVICE_NOT_WATCHED,                 /* no supervisor runs, or the hold is older than 1.2.0 */
+        SERVICE_STARTING,
+        SERVICE_RUNNING,
+        SERVICE_STOPPING,
+        SERVICE_STOPPED,
+        SERVICE_FAILING,                     /* it runs, but its check fails, or its link has no carrier */
+        SERVICE_UNKNOWN,                     /* the node has no majority, or the word is of a later version */
+};
+
+struct service_state {
+        enum service_phase phase;
+        char addresses[SERVICE_ADDRESSES_BYTES];     /* sorted, with commas, or "none"; "": not known */
+        char outside[SERVICE_STATE_BYTES];   /* a unit that belongs into the group, but has no gate; "": none */
+        char reason[SERVICE_STATE_BYTES];    /* may be "" */
+};
+
+const char *service_phase_name(enum service_phase phase);
+/* Clients may use the service on this host. */
+bool service_phase_serves(enum service_phase phase);
+
+/* Cuts what does not fit. The result is clean UTF-8. Returns text. */
+const char *service_state_format(const struct service_state *state, char text[SERVICE_STATE_BYTES]);
+/* Accepts any text. "" means not watched. */
+void service_state_parse(const char *text, struct service_state *ret_state);

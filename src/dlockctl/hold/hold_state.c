@@ -1,0 +1,68 @@
+/* hold_state.c - tells the cluster what the service does.
+ *
+ * The supervisor writes the state to a file. A waiter carries "starting" from its request on, so no reader takes a
+ * fresh grant for a service that runs. A hold without a supervisor has no state until it stops. */
+#include <string.h>
+
+#include "base/clock.h"
+#include "hold.h"
+
+#define ANSWER_MS 2000
+/* After a refusal. A cluster with a node of 1.1.0 keeps no states. */
+#define RETRY_MS 2000
+
+const char *hold_first_state(const struct hold *hold, char text[SERVICE_STATE_BYTES])
+{
+        struct service_state state = hold->service;
+
+        *text = 0;
+        state.phase = SERVICE_STARTING;
+        *state.reason = 0;
+        return hold->is_supervised ? service_state_format(&state, text) : text;
+}
+
+static void tell(struct hold *hold, const struct service_state *state)
+{
+        char text[SERVICE_STATE_BYTES];
+        const struct dlock_request request = { .operation = DLOCK_OP_STATE, .lock = hold->record.lock, .state = text,
+                                               .token = hold->record.token, .timeout_ms = ANSWER_MS };
+
+        if (!hold->lease.dlock || clock_boottime_ms() < hold->tell_ms ||
+            strcmp(service_state_format(state, text), hold->told) == 0 || dlock_submit(hold->lease.dlock, &request) < 0)
+                return;
+        (void)strcpy(hold->told, text);
+        hold->tell_ms = UINT64_MAX;
+        (void)dlock_process(hold->lease.dlock);
+}
+
+void hold_tell_state(struct hold *hold)
+{
+        struct service_state state = hold->service;
+
+        if (!hold->is_supervised && !*hold->told)
+                return;
+        if (hold->is_supervised && !hold->was_watched && !bound_first_alive(&hold->bound, false)) {
+                state.phase = SERVICE_STOPPED;
+                (void)strcpy(state.reason, "its supervisor does not run");
+        }
+        tell(hold, &state);
+}
+
+void hold_tell_stopping(struct hold *hold, const char *unit)
+{
+        struct service_state state = hold->service;
+
+        state.phase = SERVICE_STOPPING;
+        (void)snprintf(state.reason, sizeof(state.reason), "it waits for %.120s", unit);
+        if (hold->tool->unit)
+                tell(hold, &state);
+}
+
+void hold_hear_of_state(struct hold *hold, const struct dlock_answer *answer)
+{
+        if (answer->operation != DLOCK_OP_STATE)
+                return;
+        hold->tell_ms = answer->outcome == DLOCK_REJECTED || answer->outcome == DLOCK_NO ? clock_boottime_ms() + RETRY_MS : 0;
+        if (answer->outcome != DLOCK_YES)
+                (void)strcpy(hold->told, "?");
+}

@@ -1,0 +1,64 @@
+/* arrival.c - the end of a drain or a move. It counts only if the service runs on its new host. */
+#include <string.h>
+
+#include "base/clock.h"
+#include "base/text.h"
+#include "service.h"
+
+/* A host that cannot start the service passes it on after its third failure, and the next one may succeed. */
+#define TROUBLE_MS 30000
+/* A hold that began to wait before the cluster kept states has none at its grant, but tells it at once. */
+#define UNWATCHED_MS 500
+
+static bool has_lasted(uint64_t *since_ms, uint64_t ms)
+{
+        uint64_t now_ms = clock_boottime_ms();
+
+        if (*since_ms == 0)
+                *since_ms = now_ms;
+        return now_ms - *since_ms >= ms;
+}
+
+bool arrival_is_over(struct arrival *arrival, const struct service_host *holder)
+{
+        enum service_phase phase = holder->state.phase;
+
+        if (phase == SERVICE_NOT_WATCHED)
+                return has_lasted(&arrival->unwatched_ms, UNWATCHED_MS);
+        arrival->unwatched_ms = 0;
+        if (phase == SERVICE_RUNNING || has_lasted(&arrival->since_ms, SERVICE_START_MS))
+                return true;
+        return phase != SERVICE_STARTING && has_lasted(&arrival->trouble_ms, TROUBLE_MS);
+}
+
+int arrival_tell(const struct tool *tool, const char *name, const struct service_host *holder, uint64_t begin_ms,
+                 const char *problem)
+{
+        bool has_moved = !problem && holder && service_phase_serves(holder->state.phase);
+        uint64_t after_ms = clock_boottime_ms() - begin_ms;
+        char line[1024] = "", after[48];
+
+        if (tool->json) {
+                struct json_object *object = json_object_new_object();
+
+                json_object_object_add(object, "service", json_object_new_string(name));
+                json_object_object_add(object, "moved", json_object_new_boolean(has_moved));
+                json_object_object_add(object, "host", tool_json_text(holder ? holder->name : NULL));
+                json_object_object_add(object, "after_ms", json_object_new_uint64(after_ms));
+                json_object_object_add(object, "state",
+                                       tool_json_text(holder ? service_phase_name(holder->state.phase) : NULL));
+                tool_put_json(object);
+        } else if (problem || !holder) {
+                tool_print_line(text_add(line, sizeof(line), "%s: %s", name,
+                                         problem ? problem : "was stopped, but no other host has it yet"));
+        } else if (has_moved) {
+                tool_print_line(text_add(line, sizeof(line), "%s: %s has it after %s", name, holder->name,
+                                         tool_duration(after_ms, after)));
+        } else {
+                tool_print_line(text_add(line, sizeof(line), "%s: went to %s, but is %s there%s%s", name, holder->name,
+                                         service_phase_name(holder->state.phase), *holder->state.reason ? ": " : "",
+                                         holder->state.reason));
+        }
+        (void)fflush(stdout);
+        return has_moved ? EXIT_YES : EXIT_NO;
+}

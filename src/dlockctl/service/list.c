@@ -1,0 +1,122 @@
+/* list.c - where each service is, what it does there, and which hosts are next. */
+#include <inttypes.h>
+
+#include "base/text.h"
+#include "dlockctl/table.h"
+#include "dlockctl/who.h"
+#include "service.h"
+
+const char *service_age(uint64_t ms, char buffer[48])
+{
+        uint64_t hours = ms / 3600000;
+
+        if (hours < 2)
+                return tool_duration(ms, buffer);
+        (void)snprintf(buffer, 48, "%" PRIu64 " %s", hours < 48 ? hours : hours / 24, hours < 48 ? "h" : "days");
+        return buffer;
+}
+
+static const char *name_hosts(const struct service_hosts *hosts, const char *none, char text[SERVICE_TEXT_BYTES])
+{
+        char name[WHO_SIZE];
+
+        *text = 0;
+        for (size_t i = 0; i < hosts->count; i++)
+                text_add(text, SERVICE_TEXT_BYTES, "%s%s%s", i > 0 ? ", " : "",
+                         who_host(hosts->all[i].name, hosts->all[i].verified, name), hosts->all[i].ill ? " (ill)" : "");
+        return hosts->count > 0 ? text : none;
+}
+
+/* Of several holders, each state unless they agree. */
+static const char *name_states(const struct services *services, const struct service_hosts *holders,
+                               char text[SERVICE_TEXT_BYTES])
+{
+        bool agree = true;
+
+        if (services->unsure || holders->count == 0)
+                return services->unsure ? service_phase_name(SERVICE_UNKNOWN) : "-";
+        *text = 0;
+        for (size_t i = 0; i < holders->count; i++) {
+                agree = agree && holders->all[i].state.phase == holders->all->state.phase;
+                text_add(text, SERVICE_TEXT_BYTES, "%s%s", i > 0 ? ", " : "",
+                         service_phase_name(holders->all[i].state.phase));
+        }
+        return agree ? service_phase_name(holders->all->state.phase) : text;
+}
+
+static void print_table(const struct services *services)
+{
+        struct table table = { .titles = (const char *const[]){ "SERVICE", "HOST", "STATE", "SINCE", "NEXT", NULL },
+                               .whole = 4 };
+        char holders[SERVICE_TEXT_BYTES], states[SERVICE_TEXT_BYTES], hosts[SERVICE_TEXT_BYTES];
+        char next[SERVICE_TEXT_BYTES], age[48];
+
+        for (size_t i = 0; i < services->count; i++) {
+                const struct service *service = &services->all[i];
+
+                *next = 0;
+                if (service->blocked)
+                        text_add(next, sizeof(next), "another client%s", service->next.count > 0 ? ", " : "");
+                text_add(next, sizeof(next), "%s", name_hosts(&service->next, service->blocked ? "" : "nobody", hosts));
+                table_add(&table, (const char *const[]){
+                        service->name, name_hosts(&service->holders, "nowhere", holders),
+                        name_states(services, &service->holders, states),
+                        service->holders.count > 0 ? service_age(service->holders.all->held_ms, age) : "-", next });
+        }
+        table_print(&table, table_terminal_columns());
+}
+
+static void print_remarks(const struct service *service)
+{
+        char line[SERVICES_WARNING_BYTES];
+
+        for (size_t i = 0; i < service->holders.count; i++) {
+                const struct service_host *host = &service->holders.all[i];
+
+                *line = 0;
+                if (*host->state.reason && host->state.phase != SERVICE_UNKNOWN)
+                        tool_print_line(text_add(line, sizeof(line), "%s is %s on %s: %s", service->name,
+                                                 service_phase_name(host->state.phase), host->name, host->state.reason));
+        }
+        for (size_t at = 0; services_next_warning(service, &at, line);)
+                tool_print_line(line);
+}
+
+static void print_services(const struct services *services)
+{
+        char line[1024], name[WHO_SIZE], age[48];
+
+        if (services->count > 0)
+                print_table(services);
+        else
+                (void)printf("no services: \"dlockctl service add UNIT\" sets one up\n");
+        for (size_t i = 0; i < services->count; i++)
+                print_remarks(&services->all[i]);
+        for (size_t i = 0; i < services->drained.count; i++) {
+                const struct service_host *host = &services->drained.all[i];
+
+                (void)snprintf(line, sizeof(line), "%s is drained for %s%s%s", who_host(host->name, host->verified, name),
+                               service_age(host->held_ms, age), *host->note ? ": " : "", host->note);
+                tool_print_line(line);
+        }
+}
+
+int service_list(struct tool *tool)
+{
+        _cleanup_view_ struct view view = { .services = services_new(SERVICES_UNITS, UINT_MAX) };
+        int code = tool_open(tool);
+
+        if (code == EXIT_YES)
+                code = view_finish(tool, &view);
+        if (code)
+                return code;
+        if (tool->json)
+                tool_put_json(services_json(view.services));
+        else
+                print_services(view.services);
+        if (!view.services->unsure)
+                return EXIT_YES;
+        (void)fflush(stdout);
+        return tool_fail(EXIT_UNKNOWN, "the states are unknown, because the node has no majority: "
+                         "\"dlockctl status\" tells more");
+}

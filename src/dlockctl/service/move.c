@@ -1,0 +1,186 @@
+/* move.c - moves one service to a chosen host.
+ *
+ * While it runs, this command holds a lease whose note names the holder and the chosen waiter. The holder stops the
+ * service in its own time, and the waiters before the chosen one pass the lock on: see hold/hold_move.c. */
+#include <inttypes.h>
+#include <poll.h>
+#include <string.h>
+
+#include "base/clock.h"
+#include "base/text.h"
+#include "service.h"
+
+#define TTL_MS 10000
+/* A host that has just given the service up needs a second to wait for it again. */
+#define WAITER_MS 3000
+/* A host passes the lock on within this time. */
+#define PASS_MS 2000
+
+struct move {
+        struct tool *tool;
+        struct view view;
+        const struct service *service;
+        struct service_host from, to;
+        uint64_t begin_ms;
+};
+
+static const struct service_host *find_host(const struct service_hosts *hosts, const char *name)
+{
+        for (size_t i = 0; i < hosts->count; i++)
+                if (!name || strcmp(hosts->all[i].name, name) == 0)
+                        return &hosts->all[i];
+        return NULL;
+}
+
+static int refuse_host(const struct move *move, const char *host)
+{
+        const struct service *service = move->service;
+        char others[1024] = "";
+
+        for (size_t i = 0; i < service->next.count; i++)
+                text_add(others, sizeof(others), "%s%s", i > 0 ? ", " : "", service->next.all[i].name);
+        if (host && find_host(&move->view.services->drained, host))
+                return tool_fail(EXIT_NO, "%s is drained: run \"dlockctl undrain\" there first", host);
+        if (host && *others)
+                return tool_fail(EXIT_NO, "%s does not wait for %s: expected one of %s", host, service->name, others);
+        return tool_fail(EXIT_NO, "no other host waits for %s: run \"dlockctl service add %s\" on one", service->name,
+                         service->name);
+}
+
+/* Sets from and to. With several holders, it prefers to move the one on this host. */
+static int choose(struct move *move, const char *host)
+{
+        const struct service *service = move->service;
+        const struct service_host *from, *to;
+
+        while (!(to = find_host(&service->next, host)) && clock_boottime_ms() < move->begin_ms + WAITER_MS) {
+                int code;
+
+                (void)poll(NULL, 0, SERVICE_POLL_MS);
+                code = view_read(move->tool, &move->view);
+                if (code)
+                        return code;
+        }
+        from = view_find_here(&move->view, &service->holders);
+        from = from ? from : find_host(&service->holders, NULL);
+        if (!from)
+                return tool_fail(EXIT_NO, "%s runs nowhere: \"dlockctl service\" lists the services", service->name);
+        if (!to)
+                return refuse_host(move, host);
+        if (service->blocked)
+                return tool_fail(EXIT_NO, "%s cannot move, because another client waits first: \"dlockctl show %s\" "
+                                 "names it", service->name, service->lock);
+        move->from = *from;
+        move->to = *to;
+        return EXIT_YES;
+}
+
+/* The holder that got the lock after the move began, or NULL. */
+static const struct service_host *find_new_holder(const struct move *move, uint64_t newest_token)
+{
+        const struct service_hosts *holders = &move->service->holders;
+
+        return holders->count > 0 && holders->all[holders->count - 1].token > newest_token ?
+                &holders->all[holders->count - 1] : NULL;
+}
+
+static int conclude(const struct move *move, const struct service_host *holder, const char *host)
+{
+        char problem[1024] = "";
+
+        if (holder && holder->token == move->from.token)
+                text_add(problem, sizeof(problem), "stays on %s, because its hold does not give it up. A hold of 1.1.0 "
+                         "needs \"systemctl restart dlock-hold@%s\" there", holder->name, move->service->name);
+        else if (holder && service_phase_serves(holder->state.phase) &&
+                 (host ? strcmp(holder->name, host) != 0 : strcmp(holder->name, move->from.name) == 0))
+                text_add(problem, sizeof(problem), "did not stay on %s, and %s has it now: \"journalctl -u "
+                         "dlock-check@%s\" on %s says why", move->to.name, holder->name, move->service->name,
+                         move->to.name);
+        return arrival_tell(move->tool, move->service->name, holder, move->begin_ms, *problem ? problem : NULL);
+}
+
+/* lease: ends as soon as the chosen host has the lock, so that the service can leave again if it fails there. */
+static int follow(struct move *move, const char *host, struct dlock_hold **lease, const struct dlock_request *release)
+{
+        const struct service_hosts *holders = &move->service->holders;
+        uint64_t newest_token = holders->all[holders->count - 1].token, since_ms = clock_boottime_ms();
+        struct arrival arrival = { 0 };
+
+        for (;;) {
+                const struct service_host *old = find_host(holders, move->from.name);
+                const struct service_host *holder = find_new_holder(move, newest_token);
+                int code;
+
+                old = old && old->token == move->from.token ? old : NULL;
+                if (*lease && holder && strcmp(holder->client, move->to.client) == 0 && holder->held_ms >= PASS_MS) {
+                        *lease = dlock_hold_free(*lease);
+                        (void)dlock_ask(move->tool->dlock, release, NULL);
+                }
+                if (holder && !old && arrival_is_over(&arrival, holder))
+                        return conclude(move, holder, host);
+                if (old ? old->state.phase == SERVICE_STOPPING : holder != NULL)
+                        since_ms = clock_boottime_ms();
+                if (clock_boottime_ms() - since_ms >= SERVICE_PATIENCE_MS)
+                        return conclude(move, old, host);
+                (void)poll(NULL, 0, SERVICE_POLL_MS);
+                code = view_read(move->tool, &move->view);
+                if (code)
+                        return code;
+        }
+}
+
+static int ask_holds(struct move *move, const char *host)
+{
+        struct dlock *dlock = move->tool->dlock;
+        char lock[DLOCK_NAME_MAX + 1], note[DLOCK_NOTE_MAX + 1];
+        const struct dlock_request preempt = { .operation = DLOCK_OP_PREEMPT, .lock = lock, .note = note,
+                                               .ttl_ms = TTL_MS };
+        struct dlock_request release = { .operation = DLOCK_OP_RELEASE, .lock = lock };
+        struct dlock_hold *lease = NULL;
+        struct dlock_answer answer;
+        int code;
+
+        (void)services_move_lock(move->service->lock, lock);
+        (void)snprintf(note, sizeof(note), "%" PRIu64 " %s", move->from.token, move->to.client);
+        code = tool_request(move->tool, &preempt, &answer);
+        if (code == EXIT_NO)
+                return tool_fail(EXIT_NO, "another move of %s is in progress: try again later", move->service->name);
+        if (code)
+                return code;
+        release.token = answer.token;
+        if (dlock_hold_new(&lease, dlock, &answer, 0, NULL, NULL) < 0)
+                return tool_call_failed(move->tool);
+        code = follow(move, host, &lease, &release);
+        if (lease) {
+                (void)dlock_hold_free(lease);
+                (void)dlock_ask(dlock, &release, NULL);
+        }
+        return code;
+}
+
+int service_move(struct tool *tool, const struct setup *setup, const char *host)
+{
+        const struct dlock_request show = { .operation = DLOCK_OP_SHOW, .lock = setup->lock, .consistent = true };
+        struct move move = { .tool = tool, .begin_ms = clock_boottime_ms() };
+        const struct service_host *there;
+        struct dlock_answer answer;
+        int code = view_open(tool, &move.view);
+
+        if (code)
+                return code;
+        services_add(move.view.services, setup->name, setup->lock);
+        move.service = move.view.services->all;
+        /* The node may lag. */
+        code = tool_request(tool, &show, &answer);
+        if (code <= EXIT_NO)
+                code = view_read(tool, &move.view);
+        there = code == EXIT_YES && host ? find_host(&move.service->holders, host) : NULL;
+        if (there)
+                code = arrival_tell(tool, setup->name, there, move.begin_ms, NULL);
+        else if (code == EXIT_YES)
+                code = choose(&move, host);
+        if (!there && code == EXIT_YES)
+                code = ask_holds(&move, host);
+        view_close(&move.view);
+        return code;
+}

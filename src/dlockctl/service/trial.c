@@ -1,0 +1,70 @@
+/* trial.c - runs a new check once, before "service add" changes anything.
+ *
+ * The check must have the sandbox and the user that it will have later, also those of the administrator's drop-ins.
+ * So it runs in a copy of the supervisor's unit, which exists only for this moment. */
+#include <errno.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/file.h"
+#include "base/text.h"
+#include "marks.h"
+#include "service.h"
+
+#define DIRECTORY "/run/systemd/system"
+#define ONCE "[Service]\nType=oneshot\nRestart=no\nWatchdogSec=0\nExecStopPost=\nEnvironment=ONCE=1\n"
+
+static int run_copy(const struct setup *setup, const char *drop_in)
+{
+        char text[2 * SERVICE_TEXT_BYTES], unit[UNIT_NAME_BYTES], path[PATH_MAX];
+        int r, code = systemctl_run((const char *[]){ "cat", setup->units[PART_CHECK], NULL }, text);
+
+        if (code)
+                return code;
+        text_add(text, sizeof(text), "\n%s" ONCE, drop_in);
+        (void)snprintf(unit, sizeof(unit), "dlock-try@%.200s.service", setup->name);
+        (void)snprintf(path, sizeof(path), DIRECTORY "/%s", unit);
+        (void)mkdir(DIRECTORY, 0755);
+        r = file_replace(DIRECTORY, unit, text, strlen(text), 0644);
+        if (r < 0)
+                return tool_fail(EXIT_USAGE, "cannot write %s: %s", path, strerror(-r));
+        code = SYSTEMCTL("start", "--job-mode=ignore-dependencies", unit);
+        if (code)
+                (void)SYSTEMCTL("reset-failed", unit);
+        (void)unlink(path);
+        return code;
+}
+
+/* An address that the service gets by this command is not there yet. */
+static bool names_address(const struct tool *tool)
+{
+        char address[64];
+
+        for (size_t i = 0; i < tool->address_count; i++) {
+                (void)snprintf(address, sizeof(address), "%.*s", (int)strcspn(tool->addresses[i], "/"),
+                               tool->addresses[i]);
+                if (strstr(tool->service_check, address))
+                        return true;
+        }
+        return false;
+}
+
+int service_try_check(const struct tool *tool, const struct setup *setup, const char *drop_in)
+{
+        bool lacks_address = tool->address_count > 0 && !systemctl_is(setup->units[PART_ADDRESS], "active");
+        struct mark result = { .reason = "it has no result" };
+        char path[PATH_MAX];
+        int code;
+
+        if (lacks_address && names_address(tool))
+                return tool_fail(EXIT_YES, "the check was not tried, because this host does not have its address yet");
+        code = run_copy(setup, drop_in);
+        (void)mark_read(mark_path(setup->name, ".tried", path), &result);
+        (void)unlink(path);
+        if (code || !*result.reason)
+                return code;
+        return tool_fail(EXIT_USAGE, "nothing was changed, because the check fails although %s runs here: %s. It runs "
+                         "in a sandbox: see dlock-services(7)%s", setup->name, result.reason,
+                         lacks_address ? ". If it needs the address, run this command without --check first" : "");
+}

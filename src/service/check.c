@@ -1,0 +1,141 @@
+/* check.c - a child gives up all rights, runs the command, and writes the result into a pipe.
+ *
+ * The command has the same user as that child, and can stop or kill it. So the parent has its own limit of time, and
+ * trusts nothing in the pipe. */
+#include "check.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <grp.h>
+#include <linux/capability.h>
+#include <poll.h>
+#include <pwd.h>
+#include <signal.h>
+#include <string.h>
+#include <sys/prctl.h>
+#include <sys/syscall.h>
+#include <sys/wait.h>
+
+#include "base/alloc.h"
+#include "base/child.h"
+#include "base/clock.h"
+#include "base/parse.h"
+#include "base/plain.h"
+#include "systemd.h"
+
+#define GROUPS_MAX 256
+/* For the child to kill a command that is late. */
+#define SPARE_MS 3000
+#define RESULT_FD 3
+#define PASSED "passed"
+
+static bool find_group(const char *name, gid_t *ret_gid)
+{
+        const struct group *entry = getgrnam(name);
+        uint64_t number = entry ? entry->gr_gid : 0;
+
+        if (!entry && (!parse_u64(name, &number) || number >= UINT32_MAX))
+                return false;
+        *ret_gid = (gid_t)number;
+        return true;
+}
+
+static int change_user(const struct check_user *user)
+{
+        _cleanup_free_ char *names = alloc_text(user->groups, strlen(user->groups));
+        const struct passwd *entry;
+        gid_t gid, groups[GROUPS_MAX];
+        int count = GROUPS_MAX;
+        uint64_t number;
+        uid_t uid;
+
+        entry = parse_u64(user->user, &number) && number < UINT32_MAX ? getpwuid((uid_t)number) : getpwnam(user->user);
+        if (!entry)
+                return -ENOENT;
+        uid = entry->pw_uid;
+        gid = entry->pw_gid;
+        if ((*user->group && !find_group(user->group, &gid)) || getgrouplist(entry->pw_name, gid, groups, &count) < 0)
+                return -ENOENT;
+        FOREACH_LINE(name, names)
+                if (count == GROUPS_MAX || !find_group(name, &groups[count++]))
+                        return -ENOENT;
+        if (setgroups((size_t)count, groups) < 0 || setresgid(gid, gid, gid) < 0 || setresuid(uid, uid, uid) < 0)
+                return -errno;
+        return 0;
+}
+
+/* With no_new_privs, not even a check of root gets capabilities back from exec. */
+static int give_up_rights(const struct check_user *user)
+{
+        struct __user_cap_header_struct header = { .version = _LINUX_CAPABILITY_VERSION_3 };
+        struct __user_cap_data_struct none[_LINUX_CAPABILITY_U32S_3] = { 0 };
+        int r = geteuid() == 0 ? change_user(user) : 0;
+
+        if (r < 0)
+                return r;
+        if (syscall(SYS_capset, &header, none) < 0 || prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) < 0 ||
+            prctl(PR_SET_DUMPABLE, 0, 0, 0, 0) < 0)
+                return -errno;
+        return 0;
+}
+
+static void run_command(const char *command, uint64_t limit_ms, const struct check_user *user)
+{
+        char last[CHILD_LINE_BYTES];
+        int r = give_up_rights(user);
+
+        if (r < 0) {
+                (void)dprintf(RESULT_FD, "the check cannot run as the user %s: %s", user->user, strerror(-r));
+                return;
+        }
+        (void)unsetenv("NOTIFY_SOCKET");
+        r = child_run((const char *const[]){ "/bin/sh", "-c", command, NULL }, (int)limit_ms, last);
+        if (r == 0)
+                (void)dprintf(RESULT_FD, PASSED);
+        else if (r > 0)
+                (void)dprintf(RESULT_FD, "the check exited with %d%s%s", r, *last ? ": " : "", last);
+        else if (r == -ETIMEDOUT)
+                (void)dprintf(RESULT_FD, "the check timed out");
+        else if (r != -ECANCELED)
+                (void)dprintf(RESULT_FD, "the check cannot start: %s", strerror(-r));
+}
+
+void check_start(struct check *check, const char *command, uint64_t limit_ms, const struct check_user *user)
+{
+        int ends[2] = { -1, -1 };
+
+        *check = (struct check){ .end_ms = clock_monotonic_ms() + limit_ms + SPARE_MS };
+        check->pid = pipe2(ends, O_CLOEXEC | O_NONBLOCK) < 0 ? -1 : fork();
+        if (check->pid == 0) {
+                /* Above all, the connection to systemd must be closed: it has the rights of root. */
+                if (dup2(ends[1], RESULT_FD) < 0 || fcntl(RESULT_FD, F_SETFD, FD_CLOEXEC) < 0)
+                        _exit(EXIT_FAILURE);
+                closefrom(RESULT_FD + 1);
+                run_command(command, limit_ms, user);
+                _exit(EXIT_SUCCESS);
+        }
+        check->result = ends[0];
+        cleanup_close(&ends[1]);
+}
+
+bool check_finish(struct check *check, char result[CHECK_RESULT_BYTES])
+{
+        ssize_t size = check->pid > 0 ? read(check->result, result, CHECK_RESULT_BYTES - 1) : 0;
+
+        if (check->pid == 0 || (size < 0 && clock_monotonic_ms() < check->end_ms))
+                return false;
+        if (size > 0)
+                result[size] = 0;
+        else if (check->pid < 0)
+                (void)strcpy(result, "the check cannot start: there are too many processes or files");
+        else
+                (void)strcpy(result, size < 0 ? "the check timed out" : "the check was killed");
+        plain_make(result);
+        if (strcmp(result, PASSED) == 0)
+                *result = 0;
+        if (check->pid > 0 && kill(check->pid, SIGKILL) == 0)
+                (void)waitpid(check->pid, NULL, 0);
+        cleanup_close(&check->result);
+        *check = (struct check){ .result = -1 };
+        return true;
+}

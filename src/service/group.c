@@ -1,0 +1,197 @@
+#include "group.h"
+
+#include <stdarg.h>
+#include <string.h>
+
+#define HOLD "dlock-hold@"
+
+enum relation { PART, DEPENDANT, DEPENDENCY };
+
+static const struct {
+        const char *property;
+        enum relation relation;
+} relations[] = {
+        { "ConsistsOf", PART },
+        { "RequiredBy", DEPENDANT }, { "BoundBy", DEPENDANT },
+        { "Requires", DEPENDENCY }, { "BindsTo", DEPENDENCY }, { "Wants", DEPENDENCY },
+};
+
+bool group_has(const struct group *group, const char *unit)
+{
+        for (size_t i = 0; i < group->count; i++)
+                if (strcmp(group->members[i], unit) == 0)
+                        return true;
+        return false;
+}
+
+/* Finds a service other than ours whose hold this property of the unit names. */
+static bool find_other_service(struct systemd *systemd, const char *unit, const char *property, const char *ours,
+                               char ret_service[UNIT_NAME_BYTES])
+{
+        _cleanup_free_ char *holds = systemd_get(systemd, unit, property);
+
+        FOREACH_LINE(hold, holds)
+                if (strncmp(hold, HOLD, strlen(HOLD)) == 0 && strcmp(hold + strlen(HOLD), ours) != 0) {
+                        (void)snprintf(ret_service, UNIT_NAME_BYTES, "%s", hold + strlen(HOLD));
+                        return true;
+                }
+        return false;
+}
+
+/* By a gate, by hand, or by a drop-in of 1.1.0. */
+static bool follows_other_lock(struct systemd *systemd, const char *unit, const char *ours,
+                               char ret_service[UNIT_NAME_BYTES])
+{
+        return find_other_service(systemd, unit, "StopPropagatedFrom", ours, ret_service) ||
+               find_other_service(systemd, unit, "BindsTo", ours, ret_service);
+}
+
+/* Then every host starts it, whether or not it runs the service. */
+static bool is_wanted_by_target(struct systemd *systemd, const char *unit)
+{
+        static const char *const properties[] = { "WantedBy", "RequiredBy", "TriggeredBy" };
+
+        for (size_t i = 0; i < ARRAY_SIZE(properties); i++) {
+                _cleanup_free_ char *others = systemd_get(systemd, unit, properties[i]);
+
+                FOREACH_LINE(other, others)
+                        if (unit_is_kind(other, ".target") || unit_is_kind(other, ".automount"))
+                                return true;
+        }
+        return false;
+}
+
+/* Sockets and paths stop late in a shutdown, after the hold, which would wait for them. */
+static bool can_have_gate(struct systemd *systemd, const char *unit)
+{
+        _cleanup_free_ char *file = NULL;
+
+        if (strncmp(unit, "dlock-", strlen("dlock-")) == 0 || strcmp(unit, "-.mount") == 0 ||
+            !(unit_is_kind(unit, ".service") || unit_is_kind(unit, ".mount") || unit_is_kind(unit, ".timer") ||
+              unit_is_kind(unit, ".target")))
+                return false;
+        file = systemd_get(systemd, unit, "FragmentPath");
+        if (!*file || !unit_has(systemd, unit, "LoadState", "loaded") || unit_get_number(systemd, unit, "Transient"))
+                return false;
+        /* Mounts that come with packages, such as tmp.mount, serve the whole host. */
+        return !unit_is_kind(unit, ".mount") || (strncmp(file, "/lib/", 5) != 0 && strncmp(file, "/usr/lib/", 9) != 0);
+}
+
+static bool belongs(struct systemd *systemd, const struct group *group, const char *member, enum relation relation,
+                    const char *unit)
+{
+        char other[UNIT_NAME_BYTES];
+
+        switch (relation) {
+        case PART:
+                return can_have_gate(systemd, unit);
+        case DEPENDANT:
+                if (unit_is_kind(unit, ".target") || !can_have_gate(systemd, unit))
+                        return false;
+                return !follows_other_lock(systemd, unit, group->members[0], other) || strcmp(other, unit) != 0;
+        case DEPENDENCY:
+                if (!unit_is_kind(unit, ".mount") && !(unit_is_kind(member, ".mount") && unit_is_kind(unit, ".service")))
+                        return false;
+                return can_have_gate(systemd, unit) && !is_wanted_by_target(systemd, unit);
+        }
+        abort();
+}
+
+static void refuse(struct group *group, const char *unit, const char *format, ...) _printf_(3, 4);
+static void refuse(struct group *group, const char *unit, const char *format, ...)
+{
+        va_list values;
+
+        if (*group->refused)
+                return;
+        (void)snprintf(group->refused, sizeof(group->refused), "%s", unit);
+        va_start(values, format);
+        (void)vsnprintf(group->problem, sizeof(group->problem), format, values);
+        va_end(values);
+}
+
+/* A gate on such a mount would stop the other service wherever the two do not meet. */
+static bool is_needed_by_other_service(struct systemd *systemd, const char *mount, const char *ours,
+                                       char ret_service[UNIT_NAME_BYTES])
+{
+        _cleanup_free_ char *users = systemd_get(systemd, mount, "RequiredBy");
+
+        FOREACH_LINE(user, users)
+                if (follows_other_lock(systemd, user, ours, ret_service))
+                        return true;
+        return false;
+}
+
+static void add_member(struct systemd *systemd, struct group *group, const char *unit)
+{
+        const char *service = group->members[0];
+        bool is_mount = unit_is_kind(unit, ".mount");
+        char other[UNIT_NAME_BYTES];
+
+        if (follows_other_lock(systemd, unit, service, other) ||
+            (is_mount && is_needed_by_other_service(systemd, unit, service, other)))
+                refuse(group, unit, "%s would be in the groups of both %s and %s: to run them on the same host, run "
+                       "\"dlockctl service remove %s\" first", unit, service, other, other);
+        else if (is_mount && unit_has(systemd, unit, "Before", "local-fs.target"))
+                refuse(group, unit, "%s would block the shutdown, because it comes before local-fs.target: give it the "
+                       "options noauto,nofail, and run \"systemctl daemon-reload\"", unit);
+        else if (group->count == GROUP_MAX)
+                refuse(group, unit, "the group of %s is too large: expected up to %d units", service, GROUP_MAX);
+        else
+                (void)snprintf(group->members[group->count++], UNIT_NAME_BYTES, "%s", unit);
+}
+
+void group_find(struct systemd *systemd, const char *service, struct group *ret_group)
+{
+        struct group *group = ret_group;
+        char other[UNIT_NAME_BYTES];
+
+        group->count = 0;
+        *group->refused = 0;
+        if (find_other_service(systemd, service, "StopPropagatedFrom", service, other)) {
+                refuse(group, service, "%s is in the group of %s, and moves with it already: to add it by itself, run "
+                       "\"dlockctl service remove %s\" first", service, other, other);
+                return;
+        }
+        (void)snprintf(group->members[group->count++], UNIT_NAME_BYTES, "%s", service);
+        for (size_t at = 0; at < group->count; at++)
+                for (size_t i = 0; i < ARRAY_SIZE(relations); i++) {
+                        _cleanup_free_ char *units = systemd_get(systemd, group->members[at], relations[i].property);
+
+                        FOREACH_LINE(unit, units)
+                                if (!group_has(group, unit) &&
+                                    belongs(systemd, group, group->members[at], relations[i].relation, unit))
+                                        add_member(systemd, group, unit);
+                }
+}
+
+/* An instance that nobody uses shows what the template itself says. */
+void group_find_gated(struct systemd *systemd, const struct group *group, const char *member,
+                      char ret_unit[UNIT_NAME_BYTES])
+{
+        const char *at = strchr(member, '@'), *kind = strrchr(member, '.');
+        _cleanup_free_ char *wholes = NULL;
+        char probe[UNIT_NAME_BYTES];
+
+        (void)snprintf(ret_unit, UNIT_NAME_BYTES, "%s", member);
+        if (!at || strcmp(member, group->members[0]) == 0)
+                return;
+        (void)snprintf(probe, sizeof(probe), "%.*s@dlock%s", (int)(at - member), member, kind);
+        wholes = systemd_get(systemd, probe, "PartOf");
+        FOREACH_LINE(whole, wholes)
+                if (group_has(group, whole))
+                        (void)snprintf(ret_unit, UNIT_NAME_BYTES, "%.*s@%s", (int)(at - member), member, kind);
+}
+
+bool group_find_outside(struct systemd *systemd, const struct group *group, char ret_unit[UNIT_NAME_BYTES])
+{
+        char hold[UNIT_NAME_BYTES];
+
+        (void)snprintf(ret_unit, UNIT_NAME_BYTES, "%s", group->refused);
+        for (size_t i = 0; i < group->count && !*ret_unit; i++) {
+                (void)snprintf(hold, sizeof(hold), HOLD "%.240s", group->members[0]);
+                if (!unit_has(systemd, group->members[i], "StopPropagatedFrom", hold))
+                        (void)strcpy(ret_unit, group->members[i]);
+        }
+        return *ret_unit;
+}

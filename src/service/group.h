@@ -1,0 +1,33 @@
+/* group.h - the units that must run only where a service runs.
+ *
+ * A unit that its gate skips still pulls in its dependencies. So the group begins with the service, and takes in
+ * these units until nothing is new:
+ *
+ *   parts        units with PartOf= a member
+ *   dependants   units with Requires= or BindsTo= on a member, except targets and other services of dlock
+ *   mounts       that a member needs, and that no target wants
+ *   helpers      services that such a mount pulls in, and that no target wants: a standby must not run fsck */
+#pragma once
+
+#include "systemd.h"
+
+/* For printf, with the name of the service. The hold makes this link while the group may run. */
+#define GROUP_GATE "/run/dlock-hold/dlock-hold@%s.gate"
+#define GROUP_MAX 64
+#define GROUP_PROBLEM_BYTES 1024
+
+struct group {
+        char members[GROUP_MAX][UNIT_NAME_BYTES];    /* the service comes first */
+        size_t count;
+        char refused[UNIT_NAME_BYTES];       /* the first unit that should be a member, but cannot; "": none */
+        char problem[GROUP_PROBLEM_BYTES];   /* why not, and what helps */
+};
+
+/* The result is valid if systemd->error is 0. If the service itself is refused, the group is empty. */
+void group_find(struct systemd *systemd, const char *service, struct group *ret_group);
+bool group_has(const struct group *group, const char *unit);
+/* The unit or template that gets the drop-in of a member. It is the template if all its instances are parts. */
+void group_find_gated(struct systemd *systemd, const struct group *group, const char *member,
+                      char ret_unit[UNIT_NAME_BYTES]);
+/* Finds a unit that belongs into the group, but has no gate. False: there is none. */
+bool group_find_outside(struct systemd *systemd, const struct group *group, char ret_unit[UNIT_NAME_BYTES]);

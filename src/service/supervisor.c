@@ -1,0 +1,433 @@
+#include "supervisor.h"
+
+#include <stdarg.h>
+#include <string.h>
+
+#include "base/diag.h"
+#include "group.h"
+
+/* A script may stop a service, and start it again within this time. */
+#define STOPPED_MS 5000
+#define FAILED_MS 4000
+/* A package may keep its service stopped for so long. */
+#define DPKG_MS 600000
+#define FAILURES_MS 600000
+/* After it has run for so long, the service is healthy again. */
+#define HEALTHY_MS 60000
+/* systemd calls a unit of Type=simple active at once, even if its program is about to fail. */
+#define SETTLE_MS 1000
+/* Between two checks in the grace, so that a success ends it early. */
+#define STARTING_MS UINT64_C(1000)
+#define DEAD_LINK_MS 3000
+#define STRAY_LOG_MS 10000
+
+struct units {
+        struct unit all[2 * GROUP_MAX];
+        size_t count;
+};
+
+void supervisor_init(struct supervisor *supervisor, struct systemd *systemd, const char *name)
+{
+        *supervisor = (struct supervisor){ .systemd = systemd };
+        (void)snprintf(supervisor->service, UNIT_NAME_BYTES, "%s.service", name);
+        (void)snprintf(supervisor->hold, UNIT_NAME_BYTES, "dlock-hold@%s.service", name);
+        (void)snprintf(supervisor->address, UNIT_NAME_BYTES, "dlock-address@%s.service", name);
+        (void)snprintf(supervisor->self, UNIT_NAME_BYTES, "dlock-check@%s", name);
+}
+
+static void set_phase(struct supervisor *supervisor, enum service_phase phase, const char *format, ...) _printf_(3, 4);
+static void set_phase(struct supervisor *supervisor, enum service_phase phase, const char *format, ...)
+{
+        va_list values;
+
+        if (supervisor->systemd->error)
+                return;
+        supervisor->state.phase = phase;
+        va_start(values, format);
+        (void)vsnprintf(supervisor->state.reason, sizeof(supervisor->state.reason), format, values);
+        va_end(values);
+}
+
+static void set_mark(struct supervisor *supervisor, enum supervisor_mark mark, const char *reason)
+{
+        supervisor->mark = mark;
+        (void)snprintf(supervisor->mark_reason, sizeof(supervisor->mark_reason), "%s", reason);
+}
+
+/* --- units --- */
+
+static void add_unit(struct units *units, const char *name)
+{
+        if (units->count == ARRAY_SIZE(units->all))
+                return;
+        units->all[units->count] = (struct unit){ .phase = UNIT_INACTIVE };
+        (void)snprintf(units->all[units->count++].name, UNIT_NAME_BYTES, "%s", name);
+}
+
+static uint64_t get_time_ms(const struct supervisor *supervisor, const char *unit, const char *property)
+{
+        return unit_get_number(supervisor->systemd, unit, property) / 1000;
+}
+
+static bool has_type(const struct supervisor *supervisor, const char *unit, const char *type)
+{
+        return unit_is_kind(unit, ".service") && unit_has(supervisor->systemd, unit, "Service.Type", type);
+}
+
+/* The hold, and then the units that have its gate. */
+static void read_group(const struct supervisor *supervisor, struct units *ret_group)
+{
+        _cleanup_free_ char *members = systemd_get(supervisor->systemd, supervisor->hold, "PropagatesStopTo");
+
+        ret_group->count = 0;
+        add_unit(ret_group, supervisor->hold);
+        FOREACH_LINE(member, members)
+                add_unit(ret_group, member);
+        systemd_get_units(supervisor->systemd, ret_group->all, ret_group->count);
+}
+
+/* The service, its address, and the parts that it wants or requires. */
+static void read_watched(const struct supervisor *supervisor, struct units *ret_watched)
+{
+        struct systemd *systemd = supervisor->systemd;
+        const char *service = supervisor->service;
+        _cleanup_free_ char *parts = systemd_get(systemd, service, "ConsistsOf");
+
+        ret_watched->count = 0;
+        add_unit(ret_watched, service);
+        if (supervisor->has_address)
+                add_unit(ret_watched, supervisor->address);
+        FOREACH_LINE(part, parts)
+                if (unit_has(systemd, service, "Wants", part) || unit_has(systemd, service, "Requires", part))
+                        add_unit(ret_watched, part);
+        systemd_get_units(systemd, ret_watched->all, ret_watched->count);
+}
+
+/* --- on a standby --- */
+
+/* systemd 252 does not stop the group when somebody restarts the hold. And "mount" knows no gate. */
+static void stop_stray(struct supervisor *supervisor, const struct unit *unit, uint64_t now_ms)
+{
+        if (unit->phase == UNIT_FAILED)
+                systemd_reset_failed(supervisor->systemd, unit->name);
+        if (unit_is_off(unit) || unit->phase == UNIT_STOPPING || unit->is_stop_job)
+                return;
+        if (supervisor->stray_ms == 0 || now_ms - supervisor->stray_ms >= STRAY_LOG_MS) {
+                diag_notice("stopping %s, because this host must not run %s now", unit->name, supervisor->service);
+                supervisor->stray_ms = now_ms;
+        }
+        systemd_stop(supervisor->systemd, unit->name);
+}
+
+static void stand_by(struct supervisor *supervisor, const struct units *group, uint64_t now_ms)
+{
+        const struct unit *hold = group->all;
+
+        /* The hold goes on waiting. But a job that never ends would block the boot, apt and systemctl. */
+        if (hold->phase == UNIT_STARTING && hold->is_start_job)
+                systemd_cancel(supervisor->systemd, hold->job);
+        for (size_t i = 1; i < group->count; i++)
+                stop_stray(supervisor, &group->all[i], now_ms);
+        supervisor->is_changing = hold->job != 0 || hold->phase == UNIT_STOPPING || hold->phase == UNIT_CRASHED;
+        supervisor->was_standby = true;
+        /* The hold tells this to the cluster as soon as it gets the lock. */
+        set_phase(supervisor, SERVICE_STARTING, "%s", "");
+}
+
+/* --- starting --- */
+
+/* The address comes first, so that systemd starts the service after it. The hold runs already: its start pulls in
+ * the units that are bound by hand. */
+static void start_all(struct supervisor *supervisor, const struct units *group, uint64_t now_ms)
+{
+        struct systemd *systemd = supervisor->systemd;
+
+        /* This also resets the start limits. */
+        for (size_t i = 1; i < group->count; i++)
+                if (group->all[i].phase == UNIT_FAILED)
+                        systemd_reset_failed(systemd, group->all[i].name);
+        if (supervisor->has_address)
+                systemd_start(systemd, supervisor->address);
+        systemd_start(systemd, supervisor->service);
+        for (size_t i = 1; i < group->count; i++)
+                if (unit_has(systemd, group->all[i].name, "UnitFileState", "enabled"))
+                        systemd_start(systemd, group->all[i].name);
+        systemd_start(systemd, supervisor->hold);
+        supervisor->started_ms = now_ms;
+        supervisor->is_changing = true;
+        set_phase(supervisor, SERVICE_STARTING, "%s", "");
+}
+
+/* A supervisor that starts under an old grant must not undo what a package or a person has stopped since. */
+static bool was_never_started(const struct supervisor *supervisor, const struct units *watched, uint64_t granted_ms)
+{
+        for (size_t i = 0; i < (supervisor->has_address ? 2U : 1U); i++)
+                if (unit_is_off(&watched->all[i]) &&
+                    get_time_ms(supervisor, watched->all[i].name, "InactiveEnterTimestampMonotonic") < granted_ms)
+                        return true;
+        return false;
+}
+
+static uint64_t count_restarts(const struct supervisor *supervisor, const struct units *watched)
+{
+        uint64_t restarts = 0;
+
+        for (size_t i = 0; i < watched->count; i++)
+                if (unit_is_kind(watched->all[i].name, ".service"))
+                        restarts += unit_get_number(supervisor->systemd, watched->all[i].name, "Service.NRestarts");
+        return restarts;
+}
+
+static void count_failure(struct supervisor *supervisor, const char *reason, uint64_t now_ms)
+{
+        uint64_t *times_ms = supervisor->failures_ms;
+        unsigned count = 0;
+
+        memmove(times_ms + 1, times_ms, (SUPERVISOR_FAILURES - 1) * sizeof(*times_ms));
+        times_ms[0] = now_ms;
+        while (count < SUPERVISOR_FAILURES && times_ms[count] != 0 && now_ms - times_ms[count] < FAILURES_MS)
+                count++;
+        diag_warning("failure %u of %d: %s", count, SUPERVISOR_FAILURES, reason);
+        if (count == SUPERVISOR_FAILURES)
+                set_mark(supervisor, MARK_DOWN, reason);
+}
+
+/* --- units that do not run --- */
+
+static bool is_dead(const struct supervisor *supervisor, const struct unit *unit)
+{
+        const char *name = unit->name;
+
+        if (!unit_is_off(unit) || unit->job != 0)
+                return false;
+        if (unit->phase == UNIT_FAILED)
+                return true;
+        /* A oneshot that has done its work. */
+        if (has_type(supervisor, name, "oneshot") &&
+            !unit_get_number(supervisor->systemd, name, "Service.RemainAfterExit") &&
+            get_time_ms(supervisor, name, "InactiveEnterTimestampMonotonic") > 0)
+                return false;
+        /* A part that a condition of its own skips. */
+        return strcmp(name, supervisor->service) == 0 || unit_get_number(supervisor->systemd, name, "ConditionResult") ||
+               get_time_ms(supervisor, name, "ConditionTimestampMonotonic") < supervisor->granted_ms;
+}
+
+/* A service stays inactive if its mount fails. Then the mount is to blame. */
+static const struct unit *find_cause(const struct supervisor *supervisor, const struct units *group,
+                                     const struct unit *dead)
+{
+        for (size_t i = 1; dead->phase != UNIT_FAILED && i < group->count; i++)
+                if (group->all[i].phase == UNIT_FAILED &&
+                    get_time_ms(supervisor, group->all[i].name, "InactiveEnterTimestampMonotonic") >=
+                            supervisor->started_ms && !unit_has(supervisor->systemd, group->all[i].name, "After", dead->name))
+                        return &group->all[i];
+        return dead;
+}
+
+static void restart_when_due(struct supervisor *supervisor, const struct units *group, const struct unit *dead,
+                             const struct supervisor_facts *facts)
+{
+        const struct unit *cause = find_cause(supervisor, group, dead);
+        uint64_t off_ms = get_time_ms(supervisor, dead->name, "InactiveEnterTimestampMonotonic");
+        bool has_failed = cause->phase == UNIT_FAILED;
+
+        off_ms = MAX(off_ms, supervisor->started_ms);
+        if (!has_failed && facts->dpkg_runs && facts->now_ms < off_ms + DPKG_MS) {
+                supervisor->dpkg_ms = facts->now_ms;
+                set_phase(supervisor, SERVICE_STOPPED, "dpkg runs");
+                return;
+        }
+        set_phase(supervisor, SERVICE_STOPPED, "%s %s", cause->name, has_failed ? "has failed" : "is inactive");
+        supervisor->due_ms = has_failed ? off_ms + FAILED_MS : MAX(off_ms, supervisor->dpkg_ms) + STOPPED_MS;
+        if (facts->now_ms < supervisor->due_ms || supervisor->systemd->error)
+                return;
+        count_failure(supervisor, supervisor->state.reason, facts->now_ms);
+        if (!has_failed)
+                diag_notice("starting %s again, because this host holds its lock. To keep it stopped for maintenance, "
+                            "first run \"systemctl stop %s\", and afterwards \"systemctl start %s\"",
+                            supervisor->service, supervisor->self, supervisor->self);
+        start_all(supervisor, group, facts->now_ms);
+}
+
+/* True if all watched units run. Otherwise it sets the phase. */
+static bool all_run(struct supervisor *supervisor, const struct units *group, const struct units *watched,
+                    const struct supervisor_facts *facts)
+{
+        const struct unit *stopping = NULL, *dead = NULL, *crashed = NULL, *starting = NULL;
+
+        for (size_t i = watched->count; i-- > 0;) {
+                const struct unit *unit = &watched->all[i];
+
+                if (unit->phase == UNIT_CRASHED)
+                        crashed = unit;
+                else if (unit->phase == UNIT_STOPPING || unit->is_stop_job)
+                        stopping = unit;
+                else if (unit->phase == UNIT_STARTING || (unit_is_off(unit) && unit->job != 0))
+                        starting = unit;
+                else if (is_dead(supervisor, unit))
+                        dead = unit;
+        }
+        supervisor->is_changing = stopping || crashed || starting;
+        if (stopping)
+                set_phase(supervisor, SERVICE_STOPPING, "it waits for %s", stopping->name);
+        else if (dead)
+                restart_when_due(supervisor, group, dead, facts);
+        else if (crashed)
+                set_phase(supervisor, SERVICE_STOPPED, "%s has ended, and systemd restarts it", crashed->name);
+        else if (starting)
+                set_phase(supervisor, SERVICE_STARTING, "%s", "");
+        return !stopping && !dead && !crashed && !starting;
+}
+
+/* --- units that run --- */
+
+/* Each start begins a new grace. True: the units have run for long enough to be believed. */
+static bool note_start(struct supervisor *supervisor, const struct units *watched, uint64_t now_ms)
+{
+        uint64_t up_ms = 0;
+        bool has_settled = true;
+
+        for (size_t i = 0; i < watched->count; i++) {
+                const char *name = watched->all[i].name;
+                uint64_t active_ms = get_time_ms(supervisor, name, "ActiveEnterTimestampMonotonic");
+
+                up_ms = MAX(up_ms, active_ms);
+                if (now_ms < active_ms + SETTLE_MS &&
+                    (has_type(supervisor, name, "simple") || has_type(supervisor, name, "exec")))
+                        has_settled = false;
+        }
+        if (up_ms != supervisor->up_ms && !supervisor->systemd->error) {
+                supervisor->up_ms = up_ms;
+                supervisor->running_ms = 0;
+                memset(&supervisor->check, 0, sizeof(supervisor->check));
+        }
+        return has_settled;
+}
+
+static void take_check(struct supervisor *supervisor, const char *result, uint64_t now_ms)
+{
+        __typeof__(supervisor->check) *check = &supervisor->check;
+        bool is_excused = *result && !check->has_passed && now_ms < supervisor->up_ms + supervisor->grace_ms;
+
+        check->next_ms = check->begun_ms + (is_excused ? MIN(STARTING_MS, supervisor->every_ms) : supervisor->every_ms);
+        check->has_passed = check->has_passed || !*result;
+        /* The output may differ each time, and each new reason is an entry in the log of the cluster. */
+        if (!*result || !*check->reason)
+                (void)snprintf(check->reason, sizeof(check->reason), "%s", result);
+        if (!*result || is_excused) {
+                check->failures = 0;
+                return;
+        }
+        if (check->failures < SUPERVISOR_FAILURES)
+                diag_warning("failed check %u of %d: %s", ++check->failures, SUPERVISOR_FAILURES, result);
+        if (check->failures == SUPERVISOR_FAILURES)
+                set_mark(supervisor, MARK_UNHEALTHY, result);
+}
+
+/* The result of a check that began before the last start does not count. */
+static void run_check(struct supervisor *supervisor, const struct supervisor_facts *facts)
+{
+        if (facts->check_result && supervisor->check.begun_ms != 0)
+                take_check(supervisor, facts->check_result, facts->now_ms);
+        if (facts->check_runs)
+                return;
+        supervisor->due_ms = supervisor->check.next_ms;
+        supervisor->wants_check = facts->now_ms >= supervisor->check.next_ms;
+        if (supervisor->wants_check) {
+                supervisor->check.begun_ms = facts->now_ms;
+                supervisor->due_ms = UINT64_MAX;
+        }
+}
+
+static void judge_health(struct supervisor *supervisor, const struct units *watched,
+                         const struct supervisor_facts *facts)
+{
+        bool has_settled = note_start(supervisor, watched, facts->now_ms);
+        bool awaits_check;
+
+        if (supervisor->has_check && !supervisor->systemd->error)
+                run_check(supervisor, facts);
+        awaits_check = supervisor->has_check && !supervisor->check.has_passed;
+        supervisor->is_changing = !has_settled;
+        if (facts->dead_link)
+                set_phase(supervisor, SERVICE_FAILING, "the link of %s has no carrier", facts->dead_link);
+        else if (supervisor->check.failures > 0)
+                set_phase(supervisor, SERVICE_FAILING, "%s", supervisor->check.reason);
+        else if (has_settled && !awaits_check)
+                set_phase(supervisor, SERVICE_RUNNING, "%s", "");
+        /* A new supervisor does not call an old service "starting" before its first check has ended. */
+        else if (!has_settled || *supervisor->check.reason || supervisor->state.phase != SERVICE_NOT_WATCHED)
+                set_phase(supervisor, SERVICE_STARTING, "%s", supervisor->check.reason);
+}
+
+/* --- on the holder --- */
+
+static void keep_running(struct supervisor *supervisor, const struct units *group, const struct supervisor_facts *facts)
+{
+        uint64_t granted_ms = get_time_ms(supervisor, supervisor->hold, "ActiveEnterTimestampMonotonic"), restarts;
+        struct units watched;
+        bool must_start;
+
+        read_watched(supervisor, &watched);
+        restarts = count_restarts(supervisor, &watched);
+        must_start = granted_ms != supervisor->granted_ms &&
+                     (supervisor->was_standby || was_never_started(supervisor, &watched, granted_ms));
+        if (must_start)
+                start_all(supervisor, group, facts->now_ms);
+        if (supervisor->systemd->error)
+                return;
+        if (granted_ms != supervisor->granted_ms) {
+                supervisor->granted_ms = granted_ms;
+                supervisor->restarts = restarts;
+                memset(supervisor->failures_ms, 0, sizeof(supervisor->failures_ms));
+        }
+        supervisor->was_standby = false;
+        for (; supervisor->restarts < restarts; supervisor->restarts++)
+                count_failure(supervisor, "it has crashed, and systemd has restarted it", facts->now_ms);
+        supervisor->restarts = restarts;
+        if (!must_start && all_run(supervisor, group, &watched, facts))
+                judge_health(supervisor, &watched, facts);
+}
+
+/* A standby without a carrier is unhealthy too, so that the service does not come here. */
+static void judge_link(struct supervisor *supervisor, const struct supervisor_facts *facts)
+{
+        bool was_marked = supervisor->dead_link_ms != 0 && facts->now_ms - supervisor->dead_link_ms >= DEAD_LINK_MS;
+        char reason[SERVICE_STATE_BYTES];
+
+        if (!facts->dead_link)
+                supervisor->dead_link_ms = 0;
+        else if (supervisor->dead_link_ms == 0)
+                supervisor->dead_link_ms = facts->now_ms;
+        if (!was_marked || supervisor->mark != MARK_KEEP)
+                return;
+        (void)snprintf(reason, sizeof(reason), "the link of %s has no carrier", facts->dead_link ? facts->dead_link : "");
+        set_mark(supervisor, facts->dead_link ? MARK_UNHEALTHY : MARK_HEALTHY, reason);
+}
+
+void supervisor_look(struct supervisor *supervisor, const struct supervisor_facts *facts)
+{
+        struct units group;
+
+        supervisor->mark = MARK_KEEP;
+        supervisor->is_changing = supervisor->wants_check = false;
+        supervisor->due_ms = UINT64_MAX;
+        read_group(supervisor, &group);
+        if (supervisor->systemd->error)
+                return;
+        supervisor->holds = group.all->phase == UNIT_ACTIVE;
+        if (supervisor->holds)
+                keep_running(supervisor, &group, facts);
+        else
+                stand_by(supervisor, &group, facts->now_ms);
+        if (supervisor->systemd->error)
+                supervisor->due_ms = UINT64_MAX;
+        judge_link(supervisor, facts);
+
+        if (supervisor->state.phase != SERVICE_RUNNING)
+                supervisor->running_ms = 0;
+        else if (supervisor->running_ms == 0)
+                supervisor->running_ms = facts->now_ms;
+        else if (facts->now_ms - supervisor->running_ms >= HEALTHY_MS && supervisor->mark == MARK_KEEP)
+                set_mark(supervisor, MARK_HEALTHY, "");
+}

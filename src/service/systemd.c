@@ -1,0 +1,193 @@
+#include "systemd.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <string.h>
+
+#include "base/alloc.h"
+#include "bus.h"
+
+#define ROOT "/org/freedesktop/systemd1"
+#define MANAGER BUS_SYSTEMD ".Manager"
+#define SERVICE "Service."
+
+static void free_message(sd_bus_message **message)
+{
+        if (*message)
+                (void)libsystemd.sd_bus_message_unref(*message);
+}
+#define _cleanup_message_ _cleanup_(free_message)
+
+void systemd_done(struct systemd *systemd)
+{
+        if (systemd->bus)
+                systemd->bus = libsystemd.sd_bus_close_unref(systemd->bus);
+}
+
+void systemd_retry(struct systemd *systemd)
+{
+        if (systemd->error)
+                systemd_done(systemd);
+        systemd->error = 0;
+}
+
+static int begin_call(struct systemd *systemd, const char *unit, const char *method, sd_bus_message **ret_call)
+{
+        _cleanup_free_ char *path = NULL;
+        int r = systemd->error;
+
+        if (r == 0 && !systemd->bus)
+                r = bus_open(false, bus_now_us() + systemd->patience_ms * UINT64_C(1000), &systemd->bus);
+        if (r >= 0 && unit)
+                r = libsystemd.sd_bus_path_encode(ROOT "/unit", unit, &path);
+        if (r < 0)
+                return r;
+        return libsystemd.sd_bus_message_new_method_call(systemd->bus, ret_call, BUS_SYSTEMD, unit ? path : ROOT,
+                                                         unit ? "org.freedesktop.DBus.Properties" : MANAGER, method);
+}
+
+static int end_call(struct systemd *systemd, sd_bus_message *call, sd_bus_message **ret_reply)
+{
+        return libsystemd.sd_bus_call(systemd->bus, call, systemd->patience_ms * UINT64_C(1000), NULL, ret_reply);
+}
+
+/* --- questions --- */
+
+static int print_value(sd_bus_message *reply, const char *type, FILE *file)
+{
+        const char *text;
+        uint64_t large = 0;
+        uint32_t small = 0;
+        int r = 0;
+
+        if (strcmp(type, "t") == 0 || strcmp(type, "u") == 0 || strcmp(type, "b") == 0) {
+                r = libsystemd.sd_bus_message_read(reply, type, *type == 't' ? (void *)&large : &small);
+                (void)fprintf(file, "%" PRIu64, large + small);
+                return r;
+        }
+        if (*type == 'a')
+                r = libsystemd.sd_bus_message_enter_container(reply, 'a', "s");
+        for (size_t i = 0; r >= 0 && (*type == 'a' || i == 0); i++) {
+                r = libsystemd.sd_bus_message_read(reply, "s", &text);
+                if (r <= 0)
+                        break;
+                (void)fprintf(file, "%s%s", i > 0 ? "\n" : "", text);
+        }
+        return r;
+}
+
+char *systemd_get(struct systemd *systemd, const char *unit, const char *property)
+{
+        _cleanup_message_ sd_bus_message *call = NULL, *reply = NULL;
+        bool of_service = strncmp(property, SERVICE, strlen(SERVICE)) == 0;
+        const char *type;
+        char *text = NULL;
+        size_t size;
+        FILE *file = open_memstream(&text, &size);
+        int r = file ? begin_call(systemd, unit, "Get", &call) : -ENOMEM;
+
+        if (r >= 0)
+                r = libsystemd.sd_bus_message_append(call, "ss", of_service ? BUS_SYSTEMD ".Service" : BUS_SYSTEMD ".Unit",
+                                                     property + (of_service ? strlen(SERVICE) : 0));
+        if (r >= 0)
+                r = end_call(systemd, call, &reply);
+        if (r >= 0)
+                r = libsystemd.sd_bus_message_peek_type(reply, NULL, &type);
+        if (r >= 0)
+                r = libsystemd.sd_bus_message_enter_container(reply, 'v', type);
+        if (r >= 0)
+                r = print_value(reply, type, file);
+        if (file && fclose(file) != 0)
+                r = -ENOMEM;
+        if (r >= 0)
+                return text;
+        systemd->error = r;
+        free(text);
+        return alloc_text("", 0);
+}
+
+static enum unit_phase parse_phase(const char *active, const char *sub)
+{
+        if (strcmp(active, "inactive") == 0)
+                return UNIT_INACTIVE;
+        if (strcmp(active, "failed") == 0)
+                return UNIT_FAILED;
+        if (strcmp(active, "deactivating") == 0)
+                return UNIT_STOPPING;
+        if (strcmp(active, "activating") != 0)
+                return UNIT_ACTIVE;
+        return strncmp(sub, "auto-restart", strlen("auto-restart")) == 0 ? UNIT_CRASHED : UNIT_STARTING;
+}
+
+static int read_unit(sd_bus_message *reply, struct unit *unit)
+{
+        const char *active, *sub, *job;
+        int r = libsystemd.sd_bus_message_read(reply, "(ssssssouso)", NULL, NULL, NULL, &active, &sub, NULL, NULL,
+                                               &unit->job, &job, NULL);
+
+        if (r <= 0)
+                return r < 0 ? r : -EBADMSG;
+        unit->phase = parse_phase(active, sub);
+        unit->is_start_job = strcmp(job, "start") == 0;
+        unit->is_stop_job = strcmp(job, "stop") == 0 || strcmp(job, "restart") == 0;
+        return 0;
+}
+
+void systemd_get_units(struct systemd *systemd, struct unit *units, size_t count)
+{
+        _cleanup_message_ sd_bus_message *call = NULL, *reply = NULL;
+        int r = begin_call(systemd, NULL, "ListUnitsByNames", &call);
+
+        if (r >= 0)
+                r = libsystemd.sd_bus_message_open_container(call, 'a', "s");
+        for (size_t i = 0; r >= 0 && i < count; i++)
+                r = libsystemd.sd_bus_message_append(call, "s", units[i].name);
+        if (r >= 0)
+                r = libsystemd.sd_bus_message_close_container(call);
+        if (r >= 0)
+                r = end_call(systemd, call, &reply);
+        if (r >= 0)
+                r = libsystemd.sd_bus_message_enter_container(reply, 'a', "(ssssssouso)");
+        for (size_t i = 0; r >= 0 && i < count; i++)
+                r = read_unit(reply, &units[i]);
+        if (r < 0)
+                systemd->error = r;
+}
+
+/* --- actions --- */
+
+/* The next look at the unit shows a refusal, so only a missing answer counts as an error. */
+static void act(struct systemd *systemd, const char *method, const char *unit, const char *mode, uint32_t job)
+{
+        _cleanup_message_ sd_bus_message *call = NULL;
+        int r = begin_call(systemd, NULL, method, &call);
+
+        if (r >= 0 && unit)
+                r = libsystemd.sd_bus_message_append(call, mode ? "ss" : "s", unit, mode);
+        else if (r >= 0)
+                r = libsystemd.sd_bus_message_append(call, "u", job);
+        if (r >= 0 && end_call(systemd, call, NULL) == -ETIMEDOUT)
+                r = -ETIMEDOUT;
+        if (r < 0)
+                systemd->error = r;
+}
+
+void systemd_start(struct systemd *systemd, const char *unit)
+{
+        act(systemd, "StartUnit", unit, "fail", 0);
+}
+
+void systemd_stop(struct systemd *systemd, const char *unit)
+{
+        act(systemd, "StopUnit", unit, "replace", 0);
+}
+
+void systemd_reset_failed(struct systemd *systemd, const char *unit)
+{
+        act(systemd, "ResetFailedUnit", unit, NULL, 0);
+}
+
+void systemd_cancel(struct systemd *systemd, uint32_t job)
+{
+        act(systemd, "CancelJob", NULL, NULL, job);
+}

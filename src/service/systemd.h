@@ -1,0 +1,66 @@
+/* systemd.h - asks systemd about units, and starts and stops them.
+ *
+ * After a question that got no answer, all calls do nothing until systemd_retry. So a caller can ask many questions,
+ * and look at "error" once, before it trusts the answers. */
+#pragma once
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "base/cleanup.h"
+#include "base/limits.h"
+
+#define UNIT_NAME_BYTES (LIMIT_UNIT_BYTES + 1)
+
+struct systemd {
+        uint32_t patience_ms;                /* for each answer */
+        int error;                           /* 0, or the -errno of the question that got no answer */
+        struct sd_bus *bus;
+};
+
+enum unit_phase {
+        UNIT_INACTIVE,
+        UNIT_FAILED,
+        UNIT_CRASHED,                        /* systemd waits for RestartSec=, and will start it again */
+        UNIT_STARTING,
+        UNIT_ACTIVE,
+        UNIT_STOPPING,
+};
+
+struct unit {
+        char name[UNIT_NAME_BYTES];
+        enum unit_phase phase;
+        uint32_t job;                        /* 0: it has none */
+        bool is_start_job, is_stop_job;      /* a restart is a stop job first */
+};
+
+void systemd_retry(struct systemd *systemd);
+void systemd_done(struct systemd *systemd);
+
+/* Returns a property as text, with a line for each item of a list. The name of a property of services begins with
+ * "Service.". Never NULL; the caller frees it. */
+char *systemd_get(struct systemd *systemd, const char *unit, const char *property);
+/* Fills in the units that have a name, all as of one moment. */
+void systemd_get_units(struct systemd *systemd, struct unit *units, size_t count);
+
+/* These do not wait for the job. A start never replaces a job that stops a unit. */
+void systemd_start(struct systemd *systemd, const char *unit);
+void systemd_stop(struct systemd *systemd, const char *unit);
+void systemd_reset_failed(struct systemd *systemd, const char *unit);
+void systemd_cancel(struct systemd *systemd, uint32_t job);
+
+/* --- unit.c --- */
+
+/* Loops over a text of systemd_get, and cuts it up. */
+#define FOREACH_LINE(line, text) \
+        for (char *line##_rest, *line = strtok_r(text, "\n", &line##_rest); line; \
+             line = strtok_r(NULL, "\n", &line##_rest))
+
+/* The property has this value, or this item. */
+bool unit_has(struct systemd *systemd, const char *unit, const char *property, const char *value);
+/* Of a number or a boolean. */
+uint64_t unit_get_number(struct systemd *systemd, const char *unit, const char *property);
+/* suffix: such as ".mount". */
+bool unit_is_kind(const char *unit, const char *suffix);
+bool unit_is_off(const struct unit *unit);
