@@ -57,6 +57,11 @@ bool services_is_hold(const struct dlock_row *row)
         return row->host_verified ? row->host_verified != DLOCK_HOST_REMOVED : strtoul(row->user + 4, NULL, 10) < 1000;
 }
 
+bool services_looks_like_hold(const struct dlock_row *row)
+{
+        return find_instance(row->unit, "dlock-hold@", (char[LIMIT_UNIT_BYTES + 1]){ 0 });
+}
+
 static bool is_ill(const struct dlock_row *row)
 {
         return strncmp(row->owner, SERVICES_ILL, strlen(SERVICES_ILL)) == 0;
@@ -301,17 +306,11 @@ static void take_page(struct services *services, const struct dlock_answer *answ
         }
 }
 
-/* For people, a hold on a host without a node counts too. Its host is marked as not verified. */
-static bool looks_like_hold(const struct dlock_row *row)
-{
-        return find_instance(row->unit, "dlock-hold@", (char[LIMIT_UNIT_BYTES + 1]){ 0 });
-}
-
 static void take_holders(struct service *service, const struct dlock_answer *answer)
 {
         service->holders.count = 0;
         for (size_t i = 0; i < answer->count; i++)
-                if (looks_like_hold(&answer->rows[i]))
+                if (services_looks_like_hold(&answer->rows[i]))
                         services_state_of(answer, i, &add_host(&service->holders, &answer->rows[i], false)->state);
 }
 
@@ -321,10 +320,10 @@ static void take_queue(struct service *service, const struct dlock_answer *answe
         service->next.count = 0;
         for (int ill = 0; ill <= 1; ill++)
                 for (size_t i = 0; i < answer->count; i++)
-                        if (looks_like_hold(&answer->rows[i]) && is_ill(&answer->rows[i]) == ill)
+                        if (services_looks_like_hold(&answer->rows[i]) && is_ill(&answer->rows[i]) == ill)
                                 service_state_parse(dlock_answer_state(answer, i),
                                                     &add_host(&service->next, &answer->rows[i], ill)->state);
-        service->blocked = answer->count > 0 && !looks_like_hold(&answer->rows[0]);
+        service->blocked = answer->count > 0 && !services_looks_like_hold(&answer->rows[0]);
         service->movable = services_has_successor(answer, false);
 }
 

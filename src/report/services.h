@@ -87,6 +87,8 @@ void services_add(struct services *services, const char *name, const char *lock)
 bool services_lock_of(const char *name, char ret_lock[DLOCK_NAME_MAX + 1]);
 /* The row is of a dlock-hold@ unit, and its node vouches for that. */
 bool services_is_hold(const struct dlock_row *row);
+/* The same, but the node need not vouch. For people, a hold on a host without a node counts too. */
+bool services_looks_like_hold(const struct dlock_row *row);
 /* The state of a holder in the answer to a list or show. It is unknown if the node has no majority. */
 void services_state_of(const struct dlock_answer *answer, size_t row, struct service_state *ret_state);
 /* The node that gave this answer has not heard from a leader for so long that a holder may have stopped. */

@@ -1,4 +1,4 @@
-/* here.c - /here/NAME tells a load balancer whether this host holds the lock of a service. */
+/* here.c - /here/NAME tells a load balancer whether a service runs on this host, or whether it holds a lock. */
 #include <json-c/json.h>
 #include <string.h>
 
@@ -13,6 +13,7 @@
 #include "web/routes.h"
 
 #define TIMEOUT_MS 3000
+#define UNKNOWN "the state is unknown, because the node has not heard from the leader of a majority"
 
 struct question {
         struct server_request *request;
@@ -31,10 +32,25 @@ static void tell(struct question *question, const char *reason)
         free(question);
 }
 
+/* The reason of a state is not for other hosts: it may have the output of the check. */
+static const char *why_not_running(const struct dlock_answer *answer, size_t row)
+{
+        static char text[64];
+        struct service_state state;
+
+        if (!services_looks_like_hold(&answer->rows[row]))
+                return NULL;
+        services_state_of(answer, row, &state);
+        if (service_phase_serves(state.phase))
+                return NULL;
+        (void)snprintf(text, sizeof(text), "the service is %s", service_phase_name(state.phase));
+        return state.phase == SERVICE_UNKNOWN ? UNKNOWN : text;
+}
+
 static const char *why_not_here(const struct dlock_answer *answer, const char *host)
 {
         if (answer->outcome == DLOCK_NO)
-                return "nobody holds the lock";
+                return services_is_stale(answer) ? UNKNOWN : "nobody holds the lock";
         if (answer->outcome != DLOCK_YES)
                 return answer->reason;
         for (size_t i = 0; i < answer->count; i++) {
@@ -44,10 +60,10 @@ static const char *why_not_here(const struct dlock_answer *answer, const char *h
                         continue;
                 /* A node that is cut off would report its old state for ever. */
                 if (answer->leader_age_ms < 0 || answer->leader_age_ms >= (row->ttl_ms ? row->ttl_ms : WEB_TTL_MS))
-                        return "the node has not heard from the leader for the time of the lease";
-                return NULL;
+                        return UNKNOWN;
+                return why_not_running(answer, i);
         }
-        return "another host holds the lock, or gets it next";
+        return services_is_stale(answer) ? UNKNOWN : "another host holds the lock, or gets it next";
 }
 
 static void show(struct question *question, const char *lock, cluster_handler handler)

@@ -1,4 +1,4 @@
-/* metrics.c - /metrics: what the nodes of this host count, the locks that web.ini names, and the jobs, for Prometheus.
+/* metrics.c - /metrics: what the nodes of this host count, the locks that web.ini names, the services and the jobs.
  *
  * All who ask at the same time get the same answer. So the nodes have one question to answer, however many ask. */
 #include <stdlib.h>
@@ -6,6 +6,7 @@
 #include <sys/queue.h>
 
 #include "base/alloc.h"
+#include "report/services.h"
 #include "web/cluster.h"
 #include "web/job_list.h"
 #include "web/jobs.h"
@@ -34,6 +35,7 @@ static struct look {
         char *remote;                        /* metrics of a node on another host, when there is none on this one; NULL: none */
         size_t prefix;                       /* number of the prefix whose locks are read */
         struct merge_locks locks;
+        struct services *services;           /* NULL: they could not be read */
         struct job_list_wish *jobs;          /* NULL: they are not being read */
 } look;
 
@@ -43,6 +45,7 @@ static void end_look(void)
         (void)cluster_forget(look.call);
         (void)job_list_forget(look.jobs);
         merge_free_locks(&look.locks);
+        services_free(&look.services);
         free(look.remote);
         look = (struct look){ .prefix = 0 };
 }
@@ -87,6 +90,33 @@ static void put_nodes(struct bytes *out)
         merge_texts(out, texts, count);
 }
 
+static void put_state(struct bytes *samples, const char *service, const char *host, enum service_phase phase)
+{
+        put_text(samples, "dlock_service_state{service=");
+        merge_put_value(samples, service);
+        put_text(samples, ",host=");
+        merge_put_value(samples, host);
+        put_text(samples, ",state=");
+        merge_put_value(samples, service_phase_name(phase));
+        put_text(samples, "} 1\n");
+}
+
+static void put_services(struct bytes *out, const struct services *services)
+{
+        struct bytes samples = { 0 };
+
+        for (const struct service *service = services->all; service < services->all + services->count; service++) {
+                const struct service_hosts *holders = &service->holders;
+
+                if (holders->count == 0)
+                        put_state(&samples, service->name, "", services->unsure ? SERVICE_UNKNOWN : SERVICE_STOPPED);
+                for (size_t i = 0; i < holders->count; i++)
+                        put_state(&samples, service->name, holders->all[i].name, holders->all[i].state.phase);
+        }
+        merge_put_metric(out, "dlock_service_state", " 1 for the state of a service on each holder of its lock.", &samples);
+        bytes_done(&samples);
+}
+
 static void answer_all(const char *jobs, bool has_all_jobs)
 {
         struct bytes out = { 0 };
@@ -96,6 +126,8 @@ static void answer_all(const char *jobs, bool has_all_jobs)
         put_nodes(&out);
         if (look.settings->prefix_count > 0)
                 merge_put_locks(&out, &look.locks);
+        if (look.services && look.services->count > 0)
+                put_services(&out, look.services);
         jobs_put_metrics(&out, jobs, has_all_jobs);
         while ((asker = LIST_FIRST(&look.askers))) {
                 LIST_REMOVE(asker, link);
@@ -120,6 +152,38 @@ static void read_jobs(void)
 {
         if (job_list_ask(look.cluster, on_jobs, NULL, &look.jobs) < 0)
                 answer_all("", false);
+}
+
+/* --- services --- */
+
+static void on_service(const struct dlock_answer *answer, void *context);
+
+static void read_services(void)
+{
+        struct dlock_request request;
+
+        /* After one page of locks, it looks only at those with waiters. */
+        if (!look.services)
+                look.services = services_new(SERVICES_UNITS, 1);
+        if (services_next(look.services, &request)) {
+                request.timeout_ms = PATIENCE_MS;
+                if (cluster_ask(look.cluster, NULL, &request, on_service, NULL, &look.call) >= 0)
+                        return;
+                services_free(&look.services);
+        }
+        read_jobs();
+}
+
+static void on_service(const struct dlock_answer *answer, _unused_ void *context)
+{
+        look.call = NULL;
+        if (answer->outcome == DLOCK_YES || answer->outcome == DLOCK_NO) {
+                services_take(look.services, answer);
+                read_services();
+                return;
+        }
+        services_free(&look.services);
+        answer_all("", false);
 }
 
 /* --- locks --- */
@@ -148,13 +212,13 @@ static void read_locks(const char *after)
         while (look.prefix < look.settings->prefix_count && is_covered(look.prefix))
                 look.prefix++;
         if (look.prefix == look.settings->prefix_count || look.locks.lacks_some) {
-                read_jobs();
+                read_services();
                 return;
         }
         request.lock = look.settings->prefixes[look.prefix];
         if (cluster_ask(look.cluster, NULL, &request, on_locks, NULL, &look.call) < 0) {
                 look.locks.lacks_some = true;
-                read_jobs();
+                read_services();
         }
 }
 

@@ -2,11 +2,12 @@
 import os
 import socket
 import struct
+import subprocess
 
 import wire
 from hosts import Hosts
 from kinds import needs_browser, needs_root
-from nodes import Cluster, for_seconds, ms, wait_until
+from nodes import BUILD, Cluster, for_seconds, ms, wait_until
 from serving import Web
 from test_guests import join
 from test_http import on_its_own_host
@@ -45,6 +46,31 @@ def test_services_are_listed_and_found_here_by_their_names_and_by_their_locks():
         assert [each["ill"] for each in service["next"]] == [False, True]
         cluster.leader.kill()
         assert here(web, "my-app") != "yes" and web.ask("GET", "/v1/services").status == 503
+
+
+def test_here_and_the_metrics_follow_the_state_of_a_service_and_do_not_know_it_without_a_majority():
+    def states():
+        text = web.ask("GET", "/metrics").body.decode()
+        return [line for line in text.splitlines() if line.startswith("dlock_service_state")]
+
+    def set_state(state):
+        environment = {**os.environ, "DLOCK_CLIENT": client, "LD_LIBRARY_PATH": str(BUILD)}
+        done = subprocess.run([BUILD / "tests/with_state", node.address, "state", "app", str(token), state],
+                              env=environment, capture_output=True, text=True, check=True)
+        assert done.stdout.startswith("yes "), done
+
+    with Cluster(followers=1) as cluster, web_of(cluster, cluster.followers[0]) as web:
+        node, client = cluster.followers[0], "holder"
+        ask_as_hold(node, client, "app", "dlock-hold@app.service", ttl_ms=20_000)
+        token = web.get("/v1/services")["services"][0]["token"]
+        for state in ("starting", "running", "stopping", "stopped", "failing", "not watched"):
+            set_state(f"{state}; reason=a secret")
+            assert here(web, "app") == ("yes" if state in ("running", "not watched") else f"the service is {state}")
+            assert states() == [f'dlock_service_state{{service="app",host="{socket.gethostname()}",state="{state}"}} 1']
+        set_state("running")
+        cluster.leader.kill()
+        wait_until(lambda: "is unknown" in here(web, "app"), "the node knows that it has no majority")
+        assert web.get("/v1/services")["services"][0]["state"] == "unknown" and 'state="unknown"' in states()[0]
 
 
 @for_seconds
@@ -88,7 +114,8 @@ def host(name, **more):
 
 
 def service(name, holders, waiters=(), **more):
-    return {**host(None), "service": name, "lock": name.replace("-", "/"), "holders": list(map(host, holders)),
+    return {**host(None), "service": name, "lock": name.replace("-", "/"), "warnings": [],
+            "holders": [host(each, state="running", reason=None) for each in holders],
             "next": [host(each, ill=each == "web3") for each in waiters], "blocked": False, **more}
 
 
@@ -100,8 +127,12 @@ def test_the_card_says_where_each_service_runs_since_when_and_where_it_would_go(
         web.services["services"] = [service("my-app", ["web1"], ["web2", "web3"]), service("mail", [], blocked=True),
                                     service("x" * 200, ["y" * 64], [f"host{n}" for n in range(9)])]
         web.services["drained"] = [host("web4", reason=HOSTILE[0])]
-        page.wait_for("#services", "my-app\n\tweb1\t3 days\tweb2, web3\u00a0(unhealthy)")
-        page.wait_for("#services", "nowhere\t\tnobody\nAnother client is first in the queue.")
+        web.services["services"].append({**service("db", []), "warnings": [HOSTILE[1]],
+                                         "holders": [host("web2", state="stopped", reason="dpkg runs")]})
+        page.wait_for("#services", "db is stopped on web2: dpkg runs")
+        page.wait_for("#services", HOSTILE[1])
+        page.wait_for("#services", "my-app\n\tweb1\trunning\t3 days\tweb2, web3\u00a0(unhealthy)")
+        page.wait_for("#services", "nowhere\tstopped\t\tnobody\nAnother client is first in the queue.")
         page.wait_for("#services", "host3 and 5 more")
         page.wait_for("#services", f"web4 is drained for 3 days: {HOSTILE[0]}")
         assert page.run("document.querySelector('#services a').hash") == "#my%2Fapp"

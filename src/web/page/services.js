@@ -1,4 +1,4 @@
-// services.js - where each service runs, where it would go next, and which hosts are drained.
+// services.js - the host and state of each service, where it would go next, and which hosts are drained.
 
 const NEXT_SHOWN = 4;
 
@@ -17,7 +17,20 @@ function hostList(hosts) {
     return foreign(`${names.join(', ')}${hosts.length > NEXT_SHOWN ? ` and ${hosts.length - NEXT_SHOWN} more` : ''}`);
 }
 
-function serviceRow({ service, lock, holders, next, blocked, held_ms: held, since_wall_ms: since }) {
+function stateCell({ holders, state }) {
+    const states = [...new Set(holders.length ? holders.map((each) => each.state) : [state ?? 'stopped'])];
+    const isBad = states.some((each) => ['stopped', 'failing', 'unknown'].includes(each));
+    return element(isBad ? 'td.state.bad' : states.join() === 'running' ? 'td.state' : 'td', states.join(', '));
+}
+
+/** The reasons of the states, and what is wrong with the setup. */
+function remarks({ service, holders, warnings }) {
+    const reasons = holders.filter((each) => each.reason && each.state !== 'unknown')
+        .map((each) => `${service} is ${each.state} on ${hostOf(each)}: ${each.reason}`);
+    return [...reasons, ...warnings].map((text) => element('p.small', foreign(text)));
+}
+
+function serviceRow({ service, lock, holders, state, next, blocked, held_ms: held, since_wall_ms: since }) {
     const link = linkTo(lock);
     const name = element('th', link);
     const age = element('td', holders.length ? lasting(held, services.at) : '');
@@ -25,7 +38,8 @@ function serviceRow({ service, lock, holders, next, blocked, held_ms: held, sinc
     name.scope = 'row';
     age.title = holders.length ? `since ${clock(since)}` : '';
     return keyed(service, element('tr', name,
-        holders.length ? element('td.state', hostList(holders)) : element('td.state.bad', 'nowhere'),
+        element('td', holders.length ? hostList(holders) : 'nowhere'),
+        stateCell({ holders, state }),
         age,
         element('td', next.length ? hostList(next) : 'nobody',
             blocked ? element('span.small', 'Another client is first in the queue.') : null)));
@@ -42,6 +56,7 @@ function showServices() {
         return;
     by('services-table').hidden = !services.services.length;
     show(by('services-table').tBodies[0], ...services.services.map(serviceRow));
-    show(by('services-notes'), ...services.drained.map(drainedLine), ...services.incomplete
+    const notes = [...services.services.flatMap(remarks), ...services.drained.map(drainedLine)];
+    show(by('services-notes'), ...notes, ...services.incomplete
         ? [element('p.small', 'There are very many locks, so a service that no host waits for may be missing.')] : []);
 }
