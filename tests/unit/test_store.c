@@ -320,8 +320,6 @@ TEST(row_that_was_changed_under_a_running_node_is_reported)
 
         append(store, 1, 1, 10, NULL);
         ck_assert_int_eq(store_flush(store), 0);
-        store_tick(store);
-        store_tick(store);
         run_sql("UPDATE log SET lock = 'forged' WHERE idx = 4");
         store_read_log(store, 8, 1, 10, 1000000);
         wait_for(store, &seen, &seen.read_failed, 1);

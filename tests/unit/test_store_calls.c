@@ -1,25 +1,14 @@
-/* store: the system calls of a transaction, and what other programs see of the locks that it keeps. */
+/* store: transactions that the caller writes in its own thread. */
 #include <sqlite3.h>
-#include <stdatomic.h>
 
 #include "unit/store_kit.h"
 
-static int (*real_fcntl)(int fd, int command, ...);
 static ssize_t (*real_pwrite)(int fd, const void *data, size_t size, off_t offset);
-static atomic_uint fcntls, pwrites;
 static _Thread_local size_t bytes_of_thread;
 static uint64_t last;
 
-/* Nothing in these tests makes SQLite pass another argument than a pointer. */
-static int count_fcntl(int fd, int command, void *argument)
-{
-        fcntls++;
-        return real_fcntl(fd, command, argument);
-}
-
 static ssize_t count_pwrite(int fd, const void *data, size_t size, off_t offset)
 {
-        pwrites++;
         bytes_of_thread += size;
         return real_pwrite(fd, data, size, offset);
 }
@@ -64,38 +53,9 @@ static struct store *open_and_write(void)
         return store;
 }
 
-static bool another_may_write(void)
-{
-        sqlite3 *handle = NULL;
-        char path[128];
-        int rc;
-
-        ck_assert_int_eq(sqlite3_open(path_of("dlock.db", path), &handle), SQLITE_OK);
-        rc = sqlite3_exec(handle, "UPDATE meta SET vote = vote + 1", NULL, NULL, NULL);
-        ck_assert_int_eq(sqlite3_close(handle), SQLITE_OK);
-        return rc == SQLITE_OK;
-}
-
 FIXTURE(make_directory, remove_directory)
 
-TEST(a_transaction_in_a_stream_is_one_write_and_takes_no_lock)
-{
-        struct store *store = open_and_write();
-
-        real_fcntl = (__typeof__(real_fcntl))exchange("fcntl", (sqlite3_syscall_ptr)count_fcntl);
-        real_pwrite = (__typeof__(real_pwrite))exchange(pwrite_name(), (sqlite3_syscall_ptr)count_pwrite);
-        for (unsigned i = 0; i < 50; i++) {
-                write_here(store, 16);
-                store_tick(store);
-        }
-        (void)exchange("fcntl", (sqlite3_syscall_ptr)real_fcntl);
-        (void)exchange(pwrite_name(), (sqlite3_syscall_ptr)real_pwrite);
-        ck_assert_uint_eq(fcntls, 0);
-        ck_assert_uint_eq(pwrites, 50);
-        store_close(store);
-}
-
-TEST(readers_see_each_commit_while_the_locks_are_kept)
+TEST(readers_see_each_commit)
 {
         struct store *store = open_and_write();
 
@@ -105,22 +65,6 @@ TEST(readers_see_each_commit_while_the_locks_are_kept)
         }
         ck_assert_int_eq(ask("dlock.db", "SELECT integrity_check = 'ok' FROM pragma_integrity_check"), 1);
         store_close(store);
-}
-
-TEST(another_program_may_write_when_the_store_is_idle)
-{
-        struct store *store = open_and_write();
-
-        for (unsigned i = 1; i <= 2; i++) {
-                store_tick(store);
-                ck_assert(!another_may_write());
-                store_tick(store);
-                ck_assert(another_may_write());
-                write_here(store, 1);
-                ck_assert_int_eq(ask("dlock.db", "SELECT vote FROM meta"), i);
-        }
-        store_close(store);
-        ck_assert(another_may_write());
 }
 
 /* First the write fails, then the sync. */

@@ -253,8 +253,6 @@ TEST(record_that_the_loader_refuses_is_refused)
         loaded.refuse = true;
         ck_assert_int_eq(load(store, &loaded), -EBADMSG);
         ck_assert_ptr_nonnull(strstr(error, "a row of the state is not wanted: table 1, key 'a'"));
-        store_tick(store);
-        store_tick(store);
         run_sql("UPDATE lock SET name = 'two' || char(10) || 'lines'");
         ck_assert_int_eq(load(store, &loaded), -EBADMSG);
         ck_assert_ptr_nonnull(strstr(error, "key '(not a text)'"));
