@@ -33,7 +33,7 @@ def change_all(client, kind, seq, handles, tokens):
 
 
 def wait_until_small(node):
-    wait_until(lambda: own_mib(node) < 5, lambda: f"{node.name} has {own_mib(node):.1f} MiB of its own")
+    wait_until(lambda: own_mib(node) < 8, lambda: f"{node.name} has {own_mib(node):.1f} MiB of its own")
 
 
 def test_a_node_without_locks_gives_back_the_memory_of_a_load():

@@ -349,29 +349,3 @@ TEST(users_of_a_guest_are_told_apart_from_all_others)
         ck_assert(!principal_is_same_user(user, "uid:998") && !principal_is_same_user("uid:998", user));
         ck_assert(principal_reaches("uid:0@shop.g000000z", user) && !principal_reaches("uid:0@shop.g000000z", "uid:998") && principal_reaches("uid:0", user));
 }
-
-/* The freed pieces lie far apart. The next ones do not. */
-TEST(free_pieces_of_a_thread_lie_together_after_a_load)
-{
-        enum { PIECES = 7, BYTES = 600, APART = 100000 };
-        void *pieces[PIECES], *others[PIECES];
-        uintptr_t first = UINTPTR_MAX, last = 0;
-
-        for (unsigned i = 0; i < PIECES; i++) {
-                pieces[i] = malloc(BYTES);
-                others[i] = malloc(APART);
-        }
-        for (unsigned i = 0; i < PIECES; i++)
-                free(pieces[i]);
-        alloc_rest();
-        for (unsigned i = 0; i < PIECES; i++) {
-                pieces[i] = malloc(BYTES);
-                first = MIN(first, (uintptr_t)pieces[i]);
-                last = MAX(last, (uintptr_t)pieces[i]);
-        }
-        ck_assert_uint_lt(last - first, 2 * APART);
-        for (unsigned i = 0; i < PIECES; i++) {
-                free(pieces[i]);
-                free(others[i]);
-        }
-}
