@@ -77,12 +77,12 @@ def test_a_command_does_not_begin_when_the_guardian_dies_before_the_lock_is_gran
     with Cluster(followers=2) as cluster:
         for node in cluster.followers:
             node.process.send_signal(signal.SIGSTOP)
+        last = cluster.leader.status()["log_last"]
         environment = environment_of(cluster, DLOCK_SERVER=cluster.leader.address)
         with Run(cluster, "--ttl", "2s", "--timeout", "20s", "job", "touch", cluster.directory / "ran", environment=environment) as job:
             guardian = job.guardian()
-            process = wait_until(lambda: children_of(guardian), "the process of the command waits")[0]
+            wait_until(lambda: cluster.leader.status()["log_last"] > last, "the leader has the request")
             os.kill(guardian, signal.SIGKILL)
-            wait_until(lambda: not is_alive(process), "it ends")
             for node in cluster.followers:
                 node.process.send_signal(signal.SIGCONT)
             status, _, error = job.finish()
@@ -91,6 +91,22 @@ def test_a_command_does_not_begin_when_the_guardian_dies_before_the_lock_is_gran
         assert free or "was released" not in error, error
         # A new leader may grant the lock later. Then it expires.
         wait_until(lambda: owner(cluster) is None, "the lock is free")
+        assert not (cluster.directory / "ran").exists()
+
+
+def test_a_command_does_not_begin_when_the_guardian_dies_while_the_front_is_stopped():
+    with Cluster(followers=0) as cluster, Run(cluster, "job", "sleep", "1000") as holder:
+        wait_until(lambda: owner(cluster), "it is held")
+        with Run(cluster, "--wait", "job", "touch", cluster.directory / "ran") as job:
+            wait_until(lambda: waiters(cluster) == 1, "it waits")
+            guardian = job.guardian()
+            job.process.send_signal(signal.SIGSTOP)
+            holder.process.send_signal(signal.SIGTERM)
+            process = wait_until(lambda: children_of(guardian), "the process of the command waits")[0]
+            os.kill(guardian, signal.SIGKILL)
+            wait_until(lambda: not is_alive(process), "it ends")
+            job.process.send_signal(signal.SIGCONT)
+            job.finish()
         assert not (cluster.directory / "ran").exists()
 
 

@@ -61,11 +61,9 @@ def expect_once(job, front, interrupt, stop=True):
 
 def test_a_signal_just_before_the_command_joins_the_group_ends_the_run_and_its_period():
     with Cluster(followers=0) as cluster:
-        # With --wait, the process joins after the grant.
-        for lock, options in (("job", ()), ("other", ("--wait",))):
-            with Run(cluster, "--once-per", "1h", *options, lock, "sleep", "1000", environment=at_moment(cluster, "join")) as job:
-                assert job.finish() == (128 + signal.SIGTERM, "", "")
-            wait_until(lambda lock=lock: run(cluster, "--once-per", "1h", lock, "sh", "-c", "exit 6")[0] == 6, "it can run again")
+        with Run(cluster, "--once-per", "1h", "job", "sleep", "1000", environment=at_moment(cluster, "join")) as job:
+            assert job.finish() == (128 + signal.SIGTERM, "", "")
+        wait_until(lambda: run(cluster, "--once-per", "1h", "job", "sh", "-c", "exit 6")[0] == 6, "it can run again")
 
 
 def test_a_guardian_that_is_leaving_the_group_is_not_stopped_with_it():

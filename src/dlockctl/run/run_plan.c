@@ -1,7 +1,6 @@
 /* run_plan.c - the help of dlockctl run, and its options before anything starts. */
 #include <errno.h>
 #include <signal.h>
-#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 #include <sys/mman.h>
@@ -82,29 +81,6 @@ static bool names_signal(const char *text)
         return text[strspn(text, "0123456789")] == 0;
 }
 
-/* DLOCK_HELD has a line for each lock. Returns how many bytes it can have. */
-static size_t measure_held(const struct run_plan *plan, const char *outer)
-{
-        size_t size = sizeof("DLOCK_HELD=") + strlen(outer);
-        const char *lock;
-
-        for (size_t i = 0; (lock = tool_lock_of(plan->tool, plan->lock, i)); i++)
-                size += strlen("\n18446744073709551615 ") + strlen(lock);
-        return size;
-}
-
-/* False: no memory. */
-static bool make_shared(struct run_plan *plan)
-{
-        const char *held = getenv("DLOCK_HELD"), *outer = held ? held : "";
-
-        plan->shared = mmap(NULL, sizeof(*plan->shared) + measure_held(plan, outer), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
-        if (plan->shared == MAP_FAILED)
-                return false;
-        (void)sprintf(plan->shared->held_variable, "DLOCK_HELD=%s", outer);
-        return true;
-}
-
 /* "run my backup -- backup.sh" takes backup for the command. Returns where "--" is, if words of a name may stand before it; else 0. */
 static size_t count_name_words(char **operands)
 {
@@ -152,7 +128,8 @@ int run_make_plan(struct run_plan *plan, struct tool *tool, char **operands)
         code = spawn_look_up(plan->command[0], program);
         if (code < 0)
                 return refuse_command(operands, -code);
-        if (!make_shared(plan))
+        plan->shared = mmap(NULL, sizeof(*plan->shared), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+        if (plan->shared == MAP_FAILED)
                 return tool_fail(LEASE_EXIT_FAILED, "%s", strerror(errno));
         (void)sigaction(SIGCHLD, NULL, &child);
         plan->ignores_child = child.sa_handler == SIG_IGN;
