@@ -54,7 +54,7 @@ def test_here_and_the_metrics_follow_the_state_of_a_service_and_do_not_know_it_w
         return [line for line in text.splitlines() if line.startswith("dlock_service_state")]
 
     def set_state(state):
-        environment = {**os.environ, "DLOCK_CLIENT": client, "LD_LIBRARY_PATH": str(BUILD)}
+        environment = {**os.environ, "DLOCK_CLIENT": client, "XDG_STATE_HOME": str(cluster.directory / "state")}
         done = subprocess.run([BUILD / "tests/with_state", node.address, "state", "app", str(token), state],
                               env=environment, capture_output=True, text=True, check=True)
         assert done.stdout.startswith("yes "), done
