@@ -37,6 +37,8 @@ ROOMS_further := libdlock config wire base
 ROOMS_watch := libdlock config wire base
 ROOMS_names := libdlock config wire base
 ROOMS_peer := peer raft base
+ROOMS_service := service base
+KIT_service := systemd_kit
 ROOMS_tree := base
 OBJECTS_tree := dlockctl/lease/tree
 ROOMS_top := base
@@ -242,9 +244,29 @@ $(BUILD)/tests/mutated_sim: $(MUTATED:%.c=$(BUILD)/obj/mutations/%.o) $(BUILD)/o
 	@mkdir -p $(@D)
 	$(Q)$(CC) $(ALL_CFLAGS) $(ALL_LDFLAGS) -o $@ $^ $(INIH_LIBS)
 
-mutated-programs: $(BUILD)/tests/mutated_sim sim-small
+# Bugs outside the core, which these unit tests must find.
+UNIT_TABLES := $(wildcard tests/mutations/units/*.txt)
+UNIT_MUTATED := $(sort $(shell grep -hE '^src/' $(UNIT_TABLES)))
+MUTATED_UNITS := service service_group service_check cli_hold cli_service
+$(BUILD)/mutations/planted-units: tests/mutations/plant.py $(UNIT_TABLES) $(wildcard $(UNIT_MUTATED))
+	@python3 $< $(@D) $(UNIT_TABLES)
+	@touch $@
+unit: $(BUILD)/mutations/planted-units
+$(UNIT_MUTATED:%=$(BUILD)/mutations/%): $(BUILD)/mutations/planted-units ;
+# The copies stand in an archive before the originals, so each program takes those that it needs.
+$(BUILD)/mutations/units.a: $(UNIT_MUTATED:%.c=$(BUILD)/obj/mutations/%.o)
+	$(Q)rm -f $@ && $(AR) rcs $@ $^
+$(BUILD)/tests/mutated_unit_%: $(BUILD)/tests/unit_% $(BUILD)/mutations/units.a $(BUILD)/obj/tests/mutations/switch.o
+	$(Q)$(CC) $(ALL_CFLAGS) $(ALL_LDFLAGS) -o $@ $(patsubst %,$(BUILD)/obj/tests/unit/%.o,test_$* suite marks $(KIT_$*)) \
+		$(patsubst %,$(BUILD)/obj/%.o,$(filter-out $(UNIT_MUTATED:src/%.c=%),$(OBJECTS_$*))) $(lastword $^) \
+		$(BUILD)/mutations/units.a $(call rooms,$(ROOMS_$*)) $(LIBS_$*) $(CHECK_LIBS) -Wl,--wrap=_mark_point
+.PHONY: unit-mutations
+unit-mutations: $(MUTATED_UNITS:%=$(BUILD)/tests/mutated_unit_%)
+	@python3 tests/mutations/find_in_units.py $^
+
+mutated-programs: $(BUILD)/tests/mutated_sim sim-small $(MUTATED_UNITS:%=$(BUILD)/tests/mutated_unit_%)
 	@+$(MAKE_SMALL) $(BUILD)/small/tests/mutated_sim
-mutations: scenarios mutated-programs
+mutations: scenarios mutated-programs $(if $(MUTATION),,unit-mutations)
 	@python3 tests/mutations/find.py $(BUILD)/tests/mutated_sim $(BUILD)/small/tests $(SCENARIOS)
 
 # A sanitizer adds calls of its own.

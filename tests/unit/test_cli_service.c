@@ -57,6 +57,16 @@ TEST(a_service_goes_only_to_a_hold_that_is_next)
         }
 }
 
+TEST(an_answer_is_stale_before_a_hold_would_stop_its_service)
+{
+        const struct dlock_row row = { .ttl_ms = 60000 };
+
+        ck_assert(!services_is_stale(&(struct dlock_answer){ .leader_age_ms = 2999 }));
+        ck_assert(services_is_stale(&(struct dlock_answer){ .leader_age_ms = 3000 }));
+        ck_assert(services_is_stale(&(struct dlock_answer){ .leader_age_ms = -1 }));
+        ck_assert(!services_is_stale(&(struct dlock_answer){ .leader_age_ms = 17999, .rows = &row, .count = 1 }));
+}
+
 TEST(a_mark_is_the_first_line_of_a_regular_file)
 {
         char directory[] = "/tmp/dlock-marks-XXXXXX", path[PATH_MAX];

@@ -1,0 +1,33 @@
+"""Do the unit tests find every bug of the tables in units/? find_in_units.py PROGRAM...
+
+Each program is a unit test with the copies that plant.py wrote. All must pass without a bug, and one must fail with each.
+"""
+import os
+import pathlib
+import subprocess
+import sys
+
+import plant
+
+
+def passes(program, name):
+    done = subprocess.run([program], capture_output=True, text=True, check=False, env={**os.environ, "MUTATION": name})
+    return done.returncode == 0 or "no mutation is called" in done.stderr
+
+
+def main():
+    programs = sys.argv[1:]
+    if not all(passes(program, "") for program in programs):
+        sys.exit("error: with all bugs off, a unit test fails")
+    missed = 0
+    mutations = plant.read(sorted(pathlib.Path(__file__).parent.glob("units/*.txt")))
+    for mutation in mutations:
+        is_missed = all(passes(program, mutation.name) for program in programs)
+        print(f"{'MISSED' if is_missed else 'found'}: {mutation.name}: {mutation.what}", flush=True)
+        missed += is_missed
+    print(f"mutations: {len(mutations) - missed} passed, {missed} failed")
+    return 1 if missed else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())

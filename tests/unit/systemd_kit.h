@@ -1,0 +1,16 @@
+/* systemd_kit.h - stands in for service/systemd.c: units and their properties are what a test has set. */
+#pragma once
+
+#include "service/systemd.h"
+
+extern struct systemd fake_systemd;
+
+/* A list has spaces between its items. A property that is not set is "". */
+void fake_set(const char *unit, const char *property, const char *value);
+void fake_set_time(const char *unit, const char *property, uint64_t ms);
+/* Makes the unit one that is loaded from a file in /etc. */
+void fake_install(const char *unit);
+/* Its phase and job. A unit is inactive at first. */
+struct unit *fake_unit(const char *name);
+/* What was done since the last call: "start a.service, cancel 7". */
+const char *fake_actions(void);

@@ -1,0 +1,267 @@
+/* What the supervisor does and says (G3 to G5), in virtual time. Booted hosts test it with systemd. */
+#include <errno.h>
+#include <string.h>
+
+#include "base/diag.h"
+#include "service/supervisor.h"
+#include "unit/suite.h"
+#include "unit/systemd_kit.h"
+
+#define APP "app.service"
+#define HOLD "dlock-hold@app.service"
+#define PART "app@main.service"
+#define START "start " APP ", start " HOLD
+
+static struct supervisor supervisor;
+static struct supervisor_facts facts;
+static char journal[1024];
+
+static void keep_line(_unused_ enum diag_level level, const char *text, _unused_ const struct diag_field *fields,
+                      _unused_ size_t count)
+{
+        (void)snprintf(journal, sizeof(journal), "%s", text);
+}
+
+static void begin(void)
+{
+        diag_set_sink(keep_line);
+        supervisor_init(&supervisor, &fake_systemd, "app");
+        supervisor.every_ms = 5000;
+        supervisor.grace_ms = 90000;
+        facts = (struct supervisor_facts){ .now_ms = 1000000 };
+        fake_set(HOLD, "PropagatesStopTo", APP);
+        fake_unit(HOLD)->phase = UNIT_STARTING;
+}
+
+static void change(const char *unit, enum unit_phase phase)
+{
+        fake_unit(unit)->phase = phase;
+        if (phase == UNIT_ACTIVE || unit_is_off(fake_unit(unit)))
+                fake_set_time(unit, phase == UNIT_ACTIVE ? "ActiveEnterTimestampMonotonic" : "InactiveEnterTimestampMonotonic",
+                              facts.now_ms);
+}
+
+/* Looks after so much time. Returns the state, without the addresses. */
+static const char *look_after(uint64_t ms)
+{
+        static char text[SERVICE_STATE_BYTES];
+
+        facts.now_ms += ms;
+        supervisor_look(&supervisor, &facts);
+        facts.check_result = NULL;
+        return service_state_format(&supervisor.state, text);
+}
+
+/* The check that the last look wanted ends so. */
+static const char *end_check(const char *result)
+{
+        ck_assert(supervisor.wants_check);
+        facts.check_result = result;
+        return look_after(10);
+}
+
+static void get_lock_and_start(void)
+{
+        (void)look_after(0);
+        change(HOLD, UNIT_ACTIVE);
+        ck_assert_str_eq(look_after(100), "starting");
+        ck_assert_str_eq(fake_actions(), START);
+        change(APP, UNIT_ACTIVE);
+}
+
+FIXTURE(begin, NULL)
+
+/* --- a standby --- */
+
+TEST(a_standby_cancels_the_start_job_of_its_hold_and_starts_nothing)
+{
+        *fake_unit(HOLD) = (struct unit){ HOLD, UNIT_INACTIVE, .job = 7, .is_start_job = true };
+        (void)look_after(0);
+        ck_assert_str_eq(fake_actions(), "");
+        fake_unit(HOLD)->phase = UNIT_STARTING;
+        ck_assert_str_eq(look_after(100), "starting");
+        ck_assert_str_eq(fake_actions(), "cancel 7");
+}
+
+TEST(a_standby_stops_what_runs_and_resets_what_has_failed)
+{
+        fake_set(HOLD, "PropagatesStopTo", APP " srv.mount " PART);
+        change(APP, UNIT_FAILED);
+        change("srv.mount", UNIT_ACTIVE);
+        change(PART, UNIT_STOPPING);
+        (void)look_after(0);
+        ck_assert_str_eq(fake_actions(), "reset " APP ", stop srv.mount");
+}
+
+TEST(without_an_answer_of_systemd_nothing_is_stopped)
+{
+        get_lock_and_start();
+        ck_assert_str_eq(look_after(100), "running");
+        fake_systemd.error = -ETIMEDOUT;
+        ck_assert_str_eq(look_after(1000), "running");
+        fake_systemd.error = 0;
+        ck_assert_str_eq(look_after(1000), "running");
+        ck_assert_str_eq(fake_actions(), "");
+}
+
+/* --- starting --- */
+
+TEST(a_grant_starts_the_address_the_service_and_the_enabled_members_once)
+{
+        supervisor.has_address = true;
+        fake_set(HOLD, "PropagatesStopTo", APP " worker.service backup.service");
+        fake_set("worker.service", "UnitFileState", "enabled");
+        (void)look_after(0);
+        change(HOLD, UNIT_ACTIVE);
+        (void)look_after(100);
+        ck_assert_str_eq(fake_actions(),
+                         "start dlock-address@app.service, start " APP ", start worker.service, start " HOLD);
+        change("dlock-address@app.service", UNIT_ACTIVE);
+        change(APP, UNIT_STARTING);
+        ck_assert_str_eq(look_after(3600000), "starting");
+        ck_assert_str_eq(fake_actions(), "");
+}
+
+TEST(a_simple_service_runs_only_after_a_second)
+{
+        fake_set(APP, "Service.Type", "simple");
+        get_lock_and_start();
+        ck_assert_str_eq(look_after(999), "starting");
+        ck_assert_str_eq(look_after(1), "running");
+}
+
+TEST(a_new_supervisor_does_not_start_what_a_package_has_stopped)
+{
+        change(HOLD, UNIT_ACTIVE);
+        facts.now_ms += 60000;
+        change(APP, UNIT_INACTIVE);
+        facts.dpkg_runs = true;
+        ck_assert_str_eq(look_after(20000), "stopped; reason=dpkg runs");
+        ck_assert_str_eq(fake_actions(), "");
+}
+
+/* --- restarting --- */
+
+TEST(a_stopped_service_starts_again_after_five_seconds_and_the_journal_names_the_maintenance)
+{
+        get_lock_and_start();
+        (void)look_after(100);
+        change(APP, UNIT_INACTIVE);
+        ck_assert_str_eq(look_after(4999), "stopped; reason=app.service is inactive");
+        ck_assert_str_eq(fake_actions(), "");
+        ck_assert_uint_eq(supervisor.due_ms, facts.now_ms + 1);
+        ck_assert_str_eq(look_after(1), "starting");
+        ck_assert_str_eq(fake_actions(), START);
+        ck_assert_ptr_nonnull(strstr(journal, "systemctl stop dlock-check@app"));
+}
+
+TEST(dpkg_keeps_a_service_stopped_for_ten_minutes_but_not_a_failed_one)
+{
+        get_lock_and_start();
+        facts.dpkg_runs = true;
+        change(APP, UNIT_INACTIVE);
+        ck_assert_str_eq(look_after(594000), "stopped; reason=dpkg runs");
+        ck_assert_str_eq(look_after(6000), "starting");
+        ck_assert_str_eq(fake_actions(), START);
+        change(APP, UNIT_FAILED);
+        ck_assert_str_eq(look_after(4000), "starting");
+        ck_assert_str_eq(fake_actions(), "reset " APP ", " START);
+}
+
+TEST(an_umbrella_does_not_run_without_its_part)
+{
+        fake_set(APP, "ConsistsOf", PART " app@unwanted.service");
+        fake_set(APP, "Wants", PART);
+        get_lock_and_start();
+        change(PART, UNIT_ACTIVE);
+        ck_assert_str_eq(look_after(100), "running");
+        change(PART, UNIT_STOPPING);
+        ck_assert_str_eq(look_after(60000), "stopping; reason=it waits for " PART);
+        change(PART, UNIT_FAILED);
+        ck_assert_str_eq(look_after(100), "stopped; reason=" PART " has failed");
+        /* A oneshot may end. */
+        fake_set(PART, "Service.Type", "oneshot");
+        change(PART, UNIT_INACTIVE);
+        ck_assert_str_eq(look_after(100), "running");
+}
+
+TEST(three_failures_in_ten_minutes_make_the_host_unhealthy_and_it_keeps_trying)
+{
+        static const uint64_t pauses_ms[] = { 0, 400000, 400000, 0, 0 };
+
+        get_lock_and_start();
+        for (size_t i = 0; i < ARRAY_SIZE(pauses_ms); i++) {
+                facts.now_ms += pauses_ms[i];
+                change(APP, UNIT_FAILED);
+                (void)look_after(4000);
+                ck_assert_str_eq(fake_actions(), "reset " APP ", " START);
+                ck_assert_int_eq(supervisor.mark, i < 3 ? MARK_KEEP : MARK_DOWN);
+        }
+        change(APP, UNIT_ACTIVE);
+        (void)look_after(0);
+        (void)look_after(59999);
+        ck_assert_int_eq(supervisor.mark, MARK_KEEP);
+        (void)look_after(1);
+        ck_assert_int_eq(supervisor.mark, MARK_HEALTHY);
+}
+
+TEST(the_third_restart_by_systemd_makes_the_host_unhealthy)
+{
+        get_lock_and_start();
+        fake_set(APP, "Service.NRestarts", "2");
+        (void)look_after(1000);
+        ck_assert_int_eq(supervisor.mark, MARK_KEEP);
+        fake_set(APP, "Service.NRestarts", "3");
+        (void)look_after(1000);
+        ck_assert_int_eq(supervisor.mark, MARK_DOWN);
+}
+
+/* --- the check and the link --- */
+
+TEST(failed_checks_count_after_the_first_success_and_three_make_the_host_unhealthy)
+{
+        supervisor.has_check = true;
+        get_lock_and_start();
+        ck_assert_str_eq(look_after(0), "starting");
+        ck_assert_str_eq(end_check("no"), "starting; reason=no");
+        (void)look_after(990);
+        ck_assert_str_eq(end_check(""), "running");
+        for (int i = 1; i <= 3; i++) {
+                (void)look_after(4980);
+                ck_assert(!supervisor.wants_check);
+                (void)look_after(10);
+                ck_assert_str_eq(end_check(i == 1 ? "first" : "later"), "failing; reason=first");
+                ck_assert_int_eq(supervisor.mark, i < 3 ? MARK_KEEP : MARK_UNHEALTHY);
+        }
+        ck_assert_str_eq(fake_actions(), "");
+}
+
+TEST(each_start_begins_a_new_grace_and_an_older_check_does_not_count)
+{
+        supervisor.has_check = true;
+        get_lock_and_start();
+        (void)look_after(0);
+        ck_assert_str_eq(end_check(""), "running");
+        (void)look_after(200000);
+        facts.now_ms++;
+        change(APP, UNIT_ACTIVE);
+        ck_assert_str_eq(end_check(""), "starting");
+        ck_assert_str_eq(end_check("no"), "starting; reason=no");
+        (void)look_after(90000);
+        ck_assert_str_eq(end_check("no"), "failing; reason=no");
+}
+
+TEST_LOOP(no_carrier_for_three_seconds_makes_any_host_unhealthy_until_it_is_back, 0, 2)
+{
+        if (_i == 1)
+                get_lock_and_start();
+        facts.dead_link = "10.0.0.9";
+        ck_assert_str_eq(look_after(100), _i == 1 ? "failing; reason=the link of 10.0.0.9 has no carrier" : "starting");
+        (void)look_after(2999);
+        ck_assert_int_eq(supervisor.mark, MARK_KEEP);
+        (void)look_after(1);
+        ck_assert_int_eq(supervisor.mark, MARK_UNHEALTHY);
+        facts.dead_link = NULL;
+        (void)look_after(1000);
+        ck_assert_int_eq(supervisor.mark, MARK_HEALTHY);
+}

@@ -1,0 +1,84 @@
+/* The command of a check, and what it does not get (G7). */
+#include <poll.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/floating.h"
+#include "base/service_state.h"
+#include "service/check.h"
+#include "unit/suite.h"
+
+static const char *run_as(const char *user, const char *command, uint64_t limit_ms)
+{
+        static char result[CHECK_RESULT_BYTES];
+        struct check check;
+
+        check_start(&check, command, limit_ms, &(struct check_user){ user, "", "" });
+        while (!check_finish(&check, result))
+                (void)poll(&(struct pollfd){ .fd = check.result, .events = POLLIN }, 1, 100);
+        return result;
+}
+
+static const char *run_check(const char *command)
+{
+        return run_as("nobody", command, 60000);
+}
+
+TEST(a_failure_has_the_last_line_without_control_characters)
+{
+        ck_assert_str_eq(run_check("echo passed"), "");
+        ck_assert_str_eq(run_check("printf 'first\\nbad \\033[2J\\n'; exit 7"), "the check exited with 7: bad ?[2J");
+        ck_assert_str_eq(run_check("kill -KILL $PPID"), "the check was killed");
+        ck_assert_str_eq(run_as("nobody", "sleep 60", 100), "the check timed out");
+}
+
+TEST(a_check_has_no_descriptor_of_the_supervisor)
+{
+        ck_assert_int_eq(dup2(STDERR_FILENO, 9), 9);
+        ck_assert_str_eq(run_check("test ! -e /proc/$$/fd/9 -a ! -e /proc/$$/fd/3"), "");
+}
+
+TEST(a_check_has_no_capability_and_is_root_only_if_its_unit_says_so)
+{
+        static const char none[] = "grep -q '^CapPrm:.0*$' /proc/self/status && grep -q '^NoNewPrivs:.1' /proc/self/status";
+
+        ck_assert_str_eq(run_check("test $(id -u) != 0 && ! id -G | grep -qw 0"), "");
+        ck_assert_str_eq(run_check(none), "");
+        ck_assert_str_eq(run_as("root", none, 60000), "");
+        ck_assert(geteuid() != 0 || strstr(run_as("no-such-user", "true", 60000), "cannot run as the user"));
+}
+
+TEST(a_state_is_cut_between_characters_and_keeps_its_phase)
+{
+        struct service_state state = { .phase = SERVICE_FAILING, .addresses = "none" }, read;
+        char text[SERVICE_STATE_BYTES];
+
+        for (size_t i = 0; i + 2 < sizeof(state.reason); i += 2)
+                memcpy(state.reason + i, "\xc3\xa4", 2);
+        service_state_parse(service_state_format(&state, text), &read);
+        ck_assert(read.phase == SERVICE_FAILING && strcmp(read.addresses, "none") == 0);
+        ck_assert(strlen(read.reason) > 100 && strlen(read.reason) % 2 == 0);
+        service_state_parse("running late", &read);
+        ck_assert_int_eq(read.phase, SERVICE_UNKNOWN);
+}
+
+static const char *format_addresses(const char *list, char text[SERVICE_ADDRESSES_BYTES])
+{
+        struct floating all[FLOATING_MAX];
+
+        floating_format_all(all, floating_parse_all(list, all), text, SERVICE_ADDRESSES_BYTES);
+        return text;
+}
+
+TEST(equal_sets_of_addresses_have_equal_texts)
+{
+        static const char many[] = "2001:db8:1:2:3:4:5:1 2001:db8:1:2:3:4:5:2 2001:db8:1:2:3:4:5:3 2001:db8:1:2:3:4:5:";
+        char one[SERVICE_ADDRESSES_BYTES], two[SERVICE_ADDRESSES_BYTES], list[256];
+
+        ck_assert_str_eq(format_addresses("2001:DB8:0::1 10.0.0.9/24", one), "10.0.0.9,2001:db8::1");
+        ck_assert_str_eq(format_addresses("", one), "none");
+        (void)snprintf(list, sizeof(list), "%s4", many);
+        (void)format_addresses(list, one);
+        (void)snprintf(list, sizeof(list), "%s5", many);
+        ck_assert_str_ne(format_addresses(list, two), one);
+}

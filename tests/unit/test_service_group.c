@@ -1,0 +1,114 @@
+/* Which units move with a service (G2). */
+#include <string.h>
+
+#include "base/text.h"
+#include "service/group.h"
+#include "unit/suite.h"
+#include "unit/systemd_kit.h"
+
+#define DB "db.service"
+#define FSCK "systemd-fsck@dev-sdb.service"
+
+static struct group group;
+
+static void relate(const char *unit, const char *property, const char *others)
+{
+        char copy[512];
+
+        fake_set(unit, property, others);
+        (void)snprintf(copy, sizeof(copy), "%s", others);
+        for (char *rest, *other = strtok_r(copy, " ", &rest); other; other = strtok_r(NULL, " ", &rest))
+                fake_install(other);
+}
+
+static const char *find_members(void)
+{
+        static char text[1024];
+
+        *text = 0;
+        group_find(&fake_systemd, DB, &group);
+        for (size_t i = 0; i < group.count; i++)
+                text_add(text, sizeof(text), "%s%s", i > 0 ? " " : "", group.members[i]);
+        return text;
+}
+
+TEST(the_group_has_parts_dependants_mounts_and_their_helpers)
+{
+        relate(DB, "ConsistsOf", "db@main.service");
+        relate(DB, "RequiredBy", "app.service multi-user.target");
+        relate("app.service", "BoundBy", "sidecar.service");
+        relate("db@main.service", "Requires", "srv.mount network.service -.mount");
+        relate("srv.mount", "Requires", FSCK " dev-sdb.device");
+        relate(FSCK, "Wants", "systemd-fsckd.socket fsckd.service");
+        ck_assert_str_eq(find_members(), DB " db@main.service app.service srv.mount sidecar.service " FSCK);
+        ck_assert_str_eq(group.refused, "");
+}
+
+TEST(what_every_host_needs_stays_outside)
+{
+        relate(DB, "Requires", "var.mount home.mount tmp.mount srv.mount");
+        fake_set("var.mount", "RequiredBy", "local-fs.target");
+        fake_set("home.mount", "TriggeredBy", "home.automount");
+        fake_set("tmp.mount", "FragmentPath", "/usr/lib/systemd/system/tmp.mount");
+        relate("srv.mount", "Wants", "iscsid.service");
+        fake_set("iscsid.service", "WantedBy", "sysinit.target");
+        relate("srv.mount", "RequiredBy", "session-1.scope run-u7.service");
+        fake_set("run-u7.service", "Transient", "1");
+        ck_assert_str_eq(find_members(), DB " srv.mount");
+}
+
+TEST_LOOP(another_service_that_needs_this_one_keeps_its_own_lock, 0, 2)
+{
+        relate(DB, "RequiredBy", "app.service");
+        fake_set("app.service", _i == 0 ? "StopPropagatedFrom" : "BindsTo", "dlock-hold@app.service");
+        ck_assert_str_eq(find_members(), DB);
+        ck_assert_str_eq(group.refused, "");
+}
+
+TEST(a_unit_is_in_one_group)
+{
+        relate(DB, "Requires", "srv.mount");
+        relate("srv.mount", "RequiredBy", "mail.service");
+        fake_set("mail.service", "BindsTo", "dlock-hold@mail.service");
+        ck_assert_str_eq(find_members(), DB);
+        ck_assert_str_eq(group.refused, "srv.mount");
+        ck_assert_ptr_nonnull(strstr(group.problem, "dlockctl service remove mail.service"));
+
+        fake_set(DB, "StopPropagatedFrom", "dlock-hold@mail.service");
+        ck_assert_str_eq(find_members(), "");
+        ck_assert_str_eq(group.refused, DB);
+}
+
+TEST(a_mount_that_would_block_the_shutdown_is_refused)
+{
+        relate(DB, "Requires", "srv.mount");
+        fake_set("srv.mount", "Before", "umount.target local-fs.target");
+        ck_assert_str_eq(find_members(), DB);
+        ck_assert_ptr_nonnull(strstr(group.problem, "noauto,nofail"));
+}
+
+TEST(a_template_gets_the_gate_only_if_all_its_instances_are_parts)
+{
+        char unit[UNIT_NAME_BYTES];
+
+        relate(DB, "ConsistsOf", "db@main.service getty@tty5.service");
+        fake_set("db@dlock.service", "PartOf", DB);
+        (void)find_members();
+        group_find_gated(&fake_systemd, &group, "db@main.service", unit);
+        ck_assert_str_eq(unit, "db@.service");
+        group_find_gated(&fake_systemd, &group, "getty@tty5.service", unit);
+        ck_assert_str_eq(unit, "getty@tty5.service");
+}
+
+TEST(a_member_without_the_gate_is_outside)
+{
+        char unit[UNIT_NAME_BYTES];
+
+        fake_set(DB, "StopPropagatedFrom", "dlock-hold@" DB);
+        (void)find_members();
+        ck_assert(!group_find_outside(&fake_systemd, &group, unit));
+        relate(DB, "Requires", "srv.mount");
+        (void)find_members();
+        ck_assert(group_find_outside(&fake_systemd, &group, unit));
+        ck_assert_str_eq(unit, "srv.mount");
+}
