@@ -56,7 +56,7 @@ OBJECTS_merge := web/merge
 ROOMS_joined := base
 OBJECTS_joined := dlockd/join/joined
 ROOMS_hub := peer net raft base
-ROOMS_secrecy := peer net raft base
+ROOMS_tls_policy := peer net raft base
 ROOMS_links := peer net raft base
 ROOMS_strangers := peer net raft base
 ROOMS_tls := net base
@@ -85,16 +85,16 @@ KIT_result := lock_kit
 KIT_watchers := lock_kit
 KIT_store := store_kit
 KIT_hub := hub_kit
-KIT_secrecy := hub_kit
+KIT_tls_policy := hub_kit
 KIT_links := hub_kit
 KIT_strangers := hub_kit
 STORE_TESTS := $(patsubst tests/unit/test_%.c,%,$(wildcard tests/unit/test_store*.c))
 LIBS_config := $(INIH_LIBS)
 LIBS_reboot := $(INIH_LIBS)
 LIBS_hub := $(SYSTEMD_LIBS) $(GNUTLS_LIBS) -Wl,--wrap=stream_connect -Wl,--wrap=owner_of_peer
-LIBS_secrecy := $(SYSTEMD_LIBS) $(GNUTLS_LIBS) -Wl,--wrap=owner_of_peer
-LIBS_links := $(LIBS_secrecy)
-LIBS_strangers := $(LIBS_secrecy)
+LIBS_tls_policy := $(SYSTEMD_LIBS) $(GNUTLS_LIBS) -Wl,--wrap=owner_of_peer
+LIBS_links := $(LIBS_tls_policy)
+LIBS_strangers := $(LIBS_tls_policy)
 LIBS_tls = $(GNUTLS_LIBS) $(shell $(PKG_CONFIG) --libs libssl libcrypto)
 LIBS_stream := $(GNUTLS_LIBS)
 LIBS_owner := $(SYSTEMD_LIBS)

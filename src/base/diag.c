@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "base/plain.h"
+#include "base/sanitize.h"
 
 static diag_sink the_sink;
 static _Atomic int the_level = DIAG_INFO;
@@ -30,7 +30,7 @@ void diag_fields(enum diag_level level, const struct diag_field *fields, size_t 
         va_start(arguments, format);
         (void)vsnprintf(text, sizeof(text), format, arguments);
         va_end(arguments);
-        plain_make(text);
+        sanitize_text(text);
         if (the_sink)
                 the_sink(level, text, fields, count);
         else if (getenv("JOURNAL_STREAM"))

@@ -12,7 +12,7 @@
 #include <sys/un.h>
 
 #include "base/cleanup.h"
-#include "base/plain.h"
+#include "base/sanitize.h"
 
 #define READ_MS_MAX 500
 #define PAUSE_MS 5
@@ -53,7 +53,7 @@ bool journal_send(int priority, const char *id, const char *text, bool ends)
                 return false;
         begin = snprintf(message, sizeof(message), "MESSAGE_ID=%s\nPRIORITY=%d\nSYSLOG_IDENTIFIER=%s\nMESSAGE=", id, priority, program_invocation_short_name);
         (void)snprintf(message + begin, sizeof(message) - (size_t)begin, "%.2048s", text);
-        plain_make(message + begin);         /* a line end would begin the next field */
+        sanitize_text(message + begin);         /* a line end would begin the next field */
         size = (int)strlen(message);
         message[size++] = '\n';
         fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);

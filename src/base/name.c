@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/plain.h"
+#include "base/sanitize.h"
 
 #define EACH_BYTE(value) (UINT64_C(0x0101010101010101) * (value))
 
@@ -37,7 +37,7 @@ static bool is_clean_utf8(const char *text, size_t size)
 {
         while (size > 0) {
                 uint32_t code;
-                size_t length = plain_decode(text, size, &code);
+                size_t length = sanitize_decode(text, size, &code);
 
                 if (length == 0 || code < 0x20 || (code >= 0x7f && code <= 0x9f))
                         return false;

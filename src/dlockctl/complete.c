@@ -12,7 +12,7 @@
 #include "report/jobs.h"
 #include "report/rules.h"
 #include "tool.h"
-#include "who.h"
+#include "user_text.h"
 
 #define WORDS_MAX 100
 
@@ -189,7 +189,7 @@ static void offer_locks(struct line *line)
 {
         struct dlock_answer answer;
         const char *last = "";
-        char who[WHO_SIZE], host[WHO_SIZE];
+        char who[USER_TEXT_SIZE], host[USER_TEXT_SIZE];
 
         if (tool_open(&line->tool) != 0 || dlock_list(line->tool.dlock, line->typed, NULL, WORDS_MAX, &answer) < 0 || answer.outcome != DLOCK_YES)
                 return;
@@ -197,7 +197,7 @@ static void offer_locks(struct line *line)
                 const struct dlock_row *row = &answer.rows[i];
 
                 if (strcmp(row->lock, last) != 0)
-                        offer(line, row->lock, who_format(row->user, who_host(row->host, row->host_verified, host), who));
+                        offer(line, row->lock, user_text_format(row->user, user_text_host(row->host, row->host_verified, host), who));
                 last = row->lock;
         }
 }

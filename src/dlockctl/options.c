@@ -8,7 +8,7 @@
 #include "base/text.h"
 #include "base/value.h"
 #include "help.h"
-#include "spelling.h"
+#include "suggest.h"
 #include "tool.h"
 
 #define HOUR_MS UINT64_C(3600000)
@@ -212,15 +212,15 @@ static const struct {
 static int unknown_command(const struct command *commands, const char *name)
 {
         char typed[32], spaced[34];
-        struct spelling_guess guess = { .typed = typed };
+        struct suggest_guess guess = { .typed = typed };
 
         (void)snprintf(typed, sizeof(typed), "%s", name);
         for (char *letter = typed; *letter; letter++)
                 *letter = (char)(*letter == '_' ? '-' : tolower((unsigned char)*letter));
         (void)snprintf(spaced, sizeof(spaced), " %s ", typed);
         for (const struct command *command = commands; command->name; command++) {
-                spelling_compare(&guess, command->name);
-                spelling_compare(&guess, command->other_name);
+                suggest_compare(&guess, command->name);
+                suggest_compare(&guess, command->other_name);
         }
         for (size_t i = 0; i < ARRAY_SIZE(words_elsewhere); i++)
                 if (strstr(words_elsewhere[i].typed, spaced))
@@ -298,7 +298,7 @@ static int unknown_name(const struct reader *reader)
         const struct known_option *elsewhere = NULL;
         const char *word = reader->argv[optind - 1] + 2;
         char typed[32];
-        struct spelling_guess guess = { .typed = typed };
+        struct suggest_guess guess = { .typed = typed };
         unsigned matches = 0;
 
         (void)snprintf(typed, sizeof(typed), "%.*s", (int)strcspn(word, "="), word);
@@ -308,7 +308,7 @@ static int unknown_name(const struct reader *reader)
 
                 if (has_option(tool->command, known)) {
                         matches += begins;
-                        spelling_compare(&guess, known->value.name);
+                        suggest_compare(&guess, known->value.name);
                 } else if (begins && (!elsewhere || strcmp(known->value.name, typed) == 0)) {
                         elsewhere = known;
                 }
@@ -555,9 +555,9 @@ static int check_names(const struct tool *tool, char **operands)
         int code = -1;
 
         for (size_t i = 0; acquires && code < 0 && operands[i] && (i == 0 || tool->command->kind == COMMAND_LOCK); i++)
-                code = spelling_check_name(operands[i]);
+                code = suggest_check_name(operands[i]);
         for (size_t i = 0; acquires && code < 0 && i < tool->further_count; i++)
-                code = spelling_check_name(tool->further[i]);
+                code = suggest_check_name(tool->further[i]);
         return code;
 }
 

@@ -16,7 +16,7 @@
 #include "base/diag.h"
 #include "base/journal.h"
 #include "base/parse.h"
-#include "base/plain.h"
+#include "base/sanitize.h"
 #include "base/text.h"
 #include "dlockctl/lease/waiting.h"
 
@@ -168,7 +168,7 @@ size_t tool_measure_letter(const char *text, int *ret_columns)
         int size;
 
         *ret_columns = 1;
-        size = (int)plain_letter(text, '\xff', &is_plain);
+        size = (int)sanitize_letter(text, '\xff', &is_plain);
         if (size == 1 || !is_plain)
                 return (size_t)size;         /* another character is shown in its place */
         /* Names are UTF-8, whatever the user's locale. Its tables take long to load, and most commands do not need them. */
@@ -187,7 +187,7 @@ static int print_plain(FILE *file, const char *text)
 
         for (char before = 0; *text;) {
                 bool is_plain;
-                size_t size = plain_letter(text, before, &is_plain);
+                size_t size = sanitize_letter(text, before, &is_plain);
                 int width = 1;
 
                 if (is_plain) {

@@ -14,7 +14,7 @@
 #include "dlockd/clients/backup.h"
 #include "dlockd/clients/clients.h"
 #include "dlockd/failure.h"
-#include "dlockd/join/origin.h"
+#include "dlockd/join/copy_check.h"
 #include "dlockd/journal.h"
 #include "dlockd/notify.h"
 #include "replica/entry.h"
@@ -63,14 +63,14 @@ static void tell_status(struct daemon *daemon)
 {
         const struct raft *raft = replica_raft(daemon->replica);
         uint64_t leader = raft_leader(raft), term = raft_term(raft), commit = raft_commit(raft);
-        char text[GAP_TEXT_BYTES];
+        char text[MISSING_LINK_TEXT_BYTES];
         const char *gap = daemon->config.witness ? journal_first_gap(daemon, text) : "";     /* no client can ask it */
         const char *follower = raft_configuration_votes(raft_configuration(raft), raft_id(raft)) ? "follower" : "learner";
 
         if (daemon_may_bootstrap(daemon))
                 notify_status("looking for an existing cluster");
         else if (daemon->join != JOIN_DONE)
-                notify_status("joining a cluster%s%s", daemon->seek.complaint[0] ? ": " : "", daemon->seek.complaint);
+                notify_status("joining a cluster%s%s", daemon->discovery.complaint[0] ? ": " : "", daemon->discovery.complaint);
         else if (daemon_is_removed(daemon))
                 notify_status("%s", PEER_WORDS_GONE);
         else if (raft_role(raft) == RAFT_LEADER && raft_has_quorum(raft))
@@ -158,7 +158,7 @@ static void apply(struct daemon *daemon)
         replica_apply(daemon->replica);
         carry_out(daemon);
         journal_turn(daemon);
-        origin_turn(daemon);
+        copy_check_turn(daemon);
         hold_clients(daemon);
         connection_flush(daemon->connections);
         peer_hub_flush(daemon->hub);
@@ -444,7 +444,7 @@ static int start(struct daemon *daemon, struct listen_sockets *clients, struct l
         daemon_load_hosts(daemon);
         metrics_start(daemon);
         journal_start(daemon);
-        origin_start(daemon);
+        copy_check_start(daemon);
         hold_clients(daemon);
         on_timer(daemon, 0);
         daemon->well_at = daemon->now + WELL_MS;
@@ -457,7 +457,7 @@ static void release(struct daemon *daemon)
 {
         daemon->connections = connection_table_free(daemon->connections);
         backup_forget_all(daemon);
-        former_done(&daemon->former);
+        saved_peers_done(&daemon->saved_peers);
         if (daemon->hub)
                 daemon_save_hosts(daemon);
         daemon->hub = peer_hub_free(daemon->hub);

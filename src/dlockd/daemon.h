@@ -4,7 +4,7 @@
 #include <sys/queue.h>
 
 #include "config/config.h"
-#include "dlockd/join/former.h"
+#include "dlockd/join/saved_peers.h"
 #include "dlockd/join/joining.h"
 #include "dlockd/metrics.h"
 #include "net/listen.h"
@@ -23,8 +23,8 @@ enum join_state {
         JOIN_SEEKING,                        /* asks the join addresses in turn */
 };
 
-/* What seek.c knows of the cluster that it looks for. */
-struct seek {
+/* What discovery.c knows of the cluster that it looks for. */
+struct discovery {
         uint64_t listened_ms, listened_at;           /* JOIN_LISTENING: for so long, up to then */
         size_t asked;                                /* how many addresses it has dialled */
         struct id128 met_cluster;                    /* an empty leader heard of it while it listened, */
@@ -77,8 +77,8 @@ struct daemon {
 
         enum join_state join;
         struct joining joining;
-        struct seek seek;
-        struct former former;
+        struct discovery discovery;
+        struct saved_peers saved_peers;
         char address[LIMIT_ADDRESS_BYTES + 1];       /* where this node is reached; "": not known yet */
         uint64_t members_next, news_next, linked_at, led_at;
         struct members_seen members_seen;    /* at the last look at the members, */
@@ -87,7 +87,7 @@ struct daemon {
         bool removed;                        /* so said a member, and no leader was heard since */
         bool witness_compared, key_compared, key_shared, recommended, stranded, leaderless;  /* so it was logged */
 
-        bool is_copy, is_set_back;           /* so was the database, as the journal knows (origin.c) */
+        bool is_copy, is_set_back;           /* so was the database, as the journal knows (copy_check.c) */
         bool stopping, host_stops, may_leave, failed;
         uint64_t stop_by, status_next;
         struct {
@@ -197,10 +197,10 @@ void daemon_tell_hub(struct daemon *daemon);
 /* A link has this local address. */
 void daemon_on_reached(void *context, const char *local_host);
 
-/* seek.c */
-void daemon_seek_start(struct daemon *daemon);
-void daemon_seek_tick(struct daemon *daemon);
-void daemon_seek_turn(struct daemon *daemon);
+/* discovery.c */
+void daemon_discovery_start(struct daemon *daemon);
+void daemon_discovery_tick(struct daemon *daemon);
+void daemon_discovery_turn(struct daemon *daemon);
 /* It is an empty leader, and makes a cluster unless it hears of one. */
 bool daemon_may_bootstrap(const struct daemon *daemon);
 /* A caller says that there is a cluster, and this node has none yet. */

@@ -7,7 +7,7 @@
 
 #include "base/cleanup.h"
 #include "base/diag.h"
-#include "base/gap.h"
+#include "base/missing_link.h"
 #include "base/message.h"
 #include "base/text.h"
 #include "dlockd/daemon.h"
@@ -143,15 +143,15 @@ static void log_transfer(struct daemon *daemon)
         daemon->logged_target = target;
 }
 
-static const char *describe_gap(const struct daemon *daemon, const struct reach_gap *gap, char text[GAP_TEXT_BYTES])
+static const char *describe_gap(const struct daemon *daemon, const struct reach_gap *gap, char text[MISSING_LINK_TEXT_BYTES])
 {
         const char *one = replica_address(daemon->replica, gap->one), *other = replica_address(daemon->replica, gap->other);
 
-        return gap_describe(daemon_node_name(daemon, gap->one), one ? one : "",
+        return missing_link_describe(daemon_node_name(daemon, gap->one), one ? one : "",
                             daemon_node_name(daemon, gap->other), other ? other : "", text);
 }
 
-const char *journal_first_gap(const struct daemon *daemon, char text[GAP_TEXT_BYTES])
+const char *journal_first_gap(const struct daemon *daemon, char text[MISSING_LINK_TEXT_BYTES])
 {
         const struct raft *raft = replica_raft(daemon->replica);
         const struct raft_configuration *configuration = raft_configuration(raft);
@@ -163,7 +163,7 @@ const char *journal_first_gap(const struct daemon *daemon, char text[GAP_TEXT_BY
                 uint64_t node = configuration->members[i].id;
 
                 if (configuration->members[i].standing == RAFT_VOTER && node != raft_id(raft) && !raft_is_linked(raft, node))
-                        return GAP_UNKNOWN;
+                        return MISSING_LINK_UNKNOWN;
         }
         return "";
 }
@@ -175,13 +175,13 @@ static void log_gaps(struct daemon *daemon)
         struct reach_gap gaps[REACH_GAPS];
         size_t count = reach_gaps(daemon->replica, gaps);
         uint64_t logged_ms = daemon->logged_gap_ms;
-        char text[GAP_TEXT_BYTES];
+        char text[MISSING_LINK_TEXT_BYTES];
 
         if (count == 0 || !raft_configuration_votes(raft_configuration(raft), raft_id(raft)))
                 return;
         for (size_t i = 0; i < count; i++) {
                 if (gaps[i].from_ms > logged_ms)
-                        diag_explained(DIAG_WARNING, MESSAGE_VOTERS_APART, "%s; " GAP_DANGER,
+                        diag_explained(DIAG_WARNING, MESSAGE_VOTERS_APART, "%s; " MISSING_LINK_DANGER,
                                        describe_gap(daemon, &gaps[i], text));
                 daemon->logged_gap_ms = MAX(daemon->logged_gap_ms, gaps[i].from_ms);
         }

@@ -3,7 +3,7 @@
 
 #include <stdint.h>
 
-#include "base/gap.h"
+#include "base/missing_link.h"
 
 struct daemon;
 
@@ -13,5 +13,5 @@ void journal_start(struct daemon *daemon);
 void journal_turn(struct daemon *daemon);
 /* Before a new look at the clock: a process that did not run has missed what the others did. */
 void journal_gap(const struct daemon *daemon, uint64_t now);
-/* Two voters that cannot reach each other, or GAP_UNKNOWN. "": this node is linked to all voters. */
-const char *journal_first_gap(const struct daemon *daemon, char text[GAP_TEXT_BYTES]);
+/* Two voters that cannot reach each other, or MISSING_LINK_UNKNOWN. "": this node is linked to all voters. */
+const char *journal_first_gap(const struct daemon *daemon, char text[MISSING_LINK_TEXT_BYTES]);

@@ -19,7 +19,7 @@
 #include "dlockd/daemon.h"
 #include "dlockd/failure.h"
 #include "dlockd/join/join.h"
-#include "dlockd/join/known.h"
+#include "dlockd/join/member_query.h"
 #include "dlockd/notify.h"
 #include "dlockd/rescue.h"
 
@@ -373,7 +373,7 @@ static int join(const struct arguments *arguments)
 
         if (arguments->peers)
                 return join_set_peers(&wish, arguments->instance, arguments->peers);
-        return arguments->known ? known_run(&wish, arguments->instance) : join_run(&wish);
+        return arguments->known ? member_query_run(&wish, arguments->instance) : join_run(&wish);
 }
 
 /* The exit status. */

@@ -4,7 +4,7 @@
 
 #include "base/diag.h"
 #include "base/message.h"
-#include "dlockd/news.h"
+#include "dlockd/gossip.h"
 
 /* Members and their addresses are looked at this often, */
 #define MEMBERS_MS 100
@@ -117,19 +117,19 @@ static uint64_t patience(const struct daemon *daemon)
 
 /* What one look at the members finds out for all of them. */
 struct view {
-        struct hearsay hearsay;
+        struct gossip gossip;
         bool in_vain;                        /* this node has waited long enough for a leader */
         bool self_votes;
         uint64_t searched;                   /* the member that it asks for the leader now; 0: none */
 };
 
 /* Or it does so by the word of the log or of another member, either of which may be newer. */
-static bool votes_or_leads(const struct daemon *daemon, const struct hearsay *hearsay, uint64_t node)
+static bool votes_or_leads(const struct daemon *daemon, const struct gossip *gossip, uint64_t node)
 {
         const struct raft *raft = replica_raft(daemon->replica);
 
         return raft_configuration_votes(replica_members(daemon->replica), node) || raft_leader(raft) == node ||
-               raft_configuration_votes(raft_configuration(raft), node) || hearsay_leads(hearsay, node);
+               raft_configuration_votes(raft_configuration(raft), node) || gossip_leads(gossip, node);
 }
 
 /* All voters that this node knows may be gone. The others take turns, so that many nodes do not all dial each other. */
@@ -150,16 +150,16 @@ static uint64_t next_to_search(const struct daemon *daemon)
 
 static void take_view(const struct daemon *daemon, struct view *ret_view)
 {
-        hearsay_collect(daemon, &ret_view->hearsay);
+        gossip_collect(daemon, &ret_view->gossip);
         ret_view->in_vain = daemon->now - daemon->led_at >= patience(daemon);
-        ret_view->self_votes = votes_or_leads(daemon, &ret_view->hearsay, daemon->identity.node);
+        ret_view->self_votes = votes_or_leads(daemon, &ret_view->gossip, daemon->identity.node);
         ret_view->searched = ret_view->in_vain && !has_majority_linked(daemon) ? next_to_search(daemon) : 0;
 }
 
 /* Any voter may lead next, so it is linked with all members (D1). Older programs dial all members, and tell no news. */
 static enum peer_need need_of(const struct daemon *daemon, const struct view *view, uint64_t node)
 {
-        bool votes = votes_or_leads(daemon, &view->hearsay, node);
+        bool votes = votes_or_leads(daemon, &view->gossip, node);
 
         if (view->self_votes && votes)
                 return PEER_NEED_VOTERS;
@@ -178,7 +178,7 @@ bool daemon_is_connected(const struct daemon *daemon, uint64_t node)
         if (raft_configuration_votes(raft_configuration(raft), raft_id(raft)) || replica_is_away(daemon->replica, node))
                 return false;
         take_view(daemon, &view);
-        return !peer_is_needed(need_of(daemon, &view, node)) && hearsay_is_linked(&view.hearsay, node);
+        return !peer_is_needed(need_of(daemon, &view, node)) && gossip_is_linked(&view.gossip, node);
 }
 
 /* With socket activation, a dial starts a node that was stopped on purpose. So a node that is away is dialled only by
@@ -193,7 +193,7 @@ static bool shall_dial(const struct daemon *daemon, const struct view *view, con
         if (replica_is_away(daemon->replica, member->id) && replica_is_left_behind(daemon->replica, member->id))
                 return true;
         if (replica_said_bye(daemon->replica, member->id))
-                return view->in_vain && (has_majority_linked(daemon) || hearsay_leads(&view->hearsay, member->id));
+                return view->in_vain && (has_majority_linked(daemon) || gossip_leads(&view->gossip, member->id));
         return view->in_vain || !replica_is_away(daemon->replica, member->id);
 }
 
@@ -272,7 +272,7 @@ static void list_member(struct daemon *daemon, const struct view *view, const st
 
         if (need != PEER_NEED_NONE && shall_dial(daemon, view, member)) {
                 known = replica_address(daemon->replica, member->id);
-                told = hearsay_address(&view->hearsay, member->id, known);
+                told = gossip_address(&view->gossip, member->id, known);
         }
         peer_hub_member(daemon->hub, member->id, member->name, known ? known : told, &member->key);
         peer_hub_advise(daemon->hub, member->id, need, known ? told : NULL);
@@ -284,7 +284,7 @@ static void look_at_members(struct daemon *daemon)
         bool alone = true;
 
         take_view(daemon, &view);
-        if (daemon->now >= daemon->news_next && daemon_tell_news(daemon, &view.hearsay))
+        if (daemon->now >= daemon->news_next && daemon_send_gossip(daemon, &view.gossip))
                 daemon->news_next = daemon->now + NEWS_MS;
         peer_hub_members_begin(daemon->hub);
         for (const struct raft_member *member = replica_next_member(daemon->replica, 0); member; member = replica_next_member(daemon->replica, member->id)) {
@@ -351,7 +351,7 @@ void daemon_members_tick(struct daemon *daemon)
 {
         if (daemon->join != JOIN_DONE) {
                 daemon->led_at = daemon->now;        /* only a member waits for a leader */
-                daemon_seek_tick(daemon);
+                daemon_discovery_tick(daemon);
                 return;
         }
         if (raft_leader(replica_raft(daemon->replica)) != 0)
@@ -369,7 +369,7 @@ void daemon_members_tick(struct daemon *daemon)
 
 void daemon_members_turn(struct daemon *daemon)
 {
-        daemon_seek_turn(daemon);
+        daemon_discovery_turn(daemon);
         daemon->removed = daemon->removed && raft_leader(replica_raft(daemon->replica)) == 0;
 }
 
@@ -380,5 +380,5 @@ void daemon_members_start(struct daemon *daemon)
         else if (!address_is_any(&daemon->config.peers))
                 set_address(daemon, &daemon->config.peers);
         daemon->linked_at = daemon->led_at = daemon->now;
-        daemon_seek_start(daemon);
+        daemon_discovery_start(daemon);
 }

@@ -14,7 +14,7 @@
 #include "base/clock.h"
 #include "base/journal.h"
 #include "base/limits.h"
-#include "base/plain.h"
+#include "base/sanitize.h"
 
 #define FIELDS_MAX (LIMIT_LOCKS_AT_ONCE + 2u)
 
@@ -28,7 +28,7 @@ static void send_to_journal(enum diag_level level, const char *text, const struc
         vectors[used++] = (struct iovec){ priority, (size_t)snprintf(priority, sizeof(priority), "PRIORITY=%d", (int)level) };
         for (size_t i = 0; i < count && i < FIELDS_MAX; i++) {
                 (void)snprintf(lines[i], sizeof(lines[i]), "%s=%s", fields[i].name, fields[i].value);
-                plain_make(lines[i]);
+                sanitize_text(lines[i]);
                 vectors[used++] = (struct iovec){ lines[i], strlen(lines[i]) };
         }
         if (sd_journal_sendv(vectors, (int)used) < 0)

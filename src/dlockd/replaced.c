@@ -10,7 +10,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "base/aside.h"
+#include "base/retire_state.h"
 #include "dlockd/daemon.h"
 #include "store/backup.h"
 
@@ -40,8 +40,8 @@ static bool systemctl(const char *verb, const char *first, const char *second, c
 
 static void move_away(const struct replaced *replaced, const struct config *config, const char *unit)
 {
-        char kept[ASIDE_PATH_BYTES];
-        int r = aside_directory(config->directory, replaced->own->directory, "before-recover", kept);
+        char kept[RETIRE_STATE_PATH_BYTES];
+        int r = retire_state_directory(config->directory, replaced->own->directory, "before-recover", kept);
 
         if (r == 0)
                 (void)printf("Ended:    %s is disabled, and its state directory is kept as %s\n", unit, kept);

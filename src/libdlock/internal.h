@@ -185,7 +185,7 @@ struct dlock {
         uint32_t hold_tenth;                 /* of the shortest time to live of those not lost; UINT32_MAX: none */
 
         TAILQ_HEAD(, waiting) waits;
-        bool asks_once;                      /* see doubt.h */
+        bool asks_once;                      /* see cancel.h */
         uint64_t wait_wake;                  /* none of them has anything to do before */
         TAILQ_HEAD(, dlock_watch) watches;
         size_t watch_count;

@@ -13,12 +13,12 @@
 #include "base/alloc.h"
 #include "base/cleanup.h"
 #include "base/clock.h"
-#include "net/stand_in.h"
+#include "net/standby_thread.h"
 
 /* The descriptors of one round. If more are ready, the kernel reports the others first in the next round. */
 #define ROUND_EVENTS 4096
 /* For so long the stand-in waits for something to do. */
-#define STAND_IN_MS 5
+#define STANDBY_MS 5
 
 TAILQ_HEAD(source_list, loop_source);
 
@@ -30,7 +30,7 @@ struct loop {
         struct source_list turns;            /* that are wanted */
         bool is_over;
         int code;
-        struct stand_in *stand_in;           /* NULL: not needed so far */
+        struct standby_thread *standby;           /* NULL: not needed so far */
         void (*work)(void *context);         /* after the round; NULL: there is none */
         void (*done)(void *context);
         void *context;
@@ -70,7 +70,7 @@ int loop_new(struct loop **ret_loop)
 struct loop *loop_free(struct loop *loop)
 {
         if (loop) {
-                stand_in_free(loop->stand_in);
+                standby_thread_free(loop->standby);
                 (void)close(loop->epoll);
                 free(loop->events);
                 free(loop);
@@ -269,21 +269,21 @@ static void run_meanwhile(void *context)
         struct loop *loop = context;
 
         if (loop->is_over)
-                (void)usleep(STAND_IN_MS * 1000);
+                (void)usleep(STANDBY_MS * 1000);
         else
-                (void)run_round(loop, STAND_IN_MS);
+                (void)run_round(loop, STANDBY_MS);
 }
 
 bool loop_may_work(struct loop *loop)
 {
-        if (!loop->stand_in)
-                loop->stand_in = stand_in_new(run_meanwhile, loop);
-        return loop->stand_in;
+        if (!loop->standby)
+                loop->standby = standby_thread_new(run_meanwhile, loop);
+        return loop->standby;
 }
 
 void loop_work(struct loop *loop, void (*work)(void *context), void (*done)(void *context), void *context)
 {
-        assert(loop->stand_in);
+        assert(loop->standby);
         assert(!loop->work);
         loop->work = work;
         loop->done = done;
@@ -295,7 +295,7 @@ static void do_work(struct loop *loop)
         void (*work)(void *context) = loop->work;
 
         loop->work = NULL;
-        stand_in_during(loop->stand_in, work, loop->context);
+        standby_thread_during(loop->standby, work, loop->context);
         if (!loop->is_over)
                 loop->done(loop->context);
 }

@@ -35,7 +35,7 @@ void loop_on_wake(struct loop *loop, loop_handler handler, void *context);
 struct loop_source *loop_source_free(struct loop_source *source);
 
 /* Work that is short, but may block: the thread of loop_run does it after the round that asks for it, and then calls done. Another thread runs the
- * loop when it takes longer than 20 ms (stand_in.h), so work may use nothing that a handler uses. */
+ * loop when it takes longer than 20 ms (standby_thread.h), so work may use nothing that a handler uses. */
 void loop_work(struct loop *loop, void (*work)(void *context), void (*done)(void *context), void *context);
 /* Ask this before. False: there are no resources for the other thread. */
 bool loop_may_work(struct loop *loop);

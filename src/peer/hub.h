@@ -107,9 +107,9 @@ void peer_hub_members_end(struct peer_hub *hub);
 uint64_t peer_hub_changes(const struct peer_hub *hub);
 
 /* Tells all members that are linked, now or later. False: they have these news already. */
-bool peer_hub_tell(struct peer_hub *hub, const struct peer_news *news);
+bool peer_hub_send_gossip(struct peer_hub *hub, const struct peer_news *news);
 /* What this member has told last. NULL: it is not linked, or has told nothing. Valid until the next event. */
-const struct peer_news *peer_hub_news(const struct peer_hub *hub, uint64_t node);
+const struct peer_news *peer_hub_gossip(const struct peer_hub *hub, uint64_t node);
 /* Where this member says that it is; "": it is not linked, or does not know. */
 const char *peer_hub_address(const struct peer_hub *hub, uint64_t node);
 

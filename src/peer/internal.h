@@ -146,11 +146,11 @@ void hub_close_link(struct peer_link *link, const char *reason);
 /* Takes the frames that are whole. False: the link is gone. */
 bool hub_take_frames(struct peer_hub *hub, uint64_t cookie);
 
-/* --- news.c --- */
+/* --- gossip.c --- */
 
-void hub_send_news(struct peer_link *link);
+void hub_send_gossip(struct peer_link *link);
 /* False: the frame is malformed, and the link must be closed. */
-bool hub_take_news(struct peer_link *link, const struct peer_frame *frame);
+bool hub_receive_gossip(struct peer_link *link, const struct peer_frame *frame);
 
 /* --- spare.c --- */
 
@@ -175,7 +175,7 @@ int hub_receive_early(struct peer_link *link);
 /* Begins the TLS handshakes that had to wait for this turn. */
 void hub_begin_turn(struct peer_hub *hub);
 
-/* --- secrecy.c --- */
+/* --- tls_policy.c --- */
 
 /* The dialled link is connected: sends the hello, or begins with TLS. */
 void hub_begin(struct peer_link *link);

@@ -124,7 +124,7 @@ void hub_link_is_up(struct peer_link *link)
                 diag_info("link to %s is up", member->name);
         else if (was_exposed && hub_link_rank(link) > 0)
                 diag_info("link to %s is encrypted from now on", member->name);
-        hub_send_news(link);
+        hub_send_gossip(link);
         /* Of one more link, too: the other may be dead and not missed yet, with what was sent on it, and from before an upgrade. */
         hub->handler.linked(hub->handler.context, hello->node, hello->level, true);
 }

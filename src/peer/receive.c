@@ -123,7 +123,7 @@ static void on_frame(struct peer_link *link, const struct peer_frame *frame)
                 }
                 return;
         case PEER_NEWS:
-                if (link->state != LINK_UP || !hub_take_news(link, frame))
+                if (link->state != LINK_UP || !hub_receive_gossip(link, frame))
                         break;
                 return;
         case PEER_BYE:

@@ -3,7 +3,7 @@
 
 #include "base/bytes.h"
 #include "raft/log.h"
-#include "raft/promise.h"
+#include "raft/rollback_guard.h"
 #include "raft/raft.h"
 
 /* How far a leader has brought one member. */
@@ -46,11 +46,11 @@ struct progress {
         uint64_t unsteady_ms;                /* when it was last not linked, or not pipelined to */
 };
 
-/* What this process knows of the log of another voter (promise.c). */
+/* What this process knows of the log of another voter (rollback_guard.c). */
 struct voter_memory {
         uint64_t node;
-        struct raft_promise promise;         /* what it has acknowledged */
-        struct raft_promise log;             /* what it had when it asked for a vote */
+        struct raft_acked promise;         /* what it has acknowledged */
+        struct raft_acked log;             /* what it had when it asked for a vote */
         bool has_asked;
 };
 
@@ -105,7 +105,7 @@ struct raft {
         size_t configuration_count;
 
         struct voter_memory memories[LIMIT_VOTERS];
-        struct raft_promise promised;        /* P10: more than this node's log had when it heard of it */
+        struct raft_acked promised;        /* P10: more than this node's log had when it heard of it */
         uint64_t promised_to;
         bool doubts_log;                     /* P11 */
 
@@ -226,7 +226,7 @@ void raft_progress_match_configuration(struct raft *raft);
 void raft_progress_probe(struct progress *progress, uint64_t next);
 void raft_progress_heard(struct raft *raft, struct progress *progress, uint64_t round);
 
-/* promise.c */
+/* rollback_guard.c */
 /* Before a leader forgets how far the member is. */
 void raft_remember(struct raft *raft, const struct progress *progress);
 void raft_hear_candidate(struct raft *raft, const struct raft_message *message);

@@ -19,7 +19,7 @@
 #include "base/cleanup.h"
 #include "base/clock.h"
 #include "base/diag.h"
-#include "base/plain.h"
+#include "base/sanitize.h"
 #include "base/text.h"
 #include "config/host.h"
 #include "dlock.h"
@@ -291,7 +291,7 @@ static void describe_need(char note[HEALTH_TEXT_BYTES])
         while (file && fscanf(file, "%127s", name) == 1)
                 if (!strstr(note, name) && strlen(note) + strlen(name) + 6 <= HEALTH_TEXT_BYTES)
                         text_add(note, HEALTH_TEXT_BYTES, "%s%s", strchr(note, ' ') ? ", " : " for ", name);
-        plain_make(note);
+        sanitize_text(note);
 }
 
 static bool window_is_open(const struct settings *settings)
@@ -515,7 +515,7 @@ static void end_turn(struct turns *turns, uint64_t token)
                 release(turns, token);
                 say(turns, "is back: the next host may reboot");
         } else {
-                plain_make(problem);
+                sanitize_text(problem);
                 say(turns, problem);
         }
         (void)strcpy(turns->problem, problem);

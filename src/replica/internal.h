@@ -278,7 +278,7 @@ bool replica_write_born(struct replica *replica, struct raft_record *ret_record)
 /* process.c: the last link to the member has ended. */
 void replica_process_gone(struct replica *replica, uint64_t node);
 
-/* promises.c */
+/* rollback_guard.c */
 /* The link to a member is new, or has ended. */
 void replica_remind(struct replica *replica, uint64_t node);
 /* Like the record of clock.c, it is no part of the replicated state. */

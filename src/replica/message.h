@@ -13,7 +13,7 @@
 #include "base/voucher.h"
 #include "lock/decide.h"
 #include "raft/configuration.h"
-#include "raft/promise.h"
+#include "raft/rollback_guard.h"
 
 /* Numbers are on the wire: never reused. */
 enum node_message_kind {
@@ -145,7 +145,7 @@ struct node_message {
         struct voucher voucher;              /* ENTER_REPLY, WELCOME: the leader's for that key; ENTER, with host: a former node's */
         char used_by[LIMIT_NODE_NAME_BYTES + 1];     /* ENTER_REPLY, USED */
         uint64_t linked[LIMIT_VOTERS];       /* REACH: ids, or 0 */
-        struct raft_promise promise;         /* PROMISED */
+        struct raft_acked promise;         /* PROMISED */
         uint64_t configuration_index;        /* MEMBERS, ENTER_REPLY WELCOME */
         const uint8_t *configuration;        /* the same: the body; read: a part of the message */
         size_t configuration_size;

@@ -124,7 +124,7 @@ struct json_object *tool_json_status(const struct dlock_answer *answer, const st
         const struct member *leader = members_find(members, status->leader);
         struct json_object *object = json_object_new_object(), *warnings = json_object_new_array();
         int spare = members->connected >= 0 ? MAX(members_spare(members, NULL), 0) : -1;
-        char text[GAP_TEXT_BYTES];
+        char text[MISSING_LINK_TEXT_BYTES];
 
         for (size_t at = 0; members_next_gap(members, &at, text);)
                 (void)json_object_array_add(warnings, json_object_new_string(text));

@@ -98,7 +98,7 @@ static bool are_apart(const struct member *one, const struct member *other)
         return false;
 }
 
-bool members_next_gap(const struct members *members, size_t *at, char text[GAP_TEXT_BYTES])
+bool members_next_gap(const struct members *members, size_t *at, char text[MISSING_LINK_TEXT_BYTES])
 {
         while (*at < members->count * members->count) {
                 const struct member *one = &members->all[*at / members->count];
@@ -106,7 +106,7 @@ bool members_next_gap(const struct members *members, size_t *at, char text[GAP_T
 
                 ++*at;
                 if (one < other && are_apart(one, other)) {
-                        (void)gap_describe(one->name, one->address, other->name, other->address, text);
+                        (void)missing_link_describe(one->name, one->address, other->name, other->address, text);
                         return true;
                 }
         }

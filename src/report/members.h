@@ -1,7 +1,7 @@
 /* members.h - the members of a cluster, as the answering node sees them. */
 #pragma once
 
-#include "base/gap.h"
+#include "base/missing_link.h"
 #include "report/links.h"
 #include "report/report.h"
 
@@ -44,7 +44,7 @@ void members_free(struct members **members);
 /* NULL: no member has this name. */
 const struct member *members_find(const struct members *members, const char *name);
 /* Describes the next two voters that run, but cannot reach each other. *at begins with 0. False: there are no more. */
-bool members_next_gap(const struct members *members, size_t *at, char text[GAP_TEXT_BYTES]);
+bool members_next_gap(const struct members *members, size_t *at, char text[MISSING_LINK_TEXT_BYTES]);
 /* How many connected voters can fail, whichever they are, so that the others still elect a leader. -1: they cannot
  * even now. without: a member that does not count; or NULL. */
 int members_spare(const struct members *members, const struct member *without);

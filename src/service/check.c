@@ -20,7 +20,7 @@
 #include "base/child.h"
 #include "base/clock.h"
 #include "base/parse.h"
-#include "base/plain.h"
+#include "base/sanitize.h"
 #include "systemd.h"
 
 #define GROUPS_MAX 256
@@ -130,7 +130,7 @@ bool check_finish(struct check *check, char result[CHECK_RESULT_BYTES])
                 (void)strcpy(result, "the check cannot start: there are too many processes or files");
         else
                 (void)strcpy(result, size < 0 ? "the check timed out" : "the check was killed");
-        plain_make(result);
+        sanitize_text(result);
         if (strcmp(result, PASSED) == 0)
                 *result = 0;
         if (check->pid > 0 && kill(check->pid, SIGKILL) == 0)

@@ -6,9 +6,9 @@
 
 #include "base/alloc.h"
 #include "base/clock.h"
-#include "libdlock/doubt.h"
+#include "libdlock/cancel.h"
+#include "web/client_id.h"
 #include "web/cluster_internal.h"
-#include "web/who.h"
 
 /* The library has to work again at that time. */
 static void set_timer(struct cluster *cluster)
@@ -146,7 +146,7 @@ static bool has_too_many(const struct cluster *cluster, const char *client)
         size_t used = 0;
 
         LIST_FOREACH(agent, &cluster->agents, link)
-                used += agent != cluster->reader && !LIST_EMPTY(&agent->calls) && who_are_same(client, agent->client);
+                used += agent != cluster->reader && !LIST_EMPTY(&agent->calls) && client_id_same_user(client, agent->client);
         return used >= WEB_CLIENTS_OF_ONE_MAX;
 }
 

@@ -3,7 +3,7 @@
 
 #include <sys/queue.h>
 
-#include "libdlock/doubt.h"
+#include "libdlock/cancel.h"
 #include "net/loop.h"
 #include "web/cluster.h"
 #include "web/limits.h"

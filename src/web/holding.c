@@ -171,7 +171,7 @@ static void on_acquired(const struct dlock_answer *answer, void *context)
                 holding_undo(holding, answer->outcome == DLOCK_YES ? answer->token : 0);
         } else if (DLOCK_IS_FORBIDDEN(answer)) {
                 refuse_by_rule(holding, answer);
-        } else if (answer->outcome == DLOCK_REJECTED && who_rename(holding->client)) {
+        } else if (answer->outcome == DLOCK_REJECTED && client_id_randomize(holding->client)) {
                 holding_acquire(holding);
         } else if (answer->outcome == DLOCK_YES || answer->outcome == DLOCK_NO) {
                 holding->decided(answer, holding);

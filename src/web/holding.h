@@ -7,9 +7,9 @@
 
 #include <sys/queue.h>
 
+#include "web/client_id.h"
 #include "web/cluster.h"
 #include "web/server.h"
-#include "web/who.h"
 
 struct holding {
         LIST_ENTRY(holding) link;
@@ -20,7 +20,7 @@ struct holding {
         char *lock;                          /* the first of them */
         size_t lock_count, checked_count;
         uid_t uid;
-        char client[DLOCK_CLIENT_MAX + 1], holder[WHO_HOLDER_MAX + 1], note[DLOCK_NOTE_MAX + 1];
+        char client[DLOCK_CLIENT_MAX + 1], holder[CLIENT_ID_HOLDER_MAX + 1], note[DLOCK_NOTE_MAX + 1];
         uint64_t ttl_ms, wait_ms, lock_delay_ms, token;
         uint32_t slots;
         bool releases, releases_all;         /* the lock; all locks of its grant */

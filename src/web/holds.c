@@ -95,7 +95,7 @@ static void use_hold(struct holding *holding, const struct dlock_row *row)
         const struct dlock_request close = { .operation = DLOCK_OP_CLOSE, .session = row->session };
 
         (void)snprintf(holding->client, sizeof(holding->client), "%s", row->owner);
-        if (!who_owns(holding->uid, row->owner))
+        if (!client_id_is_of_user(holding->uid, row->owner))
                 holding_refuse(holding, 403, "not-yours",
                                "This user does not hold the lock through dlock-web on this host.");
         else if (holding->releases)
@@ -216,7 +216,7 @@ static void on_decided(const struct dlock_answer *answer, void *context)
 static void on_checked(const struct dlock_answer *answer, void *context)
 {
         struct holding *holding = context;
-        bool is_own = answer->outcome == DLOCK_YES && answer->owner && who_is(answer->owner, holding->client);
+        bool is_own = answer->outcome == DLOCK_YES && answer->owner && client_id_matches(answer->owner, holding->client);
         uint64_t token = is_own ? answer->token : 0, before = holding->token;
 
         holding->token = token;
@@ -279,7 +279,7 @@ static bool take_lock(const char *name, void *target)
 void holds_acquire(struct server_request *request)
 {
         static const struct value fields[] = {
-                { "holder", VALUE_TEXT, IN(holder), 0, WHO_HOLDER_MAX },
+                { "holder", VALUE_TEXT, IN(holder), 0, CLIENT_ID_HOLDER_MAX },
                 { "ttl_ms", VALUE_NUMBER, IN(ttl_ms), DLOCK_TTL_MIN, DLOCK_TTL_MAX },
                 { "wait_ms", VALUE_NUMBER, IN(wait_ms), 0, WEB_WAIT_MS_MAX },
                 { "lock_delay_ms", VALUE_NUMBER, IN(lock_delay_ms), 0, DLOCK_LOCK_DELAY_MAX },
@@ -297,10 +297,10 @@ void holds_acquire(struct server_request *request)
                 holding_free(holding);
                 return;
         }
-        (void)who_holds(request->uid, holding->holder, holding->client);
+        (void)client_id_of_holder(request->uid, holding->holder, holding->client);
         holding->decided = on_decided;
         holding->is_same = is_same;
-        if (*holding->holder && !who_is_holder(holding->holder))
+        if (*holding->holder && !client_id_is_holder_name(holding->holder))
                 holding_refuse(holding, 400, "bad-field",
                                "holder must have up to 40 letters, digits, '.', '_' and '-'.");
         else if (holding->lock_count > 1 && holding->slots > 1)

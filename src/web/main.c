@@ -11,10 +11,10 @@
 #include "base/diag.h"
 #include "net/listen.h"
 #include "net/loop.h"
+#include "web/client_id.h"
 #include "web/cluster.h"
 #include "web/routes.h"
 #include "web/settings.h"
-#include "web/who.h"
 
 #define EXIT_USAGE 2
 #define SETTINGS_PATH "/etc/dlock/web.ini"
@@ -178,7 +178,7 @@ static int prepare(struct program *program, const char *addresses)
         if (r == 0)
                 r = loop_add_timer(program->loop, on_settle, program, &program->settle);
         if (r == 0)
-                r = cluster_new(&program->cluster, program->loop, who_asks(client), error, sizeof(error));
+                r = cluster_new(&program->cluster, program->loop, client_id_for_reads(client), error, sizeof(error));
         if (*error)
                 diag_error("%s", error);
         if (r == 0)

@@ -11,7 +11,7 @@
 #include "web/job_list.h"
 #include "web/jobs.h"
 #include "web/merge.h"
-#include "web/reports.h"
+#include "web/node_metrics.h"
 #include "web/routes.h"
 #include "web/server.h"
 #include "web/settings.h"
@@ -30,7 +30,7 @@ static struct look {
         LIST_HEAD(, asker) askers;
         struct cluster *cluster;
         const struct web_settings *settings;
-        struct reports *reports;
+        struct node_metrics *reports;
         struct cluster_call *call;           /* NULL: none is in progress */
         char *remote;                        /* metrics of a node on another host, when there is none on this one; NULL: none */
         size_t prefix;                       /* number of the prefix whose locks are read */
@@ -41,7 +41,7 @@ static struct look {
 
 static void end_look(void)
 {
-        (void)reports_free(look.reports);
+        (void)node_metrics_free(look.reports);
         (void)cluster_forget(look.call);
         (void)job_list_forget(look.jobs);
         merge_free_locks(&look.locks);
@@ -60,10 +60,10 @@ static void put_text(struct bytes *out, const char *text)
 /* A comment tells why a node has no metrics. */
 static void put_reach(struct bytes *out)
 {
-        struct report report;
+        struct node_metrics_answer report;
 
         put_text(out, "# HELP dlock_up 1 if the node with this socket answers.\n# TYPE dlock_up gauge\n");
-        for (size_t i = 0; reports_get(look.reports, i, &report); i++) {
+        for (size_t i = 0; node_metrics_get(look.reports, i, &report); i++) {
                 bool answers = report.outcome == DLOCK_YES || report.outcome == DLOCK_REJECTED;
 
                 if (report.outcome != DLOCK_YES) {
@@ -79,11 +79,11 @@ static void put_reach(struct bytes *out)
 
 static void put_nodes(struct bytes *out)
 {
-        const char *texts[REPORTS_MAX + 1];
-        struct report report;
+        const char *texts[NODE_METRICS_MAX + 1];
+        struct node_metrics_answer report;
         size_t count = 0;
 
-        for (; reports_get(look.reports, count, &report); count++)
+        for (; node_metrics_get(look.reports, count, &report); count++)
                 texts[count] = report.text;
         if (look.remote)
                 texts[count++] = look.remote;
@@ -248,10 +248,10 @@ static void on_remote(const struct dlock_answer *answer, void *context)
 static void on_nodes(void *context)
 {
         const struct dlock_request request = { .operation = DLOCK_OP_METRICS, .timeout_ms = PATIENCE_MS };
-        struct report first;
+        struct node_metrics_answer first;
 
         (void)context;
-        if (reports_get(look.reports, 0, &first) || cluster_ask(look.cluster, NULL, &request, on_remote, NULL, &look.call) < 0)
+        if (node_metrics_get(look.reports, 0, &first) || cluster_ask(look.cluster, NULL, &request, on_remote, NULL, &look.call) < 0)
                 read_locks(NULL);
 }
 
@@ -275,7 +275,7 @@ void metrics_answer(struct server_request *request)
         if (LIST_EMPTY(&look.askers)) {
                 look.cluster = request->cluster;
                 look.settings = request->settings;
-                if (reports_ask(&look.reports, request->loop, on_nodes, NULL) < 0) {
+                if (node_metrics_query(&look.reports, request->loop, on_nodes, NULL) < 0) {
                         server_problem(request, 503, "busy", "This program has no memory or descriptor left to ask the nodes.");
                         return;
                 }

@@ -159,12 +159,12 @@ void server_problem(struct server_request *request, unsigned status, const char 
 
 const char *server_query(const struct server_request *request, const char *key)
 {
-        return target_get(&exchange_of(request)->target, key);
+        return url_get(&exchange_of(request)->url, key);
 }
 
 void server_append_query(const struct server_request *request, char *text, size_t size)
 {
-        target_append_query(&exchange_of(request)->target, text, size);
+        url_append_query(&exchange_of(request)->url, text, size);
 }
 
 const char *server_header(const struct server_request *request, const char *name)
@@ -188,8 +188,8 @@ static void *begin_exchange(void *context, const char *target, struct MHD_Connec
         exchange->server = server;
         exchange->connection = connection;
         exchange->peer = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_SOCKET_CONTEXT)->socket_context;
-        exchange->is_parsed = target_parse(&exchange->target, target);
-        exchange->request = (struct server_request){ .path = exchange->target.path, .name = "", .body = "", .cluster = server->cluster, .loop = server->loop,
+        exchange->is_parsed = url_parse(&exchange->url, target);
+        exchange->request = (struct server_request){ .path = exchange->url.path, .name = "", .body = "", .cluster = server->cluster, .loop = server->loop,
                                                      .settings = server->settings };
         if (exchange->peer && exchange->peer->kind == OWNER_LOCAL) {
                 exchange->request.is_user = true;
@@ -217,7 +217,7 @@ static void end_exchange(void *context, struct MHD_Connection *connection, void 
                 free(exchange->headers[i].name);
                 free(exchange->headers[i].value);
         }
-        target_done(&exchange->target);
+        url_done(&exchange->url);
         free(exchange->body);
         free(exchange);
         *data = NULL;
@@ -271,7 +271,7 @@ static void check(struct exchange *exchange)
 {
         struct server_request *request = &exchange->request;
         const struct guard_headers headers = {
-                .method = request->method, .host = exchange->target.host ? exchange->target.host : server_header(request, "Host"), .origin = server_header(request, "Origin"),
+                .method = request->method, .host = exchange->url.host ? exchange->url.host : server_header(request, "Host"), .origin = server_header(request, "Origin"),
                 .fetch_site = server_header(request, "Sec-Fetch-Site"), .fetch_mode = server_header(request, "Sec-Fetch-Mode"),
                 .is_local = exchange->peer && exchange->peer->address.ss_family == AF_UNIX,
         };

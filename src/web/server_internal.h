@@ -12,7 +12,7 @@
 #include "web/limits.h"
 #include "web/server.h"
 #include "web/settings.h"
-#include "web/target.h"
+#include "web/url.h"
 
 #define EXCHANGE_HEADERS_MAX 8
 
@@ -36,7 +36,7 @@ struct exchange {
         struct server *server;
         struct peer *peer;
         struct MHD_Connection *connection;
-        struct target target;
+        struct url url;
         bool is_parsed, has_begun, is_handled, is_dead, is_head;
         bool sleeps;                         /* its connection is suspended */
         struct loop_source *hangup;          /* while it sleeps */

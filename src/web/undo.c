@@ -7,8 +7,8 @@
 
 #include "base/alloc.h"
 #include "base/clock.h"
+#include "web/client_id.h"
 #include "web/cluster_internal.h"
-#include "web/who.h"
 
 /* From one attempt to the next. */
 #define AGAIN_MS 1000
@@ -106,7 +106,7 @@ bool undos_are_too_many(const struct cluster *cluster, const char *client)
         size_t count = 0;
 
         LIST_FOREACH(undo, &cluster->undos, link)
-                count += who_are_same(client, undo->client);
+                count += client_id_same_user(client, undo->client);
         return count >= WEB_UNDOS_OF_ONE_MAX;
 }
 

@@ -124,7 +124,7 @@ static bool trusts_its_log(struct sim *sim, const struct words *words)
 
 static bool knows_of_set_back(struct sim *sim, const struct words *words)
 {
-        struct raft_promise promise;
+        struct raft_acked promise;
 
         (void)sim;
         return words->n->replica && raft_set_back(raft_of(words->n), &promise) != 0;

@@ -1,5 +1,5 @@
 /* The client library with a request that was refused and had been sent more than once: no copy of it may happen later. */
-#include "libdlock/doubt.h"
+#include "libdlock/cancel.h"
 #include "unit/fake_node.h"
 
 static const enum dlock_operation operations[] = { DLOCK_OP_PREEMPT, DLOCK_OP_RELEASE };

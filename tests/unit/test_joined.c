@@ -31,7 +31,7 @@ static void end(void)
 
 static void write_joined(unsigned number, bool guest, const char *address)
 {
-        struct entered entered = { .reply = { .name = "web1", .guest = guest, .configuration_index = 7, .voucher = { { 8 } } }, .member = "leader", .join = "10.0.0.1:7402" };
+        struct with_code_answer entered = { .reply = { .name = "web1", .guest = guest, .configuration_index = 7, .voucher = { { 8 } } }, .member = "leader", .join = "10.0.0.1:7402" };
 
         (void)snprintf(entered.address, sizeof(entered.address), "%s", address);
         bytes_put(&entered.members, "members", 7);

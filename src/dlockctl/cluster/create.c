@@ -1,7 +1,7 @@
 /* create.c - sets up the first host of a cluster, and invites the others.
  *
  * All checks come before the first change. The node itself decides whether it makes a cluster: it listens for an
- * existing one first, see dlockd/join/seek.c. No file of a node is ever moved or deleted. */
+ * existing one first, see dlockd/join/discovery.c. No file of a node is ever moved or deleted. */
 #include <arpa/inet.h>
 #include <errno.h>
 #include <ifaddrs.h>

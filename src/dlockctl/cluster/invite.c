@@ -7,7 +7,7 @@
 #include "cluster.h"
 #include "dlockctl/lease/waiting.h"
 #include "dlockctl/table.h"
-#include "dlockctl/who.h"
+#include "dlockctl/user_text.h"
 #include "fields.h"
 #include "trial.h"
 
@@ -149,14 +149,14 @@ static void put_code(const struct open_code *code)
 
 static void add_code(struct table *table, const struct open_code *code)
 {
-        char uses[24], left[48], user[65], who[WHO_SIZE], *host;
+        char uses[24], left[48], user[65], who[USER_TEXT_SIZE], *host;
 
         (void)snprintf(uses, sizeof(uses), "%" PRIu64, code->uses);
         (void)snprintf(user, sizeof(user), "%s", code->user);
         host = strchr(user, '@');
         if (host)
                 *host++ = 0;
-        table_add(table, (const char *const[]){ code->id, code->role, code->node, uses, tool_duration(code->left_ms, left), who_format(user, host ? host : "", who) });
+        table_add(table, (const char *const[]){ code->id, code->role, code->node, uses, tool_duration(code->left_ms, left), user_text_format(user, host ? host : "", who) });
 }
 
 static int list_codes(struct tool *tool)

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "base/clock.h"
-#include "base/gap.h"
+#include "base/missing_link.h"
 #include "dlockctl/lease/lease.h"
 #include "dlockctl/lease/waiting.h"
 #include "join.h"
@@ -116,16 +116,16 @@ static int wait_for_witness(struct join *join)
         const char *gap = NULL;
         char status[512];
 
-        for (unsigned i = 0; code == EXIT_YES && join->votes && i < GAP_PATIENCE_MS / LOOK_MS; i++) {
+        for (unsigned i = 0; code == EXIT_YES && join->votes && i < MISSING_LINK_PATIENCE_MS / LOOK_MS; i++) {
                 join_read_status(join->unit, status, sizeof(status));
                 gap = strstr(status, "; ");
-                if (!gap || strcmp(gap + 2, GAP_UNKNOWN) != 0)
+                if (!gap || strcmp(gap + 2, MISSING_LINK_UNKNOWN) != 0)
                         break;
                 gap = NULL;
                 (void)poll(NULL, 0, LOOK_MS);
         }
         if (gap)
-                (void)tool_fail(0, "%s; " GAP_DANGER, gap + 2);
+                (void)tool_fail(0, "%s; " MISSING_LINK_DANGER, gap + 2);
         return code;
 }
 
@@ -133,15 +133,15 @@ static int wait_for_witness(struct join *join)
  * reach. It takes a third voter to see that two others miss each other. */
 static void warn_of_gaps(struct dlock *dlock)
 {
-        for (unsigned look = 0; look < GAP_PATIENCE_MS / LOOK_MS; look++) {
+        for (unsigned look = 0; look < MISSING_LINK_PATIENCE_MS / LOOK_MS; look++) {
                 _cleanup_members_ struct members *members = members_ask(dlock);
                 bool warned = false, misses_voter = false;
-                char text[GAP_TEXT_BYTES];
+                char text[MISSING_LINK_TEXT_BYTES];
 
                 if (!members || !members->has_links || members->count <= 2)
                         return;
                 for (size_t at = 0; members_next_gap(members, &at, text); warned = true)
-                        (void)tool_fail(0, "%s; " GAP_DANGER, text);
+                        (void)tool_fail(0, "%s; " MISSING_LINK_DANGER, text);
                 for (size_t i = 0; i < members->count; i++)
                         misses_voter |= members->all[i].voter && !members->all[i].linked && !members->all[i].away;
                 if (warned || !misses_voter)

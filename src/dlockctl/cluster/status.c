@@ -54,7 +54,7 @@ static void print_role(const struct dlock_status *status, bool guest)
 static void print_health(const struct dlock_status *status, const struct members *members)
 {
         int spare = MAX(members_spare(members, NULL), 0);
-        char text[GAP_TEXT_BYTES];
+        char text[MISSING_LINK_TEXT_BYTES];
 
         (void)printf("%-9s%s", "majority", *status->leader ? "yes" : "no: no lock can be acquired or released now");
         if (*status->leader && members->connected >= 0) {

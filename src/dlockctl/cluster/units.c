@@ -7,8 +7,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/aside.h"
 #include "base/cleanup.h"
+#include "base/retire_state.h"
 #include "base/text.h"
 #include "join.h"
 #include "program.h"
@@ -148,8 +148,8 @@ int units_start(unsigned number, const char *done)
 static void move_away(unsigned number, const char *directory, const char *spared)
 {
         struct units units = units_of(number);
-        char kept[ASIDE_PATH_BYTES];
-        int r = aside_directory(directory, spared, "before-join", kept);
+        char kept[RETIRE_STATE_PATH_BYTES];
+        int r = retire_state_directory(directory, spared, "before-join", kept);
 
         if (r == 0)
                 (void)tool_fail(0, "disabled %s, and kept its state directory as %s", units.service, kept);

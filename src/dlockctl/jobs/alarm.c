@@ -19,7 +19,7 @@
 #include "base/child.h"
 #include "base/cleanup.h"
 #include "base/parse.h"
-#include "base/plain.h"
+#include "base/sanitize.h"
 #include "base/text.h"
 #include "dlockctl/cluster/join.h"
 #include "jobs.h"
@@ -111,7 +111,7 @@ static void describe(const struct job *job, char line[LINE_SIZE])
         else
                 text_add(line, LINE_SIZE, ". %s %s, %s: %s.", job->succeeded_wall_ms ? "Then" : "Last run",
                          jobs_when(last->since_wall_ms, when), last->host, jobs_result(job, last, result));
-        plain_make(line);
+        sanitize_text(line);
 }
 
 static void write_subject(const struct news *news, char subject[LINE_SIZE])
@@ -127,7 +127,7 @@ static void write_subject(const struct news *news, char subject[LINE_SIZE])
         else
                 (void)snprintf(subject, LINE_SIZE, "%zu jobs are late: %s, %s%s", news->late, job[0].name, job[1].name,
                                news->late > 2 ? " and others" : "");
-        plain_make(subject);
+        sanitize_text(subject);
 }
 
 static void write_text(const struct news *news, char *text, size_t size)
@@ -146,7 +146,7 @@ static void write_text(const struct news *news, char *text, size_t size)
                 text_add(text, size, "%zu more: dlockctl jobs lists all.\n", news->late - NAMED_MAX);
         if (news->late == 1)
                 (void)jobs_quote(news->named[0].name, name);
-        plain_make(name);
+        sanitize_text(name);
         text_add(text, size, "Look: dlockctl jobs %s. Not needed any more: dlockctl reset-period %s", name, name);
 }
 

@@ -8,7 +8,7 @@
 
 #include "base/journal.h"
 #include "base/random.h"
-#include "dlockctl/who.h"
+#include "dlockctl/user_text.h"
 
 #define TTL_MS 30000
 /* Limits for a long ttl. If an operator broke the lock, another client may hold it before the processes have stopped. */
@@ -110,12 +110,12 @@ static const char *who_waits(const struct dlock_row *row, char buffer[48])
 
 void lease_tell_holder(const char *lock, const struct dlock_row *row, char *text, size_t size)
 {
-        char held[48], process[32] = "", mode[24], others[32], waiters[48], who[WHO_SIZE], host[WHO_SIZE];
+        char held[48], process[32] = "", mode[24], others[32], waiters[48], who[USER_TEXT_SIZE], host[USER_TEXT_SIZE];
         bool together = row->holders > 1;
 
         if (row->pid != 0)
                 (void)snprintf(process, sizeof(process), ", process %" PRIu32, row->pid);
         (void)snprintf(text, size, "%s is held%s by %s%s%s%s%s%s, %sfor %s%s%s%s", lock, tool_mode(row->slots, mode), 
-                       who_format(*row->user ? row->user : row->owner, who_host(row->host, row->host_verified, host), who), *row->unit ? ", unit " : "", row->unit, process, together ? "," : "", tool_others(row->holders, others), together ? "the first " : "",
+                       user_text_format(*row->user ? row->user : row->owner, user_text_host(row->host, row->host_verified, host), who), *row->unit ? ", unit " : "", row->unit, process, together ? "," : "", tool_others(row->holders, others), together ? "the first " : "",
                        tool_duration(row->held_ms, held), who_waits(row, waiters), *row->note ? ": " : "", row->note);
 }

@@ -8,7 +8,7 @@
 
 #include "dlockctl/lease/waiting.h"
 #include "dlockctl/table.h"
-#include "dlockctl/who.h"
+#include "dlockctl/user_text.h"
 #include "locks.h"
 
 /* A node without any grant to report answers after this time. */
@@ -32,7 +32,7 @@ const char history_details[] =
 /* A waiter that got a lock by this entry. */
 struct grant {
         uint64_t index, token;
-        char lock[DLOCK_NAME_MAX + 1], owner[DLOCK_CLIENT_MAX + 1], host[WHO_SIZE], note[DLOCK_NOTE_MAX + 1];
+        char lock[DLOCK_NAME_MAX + 1], owner[DLOCK_CLIENT_MAX + 1], host[USER_TEXT_SIZE], note[DLOCK_NOTE_MAX + 1];
 };
 
 struct grants {
@@ -53,7 +53,7 @@ static void add_grant(struct grants *grants, const struct dlock_change *change)
         *grant = (struct grant){ .index = change->index, .token = change->token };
         (void)snprintf(grant->lock, sizeof(grant->lock), "%s", change->lock);
         (void)snprintf(grant->owner, sizeof(grant->owner), "%s", change->owner);
-        (void)who_host(change->host, change->host_verified, grant->host);
+        (void)user_text_host(change->host, change->host_verified, grant->host);
         (void)snprintf(grant->note, sizeof(grant->note), "%s", change->note);
 }
 
@@ -137,23 +137,23 @@ static void print_grant(const struct dlock_event *event, const struct grant *gra
 
 /* --- on a terminal --- */
 
-static const char *name_client(const struct dlock_answer *answer, size_t at, const char *client, char buffer[WHO_SIZE])
+static const char *name_client(const struct dlock_answer *answer, size_t at, const char *client, char buffer[USER_TEXT_SIZE])
 {
-        struct who who;
+        struct user_text who;
 
-        if (!who_find(answer, at, client, &who))
+        if (!user_text_find(answer, at, client, &who))
                 return client;
-        (void)who_format(who.user, who.host, buffer);
-        return who_add_client(buffer, client);
+        (void)user_text_format(who.user, who.host, buffer);
+        return user_text_add_client(buffer, client);
 }
 
 static void add_event(struct table *table, const struct dlock_answer *answer, size_t at)
 {
         const struct dlock_event *event = &answer->events[at];
-        char when[48], token[24] = "", buffer[WHO_SIZE];
-        struct who who = { .note = event->detail };
+        char when[48], token[24] = "", buffer[USER_TEXT_SIZE];
+        struct user_text who = { .note = event->detail };
 
-        (void)who_read_event(event, &who);
+        (void)user_text_read_event(event, &who);
         if (event->token != 0)
                 (void)snprintf(token, sizeof(token), "%" PRIu64, event->token);
         table_add(table, (const char *const[]){ tool_time(event->wall_ms, when), event->kind, event->lock, name_client(answer, at + 1, event->client, buffer), token, who.note });
@@ -161,7 +161,7 @@ static void add_event(struct table *table, const struct dlock_answer *answer, si
 
 static void add_granted(struct table *table, const struct dlock_answer *answer, size_t at, const struct grant *grant)
 {
-        char when[48], token[24], buffer[WHO_SIZE];
+        char when[48], token[24], buffer[USER_TEXT_SIZE];
 
         (void)snprintf(token, sizeof(token), "%" PRIu64, grant->token);
         table_add(table, (const char *const[]){ tool_time(answer->events[at].wall_ms, when), "granted", grant->lock, name_client(answer, at + 1, grant->owner, buffer), token, grant->note });
@@ -176,7 +176,7 @@ static struct json_object *describe_grant(const struct grant *grant)
         json_object_object_add(object, "lock", json_object_new_string(grant->lock));
         json_object_object_add(object, "owner", json_object_new_string(grant->owner));
         json_object_object_add(object, "token", json_object_new_uint64(grant->token));
-        who_put_host(object, grant->host);
+        user_text_put_host(object, grant->host);
         json_object_object_add(object, "note", tool_json_text(grant->note));
         return object;
 }
@@ -184,8 +184,8 @@ static struct json_object *describe_grant(const struct grant *grant)
 static struct json_object *describe_event(const struct dlock_event *event)
 {
         struct json_object *object = json_object_new_object();
-        struct who who = { .note = NULL };
-        bool is_said = who_read_event(event, &who);
+        struct user_text who = { .note = NULL };
+        bool is_said = user_text_read_event(event, &who);
 
         json_object_object_add(object, "index", json_object_new_uint64(event->index));
         json_object_object_add(object, "term", json_object_new_uint64(event->term));
@@ -197,7 +197,7 @@ static struct json_object *describe_event(const struct dlock_event *event)
         json_object_object_add(object, "cluster_ms", json_object_new_uint64(event->cluster_ms));
         json_object_object_add(object, "wall_ms", json_object_new_uint64(event->wall_ms));
         json_object_object_add(object, "user", tool_json_text(who.user));
-        who_put_host(object, who.host);
+        user_text_put_host(object, who.host);
         json_object_object_add(object, "note", tool_json_text(who.note));
         json_object_object_add(object, "granted", json_object_new_array());
         return object;

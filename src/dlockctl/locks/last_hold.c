@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "base/cleanup.h"
-#include "dlockctl/who.h"
+#include "dlockctl/user_text.h"
 
 /* The search begins with the newest entries, so many, and goes back in steps that grow by this factor. */
 #define NEWEST_ENTRIES 1000
@@ -53,7 +53,7 @@ bool last_hold_find(const struct tool *tool, const char *lock, uint64_t index, s
 {
         const struct dlock_event *end, *begin = NULL;
         struct dlock_answer answer;
-        struct who who = { .note = "" };
+        struct user_text who = { .note = "" };
         const char *client;
         size_t at;
 
@@ -64,8 +64,8 @@ bool last_hold_find(const struct tool *tool, const char *lock, uint64_t index, s
         for (size_t i = 0; i <= at; i++)
                 if (answer.events[i].index == end->token)
                         begin = &answer.events[i];
-        client = strcmp(end->kind, "break") != 0 ? end->client : begin && who_is_request(begin) ? begin->client : "";
-        (void)who_find(&answer, at + 1, client, &who);
+        client = strcmp(end->kind, "break") != 0 ? end->client : begin && user_text_is_request(begin) ? begin->client : "";
+        (void)user_text_find(&answer, at + 1, client, &who);
         *ret_hold = (struct last_hold){
                 .token = end->token,
                 .since_wall_ms = begin && (strcmp(begin->kind, "wait") != 0 || strcmp(end->kind, "expire") != 0) ? begin->wall_ms : 0,

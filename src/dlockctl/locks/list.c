@@ -2,7 +2,7 @@
 #include <string.h>
 
 #include "dlockctl/table.h"
-#include "dlockctl/who.h"
+#include "dlockctl/user_text.h"
 #include "locks.h"
 
 const char list_details[] =
@@ -73,15 +73,15 @@ static void print_page_for_people(const struct tool *tool, const struct dlock_an
 {
         static const char *const titles[] = { "LOCK", "HOLDER", "SINCE", "WAITING", "NOTE", NULL };
         struct table table = { .titles = titles, .whole = 3 };
-        char who[WHO_SIZE], host[WHO_SIZE], since[48], waiting[16];
+        char who[USER_TEXT_SIZE], host[USER_TEXT_SIZE], since[48], waiting[16];
 
         for (size_t i = 0; i < answer->count; i++) {
                 const struct dlock_row *row = &answer->rows[i];
 
                 (void)tool_time(row->since_wall_ms, since);
                 since[sizeof("2026-12-19 18:00") - 1] = 0;       /* seconds do not matter here */
-                (void)who_format(row->user, who_host(row->host, row->host_verified, host), who);
-                (void)who_add_client(who, row->owner);
+                (void)user_text_format(row->user, user_text_host(row->host, row->host_verified, host), who);
+                (void)user_text_add_client(who, row->owner);
                 (void)snprintf(waiting, sizeof(waiting), "%" PRIu32, row->waiting);
                 table_add(&table, (const char *const[]){ row->lock, who, since, waiting, row->note });
         }

@@ -4,7 +4,7 @@
 #include "allow.h"
 #include "base/cleanup.h"
 #include "break.h"
-#include "dlockctl/who.h"
+#include "dlockctl/user_text.h"
 #include "last_hold.h"
 #include "locks.h"
 
@@ -59,7 +59,7 @@ static void print_life(const struct dlock_row *row)
 
 static void print_hold(const struct tool *tool, const struct dlock_row *row, const char *state)
 {
-        char held[48], since[48], host[WHO_SIZE];
+        char held[48], since[48], host[USER_TEXT_SIZE];
 
         print_line("owner", row->owner);
         (void)printf("  %-8s%" PRIu64 "\n", "token", row->token);
@@ -72,7 +72,7 @@ static void print_hold(const struct tool *tool, const struct dlock_row *row, con
                 break_print_command(tool, row, "          ");
         }
         print_line("user", row->user);
-        print_line("host", who_host(row->host, row->host_verified, host));
+        print_line("host", user_text_host(row->host, row->host_verified, host));
         if (row->host_verified == DLOCK_HOST_REMOVED && row->session == 0)
                 (void)printf("  %-8sthe host was removed from the cluster, so only \"dlockctl break\" frees the lock\n", "");
         print_line("unit", row->unit);
@@ -162,7 +162,7 @@ static void put_page(struct json_object *object, const struct dlock_answer *answ
 /* "1.  bob, for 3.2 s, shared; uid:1000 on web1: what for" */
 static void print_waiter(size_t place, const struct dlock_row *row)
 {
-        char since[48], host[WHO_SIZE];
+        char since[48], host[USER_TEXT_SIZE];
 
         (void)printf("  %-8s%zu. ", place == 1 ? "queue" : "", place);
         tool_print(stdout, row->owner);
@@ -175,7 +175,7 @@ static void print_waiter(size_t place, const struct dlock_row *row)
         tool_print(stdout, row->user);
         if (*row->host) {
                 (void)printf(" on ");
-                tool_print(stdout, who_host(row->host, row->host_verified, host));
+                tool_print(stdout, user_text_host(row->host, row->host_verified, host));
         }
         if (*row->note) {
                 (void)printf(": ");
@@ -215,9 +215,9 @@ static void show_queue(struct tool *tool, const char *lock, struct json_object *
 
 static void print_last(const struct last_hold *hold)
 {
-        char text[WHO_SIZE], when[48], length[48];
+        char text[USER_TEXT_SIZE], when[48], length[48];
 
-        (void)who_format(hold->user, hold->host, text);
+        (void)user_text_format(hold->user, hold->host, text);
         (void)printf("  %-8sheld by ", "last");
         tool_print(stdout, *text ? text : hold->client);
         if (hold->until_wall_ms != 0)
@@ -235,7 +235,7 @@ static struct json_object *describe_last(const struct last_hold *hold)
 
         json_object_object_add(object, "owner", tool_json_text(hold->client));
         json_object_object_add(object, "user", tool_json_text(hold->user));
-        who_put_host(object, hold->host);
+        user_text_put_host(object, hold->host);
         json_object_object_add(object, "token", tool_json_token(hold->token));
         json_object_object_add(object, "since_wall_ms", tool_json_token(hold->since_wall_ms));
         json_object_object_add(object, "until_wall_ms", tool_json_token(hold->until_wall_ms));

@@ -2,8 +2,8 @@
  *
  * timeout(1) and shells signal a process group, systemd all processes of a service. Then the command has the signal already, and must not get it from
  * the front, too: terraform, say, cleans up at the first SIGTERM and abandons everything at the second. The kernel does not tell the front who else
- * got a signal. So there is a canary, a process that does nothing else, in the command's group and in its scope or service: what has reached
- * the canary has reached the command. */
+ * got a signal. So there is a signal probe, a process that does nothing else, in the command's group and in its scope or service: what has reached
+ * the signal probe has reached the command. */
 #include <errno.h>
 #include <poll.h>
 #include <stdio.h>
@@ -21,11 +21,11 @@
 #include "signals.h"
 
 #define NAME "dlock-canary"
-/* For the sender to go on to the next process, and for the canary to wake up. */
+/* For the sender to go on to the next process, and for the signal probe to wake up. */
 #define SETTLE_MS 5
 #define SETTLE_HIDDEN_MS 100
 #define SETTLE_MS_MAX 500
-/* A signal that the canary got so long ago was another one. */
+/* A signal that the signal probe got so long ago was another one. */
 #define FRESH_MS 2000
 
 /* Blocks all signals before the guardian is forked. It keeps them blocked, because nothing may stop it: neither ^Z
@@ -53,7 +53,7 @@ int signals_open(const struct run_plan *plan)
         return signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
 }
 
-/* --- the canary --- */
+/* --- the signal probe --- */
 
 /* So that pkill(1), also with -f, does not find it: that is for dlockctl, and does not reach the command. */
 static void change_name(const struct run_plan *plan)
@@ -71,7 +71,7 @@ static void change_name(const struct run_plan *plan)
         (void)memcpy(begin, NAME, (size < sizeof(NAME) ? size : sizeof(NAME)) - 1);
 }
 
-_Noreturn static void be_canary(const struct run_plan *plan)
+_Noreturn static void be_signal_probe(const struct run_plan *plan)
 {
         struct run_shared *shared = plan->shared;
         sigset_t all;
@@ -88,24 +88,24 @@ _Noreturn static void be_canary(const struct run_plan *plan)
                 int number = sigwaitinfo(&all, NULL);
 
                 if (number > 0)
-                        atomic_store(&shared->canary_ms[number], clock_boottime_ms());
+                        atomic_store(&shared->probe_ms[number], clock_boottime_ms());
         }
 }
 
-void signals_start_canary(struct run_plan *plan)
+void signals_start_probe(struct run_plan *plan)
 {
-        plan->canary = fork();
-        if (plan->canary == 0)
-                be_canary(plan);
+        plan->signal_probe = fork();
+        if (plan->signal_probe == 0)
+                be_signal_probe(plan);
 }
 
-void signals_end_canary(struct run_plan *plan)
+void signals_end_probe(struct run_plan *plan)
 {
-        if (plan->canary <= 0)
+        if (plan->signal_probe <= 0)
                 return;
-        (void)kill(plan->canary, SIGKILL);
-        (void)waitpid(plan->canary, NULL, 0);
-        plan->canary = 0;
+        (void)kill(plan->signal_probe, SIGKILL);
+        (void)waitpid(plan->signal_probe, NULL, 0);
+        plan->signal_probe = 0;
 }
 
 /* --- passing on --- */
@@ -119,20 +119,20 @@ static bool is_hidden(pid_t pid)
         return pid > 0 && access(path, F_OK) < 0 && (kill(pid, 0) == 0 || errno == EPERM);
 }
 
-/* Until the sender has signalled all that it wants to, and the canary knows: neither has anything left to do. */
+/* Until the sender has signalled all that it wants to, and the signal probe knows: neither has anything left to do. */
 static void settle(const struct run_plan *plan, pid_t sender, uint64_t end_ms)
 {
         if (is_hidden(sender))
                 (void)poll(NULL, 0, SETTLE_HIDDEN_MS);
         do
                 (void)poll(NULL, 0, SETTLE_MS);
-        while ((tree_is_busy(sender) || tree_is_busy(plan->canary)) && clock_boottime_ms() < end_ms);
+        while ((tree_is_busy(sender) || tree_is_busy(plan->signal_probe)) && clock_boottime_ms() < end_ms);
 }
 
 static void pass_on(const struct signals *signals, int number, uint32_t count)
 {
-        uint64_t canary_ms = atomic_exchange(&signals->plan->shared->canary_ms[number], 0);
-        const struct run_order order = { .number = number, .of_group = canary_ms > 0 && canary_ms + FRESH_MS >= clock_boottime_ms() };
+        uint64_t probe_ms = atomic_exchange(&signals->plan->shared->probe_ms[number], 0);
+        const struct run_order order = { .number = number, .of_group = probe_ms > 0 && probe_ms + FRESH_MS >= clock_boottime_ms() };
 
         /* In the kernel, too, those of one number become one when they come at once, but for real-time signals. */
         for (uint32_t i = 0; i < (number < SIGRTMIN ? 1 : count); i++)

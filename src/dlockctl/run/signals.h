@@ -16,9 +16,9 @@ void signals_block(struct run_plan *plan);
 int signals_open(const struct run_plan *plan);
 
 /* A child of the front; plan has it from then on. Before there is a watcher. */
-void signals_start_canary(struct run_plan *plan);
-/* For a front that lives on. Else the canary ends with it. */
-void signals_end_canary(struct run_plan *plan);
+void signals_start_probe(struct run_plan *plan);
+/* For a front that lives on. Else the signal probe ends with it. */
+void signals_end_probe(struct run_plan *plan);
 
 /* Passes on what has come, once it is clear who else got it. 0, or what to exit with: nothing was run yet, and nothing will be. */
 int signals_take(struct signals *signals);

@@ -3,7 +3,7 @@
 
 #include "base/text.h"
 #include "dlockctl/table.h"
-#include "dlockctl/who.h"
+#include "dlockctl/user_text.h"
 #include "service.h"
 
 const char *service_age(uint64_t ms, char buffer[48])
@@ -18,12 +18,12 @@ const char *service_age(uint64_t ms, char buffer[48])
 
 static const char *name_hosts(const struct service_hosts *hosts, const char *none, char text[SERVICE_TEXT_BYTES])
 {
-        char name[WHO_SIZE];
+        char name[USER_TEXT_SIZE];
 
         *text = 0;
         for (size_t i = 0; i < hosts->count; i++)
                 text_add(text, SERVICE_TEXT_BYTES, "%s%s%s", i > 0 ? ", " : "",
-                         who_host(hosts->all[i].name, hosts->all[i].verified, name), hosts->all[i].ill ? " (ill)" : "");
+                         user_text_host(hosts->all[i].name, hosts->all[i].verified, name), hosts->all[i].ill ? " (ill)" : "");
         return hosts->count > 0 ? text : none;
 }
 
@@ -84,7 +84,7 @@ static void print_remarks(const struct service *service)
 
 static void print_services(const struct services *services)
 {
-        char line[1024], name[WHO_SIZE], age[48];
+        char line[1024], name[USER_TEXT_SIZE], age[48];
 
         if (services->count > 0)
                 print_table(services);
@@ -95,7 +95,7 @@ static void print_services(const struct services *services)
         for (size_t i = 0; i < services->drained.count; i++) {
                 const struct service_host *host = &services->drained.all[i];
 
-                (void)snprintf(line, sizeof(line), "%s is drained for %s%s%s", who_host(host->name, host->verified, name),
+                (void)snprintf(line, sizeof(line), "%s is drained for %s%s%s", user_text_host(host->name, host->verified, name),
                                service_age(host->held_ms, age), *host->note ? ": " : "", host->note);
                 tool_print_line(line);
         }

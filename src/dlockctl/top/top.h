@@ -1,6 +1,6 @@
 /* top.h - dlockctl top and metrics, which show what the nodes count.
  *
- * Each second top.c lets top_ask.c ask the nodes. top_load.c computes rates, and top_rank.c picks the locks to show.
+ * Each second top.c lets top_poll.c ask the nodes. top_load.c computes rates, and top_rank.c picks the locks to show.
  * top_show.c draws them on the terminal of top_screen.c. samples.c reads a node's metrics, also for metrics.c. */
 #pragma once
 
@@ -56,7 +56,7 @@ extern const struct top_load top_load_unknown;
 /* text: what the node counts; "": it did not tell. own: how many of its requests are of this program. */
 void top_load_take(struct top_load *load, const char *text, uint64_t own);
 
-/* --- top_ask.c: what the nodes say --- */
+/* --- top_poll.c: what the nodes say --- */
 
 /* A server that is asked in each round. The first one is the server of all other questions, too. */
 struct top_server {

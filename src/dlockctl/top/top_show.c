@@ -2,7 +2,7 @@
 
 #include "base/text.h"
 #include "dlockctl/table.h"
-#include "dlockctl/who.h"
+#include "dlockctl/user_text.h"
 #include "top.h"
 
 #define TABLES 3
@@ -95,11 +95,11 @@ static void print_holds(const struct top_ranking *ranking, int columns, size_t m
                 titles[3] = NULL;
         for (size_t i = 0; i < ranking->count && i < most; i++) {
                 const struct dlock_row *row = &ranking->holds[i]->row;
-                char waiting[16], held[48], who[WHO_SIZE], host[WHO_SIZE];
+                char waiting[16], held[48], who[USER_TEXT_SIZE], host[USER_TEXT_SIZE];
 
                 (void)snprintf(waiting, sizeof(waiting), "%" PRIu32, row->waiting);
                 (void)tool_duration(row->held_ms, held);
-                (void)who_format(row->user, who_host(row->host, row->host_verified, host), who);
+                (void)user_text_format(row->user, user_text_host(row->host, row->host_verified, host), who);
                 table_add(&table, (const char *const[]){ ranking->by_waiters ? waiting : held, row->lock, who, ranking->by_waiters ? held : waiting, row->note });
         }
         if (ranking->count == 0)

@@ -4,7 +4,7 @@
 
 #include "base/clock.h"
 #include "dlockctl/lease/waiting.h"
-#include "dlockctl/who.h"
+#include "dlockctl/user_text.h"
 #include "follow.h"
 
 /* The longest wait of one call of the library. */
@@ -99,7 +99,7 @@ static bool is_news(struct observer *observer, const struct dlock_change *change
 static bool tell(const struct tool *tool, const struct dlock_change *change, void *state)
 {
         struct observer *observer = state;
-        char host[WHO_SIZE];
+        char host[USER_TEXT_SIZE];
         bool leads = change->kind == DLOCK_CHANGE_GRANTED || change->kind == DLOCK_CHANGE_LISTED;
 
         if (!is_news(observer, change))
@@ -111,7 +111,7 @@ static bool tell(const struct tool *tool, const struct dlock_change *change, voi
         else if (tool->note_only)
                 print_note(change->note);
         else
-                print_leader(change->lock, change->owner, who_host(change->host, change->host_verified, host), change->note, change->token);
+                print_leader(change->lock, change->owner, user_text_host(change->host, change->host_verified, host), change->note, change->token);
         return true;
 }
 
@@ -151,7 +151,7 @@ static int wait_for_leader(struct tool *tool, struct dlock_answer *ret_answer)
 static int print_once(const struct tool *tool, const struct dlock_row *row)
 {
         struct json_object *object;
-        char host[WHO_SIZE];
+        char host[USER_TEXT_SIZE];
 
         if (tool->note_only && !*row->note)
                 return tool_fail(EXIT_NO, "%s has a leader without a note: start it with run --note TEXT", row->lock);
@@ -162,7 +162,7 @@ static int print_once(const struct tool *tool, const struct dlock_row *row)
         } else if (tool->note_only) {
                 print_note(row->note);
         } else {
-                print_leader(row->lock, row->owner, who_host(row->host, row->host_verified, host), row->note, row->token);
+                print_leader(row->lock, row->owner, user_text_host(row->host, row->host_verified, host), row->note, row->token);
         }
         return EXIT_YES;
 }

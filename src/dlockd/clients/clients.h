@@ -1,15 +1,15 @@
 /* clients.h - the connections of clients, their requests and their answers.
  *
  * connection.c accepts clients, whose sockets are all behind one epoll descriptor. host.c names their users and hosts.
- * flow.c reads the users in turn (fair.c), each within its share (share.c). ask.c gives each request to the replica or
- * the store, and keeps it until the answer. ask_pages.c lets long answers take turns. These files write the answers:
+ * flow.c reads the users in turn (fair.c), each within its share (share.c). dispatch.c gives each request to the replica or
+ * the store, and keeps it until the answer. dispatch_pages.c lets long answers take turns. These files write the answers:
  *
  *   outcome.c   to changes                 watch.c    to watches
- *   page.c      to checks and lists        about.c    about the node and its cluster
+ *   page.c      to checks and lists        status.c    about the node and its cluster
  *   history.c   from the log               backup.c and invite.c, to operators
  *
  * departed.c gives up the waits and holds of a process that has died. rules.c answers about rules, with the names of
- * users (names.c) and the preview of a change (preview.c). */
+ * users (uid_lookup.c) and the preview of a change (preview.c). */
 #pragma once
 
 #include "dlockd/daemon.h"

@@ -117,13 +117,13 @@ void connection_close(struct connection *connection)
         struct connection_table *table = connection->table;
         struct waiting *waiting;
 
-        ask_gone(connection);
+        dispatch_gone(connection);
         if (connection->backup)
                 backup_forget(table->daemon, connection->id);
         if (connection->waiting_count > 0 || connection->awaits > 0 || connection->assigning)
                 replica_forget(table->daemon->replica, connection->id);
         while ((waiting = TAILQ_FIRST(&connection->waiting)))
-                ask_forget(connection, waiting);
+                dispatch_forget(connection, waiting);
         flow_forget(connection);
         if (!connection->greeted)
                 TAILQ_REMOVE(&table->strange, connection, strange_link);
@@ -259,7 +259,7 @@ void connection_take(struct connection *connection, const struct wire_frame *fra
 {
         if (!connection->greeted)
                 on_hello(connection, frame);
-        else if (!ask_request(connection, frame))
+        else if (!dispatch_request(connection, frame))
                 connection_refuse(connection, WIRE_REFUSAL_PROTOCOL, "malformed request");
 }
 
@@ -317,7 +317,7 @@ void connection_flush(struct connection_table *table)
         if (table->accepted == LIMIT_ACCEPTS_PER_TURN && table->accept_again == 0)
                 listen_for(table, EPOLLIN);
         table->accepted = 0;
-        ask_write_pages(table);
+        dispatch_write_pages(table);
         has_more = watch_turn(table->watch);
         has_more = flow_turn(table) || has_more;
         if (has_more || !TAILQ_EMPTY(&table->pages) || (!TAILQ_EMPTY(&table->histories) && !table->reads_history))

@@ -178,21 +178,21 @@ void rules_take_log(struct waiting *waiting, const struct store_event *event);
 void rules_forget(struct waiting *waiting);
 void rules_done(struct connection_table *table);
 
-/* --- ask.c --- */
+/* --- dispatch.c --- */
 
 /* False: the connection is to be closed. */
-bool ask_request(struct connection *connection, const struct wire_frame *frame);
-void ask_forget(struct connection *connection, struct waiting *waiting);
+bool dispatch_request(struct connection *connection, const struct wire_frame *frame);
+void dispatch_forget(struct connection *connection, struct waiting *waiting);
 /* The connection is about to be closed, by whom ever. */
-void ask_gone(const struct connection *connection);
+void dispatch_gone(const struct connection *connection);
 /* What the watchers of the table's watch belong to. */
 extern const struct watch_owner ask_watch_owner;
 
-/* --- ask_pages.c --- */
+/* --- dispatch_pages.c --- */
 
-void ask_queue_page(struct waiting *waiting);
-void ask_leave_pages(struct connection *connection, struct waiting *waiting);
+void dispatch_queue_page(struct waiting *waiting);
+void dispatch_leave_pages(struct connection *connection, struct waiting *waiting);
 /* Queues the connection for its next page, if one is due and the client has room for it. */
-void ask_offer_page(struct connection *connection);
+void dispatch_offer_page(struct connection *connection);
 /* Writes some pages, of each user in turn. Once per turn. */
-void ask_write_pages(struct connection_table *table);
+void dispatch_write_pages(struct connection_table *table);

@@ -199,7 +199,7 @@ static void send_some(struct connection *connection)
                 connection->read_ms = table->now;    /* the kernel's buffer was full */
         stream_shrink(&connection->stream);
         count_unread(connection, after > 0 ? connection->stream.out.capacity : 0);
-        ask_offer_page(connection);
+        dispatch_offer_page(connection);
         resume(connection);
         while (user->unread_bytes > LIMIT_USER_UNREAD_BYTES)
                 disconnect(laziest_of(user));

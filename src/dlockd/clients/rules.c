@@ -6,10 +6,10 @@
 #include "base/alloc.h"
 #include "base/clock.h"
 #include "dlockd/clients/connection_internal.h"
-#include "dlockd/clients/names.h"
 #include "dlockd/clients/outcome.h"
 #include "dlockd/clients/page.h"
 #include "dlockd/clients/preview.h"
+#include "dlockd/clients/uid_lookup.h"
 
 /* Waiting requests are checked at this interval. Each check asks the other nodes again. */
 #define AGAIN_MS 50
@@ -23,7 +23,7 @@ struct rule_wait {
 /* Created when the node first needs the name of a user. */
 struct rule_desk {
         struct connection_table *table;
-        struct user_names *names;
+        struct uid_lookup *names;
         struct loop_source *timer;
         TAILQ_HEAD(, rule_wait) waits;
 };
@@ -49,7 +49,7 @@ static struct rule_desk *desk_of(struct connection_table *table)
         if (!desk->timer)
                 (void)loop_add_timer(table->daemon->loop, on_timer, desk, &desk->timer);
         if (!desk->names)
-                desk->names = user_names_new(table->daemon->loop, go_on, desk);
+                desk->names = uid_lookup_new(table->daemon->loop, go_on, desk);
         return desk;
 }
 
@@ -57,24 +57,24 @@ void rules_done(struct connection_table *table)
 {
         if (!table->rule_desk)
                 return;
-        user_names_free(table->rule_desk->names);
+        uid_lookup_free(table->rule_desk->names);
         loop_source_free(table->rule_desk->timer);
         free(table->rule_desk);
 }
 
 static bool find_name(struct connection_table *table, uid_t uid, struct client_id *ret_name)
 {
-        struct user_names *names = desk_of(table)->names;
+        struct uid_lookup *names = desk_of(table)->names;
 
-        return names && user_names_find(names, uid, clock_monotonic_ms(), ret_name);
+        return names && uid_lookup_find(names, uid, clock_monotonic_ms(), ret_name);
 }
 
 void rules_recall_name(const struct connection *connection, struct lock_asker *asker)
 {
-        const struct user_names *names = connection->table->rule_desk->names;
+        const struct uid_lookup *names = connection->table->rule_desk->names;
 
         if (names)
-                (void)user_names_recall(names, connection->uid, connection->table->now, &asker->user);
+                (void)uid_lookup_recall(names, connection->uid, connection->table->now, &asker->user);
 }
 
 static void look_again_soon(const struct rule_desk *desk)
@@ -177,7 +177,7 @@ void rules_test(struct waiting *waiting)
         outcome_of_change(connection->table->daemon, WIRE_PREEMPT, &answer, &result);
         result.tag = waiting->tag;
         wire_write_result(connection_out(connection), &result);
-        ask_forget(connection, waiting);
+        dispatch_forget(connection, waiting);
 }
 
 /* --- the names of other hosts' users --- */
@@ -257,7 +257,7 @@ static void finish_preview(struct waiting *waiting)
         preview_write(preview, daemon->replica, &text);
         page_write_text(daemon, connection_out(connection), waiting->tag, (const char *)text.data, text.size);
         bytes_done(&text);
-        ask_forget(connection, waiting);
+        dispatch_forget(connection, waiting);
 }
 
 void rules_read_log(const struct waiting *waiting)

@@ -16,10 +16,10 @@
 #include "base/cleanup.h"
 #include "config/edit.h"
 #include "dlockd/daemon.h"
-#include "dlockd/join/enter.h"
 #include "dlockd/join/joined.h"
 #include "dlockd/join/neighbour.h"
-#include "dlockd/join/place.h"
+#include "dlockd/join/state_dir.h"
+#include "dlockd/join/with_code.h"
 
 #define UNFINISHED "joining"
 /* Not an error: a node of this host is a member already, and the answer says so. */
@@ -97,7 +97,7 @@ static void drop_file(const struct work *work, const char *name)
         (void)unlink(path);
 }
 
-static int print_neighbour(const struct entered *entered, struct node_message *reply)
+static int print_neighbour(const struct with_code_answer *entered, struct node_message *reply)
 {
         const struct config *config = &entered->neighbour;
         char address[LIMIT_ADDRESS_BYTES + 16];
@@ -109,12 +109,12 @@ static int print_neighbour(const struct entered *entered, struct node_message *r
 }
 
 /* A node of this host has the address that a new one would get. If it is in the cluster, the host needs no other one. */
-static int look_at_neighbour(const struct enter *wish, const struct entered *entered)
+static int look_at_neighbour(const struct with_code *wish, const struct with_code_answer *entered)
 {
         char path[CONFIG_PATH_BYTES + 16], command[DAEMON_REOPEN_BYTES];
-        struct entered answer = { .address = "" };
-        struct enter question = *wish;
-        enum enter_outcome outcome;
+        struct with_code_answer answer = { .address = "" };
+        struct with_code question = *wish;
+        enum with_code_outcome outcome;
         struct tls_key *key;
 
         (void)snprintf(path, sizeof(path), "%s/node.key", entered->neighbour.directory);
@@ -125,10 +125,10 @@ static int look_at_neighbour(const struct enter *wish, const struct entered *ent
         question.former = NULL;
         question.accepts = NULL;
         memset(question.code.secret, 0, sizeof(question.code.secret));
-        outcome = enter_cluster(&question, &answer);
+        outcome = with_code_join(&question, &answer);
         (void)tls_key_free(key);
         bytes_done(&answer.members);
-        if (outcome != ENTER_DONE)
+        if (outcome != WITH_CODE_DONE)
                 return EXIT_FAILURE;
         answer.neighbour = entered->neighbour;
         if (answer.reply.join == JOIN_WELCOME || answer.reply.join == JOIN_COPY)
@@ -153,7 +153,7 @@ static unsigned number_of(const struct join *join, const struct node_message *re
 }
 
 /* Whether the node could run as the cluster says. name: the one that it will have. */
-static int check_node(const struct join *join, const struct entered *entered, const struct place *place,
+static int check_node(const struct join *join, const struct with_code_answer *entered, const struct place *place,
                       const char *name)
 {
         char peers[LIMIT_ADDRESS_BYTES + 16], error[512];
@@ -168,46 +168,46 @@ static int check_node(const struct join *join, const struct entered *entered, co
 
         if (edit_check(&edit, error) < 0)
                 return fail("%s; then run this command again", error);
-        return place_check(place, entered->reply.cluster, name);
+        return state_dir_check(place, entered->reply.cluster, name);
 }
 
 /* The cluster offers follower-N unless it has a name for the node. Its settings may ask for another. */
-static bool accept_offer(const struct join *join, const struct entered *offer, char name[LIMIT_NODE_NAME_BYTES + 1])
+static bool accept_offer(const struct join *join, const struct with_code_answer *offer, char name[LIMIT_NODE_NAME_BYTES + 1])
 {
         struct place place;
 
-        if (place_find(join, number_of(join, &offer->reply), &place) != EXIT_SUCCESS)
+        if (state_dir_find(join, number_of(join, &offer->reply), &place) != EXIT_SUCCESS)
                 return false;
         if (offer->reply.name_is_free && strcmp(place.config.name, offer->reply.name) != 0)
                 memcpy(name, place.config.name, sizeof(place.config.name));
         return check_node(join, offer, &place, name[0] ? name : offer->reply.name) == EXIT_SUCCESS;
 }
 
-static int enter(struct work *work, const struct tls_key *former, struct entered *entered)
+static int enter(struct work *work, const struct tls_key *former, struct with_code_answer *entered)
 {
-        struct enter wish = { .code = work->code, .join = work->join, .former = former, .accepts = accept_offer };
-        enum enter_outcome outcome = ENTER_NEW_KEY;
+        struct with_code wish = { .code = work->code, .join = work->join, .former = former, .accepts = accept_offer };
+        enum with_code_outcome outcome = WITH_CODE_NEW_KEY;
         struct tls_key *key;
 
         if (!address_parse(work->join->address, INI_PORT_PEERS, &wish.address))
                 return fail("invalid address %s", work->join->address);
-        for (int i = 0; i < 2 && outcome == ENTER_NEW_KEY; i++) {
+        for (int i = 0; i < 2 && outcome == WITH_CODE_NEW_KEY; i++) {
                 if (take_key(work, &key) != EXIT_SUCCESS)
                         return EXIT_FAILURE;
                 wish.key = key;
-                outcome = enter_cluster(&wish, entered);
+                outcome = with_code_join(&wish, entered);
                 (void)tls_key_free(key);
-                if (outcome == ENTER_NEW_KEY)
+                if (outcome == WITH_CODE_NEW_KEY)
                         drop_file(work, "node.key");
         }
-        if (outcome == ENTER_NO_ADDRESS)
+        if (outcome == WITH_CODE_NO_ADDRESS)
                 return look_at_neighbour(&wish, entered);
-        if (outcome == ENTER_NEW_KEY)
+        if (outcome == WITH_CODE_NEW_KEY)
                 return fail("the cluster refuses the key of this node; run this command again");
-        return outcome == ENTER_DONE ? EXIT_SUCCESS : EXIT_FAILURE;
+        return outcome == WITH_CODE_DONE ? EXIT_SUCCESS : EXIT_FAILURE;
 }
 
-static int write_database(const struct work *work, const struct entered *entered)
+static int write_database(const struct work *work, const struct with_code_answer *entered)
 {
         struct store_identity identity = { .cluster = entered->reply.cluster, .node = entered->reply.node, .incarnation = entered->incarnation };
         struct store *store;
@@ -231,11 +231,11 @@ static int write_database(const struct work *work, const struct entered *entered
 static int join_cluster(struct work *work)
 {
         struct tls_key *former = neighbour_former_key(work->join);
-        struct entered entered = { .address = "" };
+        struct with_code_answer entered = { .address = "" };
         int r = enter(work, former, &entered);
 
         if (r == EXIT_SUCCESS)
-                r = place_find(work->join, number_of(work->join, &entered.reply), &work->place);
+                r = state_dir_find(work->join, number_of(work->join, &entered.reply), &work->place);
         if (r == EXIT_SUCCESS)
                 r = check_node(work->join, &entered, &work->place, entered.reply.name);
         if (r == EXIT_SUCCESS)
@@ -267,7 +267,7 @@ static int tell_if_damaged(struct work *work)
 
 static int fill_place(struct work *work)
 {
-        return place_fill(&work->place, work->directory);
+        return state_dir_fill(&work->place, work->directory);
 }
 
 /* With this key, the next join would get the same member again, but an empty database. */
@@ -334,7 +334,7 @@ static void take_address_from_others(const struct join *join, const struct edit 
         if (!address_parse(edit->peers, INI_PORT_PEERS, &address) || address_is_local(&address))
                 return;
         for (; other.number <= CONFIG_INSTANCE_MAX; other.number++) {
-                other.peers = joined_address(&(struct entered){ .address = "" }, other.number, loopback);
+                other.peers = joined_address(&(struct with_code_answer){ .address = "" }, other.number, loopback);
                 if (other.number != edit->number && neighbour_settings(join, other.number, &config, error) >= 0 &&
                     neighbour_listens_at(&config, &address) && edit_has_file(&other))
                         (void)edit_write(&other, error);
@@ -375,13 +375,13 @@ static int finish(struct work *work)
 
         if (!joined_read(work->directory, &work->secret, &number))
                 return fail("%s/joined is damaged: remove it, and run this command again", work->directory);
-        if (place_find(work->join, number, &work->place) != EXIT_SUCCESS ||
+        if (state_dir_find(work->join, number, &work->place) != EXIT_SUCCESS ||
             write_joined_settings(work, work->directory) != EXIT_SUCCESS)
                 return EXIT_FAILURE;
         (void)as_owner(work, tell_if_damaged);
-        if (place_can_be_renamed(&work->place))
-                return place_rename(&work->place, work->directory);
-        return place_make(&work->place, work->user) == EXIT_SUCCESS ? as_owner(work, fill_place) : EXIT_FAILURE;
+        if (state_dir_can_be_renamed(&work->place))
+                return state_dir_rename(&work->place, work->directory);
+        return state_dir_make(&work->place, work->user) == EXIT_SUCCESS ? as_owner(work, fill_place) : EXIT_FAILURE;
 }
 
 static int join_once(struct work *work)

@@ -27,7 +27,7 @@ int joined_write_members(const char *directory, const struct node_message *reply
         return r;
 }
 
-const char *joined_address(const struct entered *entered, unsigned number, char text[LIMIT_ADDRESS_BYTES + 16])
+const char *joined_address(const struct with_code_answer *entered, unsigned number, char text[LIMIT_ADDRESS_BYTES + 16])
 {
         if (entered->address[0])
                 memcpy(text, entered->address, sizeof(entered->address));
@@ -38,7 +38,7 @@ const char *joined_address(const struct entered *entered, unsigned number, char 
         return text;
 }
 
-int joined_write(const char *directory, const struct digest *code, unsigned number, const struct entered *entered)
+int joined_write(const char *directory, const struct digest *code, unsigned number, const struct with_code_answer *entered)
 {
         char lines[8 * JOINED_LINE_BYTES], hex[DIGEST_TEXT_BYTES], cluster[ID128_TEXT_BYTES], local[LIMIT_ADDRESS_BYTES + 16];
         struct node_message reply = entered->reply;

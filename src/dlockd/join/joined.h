@@ -8,14 +8,14 @@
 #include <stdio.h>
 
 #include "base/digest.h"
-#include "dlockd/join/enter.h"
+#include "dlockd/join/with_code.h"
 
 #define JOINED_LINE_BYTES 512
 
 /* 0 or -errno; complete and on disk, or not there. code: the SHA-256 of the secret. number: of the follower, 0: the leader. */
-int joined_write(const char *directory, const struct digest *code, unsigned number, const struct entered *entered);
+int joined_write(const char *directory, const struct digest *code, unsigned number, const struct with_code_answer *entered);
 /* Where the node listens for others. number: as above. Returns text. */
-const char *joined_address(const struct entered *entered, unsigned number, char text[LIMIT_ADDRESS_BYTES + 16]);
+const char *joined_address(const struct with_code_answer *entered, unsigned number, char text[LIMIT_ADDRESS_BYTES + 16]);
 /* The value of a line, such as "name". False: there is none. */
 bool joined_get(const char *directory, const char *key, char value[JOINED_LINE_BYTES]);
 /* True: the node in this directory joined with this code. */

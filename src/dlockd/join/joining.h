@@ -1,4 +1,4 @@
-/* joining.h - a node that is not a member asks to become one, with a code (enter.c) or without (seek.c).
+/* joining.h - a node that is not a member asks to become one, with a code (with_code.c) or without (discovery.c).
  *
  * Dials one address at a time, goes on to the leader, and puts each refusal into words. Its owner chooses the addresses
  * and the request, and decides when to give up. */

@@ -40,7 +40,7 @@ function clock(time) {
     return date.toDateString() === new Date().toDateString() ? hours : `${date.toLocaleDateString('en-CA')} ${hours}`;
 }
 
-/** Shows characters that are invisible or turn the text around them: with them, a name could look like another. The rule is that of src/base/plain.c. */
+/** Shows characters that are invisible or turn the text around them: with them, a name could look like another. The rule is that of src/base/sanitize.c. */
 function visible(text) {
     return text.replace(/[\p{Cc}\u2028\u2029]|(?<![^\0-\x7f](?=[\u200c\u200d\ufe00-\ufe0f]))\p{DI}/gu,
         (letter) => `[U+${letter.codePointAt(0).toString(16).toUpperCase().padStart(4, '0')}]`);

@@ -1,0 +1,98 @@
+#include "base/retire_state.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <stdbool.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "base/cleanup.h"
+
+/* The first one says that the others are complete. */
+static const char *const names[] = { "joined", "dlock.db", "dlock.db-wal", "dlock.db-shm", "dlock.db-journal",
+                                     "members", "hosts", "origin", "node.id", "node.key" };
+
+void retire_state_name(const char *directory, const char *separator, const char *why, char kept[RETIRE_STATE_PATH_BYTES])
+{
+        size_t size = strlen(directory);
+        time_t now = time(NULL);
+        char when[32] = "";
+        struct tm parts;
+
+        while (size > 0 && directory[size - 1] == '/')
+                size--;
+        for (; gmtime_r(&now, &parts); now++) {
+                (void)strftime(when, sizeof(when), "%Y%m%dT%H%M%SZ", &parts);
+                (void)snprintf(kept, RETIRE_STATE_PATH_BYTES, "%.*s%s%s-%s", (int)size, directory, separator, why, when);
+                if (access(kept, F_OK) < 0)
+                        return;
+        }
+}
+
+/* Root may do this in a directory of the nodes' user, so no link in it is followed. */
+int retire_state_files(const char *directory, const char *why, char ret_kept[RETIRE_STATE_PATH_BYTES])
+{
+        _cleanup_close_ int from = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+        _cleanup_close_ int to = -1;
+        const char *kept;
+
+        if (from < 0)
+                return -errno;
+        retire_state_name(directory, "/", why, ret_kept);
+        kept = strrchr(ret_kept, '/') + 1;
+        if (mkdirat(from, kept, 0700) < 0)
+                return -errno;
+        to = openat(from, kept, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+        if (to < 0)
+                return -errno;
+        for (size_t i = 0; i < ARRAY_SIZE(names); i++)
+                if (renameat(from, names[i], to, names[i]) < 0 && errno != ENOENT)
+                        return -errno;
+        if (unlinkat(from, kept, AT_REMOVEDIR) == 0)
+                return -ENOENT;
+        return fsync(to) < 0 || fsync(from) < 0 ? -errno : 0;
+}
+
+/* Unfinished files and kept databases begin with the same names. */
+static bool is_of_node(const char *name)
+{
+        for (size_t i = 0; i < ARRAY_SIZE(names); i++)
+                if (strncmp(name, names[i], strlen(names[i])) == 0)
+                        return true;
+        return strcmp(name, ".") == 0 || strcmp(name, "..") == 0;
+}
+
+static bool has_only_node(const char *directory)
+{
+        DIR *stream = opendir(directory);
+        const struct dirent *entry;
+
+        if (!stream)
+                return false;
+        while ((entry = readdir(stream)) && is_of_node(entry->d_name))
+                continue;
+        (void)closedir(stream);
+        return !entry;
+}
+
+static bool are_same(const char *first, const char *second)
+{
+        struct stat one, other;
+
+        return stat(first, &one) == 0 && stat(second, &other) == 0 && one.st_dev == other.st_dev &&
+               one.st_ino == other.st_ino;
+}
+
+int retire_state_directory(const char *directory, const char *spared, const char *why, char ret_kept[RETIRE_STATE_PATH_BYTES])
+{
+        if (spared && are_same(directory, spared))
+                return -ENOENT;
+        retire_state_name(directory, ".", why, ret_kept);
+        if (has_only_node(directory) && rename(directory, ret_kept) == 0)
+                return 0;
+        return retire_state_files(directory, why, ret_kept);
+}

@@ -1,0 +1,90 @@
+#include "suggest.h"
+
+#include <errno.h>
+#include <stdbool.h>
+#include <string.h>
+#include <unictype.h>
+#include <uninorm.h>
+#include <unistr.h>
+
+#include "tool.h"
+
+/* In NFC a character may take three times the bytes. */
+#define NORMAL_MAX (3 * DLOCK_NAME_MAX)
+
+/* True if at most so many slips make typed out of word. */
+static bool is_within(const char *typed, const char *word, int slips)
+{
+        while (*typed && *typed == *word) {
+                typed++;
+                word++;
+        }
+        if (!*typed && !*word)
+                return true;
+        if (slips == 0)
+                return false;
+        if (*typed && *word && typed[0] == word[1] && typed[1] == word[0] && is_within(typed + 2, word + 2, slips - 1))
+                return true;
+        return (*typed && *word && is_within(typed + 1, word + 1, slips - 1)) || (*typed && is_within(typed + 1, word, slips - 1)) ||
+               (*word && is_within(typed, word + 1, slips - 1));
+}
+
+void suggest_compare(struct suggest_guess *guess, const char *word)
+{
+        int most = guess->word ? guess->slips - 1 : strlen(guess->typed) < 6 ? 1 : 2;
+
+        for (int slips = 0; word && slips <= most; slips++)
+                if (is_within(guess->typed, word, slips)) {
+                        guess->word = word;
+                        guess->slips = slips;
+                        return;
+                }
+}
+
+/* Writes the name as it looks: without invisible characters, and with plain spaces between words only. Returns its size. *reason: what was
+ * changed last; untouched: nothing. */
+static size_t write_visible(const char *name, uint8_t visible[DLOCK_NAME_MAX], char reason[80])
+{
+        const uint8_t *next = (const uint8_t *)name;
+        size_t size = 0, spaces;
+        ucs4_t letter;
+
+        while ((next = u8_next(&letter, next))) {
+                bool is_space = uc_is_general_category(letter, UC_SEPARATOR);
+
+                if (uc_is_property_default_ignorable_code_point(letter)) {
+                        (void)snprintf(reason, 80, "it has an invisible character, U+%04X", (unsigned)letter);
+                        continue;
+                }
+                if (is_space && letter != ' ')
+                        (void)snprintf(reason, 80, "it has U+%04X, which looks like a space", (unsigned)letter);
+                size += (size_t)u8_uctomb(visible + size, is_space ? ' ' : letter, (ptrdiff_t)(DLOCK_NAME_MAX - size));
+        }
+        while (size > 0 && visible[size - 1] == ' ')
+                size--;
+        for (spaces = 0; spaces < size && visible[spaces] == ' ';)
+                spaces++;
+        (void)memmove(visible, visible + spaces, size - spaces);
+        return size - spaces;
+}
+
+int suggest_check_name(const char *name)
+{
+        uint8_t visible[DLOCK_NAME_MAX], meant[NORMAL_MAX];
+        size_t length = strlen(name), size, normal = sizeof(meant);
+        char reason[80] = "";
+
+        /* These are no names at all, which the library says. */
+        if (length == 0 || length > DLOCK_NAME_MAX || u8_check((const uint8_t *)name, length))
+                return -1;
+        size = write_visible(name, visible, reason);
+        if (!u8_normalize(UNINORM_NFC, visible, size, meant, &normal))
+                return tool_fail(EXIT_USAGE, "%s: %s", name, strerror(errno));
+        if (normal == length && memcmp(meant, name, length) == 0)
+                return -1;
+        if (!*reason)
+                (void)strcpy(reason, *name == ' ' || name[length - 1] == ' ' ? "it begins or ends with a space" : "it is not in Unicode's usual form, NFC");
+        if (normal == 0)
+                return tool_fail(EXIT_USAGE, "invalid name '%s': %s; expected visible characters, or --exact-name for this name", name, reason);
+        return tool_fail(EXIT_USAGE, "invalid name '%s': %s; expected '%.*s', or --exact-name for this name", name, reason, (int)normal, (const char *)meant);
+}

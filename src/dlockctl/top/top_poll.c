@@ -1,0 +1,421 @@
+/* top_poll.c - asks the nodes once a second, and never waits for them.
+ *
+ * There can be millions of locks, so a round reads only some pages of the list, and the next round goes on there. The holds that are shown are asked for in each
+ * round. So are the locks with waiters, which a node lists by themselves. */
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/alloc.h"
+#include "base/clock.h"
+#include "top.h"
+
+/* Pages of the list of locks that one round reads, with DLOCK_PAGE_MAX rows each. */
+#define PAGES_PER_ROUND 4
+#define PATIENCE_MS 3000
+/* With --once, all rounds wait for a node that hangs. */
+#define PATIENCE_ONCE_MS 1000
+/* A node without counts ends the connection when it is asked for them. It may be upgraded, so it is asked again after so many rounds. */
+#define OLD_ROUNDS 60
+
+/* --- questions --- */
+
+/* 0: the time that the user gave, or the default. */
+static uint32_t patience_for(const struct top *top, const struct top_server *server)
+{
+        if (!top->tool->once)
+                return PATIENCE_MS;
+        return server == top->servers ? 0 : PATIENCE_ONCE_MS;
+}
+
+/* Returns the id of the request; 0: it was not sent. */
+static uint64_t send(const struct top *top, struct top_server *server, struct dlock_request request)
+{
+        int64_t id;
+
+        request.timeout_ms = patience_for(top, server);
+        id = dlock_submit(server->dlock, &request);
+        server->requests += id > 0;
+        return id > 0 ? (uint64_t)id : 0;
+}
+
+static uint64_t submit(struct top *top, struct dlock_request request)
+{
+        uint64_t id = send(top, &top->servers[0], request);
+
+        top->pending += id != 0;
+        return id;
+}
+
+static void ask_status(const struct top *top, struct top_server *server)
+{
+        if (!send(top, server, (struct dlock_request){ .operation = DLOCK_OP_STATUS }))
+                return;
+        server->asked_ns = clock_monotonic_ns();
+        (void)dlock_process(server->dlock);
+}
+
+/* The first server reaches the same node, and one of them is enough. */
+static bool is_second(const struct top *top, const struct top_server *server)
+{
+        return server != top->servers && *server->node && strcmp(server->node, top->servers[0].node) == 0;
+}
+
+static void ask_counts(const struct top *top, struct top_server *server)
+{
+        bool is_too_old = server->too_old != 0 && top->round - server->too_old < OLD_ROUNDS;
+
+        if (!is_too_old && !is_second(top, server) && server->counted == 0 && send(top, server, (struct dlock_request){ .operation = DLOCK_OP_METRICS }))
+                server->counted = server->requests;
+}
+
+static void ask_page(struct top *top)
+{
+        top->pages--;
+        top->page_id = submit(top, (struct dlock_request){ .operation = DLOCK_OP_LIST, .after = top->after,
+                                                           .after_token = top->after_token });
+}
+
+static bool has(const struct top_ranking *ranking, const char *lock)
+{
+        size_t i = 0;
+
+        while (i < ranking->count && strcmp(ranking->holds[i]->row.lock, lock) != 0)
+                i++;
+        return i < ranking->count;
+}
+
+/* Asks for the holds that are known. */
+static void ask_again(struct top *top)
+{
+        for (size_t i = 0; i < top->waited.count; i++)
+                submit(top, (struct dlock_request){ .operation = DLOCK_OP_SHOW, .lock = top->waited.holds[i]->row.lock });
+        for (size_t i = 0; i < top->oldest.count; i++)
+                if (!has(&top->waited, top->oldest.holds[i]->row.lock))
+                        submit(top, (struct dlock_request){ .operation = DLOCK_OP_SHOW, .lock = top->oldest.holds[i]->row.lock });
+}
+
+/* After the status, which this would delay. */
+static void ask_rest(struct top *top)
+{
+        submit(top, (struct dlock_request){ .operation = DLOCK_OP_MEMBERS });
+        if (top->tool->once && top->round < TOP_ROUNDS_ONCE)
+                return;
+        top->pages = top->tool->once ? UINT32_MAX : PAGES_PER_ROUND;
+        if (!*top->after) {
+                top->read = 0;
+                top->pass = top->round;
+                ask_page(top);
+                return;
+        }
+        ask_page(top);
+        ask_again(top);
+        submit(top, (struct dlock_request){ .operation = DLOCK_OP_LIST, .limit = DLOCK_LIST_WAITED });
+}
+
+/* --- answers --- */
+
+static void keep(char *place, size_t size, const char *text)
+{
+        (void)snprintf(place, size, "%s", text);
+}
+
+static void take_status(struct top *top, const struct dlock_answer *answer)
+{
+        const struct dlock_status *status = answer->status;
+        uint64_t before = top->commit, since_ns = top->commit_ns;
+
+        keep(top->leader, sizeof(top->leader), status->leader);
+        top->term = status->term;
+        top->locks = status->locks;
+        top->commit = status->commit;
+        top->commit_ns = clock_monotonic_ns();
+        /* Another node may be behind the one that answered before. */
+        if (before != 0 && status->commit >= before && top->commit_ns > since_ns)
+                top->changes = (double)(status->commit - before) * 1e9 / (double)(top->commit_ns - since_ns);
+        ask_rest(top);
+}
+
+static struct top_node *find_node(const struct top *top, const char *name)
+{
+        for (size_t i = 0; i < top->node_count; i++)
+                if (strcmp(top->nodes[i].name, name) == 0)
+                        return &top->nodes[i];
+        return NULL;
+}
+
+static void set_behind(const struct top *top, struct top_node *node, uint64_t behind)
+{
+        node->behind = behind;
+        node->behind_round = top->round;
+}
+
+static void take_members(struct top *top)
+{
+        _cleanup_members_ struct members *members = members_take(top->tool->dlock);
+        struct top_node *nodes = alloc_zeroed(members->count + 1, sizeof(nodes[0]));
+
+        for (size_t i = 0; i < members->count; i++) {
+                const struct member *member = &members->all[i];
+                const struct top_node *before = find_node(top, member->name);
+                struct top_node *node = &nodes[i];
+
+                if (before)
+                        *node = *before;
+                keep(node->name, sizeof(node->name), member->name);
+                keep(node->host, sizeof(node->host), member->host);
+                node->linked = member->linked;
+                node->away = member->away;
+                node->state = member->linked ? member->duty : member->state;
+                if (member->behind >= 0)
+                        set_behind(top, node, (uint64_t)member->behind);
+        }
+        free(top->nodes);
+        top->nodes = nodes;
+        top->node_count = members->count;
+}
+
+static void take_list(struct top *top, const struct dlock_answer *answer)
+{
+        bool goes_on = answer->more && answer->rows && answer->count > 0;
+        const struct dlock_row *last = goes_on ? &answer->rows[answer->count - 1] : NULL;
+
+        top->read += answer->count;
+        if (!answer->more) {
+                top->passed = true;
+                /* If this round has read the whole list, other holds have ended. */
+                top_rank_forget(&top->waited, NULL, top->pass);
+                top_rank_forget(&top->oldest, NULL, top->pass);
+        }
+        keep(top->after, sizeof(top->after), last ? last->lock : "");
+        top->after_token = last ? last->token : 0;
+        if (*top->after && top->pages > 0)
+                ask_page(top);
+}
+
+static void take_lock(struct top *top, const struct dlock_answer *answer)
+{
+        top_rank_forget(&top->waited, answer->lock, top->round);
+        top_rank_forget(&top->oldest, answer->lock, top->round);
+}
+
+static void take(struct top *top, const struct dlock_answer *answer)
+{
+        bool is_known = answer->outcome == DLOCK_YES || answer->outcome == DLOCK_NO;
+
+        top->pending--;
+        keep(top->trouble, sizeof(top->trouble), is_known ? "" : answer->reason);
+        if (!is_known)
+                return;
+        if (answer->operation == DLOCK_OP_MEMBERS)
+                take_members(top);
+        for (size_t i = 0; answer->rows && i < answer->count; i++) {
+                top_rank(&top->waited, &answer->rows[i], top->round);
+                top_rank(&top->oldest, &answer->rows[i], top->round);
+        }
+        if (answer->id == top->page_id)
+                take_list(top, answer);
+        else if (answer->operation == DLOCK_OP_SHOW)
+                take_lock(top, answer);
+}
+
+static void take_state(struct top *top, struct top_server *server, const struct dlock_answer *answer)
+{
+        bool is_known = answer->outcome == DLOCK_YES;
+
+        if (!is_known)
+                server->load = top_load_unknown;
+        else
+                server->load.answer_ms = (double)(clock_monotonic_ns() - server->asked_ns) / 1e6;
+        server->asked_ns = 0;
+        if (is_known && strcmp(server->node, answer->status->node) != 0) {
+                keep(server->node, sizeof(server->node), answer->status->node);
+                server->too_old = 0;
+        }
+        if (server == top->servers) {
+                keep(top->trouble, sizeof(top->trouble), is_known ? "" : answer->reason);
+                if (is_known)
+                        take_status(top, answer);
+        }
+        if (is_known)
+                ask_counts(top, server);
+}
+
+/* Only the leader counts how far the others are behind it. */
+static void take_lags(const struct top *top, const char *text, const char *leader)
+{
+        struct sample sample;
+
+        while (samples_next(&text, &sample)) {
+                struct top_node *node = strcmp(sample.name, "dlock_peer_lag_entries") == 0 ? find_node(top, sample.kind) : NULL, *self = find_node(top, leader);
+
+                if (node)
+                        set_behind(top, node, (uint64_t)sample.value);
+                if (node && self)
+                        set_behind(top, self, 0);
+        }
+}
+
+static void take_counts(const struct top *top, struct top_server *server, const struct dlock_answer *answer)
+{
+        const char *text = answer->outcome == DLOCK_YES && answer->data ? answer->data : "";
+
+        top_load_take(&server->load, text, server->counted);
+        take_lags(top, text, server->load.counts.node);
+        server->counted = 0;
+        server->too_old = answer->outcome == DLOCK_REJECTED ? top->round : 0;
+}
+
+static void hear(struct top *top, struct top_server *server)
+{
+        struct dlock_answer answer;
+
+        (void)dlock_process(server->dlock);
+        while (dlock_next(server->dlock, &answer) > 0)
+                if (answer.operation == DLOCK_OP_STATUS)
+                        take_state(top, server, &answer);
+                else if (answer.operation == DLOCK_OP_METRICS)
+                        take_counts(top, server, &answer);
+                else
+                        take(top, &answer);
+        /* Sends what was asked meanwhile. */
+        (void)dlock_process(server->dlock);
+}
+
+static const struct top_load *load_of(const struct top *top, const struct top_node *node)
+{
+        for (size_t i = 0; i < top->server_count && node->linked; i++)
+                if (strcmp(top->servers[i].node, node->name) == 0 && top->servers[i].load.answer_ms >= 0)
+                        return &top->servers[i].load;
+        return &top_load_unknown;
+}
+
+void top_hear(struct top *top)
+{
+        for (size_t i = 0; i < top->server_count; i++)
+                hear(top, &top->servers[i]);
+        for (size_t i = 0; i < top->node_count; i++) {
+                struct top_node *node = &top->nodes[i];
+
+                node->load = load_of(top, node);
+                node->behind_known = node->behind_round != 0 && top->round - node->behind_round <= 1;
+        }
+}
+
+/* --- servers --- */
+
+/* A connection starts a node that was stopped on purpose, by its socket unit. So only nodes that run are asked, and each by one server. */
+static bool may_ask(const struct top *top, const struct top_server *server)
+{
+        bool none_is_away = true;
+
+        if (is_second(top, server))
+                return false;
+        for (size_t i = 0; i < top->node_count; i++) {
+                if (strcmp(top->nodes[i].name, server->node) == 0)
+                        return top->nodes[i].linked;
+                none_is_away = none_is_away && (top->nodes[i].linked || !top->nodes[i].away);
+        }
+        return top->node_count > 0 && none_is_away;
+}
+
+static int add_server(struct top *top, const char *address)
+{
+        struct top_server *server = &top->servers[top->server_count];
+        int code = tool_new_handle(top->tool, address, &server->dlock);
+
+        server->load = top_load_unknown;
+        top->server_count += code == 0;
+        return code;
+}
+
+static const char *named_servers(const struct top *top)
+{
+        return top->tool->servers ? top->tool->servers : getenv("DLOCK_SERVER");
+}
+
+/* The servers that the user names, each by itself. */
+static int add_named(struct top *top)
+{
+        const char *named = named_servers(top);
+        char *copy = named && strchr(named, ',') ? strdup(named) : NULL, *rest = copy, *address;
+        int code = 0;
+
+        while (code == 0 && top->server_count < TOP_SERVERS_MAX && (address = strsep(&rest, ",")))
+                if (address[strspn(address, " ")])
+                        code = add_server(top, address);
+        free(copy);
+        return code;
+}
+
+static bool is_asked(const struct top *top, const char *node)
+{
+        size_t i = 0;
+
+        while (i < top->server_count && strcmp(top->servers[i].node, node) != 0)
+                i++;
+        return i < top->server_count;
+}
+
+/* Adds the other nodes of this host. The client addresses of nodes on other hosts are not known. */
+static void add_local(struct top *top)
+{
+        char path[sizeof("/run/dlock/.sock") + TOP_TEXT_BYTES];
+
+        for (size_t i = 0; i < top->node_count && top->server_count < TOP_SERVERS_MAX; i++) {
+                const struct top_node *node = &top->nodes[i];
+
+                (void)snprintf(path, sizeof(path), "/run/dlock/%s.sock", node->name);
+                if (node->linked && !strchr(node->name, '/') && !is_asked(top, node->name) && access(path, W_OK) == 0 && add_server(top, path) == 0)
+                        keep(top->servers[top->server_count - 1].node, TOP_TEXT_BYTES, node->name);
+        }
+}
+
+int top_open(struct top *top)
+{
+        int code = tool_open(top->tool);
+
+        if (code)
+                return code;
+        top->servers[top->server_count++] = (struct top_server){ .dlock = top->tool->dlock, .load = top_load_unknown };
+        top->changes = -1;
+        top->waited.by_waiters = true;
+        return add_named(top);
+}
+
+/* Only the counts stay, for the next rates. */
+static void forget_load(struct top_server *server)
+{
+        struct top_counts counts = server->load.counts;
+
+        server->load = top_load_unknown;
+        server->load.counts = counts;
+}
+
+void top_ask(struct top *top)
+{
+        top->round++;
+        if (!named_servers(top))
+                add_local(top);
+        for (size_t i = 0; i < top->server_count; i++) {
+                struct top_server *server = &top->servers[i];
+                bool asks = server->asked_ns == 0 && (i == 0 || may_ask(top, server));
+
+                /* Figures are of the last second. */
+                if (!asks || server->counted != 0)
+                        forget_load(server);
+                if (asks)
+                        ask_status(top, server);
+        }
+}
+
+void top_close(struct top *top)
+{
+        /* The first one belongs to the tool. */
+        for (size_t i = 1; i < top->server_count; i++)
+                (void)dlock_free(top->servers[i].dlock);
+        top_rank_free(&top->waited);
+        top_rank_free(&top->oldest);
+        free(top->nodes);
+}

@@ -1,0 +1,111 @@
+/* dispatch_pages.c - pages of lists and of the history wait for their turn, and for room at their client. */
+#include "base/cleanup.h"
+#include "dlockd/clients/connection_internal.h"
+#include "dlockd/clients/page.h"
+#include "store/history.h"
+
+/* A small page counts as so much of a turn. */
+#define PAGE_BYTES_MIN 1024
+
+void dispatch_queue_page(struct waiting *waiting)
+{
+        waiting->due = true;
+        TAILQ_INSERT_TAIL(&waiting->connection->pages, waiting, page_link);
+        dispatch_offer_page(waiting->connection);
+}
+
+void dispatch_leave_pages(struct connection *connection, struct waiting *waiting)
+{
+        waiting->due = false;
+        TAILQ_REMOVE(&connection->pages, waiting, page_link);
+        fair_remove(&connection->pager);
+}
+
+void dispatch_offer_page(struct connection *connection)
+{
+        const struct waiting *waiting = TAILQ_FIRST(&connection->pages);
+
+        if (!waiting || !flow_has_room(connection))
+                return;
+        if (waiting->type == WIRE_HISTORY && waiting->fresh)
+                fair_add(&connection->table->histories, &connection->user->histories, &connection->pager);
+        else
+                fair_add(&connection->table->pages, &connection->user->pages, &connection->pager);
+}
+
+/* The page whose turn it is; NULL: there is none. A connection without room is offered again when its client reads. */
+static struct waiting *take_page(struct fair_queue *queue)
+{
+        struct fair_item *item;
+
+        while ((item = fair_take(queue))) {
+                struct connection *connection = FAIR_OWNER(item, struct connection, pager);
+                struct waiting *waiting = TAILQ_FIRST(&connection->pages);
+
+                if (!flow_has_room(connection))
+                        continue;
+                dispatch_leave_pages(connection, waiting);
+                dispatch_offer_page(connection);
+                return waiting;
+        }
+        return NULL;
+}
+
+static void read_history(const struct connection *connection, const struct waiting *waiting)
+{
+        const struct wire_request *request = waiting->request;
+        const struct read_request read = { .kind = READ_HISTORY, .connection = connection->id, .tag = (uint64_t)(uintptr_t)waiting };
+        const char *lock = request->name.size ? request->name.text : NULL;
+        struct daemon *daemon = connection->table->daemon;
+        uint64_t cookie = daemon_read_cookie(daemon, &read), applied = replica_applied(daemon->replica);
+
+        if (request->exact)
+                store_read_exact_history(daemon->store, cookie, lock, request->after_index, applied, request->limit);
+        else
+                store_read_history(daemon->store, cookie, lock, request->after_index, request->limit);
+}
+
+/* A page may have a thousand rows, so a turn writes only a few. The store gets one page of history at a time, because
+ * it would read them in the order of their arrival. */
+void dispatch_write_pages(struct connection_table *table)
+{
+        struct waiting *waiting;
+        size_t written = 0;
+
+        while (written < LIMIT_PAGES_PER_TURN_BYTES && (waiting = take_page(&table->pages))) {
+                struct bytes *out = connection_out(waiting->connection);
+                size_t before = out->size;
+
+                if (waiting->parked) {
+                        watch_resume(table->watch, &waiting->watcher);
+                        continue;
+                }
+                if (waiting->type == WIRE_JOBS)
+                        page_write_jobs(table->daemon, out, waiting->request, waiting->fresh);
+                else
+                        page_write_read(table->daemon, out, waiting->request, waiting->fresh);
+                written += MAX(out->size - before, (size_t)PAGE_BYTES_MIN);
+                dispatch_forget(waiting->connection, waiting);
+        }
+        if (!table->reads_history && (waiting = take_page(&table->histories))) {
+                table->reads_history = true;
+                read_history(waiting->connection, waiting);
+        }
+}
+
+void connection_history(struct connection_table *table, const struct read_request *request, const struct store_event *event)
+{
+        struct connection *connection = connection_find(table, request->connection);
+        struct waiting *waiting = (struct waiting *)(uintptr_t)request->tag;
+
+        table->reads_history = false;
+        daemon_want_turn(table->daemon);
+        if (!connection)
+                return;
+        if (waiting->type == WIRE_PREVIEW) {
+                rules_take_log(waiting, event);
+                return;
+        }
+        page_write_history(table->daemon, connection_out(connection), waiting->request, event);
+        dispatch_forget(connection, waiting);
+}

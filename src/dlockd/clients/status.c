@@ -1,0 +1,166 @@
+/* status.c - what a node tells about itself and its cluster: status, members and links. */
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/cleanup.h"
+#include "dlockd/clients/outcome.h"
+#include "dlockd/clients/page.h"
+#include "replica/reach.h"
+
+/* A number of 20 digits, "encrypted", a key and "guest". */
+#define LINK_LINE_BYTES (20 + 9 + DIGEST_TEXT_BYTES + 5 + 5 + 32)
+#define GAP_BYTES (1 + 20 + 1)
+
+const char *page_role(const struct daemon *daemon)
+{
+        const struct raft *raft = replica_raft(daemon->replica);
+
+        if (raft_id(raft) == 0)
+                return "joining";
+        if (daemon_is_removed(daemon))
+                return "removed";
+        switch (raft_role(raft)) {
+        case RAFT_LEADER:
+                return raft_is_ready(raft) ? "leader" : "candidate";
+        case RAFT_PRE_CANDIDATE:
+        case RAFT_CANDIDATE:
+                return "candidate";
+        case RAFT_FOLLOWER:
+                return raft_configuration_votes(raft_configuration(raft), raft_id(raft)) ? "follower" : "learner";
+        }
+        return "";
+}
+
+void page_write_members(const struct daemon *daemon, struct bytes *out, uint64_t tag)
+{
+        const struct raft *raft = replica_raft(daemon->replica);
+        const struct raft_configuration *configuration = raft_configuration(raft);
+        struct wire_page page = {
+                .tag = tag,
+                .outcome = WIRE_YES,
+                .index = replica_applied(daemon->replica),
+                .leader_age_ms = replica_leader_age_ms(daemon->replica),
+                .count = (uint16_t)configuration->count,
+        };
+        size_t frame;
+
+        outcome_tell_quiet(daemon, page.reason);
+        frame = wire_write_page_begin(out, WIRE_ROSTER, &page);
+        for (size_t i = 0; i < configuration->count; i++) {
+                const struct raft_member *member = &configuration->members[i];
+                const char *address = replica_address(daemon->replica, member->id);
+                struct wire_member row = {
+                        .id = member->id,
+                        .voter = member->standing == RAFT_VOTER,
+                        .witness = member->witness,
+                        .preferred = member->preferred,
+                        .leader = raft_has_quorum(raft) && member->id == raft_leader(raft),
+                        .linked = daemon_is_connected(daemon, member->id),
+                        .away = replica_is_away(daemon->replica, member->id),
+                        .match = raft_match(raft, member->id),
+                        .level = (uint16_t)raft_level_of(raft, member->id),
+                };
+
+                memcpy(row.name, member->name, sizeof(row.name));
+                (void)snprintf(row.address, sizeof(row.address), "%s", address ? address : "");
+                wire_write_member(out, &row);
+        }
+        wire_write_page_end(out, frame);
+}
+
+void page_write_text(const struct daemon *daemon, struct bytes *out, uint64_t tag, const char *text, size_t size)
+{
+        const struct wire_piece piece = {
+                .tag = tag,
+                .outcome = WIRE_YES,
+                .index = replica_applied(daemon->replica),
+                .leader_age_ms = replica_leader_age_ms(daemon->replica),
+                .backup = 1,                 /* for the protocol, a text is a whole backup */
+                .total = size,
+                .data = (const uint8_t *)text,
+                .size = size,
+        };
+
+        wire_write_piece(out, &piece);
+}
+
+static const char *link_name(const struct daemon *daemon, uint64_t node)
+{
+        if (node == raft_id(replica_raft(daemon->replica)))
+                return "this-host";
+        switch (peer_hub_link_kind(daemon->hub, node)) {
+        case PEER_LINK_ENCRYPTED:
+                return "encrypted";
+        case PEER_LINK_LOCAL:
+                return "this-host";
+        case PEER_LINK_PLAIN:
+                return "plain";
+        case PEER_LINK_NONE:
+                break;
+        }
+        return "none";
+}
+
+static const char *version_of(const struct daemon *daemon, uint64_t node)
+{
+        const char *version = node == raft_id(replica_raft(daemon->replica)) ? DLOCK_VERSION : peer_hub_version(daemon->hub, node);
+
+        return version ? version : "-";
+}
+
+/* The voters that run, but are not linked to this one: " 4,7". */
+static size_t write_gaps(char *text, uint64_t node, const struct reach_gap *gaps, size_t count)
+{
+        size_t size = 0;
+
+        for (size_t i = 0; i < count; i++)
+                if (gaps[i].one == node || gaps[i].other == node)
+                        size += (size_t)snprintf(text + size, GAP_BYTES, "%c%" PRIu64, size == 0 ? ' ' : ',',
+                                                 gaps[i].one == node ? gaps[i].other : gaps[i].one);
+        return size;
+}
+
+void page_write_links(const struct daemon *daemon, struct bytes *out, uint64_t tag)
+{
+        const struct raft_configuration *configuration = raft_configuration(replica_raft(daemon->replica));
+        char text[LIMIT_MEMBERS * LINK_LINE_BYTES + 2 * REACH_GAPS * GAP_BYTES], key[DIGEST_TEXT_BYTES];
+        struct reach_gap gaps[REACH_GAPS];
+        size_t size = 0, gap_count = reach_gaps(daemon->replica, gaps);
+
+        for (size_t i = 0; i < configuration->count; i++) {
+                const struct raft_member *member = &configuration->members[i];
+
+                size += (size_t)snprintf(text + size, LINK_LINE_BYTES, "%" PRIu64 " %s %s %s %s", member->id, link_name(daemon, member->id),
+                                         digest_is_null(&member->key) ? "-" : digest_format(&member->key, key), member->guest ? "guest" : "-", version_of(daemon, member->id));
+                size += write_gaps(text + size, member->id, gaps, gap_count);
+                text[size++] = '\n';
+        }
+        page_write_text(daemon, out, tag, text, size);
+}
+
+void page_write_status(const struct daemon *daemon, struct bytes *out, uint64_t tag)
+{
+        const struct raft *raft = replica_raft(daemon->replica);
+        const struct raft_configuration *configuration = raft_configuration(raft);
+        struct wire_state state = {
+                .tag = tag,
+                .cluster = replica_cluster(daemon->replica),
+                .term = raft_term(raft),
+                .commit = raft_commit(raft),
+                .applied = replica_applied(daemon->replica),
+                .log_first = replica_log_first(daemon->replica),
+                .log_last = raft_last(raft),
+                .locks = lock_table_lock_count(replica_table(daemon->replica)),
+                .voters = raft_configuration_voters(configuration),
+                .members = configuration->count,
+                .leader_age_ms = replica_leader_age_ms(daemon->replica),
+        };
+
+        (void)snprintf(state.node, sizeof(state.node), "%s", daemon->config.name);
+        (void)snprintf(state.role, sizeof(state.role), "%s", page_role(daemon));
+        (void)snprintf(state.leader, sizeof(state.leader), "%s",
+                       raft_has_quorum(raft) ? daemon_node_name(daemon, raft_leader(raft)) : "");
+        (void)snprintf(state.version, sizeof(state.version), "%s", DLOCK_VERSION);
+        wire_write_state(out, &state);
+}

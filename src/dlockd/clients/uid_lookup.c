@@ -1,0 +1,164 @@
+#include "dlockd/clients/uid_lookup.h"
+
+#include <assert.h>
+#include <fcntl.h>
+#include <pthread.h>
+#include <pwd.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/epoll.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "base/alloc.h"
+#include "base/cleanup.h"
+#include "base/clock.h"
+
+/* A name counts only for this long, even if the name service fails: the number may belong to another user by then. */
+#define FRESH_MS 1000
+/* Users whose last name is kept. */
+#define USERS_MAX 256
+#define THREADS_MAX 16
+
+/* A thread sends this back on its own descriptor, so it shares no memory with the loop. */
+struct lookup {
+        int fd;
+        uid_t uid;
+        struct client_id name;
+};
+
+struct known {
+        uid_t uid;
+        struct client_id name;               /* size 0: no lookup has ended yet */
+        uint64_t found_ms;
+        bool is_running;                     /* a thread is looking the name up */
+};
+
+struct uid_lookup {
+        int fds[2];                          /* of the loop, and for the threads */
+        struct loop_source *source;
+        void (*found)(void *context);
+        void *context;
+        size_t count, threads;
+        struct known users[USERS_MAX];
+};
+
+static void *look_up(void *context)
+{
+        _cleanup_free_ struct lookup *lookup = context;
+        struct passwd entry, *found = NULL;
+        char buffer[16384];
+
+        (void)getpwuid_r(lookup->uid, &entry, buffer, sizeof(buffer), &found);
+        if (!found || !client_id_set(&lookup->name, found->pw_name, strlen(found->pw_name))) {
+                (void)snprintf(buffer, sizeof(buffer), "uid:%u", (unsigned)lookup->uid);
+                (void)client_id_set(&lookup->name, buffer, strlen(buffer));
+        }
+        (void)send(lookup->fd, lookup, sizeof(*lookup), MSG_NOSIGNAL);
+        (void)close(lookup->fd);
+        return NULL;
+}
+
+static struct known *find(const struct uid_lookup *names, uid_t uid)
+{
+        for (size_t i = 0; i < names->count; i++)
+                if (names->users[i].uid == uid)
+                        return (struct known *)&names->users[i];
+        return NULL;
+}
+
+static void on_found(void *context, uint32_t events)
+{
+        struct uid_lookup *names = context;
+        struct lookup lookup;
+
+        (void)events;
+        while (recv(names->fds[0], &lookup, sizeof(lookup), MSG_DONTWAIT) == sizeof(lookup)) {
+                struct known *known = find(names, lookup.uid);
+
+                known->name = lookup.name;
+                known->found_ms = clock_monotonic_ms();
+                known->is_running = false;
+                names->threads--;
+        }
+        names->found(names->context);
+}
+
+struct uid_lookup *uid_lookup_new(struct loop *loop, void (*found)(void *context), void *context)
+{
+        struct uid_lookup *names = alloc_zeroed(1, sizeof(*names));
+
+        *names = (struct uid_lookup){ .fds = { -1, -1 }, .found = found, .context = context };
+        if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, names->fds) < 0 ||
+            loop_add_io(loop, names->fds[0], EPOLLIN, on_found, names, &names->source) < 0)
+                return uid_lookup_free(names);
+        return names;
+}
+
+struct uid_lookup *uid_lookup_free(struct uid_lookup *names)
+{
+        if (!names)
+                return NULL;
+        loop_source_free(names->source);
+        for (size_t i = 0; i < ARRAY_SIZE(names->fds) && names->fds[i] >= 0; i++)
+                (void)close(names->fds[i]);
+        free(names);
+        return NULL;
+}
+
+/* If the list is full, the new user replaces the one whose name is oldest. */
+static struct known *add(struct uid_lookup *names, uid_t uid)
+{
+        struct known *place = names->count < USERS_MAX ? &names->users[names->count++] : NULL;
+        bool is_full = !place;
+
+        static_assert(THREADS_MAX < USERS_MAX, "some user has no lookup");
+        for (struct known *known = names->users; is_full && known < names->users + USERS_MAX; known++)
+                if (!known->is_running && (!place || known->found_ms < place->found_ms))
+                        place = known;
+        assert(place);
+        *place = (struct known){ .uid = uid };
+        return place;
+}
+
+/* After a failure, the caller asks again. */
+static void begin(struct uid_lookup *names, struct known *known)
+{
+        struct lookup *lookup = alloc_zeroed(1, sizeof(*lookup));
+        pthread_t thread;
+
+        lookup->uid = known->uid;
+        lookup->fd = fcntl(names->fds[1], F_DUPFD_CLOEXEC, 0);
+        if (lookup->fd >= 0 && pthread_create(&thread, NULL, look_up, lookup) == 0) {
+                (void)pthread_detach(thread);
+                known->is_running = true;
+                names->threads++;
+                return;
+        }
+        if (lookup->fd >= 0)
+                (void)close(lookup->fd);
+        free(lookup);
+}
+
+bool uid_lookup_recall(const struct uid_lookup *names, uid_t uid, uint64_t now, struct client_id *ret_name)
+{
+        const struct known *known = find(names, uid);
+
+        if (!known || known->name.size == 0 || now >= known->found_ms + FRESH_MS)
+                return false;
+        *ret_name = known->name;
+        return true;
+}
+
+bool uid_lookup_find(struct uid_lookup *names, uid_t uid, uint64_t now, struct client_id *ret_name)
+{
+        struct known *known;
+
+        if (uid_lookup_recall(names, uid, now, ret_name))
+                return true;
+        known = find(names, uid);
+        if (names->threads < THREADS_MAX && (!known || !known->is_running))
+                begin(names, known ? known : add(names, uid));
+        return false;
+}

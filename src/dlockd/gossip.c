@@ -1,0 +1,132 @@
+#include "dlockd/gossip.h"
+
+#include <stdio.h>
+#include <string.h>
+
+/* A change of leaders takes less, and should not make all members tell their news. */
+#define SEARCH_AFTER_MS 500
+
+/* --- hearing --- */
+
+void gossip_collect(const struct daemon *daemon, struct gossip *ret_hearsay)
+{
+        const struct raft_configuration *members = replica_members(daemon->replica);
+
+        ret_hearsay->count = 0;
+        for (size_t i = 0; i < members->count; i++) {
+                const struct peer_news *news = peer_hub_gossip(daemon->hub, members->members[i].id);
+
+                if (news && !members->members[i].guest)
+                        ret_hearsay->news[ret_hearsay->count++] = news;
+        }
+}
+
+bool gossip_leads(const struct gossip *gossip, uint64_t node)
+{
+        for (size_t i = 0; i < gossip->count; i++)
+                if (gossip->news[i]->leader == node)
+                        return true;
+        return false;
+}
+
+bool gossip_is_linked(const struct gossip *gossip, uint64_t node)
+{
+        for (size_t i = 0; i < gossip->count; i++)
+                for (size_t j = 0; j < gossip->news[i]->linked_count; j++)
+                        if (gossip->news[i]->linked[j] == node)
+                                return true;
+        return false;
+}
+
+const char *gossip_address(const struct gossip *gossip, uint64_t node, const char *known)
+{
+        for (size_t i = 0; i < gossip->count; i++) {
+                for (size_t j = 0; j < gossip->news[i]->place_count; j++) {
+                        const struct peer_place *place = &gossip->news[i]->places[j];
+
+                        if (place->node == node && (!known || strcmp(known, place->address) != 0))
+                                return place->address;
+                }
+        }
+        return NULL;
+}
+
+/* The leader has joined since this node heard of one, so this node does not have its key. */
+static bool names_unknown_leader(const struct daemon *daemon, const struct gossip *gossip)
+{
+        for (size_t i = 0; i < gossip->count; i++)
+                if (gossip->news[i]->leader > replica_members(daemon->replica)->index)
+                        return true;
+        return false;
+}
+
+/* --- telling --- */
+
+/* The log is right while there is a leader. Without one, only the link tells that a member has moved. NULL: unknown. */
+static const char *locate(const struct daemon *daemon, uint64_t node, bool has_leader,
+                          char text[LIMIT_ADDRESS_BYTES + 16])
+{
+        const char *known = replica_address(daemon->replica, node), *said = peer_hub_address(daemon->hub, node);
+        struct address address;
+
+        if (has_leader && known)
+                return known;
+        if (*said)
+                return said;
+        if (!known || !address_parse(known, 0, &address))
+                return NULL;
+        (void)snprintf(address.host, sizeof(address.host), "%s", peer_hub_host(daemon->hub, node));
+        return address_format(&address, text);
+}
+
+static void add_place(const struct daemon *daemon, uint64_t node, struct peer_news *news)
+{
+        char text[LIMIT_ADDRESS_BYTES + 16];
+        const char *address = locate(daemon, node, news->leader != 0, text);
+        struct peer_place *place = &news->places[news->place_count];
+
+        if (!address || !peer_is_address(address) || news->place_count == ARRAY_SIZE(news->places))
+                return;
+        place->node = node;
+        memcpy(place->address, address, strlen(address) + 1);
+        news->place_count++;
+}
+
+static bool is_searched_for(const struct daemon *daemon, const struct raft_configuration *members)
+{
+        for (size_t i = 0; i < members->count; i++) {
+                const struct peer_news *theirs = peer_hub_gossip(daemon->hub, members->members[i].id);
+
+                if (theirs && theirs->searches)
+                        return true;
+        }
+        return false;
+}
+
+/* News go to all links. So they name the leader only while somebody searches, and only voters list links. */
+bool daemon_send_gossip(struct daemon *daemon, const struct gossip *gossip)
+{
+        const struct raft *raft = replica_raft(daemon->replica);
+        const struct raft_configuration *members = replica_members(daemon->replica);
+        struct peer_news news = { .searches = daemon->now - daemon->led_at >= SEARCH_AFTER_MS };
+        bool guides = news.searches || is_searched_for(daemon, members);
+        bool votes = raft_configuration_votes(members, raft_id(raft));
+
+        news.leader = guides && raft_has_quorum(raft) ? raft_leader(raft) : 0;
+        news.lacks_members = news.searches && names_unknown_leader(daemon, gossip);
+        for (size_t i = 0; i < members->count; i++) {
+                const struct raft_member *member = &members->members[i];
+                const struct peer_news *theirs;
+
+                if (!raft_is_linked(raft, member->id))
+                        continue;
+                if (votes)
+                        news.linked[news.linked_count++] = member->id;
+                if (guides && (member->standing == RAFT_VOTER || member->id == news.leader))
+                        add_place(daemon, member->id, &news);
+                theirs = peer_hub_gossip(daemon->hub, member->id);
+                if (theirs && theirs->lacks_members && !news.searches)
+                        replica_tell_members(daemon->replica, member->id);
+        }
+        return peer_hub_send_gossip(daemon->hub, &news);
+}

@@ -1,0 +1,9 @@
+/* copy_check.h - whether the database is the one that this node wrote last (P10, P11). */
+#pragma once
+
+struct daemon;
+
+/* After the database is loaded. */
+void copy_check_start(struct daemon *daemon);
+/* Tells the journal what has become known. */
+void copy_check_turn(struct daemon *daemon);

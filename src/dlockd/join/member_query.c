@@ -1,0 +1,269 @@
+#include "dlockd/join/member_query.h"
+
+#include <err.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <grp.h>
+#include <pwd.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/cleanup.h"
+#include "config/reader.h"
+#include "config/settings.h"
+#include "dlockd/daemon.h"
+#include "dlockd/join/joined.h"
+#include "dlockd/join/neighbour.h"
+#include "dlockd/join/with_code.h"
+
+#define fail(...) (warnx(__VA_ARGS__), EXIT_FAILURE)
+
+struct node {
+        struct config config;
+        struct tls_key *key;                 /* NULL: it has no key file */
+        struct store_identity identity;      /* node 0: it runs, or has no database of a member that can be read */
+        bool runs, has_database;
+        bool has_joined, has_used_code;      /* it joined with some code; with this one */
+        struct invite_code code;
+        struct digest secret;                /* the SHA-256 of the code's */
+        struct with_code question;
+        struct with_code_answer answer;
+        struct address peers;                /* where it has to listen */
+};
+
+/* --- its files --- */
+
+static bool has_file(const char *directory, const char *name)
+{
+        char path[CONFIG_PATH_BYTES + 16];
+
+        (void)snprintf(path, sizeof(path), "%s/%s", directory, name);
+        return access(path, F_OK) == 0;
+}
+
+/* Wrong settings do not matter for a node that has never run. */
+static int read_settings(const struct join *join, unsigned number, struct config *config)
+{
+        char error[512];
+
+        if (neighbour_settings(join, number, config, error) >= 0)
+                return EXIT_SUCCESS;
+        return has_file(config->directory, "dlock.db") ? fail("%s", error) : EXIT_SUCCESS;
+}
+
+static int become(uid_t user, gid_t group)
+{
+        if (geteuid() != 0 || user == 0)
+                return EXIT_SUCCESS;
+        if (setgroups(0, NULL) < 0 || setresgid(group, group, group) < 0 || setresuid(user, user, user) < 0)
+                return fail("cannot become the user %u: %s", user, strerror(errno));
+        return EXIT_SUCCESS;
+}
+
+static const char *keep_identity(void *context, const struct store_content *content)
+{
+        *(struct store_identity *)context = content->identity;
+        return "it was only looked at";
+}
+
+static void read_database(struct node *node)
+{
+        const struct store_loader loader = { .context = &node->identity, .begin = keep_identity };
+        struct store_content content;
+        struct store *store;
+        char error[512];
+        int r;
+
+        node->has_database = has_file(node->config.directory, "dlock.db");
+        if (!node->has_database)
+                return;
+        r = store_open(node->config.directory, node->config.name, daemon_describe, &store, error);
+        node->runs = r == -EBUSY;
+        if (r < 0)
+                return;
+        (void)store_load(store, &loader, &content, error);
+        (void)store_close(store);
+}
+
+/* As the owner of the files, because SQLite creates more of them. Root's rights end before the network is used. */
+static int read_files(struct node *node)
+{
+        const struct passwd *user = getpwnam("dlock");
+        char path[CONFIG_PATH_BYTES + 16];
+        struct stat status;
+        unsigned number;
+
+        if (stat(node->config.directory, &status) < 0)
+                return EXIT_SUCCESS;
+        if (become(status.st_uid, status.st_gid) != EXIT_SUCCESS)
+                return EXIT_FAILURE;
+        (void)snprintf(path, sizeof(path), "%s/node.key", node->config.directory);
+        if (tls_key_load(path, &node->key) < 0)
+                node->key = NULL;
+        read_database(node);
+        node->has_joined = has_file(node->config.directory, "joined");
+        node->has_used_code = joined_read(node->config.directory, &node->secret, &number);
+        return user ? become(user->pw_uid, user->pw_gid) : EXIT_SUCCESS;
+}
+
+/* --- what the cluster says --- */
+
+static int ask(const struct join *join, struct node *node)
+{
+        node->question = (struct with_code){
+                .key = node->key,
+                .only_asks = true,
+                .incarnation = node->identity.node != 0 ? &node->identity.incarnation : NULL,
+                .join = join,
+        };
+        memcpy(node->question.code.key, node->code.key, sizeof(node->code.key));
+        if (!address_parse(join->address, INI_PORT_PEERS, &node->question.address))
+                return fail("invalid address %s", join->address);
+        return with_code_join(&node->question, &node->answer) == WITH_CODE_DONE ? EXIT_SUCCESS : EXIT_FAILURE;
+}
+
+/* The code is for a new node in the place of this one. */
+static bool is_named_by_code(const struct node *node)
+{
+        const struct with_code_answer *answer = &node->answer;
+        _cleanup_free_ struct raft_configuration *configuration =
+                raft_configuration_get(answer->reply.configuration_index, answer->members.data, answer->members.size);
+        const struct raft_invite *invite =
+                configuration ? raft_configuration_find_invite(configuration, &node->secret) : NULL;
+
+        return invite && invite->uses > 0 && strcmp(invite->name, answer->reply.name) == 0;
+}
+
+static bool is_of_this_host(const struct address *address)
+{
+        struct listen_sockets sockets = { 0 };
+        int r = listen_bind(address, &sockets);
+
+        listen_close(&sockets);
+        return r != -EADDRNOTAVAIL;
+}
+
+/* Another host proves the key of this node at its address. Usually nobody answers there, which is no error. */
+static bool has_original(const struct node *node, const struct address *address)
+{
+        _cleanup_close_ int errors = dup(STDERR_FILENO), nowhere = open("/dev/null", O_WRONLY | O_CLOEXEC);
+        struct with_code_answer answer = { .address = "" };
+        struct with_code question = node->question;
+        const struct id128 stranger = { { 1 } };
+        bool answers;
+
+        question.address = *address;
+        question.incarnation = &stranger;    /* it would refuse its own */
+        memcpy(question.code.key, tls_key_digest(node->key)->bytes, sizeof(question.code.key));
+        (void)dup2(nowhere, STDERR_FILENO);
+        answers = with_code_join(&question, &answer) == WITH_CODE_DONE;
+        (void)dup2(errors, STDERR_FILENO);
+        bytes_done(&answer.members);
+        return answers;
+}
+
+/* The settings of a copy may have its own address already, so the cluster says where the member is. A node that runs
+ * would find itself at an address that it advertises. */
+static bool is_copy(const struct node *node)
+{
+        struct address address;
+
+        if ((node->runs && node->config.has_advertise) || !address_parse(node->answer.reply.address, 0, &address))
+                address = node->config.peers;
+        return address.kind == ADDRESS_TCP && !is_of_this_host(&address) && has_original(node, &address);
+}
+
+/* A join was cut off before it wrote them: the node would listen on loopback, and the member is on another host. */
+static bool lacks_settings(const struct node *node)
+{
+        struct address here = { .kind = ADDRESS_TCP };
+
+        (void)snprintf(here.host, sizeof(here.host), "%s", node->answer.local_host);
+        return node->has_joined && address_is_local(&node->peers) && !address_is_local(&here) &&
+               strcmp(here.host, node->question.address.host) != 0;
+}
+
+/* The cluster knows the key. */
+static const char *judge_member(struct node *node)
+{
+        bool is_whole = node->answer.reply.join == JOIN_WELCOME && node->identity.node != 0;
+
+        if (is_copy(node))
+                return "copy";
+        if (node->has_used_code && is_whole)
+                return "joined";
+        if (is_named_by_code(node) || (!is_whole && !node->runs))
+                return "replaced";
+        if (node->runs)
+                return "member";
+        if (is_of_this_host(&node->peers) && !lacks_settings(node))
+                return "member";
+        (void)snprintf(node->peers.host, sizeof(node->peers.host), "%s", node->answer.local_host);
+        return "moved";
+}
+
+static const char *judge(struct node *node)
+{
+        if (!node->key)
+                return node->has_database ? "keyless" : "none";
+        if (node->answer.reply.join == JOIN_REVOKED)
+                return "removed";
+        if (node->answer.reply.join == JOIN_WELCOME || node->answer.reply.join == JOIN_COPY)
+                return judge_member(node);
+        return "unknown";
+}
+
+static void print(struct node *node)
+{
+        const struct config *config = &node->config;
+        struct node_message *reply = &node->answer.reply;
+        char address[LIMIT_ADDRESS_BYTES + 16], cluster[ID128_TEXT_BYTES];
+
+        node->peers = config->peers;
+        (void)printf("standing=%s\n", judge(node));
+        (void)printf("name=%s\ndirectory=%s\nruns=%s\n", reply->name[0] ? reply->name : config->name,
+                     config->directory, node->runs ? "yes" : "no");
+        if (config->clients.count > 0 && config->clients.items[0].kind == ADDRESS_UNIX)
+                (void)printf("socket=%s\n", address_format(&config->clients.items[0], address));
+        if (!node->key)
+                return;
+        reply->witness = reply->witness || config->witness;
+        (void)printf("role=%s\naddress=%s\nmember=%s\njoin=%s\ncluster=%s\n", joined_role(reply),
+                     address_format(&node->peers, address), node->answer.member, node->answer.join,
+                     id128_format(reply->cluster, cluster));
+}
+
+static int read_code(struct node *node)
+{
+        char text[256] = "";
+
+        if (fgets(text, sizeof(text), stdin))
+                text[strcspn(text, "\r\n")] = 0;
+        if (!invite_code_parse(text, &node->code))
+                return fail("there is no code on standard input, or it is mistyped");
+        tls_digest(node->code.secret, sizeof(node->code.secret), &node->secret);
+        return EXIT_SUCCESS;
+}
+
+int member_query_run(const struct join *join, unsigned number)
+{
+        struct node node = { .key = NULL };
+        int r = read_code(&node);
+
+        if (r == EXIT_SUCCESS)
+                r = read_settings(join, number, &node.config);
+        if (r == EXIT_SUCCESS)
+                r = read_files(&node);
+        if (r == EXIT_SUCCESS && node.key)
+                r = ask(join, &node);
+        if (r == EXIT_SUCCESS)
+                print(&node);
+        bytes_done(&node.answer.members);
+        (void)tls_key_free(node.key);
+        if (r == EXIT_SUCCESS && fflush(stdout) != 0)
+                return fail("cannot write to standard output: %s", strerror(errno));
+        return r;
+}

@@ -1,9 +1,0 @@
-/* origin.h - whether the database is the one that this node wrote last (P10, P11). */
-#pragma once
-
-struct daemon;
-
-/* After the database is loaded. */
-void origin_start(struct daemon *daemon);
-/* Tells the journal what has become known. */
-void origin_turn(struct daemon *daemon);

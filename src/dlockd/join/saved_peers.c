@@ -1,0 +1,141 @@
+#include "dlockd/join/saved_peers.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/cleanup.h"
+#include "base/diag.h"
+#include "base/file.h"
+
+#define LOOK_MS 100
+#define AGAIN_MS 5000
+
+#define HEAD "# dlock-leader keeps the addresses of other members here. If it loses its state directory,\n" \
+             "# this file keeps it from creating a second cluster. See dlockd(8).\n"
+#define BOOTSTRAP_NOW "bootstrap = now"
+
+static bool parse(const char *text, struct address *ret_address)
+{
+        return text && address_parse(text, 0, ret_address) && ret_address->kind == ADDRESS_TCP &&
+               address_is_plain(ret_address);
+}
+
+static void path_of(const struct saved_peers *saved, char path[sizeof(saved->directory) + 16])
+{
+        (void)snprintf(path, sizeof(saved->directory) + 16, "%s/" SAVED_PEERS_FILE, saved->directory);
+}
+
+void saved_peers_load(struct saved_peers *saved, const char *config_directory)
+{
+        char path[sizeof(saved->directory) + 16], text[SAVED_PEERS_TEXT_BYTES], *rest = text;
+        _cleanup_fclose_ FILE *file = NULL;
+        struct address address;
+
+        (void)snprintf(saved->directory, sizeof(saved->directory), "%s/" SAVED_PEERS_DIRECTORY, config_directory);
+        path_of(saved, path);
+        file = fopen(path, "re");
+        if (!file)
+                return;
+        saved->text[fread(saved->text, 1, sizeof(saved->text) - 1, file)] = 0;
+        memcpy(text, saved->text, sizeof(text));
+        for (const char *line; (line = strsep(&rest, "\n"));) {
+                if (strcmp(line, BOOTSTRAP_NOW) == 0) {
+                        saved->had_bootstrap_now = true;
+                } else if (saved->members.count < CONFIG_JOIN_MAX && parse(line, &address)) {
+                        saved->members.items[saved->members.count++] = address;
+                        saved->is_elsewhere = saved->is_elsewhere || !address_is_local(&address);
+                }
+        }
+}
+
+/* --- writing --- */
+
+/* Adds the other members on this host, or those on other hosts. */
+static void add_members(struct replica *replica, bool are_local, struct config_addresses *list)
+{
+        const struct raft_configuration *members = replica_members(replica);
+
+        for (size_t i = 0; i < members->count && list->count < CONFIG_JOIN_MAX; i++) {
+                struct address *address = &list->items[list->count];
+                uint64_t id = members->members[i].id;
+
+                if (id != raft_id(replica_raft(replica)) && parse(replica_address(replica, id), address) &&
+                    address_is_local(address) == are_local)
+                        list->count++;
+        }
+}
+
+static void format(const struct config_addresses *list, bool bootstrap_now, char text[SAVED_PEERS_TEXT_BYTES])
+{
+        char *end = text;
+
+        *end = 0;
+        if (list->count > 0)
+                end = stpcpy(end, bootstrap_now ? HEAD BOOTSTRAP_NOW "\n" : HEAD);
+        for (size_t i = 0; i < list->count; i++)
+                end = stpcpy(strchr(address_format(&list->items[i], end), 0), "\n");
+}
+
+static void *write_file(void *context)
+{
+        struct saved_peers *saved = context;
+        char path[sizeof(saved->directory) + 16];
+
+        path_of(saved, path);
+        if (!saved->text[0])
+                saved->error = unlink(path) < 0 && errno != ENOENT ? -errno : 0;
+        else if (mkdir(saved->directory, 0755) < 0 && errno != EEXIST)
+                saved->error = -errno;
+        else
+                saved->error = file_replace(saved->directory, SAVED_PEERS_FILE, saved->text, strlen(saved->text), 0644);
+        return NULL;
+}
+
+static void start_writer(struct saved_peers *saved, const struct config *config, struct replica *replica)
+{
+        struct config_addresses list = { .count = 0 };
+        char text[SAVED_PEERS_TEXT_BYTES];
+
+        add_members(replica, false, &list);
+        saved->is_needed = list.count > 0 && (config->bootstrap_now || config->join.count == 0);
+        add_members(replica, true, &list);
+        /* A new member learns the addresses of the others from the log. */
+        if (list.count == 0 && replica_members(replica)->count != 1)
+                return;
+        format(&list, config->bootstrap_now, text);
+        if (saved->error == 0 && strcmp(text, saved->text) == 0)
+                return;
+        memcpy(saved->text, text, strlen(text) + 1);
+        saved->error = -EAGAIN;
+        saved->is_writing = pthread_create(&saved->writer, NULL, write_file, saved) == 0;
+}
+
+void saved_peers_tick(struct saved_peers *saved, const struct config *config, struct replica *replica, uint64_t now)
+{
+        /* The first other member is noted at once. */
+        if (now < saved->next && (saved->text[0] || replica_members(replica)->count < 2))
+                return;
+        saved->next = now + LOOK_MS;
+        if (!saved->is_writing) {
+                start_writer(saved, config, replica);
+                return;
+        }
+        saved->is_writing = pthread_tryjoin_np(saved->writer, NULL) != 0;
+        if (saved->is_writing || saved->error == 0)
+                return;
+        saved->next = now + AGAIN_MS;
+        if (saved->is_needed && !saved->has_warned)
+                diag_warning("cannot write to %s: %s; so that a lost disk makes no second cluster, name other members "
+                             "in [cluster] join, and set bootstrap = auto",
+                             saved->directory, strerror(-saved->error));
+        saved->has_warned = saved->has_warned || saved->is_needed;
+}
+
+void saved_peers_done(struct saved_peers *saved)
+{
+        if (saved->is_writing)
+                (void)pthread_join(saved->writer, NULL);
+}

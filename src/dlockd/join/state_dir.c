@@ -1,0 +1,173 @@
+#include "dlockd/join/state_dir.h"
+
+#include <err.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <libgen.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/statvfs.h>
+#include <unistd.h>
+
+#include "base/bytes.h"
+#include "base/cleanup.h"
+#include "base/file.h"
+#include "base/retire_state.h"
+#include "dlockd/daemon.h"
+#include "dlockd/join/neighbour.h"
+
+#define KEPT "before-join"
+#define PATH_BYTES (CONFIG_PATH_BYTES + 64)
+
+#define fail(...) (warnx(__VA_ARGS__), EXIT_FAILURE)
+
+int state_dir_find(const struct join *join, unsigned number, struct place *ret_place)
+{
+        char usual[CONFIG_PATH_BYTES], error[512];
+
+        if (neighbour_settings(join, number, &ret_place->config, error) < 0)
+                return fail("%s; correct it, and run this command again", error);
+        ret_place->is_usual = strcmp(ret_place->config.directory, neighbour_usual_directory(join, number, usual)) == 0;
+        return EXIT_SUCCESS;
+}
+
+/* --- before the code is used --- */
+
+/* Root creates what is missing of the path. */
+static int check_directory(const char *directory)
+{
+        char path[CONFIG_PATH_BYTES], *found = path;
+        struct statvfs status;
+
+        if (access(directory, R_OK | W_OK | X_OK) == 0)
+                return EXIT_SUCCESS;
+        if (errno != ENOENT)
+                return fail("cannot use %s ([node] directory): %s; give it to the user of the nodes, and run this "
+                            "command again", directory, strerror(errno));
+        (void)snprintf(path, sizeof(path), "%s", directory);
+        while (access(found, F_OK) < 0 && strlen(found) > 1)
+                found = dirname(found);
+        if (statvfs(found, &status) == 0 && !(status.f_flag & ST_RDONLY))
+                return EXIT_SUCCESS;
+        return fail("cannot create %s ([node] directory), because %s is read-only", directory, found);
+}
+
+/* The node that is to be replaced may have been here. Its files are kept, also those that are damaged. */
+int state_dir_check(const struct place *place, struct id128 cluster, const char *name)
+{
+        const char *path = place->config.directory;
+        char command[DAEMON_REOPEN_BYTES];
+        struct config config = place->config;
+        struct neighbour found;
+
+        if (!place->is_usual && check_directory(path) != EXIT_SUCCESS)
+                return EXIT_FAILURE;
+        (void)neighbour_end_command(&place->config, command);
+        /* A database names its node, and the settings may not have the name yet. */
+        if (neighbour_look(&config, &found) == NEIGHBOUR_UNREADABLE)
+                (void)snprintf(config.name, sizeof(config.name), "%s", name);
+        switch (neighbour_look(&config, &found)) {
+        case NEIGHBOUR_NONE:
+        case NEIGHBOUR_DAMAGED:
+                return EXIT_SUCCESS;
+        case NEIGHBOUR_UNREADABLE:
+                return fail("%s", found.error);
+        case NEIGHBOUR_MEMBER:
+                if (id128_equal(found.cluster, cluster))
+                        return EXIT_SUCCESS;
+                return fail("%s belongs to another cluster: if you do not need it, run \"%s\", "
+                            "move the directory away, and run this command again", path, command);
+        case NEIGHBOUR_RUNS:
+                return fail("%s is in use: run \"%s\", and this command again", path, command);
+        }
+        abort();
+}
+
+/* --- afterwards --- */
+
+bool state_dir_can_be_renamed(const struct place *place)
+{
+        struct statx status;
+
+        if (!place->is_usual)
+                return false;
+        return statx(AT_FDCWD, place->config.directory, AT_SYMLINK_NOFOLLOW, STATX_TYPE, &status) < 0 ||
+               (S_ISDIR(status.stx_mode) && !(status.stx_attributes & STATX_ATTR_MOUNT_ROOT));
+}
+
+int state_dir_rename(const struct place *place, const char *unfinished)
+{
+        const char *path = place->config.directory;
+        char kept[RETIRE_STATE_PATH_BYTES];
+
+        retire_state_name(path, ".", KEPT, kept);
+        if (rename(unfinished, path) == 0)
+                return EXIT_SUCCESS;
+        if ((errno != ENOTEMPTY && errno != EEXIST) || rename(path, kept) < 0)
+                return fail("cannot rename %s to %s: %s", unfinished, path, strerror(errno));
+        warnx("kept the earlier state directory as %s", kept);
+        if (rename(unfinished, path) < 0)
+                return fail("cannot rename %s to %s: %s", unfinished, path, strerror(errno));
+        return EXIT_SUCCESS;
+}
+
+int state_dir_make(const struct place *place, const struct passwd *user)
+{
+        const char *directory = place->config.directory;
+        char path[CONFIG_PATH_BYTES];
+        bool is_new;
+
+        for (const char *end = strchr(directory + 1, '/'); end && end[1]; end = strchr(end + 1, '/')) {
+                (void)snprintf(path, sizeof(path), "%.*s", (int)(end - directory), directory);
+                if (mkdir(path, 0755) == 0)
+                        (void)chmod(path, 0755);
+        }
+        is_new = mkdir(directory, 0700) == 0;
+        if (!is_new && errno != EEXIST)
+                return fail("cannot create %s: %s", directory, strerror(errno));
+        if (user && (is_new || place->is_usual) && lchown(directory, user->pw_uid, user->pw_gid) < 0)
+                return fail("cannot give %s to the user %s: %s", directory, user->pw_name, strerror(errno));
+        return EXIT_SUCCESS;
+}
+
+static int keep_earlier_files(const char *directory)
+{
+        char kept[RETIRE_STATE_PATH_BYTES];
+        int r = retire_state_files(directory, KEPT, kept);
+
+        if (r == 0)
+                warnx("kept the earlier state directory as %s", kept);
+        else if (r != -ENOENT)
+                return fail("cannot move the earlier files in %s away: %s", directory, strerror(-r));
+        return EXIT_SUCCESS;
+}
+
+static int copy(const char *from, const char *to, const char *name)
+{
+        _cleanup_fclose_ FILE *file = NULL;
+        struct bytes content = { 0 };
+        char path[PATH_BYTES];
+        int r;
+
+        (void)snprintf(path, sizeof(path), "%s/%s", from, name);
+        file = fopen(path, "re");
+        while (file && !feof(file) && !ferror(file)) {
+                size_t size = fread(bytes_reserve(&content, BUFSIZ), 1, BUFSIZ, file);
+
+                content.size += size;
+        }
+        r = !file || ferror(file) ? -errno : file_replace(to, name, content.data, content.size, 0600);
+        bytes_done(&content);
+        return r < 0 ? fail("cannot copy %s to %s: %s", path, to, strerror(-r)) : EXIT_SUCCESS;
+}
+
+int state_dir_fill(const struct place *place, const char *unfinished)
+{
+        static const char *const names[] = { "dlock.db", "members", "node.key", "joined" };
+        int r = keep_earlier_files(place->config.directory);
+
+        for (size_t i = 0; i < ARRAY_SIZE(names) && r == EXIT_SUCCESS; i++)
+                r = copy(unfinished, place->config.directory, names[i]);
+        return r;
+}

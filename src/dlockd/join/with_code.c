@@ -1,0 +1,308 @@
+#include "dlockd/join/with_code.h"
+
+#include <err.h>
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include <systemd/sd-id128.h>
+
+#include "base/cleanup.h"
+#include "base/clock.h"
+#include "config/reader.h"
+#include "dlockd/clients/host.h"
+#include "dlockd/join/joining.h"
+#include "dlockd/join/neighbour.h"
+#include "net/loop.h"
+
+/* Patience with a cluster that has no leader, or whose leader dies while it answers; and with a host from which nothing has come yet. */
+#define PATIENCE_MS 30000
+#define SILENCE_MS 10000
+#define TICK_MS 50
+/* A short wait is not worth a word. */
+#define QUIET_MS 1000
+
+struct attempt {
+        const struct with_code *enter;
+        struct with_code_answer *entered;
+        struct loop *loop;
+        struct loop_source *timer;
+        struct peer_hub *hub;
+        struct joining joining;
+        struct node_message request;
+        uint64_t begin;
+        bool met;                            /* a node has proved its key */
+        char waits_for[512];                 /* as it has said */
+        enum with_code_outcome outcome;
+};
+
+static void end(struct attempt *attempt, enum with_code_outcome outcome)
+{
+        attempt->outcome = outcome;
+        loop_exit(attempt->loop, 0);
+}
+
+#define fail(attempt, ...) (warnx(__VA_ARGS__), end(attempt, WITH_CODE_FAILED))
+
+/* --- one node after the other --- */
+
+/* Each attempt begins with the node that made the code: the leader may be another one by then. */
+static bool choose_code_node(void *context)
+{
+        struct attempt *attempt = context;
+
+        (void)address_format(&attempt->enter->address, attempt->joining.at);
+        attempt->joining.pin.size = INVITE_KEY_BYTES;
+        memcpy(attempt->joining.pin.bytes, attempt->enter->code.key, INVITE_KEY_BYTES);
+        return true;
+}
+
+static struct address asked(const struct attempt *attempt)
+{
+        struct address address = attempt->enter->address;
+
+        (void)address_parse(attempt->joining.at, 0, &address);
+        return address;
+}
+
+/* The hub gives a text for people. These stand for a host or port that nothing comes from. */
+static bool is_silence(const char *reason)
+{
+        static const int errors[] = { ECONNREFUSED, EHOSTUNREACH, ENETUNREACH, ETIMEDOUT };
+
+        for (size_t i = 0; i < ARRAY_SIZE(errors); i++)
+                if (strcmp(reason, strerror(errors[i])) == 0)
+                        return true;
+        return strcmp(reason, PEER_REASON_SILENT) == 0;
+}
+
+static void on_failed(void *context, const char *reason, bool lasts)
+{
+        struct attempt *attempt = context;
+        uint64_t spent_ms = attempt->joining.now - attempt->begin;
+        uint64_t patience_ms = attempt->met ? PATIENCE_MS : SILENCE_MS;
+        const struct address at = asked(attempt);
+        char text[sizeof(attempt->waits_for)];
+
+        if (is_silence(reason))
+                (void)snprintf(text, sizeof(text), "%s does not answer on port %u; "
+                               "check that its node runs and its firewall allows the port", at.host, at.port);
+        else
+                (void)snprintf(text, sizeof(text), "%s: %.200s", at.host, reason);
+        if (strcmp(reason, PEER_REASON_OTHER_KEY) == 0 && attempt->joining.pin.size == INVITE_KEY_BYTES) {
+                fail(attempt, "%s is not the node that made this code; "
+                              "use the address that \"dlockctl invite\" printed", at.host);
+        } else if (lasts || spent_ms >= patience_ms) {
+                fail(attempt, "%s", lasts ? reason : text);
+        } else if (spent_ms >= QUIET_MS && strcmp(text, attempt->waits_for) != 0) {
+                warnx("%s; trying again for up to %d s", text, (int)(patience_ms / 1000));
+                memcpy(attempt->waits_for, text, sizeof(text));
+        }
+}
+
+static void on_timer(void *context, _unused_ uint32_t events)
+{
+        struct attempt *attempt = context;
+        uint64_t now = clock_monotonic_ms();
+
+        peer_hub_tick(attempt->hub, now);
+        joining_tick(&attempt->joining, attempt->hub, now);
+        peer_hub_flush(attempt->hub);
+        loop_timer_set(attempt->timer, now + TICK_MS);
+}
+
+/* --- what comes back --- */
+
+static const char *judge(void *context, const struct peer_hello *hello, const struct link_proof *proof)
+{
+        (void)context;
+        (void)hello;
+        (void)proof;
+        return NULL;
+}
+
+/* The new node listens where this host has reached the member. A node on the same host has the loopback address of its number instead. False: it cannot
+ * listen there. */
+static bool choose_address(struct attempt *attempt, const char *local_host, const struct link_proof *proof)
+{
+        struct address address = { .kind = ADDRESS_TCP, .port = INI_PORT_PEERS };
+        struct with_code_answer *entered = attempt->entered;
+
+        entered->address[0] = 0;
+        (void)snprintf(entered->local_host, sizeof(entered->local_host), "%s", local_host);
+        (void)snprintf(address.host, sizeof(address.host), "%s", local_host);
+        if (attempt->enter->only_asks || proof->is_local || address_is_local(&address))
+                return true;
+        if (neighbour_is_there(attempt->enter->join->config_directory, &address, &entered->neighbour,
+                               entered->problem)) {
+                end(attempt, WITH_CODE_NO_ADDRESS);
+                return false;
+        }
+        (void)address_format(&address, entered->address);
+        return true;
+}
+
+/* Says which host this is, whatever key its node has. Hosts that were cloned with one machine id differ by their address. */
+static uint64_t mark_host(const char *local_host)
+{
+        static const sd_id128_t application = SD_ID128_MAKE(2f, 86, b1, 5c, 0d, e3, 47, 9a, 92, 7b, 61, 3e, c8, 04, fd, 1a);
+        char text[SD_ID128_STRING_MAX + LIMIT_HOST_BYTES + 1];
+        sd_id128_t machine = SD_ID128_NULL;
+        struct digest digest;
+        int size;
+
+        (void)sd_id128_get_machine_app_specific(application, &machine);
+        size = snprintf(text, sizeof(text), SD_ID128_FORMAT_STR "%.*s", SD_ID128_FORMAT_VAL(machine), LIMIT_HOST_BYTES, local_host);
+        tls_digest(text, (size_t)size, &digest);
+        return bytes_load_u64(digest.bytes);
+}
+
+static void on_join_up(void *context, const struct peer_hello *welcome, const char *local_host, const struct link_proof *proof)
+{
+        struct attempt *attempt = context;
+        const struct with_code *enter = attempt->enter;
+        struct node_message *request = &attempt->request;
+
+        attempt->met = true;
+        if (welcome->level < LEVEL_KEYS) {
+                fail(attempt, "%s runs an older dlock, which has no invites; upgrade it", asked(attempt).host);
+                return;
+        }
+        if (!joining_is_up(&attempt->joining, welcome) || !choose_address(attempt, local_host, proof))
+                return;
+        memcpy(attempt->entered->member, welcome->name, sizeof(welcome->name));
+        *request = (struct node_message){ .kind = NODE_ENTER, .invited = true, .key = *tls_key_digest(enter->key) };
+        request->incarnation = attempt->entered->incarnation;
+        memcpy(request->secret, enter->code.secret, sizeof(request->secret));
+        if (!enter->only_asks)
+                neighbour_followers(enter->join, welcome->cluster, request->followers);
+        if (welcome->level >= LEVEL_ENTRANCE) {
+                request->host = mark_host(local_host);
+                request->machine = host_machine();
+                request->wants_offer = enter->accepts != NULL;
+                if (enter->former)
+                        tls_vouch(enter->former, welcome->cluster, 0, &request->key, &request->voucher);
+        }
+        (void)snprintf(request->address, sizeof(request->address), "%.*s", LIMIT_ADDRESS_BYTES,
+                       attempt->entered->address);
+        joining_ask(attempt->hub, request);
+}
+
+/* Only a node that proves the leader's key may learn the secret. */
+static void check_leader(struct attempt *attempt, const struct address *member)
+{
+        struct address leader = asked(attempt);
+
+        if (attempt->joining.pin.size == 0) {
+                attempt->joining.is_chosen = false;
+                joining_fail(&attempt->joining, "the key of the leader is not known yet", false);
+        } else if (address_is_local(&leader) && attempt->entered->address[0]) {
+                fail(attempt, "the leader listens on %s only; "
+                              "set \"peers = %s\" in its leader.ini and restart its sockets",
+                     leader.host, member->host);
+        }
+}
+
+static void take_answer(struct attempt *attempt, const struct node_message *reply)
+{
+        struct with_code_answer *entered = attempt->entered;
+
+        bytes_clear(&entered->members);
+        bytes_put(&entered->members, reply->configuration, reply->configuration_size);
+        entered->reply = *reply;
+        entered->reply.configuration = NULL;
+        memcpy(entered->join, attempt->joining.at, sizeof(entered->join));
+}
+
+static void take_offer(struct attempt *attempt)
+{
+        struct node_message *request = &attempt->request;
+
+        if (!request->wants_offer) {
+                joining_fail(&attempt->joining, "it has made an offer that was not asked for", false);
+        } else if (!attempt->enter->accepts(attempt->enter->join, attempt->entered, request->name)) {
+                end(attempt, WITH_CODE_FAILED);
+        } else {
+                request->wants_offer = false;
+                request->wants_name = request->name[0];
+                joining_ask(attempt->hub, request);
+        }
+}
+
+static void on_join_message(void *context, const void *data, size_t size)
+{
+        struct attempt *attempt = context;
+        const struct address member = asked(attempt);
+        struct node_message reply;
+
+        if (!joining_read(&attempt->joining, data, size, &reply)) {
+                if (attempt->joining.is_chosen)
+                        check_leader(attempt, &member);
+        } else if (reply.join == JOIN_WELCOME || attempt->enter->only_asks) {
+                take_answer(attempt, &reply);
+                end(attempt, WITH_CODE_DONE);
+        } else if (reply.join == JOIN_OFFER) {
+                take_answer(attempt, &reply);
+                take_offer(attempt);
+        } else if (reply.join == JOIN_NAME_TAKEN && attempt->request.name[0]) {
+                fail(attempt, "a member is called %s already; set another [node] name", attempt->request.name);
+        } else if (reply.join == JOIN_REVOKED || reply.join == JOIN_COPY) {
+                end(attempt, WITH_CODE_NEW_KEY);
+        } else {
+                joining_refused(&attempt->joining, &reply, true);
+        }
+}
+
+static void on_join_down(void *context, const char *reason)
+{
+        struct attempt *attempt = context;
+
+        joining_is_down(&attempt->joining, reason);
+}
+
+/* --- life --- */
+
+/* A repeated attempt has the same key, and so the same incarnation. */
+static struct id128 incarnation_of(const struct tls_key *key)
+{
+        struct id128 incarnation;
+        struct digest digest;
+
+        tls_digest(tls_key_digest(key)->bytes, sizeof(digest.bytes), &digest);
+        memcpy(incarnation.bytes, digest.bytes, sizeof(incarnation.bytes));
+        return incarnation;
+}
+
+static int start(struct attempt *attempt)
+{
+        const struct peer_handler handler = {
+                .context = attempt, .judge = judge, .join_up = on_join_up, .join_message = on_join_message, .join_down = on_join_down };
+        const struct peer_hello self = { .incarnation = attempt->entered->incarnation, .level = RAFT_FEATURE_LEVEL, .name = "new-node" };
+        struct listen_sockets none = { 0 };
+        int r = loop_new(&attempt->loop);
+
+        if (r >= 0)
+                r = loop_add_timer(attempt->loop, on_timer, attempt, &attempt->timer);
+        if (r >= 0)
+                r = peer_hub_new(attempt->loop, &handler, &self, attempt->enter->key, &none, &attempt->hub);
+        return r;
+}
+
+enum with_code_outcome with_code_join(const struct with_code *enter, struct with_code_answer *ret_entered)
+{
+        struct attempt attempt = { .enter = enter, .entered = ret_entered, .begin = clock_monotonic_ms(), .outcome = WITH_CODE_FAILED };
+        int r;
+
+        ret_entered->incarnation = enter->incarnation ? *enter->incarnation : incarnation_of(enter->key);
+        attempt.joining = (struct joining){ .context = &attempt, .choose = choose_code_node, .failed = on_failed };
+        r = start(&attempt);
+        if (r >= 0) {
+                on_timer(&attempt, 0);
+                r = loop_run(attempt.loop);
+        }
+        if (r < 0)
+                warnx("cannot join: %s", strerror(-r));
+        (void)peer_hub_free(attempt.hub);
+        (void)loop_source_free(attempt.timer);
+        (void)loop_free(attempt.loop);
+        return attempt.outcome;
+}

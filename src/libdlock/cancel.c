@@ -1,0 +1,52 @@
+#include "libdlock/cancel.h"
+
+#include <errno.h>
+
+#include "base/clock.h"
+#include "libdlock/internal.h"
+
+void dlock_ask_once(struct dlock *dlock)
+{
+        dlock->asks_once = true;
+}
+
+bool dlock_get_doubt(const struct dlock *dlock, struct dlock_doubt *ret_doubt)
+{
+        const struct request *request = dlock->current;
+
+        if (!request || request->operation != DLOCK_OP_PREEMPT || request->answer.outcome != DLOCK_UNKNOWN)
+                return false;
+        *ret_doubt = (struct dlock_doubt){ .handle = request->handle, .seq = request->seq, .lock = request->name, .wait_ms = request->wait_ms, .ttl_ms = request->ttl_ms };
+        return true;
+}
+
+int64_t dlock_cancel(struct dlock *dlock, const struct dlock_doubt *doubt)
+{
+        struct request *request;
+        struct slot *slot;
+        int r;
+
+        if (is_forked(dlock))
+                return -ECHILD;
+        request = request_new(dlock);
+        if (!request)
+                return -ENOMEM;
+        request->operation = DLOCK_OP_PREEMPT;
+        request->name = doubt->lock;
+        request->wait_ms = doubt->wait_ms;
+        request->ttl_ms = doubt->ttl_ms;
+        request->timeout_ms = dlock->timeout_ms;
+        /* A waiter that the node still knows leaves at once. */
+        request->given_up = true;
+        request->cancelling = true;
+        request->kept = WIRE_NO;
+        r = request_enter(dlock, request, clock_boottime_ms() + request->timeout_ms);
+        if (r < 0) {
+                request_free(dlock, request);
+                return r;
+        }
+        slot = &dlock->slots[request->slot];
+        slot->handle = doubt->handle;
+        slot->seq = doubt->seq;
+        return (int64_t)request->id;
+}

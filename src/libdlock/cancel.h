@@ -1,0 +1,25 @@
+/* cancel.h - requests for a lock that ended "unknown": they may still be granted. For programs that have the library in them. */
+#pragma once
+
+#include <stdbool.h>
+
+#include "base/id128.h"
+#include "base/name.h"
+#include "dlock.h"
+
+/* Names the request to the nodes, through any handle with the same client id. */
+struct dlock_doubt {
+        struct id128 handle;
+        uint64_t seq;
+        struct lock_name lock;
+        uint64_t wait_ms;
+        uint32_t ttl_ms;
+};
+
+/* From now on, a wait that gets no place in the queue within its timeout ends. It is not sent again. */
+void dlock_ask_once(struct dlock *dlock);
+/* For the answer that dlock_next has just returned. False: it is no preempt with DLOCK_UNKNOWN. */
+bool dlock_get_doubt(const struct dlock *dlock, struct dlock_doubt *ret_doubt);
+/* Cancels that request. Returns the id of the cancel, or -errno as dlock_submit does. Its answer is DLOCK_NO: the request is not granted, and never will be;
+ * DLOCK_YES: it was granted, so release the token; DLOCK_UNKNOWN or DLOCK_UNREACHABLE: cancel again, because the doubt remains. */
+int64_t dlock_cancel(struct dlock *dlock, const struct dlock_doubt *doubt);

@@ -1,0 +1,128 @@
+#include "net/standby_thread.h"
+
+#include <pthread.h>
+#include <signal.h>
+#include <stdatomic.h>
+#include <stdbool.h>
+#include <stdint.h>
+#include <stdlib.h>
+#include <time.h>
+
+#include "base/alloc.h"
+#include "base/clock.h"
+
+/* How often it looks whether the main thread is still at the same work. */
+#define LOOK_MS 10
+/* After so many looks without any new work it sleeps until there is some. */
+#define LOOKS_IN_VAIN 100
+
+struct standby_thread {
+        void (*step)(void *context);
+        void *context;
+        pthread_t thread;
+        pthread_mutex_t mutex;               /* the stand-in has it while it takes the other's place */
+        pthread_cond_t wake;
+        uint64_t begun;                      /* so much work */
+        bool busy;                           /* the main thread is at work */
+        bool sleeps, ends;
+        atomic_bool is_done;                 /* the work: the main thread wants its place back */
+};
+
+static void wait_for_look(struct standby_thread *standby)
+{
+        uint64_t at_ms = clock_monotonic_ms() + LOOK_MS;
+        struct timespec at = { .tv_sec = (time_t)(at_ms / 1000), .tv_nsec = (long)(at_ms % 1000) * 1000000 };
+
+        (void)pthread_cond_timedwait(&standby->wake, &standby->mutex, &at);
+}
+
+static void *run(void *argument)
+{
+        struct standby_thread *standby = argument;
+        unsigned in_vain = 0;
+        uint64_t seen = 0;
+
+        (void)pthread_mutex_lock(&standby->mutex);
+        while (!standby->ends) {
+                while (standby->busy && standby->begun == seen && !standby->is_done)
+                        standby->step(standby->context);
+                in_vain = standby->begun == seen ? in_vain + 1 : 0;
+                seen = standby->begun;
+                standby->sleeps = in_vain > LOOKS_IN_VAIN;
+                if (standby->sleeps)
+                        (void)pthread_cond_wait(&standby->wake, &standby->mutex);
+                else
+                        wait_for_look(standby);
+        }
+        (void)pthread_mutex_unlock(&standby->mutex);
+        return NULL;
+}
+
+/* Signals belong to the main thread. */
+static int start_thread(struct standby_thread *standby)
+{
+        sigset_t all, before;
+        int r;
+
+        (void)sigfillset(&all);
+        (void)pthread_sigmask(SIG_SETMASK, &all, &before);
+        r = pthread_create(&standby->thread, NULL, run, standby);
+        (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
+        if (r == 0)
+                (void)pthread_setname_np(standby->thread, "stand-in");
+        return r;
+}
+
+static void done(struct standby_thread *standby)
+{
+        (void)pthread_mutex_destroy(&standby->mutex);
+        (void)pthread_cond_destroy(&standby->wake);
+        free(standby);
+}
+
+struct standby_thread *standby_thread_new(void (*step)(void *context), void *context)
+{
+        struct standby_thread *standby = alloc_zeroed(1, sizeof(*standby));
+        pthread_condattr_t attributes;
+
+        standby->step = step;
+        standby->context = context;
+        (void)pthread_mutex_init(&standby->mutex, NULL);
+        (void)pthread_condattr_init(&attributes);
+        (void)pthread_condattr_setclock(&attributes, CLOCK_MONOTONIC);
+        (void)pthread_cond_init(&standby->wake, &attributes);
+        (void)pthread_condattr_destroy(&attributes);
+        if (start_thread(standby) == 0)
+                return standby;
+        done(standby);
+        return NULL;
+}
+
+struct standby_thread *standby_thread_free(struct standby_thread *standby)
+{
+        if (!standby)
+                return NULL;
+        (void)pthread_mutex_lock(&standby->mutex);
+        standby->ends = true;
+        (void)pthread_cond_signal(&standby->wake);
+        (void)pthread_mutex_unlock(&standby->mutex);
+        (void)pthread_join(standby->thread, NULL);
+        done(standby);
+        return NULL;
+}
+
+void standby_thread_during(struct standby_thread *standby, void (*work)(void *context), void *context)
+{
+        (void)pthread_mutex_lock(&standby->mutex);
+        standby->is_done = false;
+        standby->busy = true;
+        standby->begun++;
+        if (standby->sleeps)
+                (void)pthread_cond_signal(&standby->wake);
+        (void)pthread_mutex_unlock(&standby->mutex);
+        work(context);
+        standby->is_done = true;
+        (void)pthread_mutex_lock(&standby->mutex);
+        standby->busy = false;
+        (void)pthread_mutex_unlock(&standby->mutex);
+}

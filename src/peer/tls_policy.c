@@ -1,0 +1,177 @@
+/* tls_policy.c - which links are encrypted, and whose key the other end must prove. */
+#include <errno.h>
+#include <string.h>
+
+#include "base/diag.h"
+#include "base/message.h"
+#include "net/owner.h"
+#include "net/tls.h"
+#include "peer/internal.h"
+
+/* A plain link is closed so long after an encrypted one is up: by then, both ends send on the other one. */
+#define REPLACED_MS 1000
+/* A plain link to a member whose key is known is closed after this time, even if no encrypted one is up. */
+#define EXPOSED_MS 30000
+/* A member that stops may close a link during the handshake. A program that cannot encrypt closes each one. */
+#define HANGUPS 3
+/* A member is dialled every second. */
+#define WARN_AGAIN_MS 60000
+
+#define NO_TLS "it does not answer with TLS: another program has this address, or something between the two hosts removes the encryption"
+
+static struct member *member_of(const struct peer_link *link)
+{
+        return link->node ? hub_find_member(link->hub, link->node) : NULL;
+}
+
+/* --- dialled links --- */
+
+/* How the key of the other end must begin. size 0: it is not known. */
+static struct peer_pin expected_key(const struct peer_link *link)
+{
+        const struct member *member = member_of(link);
+        struct peer_pin pin = { .size = 0 };
+
+        if (link->for_join)
+                return link->hub->join_pin;
+        if (member && !digest_is_null(&member->key)) {
+                memcpy(pin.bytes, member->key.bytes, sizeof(pin.bytes));
+                pin.size = sizeof(pin.bytes);
+        }
+        return pin;
+}
+
+static bool must_encrypt(const struct peer_link *link, bool is_local)
+{
+        return link->hub->key && (!is_local || link->hub->encrypts_all) && expected_key(link).size > 0;
+}
+
+/* One attempt: if it fails, the next one is plain again. */
+static bool take_wish(struct peer_link *link)
+{
+        struct member *member = member_of(link);
+        bool *wish = link->for_join ? &link->hub->join_wants_tls : member ? &member->wants_tls : NULL;
+        bool wants_tls = wish && *wish;
+
+        if (wish)
+                *wish = false;
+        return wants_tls;
+}
+
+void hub_begin(struct peer_link *link)
+{
+        uid_t uid;
+        bool is_local = owner_of_peer(link->stream.fd, &uid) != OWNER_REMOTE;        /* gone: not accepted yet */
+
+        if (take_wish(link) || must_encrypt(link, is_local)) {
+                link->state = LINK_SECURING;
+                stream_encrypt(&link->stream, tls_new(link->hub->key, true));
+        } else {
+                link->state = LINK_GREETING;
+                hub_greet(link, PEER_HELLO);
+        }
+}
+
+static void distrust(struct peer_link *link, const char *reason)
+{
+        struct member *member = member_of(link);
+
+        if (member && link->hub->now >= member->warn_again) {
+                diag_explained(DIAG_WARNING, MESSAGE_NOT_LINKED, "not linked to %s at %s: %s", member->name, member->address, reason);
+                member->warn_again = link->hub->now + WARN_AGAIN_MS;
+        }
+        hub_close_link(link, reason);
+}
+
+bool hub_check_key(struct peer_link *link)
+{
+        struct peer_pin pin = expected_key(link);
+
+        if (!tls_peer(link->stream.tls, &link->proof.key))
+                return true;
+        if (memcmp(pin.bytes, link->proof.key.bytes, pin.size) != 0) {
+                /* A member that has lost its disk learns by a whole handshake without a hello that its cluster is alive. */
+                if (link->node != 0)
+                        (void)stream_send(&link->stream);
+                distrust(link, PEER_REASON_OTHER_KEY);
+                return false;
+        }
+        link->state = LINK_GREETING;
+        hub_greet(link, PEER_HELLO);
+        return true;
+}
+
+void hub_handshake_failed(struct peer_link *link, int error)
+{
+        struct member *member = member_of(link);
+
+        if (error != -EPROTO && member && ++member->hangups < HANGUPS)
+                hub_close_link(link, NULL);
+        else
+                distrust(link, NO_TLS);
+}
+
+void hub_left_silently(const struct peer_link *link)
+{
+        const struct peer_hub *hub = link->hub;
+        struct digest key;
+
+        if (hub->self.node == 0 && link->stream.tls && tls_peer(link->stream.tls, &key))
+                hub->handler.met_cluster(hub->handler.context, NULL, link->host);
+}
+
+bool hub_lacks_proof(const struct peer_link *link)
+{
+        return link->dialled && !link->stream.tls && must_encrypt(link, link->proof.is_local);
+}
+
+bool hub_dial_encrypted(struct peer_link *link, const char *reason)
+{
+        struct peer_hub *hub = link->hub;
+        struct member *member = member_of(link);
+
+        if (strcmp(reason, PEER_REASON_PLAIN) != 0 || !link->dialled || link->stream.tls || !hub->key || (!member && hub->join != link))
+                return false;
+        if (hub->join == link) {
+                hub->join = NULL;            /* the attempt goes on: no report of its end */
+                hub->join_due = hub->join_wants_tls = true;
+        }
+        hub_close_link(link, NULL);
+        if (member) {
+                member->wants_tls = true;
+                member->redial_ms = hub->now;
+        }
+        return true;
+}
+
+/* --- links that are up --- */
+
+int hub_link_rank(const struct peer_link *link)
+{
+        const struct peer_hub *hub = link->hub;
+        const struct member *member = member_of(link);
+        bool is_encrypted = !digest_is_null(&link->proof.key);
+
+        if (!hub->key || !member || digest_is_null(&member->key))
+                return is_encrypted ? 2 : 1;
+        if (digest_equal(&link->proof.key, &member->key))
+                return 2;
+        return link->proof.is_local && !hub->encrypts_all ? 1 : 0;
+}
+
+bool hub_is_exposed(struct peer_hub *hub, const struct member *member)
+{
+        const struct peer_link *link = hub_link_to(hub, member->node);
+
+        return link && hub_link_rank(link) == 0;
+}
+
+void hub_limit_exposure(struct peer_link *link)
+{
+        const struct peer_link *best;
+
+        if (link->state != LINK_UP || hub_link_rank(link) > 0)
+                return;
+        best = hub_link_to(link->hub, link->node);
+        link->give_up_ms = MIN(link->give_up_ms, link->hub->now + (best && hub_link_rank(best) > 0 ? REPLACED_MS : EXPOSED_MS));
+}

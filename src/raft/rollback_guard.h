@@ -1,0 +1,38 @@
+/* rollback_guard.h - a voter that was set back to an older copy of its database (P10, P11).
+ *
+ * Raft is safe only if a voter keeps what it has acknowledged. A voter that has lost a part of it must not help to elect
+ * a leader that lacks the same part. It cannot know of the loss by itself, so the others tell it. */
+#pragma once
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "base/limits.h"
+
+struct raft;
+struct raft_message;
+
+/* The end of a log. */
+struct raft_acked {
+        uint64_t log_term, index;
+};
+
+/* The newest committed entry that the voter has acknowledged to this node. NULL: none is known. */
+const struct raft_acked *raft_acked_of(const struct raft *raft, uint64_t node);
+/* All of them, of the node in the same place of ret_nodes, or of none if that is 0. */
+void raft_all_acked(struct raft *raft, uint64_t ret_nodes[LIMIT_VOTERS], struct raft_acked ret_promises[LIMIT_VOTERS]);
+/* Before the first event: what an earlier process had in that place. */
+void raft_restore_acked(struct raft *raft, size_t place, uint64_t node, const struct raft_acked *promise);
+/* Another node remembers this of this one. */
+void raft_recall(struct raft *raft, uint64_t node, const struct raft_acked *promise);
+/* The node that has shown last that this one was set back, and what it remembers. 0: none has. */
+uint64_t raft_set_back(const struct raft *raft, struct raft_acked *ret_promise);
+
+/* Before the first event: the database is a copy, which may be an older one. */
+void raft_doubt_log(struct raft *raft);
+/* True until the node has caught up with a leader, or leads. */
+bool raft_doubts_log(const struct raft *raft);
+
+/* The message is of a leader that lacks an entry that this node knows as committed. This node must not follow it. */
+bool raft_contradicts(const struct raft *raft, const struct raft_message *message);

@@ -1,0 +1,79 @@
+/* rollback_guard.c - a leader remembers what the voters have acknowledged, and tells each one that links again (P10). */
+#include <string.h>
+
+#include "replica/internal.h"
+
+/* The row of the table "promise". Its label is the id of the cluster, because a recovery keeps the row. */
+#define KEY "acknowledged"
+#define FORMAT 1
+
+static bool all_know_it(const struct replica *replica)
+{
+        return raft_configuration_at(replica->raft, replica->applied)->level >= LEVEL_PROMISES;
+}
+
+void replica_remind(struct replica *replica, uint64_t node)
+{
+        const struct raft_acked *promise = raft_acked_of(replica->raft, node);
+
+        if (!promise)
+                return;
+        if (raft_level_of(replica->raft, node) >= LEVEL_PROMISES)
+                replica_send(replica, node, &(struct node_message){ .kind = NODE_PROMISED, .promise = *promise });
+        else if (!raft_is_linked(replica->raft, node))
+                replica->promises.is_due = all_know_it(replica);     /* its machine may be set back now */
+}
+
+bool replica_is_promises(const struct raft_record *record)
+{
+        return record->table == RAFT_TABLE_PROMISE && strcmp(record->key, KEY) == 0;
+}
+
+void replica_load_promises(struct replica *replica, const struct raft_record *record)
+{
+        struct bytes_reader reader = bytes_reader_of(record->body, record->body_size);
+
+        if (strcmp(record->label, id128_format(replica->settings.cluster, replica->promises.cluster)) != 0 ||
+            bytes_get_u8(&reader) != FORMAT)
+                return;
+        for (size_t i = 0; i < LIMIT_VOTERS && reader.left > 0; i++) {
+                uint64_t node = bytes_get_u64(&reader), log_term = bytes_get_u64(&reader), index = bytes_get_u64(&reader);
+
+                if (!reader.bad)
+                        raft_restore_acked(replica->raft, i, node, &(struct raft_acked){ log_term, index });
+        }
+        bytes_put(&replica->promises.body, record->body, record->body_size);
+}
+
+bool replica_write_promises(struct replica *replica, struct raft_record *ret_record)
+{
+        struct bytes body = { 0 }, *written = &replica->promises.body;
+        struct raft_acked promises[LIMIT_VOTERS];
+        uint64_t nodes[LIMIT_VOTERS];
+
+        replica->promises.is_due = false;
+        raft_all_acked(replica->raft, nodes, promises);
+        bytes_put_u8(&body, FORMAT);
+        for (size_t i = 0; i < LIMIT_VOTERS; i++) {
+                if (nodes[i] == 0)
+                        continue;
+                bytes_put_u64(&body, nodes[i]);
+                bytes_put_u64(&body, promises[i].log_term);
+                bytes_put_u64(&body, promises[i].index);
+        }
+        if (body.size == 1 || !all_know_it(replica) ||
+            (body.size == written->size && memcmp(body.data, written->data, body.size) == 0)) {
+                bytes_done(&body);
+                return false;
+        }
+        bytes_done(written);
+        *written = body;
+        *ret_record = (struct raft_record){
+                .table = RAFT_TABLE_PROMISE,
+                .key = KEY,
+                .label = id128_format(replica->settings.cluster, replica->promises.cluster),
+                .body = written->data,
+                .body_size = written->size,
+        };
+        return true;
+}
