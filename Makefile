@@ -156,12 +156,12 @@ $(BUILD)/dlockctl: $(DLOCKCTL_OBJECTS) $(call rooms,service report libdlock conf
 	$(call say,LD,$@)
 	$(Q)$(CC) $(ALL_CFLAGS) $(ALL_LDFLAGS) -o $@ $^ $(DLOCKCTL_LIBS)
 
-WEB_OBJECTS := $(patsubst src/%.c,$(BUILD)/obj/%.o,$(sort $(wildcard src/web/*.c)))
+WEB_OBJECTS := $(patsubst src/%.c,$(BUILD)/obj/%.o,$(call sources,web))
 $(BUILD)/dlock-web: $(WEB_OBJECTS) $(call rooms,report libdlock config net wire base)
 	$(call say,LD,$@)
 	$(Q)$(CC) $(ALL_CFLAGS) $(ALL_LDFLAGS) -o $@ $^ $(WEB_LIBS) $(SYSTEMD_LIBS) $(LIBDLOCK_LIBS)
 # The compiler does not name files that are in the program as they are (web/embed.h).
-$(BUILD)/obj/web/routes.o: src/web/openapi.json
+$(BUILD)/obj/web/api/routes.o: src/web/openapi.json
 
 $(BUILD)/libdlock.so.0: $(call rooms,libdlock config wire base) src/libdlock/libdlock.sym
 	$(call say,LD,$@)
@@ -186,8 +186,8 @@ $(BUILD)/obj/web/page.html: $(DASHBOARD:%=src/web/page/%)
 $(BUILD)/obj/web/%.sha256: $(BUILD)/obj/web/page.html
 	$(Q)sed -n '/^<$*[ >]/,/^<\/$*>/p' $< | sed '1s/.*//; $$d' | sha256sum | cut -c1-64 | tr a-f A-F \
 		| basenc --base16 -d | base64 -w0 > $@.new && test -s $@.new && mv $@.new $@
-$(BUILD)/obj/web/dashboard.o: $(addprefix $(BUILD)/obj/web/,page.html style.sha256 script.sha256)
-$(BUILD)/obj/web/dashboard.o: ALL_CFLAGS += -Wa,-I$(BUILD)/obj
+$(BUILD)/obj/web/api/dashboard.o: $(addprefix $(BUILD)/obj/web/,page.html style.sha256 script.sha256)
+$(BUILD)/obj/web/api/dashboard.o: ALL_CFLAGS += -Wa,-I$(BUILD)/obj
 
 -include tests/tests.mk packaging/packaging.mk
 

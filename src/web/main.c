@@ -11,9 +11,9 @@
 #include "base/diag.h"
 #include "net/listen.h"
 #include "net/loop.h"
-#include "web/client_id.h"
-#include "web/cluster.h"
-#include "web/routes.h"
+#include "web/api/routes.h"
+#include "web/cluster/client_id.h"
+#include "web/cluster/cluster.h"
 #include "web/settings.h"
 
 #define EXIT_USAGE 2

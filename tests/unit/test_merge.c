@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "unit/suite.h"
-#include "web/merge.h"
+#include "web/api/merge.h"
 
 static struct bytes out;
 

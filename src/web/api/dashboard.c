@@ -1,0 +1,24 @@
+/* dashboard.c - the page for people, at "/". Its files are in page/, and its data comes from the paths below /v1. */
+#include <stdio.h>
+
+#include "web/api/routes.h"
+#include "web/embed.h"
+
+/* The Makefile joins the page in the directory of the objects, and hashes its style and its script. */
+EMBED(dashboard, "web/page.html");
+EMBED(style_hash, "web/style.sha256");
+EMBED(script_hash, "web/script.sha256");
+
+void dashboard_answer(struct server_request *request)
+{
+        char policy[512];
+
+        /* The browser runs this script and nothing else, talks to this server only, and never makes HTML out of text. */
+        (void)snprintf(policy, sizeof(policy),
+                       "default-src 'none'; script-src 'sha256-%s'; style-src 'sha256-%s'; connect-src 'self'; img-src data:; base-uri 'none'; "
+                       "form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'; trusted-types 'none'",
+                       script_hash, style_hash);
+        server_set_header(request, "Content-Security-Policy", policy);
+        server_set_header(request, "Cache-Control", "no-cache");
+        server_answer_static(request, 200, "text/html; charset=utf-8", dashboard, (size_t)(dashboard_end - dashboard));
+}

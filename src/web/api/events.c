@@ -1,0 +1,123 @@
+/* events.c - changes of locks, as server-sent events. */
+#include <inttypes.h>
+#include <json-c/json.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/alloc.h"
+#include "base/clock.h"
+#include "base/parse.h"
+#include "net/loop.h"
+#include "report/json.h"
+#include "web/api/routes.h"
+#include "web/cluster/cluster.h"
+#include "web/limits.h"
+
+#define SECOND_MS 1000
+
+struct listener {
+        struct server_stream *stream;
+        struct cluster_subscription *subscription;
+        char *prefix;                        /* of the names of locks */
+        uint64_t per_second;                 /* UINT64_MAX: all changes */
+        uint64_t second_ms, sent, skipped;   /* in the second that began then */
+        struct loop_source *timer;           /* tells what was skipped; NULL: nothing is */
+};
+
+static void listener_free(void *context)
+{
+        struct listener *listener = context;
+
+        (void)cluster_unsubscribe(listener->subscription);
+        loop_source_free(listener->timer);
+        free(listener->prefix);
+        free(listener);
+}
+
+static void send_object(struct listener *listener, const char *event, uint64_t after, struct json_object *object)
+{
+        char id[24];
+
+        (void)snprintf(id, sizeof(id), "%" PRIu64, after);
+        server_stream_send(listener->stream, event, after ? id : NULL,
+                           json_object_to_json_string_ext(object, JSON_C_TO_STRING_PLAIN | JSON_C_TO_STRING_NOSLASHESCAPE));
+        (void)json_object_put(object);
+}
+
+static void tell_skipped(void *context, uint32_t events)
+{
+        struct listener *listener = context;
+        struct json_object *object;
+
+        (void)events;
+        if (listener->skipped == 0)
+                return;
+        object = json_object_new_object();
+        json_object_object_add(object, "changes", json_object_new_uint64(listener->skipped));
+        listener->skipped = 0;
+        send_object(listener, "skipped", 0, object);
+}
+
+/* False: enough was sent in this second. */
+static bool has_room(struct listener *listener)
+{
+        uint64_t now = clock_monotonic_ms();
+
+        if (now - listener->second_ms >= SECOND_MS) {
+                listener->second_ms = now;
+                listener->sent = 0;
+        }
+        if (listener->sent < listener->per_second) {
+                listener->sent++;
+                return true;
+        }
+        if (listener->skipped++ == 0)
+                loop_timer_set(listener->timer, listener->second_ms + SECOND_MS);
+        return false;
+}
+
+static void on_change(const struct dlock_change *change, void *context)
+{
+        struct listener *listener = context;
+
+        if (change->kind == DLOCK_CHANGE_ANEW)
+                send_object(listener, "anew", change->after, tool_json_change(change));
+        else if (strncmp(change->lock, listener->prefix, strlen(listener->prefix)) == 0 && has_room(listener))
+                send_object(listener, "change", change->after, tool_json_change(change));
+}
+
+static void on_skipped(uint64_t changes, void *context)
+{
+        struct listener *listener = context;
+
+        if (listener->skipped == 0)
+                loop_timer_set(listener->timer, clock_monotonic_ms() + SECOND_MS);
+        listener->skipped += changes;
+}
+
+void events_answer(struct server_request *request)
+{
+        const char *prefix = server_query(request, "prefix"), *per_second = server_query(request, "per_second"), *last = server_header(request, "Last-Event-ID");
+        struct listener *listener;
+        uint64_t number = UINT64_MAX, after = 0;
+
+        if (per_second && (!parse_u64(per_second, &number) || number == 0)) {
+                server_problem(request, 400, "bad-query", "per_second must be a number above 0.");
+                return;
+        }
+        if (!last)
+                last = server_query(request, "after");
+        (void)(last && parse_u64(last, &after));     /* otherwise it begins anew */
+        listener = alloc_zeroed(1, sizeof(*listener));
+        listener->prefix = alloc_text(prefix ? prefix : "", prefix ? strlen(prefix) : 0);
+        listener->per_second = number;
+        if (loop_add_timer(request->loop, tell_skipped, listener, &listener->timer) < 0)
+                abort();
+        listener->stream = server_stream_open(request, listener_free, listener);
+        if (!listener->stream) {
+                listener_free(listener);
+                return;
+        }
+        listener->subscription = cluster_subscribe(request->cluster, after, on_change, number <= WEB_CHANGES_PER_SECOND && !*listener->prefix ? on_skipped : NULL, listener);
+}

@@ -1,0 +1,133 @@
+/* here.c - /here/NAME tells a load balancer whether a service runs on this host, or whether it holds a lock. */
+#include <json-c/json.h>
+#include <string.h>
+
+#include "base/alloc.h"
+#include "base/parse.h"
+#include "report/json.h"
+#include "report/members.h"
+#include "report/services.h"
+#include "web/api/outcome.h"
+#include "web/api/routes.h"
+#include "web/cluster/cluster.h"
+#include "web/limits.h"
+
+#define TIMEOUT_MS 3000
+#define UNKNOWN "the state is unknown, because the node has not heard from the leader of a majority"
+
+struct question {
+        struct server_request *request;
+        struct cluster_call *call;
+        char host[LIMIT_HOST_BYTES + 1];     /* this host, as rows name it */
+};
+
+/* reason NULL: yes. Other hosts may read this answer, so it does not name the holder. */
+static void tell(struct question *question, const char *reason)
+{
+        struct json_object *object = json_object_new_object();
+
+        json_object_object_add(object, "here", json_object_new_boolean(!reason));
+        json_object_object_add(object, "reason", tool_json_text(reason));
+        server_json(question->request, reason ? 503 : 200, object);
+        free(question);
+}
+
+/* The reason of a state is not for other hosts: it may have the output of the check. */
+static const char *why_not_running(const struct dlock_answer *answer, size_t row)
+{
+        static char text[64];
+        struct service_state state;
+
+        if (!services_looks_like_hold(&answer->rows[row]))
+                return NULL;
+        services_state_of(answer, row, &state);
+        if (service_phase_serves(state.phase))
+                return NULL;
+        (void)snprintf(text, sizeof(text), "the service is %s", service_phase_name(state.phase));
+        return state.phase == SERVICE_UNKNOWN ? UNKNOWN : text;
+}
+
+static const char *why_not_here(const struct dlock_answer *answer, const char *host)
+{
+        if (answer->outcome == DLOCK_NO)
+                return services_is_stale(answer) ? UNKNOWN : "nobody holds the lock";
+        if (answer->outcome != DLOCK_YES)
+                return answer->reason;
+        for (size_t i = 0; i < answer->count; i++) {
+                const struct dlock_row *row = &answer->rows[i];
+
+                if (!*host || strcmp(row->host, host) != 0 || row->broken)
+                        continue;
+                /* A node that is cut off would report its old state for ever. */
+                if (answer->leader_age_ms < 0 || answer->leader_age_ms >= (row->ttl_ms ? row->ttl_ms : WEB_TTL_MS))
+                        return UNKNOWN;
+                return why_not_running(answer, i);
+        }
+        return services_is_stale(answer) ? UNKNOWN : "another host holds the lock, or gets it next";
+}
+
+static void show(struct question *question, const char *lock, cluster_handler handler)
+{
+        const struct dlock_request request = { .operation = DLOCK_OP_SHOW, .lock = lock, .timeout_ms = TIMEOUT_MS };
+        int r = cluster_ask(question->request->cluster, NULL, &request, handler, question, &question->call);
+
+        if (r < 0) {
+                outcome_failed(question->request, r);
+                free(question);
+        }
+}
+
+/* The service my-app has the lock my/app. If that is free, the name may be the name of a lock. */
+static void on_holders(const struct dlock_answer *answer, void *context)
+{
+        struct question *question = context;
+
+        if (answer->outcome == DLOCK_NO && strcmp(answer->lock, question->request->name) != 0)
+                show(question, question->request->name, on_holders);
+        else
+                tell(question, why_not_here(answer, question->host));
+}
+
+/* A guest gives its own name as the host of its users (K4). Every other host has its host name. */
+static void on_view(const struct cluster_view *view, void *context)
+{
+        struct question *question = context;
+        const struct dlock_status *status = view->status->status;
+        const struct member *node = status ? members_find(view->members, status->node) : NULL;
+        const char *name = question->request->name;
+        char lock[DLOCK_NAME_MAX + 1];
+        struct address server;
+
+        if (!status) {
+                tell(question, view->status->reason);
+                return;
+        }
+        if (node && node->link.guest && address_parse(view->status->server, 0, &server) && address_is_local(&server))
+                (void)snprintf(question->host, sizeof(question->host), "%s", status->node);
+        else
+                (void)gethostname(question->host, sizeof(question->host) - 1);
+        show(question, services_lock_of(name, lock) ? lock : name, on_holders);
+}
+
+static void on_gone(_unused_ struct server_request *request, void *context)
+{
+        struct question *question = context;
+
+        (void)cluster_forget(question->call);
+        free(question);
+}
+
+void here_answer(struct server_request *request)
+{
+        struct question *question = alloc_zeroed(1, sizeof(*question));
+        int r = cluster_look(request->cluster, on_view, question, &question->call);
+
+        if (r < 0) {
+                outcome_failed(request, r);
+                free(question);
+                return;
+        }
+        question->request = request;
+        request->gone = on_gone;
+        request->context = question;
+}

@@ -1,0 +1,199 @@
+#include "web/api/holding.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/alloc.h"
+#include "base/cleanup.h"
+#include "base/text.h"
+#include "web/api/outcome.h"
+
+static LIST_HEAD(, holding) holdings;
+
+static bool overlap(const struct holding *a, const struct holding *b)
+{
+        return a != b && a->is_same && a->is_same == b->is_same && a->uid == b->uid && a->is_same(a, b);
+}
+
+/* Another equal request, or NULL. unanswered: only one whose client waits. */
+static struct holding *find_same(const struct holding *holding, bool unanswered)
+{
+        struct holding *other;
+
+        LIST_FOREACH(other, &holdings, link)
+                if (overlap(holding, other) && (other->request || !unanswered))
+                        break;
+        return other;
+}
+
+/* A request that waited for the one that has ended, and for no other. */
+static struct holding *find_next(const struct holding *ended)
+{
+        struct holding *next;
+
+        LIST_FOREACH(next, &holdings, link)
+                if (next->start && overlap(ended, next) && !find_same(next, false))
+                        break;
+        return next;
+}
+
+void holding_free(struct holding *holding)
+{
+        struct holding *next;
+
+        LIST_REMOVE(holding, link);
+        while ((next = find_next(holding)))
+                TAKE_POINTER(next->start)(next);
+        free(holding);
+}
+
+void holding_refuse(struct holding *holding, unsigned status, const char *kind, const char *detail)
+{
+        server_problem(holding->request, status, kind, detail);
+        holding_free(holding);
+}
+
+void holding_fail(struct holding *holding, const struct dlock_answer *answer)
+{
+        outcome_answer(holding->request, answer);
+        holding_free(holding);
+}
+
+/* Nobody waits for the answer any more. */
+static void drop(_unused_ struct server_request *request, void *context)
+{
+        struct holding *holding = context;
+
+        holding->request = NULL;
+        if (holding->acquires) {
+                cluster_end_wait(holding->call);
+        } else {
+                (void)cluster_forget(holding->call);
+                holding_free(holding);
+        }
+}
+
+struct holding *holding_new(struct server_request *request, const char *prefix)
+{
+        struct holding *holding = alloc_zeroed(1, sizeof(*holding));
+
+        holding->request = request;
+        holding->cluster = request->cluster;
+        holding->uid = request->uid;
+        holding->lock = holding->locks[holding->lock_count++];
+        (void)snprintf(holding->lock, sizeof(holding->locks[0]), "%s%s", prefix, request->name);
+        request->gone = drop;
+        request->context = holding;
+        LIST_INSERT_HEAD(&holdings, holding, link);
+        return holding;
+}
+
+void holding_ask(struct holding *holding, const char *client, const struct dlock_request *question,
+                 cluster_handler handler)
+{
+        int r = cluster_ask(holding->cluster, client, question, handler, holding, &holding->call);
+
+        if (r == 0)
+                return;
+        if (holding->request)
+                outcome_failed(holding->request, r);
+        holding_free(holding);
+}
+
+void holding_take_turn(struct holding *holding, void (*start)(struct holding *holding))
+{
+        struct holding *earlier;
+
+        /* The client of an earlier request may be gone without a word. */
+        while ((earlier = find_same(holding, true))) {
+                outcome_answer_later(earlier->request, "busy", "The same request has come again.");
+                drop(NULL, earlier);
+        }
+        if (find_same(holding, false))
+                holding->start = start;
+        else
+                start(holding);
+}
+
+bool holding_has_left(struct holding *holding)
+{
+        if (holding->request && server_has_left(holding->request))
+                server_problem(TAKE_POINTER(holding->request), 503, "busy",
+                               "The client closed its connection before the answer.");
+        return !holding->request;
+}
+
+static void on_undone(bool is_undone, void *context)
+{
+        struct holding *holding = context, *next;
+
+        /* The next request cannot wait for ever. */
+        while (!is_undone && (next = find_same(holding, true)) && next->start) {
+                outcome_answer_later(next->request, "unknown",
+                                     "The cluster cannot tell yet whether an earlier request got the lock.");
+                holding_free(next);
+        }
+        if (is_undone)
+                holding_free(holding);
+}
+
+static void list_names(const struct holding *holding, const char *names[DLOCK_LOCKS_MAX + 1])
+{
+        for (size_t i = 0; i <= holding->lock_count; i++)
+                names[i] = i < holding->lock_count ? holding->locks[i] : NULL;
+}
+
+void holding_undo(struct holding *holding, uint64_t token)
+{
+        const char *names[DLOCK_LOCKS_MAX + 1];
+
+        holding->request = NULL;
+        list_names(holding, names);
+        cluster_undo(holding->cluster, holding->client, names, token, on_undone, holding);
+}
+
+/* The answer has only the first lock, and the rule may be that of another. */
+static void refuse_by_rule(struct holding *holding, const struct dlock_answer *answer)
+{
+        char detail[(DLOCK_LOCKS_MAX + 2) * (DLOCK_NAME_MAX + 2)] = "";
+
+        for (size_t i = 0; i < holding->lock_count; i++)
+                text_add(detail, sizeof(detail), "%s%s", i > 0 ? ", " : "", holding->locks[i]);
+        text_add(detail, sizeof(detail), ": refused: %s", answer->reason);
+        holding_refuse(holding, 403, "refused", detail);
+}
+
+static void on_acquired(const struct dlock_answer *answer, void *context)
+{
+        struct holding *holding = context;
+
+        if (holding_has_left(holding)) {
+                holding_undo(holding, answer->outcome == DLOCK_YES ? answer->token : 0);
+        } else if (DLOCK_IS_FORBIDDEN(answer)) {
+                refuse_by_rule(holding, answer);
+        } else if (answer->outcome == DLOCK_REJECTED && client_id_randomize(holding->client)) {
+                holding_acquire(holding);
+        } else if (answer->outcome == DLOCK_YES || answer->outcome == DLOCK_NO) {
+                holding->decided(answer, holding);
+        } else if (answer->outcome == DLOCK_UNKNOWN) {
+                outcome_answer(holding->request, answer);
+                holding_undo(holding, 0);
+        } else {
+                holding_fail(holding, answer);
+        }
+}
+
+void holding_acquire(struct holding *holding)
+{
+        const char *names[DLOCK_LOCKS_MAX + 1];
+        const struct dlock_request question = {
+                .operation = DLOCK_OP_PREEMPT, .lock = holding->lock, .ttl_ms = (uint32_t)holding->ttl_ms,
+                .wait_ms = holding->wait_ms, .lock_delay_ms = (uint32_t)holding->lock_delay_ms, .slots = holding->slots,
+                .note = *holding->note ? holding->note : NULL,
+                .further = names + 1, .further_count = holding->lock_count - 1,
+        };
+
+        list_names(holding, names);
+        holding->acquires = true;
+        holding_ask(holding, holding->client, &question, on_acquired);
+}

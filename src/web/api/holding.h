@@ -1,0 +1,51 @@
+/* holding.h - an HTTP request that acquires, renews or releases locks, while the cluster is asked.
+ *
+ * The client may leave at any time. A lock that it was not told of is released again (undo.c).
+ * The client may also send its request again. Equal requests take turns, so that each sees the result of the last.
+ * holds.c and terraform.c add their own steps and statuses. Each step ends with one call of a function below. */
+#pragma once
+
+#include <sys/queue.h>
+
+#include "web/cluster/client_id.h"
+#include "web/cluster/cluster.h"
+#include "web/http/server.h"
+
+struct holding {
+        LIST_ENTRY(holding) link;
+        struct server_request *request;      /* NULL: the client has left, or has its answer */
+        struct cluster *cluster;
+        struct cluster_call *call;           /* the open question */
+        char locks[DLOCK_LOCKS_MAX][DLOCK_NAME_MAX + 2];     /* that of the path, which may be too long; then others */
+        char *lock;                          /* the first of them */
+        size_t lock_count, checked_count;
+        uid_t uid;
+        char client[DLOCK_CLIENT_MAX + 1], holder[CLIENT_ID_HOLDER_MAX + 1], note[DLOCK_NOTE_MAX + 1];
+        uint64_t ttl_ms, wait_ms, lock_delay_ms, token;
+        uint32_t slots;
+        bool releases, releases_all;         /* the lock; all locks of its grant */
+        bool acquires;                       /* it may get the lock, so it goes on after the client has left */
+        cluster_handler decided;             /* gets the yes or no of holding_acquire while the client waits */
+        bool (*is_same)(const struct holding *a, const struct holding *b);
+        void (*start)(struct holding *holding);      /* NULL, unless it waits for its turn */
+};
+
+/* For the lock with the name of the request after prefix. */
+struct holding *holding_new(struct server_request *request, const char *prefix);
+/* Call it after the answer. It starts a request that waits for its turn. */
+void holding_free(struct holding *holding);
+/* Both answer and free: with a problem, or with an outcome that is neither yes nor no. */
+void holding_refuse(struct holding *holding, unsigned status, const char *kind, const char *detail);
+void holding_fail(struct holding *holding, const struct dlock_answer *answer);
+
+/* As cluster_ask, with the holding as context. If the request cannot be submitted, it answers and frees. */
+void holding_ask(struct holding *holding, const char *client, const struct dlock_request *question,
+                 cluster_handler handler);
+/* Ends earlier requests of the user that is_same finds equal, and calls start when all of them are undone. */
+void holding_take_turn(struct holding *holding, void (*start)(struct holding *holding));
+/* Asks for the locks. It handles every end but those for decided. */
+void holding_acquire(struct holding *holding);
+/* Call it before you tell the client of a grant. True: request is NULL now. */
+bool holding_has_left(struct holding *holding);
+/* Releases the grant with this token, and frees. With 0, it cancels the request whose answer is being handled. */
+void holding_undo(struct holding *holding, uint64_t token);

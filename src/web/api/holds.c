@@ -1,0 +1,310 @@
+/* holds.c - acquires, renews and releases locks.
+ *
+ * A hold is known by its token. Its client id says whose it is, so this program need not remember anything, and may
+ * end at any time. */
+#include <json-c/json.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/cleanup.h"
+#include "base/clock.h"
+#include "base/parse.h"
+#include "report/json.h"
+#include "web/api/holding.h"
+#include "web/api/routes.h"
+#include "web/http/body.h"
+#include "web/limits.h"
+
+/* --- answers --- */
+
+static void answer_held(struct holding *holding, unsigned status, const struct dlock_answer *answer, uint64_t token)
+{
+        struct json_object *object = json_object_new_object();
+        uint64_t now = clock_boottime_ms();
+
+        json_object_object_add(object, "lock", json_object_new_string(holding->lock));
+        if (holding->lock_count > 1) {
+                struct json_object *locks = json_object_new_array();
+
+                for (size_t i = 0; i < holding->lock_count; i++)
+                        (void)json_object_array_add(locks, json_object_new_string(holding->locks[i]));
+                json_object_object_add(object, "locks", locks);
+        }
+        json_object_object_add(object, "owner", json_object_new_string(holding->client));
+        json_object_object_add(object, "token", json_object_new_uint64(token));
+        json_object_object_add(object, "ttl_ms", json_object_new_uint64(answer->ttl_ms));
+        json_object_object_add(object, "expires_ms", json_object_new_uint64(answer->deadline_ms > now ? answer->deadline_ms - now : 0));
+        server_json(holding->request, status, object);
+        holding_free(holding);
+}
+
+static void answer_taken(struct holding *holding, const struct dlock_answer *answer, const char *detail)
+{
+        struct json_object *fields = json_object_new_object();
+
+        json_object_object_add(fields, "lock", json_object_new_string(answer->lock));
+        json_object_object_add(fields, "owner", tool_json_text(answer->owner));
+        json_object_object_add(fields, "token", tool_json_token(answer->token));
+        json_object_object_add(fields, "free_in_ms", tool_json_token(answer->free_in_ms));
+        server_problem_with(holding->request, 409, "held", *detail ? detail : "Another client holds the lock.", fields);
+        holding_free(holding);
+}
+
+/* A holder that asked for its lock again has just lost it, and gets it anew if it is free. */
+static void end_lost(struct holding *holding)
+{
+        if (holding->ttl_ms > 0)
+                holding_acquire(holding);
+        else
+                holding_refuse(holding, 404, "not-held", "Nobody holds the lock under this token any more.");
+}
+
+/* --- renew and release: first find the hold --- */
+
+static void on_renewed(const struct dlock_answer *answer, void *context)
+{
+        struct holding *holding = context;
+
+        /* A hold of another user, who took the client id, is refused. */
+        if (answer->outcome == DLOCK_NO || (answer->outcome == DLOCK_REJECTED && holding->ttl_ms > 0))
+                end_lost(holding);
+        else if (answer->outcome == DLOCK_YES)
+                answer_held(holding, 200, answer, holding->token);
+        else
+                holding_fail(holding, answer);
+}
+
+static void on_released(const struct dlock_answer *answer, void *context)
+{
+        struct holding *holding = context;
+
+        if (answer->outcome == DLOCK_NO) {
+                end_lost(holding);
+        } else if (answer->outcome == DLOCK_YES) {
+                server_answer(holding->request, 204, "application/json", "", 0);
+                holding_free(holding);
+        } else {
+                holding_fail(holding, answer);
+        }
+}
+
+static void use_hold(struct holding *holding, const struct dlock_row *row)
+{
+        const struct dlock_request renewal = { .operation = DLOCK_OP_RENEW, .session = row->session, .ttl_ms = row->ttl_ms };
+        const struct dlock_request release = { .operation = DLOCK_OP_RELEASE, .lock = holding->lock, .token = holding->token };
+        const struct dlock_request close = { .operation = DLOCK_OP_CLOSE, .session = row->session };
+
+        (void)snprintf(holding->client, sizeof(holding->client), "%s", row->owner);
+        if (!client_id_is_of_user(holding->uid, row->owner))
+                holding_refuse(holding, 403, "not-yours",
+                               "This user does not hold the lock through dlock-web on this host.");
+        else if (holding->releases)
+                holding_ask(holding, holding->client, holding->releases_all && row->lease ? &close : &release,
+                            on_released);
+        else if (row->session == 0 && holding->ttl_ms > 0)
+                holding_acquire(holding);    /* in vain: it is held, but not by this holder, who always has a lease */
+        else if (row->session == 0)
+                holding_refuse(holding, 409, "no-lease",
+                               "The lock is held until it is released, so there is nothing to renew.");
+        else
+                holding_ask(holding, holding->client, &renewal, on_renewed);
+}
+
+static void on_found(const struct dlock_answer *answer, void *context)
+{
+        struct holding *holding = context;
+
+        if (answer->outcome == DLOCK_YES && answer->count > 0 && answer->rows->token == holding->token)
+                use_hold(holding, answer->rows);
+        else if (answer->outcome == DLOCK_YES || answer->outcome == DLOCK_NO)
+                end_lost(holding);
+        else
+                holding_fail(holding, answer);
+}
+
+static void find_hold(struct holding *holding)
+{
+        const struct dlock_request question = { .operation = DLOCK_OP_SHOW, .lock = holding->lock, .after_token = holding->token - 1, .consistent = 1 };
+
+        holding_ask(holding, NULL, &question, on_found);
+}
+
+void holds_renew(struct server_request *request)
+{
+        struct holding *holding;
+        uint64_t token = 0;
+        static const struct value fields[] = {
+                { "token", VALUE_NUMBER, .size = sizeof(token), 1, LIMIT_TOKEN },
+                { 0 },
+        };
+
+        if (!body_read(request, fields, &token))
+                return;
+        if (token == 0) {
+                server_problem(request, 400, "bad-field", "The body must have the token of the lock.");
+                return;
+        }
+        holding = holding_new(request, "");
+        holding->token = token;
+        find_hold(holding);
+}
+
+void holds_release(struct server_request *request)
+{
+        const char *text = server_query(request, "token"), *all = server_query(request, "all");
+        bool releases_all = false;
+        struct holding *holding;
+        uint64_t token = 0;
+
+        if (!text || !parse_u64(text, &token) || token == 0) {
+                server_problem(request, 400, "bad-field", "The address must end with ?token= and the token of the lock.");
+                return;
+        }
+        if (all && !parse_bool(all, &releases_all)) {
+                server_problem(request, 400, "bad-query", "all must be 1 or 0.");
+                return;
+        }
+        holding = holding_new(request, "");
+        holding->token = token;
+        holding->releases = true;
+        holding->releases_all = releases_all;
+        find_hold(holding);
+}
+
+/* --- acquire --- */
+
+/* Asks who holds the next of its locks. */
+static void check_next(struct holding *holding, cluster_handler handler)
+{
+        const struct dlock_request question = { .operation = DLOCK_OP_CHECK,
+                                                .lock = holding->locks[holding->checked_count++],
+                                                .consistent = 1 };
+
+        holding_ask(holding, holding->client, &question, handler);
+}
+
+/* The refusal of several locks does not say which one is held. */
+static void on_suspect(const struct dlock_answer *answer, void *context)
+{
+        struct holding *holding = context;
+        bool is_free = !answer->owner && answer->free_in_ms == 0;
+
+        if (is_free && answer->outcome == DLOCK_NO && holding->checked_count < holding->lock_count)
+                check_next(holding, on_suspect);
+        else if (is_free)
+                holding_refuse(holding, 409, "held", "Another client held one of the locks, or waits for it.");
+        else
+                answer_taken(holding, answer, answer->owner ? "" : "The lock is in its lock-delay.");
+}
+
+static void on_decided(const struct dlock_answer *answer, void *context)
+{
+        struct holding *holding = context;
+
+        if (answer->outcome == DLOCK_YES) {
+                answer_held(holding, 201, answer, answer->token);
+        } else if (answer->owner && holding->lock_count > 1) {
+                holding->acquires = false;
+                holding->checked_count = 0;
+                check_next(holding, on_suspect);
+        } else {
+                answer_taken(holding, answer, answer->reason);
+        }
+}
+
+/* A holder that sends its request again gets the locks that it already has, renewed. They must be of one grant. */
+static void on_checked(const struct dlock_answer *answer, void *context)
+{
+        struct holding *holding = context;
+        bool is_own = answer->outcome == DLOCK_YES && answer->owner && client_id_matches(answer->owner, holding->client);
+        uint64_t token = is_own ? answer->token : 0, before = holding->token;
+
+        holding->token = token;
+        if (answer->outcome != DLOCK_YES && answer->outcome != DLOCK_NO)
+                holding_fail(holding, answer);
+        else if (holding->checked_count > 1 && token != before)
+                holding_refuse(holding, 409, "held",
+                               "This holder has some of these locks from another request. Release them first.");
+        else if (holding->checked_count < holding->lock_count)
+                check_next(holding, on_checked);
+        else if (is_own)
+                find_hold(holding);
+        else
+                holding_acquire(holding);
+}
+
+static void check(struct holding *holding)
+{
+        check_next(holding, on_checked);
+}
+
+static bool has_lock(const struct holding *holding, const char *name)
+{
+        for (size_t i = 0; i < holding->lock_count; i++)
+                if (strcmp(holding->locks[i], name) == 0)
+                        return true;
+        return false;
+}
+
+/* The same holder wants one of the locks again. */
+static bool is_same(const struct holding *a, const struct holding *b)
+{
+        if (!*a->holder || strcmp(a->holder, b->holder) != 0)
+                return false;
+        for (size_t i = 0; i < a->lock_count; i++)
+                if (has_lock(b, a->locks[i]))
+                        return true;
+        return false;
+}
+
+static bool take_shared(const char *text, void *target)
+{
+        ((struct holding *)target)->slots = DLOCK_SHARED;
+        return strcmp(text, "shared") == 0;
+}
+
+static bool take_lock(const char *name, void *target)
+{
+        struct holding *holding = target;
+
+        if (holding->lock_count == DLOCK_LOCKS_MAX || !*name || strlen(name) > DLOCK_NAME_MAX ||
+            has_lock(holding, name))
+                return false;
+        (void)snprintf(holding->locks[holding->lock_count++], sizeof(holding->locks[0]), "%s", name);
+        return true;
+}
+
+#define IN(member) VALUE_IN(struct holding, member)
+
+void holds_acquire(struct server_request *request)
+{
+        static const struct value fields[] = {
+                { "holder", VALUE_TEXT, IN(holder), 0, CLIENT_ID_HOLDER_MAX },
+                { "ttl_ms", VALUE_NUMBER, IN(ttl_ms), DLOCK_TTL_MIN, DLOCK_TTL_MAX },
+                { "wait_ms", VALUE_NUMBER, IN(wait_ms), 0, WEB_WAIT_MS_MAX },
+                { "lock_delay_ms", VALUE_NUMBER, IN(lock_delay_ms), 0, DLOCK_LOCK_DELAY_MAX },
+                { "slots", VALUE_NUMBER, IN(slots), 1, DLOCK_SLOTS_MAX,
+                  "a number from 1 to " TEXT_OF(DLOCK_SLOTS_MAX) ", or \"shared\"", .parse = take_shared },
+                { "also", VALUE_LIST, .parse = take_lock,
+                  .expected = "a list of up to 7 other locks, each named once with 1 to 255 bytes" },
+                { "note", VALUE_TEXT, IN(note), 0, DLOCK_NOTE_MAX },
+                { 0 },
+        };
+        struct holding *holding = holding_new(request, "");
+
+        holding->ttl_ms = WEB_TTL_MS;
+        if (!body_read(request, fields, holding)) {
+                holding_free(holding);
+                return;
+        }
+        (void)client_id_of_holder(request->uid, holding->holder, holding->client);
+        holding->decided = on_decided;
+        holding->is_same = is_same;
+        if (*holding->holder && !client_id_is_holder_name(holding->holder))
+                holding_refuse(holding, 400, "bad-field",
+                               "holder must have up to 40 letters, digits, '.', '_' and '-'.");
+        else if (holding->lock_count > 1 && holding->slots > 1)
+                holding_refuse(holding, 400, "bad-field", "slots is for a single lock: leave out slots or also.");
+        else
+                holding_take_turn(holding, *holding->holder ? check : holding_acquire);
+}

@@ -1,0 +1,190 @@
+#include "web/api/jobs.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/cleanup.h"
+#include "base/parse.h"
+#include "report/jobs_json.h"
+#include "web/api/merge.h"
+#include "web/api/outcome.h"
+#include "web/cluster/cluster.h"
+#include "web/cluster/job_list.h"
+
+/* The most jobs in an answer, at 4 KiB each. It also limits the metrics: Prometheus keeps each name for weeks. */
+#define JOBS_MAX 1000
+
+static void put_text(struct bytes *out, const char *text)
+{
+        bytes_put(out, text, strlen(text));
+}
+
+/* --- /v1/jobs --- */
+
+struct query {
+        const char *after;
+        uint64_t limit;
+        bool only_late;
+};
+
+/* Returns NULL, or what is wrong. */
+static const char *read_query(const struct server_request *request, struct query *ret_query)
+{
+        const char *after = server_query(request, "after"), *limit = server_query(request, "limit"),
+                   *late = server_query(request, "late");
+
+        *ret_query = (struct query){ .after = after ? after : "", .limit = JOBS_MAX };
+        if (late && !parse_bool(late, &ret_query->only_late))
+                return "late must be 1 or 0.";
+        if (limit && (!parse_u64(limit, &ret_query->limit) || ret_query->limit == 0 || ret_query->limit > JOBS_MAX))
+                return "limit must be a number from 1 to 1000.";
+        return NULL;
+}
+
+/* Takes the object over. As objects of json-c, the jobs of an answer would take several times the memory. */
+static void put_json(struct bytes *out, const char *before, struct json_object *object)
+{
+        put_text(out, before);
+        put_text(out, json_object_to_json_string_ext(object, JSON_C_TO_STRING_PLAIN | JSON_C_TO_STRING_NOSLASHESCAPE));
+        (void)json_object_put(object);
+}
+
+static void put_page(struct bytes *out, const char *text, const struct query *query)
+{
+        char last[LIMIT_LOCK_NAME_BYTES + 1] = "";
+        uint64_t all = 0, late = 0, found = 0;
+        struct job job;
+
+        put_text(out, "{\"jobs\":[");
+        while (jobs_next(&text, &job)) {
+                all++;
+                late += job.late;
+                if ((query->only_late && !job.late) || strcmp(job.name, query->after) <= 0 || ++found > query->limit)
+                        continue;
+                put_json(out, found > 1 ? "," : "", jobs_json(&job));
+                memcpy(last, job.name, sizeof(last));
+        }
+        put_json(out, "],\"next\":", tool_json_text(found > query->limit ? last : NULL));
+        put_json(out, ",\"count\":", json_object_new_uint64(all));
+        put_json(out, ",\"late_count\":", json_object_new_uint64(late));
+        put_text(out, "}\n");
+}
+
+static void on_list(const struct dlock_answer *answer, const char *text, void *context)
+{
+        struct server_request *request = context;
+        struct bytes out = { 0 };
+        struct query query;
+
+        if (answer->outcome != DLOCK_YES) {
+                outcome_answer(request, answer);
+                return;
+        }
+        (void)read_query(request, &query);
+        put_page(&out, text, &query);
+        server_answer(request, 200, "application/json", out.data, out.size);
+        bytes_done(&out);
+}
+
+static void on_list_gone(_unused_ struct server_request *request, void *context)
+{
+        (void)job_list_forget(context);
+}
+
+void jobs_list(struct server_request *request)
+{
+        struct job_list_wish *wish;
+        struct query query;
+        const char *problem = read_query(request, &query);
+        int r;
+
+        if (problem) {
+                server_problem(request, 400, "bad-query", problem);
+                return;
+        }
+        r = job_list_ask(request->cluster, on_list, request, &wish);
+        if (r < 0) {
+                outcome_failed(request, r);
+                return;
+        }
+        request->gone = on_list_gone;
+        request->context = wish;
+}
+
+/* --- /v1/jobs/NAME --- */
+
+static void on_job(const struct dlock_answer *answer, void *context)
+{
+        const char *text = answer->data ? answer->data : "";
+        struct job job;
+
+        if (answer->outcome != DLOCK_YES && answer->outcome != DLOCK_NO)
+                outcome_answer(context, answer);
+        else if (jobs_next(&text, &job))
+                server_json(context, 200, jobs_json(&job));
+        else
+                server_problem(context, 404, "not-found", "No run of such a job is known.");
+}
+
+void jobs_show(struct server_request *request)
+{
+        const struct dlock_request question = jobs_request(request->name, NULL);
+
+        outcome_ask(request, &question, on_job);
+}
+
+/* --- metrics --- */
+
+struct samples {
+        struct bytes late, success, duration;
+        size_t count;                        /* of jobs, also of those that are left out */
+};
+
+static void put_seconds(struct bytes *out, const char *metric, const char *job, uint64_t ms)
+{
+        merge_put_sample(out, metric, job, "%" PRIu64 ".%03" PRIu64, ms / 1000, ms % 1000);
+}
+
+static void add_samples(struct samples *samples, const struct job *job)
+{
+        size_t ended = job->runs[0].result == JOB_RUNS;
+
+        if (++samples->count > JOBS_MAX)
+                return;
+        merge_put_sample(&samples->late, "dlock_job_late", job->name, "%d", job->late);
+        if (job->succeeded_wall_ms > 0)
+                put_seconds(&samples->success, "dlock_job_last_success_timestamp_seconds", job->name,
+                            job->succeeded_wall_ms);
+        if (ended < job->run_count && job->runs[ended].took_ms >= 0)
+                put_seconds(&samples->duration, "dlock_job_last_duration_seconds", job->name,
+                            (uint64_t)job->runs[ended].took_ms);
+}
+
+/* If there are too many jobs, late ones come first, and then those that can become late. */
+static int rank_of(const struct job *job)
+{
+        return !job->late + (job->expect_ms == 0);
+}
+
+void jobs_put_metrics(struct bytes *out, const char *text, bool is_whole)
+{
+        struct samples samples = { 0 };
+        struct job job;
+
+        for (int rank = 0; rank <= 2; rank++)
+                for (const char *rest = text; samples.count <= JOBS_MAX && jobs_next(&rest, &job);)
+                        if (rank_of(&job) == rank)
+                                add_samples(&samples, &job);
+        merge_put_metric(out, "dlock_job_late", " 1 if the job has had no success for 9/8 of its --every.",
+                         &samples.late);
+        merge_put_metric(out, "dlock_job_last_success_timestamp_seconds", " When the last successful run ended.",
+                         &samples.success);
+        merge_put_metric(out, "dlock_job_last_duration_seconds", " How long the last run that has ended took.",
+                         &samples.duration);
+        merge_put_metric(out, "dlock_jobs_left_out", " 1 if some jobs are missing here.", &(const struct bytes){ 0 });
+        put_text(out, is_whole && samples.count <= JOBS_MAX ? "dlock_jobs_left_out 0\n" : "dlock_jobs_left_out 1\n");
+        bytes_done(&samples.late);
+        bytes_done(&samples.success);
+        bytes_done(&samples.duration);
+}

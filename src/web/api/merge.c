@@ -1,0 +1,172 @@
+#include "web/api/merge.h"
+
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/cleanup.h"
+
+#define HELP "# HELP "
+
+static void put_text(struct bytes *out, const char *text)
+{
+        bytes_put(out, text, strlen(text));
+}
+
+/* --- several nodes --- */
+
+/* A metric in the text of a node. */
+struct metric {
+        const char *name;                    /* in its line of help, which comes first */
+        const char *samples, *end;
+};
+
+static const char *next_line(const char *text)
+{
+        text += strcspn(text, "\n");
+        return *text ? text + 1 : text;
+}
+
+/* Reads the metric at *text, or the next one, and moves *text behind it. False: there is none any more. */
+static bool next_metric(const char **text, struct metric *ret_metric)
+{
+        const char *begin = strstr(*text, HELP), *next;
+
+        if (!begin)
+                return false;
+        next = strstr(begin + strlen(HELP), "\n" HELP);
+        ret_metric->end = next ? next + 1 : begin + strlen(begin);
+        ret_metric->name = begin + strlen(HELP);
+        ret_metric->samples = begin;
+        while (ret_metric->samples < ret_metric->end && *ret_metric->samples == '#')
+                ret_metric->samples = next_line(ret_metric->samples);
+        *text = ret_metric->end;
+        return true;
+}
+
+static bool is_same(const struct metric *a, const struct metric *b)
+{
+        size_t size = strcspn(a->name, " \n");
+
+        return size == strcspn(b->name, " \n") && memcmp(a->name, b->name, size) == 0;
+}
+
+static bool find_metric(const char *text, const struct metric *wanted, struct metric *ret_metric)
+{
+        while (next_metric(&text, ret_metric))
+                if (is_same(ret_metric, wanted))
+                        return true;
+        return false;
+}
+
+static bool is_in_one_of(const char *const texts[], size_t count, const struct metric *wanted)
+{
+        struct metric found;
+
+        for (size_t i = 0; i < count; i++)
+                if (find_metric(texts[i], wanted, &found))
+                        return true;
+        return false;
+}
+
+void merge_texts(struct bytes *out, const char *const texts[], size_t count)
+{
+        struct metric metric, other;
+
+        for (size_t i = 0; i < count; i++) {
+                const char *text = texts[i];
+
+                while (next_metric(&text, &metric)) {
+                        const char *begin = metric.name - strlen(HELP);
+
+                        if (is_in_one_of(texts, i, &metric))
+                                continue;
+                        bytes_put(out, begin, (size_t)(metric.end - begin));
+                        for (size_t k = i + 1; k < count; k++)
+                                if (find_metric(texts[k], &metric, &other))
+                                        bytes_put(out, other.samples, (size_t)(other.end - other.samples));
+                }
+        }
+}
+
+/* --- locks --- */
+
+void merge_put_value(struct bytes *out, const char *text)
+{
+        put_text(out, "\"");
+        for (; *text; text++)
+                switch (*text) {
+                case '\\':
+                        put_text(out, "\\\\");
+                        break;
+                case '"':
+                        put_text(out, "\\\"");
+                        break;
+                case '\n':
+                        put_text(out, "\\n");
+                        break;
+                default:
+                        bytes_put(out, text, 1);
+                }
+        put_text(out, "\"");
+}
+
+void merge_put_sample(struct bytes *out, const char *metric, const char *lock, const char *format, ...)
+{
+        char value[48];
+        va_list values;
+
+        va_start(values, format);
+        (void)vsnprintf(value, sizeof(value), format, values);
+        va_end(values);
+        put_text(out, metric);
+        put_text(out, "{lock=");
+        merge_put_value(out, lock);
+        put_text(out, "} ");
+        put_text(out, value);
+        put_text(out, "\n");
+}
+
+void merge_add_lock(struct merge_locks *locks, const struct dlock_row *row)
+{
+        if (strcmp(locks->last, row->lock) == 0)
+                return;
+        if (locks->count == MERGE_LOCKS_MAX) {
+                locks->lacks_some = true;
+                return;
+        }
+        (void)snprintf(locks->last, sizeof(locks->last), "%s", row->lock);
+        locks->count++;
+        merge_put_sample(&locks->held, "dlock_lock_held_seconds", row->lock, "%" PRIu64 ".%03" PRIu64, row->held_ms / 1000, row->held_ms % 1000);
+        merge_put_sample(&locks->holders, "dlock_lock_holders", row->lock, "%" PRIu32, row->holders);
+        merge_put_sample(&locks->waiters, "dlock_lock_waiters", row->lock, "%" PRIu32, row->waiting);
+}
+
+void merge_put_metric(struct bytes *out, const char *name, const char *help, const struct bytes *samples)
+{
+        put_text(out, HELP);
+        put_text(out, name);
+        put_text(out, help);
+        put_text(out, "\n# TYPE ");
+        put_text(out, name);
+        put_text(out, " gauge\n");
+        if (samples->size > 0)
+                bytes_put(out, samples->data, samples->size);
+}
+
+void merge_put_locks(struct bytes *out, const struct merge_locks *locks)
+{
+        merge_put_metric(out, "dlock_lock_held_seconds", " Time since the oldest holder got the lock. Missing while the lock is free.", &locks->held);
+        merge_put_metric(out, "dlock_lock_holders", " Holders of the lock.", &locks->holders);
+        merge_put_metric(out, "dlock_lock_waiters", " Waiters of the lock.", &locks->waiters);
+        merge_put_metric(out, "dlock_locks_left_out", " 1 if some locks with the prefixes in web.ini are missing here.", &(const struct bytes){ 0 });
+        put_text(out, locks->lacks_some ? "dlock_locks_left_out 1\n" : "dlock_locks_left_out 0\n");
+}
+
+void merge_free_locks(struct merge_locks *locks)
+{
+        bytes_done(&locks->held);
+        bytes_done(&locks->holders);
+        bytes_done(&locks->waiters);
+}

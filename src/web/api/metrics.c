@@ -1,0 +1,288 @@
+/* metrics.c - /metrics: what the nodes of this host count, the locks that web.ini names, the services and the jobs.
+ *
+ * All who ask at the same time get the same answer. So the nodes have one question to answer, however many ask. */
+#include <stdlib.h>
+#include <string.h>
+#include <sys/queue.h>
+
+#include "base/alloc.h"
+#include "report/services.h"
+#include "web/api/jobs.h"
+#include "web/api/merge.h"
+#include "web/api/routes.h"
+#include "web/cluster/cluster.h"
+#include "web/cluster/job_list.h"
+#include "web/cluster/node_metrics.h"
+#include "web/http/server.h"
+#include "web/settings.h"
+
+#define FORMAT "text/plain; version=0.0.4; charset=utf-8"
+/* Prometheus waits for 10 s, and the nodes are asked before. */
+#define PATIENCE_MS 3000
+
+struct asker {
+        LIST_ENTRY(asker) link;
+        struct server_request *request;
+};
+
+/* One look at everything, for all who ask meanwhile. Without an asker there is none. */
+static struct look {
+        LIST_HEAD(, asker) askers;
+        struct cluster *cluster;
+        const struct web_settings *settings;
+        struct node_metrics *reports;
+        struct cluster_call *call;           /* NULL: none is in progress */
+        char *remote;                        /* metrics of a node on another host, when there is none on this one; NULL: none */
+        size_t prefix;                       /* number of the prefix whose locks are read */
+        struct merge_locks locks;
+        struct services *services;           /* NULL: they could not be read */
+        struct job_list_wish *jobs;          /* NULL: they are not being read */
+} look;
+
+static void end_look(void)
+{
+        (void)node_metrics_free(look.reports);
+        (void)cluster_forget(look.call);
+        (void)job_list_forget(look.jobs);
+        merge_free_locks(&look.locks);
+        services_free(&look.services);
+        free(look.remote);
+        look = (struct look){ .prefix = 0 };
+}
+
+/* --- the answer --- */
+
+static void put_text(struct bytes *out, const char *text)
+{
+        bytes_put(out, text, strlen(text));
+}
+
+/* A comment tells why a node has no metrics. */
+static void put_reach(struct bytes *out)
+{
+        struct node_metrics_answer report;
+
+        put_text(out, "# HELP dlock_up 1 if the node with this socket answers.\n# TYPE dlock_up gauge\n");
+        for (size_t i = 0; node_metrics_get(look.reports, i, &report); i++) {
+                bool answers = report.outcome == DLOCK_YES || report.outcome == DLOCK_REJECTED;
+
+                if (report.outcome != DLOCK_YES) {
+                        put_text(out, "# ");
+                        merge_put_value(out, report.reason);
+                        put_text(out, "\n");
+                }
+                put_text(out, "dlock_up{server=");
+                merge_put_value(out, report.server);
+                put_text(out, answers ? "} 1\n" : "} 0\n");
+        }
+}
+
+static void put_nodes(struct bytes *out)
+{
+        const char *texts[NODE_METRICS_MAX + 1];
+        struct node_metrics_answer report;
+        size_t count = 0;
+
+        for (; node_metrics_get(look.reports, count, &report); count++)
+                texts[count] = report.text;
+        if (look.remote)
+                texts[count++] = look.remote;
+        merge_texts(out, texts, count);
+}
+
+static void put_state(struct bytes *samples, const char *service, const char *host, enum service_phase phase)
+{
+        put_text(samples, "dlock_service_state{service=");
+        merge_put_value(samples, service);
+        put_text(samples, ",host=");
+        merge_put_value(samples, host);
+        put_text(samples, ",state=");
+        merge_put_value(samples, service_phase_name(phase));
+        put_text(samples, "} 1\n");
+}
+
+static void put_services(struct bytes *out, const struct services *services)
+{
+        struct bytes samples = { 0 };
+
+        for (const struct service *service = services->all; service < services->all + services->count; service++) {
+                const struct service_hosts *holders = &service->holders;
+
+                if (holders->count == 0)
+                        put_state(&samples, service->name, "", services->unsure ? SERVICE_UNKNOWN : SERVICE_STOPPED);
+                for (size_t i = 0; i < holders->count; i++)
+                        put_state(&samples, service->name, holders->all[i].name, holders->all[i].state.phase);
+        }
+        merge_put_metric(out, "dlock_service_state", " 1 for the state of a service on each holder of its lock.", &samples);
+        bytes_done(&samples);
+}
+
+static void answer_all(const char *jobs, bool has_all_jobs)
+{
+        struct bytes out = { 0 };
+        struct asker *asker;
+
+        put_reach(&out);
+        put_nodes(&out);
+        if (look.settings->prefix_count > 0)
+                merge_put_locks(&out, &look.locks);
+        if (look.services && look.services->count > 0)
+                put_services(&out, look.services);
+        jobs_put_metrics(&out, jobs, has_all_jobs);
+        while ((asker = LIST_FIRST(&look.askers))) {
+                LIST_REMOVE(asker, link);
+                server_answer(asker->request, 200, FORMAT, out.data, out.size);
+                free(asker);
+        }
+        bytes_done(&out);
+        end_look();
+}
+
+/* --- jobs --- */
+
+/* A node of version 1.0.0 refuses the question, and has no jobs. */
+static void on_jobs(const struct dlock_answer *answer, const char *text, void *context)
+{
+        (void)context;
+        look.jobs = NULL;
+        answer_all(text, answer->outcome == DLOCK_YES || answer->outcome == DLOCK_REJECTED);
+}
+
+static void read_jobs(void)
+{
+        if (job_list_ask(look.cluster, on_jobs, NULL, &look.jobs) < 0)
+                answer_all("", false);
+}
+
+/* --- services --- */
+
+static void on_service(const struct dlock_answer *answer, void *context);
+
+static void read_services(void)
+{
+        struct dlock_request request;
+
+        /* After one page of locks, it looks only at those with waiters. */
+        if (!look.services)
+                look.services = services_new(SERVICES_UNITS, 1);
+        if (services_next(look.services, &request)) {
+                request.timeout_ms = PATIENCE_MS;
+                if (cluster_ask(look.cluster, NULL, &request, on_service, NULL, &look.call) >= 0)
+                        return;
+                services_free(&look.services);
+        }
+        read_jobs();
+}
+
+static void on_service(const struct dlock_answer *answer, _unused_ void *context)
+{
+        look.call = NULL;
+        if (answer->outcome == DLOCK_YES || answer->outcome == DLOCK_NO) {
+                services_take(look.services, answer);
+                read_services();
+                return;
+        }
+        services_free(&look.services);
+        answer_all("", false);
+}
+
+/* --- locks --- */
+
+/* Another prefix has all locks of this one, too. They must not appear twice. */
+static bool is_covered(size_t number)
+{
+        const char *prefix = look.settings->prefixes[number];
+
+        for (size_t i = 0; i < look.settings->prefix_count; i++) {
+                const char *other = look.settings->prefixes[i];
+
+                if (i != number && strncmp(prefix, other, strlen(other)) == 0 && (strlen(other) < strlen(prefix) || i < number))
+                        return true;
+        }
+        return false;
+}
+
+static void on_locks(const struct dlock_answer *answer, void *context);
+
+/* Reads the locks after this name, and then those of the other prefixes. */
+static void read_locks(const char *after)
+{
+        struct dlock_request request = { .operation = DLOCK_OP_LIST, .after = after, .timeout_ms = PATIENCE_MS };
+
+        while (look.prefix < look.settings->prefix_count && is_covered(look.prefix))
+                look.prefix++;
+        if (look.prefix == look.settings->prefix_count || look.locks.lacks_some) {
+                read_services();
+                return;
+        }
+        request.lock = look.settings->prefixes[look.prefix];
+        if (cluster_ask(look.cluster, NULL, &request, on_locks, NULL, &look.call) < 0) {
+                look.locks.lacks_some = true;
+                read_services();
+        }
+}
+
+static void on_locks(const struct dlock_answer *answer, void *context)
+{
+        (void)context;
+        look.call = NULL;
+        look.locks.lacks_some = look.locks.lacks_some || (answer->outcome != DLOCK_YES && answer->outcome != DLOCK_NO);
+        for (size_t i = 0; i < answer->count; i++)
+                merge_add_lock(&look.locks, &answer->rows[i]);
+        if (!answer->more)
+                look.prefix++;
+        read_locks(answer->more ? answer->rows[answer->count - 1].lock : NULL);
+}
+
+/* --- nodes --- */
+
+static void on_remote(const struct dlock_answer *answer, void *context)
+{
+        (void)context;
+        look.call = NULL;
+        if (answer->outcome == DLOCK_YES && answer->data)
+                look.remote = alloc_text(answer->data, answer->size);
+        read_locks(NULL);
+}
+
+static void on_nodes(void *context)
+{
+        const struct dlock_request request = { .operation = DLOCK_OP_METRICS, .timeout_ms = PATIENCE_MS };
+        struct node_metrics_answer first;
+
+        (void)context;
+        if (node_metrics_get(look.reports, 0, &first) || cluster_ask(look.cluster, NULL, &request, on_remote, NULL, &look.call) < 0)
+                read_locks(NULL);
+}
+
+/* --- requests --- */
+
+static void on_gone(struct server_request *request, void *context)
+{
+        struct asker *asker = context;
+
+        (void)request;
+        LIST_REMOVE(asker, link);
+        free(asker);
+        if (LIST_EMPTY(&look.askers))
+                end_look();
+}
+
+void metrics_answer(struct server_request *request)
+{
+        struct asker *asker;
+
+        if (LIST_EMPTY(&look.askers)) {
+                look.cluster = request->cluster;
+                look.settings = request->settings;
+                if (node_metrics_query(&look.reports, request->loop, on_nodes, NULL) < 0) {
+                        server_problem(request, 503, "busy", "This program has no memory or descriptor left to ask the nodes.");
+                        return;
+                }
+        }
+        asker = alloc_zeroed(1, sizeof(*asker));
+        asker->request = request;
+        request->gone = on_gone;
+        request->context = asker;
+        LIST_INSERT_HEAD(&look.askers, asker, link);
+}

@@ -1,0 +1,80 @@
+/* nodes.c - /health and /v1/nodes. */
+#include <json-c/json.h>
+
+#include "report/json.h"
+#include "web/api/outcome.h"
+#include "web/api/routes.h"
+#include "web/cluster/cluster.h"
+
+static void on_gone(struct server_request *request, void *context)
+{
+        (void)request;
+        (void)cluster_forget(context);
+}
+
+static void look(struct server_request *request, cluster_view_handler handler)
+{
+        struct cluster_call *call;
+        int r = cluster_look(request->cluster, handler, request, &call);
+
+        if (r < 0) {
+                outcome_failed(request, r);
+                return;
+        }
+        request->gone = on_gone;
+        request->context = call;
+}
+
+/* --- /health --- */
+
+static void show_health(const struct cluster_view *view, void *context)
+{
+        const struct dlock_status *status = view->status->status;
+        struct json_object *object = json_object_new_object();
+        bool is_healthy = status && *status->leader;
+
+        json_object_object_add(object, "healthy", json_object_new_boolean(is_healthy));
+        json_object_object_add(object, "leader", tool_json_text(is_healthy ? status->leader : NULL));
+        json_object_object_add(object, "reason", tool_json_text(is_healthy ? NULL : status ? "no majority: no lock can be acquired or released" : view->status->reason));
+        server_json(context, is_healthy ? 200 : 503, object);
+}
+
+void health_answer(struct server_request *request)
+{
+        look(request, show_health);
+}
+
+/* --- /v1/nodes --- */
+
+static void show_nodes(const struct cluster_view *view, void *context)
+{
+        /* These fields are only for dlockctl. */
+        static const char *const unused[] = { "applied", "log_first", "log_last", "members", "host",
+                                              "leader_host", "guest" };
+        struct json_object *object, *nodes;
+
+        if (!view->status->status) {
+                outcome_answer(context, view->status);
+                return;
+        }
+        object = tool_json_status(view->status, view->members);
+        for (size_t i = 0; i < ARRAY_SIZE(unused); i++)
+                json_object_object_del(object, unused[i]);
+        /* Here it is a number, also if the node does not lead. */
+        json_object_object_add(object, "may_fail", json_object_new_int(MAX(members_spare(view->members, NULL), 0)));
+        nodes = json_object_new_array();
+        for (size_t i = 0; i < view->members->count; i++) {
+                struct json_object *node = tool_json_member(&view->members->all[i]);
+
+                json_object_object_del(node, "key");
+                json_object_object_del(node, "version");
+                (void)json_object_array_add(nodes, node);
+        }
+        json_object_object_add(object, "nodes", nodes);
+        server_json(context, 200, object);
+}
+
+void nodes_answer(struct server_request *request)
+{
+        look(request, show_nodes);
+}

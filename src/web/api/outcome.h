@@ -1,0 +1,16 @@
+/* outcome.h - answers of the cluster that are neither yes nor no, as HTTP. */
+#pragma once
+
+#include "dlock.h"
+#include "web/cluster/cluster.h"
+#include "web/http/server.h"
+
+/* For an answer that is unknown, unreachable or rejected. */
+void outcome_answer(struct server_request *request, const struct dlock_answer *answer);
+/* For a request that could not be submitted, with -errno. */
+void outcome_failed(struct server_request *request, int error);
+/* Status 503, for what a client may send again at once, because that is safe here. */
+void outcome_answer_later(struct server_request *request, const char *kind, const char *detail);
+/* Asks the cluster, or answers the request if that fails. The handler gets the request as its context. It is not
+ * called after the client has left. */
+void outcome_ask(struct server_request *request, const struct dlock_request *question, cluster_handler handler);

@@ -1,0 +1,24 @@
+/* rules.c - /v1/rules. */
+#include "report/rules.h"
+
+#include "web/api/outcome.h"
+#include "web/api/routes.h"
+
+/* A node that rejects the question is too old for its cluster to have rules. */
+static void on_answer(const struct dlock_answer *answer, void *context)
+{
+        struct json_object *object;
+
+        if (answer->outcome != DLOCK_YES && answer->outcome != DLOCK_REJECTED) {
+                outcome_answer(context, answer);
+                return;
+        }
+        object = json_object_new_object();
+        json_object_object_add(object, "rules", rules_json(answer->data));
+        server_json(context, 200, object);
+}
+
+void rules_answer(struct server_request *request)
+{
+        outcome_ask(request, &(struct dlock_request){ .operation = DLOCK_OP_RULES }, on_answer);
+}

@@ -1,0 +1,184 @@
+/* terraform.c - locks for the state of Terraform and OpenTofu, as their "http" backend asks for them.
+ *
+ * The lock is named after the state, as in "terraform/shop?env=prod", and held until it is unlocked, because Terraform
+ * renews nothing. Its note has the lock info, so dlock-web on any host can tell who holds it.
+ *
+ * Until Terraform is told, the lock is a lease, which ends even if dlock-web ends before. */
+#include <json-c/json.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "web/api/holding.h"
+#include "web/api/lock_info.h"
+#include "web/api/outcome.h"
+#include "web/api/routes.h"
+
+#define HOLDER "terraform"
+#define PREFIX "terraform/"
+/* Of the lease: longer than a request takes. */
+#define TTL_MS 30000
+
+/* NULL: the body is no lock info, and the request is answered. */
+static struct holding *begin(struct server_request *request, bool has_info)
+{
+        struct holding *holding = holding_new(request, PREFIX);
+
+        server_append_query(request, holding->lock, sizeof(holding->locks[0]));
+        (void)client_id_of_holder(request->uid, HOLDER, holding->client);
+        if (!has_info || lock_info_write(request->body, holding->note))
+                return holding;
+        holding_refuse(holding, 400, "bad-json", "The body must be a lock info with an ID, as Terraform sends it.");
+        return NULL;
+}
+
+/* row: the hold whose lock info is the body. NULL: the body is empty. */
+static void answer(struct holding *holding, unsigned status, const struct dlock_row *row)
+{
+        server_json(holding->request, status,
+                    row ? lock_info_read(row, holding->lock + strlen(PREFIX)) : json_object_new_object());
+        holding_free(holding);
+}
+
+static void find_holder(struct holding *holding, cluster_handler handler)
+{
+        const struct dlock_request question = { .operation = DLOCK_OP_SHOW, .lock = holding->lock, .consistent = 1 };
+
+        holding_ask(holding, NULL, &question, handler);
+}
+
+/* --- unlock --- */
+
+static void on_unlocked(const struct dlock_answer *unlocked, void *context)
+{
+        if (unlocked->outcome == DLOCK_YES || unlocked->outcome == DLOCK_NO)
+                answer(context, 200, NULL);
+        else
+                holding_fail(context, unlocked);
+}
+
+/* "terraform force-unlock" sends no lock info, and means any lock of its user. */
+static void unlock(struct holding *holding, const struct dlock_row *row)
+{
+        const struct dlock_request release = { .operation = DLOCK_OP_RELEASE, .lock = holding->lock,
+                                               .token = row->token };
+
+        if (*holding->note && !lock_info_is_same(holding->note, row->note))
+                answer(holding, 409, row);
+        else if (!client_id_is_of_user(holding->uid, row->owner))
+                holding_refuse(holding, 403, "not-yours",
+                               "Another user, or a user of another host, has locked this state.");
+        else
+                holding_ask(holding, row->owner, &release, on_unlocked);
+}
+
+/* Version 1.0.0 left the query out of the name, and Terraform may have run during the upgrade. */
+static void on_found_without_query(const struct dlock_answer *found, void *context)
+{
+        struct holding *holding = context;
+
+        if (found->outcome == DLOCK_YES && found->count > 0 && lock_info_is_same(holding->note, found->rows->note))
+                unlock(holding, found->rows);
+        else
+                answer(holding, 200, NULL);
+}
+
+static void on_found(const struct dlock_answer *found, void *context)
+{
+        struct holding *holding = context;
+        size_t path_size = strlen(PREFIX) + strlen(holding->request->name);
+
+        if (found->outcome == DLOCK_YES && found->count > 0) {
+                unlock(holding, found->rows);
+        } else if (found->outcome == DLOCK_NO && strlen(holding->lock) > path_size) {
+                holding->lock[path_size] = 0;
+                find_holder(holding, on_found_without_query);
+        } else if (found->outcome == DLOCK_NO) {
+                answer(holding, 200, NULL);
+        } else {
+                holding_fail(holding, found);
+        }
+}
+
+void terraform_unlock(struct server_request *request)
+{
+        struct holding *holding = begin(request, request->body_size > 0);
+
+        if (holding)
+                find_holder(holding, on_found);
+}
+
+/* --- lock --- */
+
+static void on_kept(const struct dlock_answer *kept, void *context)
+{
+        struct holding *holding = context;
+
+        if (holding_has_left(holding)) {
+                holding_undo(holding, holding->token);
+        } else if (kept->outcome == DLOCK_YES) {
+                answer(holding, 200, NULL);
+        } else {
+                outcome_answer_later(holding->request, "unknown",
+                                     *kept->reason ? kept->reason : "The lock was lost again.");
+                holding_undo(holding, holding->token);
+        }
+}
+
+/* Makes the lease a lock that lasts until it is released. */
+static void keep(struct holding *holding, uint64_t token)
+{
+        const struct dlock_request question = { .operation = DLOCK_OP_KEEP, .lock = holding->lock, .token = token };
+
+        holding->token = token;
+        holding_ask(holding, holding->client, &question, on_kept);
+}
+
+/* If the lock is its own, the answer to an earlier request was lost. */
+static void on_holder(const struct dlock_answer *holder, void *context)
+{
+        struct holding *holding = context;
+        const struct dlock_row *row = holder->outcome == DLOCK_YES && holder->count > 0 ? holder->rows : NULL;
+
+        if (row && client_id_is_of_user(holding->uid, row->owner) && lock_info_is_same(holding->note, row->note)) {
+                (void)snprintf(holding->client, sizeof(holding->client), "%s", row->owner);
+                if (holding_has_left(holding))
+                        holding_undo(holding, row->token);
+                else
+                        keep(holding, row->token);
+        } else if (holding_has_left(holding)) {
+                holding_free(holding);
+        } else if (row) {
+                answer(holding, 423, row);
+        } else if (holder->outcome == DLOCK_NO) {
+                outcome_answer_later(holding->request, "busy",
+                                     "The lock has just changed hands. Send the request again.");
+                holding_free(holding);
+        } else {
+                holding_fail(holding, holder);
+        }
+}
+
+static void on_decided(const struct dlock_answer *locked, void *context)
+{
+        if (locked->outcome == DLOCK_YES)
+                keep(context, locked->token);
+        else
+                find_holder(context, on_holder);
+}
+
+static bool is_same(const struct holding *a, const struct holding *b)
+{
+        return strcmp(a->lock, b->lock) == 0 && lock_info_is_same(a->note, b->note);
+}
+
+void terraform_lock(struct server_request *request)
+{
+        struct holding *holding = begin(request, true);
+
+        if (!holding)
+                return;
+        holding->ttl_ms = TTL_MS;
+        holding->decided = on_decided;
+        holding->is_same = is_same;
+        holding_take_turn(holding, holding_acquire);
+}

@@ -1,0 +1,276 @@
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/epoll.h>
+
+#include "base/alloc.h"
+#include "base/clock.h"
+#include "libdlock/cancel.h"
+#include "web/cluster/client_id.h"
+#include "web/cluster/cluster_internal.h"
+
+/* The library has to work again at that time. */
+static void set_timer(struct cluster *cluster)
+{
+        const struct agent *agent;
+        int least = changes_get_timeout(&cluster->changes), timeout;
+
+        LIST_FOREACH(agent, &cluster->agents, link) {
+                timeout = dlock_get_timeout(agent->dlock);
+                if (timeout >= 0 && (least < 0 || timeout < least))
+                        least = timeout;
+        }
+        if (least >= 0)
+                loop_timer_set(cluster->timer, clock_monotonic_ms() + (uint64_t)least);
+}
+
+/* --- agents --- */
+
+static void free_agent(struct agent *agent)
+{
+        struct cluster_call *call, *next;
+
+        for (call = LIST_FIRST(&agent->calls); call; call = next) {
+                next = LIST_NEXT(call, link);
+                agent->cluster->call_count--;
+                free(call);
+        }
+        LIST_REMOVE(agent, link);
+        agent->cluster->agent_count--;
+        loop_source_free(agent->ready);
+        dlock_free(agent->dlock);
+        free(agent);
+}
+
+/* The call stays on the list until its handler has returned, so nobody takes the agent away meanwhile. */
+static void end_call(struct agent *agent, const struct dlock_answer *answer)
+{
+        struct cluster_call *call;
+
+        LIST_FOREACH(call, &agent->calls, link)
+                if (call->id == answer->id)  /* NOLINT(clang-analyzer-unix.Malloc): it loses track of queue(3) */
+                        break;
+        if (!call)
+                return;
+        if (call->handler)
+                call->handler(answer, call->context);
+        LIST_REMOVE(call, link);
+        agent->cluster->call_count--;
+        free(call);
+}
+
+static void process(struct agent *agent)
+{
+        struct dlock_answer answer;
+
+        (void)dlock_process(agent->dlock);
+        while (dlock_next(agent->dlock, &answer) > 0)
+                end_call(agent, &answer);
+}
+
+static void on_ready(void *context, uint32_t events)
+{
+        struct agent *agent = context;
+        struct cluster *cluster = agent->cluster;
+
+        (void)events;
+        process(agent);
+        if (agent == cluster->reader)
+                changes_take(cluster);
+        set_timer(cluster);
+}
+
+static void on_turn(void *context, uint32_t events)
+{
+        struct cluster *cluster = context;
+        struct agent *agent, *next;
+
+        (void)events;
+        view_turn(cluster);
+        /* A handler may add an agent, at the front, or free one that has nothing to do. */
+        for (agent = LIST_FIRST(&cluster->agents); agent; agent = next) {
+                process(agent);
+                next = LIST_NEXT(agent, link);
+        }
+        changes_take(cluster);
+        set_timer(cluster);
+}
+
+static int new_agent(struct cluster *cluster, const char *client, struct agent **ret_agent, char *error, size_t error_size)
+{
+        struct agent *agent;
+        struct dlock *dlock;
+        int r = dlock_new(&dlock, NULL, error, error_size);
+
+        if (r < 0)
+                return r;
+        /* A client that is told 503 can go to another host. */
+        dlock_ask_once(dlock);
+        agent = alloc_zeroed(1, sizeof(*agent));
+        agent->cluster = cluster;
+        agent->dlock = dlock;
+        (void)snprintf(agent->client, sizeof(agent->client), "%s", client);
+        LIST_INSERT_HEAD(&cluster->agents, agent, link);
+        cluster->agent_count++;
+        r = dlock_set_client(dlock, client);
+        if (r < 0)
+                (void)snprintf(error, error_size, "%s", dlock_get_error(dlock));
+        else
+                r = loop_add_io(cluster->loop, dlock_get_fd(dlock), EPOLLIN, on_ready, agent, &agent->ready);
+        if (r < 0) {
+                free_agent(agent);
+                return r;
+        }
+        *ret_agent = agent;
+        return 0;
+}
+
+/* Frees the agent without calls that was used longest ago. False: all have calls. */
+static bool make_room(struct cluster *cluster)
+{
+        struct agent *agent, *oldest = NULL;
+
+        LIST_FOREACH(agent, &cluster->agents, link)
+                if (agent != cluster->reader && LIST_EMPTY(&agent->calls) && (!oldest || agent->used < oldest->used))
+                        oldest = agent;
+        if (oldest)
+                free_agent(oldest);
+        return oldest;
+}
+
+/* A user who waits for many locks leaves connections to others. */
+static bool has_too_many(const struct cluster *cluster, const char *client)
+{
+        const struct agent *agent;
+        size_t used = 0;
+
+        LIST_FOREACH(agent, &cluster->agents, link)
+                used += agent != cluster->reader && !LIST_EMPTY(&agent->calls) && client_id_same_user(client, agent->client);
+        return used >= WEB_CLIENTS_OF_ONE_MAX;
+}
+
+static int get_agent(struct cluster *cluster, const char *client, struct agent **ret_agent)
+{
+        struct agent *agent;
+        char error[256];
+
+        LIST_FOREACH(agent, &cluster->agents, link)
+                if (strcmp(agent->client, client) == 0) {
+                        *ret_agent = agent;
+                        return 0;
+                }
+        if (has_too_many(cluster, client) || (cluster->agent_count > WEB_CLIENTS_MAX && !make_room(cluster)))
+                return -EAGAIN;
+        return new_agent(cluster, client, ret_agent, error, sizeof(error));
+}
+
+/* --- calls --- */
+
+static int begin_call(struct cluster *cluster, struct agent *agent, int64_t id, cluster_handler handler, void *context, struct cluster_call **ret_call)
+{
+        struct cluster_call *call;
+
+        if (id < 0)
+                return (int)id;
+        agent->used = ++cluster->used;
+        call = alloc_zeroed(1, sizeof(*call));
+        *call = (struct cluster_call){ .agent = agent, .id = (uint64_t)id, .handler = handler, .context = context };
+        LIST_INSERT_HEAD(&agent->calls, call, link);
+        cluster->call_count++;
+        loop_want_turn(cluster->turn);
+        if (ret_call)
+                *ret_call = call;
+        return 0;
+}
+
+int cluster_ask(struct cluster *cluster, const char *client, const struct dlock_request *request, cluster_handler handler, void *context,
+                struct cluster_call **ret_call)
+{
+        struct agent *agent;
+        int r;
+
+        if (cluster->call_count >= WEB_CALLS_MAX || (request->operation == DLOCK_OP_PREEMPT && undos_are_too_many(cluster, client)))
+                return -EAGAIN;
+        r = get_agent(cluster, client ? client : cluster->client, &agent);
+        return r < 0 ? r : begin_call(cluster, agent, dlock_submit(agent->dlock, request), handler, context, ret_call);
+}
+
+int cluster_cancel(struct cluster *cluster, const char *client, const struct dlock_doubt *doubt, cluster_handler handler, void *context)
+{
+        struct agent *agent;
+        int r = get_agent(cluster, client, &agent);
+
+        return r < 0 ? r : begin_call(cluster, agent, dlock_cancel(agent->dlock, doubt), handler, context, NULL);
+}
+
+bool cluster_get_doubt(struct cluster *cluster, const char *client, struct dlock_doubt *ret_doubt)
+{
+        struct agent *agent;
+
+        return get_agent(cluster, client, &agent) == 0 && dlock_get_doubt(agent->dlock, ret_doubt);
+}
+
+void cluster_end_wait(struct cluster_call *call)
+{
+        (void)dlock_give_up(call->agent->dlock, call->id);
+        loop_want_turn(call->agent->cluster->turn);
+}
+
+struct cluster_call *cluster_forget(struct cluster_call *call)
+{
+        if (call && call->agent) {
+                call->handler = NULL;
+                cluster_end_wait(call);
+        } else if (call) {
+                LIST_REMOVE(call, link);
+                free(call);
+        }
+        return NULL;
+}
+
+/* --- the cluster --- */
+
+int cluster_new(struct cluster **ret_cluster, struct loop *loop, const char *client, char *error, size_t error_size)
+{
+        struct cluster *cluster = alloc_zeroed(1, sizeof(*cluster));
+        int r;
+
+        cluster->loop = loop;
+        (void)snprintf(cluster->client, sizeof(cluster->client), "%s", client);
+        r = new_agent(cluster, client, &cluster->reader, error, error_size);
+        if (r == 0)
+                r = loop_add_turn(loop, on_turn, cluster, &cluster->turn);
+        if (r == 0)
+                r = loop_add_timer(loop, on_turn, cluster, &cluster->timer);
+        if (r < 0) {
+                (void)cluster_free(cluster);
+                return r;
+        }
+        *ret_cluster = cluster;
+        return 0;
+}
+
+bool cluster_is_asked(const struct cluster *cluster)
+{
+        return cluster->call_count > 0 || !LIST_EMPTY(&cluster->undos);
+}
+
+struct cluster *cluster_free(struct cluster *cluster)
+{
+        struct agent *agent, *next;
+
+        if (!cluster)
+                return NULL;
+        changes_stop(cluster);
+        undos_done(cluster);
+        view_done(&cluster->view);
+        for (agent = LIST_FIRST(&cluster->agents); agent; agent = next) {
+                next = LIST_NEXT(agent, link);
+                free_agent(agent);
+        }
+        loop_source_free(cluster->turn);
+        loop_source_free(cluster->timer);
+        free(cluster);
+        return NULL;
+}

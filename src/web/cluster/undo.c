@@ -1,0 +1,121 @@
+/* undo.c - undoes requests for locks whose answers nobody was told.
+ *
+ * A grant is released. A request that ended "unknown" is cancelled, because it may still be granted (A5). Both are tried until the cluster is certain. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/alloc.h"
+#include "base/clock.h"
+#include "web/cluster/client_id.h"
+#include "web/cluster/cluster_internal.h"
+
+/* From one attempt to the next. */
+#define AGAIN_MS 1000
+
+struct undo {
+        LIST_ENTRY(undo) link;
+        struct cluster *cluster;
+        struct loop_source *timer;
+        char client[DLOCK_CLIENT_MAX + 1];
+        struct dlock_doubt doubt;
+        uint64_t token;                      /* to release; 0: the request in doubt is cancelled */
+        uint64_t until_ms;
+        cluster_undo_handler handler;
+        void *context;
+        size_t left;                         /* locks to release, the last one first */
+        char locks[][DLOCK_NAME_MAX + 1];
+};
+
+static void undo_free(struct undo *undo)
+{
+        LIST_REMOVE(undo, link);
+        loop_source_free(undo->timer);
+        free(undo);
+}
+
+static void attempt(void *context, uint32_t events);
+
+static void end(struct undo *undo)
+{
+        cluster_undo_handler handler = undo->handler;
+        void *context = undo->context;
+
+        undo_free(undo);
+        handler(true, context);
+}
+
+static void on_answer(const struct dlock_answer *answer, void *context)
+{
+        struct undo *undo = context;
+        bool is_certain = answer->outcome != DLOCK_UNKNOWN && answer->outcome != DLOCK_UNREACHABLE;
+
+        if (undo->token == 0 && answer->outcome == DLOCK_YES) {
+                undo->token = answer->token;
+                attempt(undo, 0);
+        } else if (is_certain && undo->token != 0 && undo->left > 1) {
+                undo->left--;
+                attempt(undo, 0);
+        } else if (is_certain || clock_monotonic_ms() >= undo->until_ms) {
+                end(undo);
+        } else {
+                loop_timer_set(undo->timer, clock_monotonic_ms() + AGAIN_MS);
+                undo->handler(false, undo->context);
+        }
+}
+
+static void attempt(void *context, uint32_t events)
+{
+        struct undo *undo = context;
+        const struct dlock_request release = { .operation = DLOCK_OP_RELEASE, .lock = undo->locks[undo->left - 1], .token = undo->token };
+        int r = undo->token != 0 ? cluster_ask(undo->cluster, undo->client, &release, on_answer, undo, NULL) :
+                              cluster_cancel(undo->cluster, undo->client, &undo->doubt, on_answer, undo);
+
+        (void)events;
+        if (r < 0)
+                loop_timer_set(undo->timer, clock_monotonic_ms() + AGAIN_MS);
+}
+
+void cluster_undo(struct cluster *cluster, const char *client, const char *const locks[], uint64_t token, cluster_undo_handler handler, void *context)
+{
+        struct undo *undo;
+        size_t count = 0;
+
+        while (locks[count])
+                count++;
+        undo = alloc_zeroed(1, sizeof(*undo) + count * sizeof(undo->locks[0]));
+        undo->cluster = cluster;
+        (void)snprintf(undo->client, sizeof(undo->client), "%s", client);
+        for (; undo->left < count; undo->left++)
+                (void)snprintf(undo->locks[undo->left], sizeof(undo->locks[0]), "%s", locks[undo->left]);
+        undo->handler = handler;
+        undo->context = context;
+        /* No lease lives longer. */
+        undo->until_ms = clock_monotonic_ms() + DLOCK_TTL_MAX;
+        undo->token = token;
+        LIST_INSERT_HEAD(&cluster->undos, undo, link);
+        if ((token != 0 || cluster_get_doubt(cluster, client, &undo->doubt)) && loop_add_timer(cluster->loop, attempt, undo, &undo->timer) == 0)
+                attempt(undo, 0);
+        else
+                end(undo);
+}
+
+bool undos_are_too_many(const struct cluster *cluster, const char *client)
+{
+        const struct undo *undo;
+        size_t count = 0;
+
+        LIST_FOREACH(undo, &cluster->undos, link)
+                count += client_id_same_user(client, undo->client);
+        return count >= WEB_UNDOS_OF_ONE_MAX;
+}
+
+void undos_done(struct cluster *cluster)
+{
+        struct undo *undo, *next;
+
+        for (undo = LIST_FIRST(&cluster->undos); undo; undo = next) {
+                next = LIST_NEXT(undo, link);
+                undo_free(undo);
+        }
+}

@@ -1,0 +1,112 @@
+#include "web/http/body.h"
+
+#include <json-c/json.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/cleanup.h"
+#include "base/name.h"
+
+#define DEPTH_MAX 8
+/* Up to here, a double is exact. */
+#define EXACT_MAX 0x1p53
+
+static void put_object(struct json_object **object)
+{
+        (void)json_object_put(*object);
+}
+
+/* NULL: it is no JSON object. ret_error says what is wrong with the text. */
+static struct json_object *parse(const char *text, size_t size, int flags, enum json_tokener_error *ret_error)
+{
+        struct json_tokener *tokener = json_tokener_new_ex(DEPTH_MAX);
+        struct json_object *object;
+
+        if (!tokener)
+                abort();
+        json_tokener_set_flags(tokener, flags | JSON_TOKENER_VALIDATE_UTF8);
+        object = json_tokener_parse_ex(tokener, text, (int)size + 1);        /* with the zero: nothing follows */
+        *ret_error = json_tokener_get_error(tokener);
+        json_tokener_free(tokener);
+        if (json_object_is_type(object, json_type_object))
+                return object;
+        (void)json_object_put(object);
+        return NULL;
+}
+
+/* 30000.0 and 3e4 are whole numbers, too. */
+static bool is_whole(struct json_object *value)
+{
+        double number = json_object_get_double(value);
+
+        if (!json_object_is_type(value, json_type_double))
+                return json_object_is_type(value, json_type_int);
+        return number >= 0 && number <= EXACT_MAX && (double)(uint64_t)number == number;
+}
+
+static bool read_text(const struct value *field, struct json_object *value, void *target)
+{
+        size_t size = (size_t)json_object_get_string_len(value);
+        const char *text = json_object_get_string(value);
+
+        return json_object_is_type(value, json_type_string) && strlen(text) == size && name_is_clean_utf8(text, size) &&
+               value_parse(field, text, target);
+}
+
+static bool read_field(const struct value *field, struct json_object *value, void *target)
+{
+        bool is_good = json_object_is_type(value, json_type_array);
+
+        if (field->kind == VALUE_NUMBER && is_whole(value))
+                return json_object_get_int64(value) >= 0 && value_set(field, json_object_get_uint64(value), target);
+        if (field->kind != VALUE_LIST)
+                return (field->kind == VALUE_TEXT || field->parse) && read_text(field, value, target);
+        for (size_t i = 0; is_good && i < json_object_array_length(value); i++)
+                is_good = read_text(field, json_object_array_get_idx(value, i), target);
+        return is_good;
+}
+
+/* False: the request is answered. */
+static bool read_members(struct server_request *request, const struct value *fields, struct json_object *object,
+                         void *target)
+{
+        char expected[VALUE_EXPECTED_BYTES], detail[2 * VALUE_EXPECTED_BYTES];
+
+        json_object_object_foreach(object, name, value) {
+                const struct value *field = fields;
+                bool is_plain = strlen(name) <= 60 && name_is_clean_utf8(name, strlen(name));
+
+                while (field->name && strcmp(field->name, name) != 0)
+                        field++;
+                if (!field->name)
+                        (void)snprintf(detail, sizeof(detail), "This request has no field %s.",
+                                       is_plain ? name : "with such a name");
+                else if (!read_field(field, value, target))
+                        (void)snprintf(detail, sizeof(detail), "%s must be %s%s.", field->name,
+                                       value_describe(field, expected),
+                                       field->kind == VALUE_TEXT ? " without control characters" : "");
+                else
+                        continue;
+                server_problem(request, 400, "bad-field", detail);
+                return false;
+        }
+        return true;
+}
+
+bool body_read(struct server_request *request, const struct value *fields, void *target)
+{
+        enum json_tokener_error error = json_tokener_success;
+        _cleanup_(put_object) struct json_object *object =
+                request->body_size > 0 ? parse(request->body, request->body_size, JSON_TOKENER_STRICT, &error) : json_object_new_object();
+        _cleanup_(put_object) struct json_object *lenient = NULL;
+
+        if (object)
+                return read_members(request, fields, object, target);
+        /* From json-c 0.18 on, a number above 2^64 is an error of the text. Read leniently, the text shows which field has it. */
+        if (error == json_tokener_error_parse_number)
+                lenient = parse(request->body, request->body_size, 0, &error);
+        if (!lenient || read_members(request, fields, lenient, target))
+                server_problem(request, 400, "bad-json", "The body must be a JSON object.");
+        return false;
+}

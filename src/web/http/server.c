@@ -1,0 +1,485 @@
+#include <errno.h>
+#include <json-c/json.h>
+#include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+#include <sys/epoll.h>
+
+#include "base/alloc.h"
+#include "base/cleanup.h"
+#include "base/clock.h"
+#include "base/parse.h"
+#include "base/text.h"
+#include "web/http/guard.h"
+#include "web/http/server_internal.h"
+
+/* Enough for all methods of a path. */
+#define ALLOWED_BYTES 128
+
+/* Every answer has them, unless its route sets others. The dashboard needs a policy of its own. */
+static const char *const usual_headers[][2] = {
+        { "Cache-Control", "no-store" },
+        { "Content-Security-Policy", "default-src 'none'; frame-ancestors 'none'" },
+        { "Cross-Origin-Resource-Policy", "same-origin" },
+        { "Referrer-Policy", "no-referrer" },
+        { "X-Content-Type-Options", "nosniff" },
+};
+
+/* --- the event loop --- */
+
+/* libmicrohttpd reads, calls on_request, and writes. */
+static void run(void *context, uint32_t events)
+{
+        struct server *server = context;
+        unsigned long long timeout_ms;
+
+        (void)events;
+        (void)MHD_run(server->daemon);
+        if (MHD_get_timeout(server->daemon, &timeout_ms) != MHD_YES)
+                return;
+        if (timeout_ms == 0)
+                loop_want_turn(server->turn);
+        else
+                loop_timer_set(server->timer, clock_monotonic_ms() + timeout_ms);
+}
+
+static void on_beat(void *context, uint32_t events)
+{
+        struct server *server = context;
+
+        (void)events;
+        streams_beat(server);
+        loop_timer_set(server->beat, clock_monotonic_ms() + WEB_STREAM_BEAT_MS);
+}
+
+void server_sleep(struct server *server, struct MHD_Connection *connection, loop_handler handler, void *context, struct loop_source **ret_hangup)
+{
+        int fd = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd;
+
+        MHD_suspend_connection(connection);
+        if (loop_add_io(server->loop, fd, EPOLLRDHUP, handler, context, ret_hangup) < 0)
+                *ret_hangup = NULL;          /* its end is noticed when something is sent */
+}
+
+void server_wake(struct server *server, struct MHD_Connection *connection, struct loop_source **hangup)
+{
+        *hangup = loop_source_free(*hangup);
+        MHD_resume_connection(connection);
+        loop_want_turn(server->turn);
+}
+
+/* --- answers --- */
+
+static struct exchange *exchange_of(const struct server_request *request)
+{
+        return (struct exchange *)request;   /* its first member */
+}
+
+void exchange_answer(struct exchange *exchange, unsigned status, struct MHD_Response *response)
+{
+        exchange->status = status;
+        exchange->response = response;
+        if (exchange->sleeps) {
+                exchange->sleeps = false;
+                server_wake(exchange->server, exchange->connection, &exchange->hangup);
+        }
+}
+
+void server_set_header(struct server_request *request, const char *name, const char *value)
+{
+        struct exchange *exchange = exchange_of(request);
+
+        if (exchange->header_count == EXCHANGE_HEADERS_MAX)
+                abort();
+        exchange->headers[exchange->header_count].name = alloc_text(name, strlen(name));
+        exchange->headers[exchange->header_count++].value = alloc_text(value, strlen(value));
+}
+
+static void answer(struct server_request *request, unsigned status, const char *type, const void *body, size_t size, enum MHD_ResponseMemoryMode mode)
+{
+        struct MHD_Response *response = MHD_create_response_from_buffer(size, (void *)body, mode);
+
+        if (!response)
+                abort();
+        server_set_header(request, "Content-Type", type);
+        exchange_answer(exchange_of(request), status, response);
+}
+
+void server_answer(struct server_request *request, unsigned status, const char *type, const void *body, size_t size)
+{
+        struct exchange *exchange = exchange_of(request);
+
+        if (size > WEB_ANSWER_BYTES_FREE && !connections_use(exchange->server, exchange->peer, SHARE_ANSWER_BYTES, size)) {
+                server_set_header(request, "Retry-After", "1");
+                server_problem(request, 503, "busy", "Clients have not read earlier answers. Read them, and send the request again.");
+                return;
+        }
+        answer(request, status, type, body, size, MHD_RESPMEM_MUST_COPY);
+}
+
+void server_answer_static(struct server_request *request, unsigned status, const char *type, const void *body, size_t size)
+{
+        answer(request, status, type, body, size, MHD_RESPMEM_PERSISTENT);
+}
+
+static void answer_object(struct server_request *request, unsigned status, const char *type, struct json_object *object)
+{
+        size_t size;
+        const char *text = json_object_to_json_string_length(object, JSON_C_TO_STRING_PLAIN | JSON_C_TO_STRING_NOSLASHESCAPE, &size);
+
+        server_answer(request, status, type, text, size);
+        (void)json_object_put(object);
+}
+
+void server_json(struct server_request *request, unsigned status, struct json_object *object)
+{
+        answer_object(request, status, "application/json", object);
+}
+
+void server_problem_with(struct server_request *request, unsigned status, const char *kind, const char *detail, struct json_object *fields)
+{
+        char type[64];
+
+        (void)snprintf(type, sizeof(type), "urn:dlock:problem:%s", kind);
+        json_object_object_add(fields, "type", json_object_new_string(type));
+        json_object_object_add(fields, "title", json_object_new_string(MHD_get_reason_phrase_for(status)));
+        json_object_object_add(fields, "status", json_object_new_int((int)status));
+        json_object_object_add(fields, "detail", json_object_new_string(detail));
+        answer_object(request, status, "application/problem+json", fields);
+}
+
+void server_problem(struct server_request *request, unsigned status, const char *kind, const char *detail)
+{
+        server_problem_with(request, status, kind, detail, json_object_new_object());
+}
+
+/* --- requests --- */
+
+const char *server_query(const struct server_request *request, const char *key)
+{
+        return url_get(&exchange_of(request)->url, key);
+}
+
+void server_append_query(const struct server_request *request, char *text, size_t size)
+{
+        url_append_query(&exchange_of(request)->url, text, size);
+}
+
+const char *server_header(const struct server_request *request, const char *name)
+{
+        return MHD_lookup_connection_value(exchange_of(request)->connection, MHD_HEADER_KIND, name);
+}
+
+bool server_has_left(const struct server_request *request)
+{
+        struct pollfd end = { .fd = exchange_of(request)->peer->fd, .events = POLLRDHUP };
+
+        return poll(&end, 1, 0) > 0;
+}
+
+/* Called when the request line was read. */
+static void *begin_exchange(void *context, const char *target, struct MHD_Connection *connection)
+{
+        struct exchange *exchange = alloc_zeroed(1, sizeof(*exchange));
+        struct server *server = context;
+
+        exchange->server = server;
+        exchange->connection = connection;
+        exchange->peer = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_SOCKET_CONTEXT)->socket_context;
+        exchange->is_parsed = url_parse(&exchange->url, target);
+        exchange->request = (struct server_request){ .path = exchange->url.path, .name = "", .body = "", .cluster = server->cluster, .loop = server->loop,
+                                                     .settings = server->settings };
+        if (exchange->peer && exchange->peer->kind == OWNER_LOCAL) {
+                exchange->request.is_user = true;
+                exchange->request.uid = exchange->peer->uid;
+        }
+        LIST_INSERT_HEAD(&server->exchanges, exchange, link);
+        return exchange;
+}
+
+static void end_exchange(void *context, struct MHD_Connection *connection, void **data, enum MHD_RequestTerminationCode code)
+{
+        struct exchange *exchange = *data;
+
+        (void)context;
+        (void)connection;
+        (void)code;
+        if (!exchange)
+                return;
+        LIST_REMOVE(exchange, link);
+        if (exchange->peer)
+                exchange->peer->uses[SHARE_STREAMS] = exchange->peer->uses[SHARE_ANSWER_BYTES] = 0;
+        if (exchange->response)
+                MHD_destroy_response(exchange->response);
+        for (size_t i = 0; i < exchange->header_count; i++) {
+                free(exchange->headers[i].name);
+                free(exchange->headers[i].value);
+        }
+        url_done(&exchange->url);
+        free(exchange->body);
+        free(exchange);
+        *data = NULL;
+}
+
+static bool has_path(const struct server_route *route, const char *path, const char **ret_name)
+{
+        size_t size = strlen(route->path);
+        bool has_name = size > 1 && route->path[size - 1] == '/';
+
+        *ret_name = has_name ? path + size : "";
+        return has_name ? strncmp(path, route->path, size) == 0 && path[size] : strcmp(path, route->path) == 0;
+}
+
+/* NULL: there is none. Then allowed has the methods of this path; "": nothing has this path. */
+static const struct server_route *find_route(struct exchange *exchange, char allowed[ALLOWED_BYTES])
+{
+        struct server_request *request = &exchange->request;
+
+        allowed[0] = 0;
+        for (const struct server_route *route = exchange->server->routes; route->method; route++) {
+                if (!has_path(route, request->path, &request->name))
+                        continue;
+                if (strcmp(route->method, request->method) == 0)
+                        return route;
+                text_add(allowed, ALLOWED_BYTES, "%s, ", strcmp(route->method, "GET") == 0 ? "GET, HEAD" : route->method);
+        }
+        if (*allowed)
+                text_add(allowed, ALLOWED_BYTES, "OPTIONS");
+        return NULL;
+}
+
+static bool lacks_json(const struct server_request *request)
+{
+        const char *type = server_header(request, "Content-Type");
+
+        if (strcmp(request->method, "GET") == 0 || (request->body_size == 0 && strcmp(request->method, "POST") != 0))
+                return false;
+        return !type || strncasecmp(type, "application/json", 16) != 0 || !strchr("; ", type[16]);
+}
+
+static bool is_for_other_hosts(const struct server_request *request)
+{
+        if (request->settings->allow_remote == WEB_REMOTE_HEALTH)
+                return strcmp(request->path, "/health") == 0 || strncmp(request->path, "/here/", strlen("/here/")) == 0;
+        return request->settings->allow_remote == WEB_REMOTE_YES;
+}
+
+/* Everything that a route needs not look at. Answers if the request is refused. */
+static void check(struct exchange *exchange)
+{
+        struct server_request *request = &exchange->request;
+        const struct guard_headers headers = {
+                .method = request->method, .host = exchange->url.host ? exchange->url.host : server_header(request, "Host"), .origin = server_header(request, "Origin"),
+                .fetch_site = server_header(request, "Sec-Fetch-Site"), .fetch_mode = server_header(request, "Sec-Fetch-Mode"),
+                .is_local = exchange->peer && exchange->peer->address.ss_family == AF_UNIX,
+        };
+        bool changes = strcmp(request->method, "GET") != 0 && strcmp(request->method, "OPTIONS") != 0;
+        const char *refusal = guard_refuses(&headers, exchange->server->settings);
+
+        if (!exchange->is_parsed)
+                server_problem(request, 400, "bad-address", "The path or query is not UTF-8 text, has control characters, or has too many values.");
+        else if (exchange->peer && exchange->peer->kind == OWNER_REMOTE && !is_for_other_hosts(request))
+                server_problem(request, 403, "other-host", "Other hosts may not read here: see allow_remote in /etc/dlock/web.ini.");
+        else if (refusal)
+                server_problem(request, 403, "other-site", refusal);
+        else if (memchr(request->body, 0, request->body_size))
+                server_problem(request, 400, "bad-json", "The body has a zero byte.");
+        else if (changes && !request->is_user)
+                server_problem(request, 403, "nobody", "Only users of this host can change locks here.");
+}
+
+/* Answers at once if the body is too large, and closes the connection. A body in chunks does not say its size before. */
+static void check_size(struct exchange *exchange)
+{
+        const char *size = server_header(&exchange->request, "Content-Length");
+        uint64_t bytes = server_header(&exchange->request, "Transfer-Encoding") ? WEB_BODY_BYTES_MAX : 0;
+
+        if (size && (!parse_u64(size, &bytes) || bytes > WEB_BODY_BYTES_MAX)) {
+                server_problem(&exchange->request, 413, "too-large", "The body is too large.");
+        } else {
+                exchange->body = alloc_zeroed(1, bytes + 1);
+                exchange->body_size_max = bytes;
+                exchange->request.body = exchange->body;
+        }
+}
+
+static void answer_stopping(struct exchange *exchange)
+{
+        server_problem(&exchange->request, 503, "stopping", "dlock-web stops. Send the request again.");
+}
+
+static void handle(struct exchange *exchange)
+{
+        struct server_request *request = &exchange->request;
+        const struct server_route *route;
+        char allowed[ALLOWED_BYTES];
+
+        request->body_size = exchange->body_size;
+        if (exchange->server->stops)
+                answer_stopping(exchange);
+        else
+                check(exchange);
+        if (exchange->response)
+                return;
+        route = find_route(exchange, allowed);
+        if (route && lacks_json(request)) {
+                server_problem(request, 415, "not-json", "The body must be JSON, with the header Content-Type: application/json.");
+        } else if (route) {
+                route->handle(request);
+        } else if (strcmp(request->path, "*") == 0 && strcmp(request->method, "OPTIONS") == 0) {
+                server_answer(request, 204, "text/plain", "", 0);
+        } else if (*allowed && strcmp(request->method, "OPTIONS") == 0) {
+                server_set_header(request, "Allow", allowed);
+                server_answer(request, 204, "text/plain", "", 0);
+        } else if (*allowed) {
+                server_set_header(request, "Allow", allowed);
+                server_problem(request, 405, "method", "This path does not have this method.");
+        } else {
+                server_problem(request, 404, "no-path", "There is nothing at this path. /v1/openapi.json describes all paths.");
+        }
+}
+
+static bool has_header(const struct exchange *exchange, const char *name)
+{
+        for (size_t i = 0; i < exchange->header_count; i++)
+                if (strcasecmp(exchange->headers[i].name, name) == 0)
+                        return true;
+        return false;
+}
+
+static enum MHD_Result queue_answer(struct exchange *exchange)
+{
+        for (size_t i = 0; i < exchange->header_count; i++)
+                (void)MHD_add_response_header(exchange->response, exchange->headers[i].name, exchange->headers[i].value);
+        for (size_t i = 0; i < ARRAY_SIZE(usual_headers); i++)
+                if (!has_header(exchange, usual_headers[i][0]))
+                        (void)MHD_add_response_header(exchange->response, usual_headers[i][0], usual_headers[i][1]);
+        return MHD_queue_response(exchange->connection, exchange->status, exchange->response);
+}
+
+/* The client left before the answer. */
+static void on_hangup(void *context, uint32_t events)
+{
+        struct exchange *exchange = context;
+
+        (void)events;
+        if (exchange->request.gone)
+                exchange->request.gone(&exchange->request, exchange->request.context);
+        exchange->is_dead = true;
+        exchange->sleeps = false;
+        server_wake(exchange->server, exchange->connection, &exchange->hangup);
+}
+
+/* libmicrohttpd calls it when it has the headers, for each part of the body, at the end of the request, and after server_wake. */
+static enum MHD_Result on_request(void *context, struct MHD_Connection *connection, const char *url, const char *method, const char *version, const char *data,
+                                  size_t *data_size, void **exchange_data)
+{
+        struct exchange *exchange = *exchange_data;
+
+        (void)context;
+        (void)connection;
+        (void)url;
+        (void)version;
+        if (exchange->is_dead)
+                return MHD_NO;
+        if (!exchange->has_begun) {
+                exchange->has_begun = true;
+                exchange->is_head = strcmp(method, "HEAD") == 0;
+                exchange->request.method = exchange->is_head ? "GET" : method;
+                check_size(exchange);
+                return exchange->response ? queue_answer(exchange) : MHD_YES;
+        }
+        if (*data_size > exchange->body_size_max - exchange->body_size)
+                return MHD_NO;
+        if (*data_size > 0) {
+                memcpy(exchange->body + exchange->body_size, data, *data_size);
+                exchange->body_size += *data_size;
+                *data_size = 0;
+                return MHD_YES;
+        }
+        if (!exchange->is_handled) {
+                exchange->is_handled = true;
+                handle(exchange);
+        }
+        if (exchange->response)
+                return queue_answer(exchange);
+        exchange->sleeps = true;
+        server_sleep(exchange->server, exchange->connection, on_hangup, exchange, &exchange->hangup);
+        return MHD_YES;
+}
+
+/* --- the server --- */
+
+int server_new(struct server **ret_server, struct loop *loop, struct cluster *cluster, const struct web_settings *settings, const struct server_route *routes,
+               const struct listen_sockets *sockets)
+{
+        struct server *server = alloc_zeroed(1, sizeof(*server));
+        int r = -ENOMEM;
+
+        *server = (struct server){ .loop = loop, .cluster = cluster, .settings = settings, .routes = routes, .idle_since = clock_monotonic_ms() };
+        server->daemon = MHD_start_daemon(MHD_USE_EPOLL | MHD_ALLOW_SUSPEND_RESUME | MHD_USE_NO_LISTEN_SOCKET, 0, NULL, NULL, on_request, server,
+                                          MHD_OPTION_URI_LOG_CALLBACK, begin_exchange, server, MHD_OPTION_NOTIFY_COMPLETED, end_exchange, server,
+                                          MHD_OPTION_NOTIFY_CONNECTION, connections_notify, server, MHD_OPTION_CONNECTION_LIMIT, WEB_CONNECTIONS_MAX,
+                                          MHD_OPTION_CONNECTION_TIMEOUT, WEB_IDLE_SECONDS, MHD_OPTION_CONNECTION_MEMORY_LIMIT, (size_t)WEB_HEADERS_BYTES_MAX,
+                                          MHD_OPTION_END);
+        if (server->daemon)
+                r = loop_add_io(loop, MHD_get_daemon_info(server->daemon, MHD_DAEMON_INFO_EPOLL_FD)->epoll_fd, EPOLLIN, run, server, &server->ready);
+        if (r == 0)
+                r = loop_add_turn(loop, run, server, &server->turn);
+        if (r == 0)
+                r = loop_add_timer(loop, run, server, &server->timer);
+        if (r == 0)
+                r = loop_add_timer(loop, on_beat, server, &server->beat);
+        if (r == 0)
+                r = connections_listen(server, sockets);
+        if (r < 0) {
+                (void)server_free(server);
+                return r;
+        }
+        on_beat(server, 0);
+        *ret_server = server;
+        return 0;
+}
+
+/* libmicrohttpd cannot stop while connections are suspended. Clients may already have sent their next requests. */
+static void end_requests(struct server *server)
+{
+        struct exchange *exchange;
+
+        server->stops = true;
+        LIST_FOREACH(exchange, &server->exchanges, link) {
+                if (!exchange->sleeps)
+                        continue;
+                if (exchange->request.gone)
+                        exchange->request.gone(&exchange->request, exchange->request.context);
+                answer_stopping(exchange);
+        }
+        streams_end(server);
+        /* The first turn resumes them, the second one writes. */
+        (void)MHD_run(server->daemon);
+        (void)MHD_run(server->daemon);
+}
+
+struct server *server_free(struct server *server)
+{
+        if (!server)
+                return NULL;
+        connections_stop(server);
+        if (server->daemon && server->turn) {
+                end_requests(server);
+                MHD_stop_daemon(server->daemon);
+        }
+        loop_source_free(server->ready);
+        loop_source_free(server->turn);
+        loop_source_free(server->timer);
+        loop_source_free(server->beat);
+        free(server);
+        return NULL;
+}
+
+uint64_t server_get_idle(const struct server *server)
+{
+        return !LIST_EMPTY(&server->peers) ? 0 : clock_monotonic_ms() - server->idle_since;
+}

@@ -1,0 +1,91 @@
+/* server_internal.h - the server from the inside. libmicrohttpd parses and writes HTTP. It runs in our event loop, by its epoll descriptor. */
+#pragma once
+
+#include <microhttpd.h>
+#include <sys/queue.h>
+#include <sys/socket.h>
+
+#include "base/bytes.h"
+#include "net/listen.h"
+#include "net/loop.h"
+#include "net/owner.h"
+#include "web/http/server.h"
+#include "web/http/url.h"
+#include "web/limits.h"
+#include "web/settings.h"
+
+#define EXCHANGE_HEADERS_MAX 8
+
+/* What clients share. limits.h has the amounts. */
+enum share { SHARE_CONNECTIONS, SHARE_STREAMS, SHARE_ANSWER_BYTES, SHARE_COUNT };
+
+/* A connection, and who is at its other end. */
+struct peer {
+        LIST_ENTRY(peer) link;
+        int fd;
+        enum owner_kind kind;
+        uid_t uid;                           /* OWNER_LOCAL */
+        struct sockaddr_storage address;     /* without the port */
+        size_t uses[SHARE_COUNT];            /* streams and answers count until their exchange ends */
+};
+
+/* A request and its answer. */
+struct exchange {
+        struct server_request request;       /* what routes know of it */
+        LIST_ENTRY(exchange) link;
+        struct server *server;
+        struct peer *peer;
+        struct MHD_Connection *connection;
+        struct url url;
+        bool is_parsed, has_begun, is_handled, is_dead, is_head;
+        bool sleeps;                         /* its connection is suspended */
+        struct loop_source *hangup;          /* while it sleeps */
+        char *body;
+        size_t body_size, body_size_max;
+        struct {
+                char *name, *value;
+        } headers[EXCHANGE_HEADERS_MAX];
+        size_t header_count;
+        unsigned status;
+        struct MHD_Response *response;       /* NULL: it is not answered yet */
+};
+
+struct listener {
+        struct server *server;
+        int fd;
+        struct loop_source *source;
+};
+
+struct server {
+        struct MHD_Daemon *daemon;
+        struct loop *loop;
+        struct cluster *cluster;
+        const struct web_settings *settings;
+        const struct server_route *routes;
+        struct loop_source *ready, *turn, *timer, *beat;
+        struct listener listeners[LISTEN_FDS_MAX];
+        size_t listener_count;
+        LIST_HEAD(, peer) peers;
+        uint64_t idle_since;
+        bool stops;                          /* no request may wait any more */
+        LIST_HEAD(, exchange) exchanges;
+        LIST_HEAD(, server_stream) streams;
+};
+
+/* connections.c: accepts connections, and gives them to libmicrohttpd. */
+int connections_listen(struct server *server, const struct listen_sockets *sockets);
+void connections_stop(struct server *server);
+/* Sets what a connection uses. False: its user or host, all other hosts, or all clients would use too much. */
+bool connections_use(const struct server *server, struct peer *new, enum share share, size_t amount);
+/* For MHD_OPTION_NOTIFY_CONNECTION. */
+void connections_notify(void *context, struct MHD_Connection *connection, void **peer, enum MHD_ConnectionNotificationCode code);
+
+/* Suspends a connection. handler is called if the client leaves meanwhile. */
+void server_sleep(struct server *server, struct MHD_Connection *connection, loop_handler handler, void *context, struct loop_source **ret_hangup);
+void server_wake(struct server *server, struct MHD_Connection *connection, struct loop_source **hangup);
+/* Sets the answer of a request, and sends it soon. */
+void exchange_answer(struct exchange *exchange, unsigned status, struct MHD_Response *response);
+
+/* stream.c */
+void streams_beat(struct server *server);
+void streams_end(struct server *server);

@@ -1,0 +1,173 @@
+/* stream.c - server-sent events, as of the HTML standard. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/alloc.h"
+#include "base/cleanup.h"
+#include "web/http/server_internal.h"
+
+struct server_stream {
+        LIST_ENTRY(server_stream) link;
+        struct server *server;
+        struct MHD_Connection *connection;
+        void (*closed)(void *context);       /* NULL: its owner knows */
+        void *context;
+        struct bytes unsent;
+        bool ends;                           /* after what is unsent */
+        bool sleeps;                         /* there is nothing to send, and the connection is suspended */
+        struct loop_source *hangup;
+};
+
+static void wake(struct server_stream *stream)
+{
+        if (!stream->sleeps)
+                return;
+        stream->sleeps = false;
+        server_wake(stream->server, stream->connection, &stream->hangup);
+}
+
+static void cut(struct server_stream *stream)
+{
+        bytes_done(&stream->unsent);
+        stream->ends = true;
+        wake(stream);
+}
+
+static void on_hangup(void *context, uint32_t events)
+{
+        (void)events;
+        cut(context);
+}
+
+/* libmicrohttpd calls it when the connection takes more. */
+static ssize_t read_stream(void *context, uint64_t position, char *buffer, size_t size)
+{
+        struct server_stream *stream = context;
+        size_t count = MIN(size, stream->unsent.size);
+
+        (void)position;
+        if (count > 0) {
+                memcpy(buffer, stream->unsent.data, count);
+                bytes_drop(&stream->unsent, count);
+                return (ssize_t)count;
+        }
+        if (stream->ends)
+                return MHD_CONTENT_READER_END_OF_STREAM;
+        stream->sleeps = true;
+        server_sleep(stream->server, stream->connection, on_hangup, stream, &stream->hangup);
+        return 0;
+}
+
+/* The connection has ended. */
+static void free_stream(void *context)
+{
+        struct server_stream *stream = context;
+
+        LIST_REMOVE(stream, link);
+        if (stream->closed)
+                stream->closed(stream->context);
+        bytes_done(&stream->unsent);
+        free(stream);
+}
+
+struct server_stream *server_stream_open(struct server_request *request, void (*closed)(void *context), void *context)
+{
+        struct exchange *exchange = (struct exchange *)request;
+        struct server *server = exchange->server;
+        struct server_stream *stream;
+        struct MHD_Response *response;
+
+        if (!connections_use(server, exchange->peer, SHARE_STREAMS, 1)) {
+                server_problem(request, 503, "busy", "Too many clients read events.");
+                return NULL;
+        }
+        stream = alloc_zeroed(1, sizeof(*stream));
+        *stream = (struct server_stream){ .server = server, .connection = exchange->connection, .closed = closed, .context = context };
+        response = MHD_create_response_from_callback(MHD_SIZE_UNKNOWN, 4096, read_stream, stream, free_stream);
+        if (!response)
+                abort();
+        /* libmicrohttpd would send the end of the chunks as a body. */
+        if (exchange->is_head)
+                (void)MHD_set_response_options(response, MHD_RF_HTTP_1_0_COMPATIBLE_STRICT, MHD_RO_END);
+        LIST_INSERT_HEAD(&server->streams, stream, link);
+        server_set_header(request, "Content-Type", "text/event-stream");
+        /* For nginx, which would otherwise keep the events until it has some kilobytes. */
+        server_set_header(request, "X-Accel-Buffering", "no");
+        exchange_answer(exchange, 200, response);
+        return stream;
+}
+
+static void put(struct server_stream *stream, const char *text)
+{
+        bytes_put(&stream->unsent, text, strlen(text));
+}
+
+/* A line break in the text would begin another field. */
+static void put_field(struct server_stream *stream, const char *name, const char *text)
+{
+        do {
+                size_t size = strcspn(text, "\r\n");
+
+                put(stream, name);
+                bytes_put(&stream->unsent, text, size);
+                put(stream, "\n");
+                text += size + (text[size] != 0);
+        } while (*text);
+}
+
+/* A client reads too slowly. */
+static bool lags(const struct server_stream *stream)
+{
+        const struct server_stream *other;
+        size_t all = 0;
+
+        if (stream->unsent.size <= WEB_STREAM_UNSENT_BYTES_FREE)
+                return false;
+        LIST_FOREACH(other, &stream->server->streams, link)
+                all += other->unsent.size;
+        return stream->unsent.size > WEB_STREAM_UNSENT_BYTES_MAX || all > WEB_STREAMS_UNSENT_BYTES_MAX;
+}
+
+void server_stream_send(struct server_stream *stream, const char *event, const char *id, const char *data)
+{
+        if (stream->ends)
+                return;
+        put_field(stream, "event: ", event);
+        if (id)
+                put_field(stream, "id: ", id);
+        put_field(stream, "data: ", data);
+        put(stream, "\n");
+        if (lags(stream))
+                cut(stream);
+        else
+                wake(stream);
+}
+
+struct server_stream *server_stream_close(struct server_stream *stream)
+{
+        if (stream) {
+                stream->closed = NULL;
+                stream->ends = true;
+                wake(stream);
+        }
+        return NULL;
+}
+
+void streams_beat(struct server *server)
+{
+        struct server_stream *stream;
+
+        LIST_FOREACH(stream, &server->streams, link)
+                if (stream->sleeps) {
+                        put(stream, ":\n\n");
+                        wake(stream);
+                }
+}
+
+void streams_end(struct server *server)
+{
+        struct server_stream *stream;
+
+        LIST_FOREACH(stream, &server->streams, link)
+                cut(stream);
+}
