@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "base/cleanup.h"
-#include "base/file.h"
+#include "base/os/file.h"
 #include "config/settings.h"
 
 #define MADE_BY_JOIN "; Made by dlockctl join. dlock.ini(5) has more settings.\n"

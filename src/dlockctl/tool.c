@@ -12,9 +12,9 @@
 #include <wchar.h>
 
 #include "base/cleanup.h"
-#include "base/clock.h"
+#include "base/os/clock.h"
 #include "base/diag.h"
-#include "base/journal.h"
+#include "base/os/journal.h"
 #include "base/parse.h"
 #include "base/sanitize.h"
 #include "base/text.h"

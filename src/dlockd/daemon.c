@@ -9,7 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/clock.h"
+#include "base/os/clock.h"
 #include "base/diag.h"
 #include "dlockd/clients/backup.h"
 #include "dlockd/clients/clients.h"

@@ -16,7 +16,7 @@
 
 #include "base/cleanup.h"
 #include "base/diag.h"
-#include "base/journal.h"
+#include "base/os/journal.h"
 #include "dlockd/notify.h"
 
 #define NAME "failure"

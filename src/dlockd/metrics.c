@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/cleanup.h"
-#include "base/clock.h"
+#include "base/os/clock.h"
 #include "dlockd/clients/clients.h"
 #include "dlockd/clients/page.h"
 

@@ -11,8 +11,8 @@
 #include <systemd/sd-daemon.h>
 #include <systemd/sd-journal.h>
 
-#include "base/clock.h"
-#include "base/journal.h"
+#include "base/os/clock.h"
+#include "base/os/journal.h"
 #include "base/limits.h"
 #include "base/sanitize.h"
 

@@ -10,7 +10,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "base/retire_state.h"
+#include "base/os/retire_state.h"
 #include "dlockd/daemon.h"
 #include "store/backup.h"
 

@@ -14,8 +14,8 @@
 
 #include "base/alloc.h"
 #include "base/cleanup.h"
-#include "base/clock.h"
-#include "base/random.h"
+#include "base/os/clock.h"
+#include "base/os/random.h"
 #include "dlockd/clients/host.h"
 #include "dlockd/daemon.h"
 #include "dlockd/replaced.h"

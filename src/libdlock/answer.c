@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/clock.h"
+#include "base/os/clock.h"
 #include "libdlock/internal.h"
 
 /* WIRE_WAITING is never what comes of a request. */

@@ -2,7 +2,7 @@
 
 #include <errno.h>
 
-#include "base/clock.h"
+#include "base/os/clock.h"
 #include "libdlock/internal.h"
 
 void dlock_ask_once(struct dlock *dlock)

@@ -10,7 +10,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "base/clock.h"
+#include "base/os/clock.h"
 #include "libdlock/internal.h"
 
 /* poll(2) does not count a suspended machine's time, deadlines do: look again so often. */

@@ -20,8 +20,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/clock.h"
-#include "base/random.h"
+#include "base/os/clock.h"
+#include "base/os/random.h"
 #include "libdlock/internal.h"
 
 /* What is held for a shorter time is not worth the question. */

@@ -5,7 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/random.h"
+#include "base/os/random.h"
 #include "libdlock/internal.h"
 #include "libdlock/state.h"
 

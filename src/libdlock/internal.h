@@ -13,7 +13,7 @@
 #include <unistd.h>
 
 #include "base/cleanup.h"
-#include "base/resolver.h"
+#include "base/os/resolver.h"
 #include "dlock.h"
 #include "libdlock/servers.h"
 #include "wire/wire.h"

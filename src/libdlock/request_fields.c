@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/cleanup.h"
-#include "base/clock.h"
+#include "base/os/clock.h"
 #include "libdlock/internal.h"
 
 /* How long an invite lasts. */

@@ -12,8 +12,8 @@
 #include <unistd.h>
 
 #include "base/cleanup.h"
-#include "base/file.h"
-#include "base/random.h"
+#include "base/os/file.h"
+#include "base/os/random.h"
 
 struct place {
         char directory[PATH_MAX];

@@ -11,7 +11,7 @@
 
 #include "base/cleanup.h"
 #include "base/name.h"
-#include "base/unit.h"
+#include "base/os/unit.h"
 
 static void tune(int fd)
 {

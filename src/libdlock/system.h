@@ -1,7 +1,7 @@
 /* system.h - what the library asks of the system about sockets and processes.
  *
  * This is a seam: the simulator links its own functions in their place (tests/sim/program.h). It does the same for
- * the files of state.h, and for base/clock.h, base/random.h and base/resolver.h. No call blocks. */
+ * the files of state.h, and for base/os/clock.h, base/os/random.h and base/os/resolver.h. No call blocks. */
 #pragma once
 
 #include <stdbool.h>

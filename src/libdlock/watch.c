@@ -19,8 +19,8 @@
 #include <string.h>
 
 #include "base/alloc.h"
-#include "base/clock.h"
-#include "base/random.h"
+#include "base/os/clock.h"
+#include "base/os/random.h"
 #include "libdlock/internal.h"
 
 /* Patience of one question. */

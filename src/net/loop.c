@@ -12,7 +12,7 @@
 
 #include "base/alloc.h"
 #include "base/cleanup.h"
-#include "base/clock.h"
+#include "base/os/clock.h"
 #include "net/standby_thread.h"
 
 /* The descriptors of one round. If more are ready, the kernel reports the others first in the next round. */

@@ -9,7 +9,7 @@
 #include <time.h>
 
 #include "base/alloc.h"
-#include "base/clock.h"
+#include "base/os/clock.h"
 
 /* How often it looks whether the main thread is still at the same work. */
 #define LOOK_MS 10

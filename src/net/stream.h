@@ -5,7 +5,7 @@
 
 #include "base/bytes.h"
 #include "base/parse.h"
-#include "base/resolver.h"
+#include "base/os/resolver.h"
 #include "net/tls.h"
 
 struct stream {

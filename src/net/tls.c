@@ -13,7 +13,7 @@
 
 #include "base/alloc.h"
 #include "base/cleanup.h"
-#include "base/file.h"
+#include "base/os/file.h"
 
 /* The plain text of a TLS record has at most this size (RFC 8446, section 5.1). Encryption adds at most 256 bytes (section 5.2). */
 #define RECORD_BYTES 16384

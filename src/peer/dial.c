@@ -2,7 +2,7 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "base/random.h"
+#include "base/os/random.h"
 #include "peer/internal.h"
 
 /* The pause before the second attempt to dial a member; it doubles up to PEER_REDIAL_MS_MAX, and a random part of up to its half is left out. */

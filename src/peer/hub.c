@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "base/alloc.h"
-#include "base/random.h"
+#include "base/os/random.h"
 #include "peer/internal.h"
 
 static const char *why_late(const struct peer_link *link)

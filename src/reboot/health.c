@@ -8,8 +8,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/child.h"
 #include "base/cleanup.h"
+#include "base/os/child.h"
 
 /* For each command, and for the end of the boot. */
 #define LIMIT_MS 60000

@@ -17,8 +17,8 @@
 #include <unistd.h>
 
 #include "base/cleanup.h"
-#include "base/clock.h"
 #include "base/diag.h"
+#include "base/os/clock.h"
 #include "base/sanitize.h"
 #include "base/text.h"
 #include "config/host.h"

@@ -17,8 +17,8 @@
 #include <sys/wait.h>
 
 #include "base/alloc.h"
-#include "base/child.h"
-#include "base/clock.h"
+#include "base/os/child.h"
+#include "base/os/clock.h"
 #include "base/parse.h"
 #include "base/sanitize.h"
 #include "systemd.h"

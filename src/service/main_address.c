@@ -13,8 +13,8 @@
 #include <systemd/sd-daemon.h>
 
 #include "base/cleanup.h"
-#include "base/clock.h"
 #include "base/diag.h"
+#include "base/os/clock.h"
 #include "base/parse.h"
 #include "interface.h"
 

@@ -16,9 +16,9 @@
 #include <sys/stat.h>
 #include <systemd/sd-daemon.h>
 
-#include "base/clock.h"
 #include "base/diag.h"
 #include "base/floating.h"
+#include "base/os/clock.h"
 #include "base/parse.h"
 #include "check.h"
 #include "group.h"

@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "base/alloc.h"
-#include "base/file.h"
+#include "base/os/file.h"
 #include "store/backup.h"
 #include "store/checksum.h"
 #include "store/internal.h"

@@ -11,7 +11,7 @@
 #include <string.h>
 
 #include "base/alloc.h"
-#include "base/file.h"
+#include "base/os/file.h"
 #include "store/internal.h"
 
 #define HEAD_BYTES 4

@@ -7,8 +7,8 @@
 #include <systemd/sd-daemon.h>
 
 #include "base/cleanup.h"
-#include "base/clock.h"
 #include "base/diag.h"
+#include "base/os/clock.h"
 #include "net/listen.h"
 #include "net/loop.h"
 #include "web/api/routes.h"

@@ -4,9 +4,9 @@
 #include <netinet/in.h>
 #include <string.h>
 
-#include "base/clock.h"
-#include "base/random.h"
-#include "base/resolver.h"
+#include "base/os/clock.h"
+#include "base/os/random.h"
+#include "base/os/resolver.h"
 #include "libdlock/state.h"
 #include "libdlock/system.h"
 #include "program.h"

@@ -19,7 +19,7 @@
 #include <unistd.h>
 
 #include "base/cleanup.h"
-#include "base/random.h"
+#include "base/os/random.h"
 #include "dlock.h"
 #include "wire/wire.h"
 #include "unit/scratch.h"

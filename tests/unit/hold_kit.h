@@ -1,7 +1,7 @@
 /* hold_kit.h - nodes that answer renewals by themselves, and a client that holds locks. Time is the test's. For one test program each. */
 #pragma once
 
-#include "base/clock.h"
+#include "base/os/clock.h"
 #include "libdlock/state.h"
 #include "unit/fake_node.h"
 

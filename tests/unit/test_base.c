@@ -10,7 +10,7 @@
 #include "base/id128.h"
 #include "base/name.h"
 #include "base/parse.h"
-#include "base/unit.h"
+#include "base/os/unit.h"
 #include "unit/suite.h"
 
 TEST(what_is_written_is_read_in_order)

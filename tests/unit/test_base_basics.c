@@ -9,8 +9,8 @@
 #include <unistd.h>
 
 #include "base/alloc.h"
-#include "base/child.h"
-#include "base/file.h"
+#include "base/os/child.h"
+#include "base/os/file.h"
 #include "base/text.h"
 #include "unit/suite.h"
 

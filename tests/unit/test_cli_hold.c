@@ -2,7 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/clock.h"
+#include "base/os/clock.h"
 #include "dlockctl/hold/hold.h"
 #include "report/services.h"
 #include "unit/suite.h"

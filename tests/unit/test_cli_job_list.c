@@ -3,7 +3,7 @@
 #include <string.h>
 #include <time.h>
 
-#include "base/clock.h"
+#include "base/os/clock.h"
 #include "dlockctl/jobs/jobs.h"
 #include "unit/suite.h"
 

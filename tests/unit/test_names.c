@@ -6,7 +6,7 @@
 #include <semaphore.h>
 #include <stdatomic.h>
 
-#include "base/resolver.h"
+#include "base/os/resolver.h"
 
 static atomic_bool silent;                   /* no name server answers */
 static atomic_uint asked, answered;

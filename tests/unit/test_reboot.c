@@ -7,7 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/child.h"
+#include "base/os/child.h"
 #include "reboot/record.h"
 #include "reboot/settings.h"
 

@@ -1,5 +1,5 @@
 /* The client library with sessions and leases: what is asked, and until when an answer lets a client believe that it lives. */
-#include "base/clock.h"
+#include "base/os/clock.h"
 #include "unit/fake_node.h"
 
 #define SESSION 77

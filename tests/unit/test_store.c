@@ -6,7 +6,7 @@
 #include <unistd.h>
 
 #include "base/cleanup.h"
-#include "base/random.h"
+#include "base/os/random.h"
 #include "store/store.h"
 #include "store_kit.h"
 

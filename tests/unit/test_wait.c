@@ -1,5 +1,5 @@
 /* The client library's waiting: from the node's word that a request waits to the answer, whatever happens in between. */
-#include "base/clock.h"
+#include "base/os/clock.h"
 #include "unit/wait_kit.h"
 
 FIXTURE(set_up, tear_down)

@@ -1,5 +1,5 @@
 /* The client library's waiting while no node of the cluster answers. */
-#include "base/clock.h"
+#include "base/os/clock.h"
 #include "unit/wait_kit.h"
 
 #define HOUR_MS 3600000

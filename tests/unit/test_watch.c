@@ -1,5 +1,5 @@
 /* The client library with watches: what is asked, what is told, and what becomes of it when nodes go, forget, or talk nonsense. */
-#include "base/clock.h"
+#include "base/os/clock.h"
 #include "unit/fake_node.h"
 
 static struct dlock_watch *watch;

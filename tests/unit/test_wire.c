@@ -2,7 +2,7 @@
 #include <check.h>
 #include <string.h>
 
-#include "base/random.h"
+#include "base/os/random.h"
 #include "unit/suite.h"
 #include "unit/wire_kit.h"
 

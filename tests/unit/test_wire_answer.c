@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/cleanup.h"
-#include "base/random.h"
+#include "base/os/random.h"
 #include "unit/suite.h"
 #include "unit/wire_kit.h"
 

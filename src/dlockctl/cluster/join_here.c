@@ -2,7 +2,7 @@
 #include <poll.h>
 #include <string.h>
 
-#include "base/clock.h"
+#include "base/os/clock.h"
 #include "join.h"
 
 #define ANSWER_MS 1000

@@ -2,8 +2,8 @@
 #include <poll.h>
 #include <string.h>
 
-#include "base/clock.h"
 #include "base/missing_link.h"
+#include "base/os/clock.h"
 #include "dlockctl/lease/lease.h"
 #include "dlockctl/lease/waiting.h"
 #include "join.h"

@@ -6,8 +6,8 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "base/child.h"
 #include "base/cleanup.h"
+#include "base/os/child.h"
 #include "dlockctl/tool.h"
 
 /* Without the name of the program before the words: "dlockd: the code has expired". */

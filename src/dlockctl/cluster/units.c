@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "base/cleanup.h"
-#include "base/retire_state.h"
+#include "base/os/retire_state.h"
 #include "base/text.h"
 #include "join.h"
 #include "program.h"

@@ -3,8 +3,8 @@
 #include <string.h>
 #include <sys/random.h>
 
-#include "base/clock.h"
-#include "base/random.h"
+#include "base/os/clock.h"
+#include "base/os/random.h"
 #include "dlockctl/lease/notify.h"
 #include "hold.h"
 #include "report/services.h"

@@ -10,7 +10,7 @@
  * at the queue first, and passes the lock on if a better hold waits. */
 #include <string.h>
 
-#include "base/clock.h"
+#include "base/os/clock.h"
 #include "hold.h"
 #include "report/services.h"
 

@@ -4,7 +4,7 @@
  * fresh grant for a service that runs. A hold without a supervisor has no state until it stops. */
 #include <string.h>
 
-#include "base/clock.h"
+#include "base/os/clock.h"
 #include "hold.h"
 
 #define ANSWER_MS 2000

@@ -16,8 +16,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/child.h"
 #include "base/cleanup.h"
+#include "base/os/child.h"
 #include "base/parse.h"
 #include "base/sanitize.h"
 #include "base/text.h"

@@ -3,7 +3,7 @@
 #include <time.h>
 
 #include "base/cleanup.h"
-#include "base/clock.h"
+#include "base/os/clock.h"
 #include "base/text.h"
 #include "jobs.h"
 

@@ -6,8 +6,8 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "base/journal.h"
-#include "base/random.h"
+#include "base/os/journal.h"
+#include "base/os/random.h"
 #include "dlockctl/user_text.h"
 
 #define TTL_MS 30000

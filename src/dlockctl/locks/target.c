@@ -12,7 +12,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "base/file.h"
+#include "base/os/file.h"
 #include "dlockctl/tool.h"
 
 static int cannot(const char *what, const char *path)

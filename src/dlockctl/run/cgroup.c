@@ -17,7 +17,7 @@
 #include <unistd.h>
 
 #include "base/cleanup.h"
-#include "base/unit.h"
+#include "base/os/unit.h"
 #include "service/bus.h"
 
 #define DEPTH_MAX 16                         /* of directories that are kept open */

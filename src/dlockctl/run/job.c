@@ -4,8 +4,8 @@
 #include <string.h>
 #include <syslog.h>
 
-#include "base/clock.h"
 #include "base/fields.h"
+#include "base/os/clock.h"
 #include "report/jobs.h"
 
 /* The timeout of a read whose answer is only printed. */

@@ -15,7 +15,7 @@
 #include <unistd.h>
 
 #include "base/cleanup.h"
-#include "base/clock.h"
+#include "base/os/clock.h"
 #include "dlockctl/lease/tree.h"
 #include "run.h"
 #include "signals.h"

@@ -10,11 +10,11 @@
 #include <unistd.h>
 
 #include "base/alloc.h"
-#include "base/clock.h"
-#include "base/file.h"
 #include "base/id128.h"
 #include "base/name.h"
-#include "base/random.h"
+#include "base/os/clock.h"
+#include "base/os/file.h"
+#include "base/os/random.h"
 #include "dlockctl/cluster/join.h"
 #include "marks.h"
 #include "service.h"

@@ -8,8 +8,8 @@
 #include <unistd.h>
 
 #include "base/cleanup.h"
-#include "base/clock.h"
 #include "base/name.h"
+#include "base/os/clock.h"
 #include "dlockctl/cluster/join.h"
 
 #define ILL_MS 600000

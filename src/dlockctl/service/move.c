@@ -6,7 +6,7 @@
 #include <poll.h>
 #include <string.h>
 
-#include "base/clock.h"
+#include "base/os/clock.h"
 #include "base/text.h"
 #include "service.h"
 

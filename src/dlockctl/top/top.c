@@ -7,7 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/clock.h"
+#include "base/os/clock.h"
 #include "dlockctl/lease/lease.h"
 #include "dlockctl/lease/waiting.h"
 #include "dlockctl/table.h"

@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "base/alloc.h"
-#include "base/clock.h"
+#include "base/os/clock.h"
 #include "top.h"
 
 /* Pages of the list of locks that one round reads, with DLOCK_PAGE_MAX rows each. */

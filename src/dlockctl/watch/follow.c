@@ -9,7 +9,7 @@
 #include <sys/signalfd.h>
 #include <unistd.h>
 
-#include "base/clock.h"
+#include "base/os/clock.h"
 
 /* A ready pipe takes this many bytes without blocking; the second number leaves room for a line. */
 #define OUT_BYTES 4096

@@ -2,7 +2,7 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "base/clock.h"
+#include "base/os/clock.h"
 #include "dlockctl/lease/waiting.h"
 #include "dlockctl/user_text.h"
 #include "follow.h"

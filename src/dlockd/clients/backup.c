@@ -7,7 +7,7 @@
 #include "base/alloc.h"
 #include "base/cleanup.h"
 #include "base/diag.h"
-#include "base/random.h"
+#include "base/os/random.h"
 #include "store/backup.h"
 
 struct backup {

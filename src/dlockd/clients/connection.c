@@ -12,10 +12,10 @@
 
 #include "base/alloc.h"
 #include "base/cleanup.h"
-#include "base/clock.h"
 #include "base/diag.h"
 #include "base/message.h"
-#include "base/random.h"
+#include "base/os/clock.h"
+#include "base/os/random.h"
 #include "dlockd/clients/backup.h"
 
 /* No descriptor for another client: until the next attempt, and between two lines about it. */

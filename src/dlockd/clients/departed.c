@@ -11,9 +11,9 @@
 
 #include "base/alloc.h"
 #include "base/cleanup.h"
-#include "base/clock.h"
+#include "base/os/clock.h"
 #include "base/diag.h"
-#include "base/random.h"
+#include "base/os/random.h"
 
 /* A process that dies closes its files a moment before it has ended. One that lives for longer only closed a connection. */
 #define LOOK_MS 5000

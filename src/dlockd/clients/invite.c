@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "base/cleanup.h"
-#include "base/random.h"
+#include "base/os/random.h"
 #include "dlockd/clients/page.h"
 #include "net/tls.h"
 

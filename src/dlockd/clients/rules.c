@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "base/alloc.h"
-#include "base/clock.h"
+#include "base/os/clock.h"
 #include "dlockd/clients/connection_internal.h"
 #include "dlockd/clients/outcome.h"
 #include "dlockd/clients/page.h"

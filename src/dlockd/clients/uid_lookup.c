@@ -13,7 +13,7 @@
 
 #include "base/alloc.h"
 #include "base/cleanup.h"
-#include "base/clock.h"
+#include "base/os/clock.h"
 
 /* A name counts only for this long, even if the name service fails: the number may belong to another user by then. */
 #define FRESH_MS 1000

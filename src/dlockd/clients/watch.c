@@ -8,7 +8,7 @@
 
 #include "base/alloc.h"
 #include "base/cleanup.h"
-#include "base/random.h"
+#include "base/os/random.h"
 
 #define BUCKETS_FIRST 64
 

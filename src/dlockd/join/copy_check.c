@@ -10,8 +10,8 @@
 
 #include "base/cleanup.h"
 #include "base/diag.h"
-#include "base/file.h"
 #include "base/message.h"
+#include "base/os/file.h"
 #include "dlockd/daemon.h"
 
 #define FILE_NAME "origin"

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "base/cleanup.h"
-#include "base/file.h"
+#include "base/os/file.h"
 #include "config/settings.h"
 
 const char *joined_role(const struct node_message *reply)

@@ -5,8 +5,8 @@
 #include <string.h>
 
 #include "base/diag.h"
-#include "base/file.h"
 #include "base/message.h"
+#include "base/os/file.h"
 #include "base/text.h"
 #include "config/host.h"
 #include "config/settings.h"

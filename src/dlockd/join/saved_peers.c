@@ -8,7 +8,7 @@
 
 #include "base/cleanup.h"
 #include "base/diag.h"
-#include "base/file.h"
+#include "base/os/file.h"
 
 #define LOOK_MS 100
 #define AGAIN_MS 5000

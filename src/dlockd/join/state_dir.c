@@ -12,8 +12,8 @@
 
 #include "base/bytes.h"
 #include "base/cleanup.h"
-#include "base/file.h"
-#include "base/retire_state.h"
+#include "base/os/file.h"
+#include "base/os/retire_state.h"
 #include "dlockd/daemon.h"
 #include "dlockd/join/neighbour.h"
 

@@ -7,7 +7,7 @@
 #include <systemd/sd-id128.h>
 
 #include "base/cleanup.h"
-#include "base/clock.h"
+#include "base/os/clock.h"
 #include "config/reader.h"
 #include "dlockd/clients/host.h"
 #include "dlockd/join/joining.h"

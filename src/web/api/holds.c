@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "base/cleanup.h"
-#include "base/clock.h"
+#include "base/os/clock.h"
 #include "base/parse.h"
 #include "report/json.h"
 #include "web/api/holding.h"

@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "base/alloc.h"
-#include "base/clock.h"
+#include "base/os/clock.h"
 #include "web/cluster/cluster_internal.h"
 
 #define SECOND_MS 1000

@@ -4,7 +4,7 @@
 #include <string.h>
 #include <systemd/sd-id128.h>
 
-#include "base/random.h"
+#include "base/os/random.h"
 
 /* Random once: the id of the machine itself is not for others. */
 #define APPLICATION SD_ID128_MAKE(5b, 0c, 3e, 71, d2, 4a, 4f, 8e, 9b, 16, a7, e4, 08, 3d, 62, cf)

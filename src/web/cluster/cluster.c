@@ -5,7 +5,7 @@
 #include <sys/epoll.h>
 
 #include "base/alloc.h"
-#include "base/clock.h"
+#include "base/os/clock.h"
 #include "libdlock/cancel.h"
 #include "web/cluster/client_id.h"
 #include "web/cluster/cluster_internal.h"

@@ -8,7 +8,7 @@
 
 #include "base/alloc.h"
 #include "base/cleanup.h"
-#include "base/clock.h"
+#include "base/os/clock.h"
 #include "net/loop.h"
 
 #define SOCKETS "/run/dlock/*.sock"

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "base/alloc.h"
-#include "base/clock.h"
+#include "base/os/clock.h"
 #include "web/cluster/client_id.h"
 #include "web/cluster/cluster_internal.h"
 

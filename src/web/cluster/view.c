@@ -2,7 +2,7 @@
 #include <stdlib.h>
 
 #include "base/alloc.h"
-#include "base/clock.h"
+#include "base/os/clock.h"
 #include "report/members.h"
 #include "web/cluster/cluster_internal.h"
 

@@ -5,7 +5,7 @@
 #include <unistd.h>
 
 #include "base/alloc.h"
-#include "base/clock.h"
+#include "base/os/clock.h"
 #include "web/http/server_internal.h"
 
 static void forget_port(struct sockaddr_storage *address)

@@ -9,7 +9,7 @@
 
 #include "base/alloc.h"
 #include "base/cleanup.h"
-#include "base/clock.h"
+#include "base/os/clock.h"
 #include "base/parse.h"
 #include "base/text.h"
 #include "web/http/guard.h"

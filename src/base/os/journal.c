@@ -1,4 +1,4 @@
-#include "base/journal.h"
+#include "base/os/journal.h"
 
 #include <errno.h>
 #include <linux/sockios.h>

@@ -1,4 +1,4 @@
-#include "base/unit.h"
+#include "base/os/unit.h"
 
 #include <fcntl.h>
 #include <stdio.h>

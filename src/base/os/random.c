@@ -2,7 +2,7 @@
 #include <sys/random.h>
 
 #include "base/id128.h"
-#include "base/random.h"
+#include "base/os/random.h"
 
 uint64_t random_u64(void)
 {

@@ -1,4 +1,4 @@
-#include "base/child.h"
+#include "base/os/child.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -12,7 +12,7 @@
 #include <unistd.h>
 
 #include "base/cleanup.h"
-#include "base/clock.h"
+#include "base/os/clock.h"
 
 /* A process that waits for a broken disk outlives even SIGKILL. */
 #define KILL_MS 2000

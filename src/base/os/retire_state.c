@@ -1,4 +1,4 @@
-#include "base/retire_state.h"
+#include "base/os/retire_state.h"
 
 #include <dirent.h>
 #include <errno.h>

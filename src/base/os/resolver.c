@@ -1,4 +1,4 @@
-#include "base/resolver.h"
+#include "base/os/resolver.h"
 
 #include <errno.h>
 #include <netdb.h>
@@ -11,7 +11,7 @@
 #include <string.h>
 
 #include "base/cleanup.h"
-#include "base/clock.h"
+#include "base/os/clock.h"
 
 /* A result counts as new for so long. After that, the next question begins another lookup. */
 #define NEW_MS 1000
