@@ -1,4 +1,4 @@
-/* The gate of a hold (G1), and when it gives its service up (G6). Booted hosts test the rest. */
+/* The gate of a hold (V1), and when it gives its service up (V6). Booted hosts test the rest. */
 #include <stdio.h>
 #include <string.h>
 

@@ -1,4 +1,4 @@
-/* What the supervisor does and says (G3 to G5), in virtual time. Booted hosts test it with systemd. */
+/* What the supervisor does and says (V3 to V5), in virtual time. Booted hosts test it with systemd. */
 #include <errno.h>
 #include <string.h>
 

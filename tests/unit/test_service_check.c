@@ -1,4 +1,4 @@
-/* The command of a check, and what it does not get (G7). */
+/* The command of a check, and what it does not get (V7). */
 #include <poll.h>
 #include <stdio.h>
 #include <string.h>

@@ -1,4 +1,4 @@
-/* Which units move with a service (G2). */
+/* Which units move with a service (V2). */
 #include <string.h>
 
 #include "base/text.h"
