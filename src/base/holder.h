@@ -1,9 +1,11 @@
-/* holder.h - who holds a lock and what for, in words: for people who want to know
- * whom to call. Only --once-for decides by it, and compares the note.
+/* holder.h - who holds a lock and what for, so that people know whom to call.
  *
- * The client reports it. The node that the client uses writes the name of its own
- * host into it, and then nodes carry it as these bytes, through the log into the
- * table. The state is the last part, and is left out if it is empty. So a view
+ * The lock table decides one thing by it: for --once-for, lock/job.c compares the
+ * note with the key of the last run.
+ *
+ * The client reports the holder, and its node writes the name of its own host into
+ * it. Nodes then carry it as these bytes, through the log into the table.
+ * The state is the last part, and is left out if it is empty. So a view
  * without it is a prefix, which programs before 1.2.0 can read. */
 #pragma once
 
