@@ -318,7 +318,7 @@ static void remove_waiter(struct lock_table *table, struct waiter_record *waiter
         let_go(table, client);
 }
 
-/* Promise 3: its request is answered from here on as this says. */
+/* A1: from now on, each copy of the waiter's request gets this result. */
 static void result_is(struct lock_table *table, const struct waiter_record *waiter, uint64_t token)
 {
         struct result_record *result = lock_table_get_result(table, waiter->handle);

@@ -76,7 +76,7 @@ static void cancel_wait(const struct lock_table *table, const struct lock_reques
                 accept_change(request, LOCK_CHANGE_CANCEL, 0, decision);
 }
 
-/* Promise 3: a request that was accepted before is answered as it was then. True: decided. */
+/* A1: a request that was accepted before gets the same answer again. True: decided. */
 static bool decide_repeated(const struct lock_table *table, const struct lock_request *request, struct lock_decision *decision)
 {
         struct lock_result_view result;

@@ -3,7 +3,7 @@
  * No clock, no I/O, no randomness but a seeded generator: the daemon and the
  * simulator run the same code. Follows Ongaro's thesis ("Consensus: Bridging
  * Theory and Practice", 2014) chapters 3, 4, 6.4, 9.6; tags P1, E3, C1 ... name
- * the rules in src/README.md that a line keeps.
+ * the invariants in src/SAFETY.md that a line keeps.
  *
  * A turn: feed events, call raft_flush, carry out raft_effects (persist and
  * messages may go at once and in parallel: what must wait for the disk is held

@@ -140,7 +140,7 @@ bool reboot_has_caught_up(const char *lock, char problem[HEALTH_TEXT_BYTES])
 
 /* --- before a reboot --- */
 
-/* A cluster of two voting nodes goes on with one of them, because a node that is stopped gives up its vote (M5 in src/README.md). */
+/* A cluster of two voting nodes goes on with one of them, because a node that is stopped gives up its vote (M5). */
 static bool is_majority(unsigned left, unsigned voters)
 {
         return left >= voters / 2 + 1 || (voters == 2 && left == 1);

@@ -305,8 +305,8 @@ static void decide(struct replica *replica, struct pending *pending)
         }
 }
 
-/* Promise 3: who asked may have asked another node since, and what the nodes remember of that has an end. A suspended node's own clock
- * stands still meanwhile, so cluster time counts too: half of what is remembered. */
+/* A1: the client may have asked another node since, and the nodes keep that result only for a limited time. The clock
+ * of a suspended node stands still, so cluster time counts too, up to half of that limit. */
 static bool is_too_old(const struct replica *replica, const struct pending *pending)
 {
         uint64_t cluster_ms = replica_cluster_ms(replica);

@@ -1,4 +1,4 @@
-/* follower.c - those who watch what becomes of locks, at one node and then another: W1 to W3 of src/README.md. */
+/* follower.c - those who watch what becomes of locks, at one node and then another: W1 to W3 of src/SAFETY.md. */
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>

@@ -117,7 +117,7 @@ static void commit_once(struct sim *sim, const struct raft_entry *entry, unsigne
         sim->history->once[lock] = (struct once){ holding->token, age_ms, period_ms, .end_ms = age_ms + period_ms };
 }
 
-/* Promise 1: those who count on having it, and this one, may have it together. */
+/* H1: all clients that rely on the lock, and this one, may hold it together. */
 static void check_beliefs(struct sim *sim, const struct raft_entry *entry, unsigned lock, const char *client, uint16_t slots)
 {
         size_t believers = 0;
@@ -322,7 +322,7 @@ static struct holding *first_of_session(const struct history *history, uint64_t 
         return first;
 }
 
-/* Promises 1 and 5: nobody counts on what is given to somebody else, or ended. */
+/* T6: no client relies on a session that has ended, or on a lock that went to another client. */
 static void commit_end(struct sim *sim, const struct raft_entry *entry, uint64_t session)
 {
         const struct raft_entry *end = entry;

@@ -1,4 +1,4 @@
-/* watch.c - what must hold between the nodes at every moment. Tags name the rules in src/README.md. */
+/* watch.c - what must hold between the nodes at every moment. Tags name the invariants in src/SAFETY.md. */
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
