@@ -149,6 +149,12 @@ run-unit-orders_pairs: export CK_FORK := no
 
 check: unit
 
+# Part of "make unit", so that a package build runs it too.
+.PHONY: design-pages
+unit: design-pages
+design-pages:
+	@python3 tests/design_pages.py
+
 # Fuzzers: tests/fuzz/fuzz_NAME.c links the rooms of FUZZ_ROOMS_NAME. "make check" replays
 # the corpus with any compiler; "make fuzz" runs libFuzzer, which only clang has.
 FUZZ_ROOMS_wire := wire base

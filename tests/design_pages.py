@@ -1,0 +1,104 @@
+"""Checks that the pages in src/ fit the tree: their paths, functions, tags and mutations exist.
+
+It needs neither git nor a build.
+"""
+import pathlib
+import re
+import sys
+from collections.abc import Iterator
+
+ROOT = pathlib.Path(__file__).resolve().parent.parent
+SRC = ROOT / "src"
+README_WORDS_MAX = 1300
+
+TAG = re.compile(r"\b[A-Z][1-9][0-9]?\b")
+INVARIANT = re.compile(r"^\| ([A-Z][0-9]*) \|.*\|(.*)\|$", re.M)
+PATH = re.compile(r"`(\w[\w@.-]*/[\w@./-]*|\w[\w@-]*\.(?:[ch]|py|sh|js|json|txt|md|mk|sym))`")
+LINK = re.compile(r"\]\(([^):#]+)[^):]*\)")
+FUNCTION = re.compile(r"`(\w+)\(\)`")
+# Strings and characters are matched too, so that a "/*" in them begins no comment.
+COMMENT = re.compile(r"""(/\*.*?\*/|//[^\n]*)|"(?:\\.|[^"\\\n])*"|'(?:\\.|[^'\\\n])*'""", re.S)
+
+
+def read(path: pathlib.Path) -> str:
+    return path.read_text(encoding="utf-8")
+
+
+PAGES = {path: read(path) for path in sorted(SRC.rglob("*.md"))}
+CODE = {path: read(path) for path in sorted(SRC.rglob("*.[ch]"))}
+INVARIANTS = INVARIANT.findall(PAGES[SRC / "SAFETY.md"])
+MUTATIONS = {name for path in (ROOT / "tests/mutations").glob("*.txt") for name in re.findall(r"^(\w+):", read(path), re.M)}
+
+Problems = Iterator[tuple[pathlib.Path, str]]
+
+
+def check_paths() -> Problems:
+    """A link begins at its page. A path in backticks may also begin at src/ or at the top of the tree."""
+    for page, text in PAGES.items():
+        for path in PATH.findall(text):
+            if not any((start / path).exists() for start in (page.parent, SRC, ROOT)):
+                yield page, f"there is no {path}"
+        for target in LINK.findall(text):
+            if not (page.parent / target).exists():
+                yield page, f"the link to {target} leads nowhere"
+
+
+def check_functions() -> Problems:
+    for page, text in PAGES.items():
+        for name in FUNCTION.findall(text):
+            if not any(f"{name}(" in code for code in CODE.values()):
+                yield page, f"there is no function {name}"
+
+
+def check_mutations() -> Problems:
+    for page, text in PAGES.items():
+        for line in re.findall(r"^\*Mutations:\*.*", text, re.M):
+            for name in sorted(set(re.findall(r"\b[A-Z][A-Z0-9_]+\b", line)) - MUTATIONS):
+                yield page, f"tests/mutations has no {name}"
+
+
+def check_invariants() -> Problems:
+    tags = [tag for tag, _ in INVARIANTS]
+    for tag, files in INVARIANTS:
+        if tags.count(tag) > 1:
+            yield SRC / "SAFETY.md", f"{tag} has more than one meaning"
+        if not PATH.search(files):
+            yield SRC / "SAFETY.md", f"{tag} names no file that keeps it"
+
+
+def check_citations() -> Problems:
+    """R1 to R7 are mutations, and are cited like tags."""
+    known = {tag for tag, _ in INVARIANTS} | MUTATIONS
+    comments = {path: " ".join(COMMENT.findall(code)) for path, code in CODE.items()}
+    for path, text in (PAGES | comments).items():
+        for tag in sorted(set(TAG.findall(text)) - known):
+            yield path, f"src/SAFETY.md does not define {tag}"
+
+
+def check_readme() -> Problems:
+    readme = SRC / "README.md"
+    text = PAGES[readme]
+    if (words := len(text.split())) > README_WORDS_MAX:
+        yield readme, f"{words} words, expected at most {README_WORDS_MAX}: move details to the page of their folder"
+    for folder in sorted({path.relative_to(SRC).parts[0] for path in CODE}):
+        if f"{folder}/" not in text:
+            yield readme, f"{folder}/ has no line"
+    linked = {SRC / target for target in LINK.findall(text)}
+    for page in sorted(PAGES.keys() - linked - {readme}):
+        yield page, "src/README.md has no link to this page"
+
+
+def main() -> int:
+    checks = (check_paths, check_functions, check_mutations, check_invariants, check_citations, check_readme)
+    failed = 0
+    for check in checks:
+        problems = list(check())
+        for path, problem in problems:
+            print(f"FAIL  {path.relative_to(ROOT)}: {problem}")
+        failed += bool(problems)
+    print(f"design pages: {len(checks) - failed} passed, {failed} failed")
+    return 1 if failed else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
