@@ -162,6 +162,7 @@ FUZZ_ROOMS_peer := peer raft base
 FUZZ_ROOMS_entry := replica lock raft base
 FUZZ_ROOMS_ini := config base
 FUZZ_ROOMS_tls := net base
+FUZZ_ROOMS_calendar := base
 FUZZ_LIBS_tls := $(GNUTLS_LIBS)
 FUZZ_LIBS_ini := $(INIH_LIBS)
 FUZZ_SECONDS ?= 60

@@ -1,0 +1,252 @@
+#include "base/calendar.h"
+
+#include <string.h>
+#include <strings.h>
+#include <time.h>
+
+#include "base/alloc.h"
+#include "base/cleanup.h"
+#include "base/parse.h"
+#include "base/plain.h"
+#include "base/text.h"
+
+#define MINUTE_S INT64_C(60)
+#define HOUR_S (60 * MINUTE_S)
+#define DAY_S (24 * HOUR_S)
+/* 29 February falls on each day of the week within 40 years. */
+#define SEARCH_S (DAY_S * 366 * 41)
+#define YEAR_2026_S INT64_C(1767225600)
+#define BIT(number) (UINT64_C(1) << (number))
+
+#define refuse(problem, ...) ((void)snprintf(problem, CALENDAR_PROBLEM_BYTES, __VA_ARGS__), plain_make(problem), false)
+
+static const struct field {
+        const char *name;
+        uint64_t low, high;
+        const char *names; /* three letters for each value, from low on */
+        const char *expected;
+} fields[CALENDAR_FIELDS] = {
+        { "minute", 0, 59, "", "0 to 59" },
+        { "hour", 0, 23, "", "0 to 23" },
+        { "day of month", 1, 31, "", "1 to 31" },
+        { "month", 1, 12, "janfebmaraprmayjunjulaugsepoctnovdec", "1 to 12, or jan to dec" },
+        { "day of week", 0, 7, "sunmontuewedthufrisat", "0 to 7, or sun to sat" },
+};
+
+static const char *const nicknames[][2] = {
+        { "@hourly", "0 * * * *" },  { "@daily", "0 0 * * *" },  { "@midnight", "0 0 * * *" }, { "@weekly", "0 0 * * 0" },
+        { "@monthly", "0 0 1 * *" }, { "@yearly", "0 0 1 1 *" }, { "@annually", "0 0 1 1 *" },
+};
+
+/* --- the text --- */
+
+static bool parse_value(const struct field *field, const char *text, uint64_t *ret_value)
+{
+        for (size_t i = 0; strlen(text) == 3 && field->names[3 * i]; i++)
+                if (strncasecmp(text, field->names + 3 * i, 3) == 0) {
+                        *ret_value = field->low + i;
+                        return true;
+                }
+        return parse_u64(text, ret_value) && *ret_value >= field->low && *ret_value <= field->high;
+}
+
+/* Adds one item of a list to *values. Returns what was expected instead, or NULL. */
+static const char *parse_item(const struct field *field, char *step_text, uint64_t *values)
+{
+        char *last_text = strsep(&step_text, "/");
+        const char *first_text = strsep(&last_text, "-");
+        bool is_star = strcmp(first_text, "*") == 0 && !last_text;
+        uint64_t first = field->low, last = field->high, step = 1;
+
+        if (!is_star && !(parse_value(field, first_text, &first) && parse_value(field, last_text ?: first_text, &last)))
+                return field->expected;
+        if (first > last)
+                return field == &fields[CALENDAR_WEEKDAY] ? "a range that rises; Sunday is 0 or 7" : "a range that rises";
+        if (step_text && !is_star && !last_text)
+                return "* or a range before the step";
+        if (step_text && (!parse_u64(step_text, &step) || step == 0 || step > INT32_MAX))
+                return "a step of 1 or more";
+        for (; first <= last; first += step)
+                *values |= BIT(first);
+        return NULL;
+}
+
+static bool parse_fields(const char *text, struct calendar *calendar, char *problem)
+{
+        char words[CALENDAR_TEXT_BYTES], *rest = strcpy(words, text);
+
+        for (size_t i = 0; i < CALENDAR_FIELDS; i++) {
+                const char *given = rest ? text + (rest - words) : "";
+                char *list = strsep(&rest, " ");
+
+                if (!*given)
+                        return refuse(problem, "the %s is missing: expected five fields in quotes, such as '30 2 * * *'",
+                                      fields[i].name);
+                calendar->has_star[i] = *list == '*';
+                while (list) {
+                        const char *expected = parse_item(&fields[i], strsep(&list, ","), &calendar->values[i]);
+
+                        if (expected)
+                                return refuse(problem, "invalid %s \"%.*s\": expected %s", fields[i].name,
+                                              (int)MIN(strcspn(given, " "), 80U), given, expected);
+                }
+        }
+        if (rest)
+                return refuse(problem, "\"%.80s\" follows the day of week: expected five fields", rest);
+        if (calendar->values[CALENDAR_WEEKDAY] & BIT(7))
+                calendar->values[CALENDAR_WEEKDAY] |= BIT(0);
+        return true;
+}
+
+bool calendar_parse(const char *text, struct calendar *ret_calendar, char problem[CALENDAR_PROBLEM_BYTES])
+{
+        struct calendar calendar = { .zone = NULL };
+        const char *five = calendar.text;
+
+        if (strlen(text) >= sizeof(calendar.text))
+                return refuse(problem, "it is too long: expected up to %zu bytes", sizeof(calendar.text) - 1);
+        for (text += strspn(text, " \t"); *text; text += strspn(text, " \t")) {
+                int size = (int)strcspn(text, " \t");
+
+                text_add(calendar.text, sizeof(calendar.text), "%s%.*s", *calendar.text ? " " : "", size, text);
+                text += size;
+        }
+        for (size_t i = 0; i < ARRAY_SIZE(nicknames); i++)
+                if (strcmp(calendar.text, nicknames[i][0]) == 0)
+                        five = nicknames[i][1];
+        if (*five == '@')
+                return refuse(problem, "\"%.80s\" has no due times: expected @hourly, @daily, @weekly, @monthly or @yearly",
+                              five);
+        if (!parse_fields(five, &calendar, problem))
+                return false;
+        if (calendar_next(&calendar, YEAR_2026_S) == 0)
+                return refuse(problem, "it never matches: expected a day of month that exists in that month");
+        *ret_calendar = calendar;
+        return true;
+}
+
+/* --- the zone --- */
+
+static void set_zone(const char *zone)
+{
+        if (zone)
+                (void)setenv("TZ", zone, 1);
+        else
+                (void)unsetenv("TZ");
+        tzset();
+}
+
+/* Returns the former TZ for leave_zone. A command that is run later must find it unchanged. */
+static char *enter_zone(const struct calendar *calendar)
+{
+        const char *zone = getenv("TZ");
+        char *former = zone ? alloc_text(zone, strlen(zone)) : NULL;
+
+        set_zone(calendar->zone);
+        return former;
+}
+
+static void leave_zone(char **former)
+{
+        set_zone(*former);
+        free(*former);
+}
+
+/* How far the local clock is ahead of UTC, in whole minutes. */
+static int64_t offset_s(int64_t time_s)
+{
+        struct tm local = { .tm_gmtoff = 0 };
+
+        (void)localtime_r(&(time_t){ time_s }, &local);
+        return local.tm_gmtoff / MINUTE_S * MINUTE_S;
+}
+
+/* --- due times --- */
+
+static bool has(const struct calendar *calendar, enum calendar_field field, int value)
+{
+        return calendar->values[field] & BIT(value);
+}
+
+/* local_s is what the local clock shows. Returns 0 if that matches, else the length of the day, hour or minute around
+ * it that does not. */
+static int64_t find_mismatch_s(const struct calendar *calendar, int64_t local_s)
+{
+        struct tm local = { .tm_sec = 0 };
+        bool needs_both = calendar->has_star[CALENDAR_DAY] || calendar->has_star[CALENDAR_WEEKDAY];
+        int days;
+
+        (void)gmtime_r(&(time_t){ local_s }, &local);
+        days = has(calendar, CALENDAR_DAY, local.tm_mday) + has(calendar, CALENDAR_WEEKDAY, local.tm_wday);
+        if (!has(calendar, CALENDAR_MONTH, local.tm_mon + 1) || days < 1 + needs_both)
+                return DAY_S;
+        if (!has(calendar, CALENDAR_HOUR, local.tm_hour))
+                return HOUR_S;
+        return has(calendar, CALENDAR_MINUTE, local.tm_min) ? 0 : MINUTE_S;
+}
+
+static bool is_due(const struct calendar *calendar, int64_t time_s)
+{
+        int64_t now_s = offset_s(time_s), set_back_s;
+
+        if (calendar->has_star[CALENDAR_MINUTE] || calendar->has_star[CALENDAR_HOUR])
+                return find_mismatch_s(calendar, time_s + now_s) == 0;
+        /* The clock has shown this time before. */
+        set_back_s = offset_s(time_s - DAY_S) - now_s;
+        if (set_back_s > 0 && offset_s(time_s - set_back_s) != now_s)
+                return false;
+        /* If the clock has just jumped ahead, the times that it left out are due, too. */
+        for (int64_t shift_s = offset_s(time_s - MINUTE_S); shift_s <= now_s; shift_s += MINUTE_S)
+                if (find_mismatch_s(calendar, time_s + shift_s) == 0)
+                        return true;
+        return false;
+}
+
+/* Tries each minute from time_s on, forward or backward. It leaps to the edge of a day or an hour that does not match,
+ * unless the clock changes on the way. */
+static int64_t search(const struct calendar *calendar, int64_t time_s, int64_t step_s)
+{
+        _cleanup_(leave_zone) _unused_ char *former = enter_zone(calendar);
+
+        for (int64_t at_s = time_s - time_s % MINUTE_S; at_s > 0 && llabs(at_s - time_s) < SEARCH_S;) {
+                int64_t local_s = at_s + offset_s(at_s), span_s = MAX(find_mismatch_s(calendar, local_s), MINUTE_S);
+                int64_t edge_s = at_s - local_s % span_s + (step_s > 0 ? span_s - MINUTE_S : 0);
+
+                if (is_due(calendar, at_s))
+                        return at_s;
+                at_s = (edge_s - at_s) / step_s > 0 && offset_s(edge_s) == local_s - at_s ? edge_s : at_s + step_s;
+        }
+        return 0;
+}
+
+int64_t calendar_next(const struct calendar *calendar, int64_t time_s)
+{
+        return search(calendar, time_s + MINUTE_S, MINUTE_S);
+}
+
+int64_t calendar_latest(const struct calendar *calendar, int64_t time_s)
+{
+        return search(calendar, time_s, -MINUTE_S);
+}
+
+uint64_t calendar_utc_minutes(const struct calendar *calendar, int64_t time_s)
+{
+        _cleanup_(leave_zone) _unused_ char *former = enter_zone(calendar);
+        uint64_t minutes = 0;
+
+        for (int64_t week = 0; week <= 52; week++)
+                for (int minute = 0; minute < 60; minute++)
+                        if (has(calendar, CALENDAR_MINUTE, minute))
+                                minutes |= BIT((minute + (DAY_S - offset_s(time_s + week * 7 * DAY_S)) / MINUTE_S) % 60);
+        return minutes;
+}
+
+const char *calendar_format(const struct calendar *calendar, int64_t time_s, char buffer[48])
+{
+        _cleanup_(leave_zone) _unused_ char *former = enter_zone(calendar);
+        struct tm local;
+
+        if (!localtime_r(&(time_t){ time_s }, &local) || strftime(buffer, 48, "%a %F %R %Z", &local) == 0)
+                *buffer = 0;
+        return buffer;
+}

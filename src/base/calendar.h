@@ -1,0 +1,40 @@
+/* calendar.h - the due times of a schedule that is written as in Debian's crontab(5).
+ *
+ * Times are seconds since 1970. The zone is that of /etc/localtime, whatever TZ says. If the minute or the hour begins
+ * with "*", the schedule follows a change of the clock. Otherwise a repeated time counts once, and a missing 02:30 is
+ * due at 03:00. */
+#pragma once
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#define CALENDAR_TEXT_BYTES 256
+#define CALENDAR_PROBLEM_BYTES 200
+
+enum calendar_field {
+        CALENDAR_MINUTE,
+        CALENDAR_HOUR,
+        CALENDAR_DAY,
+        CALENDAR_MONTH,
+        CALENDAR_WEEKDAY,
+        CALENDAR_FIELDS,
+};
+
+struct calendar {
+        char text[CALENDAR_TEXT_BYTES];   /* as it was given, with one space between the fields */
+        uint64_t values[CALENDAR_FIELDS]; /* a bit for each value that matches; Sunday is 0 */
+        bool has_star[CALENDAR_FIELDS];   /* the field begins with "*" */
+        const char *zone;                 /* for tests, as in TZ; NULL: /etc/localtime */
+};
+
+/* False: problem names the field that is wrong, in one line. A schedule that never matches is wrong, too. */
+bool calendar_parse(const char *text, struct calendar *ret_calendar, char problem[CALENDAR_PROBLEM_BYTES]);
+
+/* The first due time after time_s, and the last one up to time_s. 0: there is none after 1970, or within 41 years. */
+int64_t calendar_next(const struct calendar *calendar, int64_t time_s);
+int64_t calendar_latest(const struct calendar *calendar, int64_t time_s);
+
+/* The minutes of the schedule in UTC, a bit for each, in all seasons of the year after time_s. */
+uint64_t calendar_utc_minutes(const struct calendar *calendar, int64_t time_s);
+/* "Sun 2027-03-28 03:00 CEST". Returns buffer. */
+const char *calendar_format(const struct calendar *calendar, int64_t time_s, char buffer[48]);
