@@ -48,25 +48,39 @@ static int raise_version(struct writer *writer, const uint8_t *configuration, si
         return schema_set_version(&writer->database, version);
 }
 
-static int append_entry(struct store *store, const struct raft_entry *entry)
+static int prepare_entry(struct store *store, const struct raft_entry *entry, struct store_columns *ret_columns)
 {
         struct writer *writer = &store->writer;
-        struct store_columns columns;
-        int rc;
 
         assert(entry->index == writer->log_last + 1);
         assert(entry->size <= LIMIT_ENTRY_BYTES);
-        if (!row_describe_entry(entry, store->describe, &columns)) {
+        if (!row_describe_entry(entry, store->describe, ret_columns)) {
                 (void)snprintf(writer->words, sizeof(writer->words), "entry %llu has a kind (%d) or a body that this dlockd does not support:"
                                " install the version that the other nodes run", (unsigned long long)entry->index, (int)entry->kind);
                 return SQLITE_MISMATCH;
         }
         writer->log_last = entry->index;
-        if (columns.by_operator)
+        if (ret_columns->by_operator)
                 writer->last_by_operator = entry->index;
-        rc = row_append_entry(&writer->database, entry, &columns);
-        if (rc == SQLITE_OK && entry->kind == RAFT_ENTRY_CONFIGURATION)
-                rc = raise_version(writer, entry->body, entry->size);
+        return entry->kind == RAFT_ENTRY_CONFIGURATION ? raise_version(writer, entry->body, entry->size) : SQLITE_OK;
+}
+
+/* Appends whole groups, and then the rest one by one. */
+static int append_entries(struct store *store, const struct raft_entry *const *entries, size_t left)
+{
+        int rc = SQLITE_OK;
+
+        while (rc == SQLITE_OK && left > 0) {
+                size_t count = left >= LOG_GROUP_ROWS ? LOG_GROUP_ROWS : 1;
+                struct store_columns columns[LOG_GROUP_ROWS];
+
+                for (size_t i = 0; rc == SQLITE_OK && i < count; i++)
+                        rc = prepare_entry(store, entries[i], &columns[i]);
+                if (rc == SQLITE_OK)
+                        rc = row_append_entries(&store->writer.database, entries, columns, count);
+                entries += count;
+                left -= count;
+        }
         return rc;
 }
 
@@ -132,8 +146,8 @@ int batch_carry_out(struct store *store, const struct write_job *job)
                 rc = clear_log(writer, batch->base);
         if (rc == SQLITE_OK && batch->truncate_from)
                 rc = truncate_log(writer, batch->truncate_from);
-        for (size_t i = 0; rc == SQLITE_OK && i < batch->entry_count; i++)
-                rc = append_entry(store, batch->entries[i]);
+        if (rc == SQLITE_OK)
+                rc = append_entries(store, batch->entries, batch->entry_count);
         if (rc == SQLITE_OK)
                 rc = apply_records(writer, batch);
         if (rc == SQLITE_OK)

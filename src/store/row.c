@@ -1,5 +1,6 @@
 #include "store/row.h"
 
+#include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -8,6 +9,7 @@
 
 #define LABEL_BYTES_MAX 512
 #define KEY_BYTES_MAX 255
+#define LOG_COLUMN_COUNT 9
 
 static bool kind_of_text(const char *text, enum raft_entry_kind *ret_kind)
 {
@@ -26,17 +28,35 @@ bool row_describe_entry(const struct raft_entry *entry, store_describe describe,
 {
         const char *kind = raft_entry_kind_name(entry->kind);
 
-        *ret_columns = (struct store_columns){ .kind = kind };
         return kind && describe(entry, ret_columns) && ret_columns->kind && strcmp(ret_columns->kind, kind) == 0;
 }
 
-int row_append_entry(struct database *database, const struct raft_entry *entry, const struct store_columns *columns)
+int row_append_entries(struct database *database, const struct raft_entry *const *entries,
+                       const struct store_columns *columns, size_t count)
 {
-        return database_run_with(database, STATEMENT_LOG_APPEND, SQL_WITH(
-                SQL_NUMBER(entry->index), SQL_NUMBER(entry->term), SQL_TEXT(columns->kind),
-                SQL_TEXT(*columns->lock ? columns->lock : NULL), SQL_TEXT(*columns->client ? columns->client : NULL),
-                columns->token ? (struct parameter)SQL_NUMBER(columns->token) : (struct parameter)SQL_TEXT(NULL),
-                SQL_NUMBER(entry->cluster_ms), SQL_NUMBER(entry->wall_ms), SQL_BLOB(entry->body, entry->size)));
+        struct parameter parameters[LOG_GROUP_ROWS * LOG_COLUMN_COUNT + 1];
+
+        assert(count == 1 || count == LOG_GROUP_ROWS);
+        for (size_t i = 0; i < count; i++) {
+                const struct raft_entry *entry = entries[i];
+                const struct store_columns *readable = &columns[i];
+                const struct parameter token = SQL_NUMBER(readable->token), null = SQL_TEXT(NULL);
+                const struct parameter row[LOG_COLUMN_COUNT] = {
+                        SQL_NUMBER(entry->index),
+                        SQL_NUMBER(entry->term),
+                        SQL_TEXT(readable->kind),
+                        SQL_TEXT(*readable->lock ? readable->lock : NULL),
+                        SQL_TEXT(*readable->client ? readable->client : NULL),
+                        readable->token ? token : null,
+                        SQL_NUMBER(entry->cluster_ms),
+                        SQL_NUMBER(entry->wall_ms),
+                        SQL_BLOB(entry->body, entry->size),
+                };
+
+                memcpy(&parameters[i * LOG_COLUMN_COUNT], row, sizeof(row));
+        }
+        parameters[count * LOG_COLUMN_COUNT] = (struct parameter){ 0 };
+        return database_run_with(database, count == 1 ? STATEMENT_LOG_APPEND : STATEMENT_LOG_APPEND_GROUP, parameters);
 }
 
 static bool column_is(sqlite3_stmt *statement, int column, const char *wanted)
