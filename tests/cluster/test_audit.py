@@ -77,6 +77,10 @@ def test_history_names_every_waiter_that_got_a_lock_before_and_after_a_restart()
             assert granted == before[1] and all(map(str.startswith, texts, before[0])), (texts, before)
 
 
+def wait_for_trim(node, last):
+    wait_until(lambda: node.sql("SELECT min(idx) FROM log")[0][0] > last, f"the log of {node.name} is trimmed")
+
+
 def flood(node, count=1300):
     """Takes locks until the log no longer has what was before."""
     last = node.status()["log_last"]
@@ -84,7 +88,7 @@ def flood(node, count=1300):
         frames = [(wire.PREEMPT, wire.request_body(wire.PREEMPT, wire.DEADLINE_MS, f"{last}/{n}", os.urandom(16), 1))
                   for n in range(count)]
         assert {result.outcome for result in pipelined(client, frames)} == {wire.YES}
-    wait_until(lambda: node.sql("SELECT min(idx) FROM log")[0][0] > last, "the log is trimmed")
+    wait_for_trim(node, last)
     return last
 
 
@@ -107,7 +111,7 @@ def test_what_operators_did_outlives_the_log_and_a_restart():
         done = [entry for entry in history(cluster) if entry["kind"] in kinds]
         assert len({entry["kind"] for entry in done}) == 4 and any(entry["granted"] for entry in done), done
         last = flood(leader)
-        wait_until(lambda: follower.sql("SELECT min(idx) FROM log")[0][0] > last, "the follower's log is trimmed")
+        wait_for_trim(follower, last)
         follower.kill()
         follower.start()
         for node in (leader, follower):
@@ -126,7 +130,8 @@ def test_a_node_that_loaded_a_snapshot_says_since_when_it_knows():
         take(cluster, "missed")
         told(cluster, "break", "--reason=early", "missed")
         (missed,) = [entry for entry in history(cluster) if entry["kind"] == "break"]
-        flood(leader)
+        # Either of the two may win the next election, and neither may have the entries to send.
+        wait_for_trim(cluster.followers[1], flood(leader))
         leader.kill()  # it would have the entries in its memory
         cluster.followers[1].kill()
         leader.start()
@@ -137,6 +142,9 @@ def test_a_node_that_loaded_a_snapshot_says_since_when_it_knows():
         take(cluster, "seen")
         told(cluster, "break", "--reason=late", "seen")
         cluster.wait_until_equal()
+        # A follower may apply an entry before it has written it, and its history comes from the disk.
+        wait_until(lambda: any(entry["kind"] == "break" for entry in history(cluster, "seen", server=follower.address)),
+                   "the history has the second break")
         breaks = [entry for entry in history(cluster, server=follower.address) if entry["kind"] == "break"]
         assert [entry["lock"] for entry in breaks] == ["seen"]
         assert missed["wall_ms"] // 1000 <= since(cluster, follower) <= breaks[0]["wall_ms"] / 1000
