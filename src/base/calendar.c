@@ -7,7 +7,7 @@
 #include "base/alloc.h"
 #include "base/cleanup.h"
 #include "base/parse.h"
-#include "base/plain.h"
+#include "base/sanitize.h"
 #include "base/text.h"
 
 #define MINUTE_S INT64_C(60)
@@ -18,7 +18,8 @@
 #define YEAR_2026_S INT64_C(1767225600)
 #define BIT(number) (UINT64_C(1) << (number))
 
-#define refuse(problem, ...) ((void)snprintf(problem, CALENDAR_PROBLEM_BYTES, __VA_ARGS__), plain_make(problem), false)
+#define refuse(problem, ...) \
+        ((void)snprintf(problem, CALENDAR_PROBLEM_BYTES, __VA_ARGS__), sanitize_text(problem), false)
 
 static const struct field {
         const char *name;
