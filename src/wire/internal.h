@@ -15,3 +15,6 @@ void wire_code_people_text(struct codec codec, char *field, size_t capacity);
 /* A word: printable ASCII without spaces. */
 void wire_code_word(struct codec codec, char *field, size_t capacity);
 void wire_code_node_name(struct codec codec, bool may_be_empty, char field[LIMIT_NODE_NAME_BYTES + 1]);
+
+/* The body of a request of request->type. Any other type is malformed. */
+void wire_code_request(struct codec codec, struct wire_request *request);

@@ -26,6 +26,10 @@
 #define WIRE_LAST_GRANT UINT64_MAX
 /* u32 length, u8 type, u64 tag. */
 #define WIRE_HEADER_BYTES 13
+/* The types in this range are reports. They share one body: min_index, consistent, name and after. The reply is a text
+ * in a WIRE_PIECE. So a new report needs no codec. */
+#define WIRE_REPORT_FIRST 40
+#define WIRE_REPORT_LAST 47
 
 enum wire_type {
         /* client to node */
@@ -61,25 +65,26 @@ enum wire_type {
                                               * MS is how long it lasts; NODE, whose place the new node takes, and USER, who made it, may be "-" */
         WIRE_CANCEL_INVITE = 27,             /* an operator takes back the invite of that id, or "all" */
         WIRE_METRICS = 28,                   /* what the node counts. Answered by a text in the format 0.0.4 of Prometheus */
-        WIRE_BEGIN = 29,                     /* the holder under that token begins its run, which uses up the period. From feature level 4 on */
-        WIRE_NOTE = 30,                      /* the holder under that token changes its note. From feature level 4 on */
+        WIRE_BEGIN = 29,                     /* the holder under that token begins its run, which uses up the period. From LEVEL_1_1 on */
+        WIRE_NOTE = 30,                      /* the holder under that token changes its note. From LEVEL_1_1 on */
         WIRE_SET_STATE = 31,                 /* the holder under that token changes its state. From LEVEL_STATE on */
-        WIRE_JOBS = 40,                      /* the job of that name, or a page of the jobs behind after. Answered by a text */
         WIRE_RULES = 32,                     /* all rules by name, or the one for a lock. Answered by the text of DLOCK_OP_RULES */
-        WIRE_SET_RULE = 33,                  /* an operator sets or removes a rule. From feature level 4 on */
+        WIRE_SET_RULE = 33,                  /* an operator sets or removes a rule. From LEVEL_1_1 on */
         WIRE_PREVIEW = 34,                   /* for operators: whom that would refuse. Answered by the text of DLOCK_OP_PREVIEW */
         WIRE_TEST_RULE = 35,                 /* what the rules would say to a PREEMPT of this client */
         WIRE_WATCH = 20,                     /* what became of locks after an index: as soon as there is something, or nothing at the deadline */
+        /* reports: see WIRE_REPORT_FIRST */
+        WIRE_JOBS = 40,                      /* the job of that name, or a page of the jobs behind after */
         /* node to client */
         WIRE_WELCOME = 65,
         WIRE_REFUSAL = 66,                   /* closes the conversation; reason for people */
-        WIRE_RESULT = 67,                    /* to PREEMPT, RELEASE, CHECK, CANCEL, TRANSFER, REMOVE, OPEN, CLOSE, RENEW, AWAIT, KEEP, BREAK, BEGIN, EVICT, RESET_PERIOD, CANCEL_INVITE */
+        WIRE_RESULT = 67,                    /* the outcome of a change, or of a CHECK */
         WIRE_ROWS = 68,                      /* to LIST; to SHOW: of each who holds it, up to LIMIT_PAGE_ROWS of them; none when nobody does; to QUEUE: the same
                                               * of each who waits, as the hold that it would have: token is the waiter's id, and held is how long it waits */
         WIRE_EVENTS = 69,                    /* to HISTORY */
         WIRE_STATE = 70,                     /* to STATUS */
         WIRE_ROSTER = 71,                    /* to MEMBERS */
-        WIRE_PIECE = 72,                     /* to BACKUP; to INVITE, INVITES, LINKS and METRICS: the text, as data */
+        WIRE_PIECE = 72,                     /* a piece of a backup, or a whole text */
         WIRE_CHANGES = 74,                   /* to WATCH */
 };
 
@@ -128,7 +133,7 @@ struct wire_refusal {
  *   period_ms     PREEMPT, BEGIN. A no because of a period has a token and no owner. INVITE: how long the invite lasts, up to LIMIT_INVITE_MS
  *   slots, further, wait
  *                 PREEMPT
- *   run           BEGIN, RELEASE. A release that has it needs feature level 4, and so does a period with PERIOD_AT_BEGIN
+ *   run           BEGIN, RELEASE. A release that has it needs LEVEL_JOBS, and so does a period with PERIOD_AT_BEGIN
  *   NOTE and SET_STATE have the fields of KEEP, and holder. Of that, SET_STATE uses only the state
  *   now           BREAK
  *   holder        PREEMPT, OPEN. BREAK, EVICT, RESET_PERIOD: who does it, with the reason as the note */
@@ -145,7 +150,7 @@ struct wire_request {
         };
         char node[LIMIT_NODE_NAME_BYTES + 1]; /* TRANSFER, REMOVE; INVITE: whose place the new node takes, or ""; CANCEL_INVITE: the id */
         bool witness, guest;                 /* INVITE: what the new nodes are */
-        bool is_stem;                        /* INVITE: node is what their names begin with. From feature level 4 on */
+        bool is_stem;                        /* INVITE: node is what their names begin with. From LEVEL_1_1 on */
         const uint8_t *who;                  /* SET_RULE, PREVIEW: whom the rule of that name allows. Borrowed */
         size_t who_size;
         struct principal user;               /* EVICT */
@@ -296,6 +301,9 @@ struct wire_frame {
 
 /* Looks at the front of data for one whole frame of at most frame_max bytes in all. Copies nothing. */
 enum wire_frame_status wire_frame_parse(const uint8_t *data, size_t size, size_t frame_max, struct wire_frame *ret_frame);
+
+/* The type of the frame that answers such a request. 0: this type is no request. */
+enum wire_type wire_reply_type(enum wire_type request);
 
 /* --- writers: append one whole frame to out --- */
 void wire_write_hello(struct bytes *out, const struct wire_hello *hello);
