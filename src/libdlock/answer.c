@@ -44,7 +44,7 @@ static void finish(struct dlock *dlock, struct request *request, enum wire_outco
 /* Then what a result calls a token is the session's id, which is no fencing token. */
 static bool is_of_session(const struct request *request)
 {
-        return request->operation == DLOCK_OP_OPEN || request->operation == DLOCK_OP_CLOSE || request->operation == DLOCK_OP_RENEW;
+        return operation_has(request->operation, OPERATION_OF_SESSION);
 }
 
 static void keep_result(struct request *request, const struct wire_result *result)
@@ -140,12 +140,14 @@ static bool must_cancel(const struct request *request, enum wire_outcome outcome
                (outcome == WIRE_NO || outcome == WIRE_REJECTED || outcome == WIRE_REENTERED);
 }
 
-/* A node that was removed is nobody's name: whoever is asked for it a second time cannot know it. A user who was evicted has nothing. */
+/* An earlier copy may have caused this refusal. For example, a node that was removed cannot be removed again. */
 static bool may_be_done(const struct request *request, const struct wire_result *result)
 {
-        if (request->operation == DLOCK_OP_EVICT || request->operation == DLOCK_OP_SET_RULE)
-                return request->copies > 1 && result->outcome == WIRE_NO;
-        return (request->operation == DLOCK_OP_REMOVE || request->operation == DLOCK_OP_CANCEL_INVITE) && request->copies > 1 && result->outcome == WIRE_REJECTED;
+        if (request->copies <= 1)
+                return false;
+        if (result->outcome == WIRE_NO)
+                return operation_has(request->operation, OPERATION_REPEAT_IS_NO);
+        return result->outcome == WIRE_REJECTED && operation_has(request->operation, OPERATION_REPEAT_IS_REJECTED);
 }
 
 /* What became of a request that shall not happen: it will not, or it has happened before, or nobody knows. */
@@ -464,13 +466,14 @@ static bool take_events(struct request *request, const struct wire_page *page, s
         return bytes_reader_finished(reader);
 }
 
-static bool take_content(struct request *request, const struct wire_page *page, struct bytes_reader *reader)
+static bool take_content(struct request *request, uint8_t type, const struct wire_page *page,
+                         struct bytes_reader *reader)
 {
-        if (request->operation == DLOCK_OP_LIST)
+        if (type == WIRE_ROWS)
                 return take_rows(request, page, reader);
-        if (request->operation == DLOCK_OP_HISTORY)
+        if (type == WIRE_EVENTS)
                 return take_events(request, page, reader);
-        if (request->operation == DLOCK_OP_WATCH)
+        if (type == WIRE_CHANGES)
                 return take_changes(request, page, reader);
         return take_members(request, page, reader);
 }
@@ -505,7 +508,7 @@ static bool take_page(struct dlock *dlock, struct request *request, const struct
                 return false;
         if (ask_another(dlock, request, page.outcome, page.reason))
                 return true;
-        if (reader.left > 0 && !take_content(request, &page, &reader))
+        if (reader.left > 0 && !take_content(request, frame->type, &page, &reader))
                 return false;
         saw_index(dlock, page.outcome, page.index);
         request->answer.count = page.count;
@@ -632,50 +635,15 @@ bool answer_take(struct dlock *dlock, const struct wire_frame *frame)
         /* The sign of life that was asked for, or an answer that nobody waits for any more. */
         if (!request)
                 return frame->type >= WIRE_RESULT && frame->type <= WIRE_CHANGES;
-        switch (request->operation) {
-        case DLOCK_OP_PREEMPT:
-        case DLOCK_OP_RELEASE:
-        case DLOCK_OP_CHECK:
-        case DLOCK_OP_OPEN:
-        case DLOCK_OP_CLOSE:
-        case DLOCK_OP_RENEW:
-        case DLOCK_OP_KEEP:
-        case DLOCK_OP_BEGIN:
-        case DLOCK_OP_NOTE:
-        case DLOCK_OP_STATE:
-        case DLOCK_OP_BREAK:
+        if (frame->type != wire_reply_type(request->type))
+                return false;
+        if (frame->type == WIRE_RESULT)
                 return take_result(dlock, request, frame);
-        case DLOCK_OP_SHOW:
-        case DLOCK_OP_QUEUE:
-        case DLOCK_OP_LAST_GRANT:
-                return frame->type == WIRE_ROWS && take_shown(dlock, request, frame);
-        case DLOCK_OP_LIST:
-                return frame->type == WIRE_ROWS && take_page(dlock, request, frame);
-        case DLOCK_OP_HISTORY:
-                return frame->type == WIRE_EVENTS && take_page(dlock, request, frame);
-        case DLOCK_OP_STATUS:
-                return take_state(dlock, request, frame);
-        case DLOCK_OP_BACKUP:
-        case DLOCK_OP_INVITE:
-        case DLOCK_OP_LINKS:
-        case DLOCK_OP_INVITES:
-        case DLOCK_OP_RULES:
-        case DLOCK_OP_PREVIEW:
-        case DLOCK_OP_METRICS:
-        case DLOCK_OP_JOBS:
+        if (frame->type == WIRE_PIECE)
                 return take_piece(dlock, request, frame);
-        case DLOCK_OP_MEMBERS:
-                return frame->type == WIRE_ROSTER && take_page(dlock, request, frame);
-        case DLOCK_OP_WATCH:
-                return frame->type == WIRE_CHANGES && take_page(dlock, request, frame);
-        case DLOCK_OP_TRANSFER:
-        case DLOCK_OP_REMOVE:
-        case DLOCK_OP_CANCEL_INVITE:
-        case DLOCK_OP_EVICT:
-        case DLOCK_OP_RESET_PERIOD:
-        case DLOCK_OP_SET_RULE:
-        case DLOCK_OP_TEST_RULE:
-                return take_result(dlock, request, frame);
-        }
-        return false;
+        if (frame->type == WIRE_STATE)
+                return take_state(dlock, request, frame);
+        if (operation_has(request->operation, OPERATION_ROWS_OF_LOCK))
+                return take_shown(dlock, request, frame);
+        return take_page(dlock, request, frame);
 }

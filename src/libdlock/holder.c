@@ -34,11 +34,11 @@ int holder_describe(struct dlock *dlock, const struct dlock_request *asked, stru
         struct holder holder = { .pid = 0 };
         int r = 0;
 
-        if (asked->operation != DLOCK_OP_STATE) {
+        if (operation_has(asked->operation, OPERATION_NAMES_HOLDER)) {
                 holder = *find_process(dlock, asked->pid != 0 ? asked->pid : (uint32_t)getpid());
                 r = set_text(dlock, holder.note, asked->note, LIMIT_NOTE_BYTES, "note");
         }
-        if (r == 0 && (asked->operation == DLOCK_OP_STATE || asked->operation == DLOCK_OP_PREEMPT))
+        if (r == 0 && operation_has(asked->operation, OPERATION_HAS_STATE))
                 r = set_text(dlock, holder.state, asked->state, LIMIT_STATE_BYTES, "state");
         if (r < 0)
                 return r;

@@ -15,6 +15,7 @@
 #include "base/cleanup.h"
 #include "base/os/resolver.h"
 #include "dlock.h"
+#include "libdlock/operation.h"
 #include "libdlock/servers.h"
 #include "wire/wire.h"
 
@@ -204,32 +205,28 @@ struct dlock {
         char why[ERROR_BYTES];
 };
 
-/* It is about one lock, and changes it. */
+/* A request that awaits only asks how a wait stands, whatever its operation is. */
 static inline bool request_changes_lock(const struct request *request)
 {
-        return (request->operation == DLOCK_OP_PREEMPT && !request->awaits) || request->operation == DLOCK_OP_RELEASE || request->operation == DLOCK_OP_KEEP ||
-               request->operation == DLOCK_OP_BREAK || request->operation == DLOCK_OP_BEGIN ||
-               request->operation == DLOCK_OP_NOTE || request->operation == DLOCK_OP_STATE;
+        return !request->awaits && operation_has(request->operation, OPERATION_CHANGES_LOCK);
 }
 
-/* It changes what the log says: it has a request id, and happens once. */
+/* It changes the log: it has a request id, and takes effect once. */
 static inline bool request_changes(const struct request *request)
 {
-        return request_changes_lock(request) || request->operation == DLOCK_OP_OPEN || request->operation == DLOCK_OP_CLOSE;
+        return !request->awaits && operation_has(request->operation, OPERATION_HAS_ID);
 }
 
-/* It is asked on behalf of a client. A renewal has no request id: one too many does no harm, and one too late neither. */
+/* It is sent on behalf of a client id. */
 static inline bool request_names_client(const struct request *request)
 {
-        return request_changes(request) || request->operation == DLOCK_OP_RENEW;
+        return request_changes(request) || operation_has(request->operation, OPERATION_OF_SESSION);
 }
 
-/* It is no mere question: once sent, it may have happened. An invite is none of these, because it does nothing without its answer. */
+/* Once it was sent, it may have taken effect. */
 static inline bool request_acts(const struct request *request)
 {
-        return (request_changes(request) && !request->finding) || request->operation == DLOCK_OP_TRANSFER || request->operation == DLOCK_OP_REMOVE ||
-               request->operation == DLOCK_OP_EVICT || request->operation == DLOCK_OP_RESET_PERIOD || request->operation == DLOCK_OP_CANCEL_INVITE ||
-               request->operation == DLOCK_OP_SET_RULE;
+        return !request->awaits && !request->finding && operation_has(request->operation, OPERATION_ACTS);
 }
 
 /* The user has not asked for it. */
@@ -336,6 +333,8 @@ int request_set_fields(struct dlock *dlock, const struct dlock_request *asked, s
 int request_set_name(struct dlock *dlock, struct lock_name *name, const char *text, const char *what, bool may_be_empty);
 /* period.c. 0, or -EINVAL with the error in the handle. */
 int request_set_period(struct dlock *dlock, const struct dlock_request *asked, struct request *request);
+/* It is a preempt with DLOCK_PERIOD_AT_BEGIN. */
+bool request_period_is_at_begin(const struct request *request);
 
 /* request.c */
 /* Empty, on no list. NULL: out of memory. */

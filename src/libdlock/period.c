@@ -36,3 +36,8 @@ int request_set_period(struct dlock *dlock, const struct dlock_request *asked, s
                 request->run = kind_of(asked->period_ms);
         return 0;
 }
+
+bool request_period_is_at_begin(const struct request *request)
+{
+        return request->operation == DLOCK_OP_PREEMPT && (request->period_ms & PERIOD_AT_BEGIN);
+}

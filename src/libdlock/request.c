@@ -197,43 +197,6 @@ int64_t dlock_submit(struct dlock *dlock, const struct dlock_request *request)
 
 /* --- on the wire --- */
 
-static const enum wire_type types[] = {
-        [DLOCK_OP_PREEMPT] = WIRE_PREEMPT,
-        [DLOCK_OP_RELEASE] = WIRE_RELEASE,
-        [DLOCK_OP_CHECK] = WIRE_CHECK,
-        [DLOCK_OP_SHOW] = WIRE_SHOW,
-        [DLOCK_OP_LAST_GRANT] = WIRE_SHOW,
-        [DLOCK_OP_QUEUE] = WIRE_QUEUE,
-        [DLOCK_OP_LIST] = WIRE_LIST,
-        [DLOCK_OP_HISTORY] = WIRE_HISTORY,
-        [DLOCK_OP_STATUS] = WIRE_STATUS,
-        [DLOCK_OP_BACKUP] = WIRE_BACKUP,
-        [DLOCK_OP_MEMBERS] = WIRE_MEMBERS,
-        [DLOCK_OP_TRANSFER] = WIRE_TRANSFER,
-        [DLOCK_OP_REMOVE] = WIRE_REMOVE,
-        [DLOCK_OP_EVICT] = WIRE_EVICT,
-        [DLOCK_OP_RESET_PERIOD] = WIRE_RESET_PERIOD,
-        [DLOCK_OP_INVITE] = WIRE_INVITE,
-        [DLOCK_OP_LINKS] = WIRE_LINKS,
-        [DLOCK_OP_INVITES] = WIRE_INVITES,
-        [DLOCK_OP_METRICS] = WIRE_METRICS,
-        [DLOCK_OP_CANCEL_INVITE] = WIRE_CANCEL_INVITE,
-        [DLOCK_OP_OPEN] = WIRE_OPEN,
-        [DLOCK_OP_CLOSE] = WIRE_CLOSE,
-        [DLOCK_OP_RENEW] = WIRE_RENEW,
-        [DLOCK_OP_KEEP] = WIRE_KEEP,
-        [DLOCK_OP_BREAK] = WIRE_BREAK,
-        [DLOCK_OP_BEGIN] = WIRE_BEGIN,
-        [DLOCK_OP_NOTE] = WIRE_NOTE,
-        [DLOCK_OP_STATE] = WIRE_SET_STATE,
-        [DLOCK_OP_JOBS] = WIRE_JOBS,
-        [DLOCK_OP_RULES] = WIRE_RULES,
-        [DLOCK_OP_SET_RULE] = WIRE_SET_RULE,
-        [DLOCK_OP_PREVIEW] = WIRE_PREVIEW,
-        [DLOCK_OP_TEST_RULE] = WIRE_TEST_RULE,
-        [DLOCK_OP_WATCH] = WIRE_WATCH,
-};
-
 /* Listeners are apart: nothing waits for them. */
 static void count_sent(struct dlock *dlock, const struct request *request, int more)
 {
@@ -259,28 +222,37 @@ static uint32_t patience_for_node(const struct dlock *dlock, const struct reques
         return (uint32_t)(left - MIN(left / 10, UINT64_C(100)));
 }
 
-/* An older node would close the connection, on which leases are renewed. A newer one may have an earlier copy. */
-static void refuse_state(struct dlock *dlock, struct request *request)
+static void finish_too_old(struct dlock *dlock, struct request *request, enum dlock_outcome outcome, const char *lack)
 {
         (void)strcpy(request->server, dlock->link.server);
-        request_finish(dlock, request, request->copies > 0 ? DLOCK_UNKNOWN : DLOCK_REJECTED,
-                       "this node runs an older version, which has no states: upgrade dlock-server on its host");
+        request_finish(dlock, request, outcome,
+                       "this node runs an older version, which %s: upgrade dlock-server on its host", lack);
+}
+
+static enum wire_type choose_type(const struct request *request)
+{
+        if (request->cancelling)
+                return WIRE_CANCEL;
+        if (request->finding)
+                return WIRE_CHECK;
+        return request->awaits ? WIRE_AWAIT : operation_find(request->operation)->request;
 }
 
 void request_send(struct dlock *dlock, struct request *request, uint64_t now)
 {
+        const struct operation *operation = operation_find(request->operation);
         struct slot *slot = &dlock->slots[request->slot];
         const struct holder_view holder = request->holder;
-        bool has_states = dlock->link.version >= WIRE_VERSION_STATE;
 
-        if (request->operation == DLOCK_OP_STATE && !request->cancelling && !has_states) {
-                refuse_state(dlock, request);
+        /* An older node would close the connection, which carries renewals. A newer one may have an earlier copy. */
+        if (dlock->link.version < operation->protocol && !request->cancelling) {
+                finish_too_old(dlock, request, request->copies > 0 ? DLOCK_UNKNOWN : DLOCK_REJECTED, operation->lack);
                 return;
         }
         /* Not before: it may have waited for longer than the nodes know a handle. */
         if (request_changes(request) && !request->finding && !request->cancelling && request->first_sent == 0)
                 next_request_id(slot, now);
-        request->type = request->cancelling ? WIRE_CANCEL : request->finding ? WIRE_CHECK : request->awaits ? WIRE_AWAIT : types[request->operation];
+        request->type = choose_type(request);
         request->tag = request->id << SLOT_BITS | request->slot;
         request->deadline_ms = patience_for_node(dlock, request, now);
         request->min_index = dlock->min_index;
@@ -289,7 +261,7 @@ void request_send(struct dlock *dlock, struct request *request, uint64_t now)
         request->client = dlock->client;
         if ((request->type == WIRE_HISTORY || request->type == WIRE_LIST) && dlock->link.version < WIRE_VERSION_HOSTS)
                 request->exact = false;
-        if (!has_states)
+        if (dlock->link.version < WIRE_VERSION_STATE)
                 request->holder = holder_view_without_state(holder);
         wire_write_request(&dlock->link.out, &request->frame);
         request->holder = holder;            /* the next node may be newer */
@@ -550,19 +522,14 @@ void request_expire(struct dlock *dlock, uint64_t now)
 /* What version 1.0.0 lacks for this request. NULL: nothing. */
 static const char *find_lack(const struct request *request)
 {
-        if (request->operation == DLOCK_OP_METRICS)
-                return "has no metrics";
-        if (request->operation == DLOCK_OP_JOBS)
-                return "has no jobs";
-        if (request->operation >= DLOCK_OP_RULES && request->operation <= DLOCK_OP_TEST_RULE)
-                return "has no rules";
+        const struct operation *operation = operation_find(request->operation);
+
         if (request->is_stem)
                 return "cannot number the names of new nodes";
-        if (request->operation == DLOCK_OP_NOTE)
-                return "cannot change notes";
-        if (request->operation == DLOCK_OP_PREEMPT && (request->period_ms & PERIOD_AT_BEGIN))
+        if (request_period_is_at_begin(request))
                 return "does not know DLOCK_PERIOD_AT_BEGIN";
-        return NULL;
+        /* A node that got the request speaks the protocol that it needs. */
+        return operation->protocol == 0 ? operation->lack : NULL;
 }
 
 bool request_reject_unknown(struct dlock *dlock)
@@ -574,9 +541,7 @@ bool request_reject_unknown(struct dlock *dlock)
                 next = TAILQ_NEXT(request, link);
                 if (!find_lack(request))
                         continue;
-                (void)strcpy(request->server, dlock->link.server);
-                request_finish(dlock, request, DLOCK_REJECTED, "this node runs an older version, which %s: upgrade dlock-server on its host",
-                               find_lack(request));
+                finish_too_old(dlock, request, DLOCK_REJECTED, find_lack(request));
                 found = true;
         }
         return found;

@@ -43,67 +43,58 @@ static int set_rule(struct dlock *dlock, const struct dlock_request *asked, stru
         return request_set_name(dlock, &request->name, asked->lock, "lock name", false);
 }
 
-static int set_names(struct dlock *dlock, const struct dlock_request *asked, struct request *request)
+static int set_user(struct dlock *dlock, const char *text, struct request *request)
 {
-        int r;
-
-        switch (asked->operation) {
-        case DLOCK_OP_PREEMPT:
-        case DLOCK_OP_RELEASE:
-        case DLOCK_OP_KEEP:
-        case DLOCK_OP_BREAK:
-        case DLOCK_OP_BEGIN:
-        case DLOCK_OP_NOTE:
-        case DLOCK_OP_STATE:
-        case DLOCK_OP_CHECK:
-        case DLOCK_OP_SHOW:
-        case DLOCK_OP_QUEUE:
-        case DLOCK_OP_RESET_PERIOD:
-        case DLOCK_OP_LAST_GRANT:
-        case DLOCK_OP_TEST_RULE:
-                return request_set_name(dlock, &request->name, asked->lock, "lock name", false);
-        case DLOCK_OP_LIST:
-        case DLOCK_OP_JOBS:
-                r = request_set_name(dlock, &request->name, asked->lock,
-                                     asked->operation == DLOCK_OP_LIST ? "prefix of lock names" : "lock name", true);
-                return r < 0 ? r : request_set_name(dlock, &request->after, asked->after, "lock name", true);
-        case DLOCK_OP_SET_RULE:
-        case DLOCK_OP_PREVIEW:
-                return set_rule(dlock, asked, request);
-        case DLOCK_OP_RULES:
-        case DLOCK_OP_HISTORY:
-                return request_set_name(dlock, &request->name, asked->lock, "lock name", true);
-        case DLOCK_OP_WATCH:
-                return request_set_name(dlock, &request->name, asked->lock, asked->exact ? "lock name" : "prefix of lock names", !asked->exact);
-        case DLOCK_OP_TRANSFER:
-        case DLOCK_OP_REMOVE:
-        case DLOCK_OP_CANCEL_INVITE:
-                return set_node(dlock, request->node, asked->node);
-        case DLOCK_OP_EVICT:
-                if (!asked->node || !principal_set(&request->user, asked->node, strnlen(asked->node, LIMIT_PRINCIPAL_BYTES + 1)))
-                        return set_error(dlock, -EINVAL, "invalid user: expected one such as uid:1000, as dlockctl show prints it");
-                return 0;
-        case DLOCK_OP_INVITE:
-                return asked->node ? set_node(dlock, request->node, asked->node) : 0;
-        case DLOCK_OP_STATUS:
-        case DLOCK_OP_MEMBERS:
-        case DLOCK_OP_LINKS:
-        case DLOCK_OP_INVITES:
-        case DLOCK_OP_METRICS:
-        case DLOCK_OP_BACKUP:
-        case DLOCK_OP_OPEN:
-        case DLOCK_OP_CLOSE:
-        case DLOCK_OP_RENEW:
-                return 0;
-        }
-        return set_error(dlock, -EINVAL, "unknown operation");
+        if (!text || !principal_set(&request->user, text, strnlen(text, LIMIT_PRINCIPAL_BYTES + 1)))
+                return set_error(dlock, -EINVAL,
+                                 "invalid user: expected one such as uid:1000, as dlockctl show prints it");
+        return 0;
 }
 
-static bool names_hold(const struct dlock_request *asked)
+static int set_page(struct dlock *dlock, const struct dlock_request *asked, const char *what, struct request *request)
 {
-        return asked->operation == DLOCK_OP_KEEP || asked->operation == DLOCK_OP_BREAK || asked->operation == DLOCK_OP_BEGIN ||
-               asked->operation == DLOCK_OP_NOTE || asked->operation == DLOCK_OP_STATE ||
-               asked->operation == DLOCK_OP_RESET_PERIOD;
+        int r = request_set_name(dlock, &request->name, asked->lock, what, true);
+
+        return r < 0 ? r : request_set_name(dlock, &request->after, asked->after, "lock name", true);
+}
+
+static int set_operand(struct dlock *dlock, const struct dlock_request *asked, struct request *request)
+{
+        const struct operation *operation = operation_find(asked->operation);
+
+        if (!operation)
+                return set_error(dlock, -EINVAL, "unknown operation");
+        switch (operation->operand) {
+        case OPERAND_NONE:
+                break;
+        case OPERAND_LOCK:
+                return request_set_name(dlock, &request->name, asked->lock, "lock name", false);
+        case OPERAND_LOCK_OR_ALL:
+                return request_set_name(dlock, &request->name, asked->lock, "lock name", true);
+        case OPERAND_LOCK_OR_PAGE:
+                return set_page(dlock, asked, "lock name", request);
+        case OPERAND_PREFIX_PAGE:
+                return set_page(dlock, asked, "prefix of lock names", request);
+        case OPERAND_PREFIX_OR_LOCK:
+                return request_set_name(dlock, &request->name, asked->lock,
+                                        asked->exact ? "lock name" : "prefix of lock names", !asked->exact);
+        case OPERAND_RULE:
+                return set_rule(dlock, asked, request);
+        case OPERAND_NODE:
+                return set_node(dlock, request->node, asked->node);
+        case OPERAND_NODE_OR_NONE:
+                return asked->node ? set_node(dlock, request->node, asked->node) : 0;
+        case OPERAND_USER:
+                return set_user(dlock, asked->node, request);
+        }
+        return 0;
+}
+
+/* A release and a check may have a token, but they need none. */
+static bool takes_token(enum dlock_operation operation)
+{
+        return operation == DLOCK_OP_RELEASE || operation == DLOCK_OP_CHECK ||
+               operation_has(operation, OPERATION_NEEDS_TOKEN);
 }
 
 /* Fields that the operation does not use are not checked. */
@@ -127,7 +118,7 @@ static int set_session(struct dlock *dlock, const struct dlock_request *asked, s
         request->slots = asked->operation == DLOCK_OP_PREEMPT && asked->slots != 1 ? (uint16_t)asked->slots : 0;
         if (asked->operation == DLOCK_OP_PREEMPT && asked->slots > DLOCK_SLOTS_MAX && asked->slots != DLOCK_SHARED)
                 return set_error(dlock, -EINVAL, "invalid slots: expected 1 to %d, or DLOCK_SHARED", DLOCK_SLOTS_MAX);
-        if (names_hold(asked) && asked->token == 0)
+        if (operation_has(asked->operation, OPERATION_NEEDS_TOKEN) && asked->token == 0)
                 return set_error(dlock, -EINVAL, "missing token: expected the token of the hold, from its grant");
         request->wait_ms = asked->operation == DLOCK_OP_PREEMPT ? asked->wait_ms : 0;
         request->wait = request->wait_ms > 0;
@@ -200,7 +191,7 @@ int request_set_fields(struct dlock *dlock, const struct dlock_request *asked, s
         uint32_t limit = asked->limit > waited ? asked->limit - waited : DLOCK_PAGE_MAX;
         int r;
 
-        r = set_names(dlock, asked, request);
+        r = set_operand(dlock, asked, request);
         if (r == 0)
                 r = set_session(dlock, asked, request);
         if (r == 0)
@@ -223,16 +214,15 @@ int request_set_fields(struct dlock *dlock, const struct dlock_request *asked, s
         request->finding = asked->operation == DLOCK_OP_RELEASE && asked->token == 0;
         request->consistent = asked->consistent || request->finding;
         request->exact = asked->operation == DLOCK_OP_LIST ? waited != 0 : asked->exact;
-        request->token = asked->operation == DLOCK_OP_RELEASE || asked->operation == DLOCK_OP_CHECK || names_hold(asked) ? asked->token : 0;
+        request->token = takes_token(asked->operation) ? asked->token : 0;
         request->now = asked->now;
         request->backup = asked->backup;
         request->offset = asked->offset;
         request->timeout_ms = asked->timeout_ms ? asked->timeout_ms : dlock->timeout_ms;
         if (asked->operation == DLOCK_OP_INVITE && set_invite(dlock, asked, request) < 0)
                 return -EINVAL;
-        r = asked->operation == DLOCK_OP_PREEMPT || asked->operation == DLOCK_OP_OPEN || asked->operation == DLOCK_OP_BREAK ||
-                            asked->operation == DLOCK_OP_NOTE || asked->operation == DLOCK_OP_STATE ||
-                            asked->operation == DLOCK_OP_EVICT || asked->operation == DLOCK_OP_RESET_PERIOD ? holder_describe(dlock, asked, request) : 0;
+        if (operation_has(asked->operation, OPERATION_NAMES_HOLDER | OPERATION_HAS_STATE))
+                r = holder_describe(dlock, asked, request);
         if (r == 0)
                 r = identity_load_cluster(dlock);
         if (r == 0 && request_names_client(request))
