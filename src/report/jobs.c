@@ -1,51 +1,33 @@
 #include "jobs.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/parse.h"
+#include "base/line.h"
 
-/* A line of the text. Later versions may add fields at its end. */
-struct line {
-        const char *next;
-        bool bad;
-};
-
-static void take_text(struct line *line, char *text, size_t size)
+/* The limit keeps sums of times from overflowing. */
+static uint64_t read_number(struct line *line)
 {
-        size_t length;
+        uint64_t number = line_read_number(line);
 
-        text[0] = 0;
-        line->bad = line->bad || *line->next != '\t';
-        if (line->bad)
-                return;
-        length = strcspn(++line->next, "\t\n");
-        line->bad = length >= size;
-        if (!line->bad)
-                (void)snprintf(text, size, "%.*s", (int)length, line->next);
-        line->next += length;
-}
-
-static uint64_t take_number(struct line *line)
-{
-        uint64_t number = 0;
-        char text[24];
-
-        take_text(line, text, sizeof(text));
-        line->bad = line->bad || !parse_u64(text, &number) || number > INT64_MAX / 4;
+        line->bad = line->bad || number > INT64_MAX / 4;
         return line->bad ? 0 : number;
 }
 
 /* False: the line at *text is of another kind. Otherwise *text moves to the next line. */
 static bool begin_line(const char **text, const char *kind, struct line *ret_line)
 {
-        const char *end = *text ? strchr(*text, '\n') : NULL;
+        const char *rest = *text;
+        struct line line;
+        char found[8];
 
-        if (!end || strncmp(*text, kind, strlen(kind)) != 0)
+        if (!line_next(&rest, '\t', &line))
                 return false;
-        *ret_line = (struct line){ .next = *text + strlen(kind) };
-        *text = end + 1;
+        line_read_text(&line, found, sizeof(found));
+        if (strcmp(found, kind) != 0)
+                return false;
+        *ret_line = line;
+        *text = rest;
         return true;
 }
 
@@ -53,13 +35,13 @@ static void read_run(struct line *line, struct job_run *run)
 {
         char end[16];
 
-        run->token = take_number(line);
-        run->since_wall_ms = take_number(line);
-        run->took_ms = (int64_t)take_number(line);
-        take_text(line, end, sizeof(end));
-        run->status = (uint8_t)take_number(line);
-        take_text(line, run->host, sizeof(run->host));
-        take_text(line, run->user, sizeof(run->user));
+        run->token = read_number(line);
+        run->since_wall_ms = read_number(line);
+        run->took_ms = (int64_t)read_number(line);
+        line_read_text(line, end, sizeof(end));
+        run->status = (uint8_t)read_number(line);
+        line_read_text(line, run->host, sizeof(run->host));
+        line_read_text(line, run->user, sizeof(run->user));
         if (strcmp(end, "exited") == 0) {
                 run->result = run->status == 0 ? JOB_OK : JOB_FAILED;
                 return;
@@ -79,19 +61,19 @@ static void read_job(struct line *line, struct job *job)
         uint64_t expected_since_ms;
         char kind[16];
 
-        take_text(line, job->name, sizeof(job->name));
-        take_text(line, job->unit, sizeof(job->unit));
-        take_text(line, job->note, sizeof(job->note));
-        take_text(line, kind, sizeof(kind));
-        job->age_ms = take_number(line);
-        job->expect_ms = take_number(line);
-        expected_since_ms = take_number(line);
-        job->succeeded_wall_ms = take_number(line);
-        job->failures = (unsigned)take_number(line);
-        job->pause_left_ms = time_between(job->age_ms, take_number(line));
-        job->period_token = take_number(line);
-        job->period_passed_ms = time_between(take_number(line), job->age_ms);
-        job->period_left_ms = time_between(job->age_ms, take_number(line));
+        line_read_text(line, job->name, sizeof(job->name));
+        line_read_text(line, job->unit, sizeof(job->unit));
+        line_read_text(line, job->note, sizeof(job->note));
+        line_read_text(line, kind, sizeof(kind));
+        job->age_ms = read_number(line);
+        job->expect_ms = read_number(line);
+        expected_since_ms = read_number(line);
+        job->succeeded_wall_ms = read_number(line);
+        job->failures = (unsigned)read_number(line);
+        job->pause_left_ms = time_between(job->age_ms, read_number(line));
+        job->period_token = read_number(line);
+        job->period_passed_ms = time_between(read_number(line), job->age_ms);
+        job->period_left_ms = time_between(job->age_ms, read_number(line));
 
         job->once_for = strcmp(kind, "once-for") == 0;
         job->until_success = job->once_for || strcmp(kind, "until-success") == 0;

@@ -1,8 +1,9 @@
 #include "links.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+
+#include "base/line.h"
 
 const char *links_ask(struct dlock *dlock)
 {
@@ -13,34 +14,32 @@ const char *links_ask(struct dlock *dlock)
         return answer.outcome == DLOCK_YES ? answer.data : NULL;
 }
 
-/* Older nodes end the line before the version. */
-static void read_line(const char *line, struct member_link *link)
+/* The ids have commas between them. */
+static void read_apart(struct line *line, struct member_link *link)
 {
-        char text[512], role[8], apart[256] = "", *next = apart;
+        char ids[256], *next = ids;
 
-        (void)snprintf(text, sizeof(text), "%.*s", (int)strcspn(line, "\n"), line);
-        if (sscanf(text, " %15s %64s %7s %31s %255s", link->kind, link->key, role, link->version, apart) < 3)
-                return;
-        link->guest = strcmp(role, "guest") == 0;
-        if (strcmp(link->key, "-") == 0)
-                link->key[0] = 0;
-        if (strcmp(link->version, "-") == 0)
-                link->version[0] = 0;
+        line_read_text(line, ids, sizeof(ids));
         for (size_t i = 0; i < LIMIT_VOTERS && *next; i++)
                 link->apart[i] = strtoull(next + (*next == ','), &next, 10);
 }
 
+/* A field that is missing stays empty. Nodes of version 1.0.0 end the line before the version. */
 bool links_next(const char **links, struct member_link *ret_link)
 {
-        char *rest;
+        struct line line;
+        char role[8];
 
         *ret_link = (struct member_link){ .id = 0 };
-        if (!*links || !**links)
+        if (!line_next(links, ' ', &line))
                 return false;
-        ret_link->id = strtoull(*links, &rest, 10);
-        read_line(rest, ret_link);
-        rest += strcspn(rest, "\n");
-        *links = rest + (*rest == '\n');
+        ret_link->id = line_read_number(&line);
+        line_read_text(&line, ret_link->kind, sizeof(ret_link->kind));
+        line_read_optional(&line, ret_link->key, sizeof(ret_link->key));
+        line_read_text(&line, role, sizeof(role));
+        ret_link->guest = strcmp(role, "guest") == 0;
+        line_read_optional(&line, ret_link->version, sizeof(ret_link->version));
+        read_apart(&line, ret_link);
         return true;
 }
 

@@ -2,29 +2,28 @@
 
 #include <string.h>
 
-#include "base/parse.h"
+#include "base/line.h"
 #include "report/json.h"
 
-static bool take_field(const char **text, char end, char *field, size_t capacity)
+/* These texts go to terminals and into JSON. */
+static void read_clean_text(struct line *line, char *field, size_t size)
 {
-        size_t size = strcspn(*text, "\t\n");
-
-        if ((*text)[size] != end || size == 0 || size >= capacity || !name_is_clean_utf8(*text, size))
-                return false;
-        memcpy(field, *text, size);
-        field[size] = 0;
-        *text += size + 1;
-        return true;
+        line_read_text(line, field, size);
+        if (!*field || !name_is_clean_utf8(field, strlen(field)))
+                line->bad = true;
 }
 
 bool rules_next(const char **text, struct reported_rule *ret_rule)
 {
-        char wall_ms[24];
+        struct line line;
 
-        if (!*text || !take_field(text, '\t', wall_ms, sizeof(wall_ms)) || !parse_u64(wall_ms, &ret_rule->wall_ms) ||
-            !take_field(text, '\t', ret_rule->by, sizeof(ret_rule->by)) ||
-            !take_field(text, '\t', ret_rule->who, sizeof(ret_rule->who)) ||
-            !take_field(text, '\n', ret_rule->name, sizeof(ret_rule->name)))
+        if (!line_next(text, '\t', &line))
+                return false;
+        ret_rule->wall_ms = line_read_number(&line);
+        read_clean_text(&line, ret_rule->by, sizeof(ret_rule->by));
+        read_clean_text(&line, ret_rule->who, sizeof(ret_rule->who));
+        read_clean_text(&line, ret_rule->name, sizeof(ret_rule->name));
+        if (line.bad || line_has_field(&line))
                 return false;
         if (strcmp(ret_rule->by, "-") == 0)
                 ret_rule->by[0] = 0;

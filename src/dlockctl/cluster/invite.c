@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/line.h"
 #include "base/parse.h"
 #include "cluster.h"
 #include "dlockctl/lease/waiting.h"
@@ -124,14 +125,17 @@ struct open_code {
 /* Moves on to the next line. False: there is none. */
 static bool read_line(const char **text, struct open_code *ret_code)
 {
-        const char *end = *text ? strchr(*text, '\n') : NULL;
-        char uses[24], left_ms[24];
+        struct line line;
 
-        if (!end || sscanf(*text, "%15s %7s %23s %23s %64s %64s", ret_code->id, ret_code->role, uses, left_ms, ret_code->node, ret_code->user) != 6 ||
-            !parse_u64(uses, &ret_code->uses) || !parse_u64(left_ms, &ret_code->left_ms))
+        if (!line_next(text, ' ', &line))
                 return false;
-        *text = end + 1;
-        return true;
+        line_read_text(&line, ret_code->id, sizeof(ret_code->id));
+        line_read_text(&line, ret_code->role, sizeof(ret_code->role));
+        ret_code->uses = line_read_number(&line);
+        ret_code->left_ms = line_read_number(&line);
+        line_read_text(&line, ret_code->node, sizeof(ret_code->node));
+        line_read_text(&line, ret_code->user, sizeof(ret_code->user));
+        return !line.bad;
 }
 
 static void put_code(const struct open_code *code)

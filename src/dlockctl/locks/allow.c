@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "base/os/clock.h"
-#include "base/parse.h"
+#include "base/line.h"
 #include "base/text.h"
 #include "report/rules.h"
 
@@ -37,16 +37,17 @@ struct taker {
 
 static bool next_taker(const char **text, struct taker *ret_taker)
 {
-        const char *end = *text ? strchr(*text, '\n') : NULL;
-        char is_new, times[24], last[24], holds[24];
+        struct line line;
 
-        if (!end || sscanf(*text, "%c %23s %23s %23s %64s %64s", &is_new, times, last, holds, ret_taker->user,
-                           ret_taker->host) != 6)
+        if (!line_next(text, ' ', &line))
                 return false;
-        *text = end + 1;
-        ret_taker->is_new = is_new == '1';
-        return parse_u64(times, &ret_taker->times) && parse_u64(last, &ret_taker->last_wall_ms) &&
-               parse_u64(holds, &ret_taker->holds);
+        ret_taker->is_new = line_read_number(&line) == 1;
+        ret_taker->times = line_read_number(&line);
+        ret_taker->last_wall_ms = line_read_number(&line);
+        ret_taker->holds = line_read_number(&line);
+        line_read_text(&line, ret_taker->user, sizeof(ret_taker->user));
+        line_read_text(&line, ret_taker->host, sizeof(ret_taker->host));
+        return !line.bad;
 }
 
 struct change {

@@ -1,24 +1,12 @@
 /* jobs.c - the answer to WIRE_JOBS. dlock.h describes its text. */
 #include <inttypes.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "base/cleanup.h"
+#include "base/line.h"
 #include "dlockd/clients/page.h"
 #include "lock/job.h"
-
-/* Three texts of 255 bytes, and ten numbers. */
-#define LINE_BYTES 1024
-
-__attribute__((format(printf, 2, 3))) static void put_line(struct bytes *text, const char *format, ...)
-{
-        va_list values;
-
-        va_start(values, format);
-        text->size += (size_t)vsnprintf((char *)bytes_reserve(text, LINE_BYTES), LINE_BYTES, format, values);
-        va_end(values);
-}
 
 static uint64_t time_between(uint64_t from_ms, uint64_t to_ms)
 {
@@ -32,8 +20,8 @@ static void put_run(struct bytes *text, const struct lock_table *table, const st
         bool is_held = run->end == 0 && lock_table_find_hold(table, name, run->token, &hold);
         const char *end = run->end == RUN_STOPPED ? "stopped" : run->end != 0 ? "exited" : is_held ? "held" : "gone";
 
-        put_line(text, "run\t%" PRIu64 "\t%" PRIu64 "\t%" PRIu64 "\t%s\t%u\t%s\t%s\n", run->token, run->wall_ms,
-                 is_held ? time_between(hold.since_age_ms, age_ms) : run->took_ms, end, (uint8_t)run->end, run->host,
+        line_printf(text, "run\t%" PRIu64 "\t%" PRIu64 "\t%" PRIu64 "\t%s\t%u\t%s\t%s\n", run->token, run->wall_ms,
+                    is_held ? time_between(hold.since_age_ms, age_ms) : run->took_ms, end, (uint8_t)run->end, run->host,
                  run->user);
 }
 
@@ -47,7 +35,7 @@ static void put_job(struct bytes *text, const struct lock_table *table, const st
         if (view->is_forgotten)
                 return;
         (void)holder_get(state->holder, &holder);
-        put_line(text, "job\t%s\t%s\t%s\t%s\t%" PRIu64 "\t%" PRIu64 "\t%" PRIu64 "\t%" PRIu64 "\t%" PRIu64 "\t%" PRIu64
+        line_printf(text, "job\t%s\t%s\t%s\t%s\t%" PRIu64 "\t%" PRIu64 "\t%" PRIu64 "\t%" PRIu64 "\t%" PRIu64 "\t%" PRIu64
                        "\t%" PRIu64 "\t%" PRIu64 "\t%" PRIu64 "\n",
                  view->name.text, holder.unit, holder.note, kind, age_ms, state->expect_ms, state->expected_since_ms,
                  view->job.succeeded_wall_ms, state->failures, view->pause_end_ms, view->period.token,
@@ -62,7 +50,7 @@ static void put_page(struct bytes *text, const struct lock_table *table, struct 
 
         for (; lock_table_next_job(table, &after, age_ms, &view); after = view.name) {
                 if (text->size >= LIMIT_JOBS_PAGE_BYTES) {
-                        put_line(text, "more\n");
+                        line_printf(text, "more\n");
                         return;
                 }
                 put_job(text, table, &view, age_ms);

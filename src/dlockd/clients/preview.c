@@ -6,6 +6,7 @@
 
 #include "base/alloc.h"
 #include "base/cleanup.h"
+#include "base/line.h"
 #include "base/os/clock.h"
 #include "dlockd/clients/host.h"
 #include "replica/users.h"
@@ -284,7 +285,6 @@ static void write_taker(const struct taker *taker, const struct lock_asker *aske
         const char *principal = taker->principal.text, *host = principal + principal_user_size(principal);
         bool over_tcp = asker->over_tcp || principal_is_remote(principal);
         int host_size = (int)(principal + principal_said_size(principal) - host) - 1;
-        char line[2 * LIMIT_PRINCIPAL_BYTES + 96];
 
         if (*asker->host && !principal_is_remote(principal)) {
                 host = asker->host;
@@ -293,9 +293,8 @@ static void write_taker(const struct taker *taker, const struct lock_asker *aske
                 host = host_size > 0 ? host + 1 : "-";
                 host_size = principal_is_remote(principal) ? (int)strlen(host) : MAX(host_size, 1);
         }
-        (void)snprintf(line, sizeof(line), "%d %" PRIu64 " %" PRIu64 " %" PRIu64 " %s %.*s\n", is_new, taker->times,
-                       taker->last_wall_ms, taker->holds, over_tcp ? "*" : asker->user.text, host_size, host);
-        bytes_put(text, line, strlen(line));
+        line_printf(text, "%d %" PRIu64 " %" PRIu64 " %" PRIu64 " %s %.*s\n", is_new, taker->times,
+                    taker->last_wall_ms, taker->holds, over_tcp ? "*" : asker->user.text, host_size, host);
 }
 
 void preview_write(const struct preview *preview, const struct replica *replica, struct bytes *text)
