@@ -49,6 +49,9 @@ ROOMS_memory := base
 OBJECTS_memory := dlockd/memory
 ROOMS_outcome := wire lock base
 OBJECTS_outcome := dlockd/clients/outcome
+ROOMS_dispatch := dlockd replica peer net store config wire lock raft base
+KIT_dispatch := wire_kit
+LIBS_dispatch := $(DLOCKD_LIBS) -Wl,--wrap=owner_of_peer
 ROOMS_metrics := lock base
 OBJECTS_metrics := dlockd/exposition dlockd/latency
 ROOMS_merge := base

@@ -266,11 +266,11 @@ static void put_files(const struct daemon *daemon, struct exposition *text)
         put_one(text, "dlock_wal_bytes", "gauge", "Size of the write-ahead log of the database.", wal);
 }
 
-void metrics_write(const struct daemon *daemon, struct bytes *out, uint64_t tag)
+void metrics_write(const struct daemon *daemon, const struct wire_request *request, struct bytes *out)
 {
-        struct bytes bytes = { 0 };
-        struct exposition text = { .out = &bytes, .node = daemon->config.name };
+        struct exposition text = { .out = out, .node = daemon->config.name };
 
+        (void)request;
         put_identity(daemon, &text);
         put_role(daemon, &text);
         put_leadership(daemon, &text);
@@ -280,6 +280,4 @@ void metrics_write(const struct daemon *daemon, struct bytes *out, uint64_t tag)
         put_locks(daemon, &text);
         put_clients(daemon, &text);
         put_files(daemon, &text);
-        page_write_text(daemon, out, tag, (const char *)bytes.data, bytes.size);
-        bytes_done(&bytes);
 }

@@ -28,5 +28,5 @@ void metrics_append(struct daemon *daemon, uint64_t first, uint64_t last);
 /* The answers of a turn were sent. */
 void metrics_end_turn(struct daemon *daemon);
 
-/* The answer to WIRE_METRICS. */
-void metrics_write(const struct daemon *daemon, struct bytes *out, uint64_t tag);
+/* The text of WIRE_METRICS. */
+void metrics_write(const struct daemon *daemon, const struct wire_request *request, struct bytes *out);

@@ -176,6 +176,12 @@ enum wire_outcome {
         WIRE_REENTERED = 6,                  /* PREEMPT: the very session holds it already, under that token */
 };
 
+/* Two results use "holders" as a flag. */
+enum {
+        WIRE_HOLDERS_FORBIDDEN = 1, /* REJECTED: a rule refuses the user */
+        WIRE_HOLDERS_WAS_GUEST = 1, /* YES to REMOVE: the node was a guest */
+};
+
 struct wire_result {
         uint64_t tag;
         enum wire_outcome outcome;
@@ -184,7 +190,7 @@ struct wire_result {
         int64_t leader_age_ms;               /* CHECK; -1: never heard */
         uint32_t free_in_ms;                 /* NO to PREEMPT, CHECK: nobody owns the lock, which was lost, and nobody gets it for so long */
         uint16_t slots;                      /* CHECK: as which it is held */
-        uint16_t holders;                    /* CHECK: so many hold it; 0: nobody. REJECTED: 1 if a rule refuses */
+        uint16_t holders;                    /* CHECK: so many hold it; 0: nobody. Otherwise see above */
         struct client_id owner;              /* size 0: nobody, or not told */
         char reason[LIMIT_REASON_BYTES + 1];
 };

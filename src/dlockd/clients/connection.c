@@ -405,7 +405,7 @@ int connection_table_new(struct daemon *daemon, struct listen_sockets *sockets, 
         table->count_max = connections_max();
         host_find_tag(table->host_tag);
         table->daemon = daemon;
-        table->watch = watch_table_new(daemon, &ask_watch_owner);
+        table->watch = watch_table_new(daemon, &dispatch_watch_owner);
         table->departed = departed_table_new(daemon);
         table->first_free = NO_SLOT;
         table->sockets = *sockets;

@@ -168,7 +168,7 @@ void host_name_holder(struct connection *connection, struct wire_request *reques
 void rules_recall_name(const struct connection *connection, struct lock_asker *asker);
 /* The replica needs the user's name for this request. */
 void rules_name_user(struct waiting *waiting);
-void rules_write(const struct daemon *daemon, struct bytes *out, const struct wire_request *request);
+void rules_write(const struct daemon *daemon, const struct wire_request *request, struct bytes *text);
 /* Answers a TEST_RULE and forgets it, now or later. */
 void rules_test(struct waiting *waiting);
 /* The steps of a PREVIEW. The last page of the log leads to its answer. */
@@ -180,13 +180,36 @@ void rules_done(struct connection_table *table);
 
 /* --- dispatch.c --- */
 
+/* Who may send a request. */
+enum dispatch_access {
+        ACCESS_NOBODY,    /* the type is no request of this version */
+        ACCESS_ANYONE,    /* the leader may still refuse it, for example by a rule */
+        ACCESS_OPERATORS, /* root and the user of the node, through a Unix socket */
+};
+
+enum dispatch_access dispatch_find_access(enum wire_type type);
 /* False: the connection is to be closed. */
 bool dispatch_request(struct connection *connection, const struct wire_frame *frame);
+/* Writes the answer to a request that waited for its turn among the pages. */
+void dispatch_write_page(const struct waiting *waiting, struct bytes *out);
+
+/* --- dispatch_waiting.c --- */
+
+/* keep: waiting->request gets a copy of the request. What that borrows from the frame is not copied. */
+struct waiting *dispatch_add_waiting(struct connection *connection, const struct wire_request *request, bool keep);
 void dispatch_forget(struct connection *connection, struct waiting *waiting);
-/* The connection is about to be closed, by whom ever. */
+/* An await takes long, so it has limits of its own and holds up no renewal. False: one of these limits is reached. */
+bool dispatch_count_await(struct waiting *waiting);
+void dispatch_count_watch(struct connection *connection);
+/* The watch waits for a change now. That costs nothing, so the requests behind it go on. */
+void dispatch_park_watch(struct waiting *waiting);
+/* A waiter has no request on the node between the answer WAITING and its first await. The connection keeps its id. */
+void dispatch_remember_waiter(struct connection *connection, uint64_t id);
+void dispatch_forget_waiter(struct connection *connection, uint64_t id);
+/* The connection is about to be closed. Its waiters and bound sessions end if the client's process has ended. */
 void dispatch_gone(const struct connection *connection);
 /* What the watchers of the table's watch belong to. */
-extern const struct watch_owner ask_watch_owner;
+extern const struct watch_owner dispatch_watch_owner;
 
 /* --- dispatch_pages.c --- */
 

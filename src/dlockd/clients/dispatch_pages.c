@@ -80,10 +80,7 @@ void dispatch_write_pages(struct connection_table *table)
                         watch_resume(table->watch, &waiting->watcher);
                         continue;
                 }
-                if (waiting->type == WIRE_JOBS)
-                        page_write_jobs(table->daemon, out, waiting->request, waiting->fresh);
-                else
-                        page_write_read(table->daemon, out, waiting->request, waiting->fresh);
+                dispatch_write_page(waiting, out);
                 written += MAX(out->size - before, (size_t)PAGE_BYTES_MIN);
                 dispatch_forget(waiting->connection, waiting);
         }

@@ -169,20 +169,12 @@ static void check_unit(const struct connection *connection, struct holder *holde
         (void)strcpy(holder->unit + size, "?");
 }
 
-static bool has_holder(enum wire_type type)
-{
-        return type == WIRE_PREEMPT || type == WIRE_OPEN || type == WIRE_BREAK || type == WIRE_EVICT ||
-               type == WIRE_RESET_PERIOD || type == WIRE_NOTE;
-}
-
 void host_name_holder(struct connection *connection, struct wire_request *request)
 {
         struct bytes *bytes = &connection->table->holder;
         struct holder holder;
         bool valid;
 
-        if (!has_holder(request->type))
-                return;
         valid = holder_get(request->holder, &holder);
         assert(valid);                       /* it was read so */
         holder.is_host_verified = false;

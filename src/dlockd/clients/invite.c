@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "base/cleanup.h"
+#include "base/line.h"
 #include "base/os/random.h"
 #include "dlockd/clients/page.h"
 #include "net/tls.h"
@@ -108,25 +109,29 @@ unsigned invite_count_of(const struct daemon *daemon, uint64_t node)
         return count;
 }
 
-#define LINE_BYTES (RAFT_INVITE_ID_BYTES + LIMIT_NODE_NAME_BYTES + LIMIT_PRINCIPAL_BYTES + 64)
+static void write_open_invite(const struct raft_invite *invite, uint64_t now_ms, struct bytes *text)
+{
+        const char *role = invite->guest ? "guest" : invite->witness ? "witness" : "voter";
+        char id[RAFT_INVITE_ID_BYTES];
 
-void invite_write_list(const struct daemon *daemon, struct bytes *out, uint64_t tag)
+        line_printf(text, "%s %s %u %" PRIu64, raft_invite_id(&invite->secret, id), role, (unsigned)invite->uses,
+                    invite->until_cluster_ms - now_ms);
+        if (*invite->stem)
+                line_printf(text, " %s-*", invite->stem);
+        else
+                line_printf(text, " %s", *invite->name ? invite->name : "-");
+        if (invite->by.size > 0)
+                line_printf(text, " %.*s\n", (int)principal_said_size(invite->by.text), invite->by.text);
+        else
+                line_printf(text, " -\n");
+}
+
+void invite_write_list(const struct daemon *daemon, const struct wire_request *request, struct bytes *text)
 {
         const struct raft_configuration *configuration = raft_configuration(replica_raft(daemon->replica));
-        uint64_t now = replica_cluster_ms(daemon->replica);
-        char text[LIMIT_INVITES * LINE_BYTES], id[RAFT_INVITE_ID_BYTES];
-        size_t size = 0;
 
-        for (size_t i = 0; i < configuration->invite_count; i++) {
-                const struct raft_invite *invite = &configuration->invites[i];
-                const struct principal *by = &invite->by;
-
-                if (!is_usable(daemon, invite))
-                        continue;
-                size += (size_t)snprintf(text + size, LINE_BYTES, "%s %s %u %" PRIu64 " %s%s %.*s\n", raft_invite_id(&invite->secret, id),
-                                         invite->guest ? "guest" : invite->witness ? "witness" : "voter", (unsigned)invite->uses, invite->until_cluster_ms - now,
-                                         *invite->stem ? invite->stem : *invite->name ? invite->name : "-", *invite->stem ? "-*" : "",
-                                         by->size > 0 ? (int)principal_said_size(by->text) : 1, by->size > 0 ? by->text : "-");
-        }
-        page_write_text(daemon, out, tag, text, size);
+        (void)request;
+        for (size_t i = 0; i < configuration->invite_count; i++)
+                if (is_usable(daemon, &configuration->invites[i]))
+                        write_open_invite(&configuration->invites[i], replica_cluster_ms(daemon->replica), text);
 }

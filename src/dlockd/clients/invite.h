@@ -14,5 +14,5 @@ void invite_make(const struct daemon *daemon, const struct wire_request *request
 void invite_write(const struct daemon *daemon, struct bytes *out, uint64_t tag, const struct invite_code *code);
 /* How many open codes were made on this member. They go with it. */
 unsigned invite_count_of(const struct daemon *daemon, uint64_t node);
-/* The answer to WIRE_INVITES. */
-void invite_write_list(const struct daemon *daemon, struct bytes *out, uint64_t tag);
+/* The text of WIRE_INVITES. */
+void invite_write_list(const struct daemon *daemon, const struct wire_request *request, struct bytes *text);

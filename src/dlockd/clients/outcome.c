@@ -148,7 +148,7 @@ static void explain(const struct daemon *daemon, enum wire_type type, const stru
                 lock_rules_explain(lock_table_rules(replica_table(daemon->replica)), &answer->told, daemon->config.name, result->reason);
                 result->token = 0;
                 result->owner = (struct client_id){ .size = 0 };
-                result->holders = 1;
+                result->holders = WIRE_HOLDERS_FORBIDDEN;
                 break;
         case LOCK_OTHER_TTL:
                 (void)snprintf(result->reason, sizeof(result->reason), "a renewal cannot change the time to live: expected %" PRIu64 ".%03" PRIu64 " s",

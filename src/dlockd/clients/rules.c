@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/alloc.h"
+#include "base/line.h"
 #include "base/os/clock.h"
 #include "dlockd/clients/connection_internal.h"
 #include "dlockd/clients/outcome.h"
@@ -126,25 +127,19 @@ void rules_name_user(struct waiting *waiting)
 
 static void put_rule(struct bytes *text, const struct lock_rule *rule)
 {
-        char line[sizeof(*rule) + 32];
-
-        (void)snprintf(line, sizeof(line), "%" PRIu64 "\t%s\t%s\t%s\n", rule->wall_ms, *rule->by ? rule->by : "-",
-                       rule->who, rule->name.text);
-        bytes_put(text, line, strlen(line));
+        line_printf(text, "%" PRIu64 "\t%s\t%s\t%s\n", rule->wall_ms, *rule->by ? rule->by : "-", rule->who,
+                    rule->name.text);
 }
 
-void rules_write(const struct daemon *daemon, struct bytes *out, const struct wire_request *request)
+void rules_write(const struct daemon *daemon, const struct wire_request *request, struct bytes *text)
 {
         const struct lock_rules *rules = lock_table_rules(replica_table(daemon->replica));
         const struct lock_rule *rule = lock_rules_find(rules, request->name.text, NULL);
-        struct bytes text = { 0 };
 
         if (rule)
-                put_rule(&text, rule);
+                put_rule(text, rule);
         for (size_t i = 0; i < rules->count && request->name.size == 0; i++)
-                put_rule(&text, rules->sorted[i]);
-        page_write_text(daemon, out, request->tag, (const char *)text.data, text.size);
-        bytes_done(&text);
+                put_rule(text, rules->sorted[i]);
 }
 
 /* False: the name of the user is needed first. */

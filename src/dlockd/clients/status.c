@@ -4,13 +4,10 @@
 #include <string.h>
 
 #include "base/cleanup.h"
+#include "base/line.h"
 #include "dlockd/clients/outcome.h"
 #include "dlockd/clients/page.h"
 #include "replica/reach.h"
-
-/* A number of 20 digits, "encrypted", a key and "guest". */
-#define LINK_LINE_BYTES (20 + 9 + DIGEST_TEXT_BYTES + 5 + 5 + 32)
-#define GAP_BYTES (1 + 20 + 1)
 
 const char *page_role(const struct daemon *daemon)
 {
@@ -110,33 +107,35 @@ static const char *version_of(const struct daemon *daemon, uint64_t node)
 }
 
 /* The voters that run, but are not linked to this one: " 4,7". */
-static size_t write_gaps(char *text, uint64_t node, const struct reach_gap *gaps, size_t count)
+static void write_gaps(struct bytes *text, uint64_t node, const struct reach_gap *gaps, size_t count)
 {
-        size_t size = 0;
+        char separator = ' ';
 
-        for (size_t i = 0; i < count; i++)
-                if (gaps[i].one == node || gaps[i].other == node)
-                        size += (size_t)snprintf(text + size, GAP_BYTES, "%c%" PRIu64, size == 0 ? ' ' : ',',
-                                                 gaps[i].one == node ? gaps[i].other : gaps[i].one);
-        return size;
+        for (size_t i = 0; i < count; i++) {
+                if (gaps[i].one != node && gaps[i].other != node)
+                        continue;
+                line_printf(text, "%c%" PRIu64, separator, gaps[i].one == node ? gaps[i].other : gaps[i].one);
+                separator = ',';
+        }
 }
 
-void page_write_links(const struct daemon *daemon, struct bytes *out, uint64_t tag)
+void page_write_links(const struct daemon *daemon, const struct wire_request *request, struct bytes *text)
 {
         const struct raft_configuration *configuration = raft_configuration(replica_raft(daemon->replica));
-        char text[LIMIT_MEMBERS * LINK_LINE_BYTES + 2 * REACH_GAPS * GAP_BYTES], key[DIGEST_TEXT_BYTES];
         struct reach_gap gaps[REACH_GAPS];
-        size_t size = 0, gap_count = reach_gaps(daemon->replica, gaps);
+        size_t gap_count = reach_gaps(daemon->replica, gaps);
+        char key[DIGEST_TEXT_BYTES];
 
+        (void)request;
         for (size_t i = 0; i < configuration->count; i++) {
                 const struct raft_member *member = &configuration->members[i];
 
-                size += (size_t)snprintf(text + size, LINK_LINE_BYTES, "%" PRIu64 " %s %s %s %s", member->id, link_name(daemon, member->id),
-                                         digest_is_null(&member->key) ? "-" : digest_format(&member->key, key), member->guest ? "guest" : "-", version_of(daemon, member->id));
-                size += write_gaps(text + size, member->id, gaps, gap_count);
-                text[size++] = '\n';
+                line_printf(text, "%" PRIu64 " %s %s %s %s", member->id, link_name(daemon, member->id),
+                            digest_is_null(&member->key) ? "-" : digest_format(&member->key, key),
+                            member->guest ? "guest" : "-", version_of(daemon, member->id));
+                write_gaps(text, member->id, gaps, gap_count);
+                line_printf(text, "\n");
         }
-        page_write_text(daemon, out, tag, text, size);
 }
 
 void page_write_status(const struct daemon *daemon, struct bytes *out, uint64_t tag)

@@ -1,0 +1,194 @@
+/* dispatch_waiting.c - keeps the requests that wait for their answers, and counts them for each connection and user. */
+#include <stdlib.h>
+
+#include "base/alloc.h"
+#include "base/cleanup.h"
+#include "dlockd/clients/connection_internal.h"
+
+/* How many rows the page for this request may have. request may be NULL. */
+static size_t count_rows(const struct wire_request *request)
+{
+        return request && (request->type == WIRE_LIST || request->type == WIRE_HISTORY) ? request->limit : 0;
+}
+
+struct waiting *dispatch_add_waiting(struct connection *connection, const struct wire_request *request, bool keep)
+{
+        struct waiting *waiting = alloc_zeroed(1, sizeof(*waiting));
+
+        waiting->connection = connection;
+        waiting->tag = request->tag;
+        waiting->type = request->type;
+        if (keep) {
+                waiting->request = alloc_zeroed(1, sizeof(*request));
+                *waiting->request = *request;
+        }
+        TAILQ_INSERT_TAIL(&connection->waiting, waiting, link);
+        connection->table->waiting_count++;
+        connection->user->waiting_count++;
+        connection->waiting_count++;
+        connection->waiting_rows += count_rows(waiting->request);
+        return waiting;
+}
+
+/* The request no longer counts for the user's share of waiting requests. */
+static void count_out(struct connection *connection, struct waiting *waiting)
+{
+        waiting->counted_out = true;
+        connection->table->waiting_count--;
+        connection->user->waiting_count--;
+        connection->waiting_count--;
+}
+
+void dispatch_forget(struct connection *connection, struct waiting *waiting)
+{
+        if (waiting->due)
+                dispatch_leave_pages(connection, waiting);
+        if (waiting->parked)
+                watch_remove(connection->table->watch, &waiting->watcher);
+        rules_forget(waiting);
+        TAILQ_REMOVE(&connection->waiting, waiting, link);
+        if (waiting->type == WIRE_WATCH) {
+                connection->table->watches--;
+                connection->user->watches--;
+                connection->watches--;
+        }
+        if (waiting->type == WIRE_AWAIT && waiting->counted_out) {
+                connection->table->awaits--;
+                connection->user->awaits--;
+                connection->awaits--;
+        }
+        if (!waiting->counted_out)
+                count_out(connection, waiting);
+        connection->waiting_rows -= count_rows(waiting->request);
+        free(waiting->request);
+        free(waiting->wants);
+        free(waiting->code);
+        free(waiting);
+}
+
+/* --- awaits --- */
+
+bool dispatch_count_await(struct waiting *waiting)
+{
+        struct connection *connection = waiting->connection;
+
+        if (connection->awaits == LIMIT_CONNECTION_AWAITS || connection->table->awaits == LIMIT_AWAITS ||
+            share_passes_half(connection, connection->user->awaits + 1, LIMIT_AWAITS))
+                return false;
+        count_out(connection, waiting);
+        connection->table->awaits++;
+        connection->user->awaits++;
+        connection->awaits++;
+        return true;
+}
+
+/* --- watches --- */
+
+void dispatch_count_watch(struct connection *connection)
+{
+        connection->table->watches++;
+        connection->user->watches++;
+        connection->watches++;
+}
+
+void dispatch_park_watch(struct waiting *waiting)
+{
+        struct connection *connection = waiting->connection;
+
+        waiting->parked = true;
+        count_out(connection, waiting);
+        watch_add(connection->table->watch, &connection->user->watchers, &waiting->watcher, waiting->request,
+                  waiting->deadline);
+        if (connection->backlog)
+                (void)connection_out(connection);
+}
+
+static struct waiting *waiting_of(struct watcher *watcher)
+{
+        return (struct waiting *)(void *)((char *)watcher - offsetof(struct waiting, watcher));
+}
+
+/* Without room, the watch waits like a page of a list, until the client has read more. */
+static bool watch_has_room(struct watcher *watcher)
+{
+        struct waiting *waiting = waiting_of(watcher);
+
+        if (flow_has_room(waiting->connection))
+                return true;
+        dispatch_queue_page(waiting);
+        return false;
+}
+
+static struct bytes *get_watch_out(struct watcher *watcher)
+{
+        return connection_out(waiting_of(watcher)->connection);
+}
+
+static void forget_watch(struct watcher *watcher)
+{
+        struct waiting *waiting = waiting_of(watcher);
+
+        waiting->parked = false;
+        dispatch_forget(waiting->connection, waiting);
+}
+
+const struct watch_owner dispatch_watch_owner = {
+        .has_room = watch_has_room,
+        .out = get_watch_out,
+        .answered = forget_watch,
+};
+
+/* --- what ends with the client's process --- */
+
+void dispatch_remember_waiter(struct connection *connection, uint64_t id)
+{
+        if (connection->waiter_count >= LIMIT_CONNECTION_AWAITS)
+                return;
+        ARRAY_RESERVE(connection->waiters, connection->waiter_capacity, connection->waiter_count + 1);
+        connection->waiters[connection->waiter_count++] = id;
+}
+
+void dispatch_forget_waiter(struct connection *connection, uint64_t id)
+{
+        for (size_t i = 0; i < connection->waiter_count; i++)
+                if (connection->waiters[i] == id) {
+                        connection->waiters[i] = connection->waiters[--connection->waiter_count];
+                        return;
+                }
+}
+
+void dispatch_gone(const struct connection *connection)
+{
+        const struct waiting *waiting;
+        struct lock_request *pending;
+        struct departed_id *ids;
+        const struct principal principal = connection_principal(connection);
+        size_t count = connection->waiter_count, asked = 0, known = 0;
+
+        if (connection->pid == 0)
+                return;
+        TAILQ_FOREACH(waiting, &connection->waiting, link)
+                count += waiting->bound != 0 || waiting->wants;
+        if (count == 0)
+                return;
+        ids = alloc_zeroed(count, sizeof(ids[0]));
+        pending = alloc_zeroed(count, sizeof(pending[0]));
+        for (; known < connection->waiter_count; known++)
+                ids[known] = (struct departed_id){ .id = connection->waiters[known], .waits = true };
+        TAILQ_FOREACH(waiting, &connection->waiting, link) {
+                if (waiting->wants)
+                        pending[asked++] = *waiting->wants;
+                else if (waiting->bound != 0)
+                        ids[known++] = (struct departed_id){ .id = waiting->bound, .waits = !waiting->of_session };
+        }
+        departed_look(connection->table->departed, &(struct departed_left){
+                .pid = connection->pid,
+                .principal = &principal,
+                .ids = ids,
+                .id_count = known,
+                .pending = pending,
+                .pending_count = asked,
+        });
+        free(ids);
+        free(pending);
+}
