@@ -9,6 +9,7 @@ import time
 
 from kinds import needs_root
 from nodes import DLOCKCTL, Cluster, for_seconds, wait_until
+from test_job_runs import journal_of
 from test_run import (
     CGROUPS,
     GETAWAY,
@@ -39,10 +40,15 @@ def test_what_the_command_leaves_behind_is_stopped_before_the_lock_is_free():
     until [ "$(wc -l <"$PIDS")" = 2 ]; do sleep 0.01; done 2>/dev/null
     exit 3
     """
-    with Cluster(followers=0) as cluster, Run(cluster, "--kill-after", "300ms", "job", "sh", "-c", leave) as job:
-        assert job.finish()[0] == 3
-        assert not any(is_alive(pid) for pid in job.wait_for_pids())
+    with Cluster(followers=0) as cluster:
+        journal = journal_of(cluster, "journal")
+        with journal["stderr"], Run(cluster, "--kill-after", "300ms", "job", "sh", "-c", leave, **journal) as job:
+            assert job.finish()[0] == 3
+            assert not any(is_alive(pid) for pid in job.wait_for_pids())
         assert owner(cluster) is None
+        said = (cluster.directory / "journal").read_text()
+        assert all(f"(PID {pid})" in said for pid in job.pids), said
+        assert "job: stopped what sh left behind, after 2.0 s: " in said and "sleep (PID" in said, said
 
 
 def expect_freed_at_once(kill):

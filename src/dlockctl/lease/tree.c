@@ -16,6 +16,7 @@
 #include <unistd.h>
 
 #include "base/alloc.h"
+#include "base/text.h"
 
 /* --- lists --- */
 
@@ -312,6 +313,19 @@ void tree_note_signal(struct tree *tree, int number, pid_t group)
         tree->noted_group = group;
         (void)tree_signal(tree, number);
         tree->notes = false;
+}
+
+void tree_list_names(struct tree *tree, char *text, size_t size)
+{
+        tree_note_signal(tree, 0, 0);
+        for (size_t i = 0; i < tree->told.count; i++) {
+                char stat[STAT_SIZE];
+                const char *name = read_stat(tree->told.items[i].pid, stat) ? strchr(stat, '(') : NULL;
+
+                if (name)
+                        text_add(text, size, "%s%.*s (PID %d)", *text ? ", " : "", (int)(strrchr(stat, ')') - name - 1),
+                                 name + 1, tree->told.items[i].pid);
+        }
 }
 
 /* Many busy processes must not delay this one. The system call filter of a service may kill a process that calls setpriority(2), so a process with a

@@ -60,5 +60,7 @@ size_t tree_signal(struct tree *tree, int number);
 bool tree_signal_other(pid_t pid, int number);
 /* Somebody else has sent the signal to all descendants in this process group (0: to all descendants). It counts as sent. */
 void tree_note_signal(struct tree *tree, int number, pid_t group);
+/* Appends "exim4 (PID 812), sleep (PID 815)" to text. The tree forgets which processes got a signal. */
+void tree_list_names(struct tree *tree, char *text, size_t size);
 /* Sends SIGSTOP until no new process is found, so that none can fork, and then SIGKILL. It may miss some: call it until the tree is empty. */
 void tree_kill(struct tree *tree);

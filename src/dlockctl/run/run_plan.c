@@ -14,9 +14,9 @@
 const char run_details[] =
         "\n"
         "Acquires the lock as a lease, and renews it while the command runs. Releases it\n"
-        "when the command and everything it started have ended: what the command leaves\n"
-        "behind gets SIGTERM, and later SIGKILL. If the lease is lost, all of it is\n"
-        "stopped in the same way, before another client can acquire the lock.\n"
+        "when the command and everything it started have ended. What the command leaves\n"
+        "behind has 2 s, or 10 s in a job. Then it gets SIGTERM, and later SIGKILL. If\n"
+        "the lease is lost, all of it is stopped before another client gets the lock.\n"
         "If the lock is held, dlockctl names the holder and does not run the command.\n"
         "\n"
         "  -n, --try               do not wait for a held lock (default)\n"
@@ -123,7 +123,7 @@ int run_make_plan(struct run_plan *plan, struct tool *tool, char **operands)
         if (code)
                 return code;
         /* A new client id, so that two jobs of one user exclude each other. */
-        lease_make_client(tool->period_ms != 0, plan->client);
+        lease_make_client(run_is_job(tool), plan->client);
         /* After the lock was granted, this would use up the period of --once-per for all hosts. */
         code = spawn_look_up(plan->command[0], program);
         if (code < 0)
