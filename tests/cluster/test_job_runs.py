@@ -202,6 +202,25 @@ def test_without_a_majority_at_the_end_the_release_is_repeated_until_it_is_heard
         assert other.finish()[:2] == (0, "")
 
 
+def test_after_sigterm_a_release_that_nobody_hears_is_given_up():
+    """As in a shutdown, where the node stops before the children of cron."""
+    with Cluster(followers=0) as cluster, running(cluster, *EVERY, "--timeout", "10min", "--ttl", "1h") as job:
+        cluster.leader.stop()
+        job.process.terminate()
+        assert job.process.wait(PATIENCE) == 128 + signal.SIGTERM
+        assert "could not be released" in job.process.stderr.read()
+
+
+def test_what_a_job_leaves_behind_may_finish_under_the_lock():
+    """As sendmail of exim4, which returns at once and delivers in a child."""
+    leaves = 'exec 3<&0; (while kill -0 $$; do sleep 0.01; done 2>&-; echo $$; read line <&3; echo delivered) & exit 3'
+    with Cluster(followers=0) as cluster, Run(cluster, *EVERY, "job", "sh", "-c", leaves, stdin=subprocess.PIPE) as job:
+        assert job.process.stdout.readline()
+        assert job_of(cluster)["result"] == "runs"
+        assert job.finish_with("\n") == (3, "delivered\n", "")
+        expect_runs(cluster, ("failed", 3))
+
+
 def test_after_three_failures_the_others_exit_with_119_until_a_reset():
     with Cluster(followers=0) as cluster:
         for kind in (STANDS_IN, FOR_WORD, (*EVERY, "--until-success")):
