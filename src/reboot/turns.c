@@ -26,6 +26,7 @@
 #include "health.h"
 #include "nodes.h"
 #include "record.h"
+#include "report/jobs.h"
 #include "report/links.h"
 
 #define CHECKS_DIRECTORY "/etc/dlock/reboot.d"
@@ -49,6 +50,8 @@
 #define COMPLAINT_S 10
 /* A reason to wait may have the name of a host and of the lock. */
 #define REASON_BYTES 512
+/* Two looks at the jobs that are so close belong to the same wait. The checks between them can take minutes. */
+#define JOBS_GAP_MS UINT64_C(600000)
 
 struct turns {
         const struct settings *settings;
@@ -61,6 +64,7 @@ struct turns {
         struct record record;
         char said[REASON_BYTES];             /* the last reason to wait, which is logged once */
         char problem[HEALTH_TEXT_BYTES];     /* why this host was not healthy after its reboot; "": it was, or has not looked yet */
+        uint64_t jobs_since_ms, jobs_seen_ms; /* when a job first and last kept this host from rebooting; 0: never */
 };
 
 static bool exists(const char *path)
@@ -335,6 +339,43 @@ static bool is_futile(const struct turns *turns, char reason[REASON_BYTES])
         return count > 0;
 }
 
+struct running {
+        const char *host;
+        char node[LIMIT_HOST_BYTES + 1];     /* the jobs of a guest have the name of its node */
+        char job[LIMIT_LOCK_NAME_BYTES + 1]; /* one that runs here; "": none */
+};
+
+static void note_job(const struct job *job, void *data)
+{
+        struct running *running = data;
+        const char *host = job->runs[0].host;
+
+        if (job->runs[0].result == JOB_RUNS && (strcmp(host, running->host) == 0 || strcmp(host, running->node) == 0))
+                (void)strcpy(running->job, job->name);
+}
+
+/* The patience begins anew only after as long a time without jobs. Otherwise frequent jobs could prevent all reboots. */
+static void wait_for_jobs(struct turns *turns, char reason[REASON_BYTES])
+{
+        struct running running = { .host = turns->host };
+        uint64_t now_ms = clock_boottime_ms(), patience_ms = turns->settings->patience_ms;
+        struct dlock_answer answer;
+
+        if (turns->key_count > 0 && dlock_status(turns->dlock, &answer) == 0 && answer.outcome == DLOCK_YES)
+                text_add(running.node, sizeof(running.node), "%s", answer.status->node);
+        (void)jobs_ask(turns->dlock, NULL, false, note_job, &running, &answer);
+        if (!*running.job)
+                return;
+        sanitize_text(running.job);
+        if (turns->jobs_seen_ms == 0 || now_ms - turns->jobs_seen_ms > MAX(patience_ms, JOBS_GAP_MS))
+                turns->jobs_since_ms = now_ms;
+        turns->jobs_seen_ms = now_ms;
+        if (now_ms - turns->jobs_since_ms < patience_ms)
+                (void)snprintf(reason, REASON_BYTES, "waits for the job %s, which runs on this host", running.job);
+        else
+                diag_notice("waits no longer for the job %s: its patience is over", running.job);
+}
+
 /* Why this host must not reboot now. Empty: it may. token: 0: it does not have its turn yet. */
 static void find_obstacle(struct turns *turns, uint64_t token, char reason[REASON_BYTES])
 {
@@ -351,6 +392,8 @@ static void find_obstacle(struct turns *turns, uint64_t token, char reason[REASO
                 (void)snprintf(reason, HEALTH_TEXT_BYTES, "the turn of this host was taken away");
         else if (!*reason && (has_to_queue(turns->settings, &holds) || reboot_is_spared(holds.before, reason)))
                 (void)may_begin(turns->settings, reason);    /* all this may have taken minutes */
+        if (!*reason)
+                wait_for_jobs(turns, reason);
 }
 
 /* False: the wait goes on after PAUSE_S. */

@@ -12,8 +12,9 @@ from types import SimpleNamespace
 
 from asking import Waiter, give_back, history, shown, take, wait_for_queue
 from hosts import Hosts
-from kinds import needs_root
+from kinds import needs_root, takes_long
 from nodes import BUILD, PATIENCE, Cluster, wait_until
+from test_job_runs import EVERY, running
 from test_run import environment_of
 from test_tool import tool
 
@@ -439,3 +440,16 @@ def test_an_unhealthy_host_whose_turn_was_taken_away_leaves_the_lock_alone():
             (host.directory / "go").touch()
             assert host.process.wait(PATIENCE) == 0, host.log()
             assert sum(entry["kind"] == "release" for entry in history(cluster, "reboot")) == 1
+
+
+@takes_long
+def test_a_host_waits_for_its_own_jobs_until_its_patience_is_over():
+    with Cluster(followers=0) as cluster, running(cluster, *EVERY, name="backup") as job:
+        reboot(Host(cluster, machine="1" * 32, name="other", settings="lock = first"))
+        impatient = Host(cluster, machine="2" * 32, settings="lock = second\npatience = 1s")
+        with Host(cluster, needs_reboot=True) as host:
+            reboot(impatient)
+            assert "waits no longer for the job backup" in impatient.log(), impatient.log()
+            assert "waits for the job backup" in host.log() and not host.has("reboots"), host.log()
+            job.finish_with("0\n")
+            wait_until(lambda: host.has("reboots"), host.log)
