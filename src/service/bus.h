@@ -9,6 +9,7 @@
 #define BUS_SYSTEMD "org.freedesktop.systemd1"
 
 /* The functions of libsystemd that dlockctl calls. bus_open loads the library. Most commands do not need it, and loading takes longer than they run. */
+/* clang-format off */
 #define LIBSYSTEMD(DO) \
         DO(sd_bus_call) DO(sd_bus_close_unref) DO(sd_bus_flush_close_unref) DO(sd_bus_get_fd) \
         DO(sd_bus_is_open) DO(sd_bus_is_ready) DO(sd_bus_match_signal_async) DO(sd_bus_message_append) \
@@ -17,6 +18,7 @@
         DO(sd_bus_message_read) \
         DO(sd_bus_message_unref) DO(sd_bus_open_system) DO(sd_bus_open_user) DO(sd_bus_path_encode) \
         DO(sd_bus_process) DO(sd_bus_wait) DO(sd_pid_get_slice) DO(sd_pid_get_user_slice)
+/* clang-format on */
 
 struct libsystemd {
 #define DECLARE(name) __typeof__(name) *name;

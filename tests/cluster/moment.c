@@ -4,8 +4,10 @@
  *   leave   the guardian leaves the process group of the front, while SIGTSTP is on its way to it
  *   join    the command's process is about to join that group, which gets SIGTERM
  *   begin   the command's process is about to execute the command, and is stopped
- *   look    the command has ended, and the guardian is about to look whether the front is busy; the front gets SIGTERM, and waits for its sender
- *   report  the guardian has read its last order, and has not sent its final report; the front gets SIGUSR1, and passes it on
+ *   look    the command has ended, and the guardian is about to look whether the front is busy; the front gets
+ *           SIGTERM, and waits for its sender
+ *   report  the guardian has read its last order, and has not sent its final report; the front gets SIGUSR1,
+ *           and passes it on
  *   thread  in dlockd: a thread has the number of each process that the node asks the kernel about */
 #include <errno.h>
 #include <fcntl.h>

@@ -71,7 +71,8 @@ TEST(the_code_is_not_printed)
 TEST(a_node_on_the_host_of_the_member_has_a_loopback_address)
 {
         write_joined(3, true, "");
-        assert_printed("name=web1\nnumber=3\nrole=guest\naddress=127.77.0.3:7402\nmember=leader\njoin=10.0.0.1:7402\n" CLUSTER);
+        assert_printed("name=web1\nnumber=3\nrole=guest\naddress=127.77.0.3:7402\n"
+                       "member=leader\njoin=10.0.0.1:7402\n" CLUSTER);
         write_joined(0, false, "");
         assert_printed("name=web1\nnumber=0\nrole=voter\naddress=127.0.0.1:7402\nmember=leader\njoin=10.0.0.1:7402\n" CLUSTER);
 }
