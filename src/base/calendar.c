@@ -35,8 +35,9 @@ static const struct field {
 };
 
 static const char *const nicknames[][2] = {
-        { "@hourly", "0 * * * *" },  { "@daily", "0 0 * * *" },  { "@midnight", "0 0 * * *" }, { "@weekly", "0 0 * * 0" },
-        { "@monthly", "0 0 1 * *" }, { "@yearly", "0 0 1 1 *" }, { "@annually", "0 0 1 1 *" },
+        { "@hourly", "0 * * * *" },   { "@daily", "0 0 * * *" },   { "@midnight", "0 0 * * *" },
+        { "@weekly", "0 0 * * 0" },   { "@monthly", "0 0 1 * *" }, { "@yearly", "0 0 1 1 *" },
+        { "@annually", "0 0 1 1 *" },
 };
 
 /* --- the text --- */
@@ -62,7 +63,8 @@ static const char *parse_item(const struct field *field, char *step_text, uint64
         if (!is_star && !(parse_value(field, first_text, &first) && parse_value(field, last_text ?: first_text, &last)))
                 return field->expected;
         if (first > last)
-                return field == &fields[CALENDAR_WEEKDAY] ? "a range that rises; Sunday is 0 or 7" : "a range that rises";
+                return field == &fields[CALENDAR_WEEKDAY] ? "a range that rises; Sunday is 0 or 7"
+                                                          : "a range that rises";
         if (step_text && !is_star && !last_text)
                 return "* or a range before the step";
         if (step_text && (!parse_u64(step_text, &step) || step == 0 || step > INT32_MAX))
@@ -81,7 +83,8 @@ static bool parse_fields(const char *text, struct calendar *calendar, char *prob
                 char *list = strsep(&rest, " ");
 
                 if (!*given)
-                        return refuse(problem, "the %s is missing: expected five fields in quotes, such as '30 2 * * *'",
+                        return refuse(problem,
+                                      "the %s is missing: expected five fields in quotes, such as '30 2 * * *'",
                                       fields[i].name);
                 calendar->has_star[i] = *list == '*';
                 while (list) {
@@ -116,7 +119,8 @@ bool calendar_parse(const char *text, struct calendar *ret_calendar, char proble
                 if (strcmp(calendar.text, nicknames[i][0]) == 0)
                         five = nicknames[i][1];
         if (*five == '@')
-                return refuse(problem, "\"%.80s\" has no due times: expected @hourly, @daily, @weekly, @monthly or @yearly",
+                return refuse(problem,
+                              "\"%.80s\" has no due times: expected @hourly, @daily, @weekly, @monthly or @yearly",
                               five);
         if (!parse_fields(five, &calendar, problem))
                 return false;
@@ -238,7 +242,8 @@ uint64_t calendar_utc_minutes(const struct calendar *calendar, int64_t time_s)
         for (int64_t week = 0; week <= 52; week++)
                 for (int minute = 0; minute < 60; minute++)
                         if (has(calendar, CALENDAR_MINUTE, minute))
-                                minutes |= BIT((minute + (DAY_S - offset_s(time_s + week * 7 * DAY_S)) / MINUTE_S) % 60);
+                                minutes |=
+                                        BIT((minute + (DAY_S - offset_s(time_s + week * 7 * DAY_S)) / MINUTE_S) % 60);
         return minutes;
 }
 

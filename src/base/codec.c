@@ -23,7 +23,7 @@ void codec_flags(struct codec codec, size_t count, bool *const fields[])
         for (size_t i = 0; i < count && codec.in; i++)
                 if (fields[i]) {
                         *fields[i] = flags >> i & 1;
-                        flags &= (uint8_t)~(1u << i);
+                        flags &= (uint8_t) ~(1u << i);
                 }
         codec_check(codec, flags == 0);
 }

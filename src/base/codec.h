@@ -15,13 +15,13 @@ struct codec {
         struct bytes_reader *in;
 };
 
-#define CODEC_OF_NUMBER(name, type)                                          \
-        static inline void codec_##name(struct codec codec, type *field)     \
-        {                                                                    \
-                if (codec.out)                                               \
-                        bytes_put_##name(codec.out, *field);                 \
-                else                                                         \
-                        *field = bytes_get_##name(codec.in);                 \
+#define CODEC_OF_NUMBER(name, type)                                      \
+        static inline void codec_##name(struct codec codec, type *field) \
+        {                                                                \
+                if (codec.out)                                           \
+                        bytes_put_##name(codec.out, *field);             \
+                else                                                     \
+                        *field = bytes_get_##name(codec.in);             \
         }
 
 /* codec_u8 to codec_u64: inline, because most fields are numbers. */
@@ -40,13 +40,13 @@ static inline void codec_check(struct codec codec, bool is_sound)
 /* One byte, 0 or 1. */
 void codec_bool(struct codec codec, bool *field);
 /* One byte, from first to last. field is an enum, and not its address. */
-#define codec_enum(codec, first, last, field)                                              \
-        do {                                                                               \
-                uint8_t number_ = (codec).out ? (uint8_t)(field) : 0;                      \
-                codec_u8(codec, &number_);                                                 \
+#define codec_enum(codec, first, last, field)                                                  \
+        do {                                                                                   \
+                uint8_t number_ = (codec).out ? (uint8_t)(field) : 0;                          \
+                codec_u8(codec, &number_);                                                     \
                 codec_check(codec, number_ >= (uint8_t)(first) && number_ <= (uint8_t)(last)); \
-                if ((codec).in)                                                            \
-                        (field) = (typeof(field))number_;                                  \
+                if ((codec).in)                                                                \
+                        (field) = (typeof(field))number_;                                      \
         } while (0)
 /* Bits of one byte, the first field the lowest. NULL: that bit is 0. */
 void codec_flags(struct codec codec, size_t count, bool *const fields[]);

@@ -1,4 +1,5 @@
-/* digest.h - 256 bits that stand for something longer: the SHA-256 of a node's public key, or of the secret of an invite. */
+/* digest.h - 256 bits that stand for something longer: the SHA-256 of a node's public key, or of the secret of an
+ * invite. */
 #pragma once
 
 #include <stdbool.h>

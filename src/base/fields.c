@@ -32,6 +32,8 @@ bool lock_fields_agree(const struct lock_fields *fields)
                 return false;
         if (fields->further.count > 0 && (fields->slots != 0 || fields->period_ms != 0))
                 return false;
-        return limit_slots_is_valid(fields->slots) && (fields->ttl_ms == 0 || (fields->session == 0 && limit_ttl_is_valid(fields->ttl_ms))) &&
-               limit_delay_is_valid(fields->ttl_ms, fields->delay_ms) && (fields->period_ms == 0 || limit_period_is_valid(fields->period_ms & ~PERIOD_AT_BEGIN));
+        return limit_slots_is_valid(fields->slots) &&
+               (fields->ttl_ms == 0 || (fields->session == 0 && limit_ttl_is_valid(fields->ttl_ms))) &&
+               limit_delay_is_valid(fields->ttl_ms, fields->delay_ms) &&
+               (fields->period_ms == 0 || limit_period_is_valid(fields->period_ms & ~PERIOD_AT_BEGIN));
 }

@@ -12,39 +12,42 @@
 
 /* The fields of a request. wire/wire.h says which kind of request uses which fields. The others are zero. */
 struct lock_fields {
-        struct id128 handle;                 /* with seq the request id, under which the result is remembered for retries */
+        struct id128 handle; /* with seq the request id, under which the result is remembered for retries */
         uint64_t seq;
         struct client_id client;
         struct lock_name name;
-        uint64_t token;                      /* of a hold, or the id of a waiter */
-        uint64_t session;                    /* in which the lock is wanted, or which is to end; 0: none */
-        uint32_t ttl_ms;                     /* of a new session or lease; 0: none */
-        uint32_t delay_ms;                   /* lock-delay of that session or lease; 0: none */
-        uint64_t period_ms;                  /* the lock is wanted only if its period was not used up for so long, and the grant uses it up; 0: always. It may
-                                              * have the bit PERIOD_AT_BEGIN. BEGIN: of the hold */
+        uint64_t token;    /* of a hold, or the id of a waiter */
+        uint64_t session;  /* in which the lock is wanted, or which is to end; 0: none */
+        uint32_t ttl_ms;   /* of a new session or lease; 0: none */
+        uint32_t delay_ms; /* lock-delay of that session or lease; 0: none */
+        /* the lock is wanted only if its period was not used up for so long, and the grant uses it up; 0: always. It
+         * may have the bit PERIOD_AT_BEGIN. BEGIN: of the hold */
+        uint64_t period_ms;
         union {
-                uint16_t slots;              /* 0: alone; SLOTS_SHARED, or up to how many hold it together. All of them say the same */
-                uint16_t run;                /* BEGIN, RELEASE: below */
+                /* 0: alone; SLOTS_SHARED, or up to how many hold it together. All of them say the same */
+                uint16_t slots;
+                uint16_t run; /* BEGIN, RELEASE: below */
         };
-        struct names_view further;           /* locks that are wanted with that of name, all or none. They are exclusive and have no period. Borrowed */
-        bool wait;                           /* in the queue, if need be. Only in a session or with a ttl */
-        bool now;                            /* a lease is broken at once, although its holder may rely on it */
-        struct holder_view holder;           /* who wants it, or who breaks it and why. Borrowed */
+        /* locks that are wanted with that of name, all or none. They are exclusive and have no period. Borrowed */
+        struct names_view further;
+        bool wait;                 /* in the queue, if need be. Only in a session or with a ttl */
+        bool now;                  /* a lease is broken at once, although its holder may rely on it */
+        struct holder_view holder; /* who wants it, or who breaks it and why. Borrowed */
 };
 
 /* The bits of run in a BEGIN. Others are ignored. */
 enum {
-        RUN_EVERY = 1,                       /* period_ms is the time in which a success is expected */
-        RUN_UNTIL_SUCCESS = 2,               /* it may begin within the period if no run has succeeded */
-        RUN_ONCE_FOR = 4,                    /* the period counts only for runs with the same note */
-        RUN_UNRECORDED = 8,                  /* set by the leader: there is no room for another job */
+        RUN_EVERY = 1,         /* period_ms is the time in which a success is expected */
+        RUN_UNTIL_SUCCESS = 2, /* it may begin within the period if no run has succeeded */
+        RUN_ONCE_FOR = 4,      /* the period counts only for runs with the same note */
+        RUN_UNRECORDED = 8,    /* set by the leader: there is no room for another job */
 };
 
 /* The values of run in a RELEASE. 0 says nothing, and others are ignored. */
 enum {
-        RUN_EXITED = 256,                    /* plus the exit status of the command */
-        RUN_STOPPED = 512,                   /* the holder stopped the command */
-        RUN_IN_VAIN = UINT16_MAX,            /* the holder began nothing, so its BEGIN does not count */
+        RUN_EXITED = 256,         /* plus the exit status of the command */
+        RUN_STOPPED = 512,        /* the holder stopped the command */
+        RUN_IN_VAIN = UINT16_MAX, /* the holder began nothing, so its BEGIN does not count */
 };
 
 static inline bool run_is_end(uint64_t run)
@@ -62,7 +65,8 @@ static inline uint64_t run_period_ms(uint16_t run, uint64_t period_ms)
         return !(run & RUN_EVERY) ? period_ms : shorter_ms > LIMIT_PERIOD_MIN_MS ? shorter_ms : LIMIT_PERIOD_MIN_MS;
 }
 
-/* The fields from session to further, which say how a lock is wanted. The names in further must be in order after name. */
+/* The fields from session to further, which say how a lock is wanted. The names in further must be in order after
+ * name. */
 void lock_fields_code(struct codec codec, struct lock_fields *fields);
 /* Those of BEGIN, and that of RELEASE, which is left out if it says nothing. */
 void lock_fields_code_begin(struct codec codec, struct lock_fields *fields);

@@ -9,17 +9,17 @@
 #define FLOATING_MAX 8
 
 struct floating {
-        int family;                          /* AF_INET or AF_INET6 */
-        unsigned size;                       /* of the address: 4 or 16 */
+        int family;    /* AF_INET or AF_INET6 */
+        unsigned size; /* of the address: 4 or 16 */
         unsigned char bytes[16];
-        unsigned network_bits;               /* after the '/', or else all bits. They only select the interface */
+        unsigned network_bits; /* after the '/', or else all bits. They only select the interface */
         char text[INET6_ADDRSTRLEN];
 
         /* floating_find sets these. */
-        unsigned interface;                  /* its index */
+        unsigned interface; /* its index */
         bool has_carrier;
-        bool is_here;                        /* this host has it without a network, as dlock-address adds it */
-        bool is_broadcast;                   /* it is the last or the first address of the network */
+        bool is_here;      /* this host has it without a network, as dlock-address adds it */
+        bool is_broadcast; /* it is the last or the first address of the network */
 };
 
 /* The next two functions return NULL, or a phrase that says what is wrong. */

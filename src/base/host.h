@@ -1,7 +1,7 @@
 /* host.h - which host this is.
  *
- * A host is known by the keys of its nodes. They stay when the host gets another name or address, and while a node is stopped. A copy of a host has
- * other keys, because a cluster accepts each key once. */
+ * A host is known by the keys of its nodes. They stay when the host gets another name or address, and while a node is
+ * stopped. A copy of a host has other keys, because a cluster accepts each key once. */
 #pragma once
 
 #include <stdbool.h>
@@ -10,7 +10,8 @@
 
 /* The nodes of a host have numbers: 0 is the leader, and followers have up to this one. */
 #define CONFIG_INSTANCE_MAX 250
-/* In the directory of a node: the SHA-256 of its public key, in hexadecimal digits. The key itself may be elsewhere, or encrypted. */
+/* In the directory of a node: the SHA-256 of its public key, in hexadecimal digits. The key itself may be elsewhere, or
+ * encrypted. */
 #define HOST_KEY_FILE "node.id"
 
 /* False: there is none in this directory. */

@@ -15,7 +15,8 @@ static unsigned times_x(unsigned value)
         return value & 16 ? ((value << 1) ^ 0x25) : value << 1;
 }
 
-/* Each digit counts with another power of x. So one wrong digit, or two neighbours that changed places, always change the sum. */
+/* Each digit counts with another power of x. So one wrong digit, or two neighbours that changed places, always change
+ * the sum. */
 static unsigned check_digit(const uint8_t digits[DIGITS])
 {
         unsigned sum = 0;

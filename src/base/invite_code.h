@@ -9,7 +9,7 @@
 #define INVITE_SECRET_BYTES 10
 
 struct invite_code {
-        uint8_t key[INVITE_KEY_BYTES];       /* how the key of the node that made it begins */
+        uint8_t key[INVITE_KEY_BYTES]; /* how the key of the node that made it begins */
         uint8_t secret[INVITE_SECRET_BYTES];
 };
 

@@ -16,7 +16,8 @@ struct line {
 /* Appends formatted text, without a zero after it. The caller writes the separators and the newline. */
 void line_printf(struct bytes *text, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
-/* Starts to read the first line of *text, and moves *text to the next one. False: *text is NULL, or has no whole line. */
+/* Starts to read the first line of *text, and moves *text to the next one. False: *text is NULL, or has no whole
+ * line. */
 bool line_next(const char **text, char separator, struct line *ret_line);
 bool line_has_field(const struct line *line);
 /* Copies the next field, which may be empty. It is malformed if it does not fit into field[size] with its zero. */

@@ -1,7 +1,7 @@
 /* message.h - the ids of messages that somebody must act on.
  *
- * "journalctl -x" finds the explanation of a message by its id: systemd/dlock.catalog has those of the nodes, and systemd/dlockctl.catalog those of dlockctl. An id
- * never changes its meaning. */
+ * "journalctl -x" finds the explanation of a message by its id: systemd/dlock.catalog has those of the nodes, and
+ * systemd/dlockctl.catalog those of dlockctl. An id never changes its meaning. */
 #pragma once
 
 /* --- nodes --- */

@@ -17,12 +17,13 @@ static struct address place_of(const char *name, const char *text)
         return address;
 }
 
-const char *missing_link_describe(const char *one, const char *one_address, const char *other, const char *other_address,
-                         char text[MISSING_LINK_TEXT_BYTES])
+const char *missing_link_describe(const char *one, const char *one_address, const char *other,
+                                  const char *other_address, char text[MISSING_LINK_TEXT_BYTES])
 {
         const struct address a = place_of(one, one_address), b = place_of(other, other_address);
 
-        (void)snprintf(text, MISSING_LINK_TEXT_BYTES, "%s and %s cannot reach each other: open TCP port %u on %s and port %u on %s",
-                       one, other, a.port, a.host, b.port, b.host);
+        (void)snprintf(text, MISSING_LINK_TEXT_BYTES,
+                       "%s and %s cannot reach each other: open TCP port %u on %s and port %u on %s", one, other,
+                       a.port, a.host, b.port, b.host);
         return text;
 }

@@ -9,5 +9,5 @@
 #define MISSING_LINK_PATIENCE_MS 6000
 
 /* The addresses are those of the nodes, or "" if they are not known. Returns text. */
-const char *missing_link_describe(const char *one, const char *one_address, const char *other, const char *other_address,
-                         char text[MISSING_LINK_TEXT_BYTES]);
+const char *missing_link_describe(const char *one, const char *one_address, const char *other,
+                                  const char *other_address, char text[MISSING_LINK_TEXT_BYTES]);

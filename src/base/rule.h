@@ -14,8 +14,8 @@
 /* One word of a rule. Its texts are not zero-terminated. */
 struct rule_word {
         const char *user, *hosts;
-        size_t user_size;                    /* 0: all users */
-        size_t hosts_size;                   /* 0: all hosts that are no guests */
+        size_t user_size;  /* 0: all users */
+        size_t hosts_size; /* 0: all hosts that are no guests */
 };
 
 bool rule_covers(const char *rule, const char *lock);

@@ -9,7 +9,11 @@ size_t sanitize_decode(const char *text, size_t size, uint32_t *ret_code)
 {
         static const uint32_t smallest[] = { 0, 0, 0x80, 0x800, 0x10000 };
         const uint8_t *s = (const uint8_t *)text;
-        size_t length = s[0] < 0x80 ? 1 : s[0] >= 0xc2 && s[0] <= 0xdf ? 2 : (s[0] & 0xf0) == 0xe0 ? 3 : (s[0] & 0xf8) == 0xf0 ? 4 : 0;
+        size_t length = s[0] < 0x80                    ? 1
+                        : s[0] >= 0xc2 && s[0] <= 0xdf ? 2
+                        : (s[0] & 0xf0) == 0xe0        ? 3
+                        : (s[0] & 0xf8) == 0xf0        ? 4
+                                                       : 0;
         uint32_t code;
 
         if (length == 0 || length > size)
@@ -26,15 +30,16 @@ size_t sanitize_decode(const char *text, size_t size, uint32_t *ret_code)
         return length;
 }
 
-/* Control characters, the ends of lines and paragraphs, and what Unicode calls Default_Ignorable_Code_Point. The dashboard has the same rule
- * (web/page/text.js). */
+/* Control characters, the ends of lines and paragraphs, and what Unicode calls Default_Ignorable_Code_Point. The
+ * dashboard has the same rule (web/page/text.js). */
 static bool is_hidden(uint32_t code)
 {
         static const uint32_t hidden[][2] = {
-                { 0, 0x1f },          { 0x7f, 0x9f },       { 0xad, 0xad },       { 0x34f, 0x34f },     { 0x61c, 0x61c },     { 0x115f, 0x1160 },
-                { 0x17b4, 0x17b5 },   { 0x180b, 0x180f },   { 0x200b, 0x200f },   { 0x2028, 0x202e },   { 0x2060, 0x206f },   { 0x3164, 0x3164 },
-                { 0xfe00, 0xfe0f },   { 0xfeff, 0xfeff },   { 0xffa0, 0xffa0 },   { 0xfff0, 0xfff8 },   { 0x1bca0, 0x1bca3 }, { 0x1d173, 0x1d17a },
-                { 0xe0000, 0xe0fff },
+                { 0, 0x1f },          { 0x7f, 0x9f },       { 0xad, 0xad },       { 0x34f, 0x34f },
+                { 0x61c, 0x61c },     { 0x115f, 0x1160 },   { 0x17b4, 0x17b5 },   { 0x180b, 0x180f },
+                { 0x200b, 0x200f },   { 0x2028, 0x202e },   { 0x2060, 0x206f },   { 0x3164, 0x3164 },
+                { 0xfe00, 0xfe0f },   { 0xfeff, 0xfeff },   { 0xffa0, 0xffa0 },   { 0xfff0, 0xfff8 },
+                { 0x1bca0, 0x1bca3 }, { 0x1d173, 0x1d17a }, { 0xe0000, 0xe0fff },
         };
 
         for (size_t i = 0; i < ARRAY_SIZE(hidden) && code >= hidden[i][0]; i++)
@@ -46,7 +51,8 @@ static bool is_hidden(uint32_t code)
 /* Joins or varies the character before it. Emoji and some scripts need these, but ASCII has no use for them. */
 static bool is_part_of(uint32_t code, char before)
 {
-        return ((unsigned char)before & 0x80) && (code == 0x200c || code == 0x200d || (code >= 0xfe00 && code <= 0xfe0f));
+        return ((unsigned char)before & 0x80) &&
+               (code == 0x200c || code == 0x200d || (code >= 0xfe00 && code <= 0xfe0f));
 }
 
 size_t sanitize_letter(const char *text, char before, bool *ret_is_plain)

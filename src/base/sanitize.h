@@ -10,8 +10,8 @@
 /* Decodes the first character of size bytes in UTF-8. Returns its size; 0: the bytes are not UTF-8. */
 size_t sanitize_decode(const char *text, size_t size, uint32_t *ret_code);
 
-/* Returns the size of the first character of text, which is not empty. *ret_is_plain: show it as it is; false: show '?' in its place.
- * before: the byte before it, or 0. */
+/* Returns the size of the first character of text, which is not empty. *ret_is_plain: show it as it is; false: show '?'
+ * in its place. before: the byte before it, or 0. */
 size_t sanitize_letter(const char *text, char before, bool *ret_is_plain);
 
 /* Writes '?' in the place of each character that is not plain. */

@@ -12,7 +12,7 @@ const char *service_phase_name(enum service_phase phase)
 {
         static const char *const names[] = {
                 [SERVICE_NOT_WATCHED] = "not watched", [SERVICE_STARTING] = "starting", [SERVICE_RUNNING] = "running",
-                [SERVICE_STOPPING] = "stopping", [SERVICE_STOPPED] = "stopped", [SERVICE_FAILING] = "failing",
+                [SERVICE_STOPPING] = "stopping",       [SERVICE_STOPPED] = "stopped",   [SERVICE_FAILING] = "failing",
                 [SERVICE_UNKNOWN] = "unknown",
         };
 

@@ -15,20 +15,20 @@
 #define SERVICE_ADDRESSES_BYTES 64
 
 enum service_phase {
-        SERVICE_NOT_WATCHED,                 /* no supervisor runs, or the hold is older than 1.2.0 */
+        SERVICE_NOT_WATCHED, /* no supervisor runs, or the hold is older than 1.2.0 */
         SERVICE_STARTING,
         SERVICE_RUNNING,
         SERVICE_STOPPING,
         SERVICE_STOPPED,
-        SERVICE_FAILING,                     /* it runs, but its check fails, or its link has no carrier */
-        SERVICE_UNKNOWN,                     /* the node has no majority, or the word is of a later version */
+        SERVICE_FAILING, /* it runs, but its check fails, or its link has no carrier */
+        SERVICE_UNKNOWN, /* the node has no majority, or the word is of a later version */
 };
 
 struct service_state {
         enum service_phase phase;
-        char addresses[SERVICE_ADDRESSES_BYTES];     /* sorted, with commas, or "none"; "": not known */
-        char outside[SERVICE_STATE_BYTES];   /* a unit that belongs into the group, but has no gate; "": none */
-        char reason[SERVICE_STATE_BYTES];    /* may be "" */
+        char addresses[SERVICE_ADDRESSES_BYTES]; /* sorted, with commas, or "none"; "": not known */
+        char outside[SERVICE_STATE_BYTES];       /* a unit that belongs into the group, but has no gate; "": none */
+        char reason[SERVICE_STATE_BYTES];        /* may be "" */
 };
 
 const char *service_phase_name(enum service_phase phase);

@@ -62,7 +62,9 @@ static const char *format_number(const struct value *value, uint64_t number, cha
         if (value->kind == VALUE_WORD)
                 return value->words[number - value->min];
         (void)snprintf(text, 32, "%" PRIu64 "%s", seconds ? number / 1000 : number,
-                       seconds ? "s" : is_duration ? "ms" : "");
+                       seconds       ? "s"
+                       : is_duration ? "ms"
+                                     : "");
         return text;
 }
 

@@ -10,25 +10,25 @@
 
 /* The member of a number, a duration or a word is a bool, or an integer of 32 or 64 bits. */
 enum value_kind {
-        VALUE_OWN,                           /* only parse reads it */
-        VALUE_LIST,                          /* the owner splits it, and parse reads each item */
-        VALUE_FLAG,                          /* a bool: yes or no */
-        VALUE_NUMBER,                        /* from min to max */
-        VALUE_DURATION,                      /* from min to max milliseconds */
-        VALUE_WORD,                          /* one of words, in any case. The member gets min plus its index */
-        VALUE_TEXT,                          /* from min to max bytes, copied into an array with room for the zero */
-        VALUE_POINTER,                       /* a const char *, which points to the text itself */
+        VALUE_OWN,      /* only parse reads it */
+        VALUE_LIST,     /* the owner splits it, and parse reads each item */
+        VALUE_FLAG,     /* a bool: yes or no */
+        VALUE_NUMBER,   /* from min to max */
+        VALUE_DURATION, /* from min to max milliseconds */
+        VALUE_WORD,     /* one of words, in any case. The member gets min plus its index */
+        VALUE_TEXT,     /* from min to max bytes, copied into an array with room for the zero */
+        VALUE_POINTER,  /* a const char *, which points to the text itself */
 };
 
 struct value {
-        const char *name;                    /* NULL ends a table */
+        const char *name; /* NULL ends a table */
         enum value_kind kind;
-        size_t offset, size;                 /* of the member: VALUE_IN */
+        size_t offset, size; /* of the member: VALUE_IN */
         uint64_t min, max;
-        const char *expected;                /* the accepted values, for people. Flags, texts and ranges need none */
-        const char *const *words;            /* ends with NULL */
-        bool (*parse)(const char *text, void *target);       /* if set, value_parse calls it instead */
-        const char *section;                 /* of an ini key */
+        const char *expected;     /* the accepted values, for people. Flags, texts and ranges need none */
+        const char *const *words; /* ends with NULL */
+        bool (*parse)(const char *text, void *target); /* if set, value_parse calls it instead */
+        const char *section;                           /* of an ini key */
 };
 
 #define VALUE_IN(type, member) .offset = offsetof(type, member), .size = sizeof(((type *)NULL)->member)

@@ -18,7 +18,7 @@ struct file {
         char path[CONFIG_PATH_BYTES];
         char *text;
         bool is_foreign, has_changed;
-        struct config config;                /* as it was */
+        struct config config; /* as it was */
 };
 
 /* --- one key --- */
@@ -26,8 +26,8 @@ struct file {
 /* Lines, counted from 1. 0: there is none. */
 struct place {
         const struct config_key *key;
-        unsigned first;                      /* the first key of its section */
-        unsigned line, next;                 /* the key itself, and the key after it */
+        unsigned first;      /* the first key of its section */
+        unsigned line, next; /* the key itself, and the key after it */
 };
 
 static bool take_section(_unused_ void *user, _unused_ const char *section, _unused_ char problem[READER_ERROR_BYTES])
@@ -158,8 +158,8 @@ static int read_text(struct file *file, char error[512])
         if (!stream && r != -ENOENT)
                 return r;
         if (stream && getdelim(&file->text, &size, 0, stream) > 0) {
-                file->is_foreign = file->role == CONFIG_FOLLOWER &&
-                                   strncmp(file->text, MADE_BY_JOIN, strlen(MADE_BY_JOIN)) != 0;
+                file->is_foreign =
+                        file->role == CONFIG_FOLLOWER && strncmp(file->text, MADE_BY_JOIN, strlen(MADE_BY_JOIN)) != 0;
                 return 0;
         }
         free(file->text);

@@ -7,9 +7,9 @@
 #include "config/config.h"
 
 struct edit {
-        const char *directory;               /* of the ini files */
-        unsigned number;                     /* of the follower; 0: the leader */
-        const char *peers, *join, *name, *witness;   /* NULL: it stays as it is */
+        const char *directory;                     /* of the ini files */
+        unsigned number;                           /* of the follower; 0: the leader */
+        const char *peers, *join, *name, *witness; /* NULL: it stays as it is */
 };
 
 bool edit_has_file(const struct edit *edit);

@@ -8,7 +8,8 @@ bool host_next_key(const char *config_directory, unsigned *number, char ret_key[
         char error[512];
 
         for (; *number <= CONFIG_INSTANCE_MAX; (*number)++)
-                if (config_load(config_directory, *number == 0 ? CONFIG_LEADER : CONFIG_FOLLOWER, *number, &config, error) >= 0 &&
+                if (config_load(config_directory, *number == 0 ? CONFIG_LEADER : CONFIG_FOLLOWER, *number, &config,
+                                error) >= 0 &&
                     host_read_key(config.directory, ret_key))
                         return true;
         return false;

@@ -3,5 +3,6 @@
 
 #include "base/host.h"
 
-/* Finds the next node of this host with a key, from *number on: 0 is the leader, and the others are followers. False: there is none. */
+/* Finds the next node of this host with a key, from *number on: 0 is the leader, and the others are followers. False:
+ * there is none. */
 bool host_next_key(const char *config_directory, unsigned *number, char ret_key[DIGEST_TEXT_BYTES]);

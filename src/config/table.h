@@ -6,8 +6,8 @@
 #include "config/reader.h"
 
 struct ini_table {
-        const struct value *keys;            /* the keys of a section stand together */
-        const char *before_last;             /* in a message that lists sections or keys: ", " or " or " */
+        const struct value *keys; /* the keys of a section stand together */
+        const char *before_last;  /* in a message that lists sections or keys: ", " or " or " */
         /* Gets each value of a known key. It refuses one with ini_refuse. */
         bool (*take)(void *user, unsigned line, const struct value *key, const char *text,
                      char problem[READER_ERROR_BYTES]);

@@ -1,7 +1,9 @@
-/* complete.c - "dlockctl --complete WORD...": what the last word of a command line can become, for the completions of shells.
+/* complete.c - "dlockctl --complete WORD...": what the last word of a command line can become, for the completions of
+ * shells.
  *
- * Each line of the output is a word, a tab and what it is. A line that begins with a tab is for what the shell completes itself: "file", or
- * "command N" for the command line that begins at word N. Options and their values come from the help, so nothing is written twice. */
+ * Each line of the output is a word, a tab and what it is. A line that begins with a tab is for what the shell
+ * completes itself: "file", or "command N" for the command line that begins at word N. Options and their values come
+ * from the help, so nothing is written twice. */
 #include "complete.h"
 
 #include <glob.h>
@@ -19,19 +21,19 @@
 /* An option as the help shows it, such as "--ttl TIME" or "--wait[=TIME]". */
 struct form {
         const char *name, *value;
-        size_t name_size, value_size;        /* value_size 0: it has no value */
+        size_t name_size, value_size; /* value_size 0: it has no value */
 };
 
 struct line {
-        const struct command *commands, *command;    /* command: NULL before its name */
+        const struct command *commands, *command; /* command: NULL before its name */
         struct tool tool;
-        struct form option;                  /* that takes the next word as its value; value_size 0: none */
-        int operands;                        /* behind the command */
-        bool only_operands;                  /* no option follows */
-        int command_at;                      /* where the command line of a run begins; 0: not yet */
-        int at;                              /* number of the word that is typed; dlockctl is number 0 */
+        struct form option; /* that takes the next word as its value; value_size 0: none */
+        int operands;       /* behind the command */
+        bool only_operands; /* no option follows */
+        int command_at;     /* where the command line of a run begins; 0: not yet */
+        int at;             /* number of the word that is typed; dlockctl is number 0 */
         const char *typed;
-        int head_size;                       /* of "--ttl=" before typed */
+        int head_size; /* of "--ttl=" before typed */
 };
 
 /* --- the help --- */
@@ -191,13 +193,15 @@ static void offer_locks(struct line *line)
         const char *last = "";
         char who[USER_TEXT_SIZE], host[USER_TEXT_SIZE];
 
-        if (tool_open(&line->tool) != 0 || dlock_list(line->tool.dlock, line->typed, NULL, WORDS_MAX, &answer) < 0 || answer.outcome != DLOCK_YES)
+        if (tool_open(&line->tool) != 0 || dlock_list(line->tool.dlock, line->typed, NULL, WORDS_MAX, &answer) < 0 ||
+            answer.outcome != DLOCK_YES)
                 return;
         for (size_t i = 0; i < answer.count; i++) {
                 const struct dlock_row *row = &answer.rows[i];
 
                 if (strcmp(row->lock, last) != 0)
-                        offer(line, row->lock, user_text_format(row->user, user_text_host(row->host, row->host_verified, host), who));
+                        offer(line, row->lock,
+                              user_text_format(row->user, user_text_host(row->host, row->host_verified, host), who));
                 last = row->lock;
         }
 }
@@ -317,16 +321,25 @@ static void offer_for(struct line *line, const char *word, size_t size)
                 const char *word;
                 void (*offer)(struct line *line);
         } kinds[] = {
-                { "NAME", offer_locks }, { "NAME...", offer_locks }, { "[NAME]", offer_locks }, { "[PREFIX]", offer_locks },
+                { "NAME", offer_locks },
+                { "NAME...", offer_locks },
+                { "[NAME]", offer_locks },
+                { "[PREFIX]", offer_locks },
                 { "[JOB]", offer_jobs },
-                { "NODE", offer_nodes }, { "[NODE]", offer_nodes },
-                { "FILE", offer_files }, { "PATH", offer_files },
-                { "COMMAND", offer_command_line }, { "COMMAND...", offer_command_line }, { "[COMMAND...]", offer_command_line },
+                { "NODE", offer_nodes },
+                { "[NODE]", offer_nodes },
+                { "FILE", offer_files },
+                { "PATH", offer_files },
+                { "COMMAND", offer_command_line },
+                { "COMMAND...", offer_command_line },
+                { "[COMMAND...]", offer_command_line },
                 { "[COMMAND]", offer_commands },
                 { "ADDRESS[,ADDRESS...]", offer_servers },
-                { "[NAME", offer_rules }, { "WHO...]", offer_hosts },
+                { "[NAME", offer_rules },
+                { "WHO...]", offer_hosts },
                 { "ACTION", offer_signals },
-                { "[VERB", offer_verbs }, { "UNIT", offer_units },
+                { "[VERB", offer_verbs },
+                { "UNIT", offer_units },
         };
 
         for (size_t i = 0; i < ARRAY_SIZE(kinds); i++)
@@ -393,7 +406,9 @@ static void offer_option(struct line *line)
 
 void complete_line(const struct command *commands, char **words, int count)
 {
-        struct line line = { .commands = commands, .tool = { .timeout_ms = 1000 }, .at = count, .typed = words[count - 1] };
+        struct line line = {
+                .commands = commands, .tool = { .timeout_ms = 1000 }, .at = count, .typed = words[count - 1]
+        };
 
         for (int i = 0; i < count - 1; i++)
                 read_word(&line, words[i], i + 1);

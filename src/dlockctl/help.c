@@ -81,9 +81,10 @@ static const char run_screen[] =
 
 static void print_all_commands(const struct command *commands)
 {
-        (void)printf("Usage: dlockctl [OPTIONS] COMMAND [OPTIONS] [NAME...]\n\n"
-                     "Distributed locks for commands, services and scripts on several hosts.\n"
-                     "Without a command, dlockctl shows the status.\n");
+        (void)printf(
+                "Usage: dlockctl [OPTIONS] COMMAND [OPTIONS] [NAME...]\n\n"
+                "Distributed locks for commands, services and scripts on several hosts.\n"
+                "Without a command, dlockctl shows the status.\n");
         for (const struct command *command = commands; command->name; command++) {
                 if (command->group)
                         (void)printf("\n%s:\n", command->group);

@@ -25,8 +25,8 @@ static bool is_within(const char *typed, const char *word, int slips)
                 return false;
         if (*typed && *word && typed[0] == word[1] && typed[1] == word[0] && is_within(typed + 2, word + 2, slips - 1))
                 return true;
-        return (*typed && *word && is_within(typed + 1, word + 1, slips - 1)) || (*typed && is_within(typed + 1, word, slips - 1)) ||
-               (*word && is_within(typed, word + 1, slips - 1));
+        return (*typed && *word && is_within(typed + 1, word + 1, slips - 1)) ||
+               (*typed && is_within(typed + 1, word, slips - 1)) || (*word && is_within(typed, word + 1, slips - 1));
 }
 
 void suggest_compare(struct suggest_guess *guess, const char *word)
@@ -41,8 +41,8 @@ void suggest_compare(struct suggest_guess *guess, const char *word)
                 }
 }
 
-/* Writes the name as it looks: without invisible characters, and with plain spaces between words only. Returns its size. *reason: what was
- * changed last; untouched: nothing. */
+/* Writes the name as it looks: without invisible characters, and with plain spaces between words only. Returns its
+ * size. *reason: what was changed last; untouched: nothing. */
 static size_t write_visible(const char *name, uint8_t visible[DLOCK_NAME_MAX], char reason[80])
 {
         const uint8_t *next = (const uint8_t *)name;
@@ -83,8 +83,13 @@ int suggest_check_name(const char *name)
         if (normal == length && memcmp(meant, name, length) == 0)
                 return -1;
         if (!*reason)
-                (void)strcpy(reason, *name == ' ' || name[length - 1] == ' ' ? "it begins or ends with a space" : "it is not in Unicode's usual form, NFC");
+                (void)strcpy(reason, *name == ' ' || name[length - 1] == ' '
+                                             ? "it begins or ends with a space"
+                                             : "it is not in Unicode's usual form, NFC");
         if (normal == 0)
-                return tool_fail(EXIT_USAGE, "invalid name '%s': %s; expected visible characters, or --exact-name for this name", name, reason);
-        return tool_fail(EXIT_USAGE, "invalid name '%s': %s; expected '%.*s', or --exact-name for this name", name, reason, (int)normal, (const char *)meant);
+                return tool_fail(EXIT_USAGE,
+                                 "invalid name '%s': %s; expected visible characters, or --exact-name for this name",
+                                 name, reason);
+        return tool_fail(EXIT_USAGE, "invalid name '%s': %s; expected '%.*s', or --exact-name for this name", name,
+                         reason, (int)normal, (const char *)meant);
 }

@@ -4,13 +4,14 @@
 /* The word that is nearest to what was typed, of all that were compared. */
 struct suggest_guess {
         const char *typed;
-        const char *word;                    /* NULL: none is near */
-        int slips;                           /* letters of it that are wrong, missing, extra, or swapped with the next */
+        const char *word; /* NULL: none is near */
+        int slips;        /* letters of it that are wrong, missing, extra, or swapped with the next */
 };
 
 /* Accepts NULL as a word. */
 void suggest_compare(struct suggest_guess *guess, const char *word);
 
-/* Refuses names that cannot be told from another one by sight: not in NFC, with a space at an end, or with invisible characters. Two clients that
- * type such a name differently would both get the lock. -1: the name is fine; else what to exit with, after a message. */
+/* Refuses names that cannot be told from another one by sight: not in NFC, with a space at an end, or with invisible
+ * characters. Two clients that type such a name differently would both get the lock. -1: the name is fine; else what to
+ * exit with, after a message. */
 int suggest_check_name(const char *name);

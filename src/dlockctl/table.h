@@ -6,11 +6,11 @@
 #define TABLE_COLUMNS_MAX 8
 
 struct table {
-        const char *const *titles;           /* the last one is NULL */
-        char **texts;                        /* row by row */
-        size_t count, capacity;              /* of texts */
-        int whole;                           /* the column with this number, from 1, is never cut: a part of a time tells nothing */
-        int extra_gap;                       /* spaces between columns, beyond the usual two */
+        const char *const *titles; /* the last one is NULL */
+        char **texts;              /* row by row */
+        size_t count, capacity;    /* of texts */
+        int whole;     /* the column with this number, from 1, is never cut: a part of a time tells nothing */
+        int extra_gap; /* spaces between columns, beyond the usual two */
 };
 
 /* Returns the width of the terminal, or 0 if standard output is none. */

@@ -33,7 +33,10 @@ static const char *name_of_uid(const char *user)
 
 const char *user_text_host(const char *host, int is_verified, char buffer[USER_TEXT_SIZE])
 {
-        (void)snprintf(buffer, USER_TEXT_SIZE, "%s%s", host, !*host || is_verified == true ? "" : is_verified ? " (removed)" : "?");
+        (void)snprintf(buffer, USER_TEXT_SIZE, "%s%s", host,
+                       !*host || is_verified == true ? ""
+                       : is_verified                 ? " (removed)"
+                                                     : "?");
         return buffer;
 }
 
@@ -102,9 +105,10 @@ static bool read_text(const char *text, struct user_text *ret_who)
         if (strncmp(text, "uid:", 4) != 0 && strncmp(text, "tcp", 3) != 0)
                 return false;
         if (on && on > end)
-                on = NULL;                   /* it belongs to the note */
+                on = NULL; /* it belongs to the note */
         ret_who->note = colon ? colon + 2 : "";
-        return copy(ret_who->user, text, (size_t)((on ? on : end) - text)) && copy(ret_who->host, on ? on + 4 : "", on ? (size_t)(end - on - 4) : 0);
+        return copy(ret_who->user, text, (size_t)((on ? on : end) - text)) &&
+               copy(ret_who->host, on ? on + 4 : "", on ? (size_t)(end - on - 4) : 0);
 }
 
 bool user_text_is_request(const struct dlock_event *event)
@@ -120,7 +124,8 @@ bool user_text_read_event(const struct dlock_event *event, struct user_text *ret
 bool user_text_find(const struct dlock_answer *answer, size_t before, const char *client, struct user_text *ret_who)
 {
         while (before-- > 0)
-                if (strcmp(answer->events[before].client, client) == 0 && user_text_read_event(&answer->events[before], ret_who))
+                if (strcmp(answer->events[before].client, client) == 0 &&
+                    user_text_read_event(&answer->events[before], ret_who))
                         return true;
         return false;
 }

@@ -7,7 +7,8 @@
 #include "base/message.h"
 #include "dlockd/daemon.h"
 
-/* A node that is back after so long without a leader, and is called by unknown nodes only, may know none of the present members. */
+/* A node that is back after so long without a leader, and is called by unknown nodes only, may know none of the present
+ * members. */
 #define STRANDED_MS 10000
 
 /* --- members --- */
@@ -18,8 +19,10 @@ static void tell_if_stranded(struct daemon *daemon)
         if (daemon->stranded || daemon->now - daemon->led_at < STRANDED_MS)
                 return;
         daemon->stranded = true;
-        diag_explained(DIAG_WARNING, MESSAGE_KEY_LOST, "only nodes call that this node does not know: if all other nodes were replaced, run \"dlockctl invite %s\" on one of them, and \"dlockctl join\" here",
-                     daemon->config.name);
+        diag_explained(
+                DIAG_WARNING, MESSAGE_KEY_LOST,
+                "only nodes call that this node does not know: if all other nodes were replaced, run \"dlockctl invite %s\" on one of them, and \"dlockctl join\" here",
+                daemon->config.name);
 }
 
 const char *daemon_judge(void *context, const struct peer_hello *hello, const struct link_proof *proof)
@@ -86,7 +89,8 @@ static bool is_unheard_newcomer(struct daemon *daemon, struct id128 incarnation)
         return true;
 }
 
-/* K5: guests can read the log. So it gets a hash of the secret of a host, with an address that the host cannot choose. */
+/* K5: guests can read the log. So it gets a hash of the secret of a host, with an address that the host cannot
+ * choose. */
 static uint64_t mark_host(uint64_t secret, const char *address)
 {
         struct bytes bytes = { 0 };
@@ -99,7 +103,8 @@ static uint64_t mark_host(uint64_t secret, const char *address)
         return bytes_load_u64(digest.bytes);
 }
 
-void daemon_on_newcomer(void *context, uint64_t cookie, const char *host, const struct link_proof *proof, const void *data, size_t size)
+void daemon_on_newcomer(void *context, uint64_t cookie, const char *host, const struct link_proof *proof,
+                        const void *data, size_t size)
 {
         struct daemon *daemon = context;
         const struct replica_origin origin = { .tag = cookie };

@@ -13,7 +13,7 @@
 
 /* How often something took how long. All zero is empty and valid. */
 struct histogram {
-        uint64_t counts[HISTOGRAM_BUCKETS + 1];      /* the last one is of everything beyond the buckets */
+        uint64_t counts[HISTOGRAM_BUCKETS + 1]; /* the last one is of everything beyond the buckets */
         uint64_t sum_ns;
 };
 
@@ -22,8 +22,8 @@ void histogram_add(struct histogram *histogram, uint64_t ns, uint64_t count);
 
 struct exposition {
         struct bytes *out;
-        const char *node;                    /* a valid name of a node, which needs no escapes */
-        const char *name;                    /* of the metric that began last */
+        const char *node; /* a valid name of a node, which needs no escapes */
+        const char *name; /* of the metric that began last */
 };
 
 /* type: "gauge", "counter" or "histogram". help: one line without a backslash. */

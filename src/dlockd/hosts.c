@@ -1,5 +1,5 @@
-/* hosts.c - where the other members were when this node stopped. The others do not dial a node that was stopped, so it must find one of them at its
- * next start, even if no name server answers. */
+/* hosts.c - where the other members were when this node stopped. The others do not dial a node that was stopped, so it
+ * must find one of them at its next start, even if no name server answers. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -32,7 +32,8 @@ void daemon_save_hosts(const struct daemon *daemon)
 void daemon_load_hosts(struct daemon *daemon)
 {
         char path[sizeof(daemon->config.directory) + sizeof("/" FILE_NAME)] = "";
-        _cleanup_fclose_ FILE *file = fopen(text_add(path, sizeof(path), "%s/" FILE_NAME, daemon->config.directory), "re");
+        _cleanup_fclose_ FILE *file =
+                fopen(text_add(path, sizeof(path), "%s/" FILE_NAME, daemon->config.directory), "re");
         struct address address = { .kind = ADDRESS_TCP };
         char number[24];
         uint64_t node;

@@ -12,7 +12,8 @@ void latency_begin(struct latency *latency, uint64_t first, uint64_t last, uint6
         if (latency->count == LATENCY_TURNS)
                 turn_at(latency, LATENCY_TURNS - 1)->last = last;
         else
-                *turn_at(latency, latency->count++) = (struct latency_turn){ .first = first, .last = last, .ns = now_ns };
+                *turn_at(latency, latency->count++) =
+                        (struct latency_turn){ .first = first, .last = last, .ns = now_ns };
 }
 
 void latency_end(struct latency *latency, uint64_t last, uint64_t now_ns)

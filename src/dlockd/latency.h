@@ -14,9 +14,9 @@
 struct latency {
         struct histogram histogram;
         struct latency_turn {
-                uint64_t first, last;        /* entries */
-                uint64_t ns;                 /* when they were appended */
-        } turns[LATENCY_TURNS];              /* a ring */
+                uint64_t first, last; /* entries */
+                uint64_t ns;          /* when they were appended */
+        } turns[LATENCY_TURNS];       /* a ring */
         size_t head, count;
 };
 

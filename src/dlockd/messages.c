@@ -1,6 +1,7 @@
 /* messages.c - what the other members say to this node, and what it says to them.
  *
- * The replica takes each message at once. The next turn writes what follows from it to the disk, and sends the answers. */
+ * The replica takes each message at once. The next turn writes what follows from it to the disk, and sends the
+ * answers. */
 #include "base/diag.h"
 #include "base/message.h"
 #include "dlockd/clients/clients.h"
@@ -26,12 +27,16 @@ static void on_raft(void *context, const struct raft_message *message)
 {
         struct daemon *daemon = context;
 
-        if (raft_contradicts(replica_raft(daemon->replica), message) && replica_believes(daemon->replica, message->node))
-                daemon_fail(daemon, MESSAGE_SET_BACK,
-                            "the cluster has lost entries that this node has committed, so locks may have two holders: a voter "
-                            "was set back to a snapshot or an older copy; see \"A host was set back\" in dlock-operations(7)");
+        if (raft_contradicts(replica_raft(daemon->replica), message) &&
+            replica_believes(daemon->replica, message->node))
+                daemon_fail(
+                        daemon, MESSAGE_SET_BACK,
+                        "the cluster has lost entries that this node has committed, so locks may have two holders: a voter "
+                        "was set back to a snapshot or an older copy; see \"A host was set back\" in dlock-operations(7)");
         else if (!replica_raft_message(daemon->replica, message))
-                daemon_fail(daemon, MESSAGE_OUTDATED, "the leader sent data that this version does not support: upgrade dlock-server on this host");
+                daemon_fail(
+                        daemon, MESSAGE_OUTDATED,
+                        "the leader sent data that this version does not support: upgrade dlock-server on this host");
         daemon_want_turn(daemon);
 }
 
@@ -55,7 +60,9 @@ static void on_outdated(void *context, uint64_t node)
         struct daemon *daemon = context;
 
         if (replica_believes(daemon->replica, node))
-                daemon_fail(daemon, MESSAGE_OUTDATED, "all other nodes run a newer dlockd and continue without this one: upgrade dlock-server on this host");
+                daemon_fail(
+                        daemon, MESSAGE_OUTDATED,
+                        "all other nodes run a newer dlockd and continue without this one: upgrade dlock-server on this host");
 }
 
 static void on_removed(void *context, uint64_t node)

@@ -96,8 +96,11 @@ static void put_leadership(const struct daemon *daemon, struct exposition *text)
         int64_t age_ms = replica_leader_age_ms(daemon->replica);
 
         put_one(text, "dlock_term", "gauge", "Term of the cluster. Each election begins a new one.", raft_term(raft));
-        put_one(text, "dlock_has_leader", "gauge", "1 if the node knows a leader with a majority. Without one, no lock can be acquired or released.", raft_has_quorum(raft));
-        exposition_begin(text, "dlock_leader_age_seconds", "gauge", "Time since the node heard from the leader. Missing if it never did.");
+        put_one(text, "dlock_has_leader", "gauge",
+                "1 if the node knows a leader with a majority. Without one, no lock can be acquired or released.",
+                raft_has_quorum(raft));
+        exposition_begin(text, "dlock_leader_age_seconds", "gauge",
+                         "Time since the node heard from the leader. Missing if it never did.");
         if (age_ms >= 0)
                 exposition_put_seconds(text, (double)age_ms / 1e3);
 }
@@ -107,11 +110,15 @@ static void put_log(const struct daemon *daemon, struct exposition *text)
         uint64_t commit = raft_commit(replica_raft(daemon->replica)), applied = replica_applied(daemon->replica);
 
         put_one(text, "dlock_commit_index", "gauge", "Newest log entry that the node knows to be committed.", commit);
-        put_one(text, "dlock_lag_entries", "gauge", "Committed log entries that the node has not applied yet.", commit > applied ? commit - applied : 0);
-        put_one(text, "dlock_commits_total", "counter", "Committed log entries that the node has applied.", daemon->metrics.entries);
-        exposition_begin(text, "dlock_sync_seconds", "histogram", "Time to write a transaction to the disk and sync it.");
+        put_one(text, "dlock_lag_entries", "gauge", "Committed log entries that the node has not applied yet.",
+                commit > applied ? commit - applied : 0);
+        put_one(text, "dlock_commits_total", "counter", "Committed log entries that the node has applied.",
+                daemon->metrics.entries);
+        exposition_begin(text, "dlock_sync_seconds", "histogram",
+                         "Time to write a transaction to the disk and sync it.");
         exposition_put_histogram(text, &daemon->metrics.sync);
-        exposition_begin(text, "dlock_commit_seconds", "histogram", "Time from appending a log entry to answering its client. Only the leader measures it.");
+        exposition_begin(text, "dlock_commit_seconds", "histogram",
+                         "Time from appending a log entry to answering its client. Only the leader measures it.");
         exposition_put_histogram(text, &daemon->metrics.commit.histogram);
 }
 
@@ -130,11 +137,13 @@ static void put_majority(const struct daemon *daemon, struct exposition *text)
         size_t voters = raft_configuration_voters(configuration), linked = 0;
 
         for (size_t i = 0; i < configuration->count; i++)
-                linked += configuration->members[i].standing == RAFT_VOTER && is_linked(daemon, &configuration->members[i]);
+                linked += configuration->members[i].standing == RAFT_VOTER &&
+                          is_linked(daemon, &configuration->members[i]);
         put_one(text, "dlock_members", "gauge", "Nodes of the cluster.", configuration->count);
         put_one(text, "dlock_voters", "gauge", "Nodes that vote.", voters);
         put_one(text, "dlock_voters_needed", "gauge", "Voters that make a majority.", voters > 0 ? voters / 2 + 1 : 0);
-        put_one(text, "dlock_voters_connected", "gauge", "Voters that are connected to the node, itself included.", linked);
+        put_one(text, "dlock_voters_connected", "gauge", "Voters that are connected to the node, itself included.",
+                linked);
 }
 
 /* Reads a value of another member. False: it is not known. */
@@ -161,7 +170,8 @@ static bool get_lag(const struct daemon *daemon, const struct raft_member *membe
         return leads(daemon) && match != 0;
 }
 
-static void put_members(const struct daemon *daemon, struct exposition *text, const char *name, const char *help, member_value *get)
+static void put_members(const struct daemon *daemon, struct exposition *text, const char *name, const char *help,
+                        member_value *get)
 {
         const struct raft *raft = replica_raft(daemon->replica);
         const struct raft_configuration *configuration = raft_configuration(raft);
@@ -179,33 +189,46 @@ static void put_members(const struct daemon *daemon, struct exposition *text, co
 
 static void put_peers(const struct daemon *daemon, struct exposition *text)
 {
-        put_members(daemon, text, "dlock_peer_connected", "1 if the other node is connected to this one, or to a voter if neither votes.", get_connected);
+        put_members(daemon, text, "dlock_peer_connected",
+                    "1 if the other node is connected to this one, or to a voter if neither votes.", get_connected);
         put_members(daemon, text, "dlock_peer_stopped", "1 if the other node was stopped on purpose.", get_stopped);
-        put_members(daemon, text, "dlock_peer_lag_entries", "Committed log entries that the other node lacks on its disk. Only the leader knows.", get_lag);
-        put_one(text, "dlock_peer_messages_total", "counter", "Messages that the node sent to other nodes.", daemon->metrics.messages);
+        put_members(daemon, text, "dlock_peer_lag_entries",
+                    "Committed log entries that the other node lacks on its disk. Only the leader knows.", get_lag);
+        put_one(text, "dlock_peer_messages_total", "counter", "Messages that the node sent to other nodes.",
+                daemon->metrics.messages);
 }
 
 /* --- locks and clients --- */
 
 static void put_locks(const struct daemon *daemon, struct exposition *text)
 {
-        static const char *const changes[] = { [LOCK_EVENT_GRANTED] = "granted", [LOCK_EVENT_RELEASED] = "released", [LOCK_EVENT_EXPIRED] = "expired",
-                                               [LOCK_EVENT_CLOSED] = "closed", [LOCK_EVENT_BROKEN] = "broken" };
+        static const char *const changes[] = { [LOCK_EVENT_GRANTED] = "granted",
+                                               [LOCK_EVENT_RELEASED] = "released",
+                                               [LOCK_EVENT_EXPIRED] = "expired",
+                                               [LOCK_EVENT_CLOSED] = "closed",
+                                               [LOCK_EVENT_BROKEN] = "broken" };
         const struct lock_table *table = replica_table(daemon->replica);
         uint64_t quiet = lock_table_quiet_until(table), now = replica_cluster_ms(daemon->replica);
         char labels[LABEL_BYTES];
 
         put_one(text, "dlock_locks", "gauge", "Held locks of the cluster.", lock_table_lock_count(table));
-        put_one(text, "dlock_waiters", "gauge", "Requests that wait in the queues of locks.", lock_table_count(table, LOCK_LIMIT_WAITERS));
-        put_one(text, "dlock_sessions", "gauge", "Sessions and leases of the cluster.", lock_table_session_count(table));
-        exposition_begin(text, "dlock_lock_changes_total", "counter", "Changes of all locks of the cluster, as the node has applied them.");
+        put_one(text, "dlock_waiters", "gauge", "Requests that wait in the queues of locks.",
+                lock_table_count(table, LOCK_LIMIT_WAITERS));
+        put_one(text, "dlock_sessions", "gauge", "Sessions and leases of the cluster.",
+                lock_table_session_count(table));
+        exposition_begin(text, "dlock_lock_changes_total", "counter",
+                         "Changes of all locks of the cluster, as the node has applied them.");
         for (size_t i = LOCK_EVENT_GRANTED; i < ARRAY_SIZE(changes); i++)
-                exposition_put(text, label(labels, "change", changes[i]), lock_events_count(replica_events(daemon->replica), (enum lock_event_kind)i));
-        exposition_begin(text, "dlock_hold_seconds", "histogram", "How long locks were held, of the holds that ended since the node started.");
+                exposition_put(text, label(labels, "change", changes[i]),
+                               lock_events_count(replica_events(daemon->replica), (enum lock_event_kind)i));
+        exposition_begin(text, "dlock_hold_seconds", "histogram",
+                         "How long locks were held, of the holds that ended since the node started.");
         exposition_put_spans(text, lock_events_holds(replica_events(daemon->replica)));
-        exposition_begin(text, "dlock_wait_seconds", "histogram", "How long clients waited in the queue of a lock until they got it.");
+        exposition_begin(text, "dlock_wait_seconds", "histogram",
+                         "How long clients waited in the queue of a lock until they got it.");
         exposition_put_spans(text, lock_events_waits(replica_events(daemon->replica)));
-        exposition_begin(text, "dlock_grants_paused_seconds", "gauge", "Time for which the cluster grants no locks after a restore or recovery. 0: it grants them.");
+        exposition_begin(text, "dlock_grants_paused_seconds", "gauge",
+                         "Time for which the cluster grants no locks after a restore or recovery. 0: it grants them.");
         exposition_put_seconds(text, quiet > now ? (double)(quiet - now) / 1e3 : 0);
 }
 
@@ -240,20 +263,23 @@ static void put_clients(const struct daemon *daemon, struct exposition *text)
                 [LOCK_NAMELESS] = "user_lookup",
         };
         static const char *const connections[WIRE_REFUSAL_STOPPING + 1] = {
-                [WIRE_REFUSAL_VERSION] = "version",
-                [WIRE_REFUSAL_CLUSTER] = "other_cluster",
-                [WIRE_REFUSAL_PROTOCOL] = "protocol",
-                [WIRE_REFUSAL_BUSY] = "too_many",
+                [WIRE_REFUSAL_VERSION] = "version",   [WIRE_REFUSAL_CLUSTER] = "other_cluster",
+                [WIRE_REFUSAL_PROTOCOL] = "protocol", [WIRE_REFUSAL_BUSY] = "too_many",
                 [WIRE_REFUSAL_STOPPING] = "stopping",
         };
         const struct metrics *metrics = &daemon->metrics;
 
-        put_one(text, "dlock_client_connections", "gauge", "Connections of clients to the node.", connection_count(daemon->connections));
-        put_one(text, "dlock_client_connections_max", "gauge", "Connections of clients that the node accepts.", connection_count_max(daemon->connections));
-        put_one(text, "dlock_requests_total", "counter", "Requests of clients that the node has read.", metrics->requests);
-        exposition_begin(text, "dlock_refusals_total", "counter", "Requests that the node answered with a no, or without knowing the outcome, by reason.");
+        put_one(text, "dlock_client_connections", "gauge", "Connections of clients to the node.",
+                connection_count(daemon->connections));
+        put_one(text, "dlock_client_connections_max", "gauge", "Connections of clients that the node accepts.",
+                connection_count_max(daemon->connections));
+        put_one(text, "dlock_requests_total", "counter", "Requests of clients that the node has read.",
+                metrics->requests);
+        exposition_begin(text, "dlock_refusals_total", "counter",
+                         "Requests that the node answered with a no, or without knowing the outcome, by reason.");
         put_counts(text, requests, ARRAY_SIZE(requests), metrics->answers);
-        exposition_begin(text, "dlock_connection_refusals_total", "counter", "Connections of clients that the node refused, by reason.");
+        exposition_begin(text, "dlock_connection_refusals_total", "counter",
+                         "Connections of clients that the node refused, by reason.");
         put_counts(text, connections, ARRAY_SIZE(connections), metrics->turned_away);
 }
 

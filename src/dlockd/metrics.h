@@ -1,6 +1,7 @@
 /* metrics.h - what a node counts for its operators.
  *
- * Plain numbers of the event loop, without locks. Everything else that operators are told is read when somebody asks. */
+ * Plain numbers of the event loop, without locks. Everything else that operators are told is read when somebody
+ * asks. */
 #pragma once
 
 #include "dlockd/latency.h"
@@ -10,15 +11,15 @@
 struct daemon;
 
 struct metrics {
-        struct histogram sync;               /* of transactions */
-        struct latency commit;               /* of entries, on the leader */
-        uint64_t entries;                    /* applied since the start, but for those in snapshots */
-        uint64_t applied;                    /* up to which index they are counted */
-        uint64_t requests;                   /* of clients */
-        uint64_t messages;                   /* to other nodes */
-        uint64_t answers[LOCK_NAMELESS + 1];      /* to requests that change something, by enum lock_outcome */
-        uint64_t turned_away[WIRE_REFUSAL_STOPPING + 1];     /* connections, by enum wire_refusal_code */
-        uint64_t started_ns;                 /* on CLOCK_MONOTONIC */
+        struct histogram sync;                           /* of transactions */
+        struct latency commit;                           /* of entries, on the leader */
+        uint64_t entries;                                /* applied since the start, but for those in snapshots */
+        uint64_t applied;                                /* up to which index they are counted */
+        uint64_t requests;                               /* of clients */
+        uint64_t messages;                               /* to other nodes */
+        uint64_t answers[LOCK_NAMELESS + 1];             /* to requests that change something, by enum lock_outcome */
+        uint64_t turned_away[WIRE_REFUSAL_STOPPING + 1]; /* connections, by enum wire_refusal_code */
+        uint64_t started_ns;                             /* on CLOCK_MONOTONIC */
 };
 
 /* The node has just started. */

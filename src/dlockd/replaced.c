@@ -68,7 +68,8 @@ static void end_node(const struct replaced *replaced, const struct config *confi
                 move_away(replaced, config, unit);
         else
                 warnx("cannot disable %s, which could start another cluster: run \"systemctl disable --now %s %s %s\","
-                      " and move %s away", unit, units[0], units[1], units[2], config->directory);
+                      " and move %s away",
+                      unit, units[0], units[1], units[2], config->directory);
 }
 
 static int serve(const struct replaced *replaced, int fd)
@@ -132,9 +133,10 @@ static void warn_of_stranger(const struct config *config)
         char unit[DAEMON_UNIT_BYTES], peer[DAEMON_UNIT_BYTES];
 
         (void)daemon_unit(config, "", unit);
-        (void)printf("Beware:   %s belongs to yet another cluster, which clients may use. Unless you need it:\n"
-                     "          systemctl disable --now %s.socket %s.socket %s.service\n",
-                     unit, unit, daemon_unit(config, "-peer", peer), unit);
+        (void)printf(
+                "Beware:   %s belongs to yet another cluster, which clients may use. Unless you need it:\n"
+                "          systemctl disable --now %s.socket %s.socket %s.service\n",
+                unit, unit, daemon_unit(config, "-peer", peer), unit);
 }
 
 void replaced_end(struct replaced *replaced, struct id128 cluster)

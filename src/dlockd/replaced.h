@@ -10,9 +10,9 @@
 
 struct replaced {
         const char *config_directory;
-        const struct config *own;            /* of the node that is rescued */
-        pid_t child;                         /* 0: none */
-        int fd;                              /* to the child */
+        const struct config *own; /* of the node that is rescued */
+        pid_t child;              /* 0: none */
+        int fd;                   /* to the child */
 };
 
 /* Starts the child. Call it before any thread. 0 or -errno. */

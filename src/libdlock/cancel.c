@@ -16,7 +16,11 @@ bool dlock_get_doubt(const struct dlock *dlock, struct dlock_doubt *ret_doubt)
 
         if (!request || request->operation != DLOCK_OP_PREEMPT || request->answer.outcome != DLOCK_UNKNOWN)
                 return false;
-        *ret_doubt = (struct dlock_doubt){ .handle = request->handle, .seq = request->seq, .lock = request->name, .wait_ms = request->wait_ms, .ttl_ms = request->ttl_ms };
+        *ret_doubt = (struct dlock_doubt){ .handle = request->handle,
+                                           .seq = request->seq,
+                                           .lock = request->name,
+                                           .wait_ms = request->wait_ms,
+                                           .ttl_ms = request->ttl_ms };
         return true;
 }
 

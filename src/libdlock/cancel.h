@@ -1,4 +1,5 @@
-/* cancel.h - requests for a lock that ended "unknown": they may still be granted. For programs that have the library in them. */
+/* cancel.h - requests for a lock that ended "unknown": they may still be granted. For programs that have the library in
+ * them. */
 #pragma once
 
 #include <stdbool.h>
@@ -20,6 +21,7 @@ struct dlock_doubt {
 void dlock_ask_once(struct dlock *dlock);
 /* For the answer that dlock_next has just returned. False: it is no preempt with DLOCK_UNKNOWN. */
 bool dlock_get_doubt(const struct dlock *dlock, struct dlock_doubt *ret_doubt);
-/* Cancels that request. Returns the id of the cancel, or -errno as dlock_submit does. Its answer is DLOCK_NO: the request is not granted, and never will be;
- * DLOCK_YES: it was granted, so release the token; DLOCK_UNKNOWN or DLOCK_UNREACHABLE: cancel again, because the doubt remains. */
+/* Cancels that request. Returns the id of the cancel, or -errno as dlock_submit does. Its answer is DLOCK_NO: the
+ * request is not granted, and never will be; DLOCK_YES: it was granted, so release the token; DLOCK_UNKNOWN or
+ * DLOCK_UNREACHABLE: cancel again, because the doubt remains. */
 int64_t dlock_cancel(struct dlock *dlock, const struct dlock_doubt *doubt);

@@ -1,7 +1,8 @@
 /* machine.c - an id of this machine that only this library uses.
  *
- * sd_id128_get_machine_app_specific(3) gives the same one: HMAC-SHA256 (RFC 2104) of the application's id, with the machine's id as the key, made a
- * UUID of version 4. But a short command would take half of its time to load libsystemd. */
+ * sd_id128_get_machine_app_specific(3) gives the same one: HMAC-SHA256 (RFC 2104) of the application's id, with the
+ * machine's id as the key, made a UUID of version 4. But a short command would take half of its time to load
+ * libsystemd. */
 #include <fcntl.h>
 #include <sha2.h>
 #include <stdio.h>
@@ -13,14 +14,16 @@
 #include "libdlock/state.h"
 
 /* Random once. */
-static const uint8_t application[16] = { 0xd8, 0x52, 0xff, 0xc6, 0x97, 0x23, 0x40, 0x09, 0x95, 0x21, 0x1b, 0x76, 0xc5, 0xe7, 0xd6, 0x3d };
+static const uint8_t application[16] = { 0xd8, 0x52, 0xff, 0xc6, 0x97, 0x23, 0x40, 0x09,
+                                         0x95, 0x21, 0x1b, 0x76, 0xc5, 0xe7, 0xd6, 0x3d };
 
 static bool read_machine(uint8_t id[16])
 {
         _cleanup_close_ int fd = open("/etc/machine-id", O_RDONLY | O_CLOEXEC | O_NOCTTY);
         char text[33] = "";
 
-        if (fd < 0 || read(fd, text, 32) != 32 || strspn(text, "0123456789abcdefABCDEF") != 32 || strspn(text, "0") == 32)
+        if (fd < 0 || read(fd, text, 32) != 32 || strspn(text, "0123456789abcdefABCDEF") != 32 ||
+            strspn(text, "0") == 32)
                 return false;
         for (size_t i = 0; i < 16; i++)
                 id[i] = (uint8_t)strtoul((const char[]){ text[2 * i], text[2 * i + 1], 0 }, NULL, 16);
@@ -28,7 +31,8 @@ static bool read_machine(uint8_t id[16])
 }
 
 /* Each half of an HMAC hashes the key, changed by pad, and then a text. */
-static void hash(const uint8_t key[16], uint8_t pad, const uint8_t *text, size_t size, uint8_t digest[SHA256_DIGEST_LENGTH])
+static void hash(const uint8_t key[16], uint8_t pad, const uint8_t *text, size_t size,
+                 uint8_t digest[SHA256_DIGEST_LENGTH])
 {
         uint8_t block[SHA256_BLOCK_LENGTH];
         SHA2_CTX context;

@@ -16,8 +16,9 @@ int request_set_name(struct dlock *dlock, struct lock_name *name, const char *te
                 return 0;
         /* One byte too many is enough to know. */
         if (!text || !lock_name_set(name, text, strnlen(text, DLOCK_NAME_MAX + 1)))
-                return set_error(dlock, -EINVAL, "invalid %s: expected %d to %d bytes of UTF-8 without control characters", what, may_be_empty ? 0 : 1,
-                                 DLOCK_NAME_MAX);
+                return set_error(dlock, -EINVAL,
+                                 "invalid %s: expected %d to %d bytes of UTF-8 without control characters", what,
+                                 may_be_empty ? 0 : 1, DLOCK_NAME_MAX);
         return 0;
 }
 
@@ -26,7 +27,9 @@ static int set_node(struct dlock *dlock, char name[LIMIT_NODE_NAME_BYTES + 1], c
         size_t size = text ? strnlen(text, LIMIT_NODE_NAME_BYTES + 1) : 0;
 
         if (!text || !node_name_is_valid(text, size))
-                return set_error(dlock, -EINVAL, "invalid node name: expected 1 to %d letters, digits, '.', '_' and '-'", LIMIT_NODE_NAME_BYTES);
+                return set_error(dlock, -EINVAL,
+                                 "invalid node name: expected 1 to %d letters, digits, '.', '_' and '-'",
+                                 LIMIT_NODE_NAME_BYTES);
         (void)memcpy(name, text, size + 1);
         return 0;
 }
@@ -36,7 +39,8 @@ static int set_rule(struct dlock *dlock, const struct dlock_request *asked, stru
         const char *who = asked->note ? asked->note : "";
 
         if (!rule_who_is_valid(who))
-                return set_error(dlock, -EINVAL, "invalid rule: expected up to %d bytes of USER, USER@HOSTS and @HOSTS", LIMIT_RULE_BYTES);
+                return set_error(dlock, -EINVAL, "invalid rule: expected up to %d bytes of USER, USER@HOSTS and @HOSTS",
+                                 LIMIT_RULE_BYTES);
         bytes_put(&request->holder_bytes, who, strlen(who) + 1);
         request->who = request->holder_bytes.data;
         request->who_size = strlen(who);
@@ -101,7 +105,8 @@ static bool takes_token(enum dlock_operation operation)
 static int set_session(struct dlock *dlock, const struct dlock_request *asked, struct request *request)
 {
         bool about_one = asked->operation == DLOCK_OP_CLOSE || asked->operation == DLOCK_OP_RENEW;
-        bool lives = asked->operation == DLOCK_OP_OPEN || asked->operation == DLOCK_OP_PREEMPT || asked->operation == DLOCK_OP_RENEW;
+        bool lives = asked->operation == DLOCK_OP_OPEN || asked->operation == DLOCK_OP_PREEMPT ||
+                     asked->operation == DLOCK_OP_RENEW;
         uint32_t ttl_ms = lives ? asked->ttl_ms : 0;
 
         if (about_one && asked->session == 0)
@@ -112,7 +117,8 @@ static int set_session(struct dlock *dlock, const struct dlock_request *asked, s
                 return set_error(dlock, -EINVAL, "invalid time to live: expected %d ms to 24 hours", DLOCK_TTL_MIN);
         request->delay_ms = lives && asked->operation != DLOCK_OP_RENEW ? asked->lock_delay_ms : 0;
         if (request->delay_ms > DLOCK_LOCK_DELAY_MAX)
-                return set_error(dlock, -EINVAL, "invalid lock-delay: expected up to %d min", DLOCK_LOCK_DELAY_MAX / 60000);
+                return set_error(dlock, -EINVAL, "invalid lock-delay: expected up to %d min",
+                                 DLOCK_LOCK_DELAY_MAX / 60000);
         if (request->delay_ms != 0 && ttl_ms == 0)
                 return set_error(dlock, -EINVAL, "lock-delay without a lease: expected a time to live for it");
         request->slots = asked->operation == DLOCK_OP_PREEMPT && asked->slots != 1 ? (uint16_t)asked->slots : 0;
@@ -123,7 +129,8 @@ static int set_session(struct dlock *dlock, const struct dlock_request *asked, s
         request->wait_ms = asked->operation == DLOCK_OP_PREEMPT ? asked->wait_ms : 0;
         request->wait = request->wait_ms > 0;
         request->wait_until = request->wait_ms < UINT64_MAX / 2 ? clock_boottime_ms() + request->wait_ms : UINT64_MAX;
-        request->keeps = asked->operation == DLOCK_OP_PREEMPT && (request->wait_ms > 0 || asked->consistent) && ttl_ms == 0 && asked->session == 0;
+        request->keeps = asked->operation == DLOCK_OP_PREEMPT && (request->wait_ms > 0 || asked->consistent) &&
+                         ttl_ms == 0 && asked->session == 0;
         if (request->keeps)
                 ttl_ms = WAIT_TTL_MS;
         request->session = about_one || asked->operation == DLOCK_OP_PREEMPT ? asked->session : 0;
@@ -147,7 +154,9 @@ static int set_further(struct dlock *dlock, const struct dlock_request *asked, s
         if (asked->further_count >= DLOCK_LOCKS_MAX)
                 return set_error(dlock, -EINVAL, "too many locks: expected up to %d at once", DLOCK_LOCKS_MAX);
         if (request->slots != 0 || request->period_ms != 0)
-                return set_error(dlock, -EINVAL, "several locks with slots or a period: expected only exclusive locks without a period");
+                return set_error(
+                        dlock, -EINVAL,
+                        "several locks with slots or a period: expected only exclusive locks without a period");
         for (size_t i = 1; i < count; i++)
                 if (request_set_name(dlock, &names[i], asked->further[i - 1], "lock name", false) < 0)
                         return -EINVAL;
@@ -159,7 +168,9 @@ static int set_further(struct dlock *dlock, const struct dlock_request *asked, s
                         return set_error(dlock, -EINVAL, "%s is named twice: expected each lock once", names[i].text);
                 lock_name_put(&request->further_bytes, &names[i]);
         }
-        request->further = (struct names_view){ .data = request->further_bytes.data, .size = (uint16_t)request->further_bytes.size, .count = (uint8_t)(count - 1) };
+        request->further = (struct names_view){ .data = request->further_bytes.data,
+                                                .size = (uint16_t)request->further_bytes.size,
+                                                .count = (uint8_t)(count - 1) };
         return 0;
 }
 
@@ -177,7 +188,8 @@ static int set_invite(struct dlock *dlock, const struct dlock_request *asked, st
                 return set_error(dlock, -EINVAL, "invalid number of nodes: expected 1 to %d", LIMIT_MEMBERS);
         request->is_stem = asked->exact && asked->node;
         if (request->is_stem && strlen(asked->node) > LIMIT_STEM_BYTES)
-                return set_error(dlock, -EINVAL, "invalid name for new nodes: expected up to %d bytes", LIMIT_STEM_BYTES);
+                return set_error(dlock, -EINVAL, "invalid name for new nodes: expected up to %d bytes",
+                                 LIMIT_STEM_BYTES);
         if (asked->node && !request->is_stem && request->limit != 1)
                 return set_error(dlock, -EINVAL, "invalid number of nodes: expected one to replace %s", asked->node);
         if (request->period_ms > LIMIT_INVITE_MS)
@@ -208,8 +220,9 @@ int request_set_fields(struct dlock *dlock, const struct dlock_request *asked, s
                 return set_error(dlock, -EINVAL, "invalid timeout: expected 1 ms to 1 hour");
         request->operation = asked->operation;
         request->after_index = asked->after_index;
-        request->after_token = asked->operation == DLOCK_OP_LAST_GRANT ? WIRE_LAST_GRANT :
-                               asked->operation == DLOCK_OP_LIST && asked->after_token == 0 ? UINT64_MAX : asked->after_token;
+        request->after_token = asked->operation == DLOCK_OP_LAST_GRANT                        ? WIRE_LAST_GRANT
+                               : asked->operation == DLOCK_OP_LIST && asked->after_token == 0 ? UINT64_MAX
+                                                                                              : asked->after_token;
         request->limit = (uint16_t)limit;
         request->finding = asked->operation == DLOCK_OP_RELEASE && asked->token == 0;
         request->consistent = asked->consistent || request->finding;

@@ -70,10 +70,12 @@ static ssize_t send_with_descriptor(int socket, const void *data, size_t size)
         union {
                 struct cmsghdr header;
                 char room[CMSG_SPACE(sizeof(int))];
-        } control = { .header = { .cmsg_len = CMSG_LEN(sizeof(int)), .cmsg_level = SOL_SOCKET, .cmsg_type = SCM_RIGHTS } };
+        } control = { .header = {
+                              .cmsg_len = CMSG_LEN(sizeof(int)), .cmsg_level = SOL_SOCKET, .cmsg_type = SCM_RIGHTS } };
         struct iovec part = { .iov_base = (void *)data, .iov_len = size };
-        const struct msghdr message = { .msg_iov = &part, .msg_iovlen = 1, .msg_control = &control,
-                                        .msg_controllen = sizeof(control) };
+        const struct msghdr message = {
+                .msg_iov = &part, .msg_iovlen = 1, .msg_control = &control, .msg_controllen = sizeof(control)
+        };
         _cleanup_close_ int fd = open("/dev/null", O_RDONLY | O_CLOEXEC);
 
         if (fd < 0)

@@ -17,7 +17,8 @@ static int compare_principals(const struct lock_account *a, const struct lock_ac
 
 RB_GENERATE_INTERNAL(lock_account_tree, lock_account, node, compare_principals, _unused_ static)
 
-const struct lock_account *lock_account_find(const struct lock_account_tree *accounts, const struct principal *principal)
+const struct lock_account *lock_account_find(const struct lock_account_tree *accounts,
+                                             const struct principal *principal)
 {
         struct lock_account probe;
 
@@ -42,7 +43,8 @@ struct lock_account *lock_account_of(struct lock_account_tree *accounts, const s
         return account;
 }
 
-void lock_account_take(struct lock_account_tree *accounts, struct lock_account *account, enum lock_limit limit, size_t count)
+void lock_account_take(struct lock_account_tree *accounts, struct lock_account *account, enum lock_limit limit,
+                       size_t count)
 {
         for (struct lock_account *guest; account && count > 0; account = guest) {
                 guest = account->guest;

@@ -11,14 +11,14 @@
 #include "lock/account.h"
 
 enum subject {
-        LOCK,                                /* by name */
-        GRANT,                               /* by the name of the lock */
-        WANT,                                /* by session and the name of the lock */
-        HOLD,                                /* by token, or waiter's id */
-        PERIOD,                              /* by the token of the grant that began it */
-        SESSION,                             /* by id */
-        CLIENT,                              /* by id, and whether the entry makes it somebody's */
-        REQUEST,                             /* by handle */
+        LOCK,    /* by name */
+        GRANT,   /* by the name of the lock */
+        WANT,    /* by session and the name of the lock */
+        HOLD,    /* by token, or waiter's id */
+        PERIOD,  /* by the token of the grant that began it */
+        SESSION, /* by id */
+        CLIENT,  /* by id, and whether the entry makes it somebody's */
+        REQUEST, /* by handle */
 };
 
 /* Marks are spread over so many trees by their hash. Most trees are empty, and names that collide cost one search. */
@@ -28,19 +28,19 @@ enum subject {
 struct mark {
         RB_ENTRY(mark) node;
         TAILQ_ENTRY(mark) link;
-        uint32_t hash;                       /* of the next four */
+        uint32_t hash; /* of the next four */
         enum subject subject;
         uint64_t number;
-        const void *data;                    /* its own, or what is looked for */
+        const void *data; /* its own, or what is looked for */
         size_t size;
-        uint64_t index;                      /* of the last entry */
-        size_t entries;                      /* so many since there was none */
-        size_t joins;                        /* LOCK: of them, grants with the same SLOTS, which let others join */
+        uint64_t index; /* of the last entry */
+        size_t entries; /* so many since there was none */
+        size_t joins;   /* LOCK: of them, grants with the same SLOTS, which let others join */
         uint16_t slots;
-        bool closed;                         /* LOCK */
-        struct lock_account *account;        /* REQUEST: whose it is */
-        uint8_t adds[LOCK_LIMIT_END];        /* REQUEST: by limit */
-        uint32_t bytes;                      /* REQUEST: what it adds of LOCK_LIMIT_BYTES */
+        bool closed;                  /* LOCK */
+        struct lock_account *account; /* REQUEST: whose it is */
+        uint8_t adds[LOCK_LIMIT_END]; /* REQUEST: by limit */
+        uint32_t bytes;               /* REQUEST: what it adds of LOCK_LIMIT_BYTES */
         uint8_t own[];
 };
 
@@ -48,11 +48,11 @@ RB_HEAD(mark_tree, mark);
 
 struct lock_flight {
         struct mark_tree marks[TREES];
-        TAILQ_HEAD(, mark) order;            /* by index */
-        uint64_t applied, last;              /* LAST: that was appended */
-        uint64_t last_end, last_delay;       /* of those, that may end a session, and begin a lock-delay */
+        TAILQ_HEAD(, mark) order;      /* by index */
+        uint64_t applied, last;        /* LAST: that was appended */
+        uint64_t last_end, last_delay; /* of those, that may end a session, and begin a lock-delay */
         struct lock_account_tree accounts;
-        size_t adds[LOCK_LIMIT_END];         /* of all accounts */
+        size_t adds[LOCK_LIMIT_END]; /* of all accounts */
 };
 
 /* Multiplicative hashing (Knuth, "The Art of Computer Programming", 6.4), word by word. */
@@ -101,7 +101,8 @@ struct lock_flight *lock_flight_free(struct lock_flight *flight)
         return NULL;
 }
 
-static struct mark *find(const struct lock_flight *flight, enum subject subject, uint64_t number, const void *data, size_t size)
+static struct mark *find(const struct lock_flight *flight, enum subject subject, uint64_t number, const void *data,
+                         size_t size)
 {
         struct mark probe;
 
@@ -119,7 +120,8 @@ static struct mark *find_lock(const struct lock_flight *flight, const struct loc
 }
 
 /* The entry at the last index is about this, too. */
-static struct mark *add(struct lock_flight *flight, enum subject subject, uint64_t number, const void *data, size_t size)
+static struct mark *add(struct lock_flight *flight, enum subject subject, uint64_t number, const void *data,
+                        size_t size)
 {
         struct mark *mark = alloc_zeroed(1, sizeof(*mark) + size), *before;
 
@@ -148,7 +150,8 @@ static void add_lock(struct lock_flight *flight, const struct lock_name *name, c
 
         if (mark->entries == 1)
                 mark->slots = change->slots;
-        if (change->kind == LOCK_CHANGE_PREEMPT && change->slots != 0 && change->slots == mark->slots && change->period_ms == 0)
+        if (change->kind == LOCK_CHANGE_PREEMPT && change->slots != 0 && change->slots == mark->slots &&
+            change->period_ms == 0)
                 mark->joins++;
         if (change->kind == LOCK_CHANGE_GRANT)
                 (void)add(flight, GRANT, 0, name->text, name->size);
@@ -160,7 +163,7 @@ static void add_request(struct lock_flight *flight, const struct lock_change *ch
 {
         struct mark *mark = add(flight, REQUEST, 0, change->handle.bytes, sizeof(change->handle.bytes));
 
-        assert(!mark->account);              /* a request whose handle is in flight is decided later */
+        assert(!mark->account); /* a request whose handle is in flight is decided later */
         mark->account = lock_account_of(&flight->accounts, &change->principal);
         mark->bytes = (uint32_t)lock_change_adds_bytes(change);
         lock_account_add(mark->account, LOCK_LIMIT_BYTES, mark->bytes);
@@ -171,7 +174,8 @@ static void add_request(struct lock_flight *flight, const struct lock_change *ch
         }
 }
 
-/* The first use of an id makes it somebody's. So does the first by a local user, when everybody from elsewhere may use it. */
+/* The first use of an id makes it somebody's. So does the first by a local user, when everybody from elsewhere may use
+ * it. */
 static bool names_client(const struct lock_table *table, const struct lock_change *change)
 {
         struct lock_client_view client;
@@ -189,7 +193,8 @@ static bool may_delay(const struct lock_table *table, const struct lock_change *
                (!lock_table_find_session(table, change->session, &session) || session.delay_ms != 0);
 }
 
-void lock_flight_add(struct lock_flight *flight, const struct lock_table *table, uint64_t index, const struct lock_change *change)
+void lock_flight_add(struct lock_flight *flight, const struct lock_table *table, uint64_t index,
+                     const struct lock_change *change)
 {
         struct names_view further = change->further;
         struct lock_name name;
@@ -200,7 +205,8 @@ void lock_flight_add(struct lock_flight *flight, const struct lock_table *table,
                 add_lock(flight, &change->name, change);
         while (names_view_take(&further, &name))
                 add_lock(flight, &name, change);
-        if (change->kind == LOCK_CHANGE_RESET_PERIOD || change->kind == LOCK_CHANGE_EVICT || (change->kind == LOCK_CHANGE_RELEASE && change->run == RUN_IN_VAIN))
+        if (change->kind == LOCK_CHANGE_RESET_PERIOD || change->kind == LOCK_CHANGE_EVICT ||
+            (change->kind == LOCK_CHANGE_RELEASE && change->run == RUN_IN_VAIN))
                 (void)add(flight, PERIOD, change->token, NULL, 0);
         if (change->token != 0 && change->kind != LOCK_CHANGE_RESET_PERIOD)
                 (void)add(flight, HOLD, change->token, NULL, 0);
@@ -296,7 +302,8 @@ bool lock_flight_names(const struct lock_flight *flight, const struct lock_table
         struct lock_client_view view;
 
         return find(flight, CLIENT, true, client->text, client->size) ||
-               (find(flight, CLIENT, false, client->text, client->size) && !lock_table_find_client(table, client, &view));
+               (find(flight, CLIENT, false, client->text, client->size) &&
+                !lock_table_find_client(table, client, &view));
 }
 
 bool lock_flight_answers(const struct lock_flight *flight, struct id128 handle)

@@ -1,7 +1,7 @@
 /* flight.h - what the entries in flight are about: those that this leader has appended, and that are not applied yet.
  *
- * A leader decides on the table, and sees here whether an entry in flight could change what it reads there. It remembers which
- * locks, holds, sessions, clients and requests such entries are about, and not what they will do. */
+ * A leader decides on the table, and sees here whether an entry in flight could change what it reads there. It
+ * remembers which locks, holds, sessions, clients and requests such entries are about, and not what they will do. */
 #pragma once
 
 #include "lock/table.h"
@@ -14,7 +14,8 @@ struct lock_flight *lock_flight_new(void);
 struct lock_flight *lock_flight_free(struct lock_flight *flight);
 
 /* The change was appended at index. Indexes rise. */
-void lock_flight_add(struct lock_flight *flight, const struct lock_table *table, uint64_t index, const struct lock_change *change);
+void lock_flight_add(struct lock_flight *flight, const struct lock_table *table, uint64_t index,
+                     const struct lock_change *change);
 /* The table has all entries up to index. */
 void lock_flight_applied(struct lock_flight *flight, uint64_t index);
 /* The leadership is lost. */
@@ -38,7 +39,8 @@ bool lock_flight_ends_some(const struct lock_flight *flight);
 /* End something that has a lock-delay, so that nobody gets the lock for a while. */
 bool lock_flight_delays_some(const struct lock_flight *flight);
 /* Make this client id somebody's. If the table has forgotten the id since, every entry of that client does. */
-bool lock_flight_names(const struct lock_flight *flight, const struct lock_table *table, const struct client_id *client);
+bool lock_flight_names(const struct lock_flight *flight, const struct lock_table *table,
+                       const struct client_id *client);
 /* Be the answer to a request of this handle. */
 bool lock_flight_answers(const struct lock_flight *flight, struct id128 handle);
 /* Have this index, which is the id of what it makes. */
@@ -46,11 +48,12 @@ bool lock_flight_makes(const struct lock_flight *flight, uint64_t id);
 /* Have an index up to this one. */
 bool lock_flight_has(const struct lock_flight *flight, uint64_t until);
 
-/* Those who may join the holders of this lock, when all entries in flight about it are grants with the same slots; else SIZE_MAX. */
+/* Those who may join the holders of this lock, when all entries in flight about it are grants with the same slots; else
+ * SIZE_MAX. */
 size_t lock_flight_joins(const struct lock_flight *flight, const struct lock_name *name, uint16_t slots);
 
-/* A request about this lock waits for the entries in flight. Until they are applied, no other one about the lock is to be accepted:
- * it would make the first wait longer, and overtake it. */
+/* A request about this lock waits for the entries in flight. Until they are applied, no other one about the lock is to
+ * be accepted: it would make the first wait longer, and overtake it. */
 void lock_flight_close(struct lock_flight *flight, const struct lock_name *name);
 bool lock_flight_is_closed(const struct lock_flight *flight, const struct lock_name *name);
 

@@ -13,8 +13,10 @@
 
 /* A refusal names its rule by the index, so those of built-in rules differ from those of all entries. */
 #define BUILT_IN_INDEX (UINT64_C(1) << 63)
-#define BUILT_IN(number, lock, allowed) \
-        { .name = { sizeof(lock) - 1, lock }, .who = allowed, .index = BUILT_IN_INDEX + (number) }
+#define BUILT_IN(number, lock, allowed)                                                                \
+        {                                                                                              \
+                .name = { sizeof(lock) - 1, lock }, .who = allowed, .index = BUILT_IN_INDEX + (number) \
+        }
 
 /* G4. Every host runs the alarm of jobs and can be drained, also a guest. The longest names come last. */
 static const struct lock_rule built_in[] = {
@@ -112,7 +114,7 @@ enum lock_outcome lock_rule_judge(const struct lock_rule *rule, const struct pri
         const char *who, *user;
         struct rule_word word;
 
-        if (!rule || (principal_is_root(principal->text) && !is_guest))      /* G2 */
+        if (!rule || (principal_is_root(principal->text) && !is_guest)) /* G2 */
                 return LOCK_YES;
         if (is_over_tcp(principal, asker))
                 return LOCK_FORBIDDEN;

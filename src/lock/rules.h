@@ -12,18 +12,18 @@
 /* A rule, or the entry that sets it. */
 struct lock_rule {
         struct lock_name name;
-        char who[LIMIT_RULE_BYTES + 1];      /* "": the entry removes the rule */
+        char who[LIMIT_RULE_BYTES + 1]; /* "": the entry removes the rule */
         char by[RULE_BY_BYTES + 1];
-        uint64_t index, wall_ms;             /* of the entry. A built-in rule has an index that no log reaches */
-        unsigned slot;                       /* in the key of its record */
+        uint64_t index, wall_ms; /* of the entry. A built-in rule has an index that no log reaches */
+        unsigned slot;           /* in the key of its record */
 };
 
 struct lock_rules {
         size_t count, dirty_count;
-        bool is_active;                      /* there is a rule, or one is in flight */
-        struct lock_name in_flight;          /* leader: of the rule that is not applied yet; size 0: none */
+        bool is_active;             /* there is a rule, or one is in flight */
+        struct lock_name in_flight; /* leader: of the rule that is not applied yet; size 0: none */
         struct lock_rule *sorted[LIMIT_RULES], *slots[LIMIT_RULES];
-        bool dirty[LIMIT_RULES], persisted[LIMIT_RULES];     /* by slot */
+        bool dirty[LIMIT_RULES], persisted[LIMIT_RULES]; /* by slot */
 };
 
 const struct lock_rules *lock_table_rules(const struct lock_table *table);

@@ -20,12 +20,12 @@ struct standby_thread {
         void (*step)(void *context);
         void *context;
         pthread_t thread;
-        pthread_mutex_t mutex;               /* the stand-in has it while it takes the other's place */
+        pthread_mutex_t mutex; /* the stand-in has it while it takes the other's place */
         pthread_cond_t wake;
-        uint64_t begun;                      /* so much work */
-        bool busy;                           /* the main thread is at work */
+        uint64_t begun; /* so much work */
+        bool busy;      /* the main thread is at work */
         bool sleeps, ends;
-        atomic_bool is_done;                 /* the work: the main thread wants its place back */
+        atomic_bool is_done; /* the work: the main thread wants its place back */
 };
 
 static void wait_for_look(struct standby_thread *standby)

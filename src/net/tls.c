@@ -15,7 +15,8 @@
 #include "base/cleanup.h"
 #include "base/os/file.h"
 
-/* The plain text of a TLS record has at most this size (RFC 8446, section 5.1). Encryption adds at most 256 bytes (section 5.2). */
+/* The plain text of a TLS record has at most this size (RFC 8446, section 5.1). Encryption adds at most 256 bytes
+ * (section 5.2). */
 #define RECORD_BYTES 16384
 #define RECORD_HEADER_BYTES 5
 #define RECORD_BYTES_MAX (RECORD_HEADER_BYTES + RECORD_BYTES + 256)
@@ -23,7 +24,8 @@
 #define RECORD_START_BYTES (RECORD_HEADER_BYTES + 1)
 /* RFC 8446, section 5.5 allows 2^24.5 records for a key. Links stay up for weeks, so they change their keys. */
 #define KEY_RECORDS 65536
-/* A node sends about 600 bytes. GnuTLS would need 40 ms for some certificates of 15 KB, and 1.5 ms for 16 KB in the smallest records. */
+/* A node sends about 600 bytes. GnuTLS would need 40 ms for some certificates of 15 KB, and 1.5 ms for 16 KB in the
+ * smallest records. */
 #define HANDSHAKE_BYTES_MAX 2048
 /* A key file has 119 bytes. */
 #define KEY_FILE_BYTES_MAX 4096
@@ -31,7 +33,8 @@
 #define PUBLIC_KEY_BYTES 32
 #define SIGNATURE_BYTES 64
 #define ENCODED_KEY_BYTES (12 + PUBLIC_KEY_BYTES)
-static_assert(sizeof(struct voucher) == PUBLIC_KEY_BYTES + SIGNATURE_BYTES, "a voucher is a public key and a signature");
+static_assert(sizeof(struct voucher) == PUBLIC_KEY_BYTES + SIGNATURE_BYTES,
+              "a voucher is a public key and a signature");
 
 #define PRIORITIES "NONE:+VERS-TLS1.3:+AES-256-GCM:+AEAD:+ECDHE-ECDSA:+GROUP-X25519:+SIGN-EDDSA-ED25519:+CTYPE-X509"
 
@@ -45,14 +48,14 @@ struct tls_key {
 
 struct tls {
         gnutls_session_t session;
-        struct bytes partial;                /* the beginning of a record */
-        const uint8_t *received;             /* what GnuTLS may read: during tls_take, and never a part of a record */
+        struct bytes partial;    /* the beginning of a record */
+        const uint8_t *received; /* what GnuTLS may read: during tls_take, and never a part of a record */
         size_t received_size;
-        struct bytes *wire;                  /* only during a call */
-        struct bytes kept;                   /* to send after the handshake */
-        struct digest peer;                  /* null: the handshake is not over */
-        size_t handshake_bytes;              /* received */
-        size_t records;                      /* sent with the current key */
+        struct bytes *wire;     /* only during a call */
+        struct bytes kept;      /* to send after the handshake */
+        struct digest peer;     /* null: the handshake is not over */
+        size_t handshake_bytes; /* received */
+        size_t records;         /* sent with the current key */
         bool has_ended, failed;
 };
 
@@ -61,7 +64,8 @@ struct tls {
 GNUTLS_SKIP_GLOBAL_INIT
 #pragma GCC visibility pop
 
-/* The settings of the system are for other programs, and must not break the links. Another library may start GnuTLS first. */
+/* The settings of the system are for other programs, and must not break the links. Another library may start GnuTLS
+ * first. */
 __attribute__((constructor)) static void ignore_settings(void)
 {
         int r = setenv("GNUTLS_SYSTEM_PRIORITY_FILE", "/dev/null", 1);
@@ -131,7 +135,8 @@ static bool encode_key(gnutls_pubkey_t key, uint8_t ret_encoded[ENCODED_KEY_BYTE
 static bool certify(gnutls_x509_crt_t certificate, gnutls_x509_privkey_t secret)
 {
         return gnutls_x509_crt_set_key(certificate, secret) == 0 && gnutls_x509_crt_set_version(certificate, 3) == 0 &&
-               gnutls_x509_crt_set_serial(certificate, "\1", 1) == 0 && gnutls_x509_crt_set_activation_time(certificate, 0) == 0 &&
+               gnutls_x509_crt_set_serial(certificate, "\1", 1) == 0 &&
+               gnutls_x509_crt_set_activation_time(certificate, 0) == 0 &&
                gnutls_x509_crt_set_expiration_time(certificate, GNUTLS_X509_NO_WELL_DEFINED_EXPIRATION) == 0 &&
                gnutls_x509_crt_sign2(certificate, certificate, secret, GNUTLS_DIG_SHA512, 0) == 0;
 }
@@ -144,9 +149,11 @@ static bool configure(struct tls_key *key, gnutls_x509_privkey_t secret)
         return gnutls_x509_crt_init(&certificate) == 0 && certify(certificate, secret) &&
                gnutls_certificate_allocate_credentials(&key->credentials) == 0 &&
                gnutls_certificate_set_x509_key(key->credentials, &certificate, 1, secret) == 0 &&
-               gnutls_priority_init(&key->priorities, PRIORITIES, NULL) == 0 && gnutls_privkey_init(&key->secret) == 0 &&
-               gnutls_privkey_import_x509(key->secret, secret, GNUTLS_PRIVKEY_IMPORT_COPY) == 0 && gnutls_pubkey_init(&public_key) == 0 &&
-               gnutls_pubkey_import_x509(public_key, certificate, 0) == 0 && encode_key(public_key, key->encoded);
+               gnutls_priority_init(&key->priorities, PRIORITIES, NULL) == 0 &&
+               gnutls_privkey_init(&key->secret) == 0 &&
+               gnutls_privkey_import_x509(key->secret, secret, GNUTLS_PRIVKEY_IMPORT_COPY) == 0 &&
+               gnutls_pubkey_init(&public_key) == 0 && gnutls_pubkey_import_x509(public_key, certificate, 0) == 0 &&
+               encode_key(public_key, key->encoded);
 }
 
 static int key_new(gnutls_x509_privkey_t secret, struct tls_key **ret_key)
@@ -189,8 +196,10 @@ int tls_key_load(const char *path, struct tls_key **ret_key)
 
 static bool make_key(gnutls_x509_privkey_t *ret_secret, gnutls_datum_t *ret_text)
 {
-        return gnutls_x509_privkey_init(ret_secret) == 0 && gnutls_x509_privkey_generate(*ret_secret, GNUTLS_PK_EDDSA_ED25519, 0, 0) == 0 &&
-               gnutls_x509_privkey_export2_pkcs8(*ret_secret, GNUTLS_X509_FMT_PEM, NULL, GNUTLS_PKCS_PLAIN, ret_text) == 0;
+        return gnutls_x509_privkey_init(ret_secret) == 0 &&
+               gnutls_x509_privkey_generate(*ret_secret, GNUTLS_PK_EDDSA_ED25519, 0, 0) == 0 &&
+               gnutls_x509_privkey_export2_pkcs8(*ret_secret, GNUTLS_X509_FMT_PEM, NULL, GNUTLS_PKCS_PLAIN, ret_text) ==
+                       0;
 }
 
 int tls_key_create(const char *path, struct tls_key **ret_key)
@@ -240,7 +249,8 @@ static void write_statement(struct bytes *statement, struct id128 cluster, uint6
         digest_put(statement, key);
 }
 
-void tls_vouch(const struct tls_key *own, struct id128 cluster, uint64_t node, const struct digest *key, struct voucher *ret_voucher)
+void tls_vouch(const struct tls_key *own, struct id128 cluster, uint64_t node, const struct digest *key,
+               struct voucher *ret_voucher)
 {
         struct bytes statement = { 0 };
         gnutls_datum_t signature, signed_data;
@@ -256,7 +266,8 @@ void tls_vouch(const struct tls_key *own, struct id128 cluster, uint64_t node, c
         bytes_done(&statement);
 }
 
-bool tls_is_vouched(const struct voucher *voucher, struct id128 cluster, uint64_t node, const struct digest *key, struct digest *ret_signer)
+bool tls_is_vouched(const struct voucher *voucher, struct id128 cluster, uint64_t node, const struct digest *key,
+                    struct digest *ret_signer)
 {
         const gnutls_datum_t raw_key = datum_of(voucher->bytes, PUBLIC_KEY_BYTES);
         const gnutls_datum_t signature = datum_of(voucher->bytes + PUBLIC_KEY_BYTES, SIGNATURE_BYTES);
@@ -269,8 +280,10 @@ bool tls_is_vouched(const struct voucher *voucher, struct id128 cluster, uint64_
         start_gnutls();
         write_statement(&statement, cluster, node, key);
         signed_data = datum_of(statement.data, statement.size);
-        is_good = gnutls_pubkey_init(&signer) == 0 && gnutls_pubkey_import_ecc_raw(signer, GNUTLS_ECC_CURVE_ED25519, &raw_key, NULL) == 0 &&
-                  gnutls_pubkey_verify_data2(signer, GNUTLS_SIGN_EDDSA_ED25519, 0, &signed_data, &signature) >= 0 && encode_key(signer, encoded);
+        is_good = gnutls_pubkey_init(&signer) == 0 &&
+                  gnutls_pubkey_import_ecc_raw(signer, GNUTLS_ECC_CURVE_ED25519, &raw_key, NULL) == 0 &&
+                  gnutls_pubkey_verify_data2(signer, GNUTLS_SIGN_EDDSA_ED25519, 0, &signed_data, &signature) >= 0 &&
+                  encode_key(signer, encoded);
         bytes_done(&statement);
         if (is_good)
                 tls_digest(encoded, sizeof(encoded), ret_signer);
@@ -305,7 +318,8 @@ static ssize_t on_write(gnutls_transport_ptr_t pointer, const void *data, size_t
 /* --- links --- */
 
 /* No side asks for one (RFC 8879, section 4). GnuTLS 3.8 refuses it, too, but never frees its memory. */
-static int refuse_compressed_certificate(gnutls_session_t session, unsigned type, unsigned when, unsigned is_incoming, const gnutls_datum_t *message)
+static int refuse_compressed_certificate(gnutls_session_t session, unsigned type, unsigned when, unsigned is_incoming,
+                                         const gnutls_datum_t *message)
 {
         (void)session;
         (void)type;
@@ -318,7 +332,8 @@ static int refuse_compressed_certificate(gnutls_session_t session, unsigned type
 struct tls *tls_new(const struct tls_key *own, bool dials)
 {
         struct tls *tls = alloc_zeroed(1, sizeof(*tls));
-        int r = gnutls_init(&tls->session, (dials ? GNUTLS_CLIENT : GNUTLS_SERVER) | GNUTLS_NONBLOCK | GNUTLS_NO_TICKETS | GNUTLS_FORCE_CLIENT_CERT);
+        int r = gnutls_init(&tls->session, (dials ? GNUTLS_CLIENT : GNUTLS_SERVER) | GNUTLS_NONBLOCK |
+                                                   GNUTLS_NO_TICKETS | GNUTLS_FORCE_CLIENT_CERT);
 
         assert(r == 0);
         r = gnutls_priority_set(tls->session, own->priorities);
@@ -327,7 +342,8 @@ struct tls *tls_new(const struct tls_key *own, bool dials)
         assert(r == 0);
         gnutls_certificate_server_set_request(tls->session, GNUTLS_CERT_REQUIRE);
         gnutls_session_set_keylog_function(tls->session, NULL);
-        gnutls_handshake_set_hook_function(tls->session, GNUTLS_HANDSHAKE_COMPRESSED_CERTIFICATE_PKT, GNUTLS_HOOK_PRE, refuse_compressed_certificate);
+        gnutls_handshake_set_hook_function(tls->session, GNUTLS_HANDSHAKE_COMPRESSED_CERTIFICATE_PKT, GNUTLS_HOOK_PRE,
+                                           refuse_compressed_certificate);
         gnutls_transport_set_ptr(tls->session, tls);
         gnutls_transport_set_pull_function(tls->session, on_read);
         gnutls_transport_set_push_function(tls->session, on_write);
@@ -351,7 +367,8 @@ static void fail(struct tls *tls, int error)
         tls->failed = true;
 }
 
-/* The key is all that counts, so nothing else in the certificate is checked. GnuTLS has checked that the other side has the key. */
+/* The key is all that counts, so nothing else in the certificate is checked. GnuTLS has checked that the other side has
+ * the key. */
 static bool identify(const struct tls *tls, struct digest *ret_key)
 {
         _cleanup_(free_public_key) gnutls_pubkey_t key = NULL;
@@ -359,7 +376,8 @@ static bool identify(const struct tls *tls, struct digest *ret_key)
         const gnutls_datum_t *certificates = gnutls_certificate_get_peers(tls->session, &count);
         uint8_t encoded[ENCODED_KEY_BYTES];
 
-        if (count == 0 || gnutls_pubkey_init(&key) < 0 || gnutls_pubkey_import_x509_raw(key, &certificates[0], GNUTLS_X509_FMT_DER, 0) < 0 ||
+        if (count == 0 || gnutls_pubkey_init(&key) < 0 ||
+            gnutls_pubkey_import_x509_raw(key, &certificates[0], GNUTLS_X509_FMT_DER, 0) < 0 ||
             !encode_key(key, encoded))
                 return false;
         tls_digest(encoded, sizeof(encoded), ret_key);

@@ -5,16 +5,19 @@
 #include "base/os/random.h"
 #include "peer/internal.h"
 
-/* The pause before the second attempt to dial a member; it doubles up to PEER_REDIAL_MS_MAX, and a random part of up to its half is left out. */
+/* The pause before the second attempt to dial a member; it doubles up to PEER_REDIAL_MS_MAX, and a random part of up to
+ * its half is left out. */
 #define REDIAL_FIRST_MS 50
 
 void hub_schedule_redial(struct peer_hub *hub, struct member *member)
 {
-        member->backoff_ms = member->backoff_ms ? MIN(member->backoff_ms * 2, (uint64_t)PEER_REDIAL_MS_MAX) : REDIAL_FIRST_MS;
+        member->backoff_ms =
+                member->backoff_ms ? MIN(member->backoff_ms * 2, (uint64_t)PEER_REDIAL_MS_MAX) : REDIAL_FIRST_MS;
         member->redial_ms = hub->now + member->backoff_ms - random_u64() % (member->backoff_ms / 2);
 }
 
-/* NULL: not now. *ret_reason is NULL while the host name is being looked up. last_host: tried while the name has no address, or NULL. */
+/* NULL: not now. *ret_reason is NULL while the host name is being looked up. last_host: tried while the name has no
+ * address, or NULL. */
 static struct peer_link *dial(struct peer_hub *hub, const char *text, const char *last_host, const char **ret_reason)
 {
         struct address address;

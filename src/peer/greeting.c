@@ -20,12 +20,13 @@ void hub_greet(struct peer_link *link, enum peer_type type)
         hello.version_min = type == PEER_WELCOME ? (uint16_t)link->version : PEER_VERSION_MIN;
         hello.version_max = type == PEER_WELCOME ? (uint16_t)link->version : PEER_VERSION_MAX;
         hello.expects = type == PEER_HELLO ? link->node : 0;
-        if (link->stream.tls && !voucher_is_null(&hello.voucher))    /* programs that don't know it know no TLS */
+        if (link->stream.tls && !voucher_is_null(&hello.voucher)) /* programs that don't know it know no TLS */
                 peer_write_voucher(&link->stream.out, &hello.voucher);
         peer_write_hello(&link->stream.out, type, &hello);
 }
 
-/* A process that has dialled believes the refusal only if the kernel can tell it whose this end is, and so only while this end is open. */
+/* A process that has dialled believes the refusal only if the kernel can tell it whose this end is, and so only while
+ * this end is open. */
 void hub_refuse(struct peer_link *link, const char *reason)
 {
         peer_write_refusal(&link->stream.out, reason);
@@ -52,7 +53,9 @@ const char *hub_check_user(struct peer_link *link)
         switch (owner_of_peer(link->stream.fd, &uid)) {
         case OWNER_LOCAL:
                 link->proof.is_local = true;
-                return uid == 0 || uid == geteuid() ? NULL : "the other end belongs to another user of this host: run all nodes and tunnels as one user, or as root";
+                return uid == 0 || uid == geteuid()
+                               ? NULL
+                               : "the other end belongs to another user of this host: run all nodes and tunnels as one user, or as root";
         case OWNER_GONE:
                 return "the other end was closed, or the kernel does not know its user";
         case OWNER_REMOTE:
@@ -68,7 +71,7 @@ static const char *check_sender(struct peer_link *link)
 
         if (link->state == LINK_ACCEPTED) {
                 if (link->stream.tls)
-                        (void)tls_peer(link->stream.tls, &link->proof.key);  /* over, as a frame has come */
+                        (void)tls_peer(link->stream.tls, &link->proof.key); /* over, as a frame has come */
                 return link->unwelcome;
         }
         if (link->state != LINK_GREETING)
@@ -85,7 +88,8 @@ bool hub_may_speak(struct peer_link *link)
 
         if (!reason)
                 return true;
-        peer_hub_complain(link->hub, "refused a process at %s%s%s: %s", link->host, member ? ", the address of " : "", member ? member->name : "", reason);
+        peer_hub_complain(link->hub, "refused a process at %s%s%s: %s", link->host, member ? ", the address of " : "",
+                          member ? member->name : "", reason);
         hub_refuse(link, reason);
         return false;
 }
@@ -95,10 +99,12 @@ static const char *check_hello(struct peer_link *link, const struct peer_hello *
         struct peer_hub *hub = link->hub;
 
         if (!voucher_is_null(&link->voucher))
-                (void)tls_is_vouched(&link->voucher, hello->cluster, hello->node, &link->proof.key, &link->proof.signer);
+                (void)tls_is_vouched(&link->voucher, hello->cluster, hello->node, &link->proof.key,
+                                     &link->proof.signer);
         if (hello->version_min > PEER_VERSION_MAX || hello->version_max < PEER_VERSION_MIN)
                 return "no common version of the peer protocol: upgrade the older of the two nodes";
-        if (!id128_is_null(hello->cluster) && !id128_is_null(hub->self.cluster) && !id128_equal(hello->cluster, hub->self.cluster))
+        if (!id128_is_null(hello->cluster) && !id128_is_null(hub->self.cluster) &&
+            !id128_equal(hello->cluster, hub->self.cluster))
                 return "foreign cluster: this node belongs to another cluster; check the join addresses, or empty the state directory of the node that is in the wrong one";
         if (id128_equal(hello->incarnation, hub->self.incarnation))
                 return "this process has a copy of the same node's database, or is the node itself";
@@ -114,7 +120,8 @@ static const char *address_of(const struct peer_link *link)
 
 static void name_both(char reason[LIMIT_REASON_BYTES + 1], const struct peer_link *member, const struct peer_link *copy)
 {
-        (void)snprintf(reason, LIMIT_REASON_BYTES + 1, "%.30s runs at %.45s, and the process at %.45s has a copy of its database: stop one of the two",
+        (void)snprintf(reason, LIMIT_REASON_BYTES + 1,
+                       "%.30s runs at %.45s, and the process at %.45s has a copy of its database: stop one of the two",
                        copy->hello.name, member ? address_of(member) : "another address", address_of(copy));
         peer_hub_complain(copy->hub, "refused a node: %s", reason);
 }
@@ -135,7 +142,8 @@ static void refuse_copy(struct peer_link *link)
         hub_refuse(link, reason);
 }
 
-/* A copy was linked while this member could not be reached. The next tick closes its links: whoever calls may hold on to one. */
+/* A copy was linked while this member could not be reached. The next tick closes its links: whoever calls may hold on
+ * to one. */
 static void refuse_linked(struct peer_link *link)
 {
         char reason[LIMIT_REASON_BYTES + 1];
@@ -158,7 +166,8 @@ static bool is_taken(const struct peer_link *link)
         const struct peer_link *other;
 
         TAILQ_FOREACH(other, &link->hub->links, link)
-                if (other->state == LINK_MEETING && other->accepted && other->hello.node == link->hello.node && !id128_equal(other->run.id, link->run.id))
+                if (other->state == LINK_MEETING && other->accepted && other->hello.node == link->hello.node &&
+                    !id128_equal(other->run.id, link->run.id))
                         return true;
         return false;
 }
@@ -169,13 +178,14 @@ void hub_go_on_meeting(struct peer_link *link)
         struct peer_hub *hub = link->hub;
         const struct peer_handler *handler = &hub->handler;
         const struct peer_link *first = hub_link_to(hub, link->hello.node);
-        bool found = link->dialled && link->node != 0 && !link->by_hint;     /* at the member's address */
+        bool found = link->dialled && link->node != 0 && !link->by_hint; /* at the member's address */
         const char *reason;
 
         if (!link->accepted && (link->version == 1 || !id128_is_null(link->run.id))) {
                 if (is_taken(link))
                         return;
-                switch (handler->meet(handler->context, link->hello.node, link->run.id, found || handler->is_at_home(handler->context, &link->hello, link->host),
+                switch (handler->meet(handler->context, link->hello.node, link->run.id,
+                                      found || handler->is_at_home(handler->context, &link->hello, link->host),
                                       !first || handler->is_at_home(handler->context, &first->hello, first->host))) {
                 case PEER_MEET:
                         break;
@@ -194,7 +204,7 @@ void hub_go_on_meeting(struct peer_link *link)
         }
         if (!link->accepted || !link->ready)
                 return;
-        reason = check_hello(link, &link->hello);    /* it may have been removed meanwhile */
+        reason = check_hello(link, &link->hello); /* it may have been removed meanwhile */
         if (reason)
                 hub_refuse(link, reason);
         else
@@ -222,7 +232,10 @@ void hub_on_run(struct peer_link *link, const struct peer_run *run)
         struct peer_hub *hub = link->hub;
 
         if (link->state == LINK_UP) {
-                peer_hub_complain(hub, "another process, at %s, has a copy of this node's database; this one is at %s: stop one of the two", run->address, hub->self.address);
+                peer_hub_complain(
+                        hub,
+                        "another process, at %s, has a copy of this node's database; this one is at %s: stop one of the two",
+                        run->address, hub->self.address);
                 return;
         }
         link->run = *run;
@@ -246,7 +259,8 @@ void hub_on_hello(struct peer_link *link, const struct peer_hello *hello)
         if (reason) {
                 /* Programs since version 2 dial again with TLS: nothing is wrong. */
                 if (strcmp(reason, PEER_REASON_PLAIN) != 0 || hello->version_max == 1)
-                        peer_hub_complain(hub, "refused the node %s at %s: %s", hello->name, link->host, hub_words(reason));
+                        peer_hub_complain(hub, "refused the node %s at %s: %s", hello->name, link->host,
+                                          hub_words(reason));
                 hub_refuse(link, reason);
                 return;
         }
@@ -273,7 +287,8 @@ void hub_on_welcome(struct peer_link *link, const struct peer_hello *welcome)
                 if (hub_dial_encrypted(link, reason))
                         return;
                 if (member && !member->complained) {
-                        diag_explained(DIAG_NOTICE, MESSAGE_NOT_LINKED, "not linked to %s at %s: %s", member->name, member->address, hub_words(reason));
+                        diag_explained(DIAG_NOTICE, MESSAGE_NOT_LINKED, "not linked to %s at %s: %s", member->name,
+                                       member->address, hub_words(reason));
                         member->complained = true;
                 }
                 hub_refuse(link, reason);

@@ -14,15 +14,15 @@
 #define STRANGER_FRAME_BYTES 1024
 
 enum link_state {
-        LINK_CONNECTING,                     /* dialled, TCP not there yet */
-        LINK_SECURING,                       /* dialled with TLS, no frame sent: the other end has not proved its key */
-        LINK_GREETING,                       /* dialled, hello sent */
-        LINK_ACCEPTED,                       /* accepted, no hello yet */
-        LINK_MEETING,                        /* a member, and it is open whether it is this process */
-        LINK_UP,                             /* a member */
-        LINK_NEWCOMER,                       /* accepted, wants to join */
-        LINK_JOINING,                        /* dialled to join, welcome received */
-        LINK_REFUSED,                        /* accepted, and told why it is refused: open until it has read that */
+        LINK_CONNECTING, /* dialled, TCP not there yet */
+        LINK_SECURING,   /* dialled with TLS, no frame sent: the other end has not proved its key */
+        LINK_GREETING,   /* dialled, hello sent */
+        LINK_ACCEPTED,   /* accepted, no hello yet */
+        LINK_MEETING,    /* a member, and it is open whether it is this process */
+        LINK_UP,         /* a member */
+        LINK_NEWCOMER,   /* accepted, wants to join */
+        LINK_JOINING,    /* dialled to join, welcome received */
+        LINK_REFUSED,    /* accepted, and told why it is refused: open until it has read that */
 };
 
 struct peer_link {
@@ -32,55 +32,55 @@ struct peer_link {
         struct loop_source *source;
         enum link_state state;
         uint64_t cookie;
-        uint64_t node;                       /* UP; dialled: who is expected, 0: to join */
+        uint64_t node; /* UP; dialled: who is expected, 0: to join */
         uint64_t give_up_ms;
-        uint64_t spare_until_ms;             /* UP: it is not needed, and is closed then; 0: it stays */
-        uint64_t since_ms;                   /* when it was accepted; UP: when it came up */
+        uint64_t spare_until_ms; /* UP: it is not needed, and is closed then; 0: it stays */
+        uint64_t since_ms;       /* when it was accepted; UP: when it came up */
         bool dialled, for_join, closing;
-        bool by_hint;                        /* dialled where another member has found the node */
-        bool is_reserve;                     /* UP: the kernel probes it less often */
-        struct peer_news *news;              /* UP: the last that came; NULL: none */
+        bool by_hint;           /* dialled where another member has found the node */
+        bool is_reserve;        /* UP: the kernel probes it less often */
+        struct peer_news *news; /* UP: the last that came; NULL: none */
         char host[64], local_host[64];
-        struct link_proof proof;             /* from the first frame on */
-        struct voucher voucher;              /* that the other end has shown */
-        struct peer_hello hello;             /* MEETING, UP: the other end's */
-        unsigned version;                    /* the same: of the protocol */
-        struct peer_run run;                 /* the same; id null: it does not say, or has not yet */
-        bool accepted;                       /* MEETING: by this node, */
-        bool ready;                          /* and this node by it */
-        char program[PEER_VERSION_TEXT_BYTES];       /* its version; "": it does not say */
+        struct link_proof proof;               /* from the first frame on */
+        struct voucher voucher;                /* that the other end has shown */
+        struct peer_hello hello;               /* MEETING, UP: the other end's */
+        unsigned version;                      /* the same: of the protocol */
+        struct peer_run run;                   /* the same; id null: it does not say, or has not yet */
+        bool accepted;                         /* MEETING: by this node, */
+        bool ready;                            /* and this node by it */
+        char program[PEER_VERSION_TEXT_BYTES]; /* its version; "": it does not say */
         /* If it was accepted: */
-        struct in6_addr from;                /* IPv4 addresses are mapped; ::, if it came through a Unix socket */
-        bool from_member;                    /* a member on another host has this address */
-        const char *unwelcome;               /* why its user may not speak for a node; NULL: it may */
-        size_t early_bytes;                  /* received before the hello */
-        bool asked;                          /* NEWCOMER: it has no answer yet, and may not ask again before */
-        bool waits;                          /* its TLS handshake begins in a later turn */
+        struct in6_addr from;  /* IPv4 addresses are mapped; ::, if it came through a Unix socket */
+        bool from_member;      /* a member on another host has this address */
+        const char *unwelcome; /* why its user may not speak for a node; NULL: it may */
+        size_t early_bytes;    /* received before the hello */
+        bool asked;            /* NEWCOMER: it has no answer yet, and may not ask again before */
+        bool waits;            /* its TLS handshake begins in a later turn */
 };
 
 struct member {
         uint64_t node;
         char name[LIMIT_NODE_NAME_BYTES + 1];
-        char address[LIMIT_ADDRESS_BYTES + 1];       /* "": not known */
-        char hint[LIMIT_ADDRESS_BYTES + 1];          /* where another member has found it; "": nowhere else */
+        char address[LIMIT_ADDRESS_BYTES + 1]; /* "": not known */
+        char hint[LIMIT_ADDRESS_BYTES + 1];    /* where another member has found it; "": nowhere else */
         bool hint_is_next;
         enum peer_need need;
-        bool was_exposed;                    /* at the last members_end, a link to it had rank 0 */
-        uint64_t empty_since_ms;             /* it has refused with PEER_REASON_EMPTY since then; 0: it has not */
-        char host[64];                       /* where its last link led, numeric; "": none yet */
-        struct digest key;                   /* null: not known */
-        bool listed;                         /* during members_begin .. end */
-        bool was_listed;                     /* else it is let in by an entry that has not reached this node yet */
-        uint64_t gone_ms;                    /* when it was listed no more; 0: it is */
+        bool was_exposed;        /* at the last members_end, a link to it had rank 0 */
+        uint64_t empty_since_ms; /* it has refused with PEER_REASON_EMPTY since then; 0: it has not */
+        char host[64];           /* where its last link led, numeric; "": none yet */
+        struct digest key;       /* null: not known */
+        bool listed;             /* during members_begin .. end */
+        bool was_listed;         /* else it is let in by an entry that has not reached this node yet */
+        uint64_t gone_ms;        /* when it was listed no more; 0: it is */
         bool dialling;
         size_t links_up;
         uint64_t redial_ms, backoff_ms;
         bool complained;
-        bool removed_self;                   /* it said that this node is no member any more, and nothing else since */
-        bool refuses;                        /* it dialled and would not have this node: nothing is said of its next attempts */
-        bool wants_tls;                      /* it refused a plain link, and its key is not known */
-        unsigned hangups;                    /* TLS handshakes that it ended since it was linked */
-        uint64_t warn_again;                 /* when to log again that its key is not proved */
+        bool removed_self;   /* it said that this node is no member any more, and nothing else since */
+        bool refuses;        /* it dialled and would not have this node: nothing is said of its next attempts */
+        bool wants_tls;      /* it refused a plain link, and its key is not known */
+        unsigned hangups;    /* TLS handshakes that it ended since it was linked */
+        uint64_t warn_again; /* when to log again that its key is not proved */
 };
 
 struct listener {
@@ -92,32 +92,32 @@ struct peer_hub {
         struct loop *loop;
         struct peer_handler handler;
         struct peer_hello self;
-        const struct tls_key *key;           /* of this node; NULL: all links are plain */
-        bool encrypts_all;                   /* also links within the host */
-        struct id128 run;                    /* of this process */
+        const struct tls_key *key; /* of this node; NULL: all links are plain */
+        bool encrypts_all;         /* also links within the host */
+        struct id128 run;          /* of this process */
         struct listen_sockets sockets;
         struct loop_source *listeners[LISTEN_FDS_MAX];
         struct listener listener_contexts[LISTEN_FDS_MAX];
         TAILQ_HEAD(link_list, peer_link) links;
         struct member members[LIMIT_MEMBERS];
         size_t member_count, found_at;
-        unsigned accepts;                    /* connections that may still be accepted in this turn */
-        unsigned handshakes;                 /* TLS handshakes of strangers that may still begin in this turn */
+        unsigned accepts;    /* connections that may still be accepted in this turn */
+        unsigned handshakes; /* TLS handshakes of strangers that may still begin in this turn */
         uint64_t now, cookie_next;
-        uint64_t accept_again;               /* 0: listening */
-        uint64_t crowded_again;              /* when to log again that there are too many strangers */
+        uint64_t accept_again;  /* 0: listening */
+        uint64_t crowded_again; /* when to log again that there are too many strangers */
         uint64_t complaints_since;
         unsigned complaints;
-        char complaint[LIMIT_REASON_BYTES + 256];    /* the last one */
+        char complaint[LIMIT_REASON_BYTES + 256]; /* the last one */
         struct resolver resolver;
         struct peer_link *join;
         struct peer_pin join_pin;
         char join_address[LIMIT_ADDRESS_BYTES + 16];
-        bool join_due;                       /* to be dialled; its name may still be looked up */
-        bool join_wants_tls;                 /* it refused a plain link */
-        uint64_t changes;                    /* see peer_hub_changes */
-        struct bytes news;                   /* of this node, as a frame */
-        struct peer_raft raft;               /* decoding scratch */
+        bool join_due;         /* to be dialled; its name may still be looked up */
+        bool join_wants_tls;   /* it refused a plain link */
+        uint64_t changes;      /* see peer_hub_changes */
+        struct bytes news;     /* of this node, as a frame */
+        struct peer_raft raft; /* decoding scratch */
 };
 
 /* --- members.c --- */
@@ -170,7 +170,8 @@ void hub_dial(struct peer_hub *hub);
 int hub_listen(struct peer_hub *hub);
 /* Accepts connections again after there was no descriptor for them. */
 void hub_listen_again(struct peer_hub *hub);
-/* As stream_receive, of a link that was accepted and has not said hello. -EAGAIN, too, if its TLS handshake has to wait. */
+/* As stream_receive, of a link that was accepted and has not said hello. -EAGAIN, too, if its TLS handshake has to
+ * wait. */
 int hub_receive_early(struct peer_link *link);
 /* Begins the TLS handshakes that had to wait for this turn. */
 void hub_begin_turn(struct peer_hub *hub);
@@ -187,7 +188,8 @@ void hub_handshake_failed(struct peer_link *link, int error);
 void hub_left_silently(const struct peer_link *link);
 /* The other end must prove a key, and has not done so. */
 bool hub_lacks_proof(const struct peer_link *link);
-/* After a refusal: true if the reason was that a dialled link is plain. Then it is closed, and dialled again with TLS. */
+/* After a refusal: true if the reason was that a dialled link is plain. Then it is closed, and dialled again with
+ * TLS. */
 bool hub_dial_encrypted(struct peer_link *link, const char *reason);
 /* Of a link that is up: higher is better. 0: it should be encrypted, with the key of the member. */
 int hub_link_rank(const struct peer_link *link);

@@ -42,7 +42,8 @@ void hub_close_link(struct peer_link *link, const char *reason)
                         hub->handler.linked(hub->handler.context, node, 0, false);
                 else
                         hub->handler.lost(hub->handler.context, node);
-        } else if (member && (state == LINK_CONNECTING || state == LINK_SECURING || state == LINK_GREETING || state == LINK_MEETING)) {
+        } else if (member && (state == LINK_CONNECTING || state == LINK_SECURING || state == LINK_GREETING ||
+                              state == LINK_MEETING)) {
                 member->dialling = false;
                 hub_schedule_redial(hub, member);
         }
@@ -75,7 +76,8 @@ struct peer_link *hub_add_link(struct peer_hub *hub, int fd, enum link_state sta
         link->give_up_ms = hub->now + HANDSHAKE_MS;
         link->dialled = state == LINK_CONNECTING;
         stream_peer_host(fd, link->host, sizeof(link->host));
-        if (loop_add_io(hub->loop, fd, state == LINK_CONNECTING ? EPOLLOUT : EPOLLIN, on_link, link, &link->source) < 0) {
+        if (loop_add_io(hub->loop, fd, state == LINK_CONNECTING ? EPOLLOUT : EPOLLIN, on_link, link, &link->source) <
+            0) {
                 stream_done(&link->stream);
                 free(link);
                 return NULL;
@@ -88,7 +90,8 @@ void hub_link_is_up(struct peer_link *link)
 {
         struct peer_hub *hub = link->hub;
         const struct peer_hello *hello = &link->hello;
-        struct member *member = hub_find_or_add_member(hub, hello->node);    /* it may be let in by an entry that has not reached this node yet */
+        /* it may be let in by an entry that has not reached this node yet */
+        struct member *member = hub_find_or_add_member(hub, hello->node);
         struct peer_link *before = hub_link_to(hub, hello->node);
         bool was_exposed;
 
@@ -100,12 +103,12 @@ void hub_link_is_up(struct peer_link *link)
         (void)snprintf(member->name, sizeof(member->name), "%s", hello->name);
         (void)snprintf(member->host, sizeof(member->host), "%s", link->host);
         if (hub->join == link)
-                hub->join = NULL;            /* a member found through a join address is a link like any other */
+                hub->join = NULL; /* a member found through a join address is a link like any other */
         TAILQ_REMOVE(&hub->links, link, link);
         if (before && hub_link_gives_way(link, before))
                 TAILQ_INSERT_AFTER(&hub->links, before, link, link);
         else
-                TAILQ_INSERT_HEAD(&hub->links, link, link);  /* hub_link_to takes the first */
+                TAILQ_INSERT_HEAD(&hub->links, link, link); /* hub_link_to takes the first */
         hub->changes++;
         link->since_ms = hub->now;
         link->state = LINK_UP;
@@ -125,7 +128,8 @@ void hub_link_is_up(struct peer_link *link)
         else if (was_exposed && hub_link_rank(link) > 0)
                 diag_info("link to %s is encrypted from now on", member->name);
         hub_send_gossip(link);
-        /* Of one more link, too: the other may be dead and not missed yet, with what was sent on it, and from before an upgrade. */
+        /* Of one more link, too: the other may be dead and not missed yet, with what was sent on it, and from before an
+         * upgrade. */
         hub->handler.linked(hub->handler.context, hello->node, hello->level, true);
 }
 
@@ -134,7 +138,7 @@ struct peer_link *hub_find_link(struct peer_hub *hub, uint64_t cookie)
         struct peer_link *link;
 
         TAILQ_FOREACH(link, &hub->links, link)
-                if (link->cookie == cookie)          /* NOLINT(clang-analyzer-unix.Malloc): it loses track of queue(3) */
+                if (link->cookie == cookie) /* NOLINT(clang-analyzer-unix.Malloc): it loses track of queue(3) */
                         return link;
         return NULL;
 }
@@ -144,7 +148,8 @@ struct peer_link *hub_link_to(struct peer_hub *hub, uint64_t node)
         struct peer_link *link, *best = NULL;
 
         TAILQ_FOREACH(link, &hub->links, link)
-                if (link->state == LINK_UP && link->node == node && !link->closing && (!best || hub_link_rank(link) > hub_link_rank(best)))
+                if (link->state == LINK_UP && link->node == node && !link->closing &&
+                    (!best || hub_link_rank(link) > hub_link_rank(best)))
                         best = link;
         return best;
 }
@@ -182,7 +187,8 @@ static void on_end(struct peer_link *link, int error)
         else if (error == 0)
                 hub_close_link(link, "closed by the other side");
         else
-                hub_close_link(link, error == -EPROTO ? "what came is not what the other side encrypted" : strerror(-error));
+                hub_close_link(link,
+                               error == -EPROTO ? "what came is not what the other side encrypted" : strerror(-error));
 }
 
 static void on_link(void *context, uint32_t events)
@@ -197,7 +203,8 @@ static void on_link(void *context, uint32_t events)
                 return;
         }
         if (events & (EPOLLIN | EPOLLHUP | EPOLLERR))
-                r = link->state == LINK_ACCEPTED ? hub_receive_early(link) : stream_receive(&link->stream, 2 * LIMIT_PEER_FRAME_BYTES);
+                r = link->state == LINK_ACCEPTED ? hub_receive_early(link)
+                                                 : stream_receive(&link->stream, 2 * LIMIT_PEER_FRAME_BYTES);
         if (r > 0 && link->state == LINK_SECURING && !hub_check_key(link))
                 return;
         if (r > 0 && !hub_take_frames(hub, cookie))

@@ -4,7 +4,8 @@
 
 #include "peer/internal.h"
 
-/* The links of a node that is no member any more stay up for this time: it may wait for an answer, perhaps to its own removal. */
+/* The links of a node that is no member any more stay up for this time: it may wait for an answer, perhaps to its own
+ * removal. */
 #define GONE_MS 700
 
 /* It begins where it found the last one: callers ask for the same member again, or for the next one. */
@@ -36,7 +37,8 @@ void peer_hub_members_begin(struct peer_hub *hub)
                 hub->members[i].listed = false;
 }
 
-void peer_hub_member(struct peer_hub *hub, uint64_t node, const char *name, const char *address, const struct digest *key)
+void peer_hub_member(struct peer_hub *hub, uint64_t node, const char *name, const char *address,
+                     const struct digest *key)
 {
         struct member *member = node == hub->self.node ? NULL : hub_find_or_add_member(hub, node);
 
@@ -137,7 +139,7 @@ void peer_hub_members_end(struct peer_hub *hub)
         for (size_t i = 0; i < hub->member_count;) {
                 if (is_gone(hub, &hub->members[i]))
                         drop_links(hub, hub->members[i].node, PEER_REASON_GONE);
-                else if (!hub->members[i].was_listed)        /* it was let in before this node knew it */
+                else if (!hub->members[i].was_listed) /* it was let in before this node knew it */
                         drop_links(hub, hub->members[i].node, NULL);
                 if (hub->members[i].listed || hub->members[i].links_up > 0 || hub->members[i].dialling)
                         i++;
@@ -170,7 +172,7 @@ const char *peer_hub_version(const struct peer_hub *hub, uint64_t node)
 
         if (!link)
                 return NULL;
-        return link->program[0] ? link->program : "1.0.0";   /* later versions say it */
+        return link->program[0] ? link->program : "1.0.0"; /* later versions say it */
 }
 
 bool peer_hub_is_removed_by(const struct peer_hub *hub, uint64_t node)

@@ -24,7 +24,8 @@ static void on_refusal(struct peer_link *link, const char *reason)
         struct member *member = link->node ? hub_find_member(link->hub, link->node) : NULL;
         struct peer_hub *hub = link->hub;
         uint64_t node = link->node;
-        bool outdated = member && strcmp(reason, PEER_REASON_OLD) == 0, removed = member && strcmp(reason, PEER_REASON_GONE) == 0;
+        bool outdated = member && strcmp(reason, PEER_REASON_OLD) == 0,
+             removed = member && strcmp(reason, PEER_REASON_GONE) == 0;
 
         if (hub_dial_encrypted(link, reason))
                 return;
@@ -33,7 +34,8 @@ static void on_refusal(struct peer_link *link, const char *reason)
                 return;
         }
         if (member && !member->complained)
-                diag_explained(DIAG_NOTICE, MESSAGE_NOT_LINKED, "%s at %s refused this node: %s", member->name, *member->address ? member->address : link->host, hub_words(reason));
+                diag_explained(DIAG_NOTICE, MESSAGE_NOT_LINKED, "%s at %s refused this node: %s", member->name,
+                               *member->address ? member->address : link->host, hub_words(reason));
         if (member) {
                 member->complained = true;
                 member->removed_self = removed;
@@ -88,7 +90,8 @@ static void on_frame(struct peer_link *link, const struct peer_frame *frame)
                 hub_on_hello(link, &hello);
                 return;
         case PEER_VOUCHER:
-                if ((link->state != LINK_ACCEPTED && link->state != LINK_GREETING) || !link->stream.tls || !peer_read_voucher(frame, &link->voucher))
+                if ((link->state != LINK_ACCEPTED && link->state != LINK_GREETING) || !link->stream.tls ||
+                    !peer_read_voucher(frame, &link->voucher))
                         break;
                 return;
         case PEER_WELCOME:
@@ -98,7 +101,8 @@ static void on_frame(struct peer_link *link, const struct peer_frame *frame)
                 return;
         case PEER_REFUSAL:
                 /* Of a link that is up: this node's program is too old, or it is no member any more. */
-                if ((link->state != LINK_GREETING && link->state != LINK_MEETING && link->state != LINK_UP) || !peer_read_refusal(frame, reason))
+                if ((link->state != LINK_GREETING && link->state != LINK_MEETING && link->state != LINK_UP) ||
+                    !peer_read_refusal(frame, reason))
                         break;
                 on_refusal(link, reason);
                 return;
@@ -115,7 +119,8 @@ static void on_frame(struct peer_link *link, const struct peer_frame *frame)
                         handler->node(handler->context, link->node, frame->body, frame->body_size);
                 } else if (link->state == LINK_NEWCOMER && !link->asked) {
                         link->asked = true;
-                        handler->newcomer(handler->context, cookie, link->host, &link->proof, frame->body, frame->body_size);
+                        handler->newcomer(handler->context, cookie, link->host, &link->proof, frame->body,
+                                          frame->body_size);
                 } else if (link->state == LINK_JOINING) {
                         handler->join_message(handler->context, frame->body, frame->body_size);
                 } else {
@@ -132,7 +137,8 @@ static void on_frame(struct peer_link *link, const struct peer_frame *frame)
                 handler->bye(handler->context, link->node);
                 return;
         case PEER_RUN:
-                if ((link->state != LINK_MEETING && link->state != LINK_UP) || link->version == 1 || !peer_read_run(frame, &run))
+                if ((link->state != LINK_MEETING && link->state != LINK_UP) || link->version == 1 ||
+                    !peer_read_run(frame, &run))
                         break;
                 hub_on_run(link, &run);
                 return;
@@ -145,7 +151,8 @@ static void on_frame(struct peer_link *link, const struct peer_frame *frame)
                 return;
         }
         peer_raft_clear(&hub->raft);
-        peer_hub_complain(hub, "closed a link from %s: malformed or unexpected frame of type %u", link->host[0] ? link->host : "a local socket", (unsigned)frame->type);
+        peer_hub_complain(hub, "closed a link from %s: malformed or unexpected frame of type %u",
+                          link->host[0] ? link->host : "a local socket", (unsigned)frame->type);
         hub_close_link(link, "malformed frame");
 }
 
@@ -154,7 +161,8 @@ bool hub_take_frames(struct peer_hub *hub, uint64_t cookie)
         struct peer_link *link;
 
         while ((link = hub_find_link(hub, cookie))) {
-                size_t size, frame_max = link->state == LINK_UP || link->state == LINK_JOINING ? LIMIT_PEER_FRAME_BYTES : STRANGER_FRAME_BYTES;
+                size_t size, frame_max = link->state == LINK_UP || link->state == LINK_JOINING ? LIMIT_PEER_FRAME_BYTES
+                                                                                               : STRANGER_FRAME_BYTES;
                 const uint8_t *data = stream_unread(&link->stream, &size);
                 struct peer_frame frame;
 
@@ -162,7 +170,9 @@ bool hub_take_frames(struct peer_hub *hub, uint64_t cookie)
                 case PEER_FRAME_INCOMPLETE:
                         return true;
                 case PEER_FRAME_MALFORMED:
-                        peer_hub_complain(hub, "closed a link from %s: a frame longer than allowed, or not of this protocol", link->host);
+                        peer_hub_complain(hub,
+                                          "closed a link from %s: a frame longer than allowed, or not of this protocol",
+                                          link->host);
                         hub_close_link(link, "malformed frame");
                         return false;
                 case PEER_FRAME_READY:

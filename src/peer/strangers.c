@@ -1,6 +1,8 @@
-/* strangers.c - connections of those who have not proved yet that they are members: how many there may be, and who gives way.
+/* strangers.c - connections of those who have not proved yet that they are members: how many there may be, and who
+ * gives way.
  *
- * Anyone who reaches the port can open connections, and begin TLS handshakes, as fast as the network allows. A member must get in all the same. */
+ * Anyone who reaches the port can open connections, and begin TLS handshakes, as fast as the network allows. A member
+ * must get in all the same. */
 #include <arpa/inet.h>
 #include <errno.h>
 #include <stdarg.h>
@@ -24,8 +26,8 @@
 #define HANDSHAKES_PER_TURN 8
 /* The handshake and the hello take less than 3 KiB. */
 #define EARLY_BYTES_MAX 16384
-/* The loop ends a turn only when no socket is ready, so in a flood it would never answer clients. These take some 3 ms, and an answer takes about four
- * turns. */
+/* The loop ends a turn only when no socket is ready, so in a flood it would never answer clients. These take some 3 ms,
+ * and an answer takes about four turns. */
 #define ACCEPTS_PER_TURN 32
 /* No descriptor for another link: until the next attempt. */
 #define STARVED_MS 1000
@@ -113,7 +115,8 @@ static bool are_neighbours(const struct peer_link *link, const struct peer_link 
 {
         bool whole = link->from_member || other->from_member || IN6_IS_ADDR_V4MAPPED(&link->from);
 
-        return !is_own(other) && memcmp(&link->from, &other->from, whole ? sizeof(link->from) : sizeof(link->from) / 2) == 0;
+        return !is_own(other) &&
+               memcmp(&link->from, &other->from, whole ? sizeof(link->from) : sizeof(link->from) / 2) == 0;
 }
 
 /* Others may not take the places that are kept for members. */
@@ -127,8 +130,11 @@ static bool is_worth_least(const struct peer_link *link)
         return link->state == LINK_ACCEPTED || link->state == LINK_REFUSED;
 }
 
-/* Whether there is a place for one more, or another one gives way: the oldest of those who have said nothing, or else the oldest one. */
-static bool find_place(struct peer_link *link, bool (*are_rivals)(const struct peer_link *link, const struct peer_link *other), size_t max, uint64_t patience_ms)
+/* Whether there is a place for one more, or another one gives way: the oldest of those who have said nothing, or else
+ * the oldest one. */
+static bool find_place(struct peer_link *link,
+                       bool (*are_rivals)(const struct peer_link *link, const struct peer_link *other), size_t max,
+                       uint64_t patience_ms)
 {
         struct peer_link *other, *loser = NULL;
         size_t count = 0;
@@ -152,9 +158,10 @@ static bool find_place(struct peer_link *link, bool (*are_rivals)(const struct p
 static bool may_stay(struct peer_link *link)
 {
         if (is_own(link))
-                return find_place(link, are_both_own, STRANGERS_MAX, 0);     /* it says hello at once */
+                return find_place(link, are_both_own, STRANGERS_MAX, 0); /* it says hello at once */
         return find_place(link, are_neighbours, STRANGERS_OF_ADDRESS_MAX, PATIENCE_MS) &&
-               find_place(link, share_places, link->from_member ? STRANGERS_MAX : STRANGERS_MAX - KEPT_MAX, PATIENCE_MS);
+               find_place(link, share_places, link->from_member ? STRANGERS_MAX : STRANGERS_MAX - KEPT_MAX,
+                          PATIENCE_MS);
 }
 
 /* --- accepting --- */
@@ -179,7 +186,9 @@ static void welcome(struct peer_hub *hub, int fd)
         if (may_stay(link))
                 return;
         if (hub->now >= hub->crowded_again) {
-                diag_notice("closed a connection from %s, and will close further ones: too many have not proved to be a node", link->host[0] ? link->host : "somebody");
+                diag_notice(
+                        "closed a connection from %s, and will close further ones: too many have not proved to be a node",
+                        link->host[0] ? link->host : "somebody");
                 hub->crowded_again = hub->now + CROWDED_MS;
         }
         hub_close_link(link, NULL);
@@ -198,7 +207,9 @@ static void on_accept(void *context, uint32_t events)
                         /* The socket stays ready: without a pause the loop would ask for ever. */
                         listen_for(hub, 0);
                         hub->accept_again = hub->now + STARVED_MS;
-                        peer_hub_complain(hub, "cannot accept another node: %s: raise LimitNOFILE, or the system's limits", strerror(-fd));
+                        peer_hub_complain(hub,
+                                          "cannot accept another node: %s: raise LimitNOFILE, or the system's limits",
+                                          strerror(-fd));
                 }
                 if (fd < 0)
                         return;
@@ -215,7 +226,8 @@ int hub_listen(struct peer_hub *hub)
                 int r;
 
                 hub->listener_contexts[i] = (struct listener){ .hub = hub, .fd = hub->sockets.fds[i] };
-                r = loop_add_io(hub->loop, hub->sockets.fds[i], EPOLLIN, on_accept, &hub->listener_contexts[i], &hub->listeners[i]);
+                r = loop_add_io(hub->loop, hub->sockets.fds[i], EPOLLIN, on_accept, &hub->listener_contexts[i],
+                                &hub->listeners[i]);
                 if (r < 0)
                         return r;
         }

@@ -17,7 +17,8 @@
 /* A member is dialled every second. */
 #define WARN_AGAIN_MS 60000
 
-#define NO_TLS "it does not answer with TLS: another program has this address, or something between the two hosts removes the encryption"
+#define NO_TLS \
+        "it does not answer with TLS: another program has this address, or something between the two hosts removes the encryption"
 
 static struct member *member_of(const struct peer_link *link)
 {
@@ -61,7 +62,7 @@ static bool take_wish(struct peer_link *link)
 void hub_begin(struct peer_link *link)
 {
         uid_t uid;
-        bool is_local = owner_of_peer(link->stream.fd, &uid) != OWNER_REMOTE;        /* gone: not accepted yet */
+        bool is_local = owner_of_peer(link->stream.fd, &uid) != OWNER_REMOTE; /* gone: not accepted yet */
 
         if (take_wish(link) || must_encrypt(link, is_local)) {
                 link->state = LINK_SECURING;
@@ -77,7 +78,8 @@ static void distrust(struct peer_link *link, const char *reason)
         struct member *member = member_of(link);
 
         if (member && link->hub->now >= member->warn_again) {
-                diag_explained(DIAG_WARNING, MESSAGE_NOT_LINKED, "not linked to %s at %s: %s", member->name, member->address, reason);
+                diag_explained(DIAG_WARNING, MESSAGE_NOT_LINKED, "not linked to %s at %s: %s", member->name,
+                               member->address, reason);
                 member->warn_again = link->hub->now + WARN_AGAIN_MS;
         }
         hub_close_link(link, reason);
@@ -90,7 +92,8 @@ bool hub_check_key(struct peer_link *link)
         if (!tls_peer(link->stream.tls, &link->proof.key))
                 return true;
         if (memcmp(pin.bytes, link->proof.key.bytes, pin.size) != 0) {
-                /* A member that has lost its disk learns by a whole handshake without a hello that its cluster is alive. */
+                /* A member that has lost its disk learns by a whole handshake without a hello that its cluster is
+                 * alive. */
                 if (link->node != 0)
                         (void)stream_send(&link->stream);
                 distrust(link, PEER_REASON_OTHER_KEY);
@@ -130,10 +133,11 @@ bool hub_dial_encrypted(struct peer_link *link, const char *reason)
         struct peer_hub *hub = link->hub;
         struct member *member = member_of(link);
 
-        if (strcmp(reason, PEER_REASON_PLAIN) != 0 || !link->dialled || link->stream.tls || !hub->key || (!member && hub->join != link))
+        if (strcmp(reason, PEER_REASON_PLAIN) != 0 || !link->dialled || link->stream.tls || !hub->key ||
+            (!member && hub->join != link))
                 return false;
         if (hub->join == link) {
-                hub->join = NULL;            /* the attempt goes on: no report of its end */
+                hub->join = NULL; /* the attempt goes on: no report of its end */
                 hub->join_due = hub->join_wants_tls = true;
         }
         hub_close_link(link, NULL);
@@ -173,5 +177,6 @@ void hub_limit_exposure(struct peer_link *link)
         if (link->state != LINK_UP || hub_link_rank(link) > 0)
                 return;
         best = hub_link_to(link->hub, link->node);
-        link->give_up_ms = MIN(link->give_up_ms, link->hub->now + (best && hub_link_rank(best) > 0 ? REPLACED_MS : EXPOSED_MS));
+        link->give_up_ms =
+                MIN(link->give_up_ms, link->hub->now + (best && hub_link_rank(best) > 0 ? REPLACED_MS : EXPOSED_MS));
 }

@@ -30,7 +30,7 @@ void raft_remember(struct raft *raft, const struct progress *progress)
 
         if (!memory || index <= memory->promise.index)
                 return;
-        (void)raft_log_term(&raft->log, index, &term);       /* it may have left memory */
+        (void)raft_log_term(&raft->log, index, &term); /* it may have left memory */
         memory->promise = (struct raft_acked){ .log_term = MAX(term, memory->promise.log_term), .index = index };
 }
 
@@ -112,8 +112,8 @@ void raft_hear_commit(struct raft *raft, uint64_t commit)
 {
         uint64_t term;
 
-        if (raft->doubts_log && MIN(raft->commit, raft->durable) >= commit && raft_log_term(&raft->log, commit, &term) &&
-            term == raft->hard.term)
+        if (raft->doubts_log && MIN(raft->commit, raft->durable) >= commit &&
+            raft_log_term(&raft->log, commit, &term) && term == raft->hard.term)
                 raft->doubts_log = false;
 }
 

@@ -1,7 +1,7 @@
 /* rollback_guard.h - a voter that was set back to an older copy of its database (P10, P11).
  *
- * Raft is safe only if a voter keeps what it has acknowledged. A voter that has lost a part of it must not help to elect
- * a leader that lacks the same part. It cannot know of the loss by itself, so the others tell it. */
+ * Raft is safe only if a voter keeps what it has acknowledged. A voter that has lost a part of it must not help to
+ * elect a leader that lacks the same part. It cannot know of the loss by itself, so the others tell it. */
 #pragma once
 
 #include <stdbool.h>

@@ -30,8 +30,10 @@ static void find_name(pid_t pid, char name[32])
 
 static bool is_installing(char problem[HEALTH_TEXT_BYTES])
 {
-        /* dpkg and apt lock one of the first two while they work, and unattended-upgrades the last one also in between. */
-        static const char *const files[] = { "/var/lib/dpkg/lock-frontend", "/var/lib/dpkg/lock", "/run/unattended-upgrades.lock" };
+        /* dpkg and apt lock one of the first two while they work, and unattended-upgrades the last one also in
+         * between. */
+        static const char *const files[] = { "/var/lib/dpkg/lock-frontend", "/var/lib/dpkg/lock",
+                                             "/run/unattended-upgrades.lock" };
         char name[32];
 
         for (size_t i = 0; i < ARRAY_SIZE(files); i++) {
@@ -41,7 +43,8 @@ static bool is_installing(char problem[HEALTH_TEXT_BYTES])
                 if (fd < 0 || fcntl(fd, F_GETLK, &lock) < 0 || lock.l_type == F_UNLCK)
                         continue;
                 find_name(lock.l_pid, name);
-                (void)snprintf(problem, HEALTH_TEXT_BYTES, "waits until %s (PID %d) has installed packages", *name ? name : "a process", (int)lock.l_pid);
+                (void)snprintf(problem, HEALTH_TEXT_BYTES, "waits until %s (PID %d) has installed packages",
+                               *name ? name : "a process", (int)lock.l_pid);
                 return true;
         }
         return false;
@@ -51,11 +54,18 @@ static bool is_installing(char problem[HEALTH_TEXT_BYTES])
 static bool is_inhibited(char problem[HEALTH_TEXT_BYTES])
 {
         char what[CHILD_LINE_BYTES];
-        static const char *const words[] = { "busctl", "get-property", "org.freedesktop.login1", "/org/freedesktop/login1", "org.freedesktop.login1.Manager", "BlockInhibited", NULL };
+        static const char *const words[] = { "busctl",
+                                             "get-property",
+                                             "org.freedesktop.login1",
+                                             "/org/freedesktop/login1",
+                                             "org.freedesktop.login1.Manager",
+                                             "BlockInhibited",
+                                             NULL };
 
         if (child_run(words, LIMIT_MS, what) != 0 || !strstr(what, "shutdown"))
                 return false;
-        (void)snprintf(problem, HEALTH_TEXT_BYTES, "waits for a program that inhibits the shutdown: see systemd-inhibit --list");
+        (void)snprintf(problem, HEALTH_TEXT_BYTES,
+                       "waits for a program that inhibits the shutdown: see systemd-inhibit --list");
         return true;
 }
 
@@ -74,12 +84,22 @@ static bool is_running(char problem[HEALTH_TEXT_BYTES])
         if (r == 0)
                 return true;
         if (r == -ETIMEDOUT) {
-                (void)child_run((const char *const[]){ "sh", "-c", "systemctl list-jobs --no-legend | awk '$4 == \"running\" { print $2 }'", NULL }, LIMIT_MS, unit);
-                (void)snprintf(problem, HEALTH_TEXT_BYTES, "the boot is not complete%s%.200s", *unit ? ": it waits for " : "", unit);
+                (void)child_run(
+                        (const char *const[]){ "sh", "-c",
+                                               "systemctl list-jobs --no-legend | awk '$4 == \"running\" { print $2 }'",
+                                               NULL },
+                        LIMIT_MS, unit);
+                (void)snprintf(problem, HEALTH_TEXT_BYTES, "the boot is not complete%s%.200s",
+                               *unit ? ": it waits for " : "", unit);
                 return false;
         }
-        (void)child_run((const char *const[]){ "sh", "-c", "systemctl list-units --state=failed --plain --no-legend | awk '{ print $1 }'", NULL }, LIMIT_MS, unit);
-        (void)snprintf(problem, HEALTH_TEXT_BYTES, "systemd is %.40s%s%.180s", *state ? state : "silent", *unit ? ": failed " : "", unit);
+        (void)child_run(
+                (const char *const[]){ "sh", "-c",
+                                       "systemctl list-units --state=failed --plain --no-legend | awk '{ print $1 }'",
+                                       NULL },
+                LIMIT_MS, unit);
+        (void)snprintf(problem, HEALTH_TEXT_BYTES, "systemd is %.40s%s%.180s", *state ? state : "silent",
+                       *unit ? ": failed " : "", unit);
         return false;
 }
 
@@ -100,14 +120,17 @@ static bool succeeds(const char *directory, const char *name, char problem[HEALT
 
         (void)snprintf(path, sizeof(path), "%s/%s", directory, name);
         if (access(path, X_OK) < 0 && errno == EACCES)
-                return true;                 /* without the permission to run, it is no check. A link to nowhere is one that fails */
+                return true; /* without the permission to run, it is no check. A link to nowhere is one that fails */
         r = child_run((const char *const[]){ path, NULL }, LIMIT_MS, last);
         if (r == -ETIMEDOUT)
-                (void)snprintf(problem, HEALTH_TEXT_BYTES, "the check %.64s did not end within %d s", name, LIMIT_MS / 1000);
+                (void)snprintf(problem, HEALTH_TEXT_BYTES, "the check %.64s did not end within %d s", name,
+                               LIMIT_MS / 1000);
         else if (r < 0)
-                (void)snprintf(problem, HEALTH_TEXT_BYTES, "the check %.64s does not run: %s", name, r == -ECANCELED ? "a signal ended it" : strerror(-r));
+                (void)snprintf(problem, HEALTH_TEXT_BYTES, "the check %.64s does not run: %s", name,
+                               r == -ECANCELED ? "a signal ended it" : strerror(-r));
         else if (r > 0)
-                (void)snprintf(problem, HEALTH_TEXT_BYTES, "the check %.64s failed: %.160s", name, *last ? last : "it says nothing");
+                (void)snprintf(problem, HEALTH_TEXT_BYTES, "the check %.64s failed: %.160s", name,
+                               *last ? last : "it says nothing");
         return r == 0;
 }
 

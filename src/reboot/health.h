@@ -5,7 +5,7 @@
 
 #include <stdbool.h>
 
-#define HEALTH_TEXT_BYTES 256                /* as long as a note of a lock */
+#define HEALTH_TEXT_BYTES 256 /* as long as a note of a lock */
 
 /* No process installs packages or inhibits the shutdown (systemd-inhibit(1)). */
 bool reboot_is_quiet(char problem[HEALTH_TEXT_BYTES]);

@@ -20,10 +20,11 @@ static const char help[] =
         "       dlock-reboot --check-config\n"
         "\n"
         "now             reboot this host as soon as it is its turn\n"
-        "--check-config  read " SETTINGS_FILE ", and say what is wrong in it\n"
+        "--check-config  read " SETTINGS_FILE
+        ", and say what is wrong in it\n"
         "\n"
-        "The hosts of a dlock cluster reboot one at a time. Hosts with the file\n"
-        TURNS_REQUIRED " do so by themselves.\n"
+        "The hosts of a dlock cluster reboot one at a time. Hosts with the file\n" TURNS_REQUIRED
+        " do so by themselves.\n"
         "\"dlockctl show reboot\" shows whose turn it is. See dlock-reboot(7).\n";
 
 static int fail(const char *text)
@@ -45,20 +46,25 @@ static int ask_for_reboot(const struct settings *settings)
                 return EXIT_FAILURE;
         }
         (void)close(fd);
-        if (system("systemctl start --no-block dlock-reboot.service") != 0) {        /* NOLINT(cert-env33-c): a fixed command */
+        /* NOLINT(cert-env33-c): a fixed command */
+        if (system("systemctl start --no-block dlock-reboot.service") != 0) {
                 (void)unlink(TURNS_NOW);
                 return fail("dlock-reboot.service does not start");
         }
         if (settings->has_window)
-                (void)printf("This host reboots when it is its turn, between %02u:%02u and %02u:%02u.\n", settings->window_begin / 60, settings->window_begin % 60,
-                             settings->window_end / 60, settings->window_end % 60);
+                (void)printf("This host reboots when it is its turn, between %02u:%02u and %02u:%02u.\n",
+                             settings->window_begin / 60, settings->window_begin % 60, settings->window_end / 60,
+                             settings->window_end % 60);
         else
                 (void)printf("This host reboots when it is its turn.\n");
-        (void)printf("\"dlockctl show %s\" shows the turns, and \"systemctl status dlock-reboot\" what this host waits for.\n", settings->lock);
+        (void)printf(
+                "\"dlockctl show %s\" shows the turns, and \"systemctl status dlock-reboot\" what this host waits for.\n",
+                settings->lock);
         return EXIT_SUCCESS;
 }
 
-/* systemd would start this program again and again, and log it each time. So it says once what is wrong, and waits until it is repaired. */
+/* systemd would start this program again and again, and log it each time. So it says once what is wrong, and waits
+ * until it is repaired. */
 static void serve(void)
 {
         char error[SETTINGS_ERROR_BYTES], said[SETTINGS_ERROR_BYTES] = "";

@@ -31,16 +31,19 @@ static bool is_own_address(const struct addrinfo *address)
         struct sockaddr_storage from;
         socklen_t size = sizeof(from);
 
-        return fd >= 0 && connect(fd, address->ai_addr, address->ai_addrlen) == 0 && getsockname(fd, (struct sockaddr *)&from, &size) == 0 &&
-               getnameinfo((struct sockaddr *)&from, size, from_text, sizeof(from_text), NULL, 0, NI_NUMERICHOST) == 0 &&
-               getnameinfo(address->ai_addr, address->ai_addrlen, to_text, sizeof(to_text), NULL, 0, NI_NUMERICHOST) == 0 &&
+        return fd >= 0 && connect(fd, address->ai_addr, address->ai_addrlen) == 0 &&
+               getsockname(fd, (struct sockaddr *)&from, &size) == 0 &&
+               getnameinfo((struct sockaddr *)&from, size, from_text, sizeof(from_text), NULL, 0, NI_NUMERICHOST) ==
+                       0 &&
+               getnameinfo(address->ai_addr, address->ai_addrlen, to_text, sizeof(to_text), NULL, 0, NI_NUMERICHOST) ==
+                       0 &&
                (strcmp(from_text, to_text) == 0 || strcmp(from_text, "127.0.0.1") == 0);
 }
 
 enum place {
         ELSEWHERE,
         HERE,
-        UNKNOWN                              /* the name in its address cannot be resolved */
+        UNKNOWN /* the name in its address cannot be resolved */
 };
 
 static enum place find_node(const struct member *member)
@@ -119,7 +122,8 @@ static bool is_linked(char problem[HEALTH_TEXT_BYTES])
 
                 if (!member->voter || member->linked || find_node(member) != HERE)
                         continue;
-                (void)snprintf(problem, HEALTH_TEXT_BYTES, "the dlock node %.64s of this host is not connected to the others", member->name);
+                (void)snprintf(problem, HEALTH_TEXT_BYTES,
+                               "the dlock node %.64s of this host is not connected to the others", member->name);
                 return false;
         }
         return members != NULL;
@@ -160,7 +164,9 @@ bool reboot_is_spared(unsigned others, char problem[HEALTH_TEXT_BYTES])
                 left += member->voter && member->linked && place != HERE;
                 /* If no node of this host serves clients, this one may be its witness. */
                 if (member->voter && place == UNKNOWN && !members->has_links) {
-                        (void)snprintf(problem, HEALTH_TEXT_BYTES, "the dlock node %.64s may be on this host: cannot resolve its address %.100s", member->name, member->address);
+                        (void)snprintf(problem, HEALTH_TEXT_BYTES,
+                                       "the dlock node %.64s may be on this host: cannot resolve its address %.100s",
+                                       member->name, member->address);
                         return false;
                 }
         }
@@ -169,6 +175,7 @@ bool reboot_is_spared(unsigned others, char problem[HEALTH_TEXT_BYTES])
         left -= left < others ? left : others;
         if (here == 0 || is_majority(left, voters))
                 return true;
-        (void)snprintf(problem, HEALTH_TEXT_BYTES, "without this host, the cluster has no majority: %u of %u voting nodes are left", left, voters);
+        (void)snprintf(problem, HEALTH_TEXT_BYTES,
+                       "without this host, the cluster has no majority: %u of %u voting nodes are left", left, voters);
         return false;
 }

@@ -7,7 +7,8 @@
 
 #include "health.h"
 
-/* The nodes of this host have the newest state, whichever servers client.ini names. lock: any name, which is read. Waits for a while. */
+/* The nodes of this host have the newest state, whichever servers client.ini names. lock: any name, which is read.
+ * Waits for a while. */
 bool reboot_has_caught_up(const char *lock, char problem[HEALTH_TEXT_BYTES]);
 /* Without the nodes of this host, and of others that may go down at any moment, the cluster still has a majority. */
 bool reboot_is_spared(unsigned others, char problem[HEALTH_TEXT_BYTES]);

@@ -5,10 +5,10 @@
 #include <stdint.h>
 
 struct record {
-        uint64_t token;                      /* of its last turn */
-        uint64_t time;                       /* of the last reboot, in seconds of the wall clock */
-        unsigned in_a_row;                   /* reboots since the last boot that ended without a need for another one */
-        unsigned lately;                     /* reboots, each of which was needed within an hour of the one before */
+        uint64_t token;    /* of its last turn */
+        uint64_t time;     /* of the last reboot, in seconds of the wall clock */
+        unsigned in_a_row; /* reboots since the last boot that ended without a need for another one */
+        unsigned lately;   /* reboots, each of which was needed within an hour of the one before */
 };
 
 /* A missing or damaged file gives zeros. */

@@ -17,7 +17,8 @@ static bool take_minute(const char **text, unsigned *ret_minute)
 
         if (strspn(digits, "0123456789") != 2 || digits[2] != ':' || strspn(digits + 3, "0123456789") != 2)
                 return false;
-        *ret_minute = (unsigned)((digits[0] - '0') * 10 + digits[1] - '0') * 60 + (unsigned)((digits[3] - '0') * 10 + digits[4] - '0');
+        *ret_minute = (unsigned)((digits[0] - '0') * 10 + digits[1] - '0') * 60 +
+                      (unsigned)((digits[3] - '0') * 10 + digits[4] - '0');
         *text += 5;
         return digits[3] < '6' && *ret_minute < MINUTES_OF_DAY;
 }

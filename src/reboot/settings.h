@@ -7,11 +7,12 @@
 #define SETTINGS_ERROR_BYTES 512
 
 struct settings {
-        char lock[256];                      /* lock */
-        uint32_t hosts;                      /* hosts: as many may be down at a time */
+        char lock[256]; /* lock */
+        uint32_t hosts; /* hosts: as many may be down at a time */
         bool has_window;
-        unsigned window_begin, window_end;   /* window: minutes of the day, local time. The end may be before the begin, which means the next day */
-        uint64_t patience_ms;                /* patience: a host that is away for longer stops the others */
+        /* window: minutes of the day, local time. The end may be before the begin, which means the next day */
+        unsigned window_begin, window_end;
+        uint64_t patience_ms; /* patience: a host that is away for longer stops the others */
 };
 
 /* Missing keys have their defaults, and so has a missing file. 0, or -errno with one line for people in error. */

@@ -56,14 +56,16 @@
 struct turns {
         const struct settings *settings;
         struct dlock *dlock;
-        char client[DLOCK_CLIENT_MAX + 1];   /* under which it asks */
-        char keys[KEYS_MAX][DLOCK_CLIENT_MAX + 1];   /* client ids by the keys of its nodes */
+        char client[DLOCK_CLIENT_MAX + 1];         /* under which it asks */
+        char keys[KEYS_MAX][DLOCK_CLIENT_MAX + 1]; /* client ids by the keys of its nodes */
         size_t key_count;
-        char machine[DLOCK_CLIENT_MAX + 1];  /* client id by the machine id, for hosts without nodes and of version 1.0.0 */
+        /* client id by the machine id, for hosts without nodes and of version 1.0.0 */
+        char machine[DLOCK_CLIENT_MAX + 1];
         char host[HOST_NAME_MAX + 1];
         struct record record;
-        char said[REASON_BYTES];             /* the last reason to wait, which is logged once */
-        char problem[HEALTH_TEXT_BYTES];     /* why this host was not healthy after its reboot; "": it was, or has not looked yet */
+        char said[REASON_BYTES]; /* the last reason to wait, which is logged once */
+        /* why this host was not healthy after its reboot; "": it was, or has not looked yet */
+        char problem[HEALTH_TEXT_BYTES];
         uint64_t jobs_since_ms, jobs_seen_ms; /* when a job first and last kept this host from rebooting; 0: never */
 };
 
@@ -103,7 +105,8 @@ static bool has_answer(struct turns *turns, int r, const struct dlock_answer *an
         if (r == 0 && DLOCK_IS_FORBIDDEN(answer))
                 (void)snprintf(reason, sizeof(reason), "%.40s: refused: %.200s", answer->lock, answer->reason);
         else
-                (void)snprintf(reason, sizeof(reason), "dlock does not answer: %.200s", r < 0 ? dlock_get_error(turns->dlock) : answer->reason);
+                (void)snprintf(reason, sizeof(reason), "dlock does not answer: %.200s",
+                               r < 0 ? dlock_get_error(turns->dlock) : answer->reason);
         say(turns, reason);
         return false;
 }
@@ -111,11 +114,11 @@ static bool has_answer(struct turns *turns, int r, const struct dlock_answer *an
 /* --- the lock --- */
 
 struct holds {
-        uint64_t own;                        /* token; 0: none */
-        char client[DLOCK_CLIENT_MAX + 1];   /* which has it */
-        unsigned before;                     /* hosts that got their turn before this one. Some may still be up */
-        char twin[REASON_BYTES];             /* about the turn of another host with this machine id or this name */
-        char late[REASON_BYTES];             /* about a host that is away for too long */
+        uint64_t own;                      /* token; 0: none */
+        char client[DLOCK_CLIENT_MAX + 1]; /* which has it */
+        unsigned before;                   /* hosts that got their turn before this one. Some may still be up */
+        char twin[REASON_BYTES];           /* about the turn of another host with this machine id or this name */
+        char late[REASON_BYTES];           /* about a host that is away for too long */
 };
 
 static bool has_this_machine_id(const struct turns *turns, const struct dlock_row *row)
@@ -141,7 +144,7 @@ static bool is_of_a_host(const struct dlock_row *row)
 }
 
 enum node_state {
-        NODE_UNKNOWN,                        /* the client id has no key, or no node answers */
+        NODE_UNKNOWN, /* the client id has no key, or no node answers */
         NODE_REMOVED,
         NODE_AWAY,
         NODE_LINKED
@@ -182,8 +185,10 @@ static struct other describe_other(const struct turns *turns, const struct dlock
 /* Nobody waits for a host that is no member any more. False: this host may not break locks, or the turn is over. */
 static bool end_turn_of(struct turns *turns, const struct other *other)
 {
-        struct dlock_request request = { .operation = DLOCK_OP_BREAK, .lock = turns->settings->lock,
-                                         .token = other->token, .note = "its node was removed from the cluster" };
+        struct dlock_request request = { .operation = DLOCK_OP_BREAK,
+                                         .lock = turns->settings->lock,
+                                         .token = other->token,
+                                         .note = "its node was removed from the cluster" };
         struct dlock_answer answer;
 
         if (dlock_ask(turns->dlock, &request, &answer) < 0 || answer.outcome != DLOCK_YES)
@@ -247,7 +252,8 @@ static bool find_holds(struct turns *turns, struct holds *ret_holds)
         return true;
 }
 
-/* A host that goes down while it waits may be up again before the nodes notice, and still get its turn. False: no answer. */
+/* A host that goes down while it waits may be up again before the nodes notice, and still get its turn. False: no
+ * answer. */
 static bool find_last_wait(struct turns *turns, bool *ret_waits)
 {
         struct dlock_request request = { .operation = DLOCK_OP_QUEUE, .lock = turns->settings->lock, .consistent = 1 };
@@ -261,16 +267,22 @@ static bool find_last_wait(struct turns *turns, bool *ret_waits)
         return true;
 }
 
-/* With several hosts at a time, one that is not well again asks for the whole lock (tell_others): others wait then. False: no answer. */
+/* With several hosts at a time, one that is not well again asks for the whole lock (tell_others): others wait then.
+ * False: no answer. */
 static bool find_complaint(struct turns *turns, char complaint[HEALTH_TEXT_BYTES])
 {
         struct dlock_answer answer;
 
-        if (!has_answer(turns, dlock_ask(turns->dlock, &(struct dlock_request){ .operation = DLOCK_OP_QUEUE, .lock = turns->settings->lock }, &answer), &answer))
+        if (!has_answer(turns,
+                        dlock_ask(turns->dlock,
+                                  &(struct dlock_request){ .operation = DLOCK_OP_QUEUE, .lock = turns->settings->lock },
+                                  &answer),
+                        &answer))
                 return false;
         for (size_t i = 0; turns->settings->hosts > 1 && i < answer.count; i++)
                 if (answer.rows[i].slots == 0 && is_of_a_host(&answer.rows[i]))
-                        (void)snprintf(complaint, HEALTH_TEXT_BYTES, "%.64s is not healthy: %.160s", answer.rows[i].host, answer.rows[i].note);
+                        (void)snprintf(complaint, HEALTH_TEXT_BYTES, "%.64s is not healthy: %.160s",
+                                       answer.rows[i].host, answer.rows[i].note);
         return true;
 }
 
@@ -303,8 +315,9 @@ static bool window_is_open(const struct settings *settings)
         time_t now = time(NULL);
         struct tm local;
 
-        tzset();                             /* the host may be in another time zone since this process began */
-        return localtime_r(&now, &local) && reboot_window_is_open(settings, (unsigned)(local.tm_hour * 60 + local.tm_min));
+        tzset(); /* the host may be in another time zone since this process began */
+        return localtime_r(&now, &local) &&
+               reboot_window_is_open(settings, (unsigned)(local.tm_hour * 60 + local.tm_min));
 }
 
 static bool is_well(const struct turns *turns, char problem[HEALTH_TEXT_BYTES])
@@ -317,7 +330,8 @@ static bool may_begin(const struct settings *settings, char reason[HEALTH_TEXT_B
 {
         if (window_is_open(settings))
                 return reboot_is_quiet(reason);
-        (void)snprintf(reason, HEALTH_TEXT_BYTES, "waits for %02u:%02u", settings->window_begin / 60, settings->window_begin % 60);
+        (void)snprintf(reason, HEALTH_TEXT_BYTES, "waits for %02u:%02u", settings->window_begin / 60,
+                       settings->window_begin % 60);
         return false;
 }
 
@@ -334,8 +348,10 @@ static bool is_futile(const struct turns *turns, char reason[REASON_BYTES])
 
         if (count > 0)
                 (void)snprintf(reason, REASON_BYTES,
-                               "stops rebooting: " TURNS_REQUIRED " is back after %u reboots in a row. Find what "
-                               "creates it, and remove it; \"dlock-reboot now\" reboots all the same", count);
+                               "stops rebooting: " TURNS_REQUIRED
+                               " is back after %u reboots in a row. Find what "
+                               "creates it, and remove it; \"dlock-reboot now\" reboots all the same",
+                               count);
         return count > 0;
 }
 
@@ -354,7 +370,8 @@ static void note_job(const struct job *job, void *data)
                 (void)strcpy(running->job, job->name);
 }
 
-/* The patience begins anew only after as long a time without jobs. Otherwise frequent jobs could prevent all reboots. */
+/* The patience begins anew only after as long a time without jobs. Otherwise frequent jobs could prevent all
+ * reboots. */
 static void wait_for_jobs(struct turns *turns, char reason[REASON_BYTES])
 {
         struct running running = { .host = turns->host };
@@ -391,7 +408,7 @@ static void find_obstacle(struct turns *turns, uint64_t token, char reason[REASO
         else if (holds.own != token)
                 (void)snprintf(reason, HEALTH_TEXT_BYTES, "the turn of this host was taken away");
         else if (!*reason && (has_to_queue(turns->settings, &holds) || reboot_is_spared(holds.before, reason)))
-                (void)may_begin(turns->settings, reason);    /* all this may have taken minutes */
+                (void)may_begin(turns->settings, reason); /* all this may have taken minutes */
         if (!*reason)
                 wait_for_jobs(turns, reason);
 }
@@ -422,12 +439,16 @@ static void wait_for_rule(struct turns *turns)
         while (is_needed() && dlock_ask(turns->dlock, &request, &answer) == 0 && DLOCK_IS_FORBIDDEN(&answer));
 }
 
-/* Waits in the queue, and looks after the hosts in front meanwhile. 0: there was no grant, and it is time to try again. */
+/* Waits in the queue, and looks after the hosts in front meanwhile. 0: there was no grant, and it is time to try
+ * again. */
 static uint64_t wait_for_turn(struct turns *turns)
 {
         char note[HEALTH_TEXT_BYTES];
-        struct dlock_request request = { .operation = DLOCK_OP_PREEMPT, .lock = turns->settings->lock, .note = note,
-                                         .slots = turns->settings->hosts, .wait_ms = DLOCK_WAIT_FOREVER };
+        struct dlock_request request = { .operation = DLOCK_OP_PREEMPT,
+                                         .lock = turns->settings->lock,
+                                         .note = note,
+                                         .slots = turns->settings->hosts,
+                                         .wait_ms = DLOCK_WAIT_FOREVER };
         struct dlock_answer answer = { .outcome = DLOCK_UNKNOWN };
         struct holds holds;
         int64_t id;
@@ -470,7 +491,7 @@ static void reboot_now(struct turns *turns)
                 return;
         }
         say(turns, "reboots now");
-        if (system("systemctl reboot") == 0)         /* NOLINT(cert-env33-c): a fixed command */
+        if (system("systemctl reboot") == 0) /* NOLINT(cert-env33-c): a fixed command */
                 for (;;)
                         (void)pause();
         (void)record_save(&turns->record);
@@ -488,7 +509,8 @@ static void try_reboot(struct turns *turns, uint64_t token)
                 if (token == 0)
                         return;
                 (void)sleep(LOSS_S);
-                find_obstacle(turns, token, reason); /* the wait may have been long, and the last host may have been lost just now */
+                /* the wait may have been long, and the last host may have been lost just now */
+                find_obstacle(turns, token, reason);
         }
         if (!*reason && is_needed()) {
                 if (mark_granted() == 0)
@@ -506,12 +528,17 @@ static void try_reboot(struct turns *turns, uint64_t token)
 
 /* --- after the reboot --- */
 
-/* Says why in the queue, where "dlockctl show" lists it. An exclusive request also keeps hosts behind it from sharing the lock. Returns after
- * a while. False: the own hold is gone, because an operator took it away. */
+/* Says why in the queue, where "dlockctl show" lists it. An exclusive request also keeps hosts behind it from sharing
+ * the lock. Returns after a while. False: the own hold is gone, because an operator took it away. */
 static bool tell_others(struct turns *turns, const char *problem)
 {
         struct dlock_answer answer;
-        int r = dlock_ask(turns->dlock, &(struct dlock_request){ .operation = DLOCK_OP_PREEMPT, .lock = turns->settings->lock, .wait_ms = COMPLAINT_S * 1000, .note = problem }, &answer);
+        int r = dlock_ask(turns->dlock,
+                          &(struct dlock_request){ .operation = DLOCK_OP_PREEMPT,
+                                                   .lock = turns->settings->lock,
+                                                   .wait_ms = COMPLAINT_S * 1000,
+                                                   .note = problem },
+                          &answer);
 
         if (!has_answer(turns, r, &answer))
                 (void)sleep(PAUSE_S);
@@ -534,7 +561,8 @@ static void *complain(void *context)
         return NULL;
 }
 
-/* The checks can take minutes, and others must not reboot meanwhile. So a thread complains until they have ended. Only it uses the handle then. */
+/* The checks can take minutes, and others must not reboot meanwhile. So a thread complains until they have ended. Only
+ * it uses the handle then. */
 static bool is_well_again(struct turns *turns, char problem[HEALTH_TEXT_BYTES])
 {
         struct complaint complaint = { .turns = turns };
@@ -588,10 +616,12 @@ static void find_name_and_keys(struct turns *turns)
         char key[DIGEST_TEXT_BYTES];
 
         (void)gethostname(turns->host, sizeof(turns->host));
-        (void)unsetenv("STATE_DIRECTORY");   /* it is of this service, and would count as that of each node */
+        (void)unsetenv("STATE_DIRECTORY"); /* it is of this service, and would count as that of each node */
         turns->key_count = 0;
-        for (unsigned number = 0; turns->key_count < KEYS_MAX && host_next_key(CONFIG_DIRECTORY, &number, key); number++)
-                (void)snprintf(turns->keys[turns->key_count++], sizeof(turns->keys[0]), CLIENT_NODE "%.*s", CLIENT_DIGITS, key);
+        for (unsigned number = 0; turns->key_count < KEYS_MAX && host_next_key(CONFIG_DIRECTORY, &number, key);
+             number++)
+                (void)snprintf(turns->keys[turns->key_count++], sizeof(turns->keys[0]), CLIENT_NODE "%.*s",
+                               CLIENT_DIGITS, key);
 }
 
 static int open_client(struct turns *turns, const char *client, char error[SETTINGS_ERROR_BYTES])
@@ -663,7 +693,7 @@ int reboot_take_turns(const struct settings *settings, char error[SETTINGS_ERROR
                 else if (is_needed())
                         try_reboot(&turns, holds.own);
                 else if (holds.own != 0)
-                        release(&turns, holds.own);  /* nobody wants the reboot any more */
+                        release(&turns, holds.own); /* nobody wants the reboot any more */
                 else if (*holds.late || *holds.twin)
                         wait_for_change(&turns, *holds.late ? holds.late : holds.twin);
                 else

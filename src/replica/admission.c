@@ -12,12 +12,14 @@ static bool has_heard_entry(const struct replica *replica)
 {
         const struct raft_entry *entry = raft_entry_at(replica->raft, replica->heard_members->index);
 
-        return entry && entry->size == replica->heard_body.size && memcmp(entry->body, replica->heard_body.data, entry->size) == 0;
+        return entry && entry->size == replica->heard_body.size &&
+               memcmp(entry->body, replica->heard_body.data, entry->size) == 0;
 }
 
 static bool goes_by_hearsay(const struct replica *replica)
 {
-        return replica->heard_members && replica->heard_members->index > raft_commit(replica->raft) && !has_heard_entry(replica);
+        return replica->heard_members && replica->heard_members->index > raft_commit(replica->raft) &&
+               !has_heard_entry(replica);
 }
 
 const struct raft_configuration *replica_members(const struct replica *replica)
@@ -100,7 +102,8 @@ static enum replica_verdict judge_stranger(const struct replica *replica, uint64
 
         if (node <= known)
                 return REPLICA_GONE;
-        return members->level < LEVEL_KEYS || proof->is_local || is_vouched_for(replica, proof) ? REPLICA_LINK : REPLICA_NOT_YET;
+        return members->level < LEVEL_KEYS || proof->is_local || is_vouched_for(replica, proof) ? REPLICA_LINK
+                                                                                                : REPLICA_NOT_YET;
 }
 
 /* K1 */
@@ -113,17 +116,20 @@ static enum replica_verdict judge_key(const struct raft_member *member, const st
         return digest_equal(&member->key, &proof->key) ? REPLICA_LINK : REPLICA_OTHER_KEY;
 }
 
-enum replica_verdict replica_judge(const struct replica *replica, uint64_t node, struct id128 incarnation, unsigned level, const struct link_proof *proof)
+enum replica_verdict replica_judge(const struct replica *replica, uint64_t node, struct id128 incarnation,
+                                   unsigned level, const struct link_proof *proof)
 {
         const struct raft_configuration *members = replica_members(replica);
-        const struct raft_member *member = replica_find_member(replica, node), *self = replica_find_member(replica, raft_id(replica->raft));
+        const struct raft_member *member = replica_find_member(replica, node),
+                                 *self = replica_find_member(replica, raft_id(replica->raft));
 
         if (raft_id(replica->raft) == 0 || members->count == 0)
-                return REPLICA_LINK;         /* it knows nobody yet */
+                return REPLICA_LINK; /* it knows nobody yet */
         if (level < members->level)
                 return REPLICA_OUTDATED;
-        if (node == 0)                       /* it may ask to join */
-                return members->level >= LEVEL_KEYS && !proof->is_local && digest_is_null(&proof->key) ? REPLICA_PLAIN : REPLICA_LINK;
+        if (node == 0) /* it may ask to join */
+                return members->level >= LEVEL_KEYS && !proof->is_local && digest_is_null(&proof->key) ? REPLICA_PLAIN
+                                                                                                       : REPLICA_LINK;
         if (!member)
                 return judge_stranger(replica, node, proof);
         if (!id128_equal(member->incarnation, incarnation))
@@ -138,7 +144,7 @@ enum replica_verdict replica_judge(const struct replica *replica, uint64_t node,
 void replica_key_message(struct replica *replica, uint64_t node, const struct digest *key)
 {
         if (raft_role(replica->raft) == RAFT_LEADER)
-                (void)raft_set_key(replica->raft, node, key);        /* not now: the member says it again */
+                (void)raft_set_key(replica->raft, node, key); /* not now: the member says it again */
 }
 
 /* Until the configuration has it. */
@@ -147,12 +153,13 @@ void replica_tell_key(struct replica *replica)
         const struct raft_configuration *configuration = raft_configuration(replica->raft);
         const struct raft_member *self = raft_configuration_find(configuration, raft_id(replica->raft));
 
-        if (configuration->level < LEVEL_KEYS || !self || !digest_is_null(&self->key) || digest_is_null(&replica->settings.key) || replica->leader == 0 ||
-            replica->now < replica->key_next)
+        if (configuration->level < LEVEL_KEYS || !self || !digest_is_null(&self->key) ||
+            digest_is_null(&replica->settings.key) || replica->leader == 0 || replica->now < replica->key_next)
                 return;
         replica->key_next = replica->now + REPLICA_REPEAT_MS;
         if (replica->leader == self->id)
                 replica_key_message(replica, self->id, &replica->settings.key);
         else
-                replica_send(replica, replica->leader, &(struct node_message){ .kind = NODE_KEY, .key = replica->settings.key });
+                replica_send(replica, replica->leader,
+                             &(struct node_message){ .kind = NODE_KEY, .key = replica->settings.key });
 }

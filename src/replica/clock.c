@@ -6,15 +6,15 @@
 #include "base/cleanup.h"
 #include "replica/internal.h"
 
-/* A restart continues cluster time from the last entry. So a leader that has nothing to do appends an empty one after this time. While a new
- * cluster grants nothing, it does so sooner, because that wait would begin again. */
+/* A restart continues cluster time from the last entry. So a leader that has nothing to do appends an empty one after
+ * this time. While a new cluster grants nothing, it does so sooner, because that wait would begin again. */
 #define IDLE_ENTRY_MS (10 * 60 * 1000)
 #define QUIET_ENTRY_MS 10000
 
-/* The row of the table "promise" in which a node keeps when the cluster was born, by its own wall clock. Its label is the id of the node, because
- * snapshots bring the row of their sender. */
+/* The row of the table "promise" in which a node keeps when the cluster was born, by its own wall clock. Its label is
+ * the id of the node, because snapshots bring the row of their sender. */
 #define BORN_KEY "born"
-#define BORN_BODY "\1"                       /* a format; the number of the record says it all */
+#define BORN_BODY "\1" /* a format; the number of the record says it all */
 /* It is written again when it differs by so much: somebody has set the clock. */
 #define BORN_DIFFERS_MS 1000
 
@@ -23,7 +23,8 @@ void replica_keep_time(struct replica *replica)
         uint64_t now = replica_cluster_ms(replica);
         uint64_t most = now < lock_table_quiet_until(replica->table) ? QUIET_ENTRY_MS : IDLE_ENTRY_MS;
 
-        if (replica_may_decide(replica) && replica->applied == raft_last(replica->raft) && now - replica->applied_cluster_ms >= most)
+        if (replica_may_decide(replica) && replica->applied == raft_last(replica->raft) &&
+            now - replica->applied_cluster_ms >= most)
                 (void)raft_propose(replica->raft, RAFT_ENTRY_NOOP, NULL, 0);
 }
 
@@ -72,10 +73,16 @@ bool replica_write_born(struct replica *replica, struct raft_record *ret_record)
         struct age *age = &replica->age;
         uint64_t differs = MAX(age->born_ms, age->written_ms) - MIN(age->born_ms, age->written_ms);
 
-        if (age->at_ms == 0 || differs < BORN_DIFFERS_MS || raft_configuration_at(replica->raft, replica->applied)->level < LEVEL_AGE)
+        if (age->at_ms == 0 || differs < BORN_DIFFERS_MS ||
+            raft_configuration_at(replica->raft, replica->applied)->level < LEVEL_AGE)
                 return false;
         age->written_ms = age->born_ms;
         (void)snprintf(age->node, sizeof(age->node), "%" PRIu64, raft_id(replica->raft));
-        *ret_record = (struct raft_record){ .table = RAFT_TABLE_PROMISE, .key = BORN_KEY, .label = age->node, .number = age->born_ms, .body = (const uint8_t *)BORN_BODY, .body_size = 1 };
+        *ret_record = (struct raft_record){ .table = RAFT_TABLE_PROMISE,
+                                            .key = BORN_KEY,
+                                            .label = age->node,
+                                            .number = age->born_ms,
+                                            .body = (const uint8_t *)BORN_BODY,
+                                            .body_size = 1 };
         return true;
 }

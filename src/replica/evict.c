@@ -1,10 +1,12 @@
 /* evict.c - a leader ends all that one user has, since an operator wants it.
  *
- * It goes through sessions, waiters, locks and periods, a part of them in each turn, and proposes an entry for each that is the user's. What the
- * user takes after the beginning stays. The next leader knows nothing of it, so that it has to be asked again.
+ * It goes through sessions, waiters, locks and periods, a part of them in each turn, and proposes an entry for each
+ * that is the user's. What the user takes after the beginning stays. The next leader knows nothing of it, so that it
+ * has to be asked again.
  *
- * Each stage begins when every entry appended before it is applied. So it sees what the previous stage did not end: a lock that its holder has just
- * kept without a session, or a lock that another client of the user was granted meanwhile. */
+ * Each stage begins when every entry appended before it is applied. So it sees what the previous stage did not end: a
+ * lock that its holder has just kept without a session, or a lock that another client of the user was granted
+ * meanwhile. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -35,9 +37,10 @@ bool replica_eviction_has_more(const struct replica *replica, const struct evict
 }
 
 /* One of session, token and name with token is set. */
-static void propose(struct replica *replica, struct eviction *eviction, const char *client, uint64_t session, uint64_t token, const struct lock_name *name)
+static void propose(struct replica *replica, struct eviction *eviction, const char *client, uint64_t session,
+                    uint64_t token, const struct lock_name *name)
 {
-        (void)client_id_set(&eviction->change.client, client, strlen(client));      /* well formed, as it is in the table */
+        (void)client_id_set(&eviction->change.client, client, strlen(client)); /* well formed, as it is in the table */
         eviction->change.session = session;
         eviction->change.token = token;
         eviction->change.name = name ? *name : (struct lock_name){ .size = 0 };
@@ -70,7 +73,8 @@ static bool look_at_session(struct replica *replica, struct eviction *eviction)
         if (!lock_table_next_session(replica->table, eviction->after, &session))
                 return false;
         eviction->after = session.id;
-        if (is_evicted(eviction, session.principal, session.id) && !session.ended && !lock_flight_ends(replica->flight, session.id))
+        if (is_evicted(eviction, session.principal, session.id) && !session.ended &&
+            !lock_flight_ends(replica->flight, session.id))
                 propose(replica, eviction, session.client, session.id, 0, NULL);
         return true;
 }
@@ -98,7 +102,8 @@ static bool look_at_hold(struct replica *replica, struct eviction *eviction)
         struct lock_view lock;
         bool is_users;
 
-        if (!lock_table_next(replica->table, "", 0, eviction->after_name.text, eviction->after_name.size, eviction->after, &lock))
+        if (!lock_table_next(replica->table, "", 0, eviction->after_name.text, eviction->after_name.size,
+                             eviction->after, &lock))
                 return false;
         is_users = is_evicted(eviction, lock.principal, lock.waiter != 0 ? lock.waiter : lock.token);
         if (is_users && is_being_freed(replica, eviction, lock.session))
@@ -118,7 +123,8 @@ static bool look_at_period(struct replica *replica, struct eviction *eviction)
         if (!lock_table_next_granted(replica->table, &eviction->after_name, &eviction->after_name, &period))
                 return false;
         /* A lock that is still held was acquired after the beginning. */
-        if (is_evicted(eviction, period.principal, period.token) && !lock_table_find_hold(replica->table, &eviction->after_name, period.token, &lock))
+        if (is_evicted(eviction, period.principal, period.token) &&
+            !lock_table_find_hold(replica->table, &eviction->after_name, period.token, &lock))
                 propose(replica, eviction, period.client, 0, period.token, &eviction->after_name);
         return true;
 }
@@ -131,18 +137,24 @@ static void begin_stage(const struct replica *replica, struct eviction *eviction
         eviction->after_name.size = 0;
         eviction->after_name.text[0] = 0;
         if (stage == PERIODS)
-                eviction->until = eviction->from;    /* the user's waiters may have been granted some since the beginning */
+                /* the user's waiters may have been granted some since the beginning */
+                eviction->until = eviction->from;
 }
 
 enum admin_outcome replica_eviction_turn(struct replica *replica, struct eviction *eviction)
 {
-        static bool (*const looks[])(struct replica *replica, struct eviction *eviction) = {
-                [SESSIONS] = look_at_session, [WAITERS] = look_at_waiter, [HOLDS] = look_at_hold, [PERIODS] = look_at_period };
+        static bool (*const looks[])(struct replica * replica,
+                                     struct eviction * eviction) = { [SESSIONS] = look_at_session,
+                                                                     [WAITERS] = look_at_waiter,
+                                                                     [HOLDS] = look_at_hold,
+                                                                     [PERIODS] = look_at_period };
 
         if (!replica_may_decide(replica))
                 return 0;
         eviction->proposed = 0;
-        for (unsigned i = 0; i < LOOKS_PER_TURN && eviction->proposed < ENTRIES_PER_TURN && eviction->stage != COMMIT && replica->applied >= eviction->from; i++)
+        for (unsigned i = 0; i < LOOKS_PER_TURN && eviction->proposed < ENTRIES_PER_TURN && eviction->stage != COMMIT &&
+                             replica->applied >= eviction->from;
+             i++)
                 if (!looks[eviction->stage](replica, eviction))
                         begin_stage(replica, eviction, eviction->stage + 1);
         if (eviction->stage != COMMIT || replica->applied < eviction->from)

@@ -1,7 +1,7 @@
 /* guest.c - what other nodes take from a guest (K4).
  *
- * A guest is a member whose host only uses locks. Nobody trusts that host, so its root may have changed the program. Its word counts for its own
- * users, for what its own log has, and for nothing else. */
+ * A guest is a member whose host only uses locks. Nobody trusts that host, so its root may have changed the program.
+ * Its word counts for its own users, for what its own log has, and for nothing else. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -64,7 +64,8 @@ bool replica_guest_tag(const struct replica *replica, char ret_tag[PRINCIPAL_TAG
 bool replica_takes_raft(const struct replica *replica, const struct raft_message *message)
 {
         return !is_guest(replica, message->node) ||
-               ((message->kind == RAFT_APPEND_REPLY || message->kind == RAFT_SNAPSHOT_REPLY) && message->term <= raft_term(replica->raft));
+               ((message->kind == RAFT_APPEND_REPLY || message->kind == RAFT_SNAPSHOT_REPLY) &&
+                message->term <= raft_term(replica->raft));
 }
 
 static bool is_own_user(const struct replica *replica, uint64_t node, const struct principal *principal)
@@ -88,7 +89,8 @@ static bool takes_request(struct replica *replica, uint64_t node, const struct n
 
         if (message->request.kind == LOCK_CHANGE_BREAK)
                 reply.outcome = LOCK_GUEST;
-        else if (!is_own_user(replica, node, &message->request.principal) || !names_itself(replica, node, message->request.holder))
+        else if (!is_own_user(replica, node, &message->request.principal) ||
+                 !names_itself(replica, node, message->request.holder))
                 reply.outcome = LOCK_FOREIGN_CLIENT;
         else
                 return true;
@@ -100,9 +102,12 @@ static bool takes_admin(struct replica *replica, uint64_t node, const struct nod
 {
         const struct holder_view holder = { .data = message->admin.holder, .size = message->admin.holder_size };
 
-        if (message->admin.kind == ADMIN_RESET_PERIOD && is_own_user(replica, node, &message->admin.by) && names_itself(replica, node, holder))
+        if (message->admin.kind == ADMIN_RESET_PERIOD && is_own_user(replica, node, &message->admin.by) &&
+            names_itself(replica, node, holder))
                 return true;
-        replica_send(replica, node, &(struct node_message){ .kind = NODE_ADMIN_REPLY, .id = message->id, .admin_outcome = ADMIN_GUEST });
+        replica_send(
+                replica, node,
+                &(struct node_message){ .kind = NODE_ADMIN_REPLY, .id = message->id, .admin_outcome = ADMIN_GUEST });
         return false;
 }
 
@@ -144,7 +149,7 @@ bool replica_takes(struct replica *replica, uint64_t node, const struct node_mes
         case NODE_JOIN_REPLY:
         case NODE_ENTER:
         case NODE_ENTER_REPLY:
-                return false;                /* it never leads, and its key is known */
+                return false; /* it never leads, and its key is known */
         }
         abort();
 }

@@ -1,6 +1,7 @@
 /* join.c - a node that is not a member asks to become one (K2).
  *
- * A node on this host needs no invite, because the kernel vouches for its user. It says its name. An invited node gets its name from the leader. */
+ * A node on this host needs no invite, because the kernel vouches for its user. It says its name. An invited node gets
+ * its name from the leader. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -26,20 +27,23 @@ static const struct question_kind join_kind;
 struct candidate {
         const struct node_message *message;
         const struct link_proof *proof;
-        const struct raft_invite *invite;    /* NULL: it has none */
-        struct raft_member member;           /* what it will be */
-        const struct raft_member *replaced;  /* the member whose place it takes; or NULL */
+        const struct raft_invite *invite;   /* NULL: it has none */
+        struct raft_member member;          /* what it will be */
+        const struct raft_member *replaced; /* the member whose place it takes; or NULL */
 };
 
-static void answer_join(struct replica *replica, const struct replica_origin *origin, enum node_message_kind kind, const struct node_message *reply)
+static void answer_join(struct replica *replica, const struct replica_origin *origin, enum node_message_kind kind,
+                        const struct node_message *reply)
 {
         struct replica_answer *answer = replica_add_answer(replica);
 
-        *answer = (struct replica_answer){ .kind = REPLICA_ANSWER_JOIN, .origin = *origin, .outcome = LOCK_YES, .join = *reply };
+        *answer = (struct replica_answer){
+                .kind = REPLICA_ANSWER_JOIN, .origin = *origin, .outcome = LOCK_YES, .join = *reply
+        };
         answer->join.kind = kind;
         answer->join.cluster = replica->settings.cluster;
         if (kind == NODE_JOIN_REPLY && reply->join > JOIN_CLUSTER_FULL)
-                answer->join.join = JOIN_LATER;      /* older programs don't know the reason */
+                answer->join.join = JOIN_LATER; /* older programs don't know the reason */
 }
 
 /* --- the leader decides. Each returns JOIN_WELCOME, or why not --- */
@@ -53,7 +57,8 @@ static enum join_outcome check_key(const struct raft_configuration *configuratio
         return raft_configuration_find_key(configuration, key) ? JOIN_COPY : JOIN_WELCOME;
 }
 
-static enum join_outcome check_invite(const struct replica *replica, const struct raft_invite *invite, struct node_message *reply)
+static enum join_outcome check_invite(const struct replica *replica, const struct raft_invite *invite,
+                                      struct node_message *reply)
 {
         const struct raft_member *user;
         const char *address;
@@ -71,7 +76,8 @@ static enum join_outcome check_invite(const struct replica *replica, const struc
 }
 
 /* The lowest number that neither a member nor another node of the newcomer's host has. False: there is none. */
-static bool choose_name(const struct raft_configuration *configuration, const struct candidate *candidate, char name[LIMIT_NODE_NAME_BYTES + 1])
+static bool choose_name(const struct raft_configuration *configuration, const struct candidate *candidate,
+                        char name[LIMIT_NODE_NAME_BYTES + 1])
 {
         const char *stem = candidate->invite->stem;
 
@@ -111,7 +117,8 @@ static bool is_on_host_of(const struct replica *replica, const struct candidate 
                (candidate->proof->is_local && have_same_host(replica->settings.address, &address));
 }
 
-/* A connected member keeps its name. One that is not connected has lost its disk, or is about to be replaced by the node that was given its name. */
+/* A connected member keeps its name. One that is not connected has lost its disk, or is about to be replaced by the
+ * node that was given its name. */
 static enum join_outcome take_place(struct replica *replica, struct candidate *candidate)
 {
         const struct raft_configuration *configuration = raft_configuration(replica->raft);
@@ -123,7 +130,8 @@ static enum join_outcome take_place(struct replica *replica, struct candidate *c
         if (is_connected(replica, holder) || (!candidate->invite && !is_on_host_of(replica, candidate, holder->id)))
                 return JOIN_NAME_TAKEN;
         /* It may only be starting again. An operator who invites a new one knows better. */
-        if (!candidate->invite && raft_silent_ms(replica->raft, holder->id) < NAME_KEPT_TIMEOUTS * replica->settings.raft.election_timeout_ms)
+        if (!candidate->invite &&
+            raft_silent_ms(replica->raft, holder->id) < NAME_KEPT_TIMEOUTS * replica->settings.raft.election_timeout_ms)
                 return JOIN_LATER;
         return JOIN_WELCOME;
 }
@@ -162,9 +170,9 @@ static enum join_outcome make_invited(struct replica *replica, struct candidate 
         member->guest = invite->guest;
         if (outcome == JOIN_WELCOME)
                 outcome = take_place(replica, candidate);
-        member->preferred = !member->guest && !member->witness &&
-                            (candidate->replaced ? candidate->replaced->preferred
-                                                 : strcmp(invite->name, "leader") == 0);
+        member->preferred =
+                !member->guest && !member->witness &&
+                (candidate->replaced ? candidate->replaced->preferred : strcmp(invite->name, "leader") == 0);
         return outcome;
 }
 
@@ -184,8 +192,8 @@ static bool has_lost_database(const struct replica *replica, const struct candid
         return former && !candidate->message->invited && strcmp(former->name, candidate->message->name) == 0;
 }
 
-static enum join_outcome consider(struct replica *replica, struct candidate *candidate, const struct link_proof *proof, const struct digest *secret, bool allow_insecure,
-                                  struct node_message *reply)
+static enum join_outcome consider(struct replica *replica, struct candidate *candidate, const struct link_proof *proof,
+                                  const struct digest *secret, bool allow_insecure, struct node_message *reply)
 {
         const struct raft_configuration *configuration = raft_configuration(replica->raft);
         enum join_outcome outcome = check_key(configuration, &candidate->member.key);
@@ -199,8 +207,11 @@ static enum join_outcome consider(struct replica *replica, struct candidate *can
         if (outcome != JOIN_WELCOME)
                 return outcome;
         if (configuration->level >= LEVEL_ENTRANCE && candidate->message->host != 0)
-                candidate->member.entrance = (struct raft_entrance){ .invite = bytes_load_u64(secret->bytes), .host = candidate->message->host };
-        return raft_configuration_is_barred(configuration, &candidate->member.entrance) ? JOIN_BARRED : make_invited(replica, candidate);
+                candidate->member.entrance = (struct raft_entrance){ .invite = bytes_load_u64(secret->bytes),
+                                                                     .host = candidate->message->host };
+        return raft_configuration_is_barred(configuration, &candidate->member.entrance)
+                       ? JOIN_BARRED
+                       : make_invited(replica, candidate);
 }
 
 /* 0: not now. */
@@ -219,9 +230,13 @@ static uint64_t admit(struct replica *replica, struct candidate *candidate, cons
                 return 0;
         if (raft_configuration(replica->raft)->level >= LEVEL_ENTRANCE)
                 candidate->member.users = users_of_newcomer(raft_configuration(replica->raft), &newcomer);
-        replica_propose_own_address(replica);        /* members look for this node there if it is lost, with its database or without */
-        (void)snprintf(cause, sizeof(cause), "%s%s joined%s", candidate->replaced ? "a new " : "", candidate->member.name,
-                       candidate->invite ? ", invited" : proof->is_local ? "" : " without an invite");
+        /* members look for this node there if it is lost, with its database or without */
+        replica_propose_own_address(replica);
+        (void)snprintf(cause, sizeof(cause), "%s%s joined%s", candidate->replaced ? "a new " : "",
+                       candidate->member.name,
+                       candidate->invite ? ", invited"
+                       : proof->is_local ? ""
+                                         : " without an invite");
         return raft_add_learner(replica->raft, &candidate->member, candidate->replaced ? candidate->replaced->id : 0,
                                 candidate->invite ? &candidate->invite->secret : NULL, cause);
 }
@@ -269,17 +284,19 @@ static bool may_choose_name(const struct candidate *candidate)
 /* It has asked before. */
 static enum join_outcome recognize(const struct raft_member *member, const struct digest *key)
 {
-        return digest_is_null(key) || digest_is_null(&member->key) || digest_equal(key, &member->key) ? JOIN_WELCOME : JOIN_COPY;
+        return digest_is_null(key) || digest_is_null(&member->key) || digest_equal(key, &member->key) ? JOIN_WELCOME
+                                                                                                      : JOIN_COPY;
 }
 
-void replica_enter(struct replica *replica, const struct replica_origin *origin, const struct node_message *message, const struct link_proof *proof,
-                   const struct digest *secret, bool allow_insecure)
+void replica_enter(struct replica *replica, const struct replica_origin *origin, const struct node_message *message,
+                   const struct link_proof *proof, const struct digest *secret, bool allow_insecure)
 {
         const struct raft_configuration *configuration = raft_configuration(replica->raft);
         const struct raft_member *member = raft_configuration_find_incarnation(configuration, message->incarnation);
         enum node_message_kind kind = message->kind == NODE_JOIN ? NODE_JOIN_REPLY : NODE_ENTER_REPLY;
-        struct candidate candidate = {
-                .message = message, .proof = proof, .member = { .incarnation = message->incarnation } };
+        struct candidate candidate = { .message = message,
+                                       .proof = proof,
+                                       .member = { .incarnation = message->incarnation } };
         struct node_message reply = { .join = JOIN_LATER };
         uint64_t id = 0, index = configuration->index;
         struct join *join;
@@ -328,7 +345,7 @@ static void welcome(struct replica *replica, struct question *question)
         const struct raft_member *member = raft_configuration_find(configuration, ((struct join *)question)->node);
         struct node_message reply = { .join = JOIN_LATER };
 
-        if (member) {                        /* it may have been removed since */
+        if (member) { /* it may have been removed since */
                 bytes_clear(&replica->join_configuration);
                 raft_configuration_put(&replica->join_configuration, configuration);
                 reply = describe(member, JOIN_WELCOME);
@@ -347,4 +364,6 @@ static void put_off(struct replica *replica, struct question *question)
         answer(replica, question, &(struct node_message){ .join = JOIN_LATER });
 }
 
-static const struct question_kind join_kind = { .decide = put_off, .forward = put_off, .wake = welcome, .expire = put_off };
+static const struct question_kind join_kind = {
+        .decide = put_off, .forward = put_off, .wake = welcome, .expire = put_off
+};

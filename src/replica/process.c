@@ -5,14 +5,16 @@
 #include "base/parse.h"
 #include "replica/internal.h"
 
-/* A process that is not at its member's address waits for so long. Until then the one that is there, which is dialled every second, is linked. */
+/* A process that is not at its member's address waits for so long. Until then the one that is there, which is dialled
+ * every second, is linked. */
 #define STRAY_MS 3000
 /* The link of a host that vanished is up for so long. Its member may have started again meanwhile. */
 #define DEAD_LINK_MS 6000
 /* A copy waits for so long after its member was lost, because the member may start again. */
 #define COPY_MS 60000
 
-/* There are as many places as members. One that was never used is taken first, because the link of a member may not be up yet. */
+/* There are as many places as members. One that was never used is taken first, because the link of a member may not be
+ * up yet. */
 static struct member_process *find(struct replica *replica, uint64_t node)
 {
         struct member_process *place = NULL;
@@ -22,7 +24,8 @@ static struct member_process *find(struct replica *replica, uint64_t node)
 
                 if (process->node == node)
                         return process;
-                if (!raft_is_linked(replica->raft, process->node) && (!place || (place->node != 0 && (process->node == 0 || process->seen_ms < place->seen_ms))))
+                if (!raft_is_linked(replica->raft, process->node) &&
+                    (!place || (place->node != 0 && (process->node == 0 || process->seen_ms < place->seen_ms))))
                         place = process;
         }
         if (!place)
@@ -39,7 +42,8 @@ void replica_process_gone(struct replica *replica, uint64_t node)
                 process->seen_ms = replica->now;
 }
 
-/* A copy of a database is usually started at another address. A member that stopped may be about to start again at its own. */
+/* A copy of a database is usually started at another address. A member that stopped may be about to start again at its
+ * own. */
 bool replica_is_at_home(const struct replica *replica, uint64_t node, const char *says, const char *host)
 {
         const char *known = replica_address(replica, node);
@@ -58,8 +62,8 @@ static bool has_copy(const struct member_process *process)
         return process->stray_ms + 2 * DEAD_LINK_MS < process->seen_ms;
 }
 
-/* Several processes may wait to become the member. The first one is next, as long as it asks. A copy gives way to a later process, which may be the member
- * at a new address. */
+/* Several processes may wait to become the member. The first one is next, as long as it asks. A copy gives way to a
+ * later process, which may be the member at a new address. */
 static bool is_next(const struct replica *replica, struct member_process *process, struct id128 run, bool at_home)
 {
         bool is_silent = replica->now - process->asked_ms >= STRAY_MS || id128_is_null(process->stray);
@@ -74,7 +78,8 @@ static bool is_next(const struct replica *replica, struct member_process *proces
         return true;
 }
 
-enum replica_meeting replica_meet(struct replica *replica, uint64_t node, struct id128 run, bool at_home, bool linked_at_home)
+enum replica_meeting replica_meet(struct replica *replica, uint64_t node, struct id128 run, bool at_home,
+                                  bool linked_at_home)
 {
         struct member_process *process = find(replica, node);
         uint64_t waited;
@@ -87,12 +92,13 @@ enum replica_meeting replica_meet(struct replica *replica, uint64_t node, struct
         next = is_next(replica, process, run, at_home);
         waited = replica->now - process->stray_ms;
         if (raft_is_linked(replica->raft, node) && at_home && !linked_at_home) {
-                process->accepted = false;   /* else the other one would be back first */
+                process->accepted = false; /* else the other one would be back first */
                 return REPLICA_REPLACE;
         }
         if (raft_is_linked(replica->raft, node))
                 return at_home && waited < DEAD_LINK_MS ? REPLICA_WAIT : REPLICA_REFUSE;
-        if (!at_home && (!next || waited < STRAY_MS || replica->now - process->seen_ms < (has_copy(process) ? COPY_MS : STRAY_MS)))
+        if (!at_home &&
+            (!next || waited < STRAY_MS || replica->now - process->seen_ms < (has_copy(process) ? COPY_MS : STRAY_MS)))
                 return REPLICA_WAIT;
         process->run = run;
         process->accepted = true;

@@ -34,7 +34,8 @@ RB_GENERATE_INTERNAL(number_tree, question, by_number, compare_numbers, _unused_
 
 /* --- one question --- */
 
-void *question_add(struct replica *replica, const struct question_kind *kind, size_t size, uint64_t node, const struct replica_origin *origin, uint64_t deadline)
+void *question_add(struct replica *replica, const struct question_kind *kind, size_t size, uint64_t node,
+                   const struct replica_origin *origin, uint64_t deadline)
 {
         struct question *question = alloc_zeroed(1, size);
 
@@ -71,7 +72,8 @@ static uint64_t next_lap(struct replica *replica, const struct question *questio
 
 uint64_t question_queue(struct replica *replica, struct question *question, enum waits_for waits)
 {
-        question_wait(replica, question, waits, waits == FOR_LEADER ? next_lap(replica, question) : replica->number_next++);
+        question_wait(replica, question, waits,
+                      waits == FOR_LEADER ? next_lap(replica, question) : replica->number_next++);
         return question->number;
 }
 
@@ -114,11 +116,14 @@ void question_drop(struct replica *replica, struct question *question)
 void question_answer(struct replica *replica, struct question *question, const struct lock_answer *told)
 {
         if (question->node != 0) {
-                replica_send(replica, question->node, &(struct node_message){ .kind = question->kind->reply, .id = question->origin.tag, .told = *told });
+                replica_send(replica, question->node,
+                             &(struct node_message){
+                                     .kind = question->kind->reply, .id = question->origin.tag, .told = *told });
         } else {
                 struct replica_answer *answer = replica_add_answer(replica);
 
-                /* Field by field: a turn has many of them, and the reply to a join, which is most of an answer, is in none. */
+                /* Field by field: a turn has many of them, and the reply to a join, which is most of an answer, is in
+                 * none. */
                 answer->kind = question->kind->answer;
                 answer->origin = question->origin;
                 answer->told = *told;
@@ -159,9 +164,15 @@ struct question *question_forwarded(const struct replica *replica, const struct 
 
 void question_send_back(struct replica *replica, uint64_t node, const struct node_message *message)
 {
-        enum node_message_kind kind = message->kind == NODE_FORWARD ? NODE_FORWARD_REPLY : message->kind == NODE_READ ? NODE_READ_REPLY : NODE_ADMIN_REPLY;
+        enum node_message_kind kind = message->kind == NODE_FORWARD ? NODE_FORWARD_REPLY
+                                      : message->kind == NODE_READ  ? NODE_READ_REPLY
+                                                                    : NODE_ADMIN_REPLY;
 
-        replica_send(replica, node, &(struct node_message){ .kind = kind, .id = message->id, .outcome = LOCK_NOT_LEADER, .admin_outcome = ADMIN_NOT_LEADER });
+        replica_send(replica, node,
+                     &(struct node_message){ .kind = kind,
+                                             .id = message->id,
+                                             .outcome = LOCK_NOT_LEADER,
+                                             .admin_outcome = ADMIN_NOT_LEADER });
 }
 
 void question_retry(struct replica *replica, struct question *question)
@@ -219,8 +230,8 @@ static void wake(struct replica *replica, enum waits_for waits, uint64_t reached
                 question->kind->wake(replica, question);
 }
 
-/* The new holder of a lock is answered first, because others may wait for its release. A question that is woken may begin to wait for something that is
- * further below. */
+/* The new holder of a lock is answered first, because others may wait for its release. A question that is woken may
+ * begin to wait for something that is further below. */
 void questions_wake(struct replica *replica)
 {
         bool is_fresh = replica->settled && raft_heartbeat_due(replica->raft) == 0;
@@ -244,12 +255,14 @@ void questions_sweep(struct replica *replica)
         }
 }
 
-/* F3: what was asked here goes to the next leader, and other nodes send there what they forwarded here. Answers that are known stay known. */
+/* F3: what was asked here goes to the next leader, and other nodes send there what they forwarded here. Answers that
+ * are known stay known. */
 void questions_leader_changed(struct replica *replica, bool was_leader)
 {
         struct question *question, *next;
 
-        replica->leader_linked = replica->leader != 0 && (replica->leader == raft_id(replica->raft) || raft_is_linked(replica->raft, replica->leader));
+        replica->leader_linked = replica->leader != 0 && (replica->leader == raft_id(replica->raft) ||
+                                                          raft_is_linked(replica->raft, replica->leader));
         for (enum waits_for waits = FOR_LEADER; waits <= FOR_COMMIT; waits++) {
                 RB_FOREACH_SAFE(question, number_tree, &replica->waiting[waits], next) {
                         question->retry_at = 0;
@@ -268,7 +281,8 @@ void questions_leader_changed(struct replica *replica, bool was_leader)
 
 void replica_forget(struct replica *replica, uint64_t connection)
 {
-        struct question probe = { .origin = { .connection = connection } }, *question = RB_NFIND(origin_tree, &replica->by_origin, &probe), *next;
+        struct question probe = { .origin = { .connection = connection } },
+                        *question = RB_NFIND(origin_tree, &replica->by_origin, &probe), *next;
 
         for (; question && question->node == 0 && question->origin.connection == connection; question = next) {
                 next = RB_NEXT(origin_tree, NULL, question);

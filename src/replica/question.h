@@ -1,8 +1,8 @@
 /* question.h - questions that wait for an answer.
  *
- * Clients ask for changes, for reads, and for news of a waiter or a session. Operators ask for changes of the cluster. New nodes ask to join.
- * Other nodes forward such questions to their leader. Each question has an origin and a deadline, and waits for one thing at a time. A struct
- * question_kind has what is special about a kind of question. */
+ * Clients ask for changes, for reads, and for news of a waiter or a session. Operators ask for changes of the cluster.
+ * New nodes ask to join. Other nodes forward such questions to their leader. Each question has an origin and a
+ * deadline, and waits for one thing at a time. A struct question_kind has what is special about a kind of question. */
 #pragma once
 
 #include <bsd/sys/tree.h>
@@ -14,16 +14,16 @@ struct question;
 /* What a question waits for. Its number says which one, or its place in the order. */
 enum waits_for {
         /* These depend on who leads. */
-        FOR_LEADER,                          /* a leader that decides it: this node or another */
-        FOR_CHANGE,                          /* leader: any entry that is applied. Then it is decided again */
-        FOR_REPLY,                           /* the leader has it, under this number */
-        FOR_ROUND,                           /* leader: this round proves leadership */
-        FOR_COMMIT,                          /* leader: this index, which the answer is based on, is applied */
+        FOR_LEADER, /* a leader that decides it: this node or another */
+        FOR_CHANGE, /* leader: any entry that is applied. Then it is decided again */
+        FOR_REPLY,  /* the leader has it, under this number */
+        FOR_ROUND,  /* leader: this round proves leadership */
+        FOR_COMMIT, /* leader: this index, which the answer is based on, is applied */
         /* These do not. */
-        FOR_INDEX,                           /* this node has applied this index */
-        FOR_START,                           /* this node has heard the leader since its start or its rest, or it is this late */
-        FOR_NEWS,                            /* something happens to this waiter or session */
-        FOR_NAME,                            /* this node has looked up the user of this connection */
+        FOR_INDEX, /* this node has applied this index */
+        FOR_START, /* this node has heard the leader since its start or its rest, or it is this late */
+        FOR_NEWS,  /* something happens to this waiter or session */
+        FOR_NAME,  /* this node has looked up the user of this connection */
         FOR_END
 };
 
@@ -47,22 +47,23 @@ struct question_kind {
 struct question {
         RB_ENTRY(question) by_origin, by_number;
         const struct question_kind *kind;
-        uint64_t id;                         /* rises with every question */
-        uint64_t node;                       /* that forwarded it. 0: it was asked here. This node's own id: nobody waits for the answer */
+        uint64_t id;   /* rises with every question */
+        uint64_t node; /* that forwarded it. 0: it was asked here. This node's own id: nobody waits for the answer */
         struct replica_origin origin;
         uint64_t deadline;
         enum waits_for waits;
         uint64_t number;
-        unsigned user;                       /* that shares the leader with others. 0: it waits for no other question */
-        uint64_t retry_at;                   /* it was sent back, and is forwarded again then */
-        bool goes_on;                        /* also when nobody waits for the answer */
+        unsigned user;     /* that shares the leader with others. 0: it waits for no other question */
+        uint64_t retry_at; /* it was sent back, and is forwarded again then */
+        bool goes_on;      /* also when nobody waits for the answer */
 };
 
 RB_HEAD(origin_tree, question);
 RB_HEAD(number_tree, question);
 
 /* Adds a question that waits for a leader. Returns size zeroed bytes, which begin with it. */
-void *question_add(struct replica *replica, const struct question_kind *kind, size_t size, uint64_t node, const struct replica_origin *origin, uint64_t deadline);
+void *question_add(struct replica *replica, const struct question_kind *kind, size_t size, uint64_t node,
+                   const struct replica_origin *origin, uint64_t deadline);
 /* A question FOR_LEADER that changes the log. The leader has a limited number of such entries in flight, and takes
  * these questions from each user in turn. */
 void question_share_leader(struct replica *replica, struct question *question, const struct principal *principal);

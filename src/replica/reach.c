@@ -120,7 +120,8 @@ static struct reach_report *place_for(struct replica *replica, uint64_t node)
         for (size_t i = 0; i < ARRAY_SIZE(replica->reach.others); i++) {
                 if (all[i].node == node)
                         return &all[i];
-                if (all[i].node == 0 || (!place && !raft_configuration_votes(raft_configuration(replica->raft), all[i].node)))
+                if (all[i].node == 0 ||
+                    (!place && !raft_configuration_votes(raft_configuration(replica->raft), all[i].node)))
                         place = &all[i];
         }
         return place;

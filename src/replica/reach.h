@@ -16,13 +16,13 @@ struct node_message;
 
 struct reach_gap {
         uint64_t one, other;
-        uint64_t from_ms;                    /* it counts from then on: before, the link may be on its way */
+        uint64_t from_ms; /* it counts from then on: before, the link may be on its way */
 };
 
 struct reach {
         struct reach_report {
-                uint64_t node;               /* 0: none */
-                uint64_t linked[LIMIT_VOTERS];       /* 0: none */
+                uint64_t node;                 /* 0: none */
+                uint64_t linked[LIMIT_VOTERS]; /* 0: none */
         } own, others[2 * LIMIT_VOTERS];
         uint64_t configuration_index;
         struct reach_gap gaps[REACH_GAPS];

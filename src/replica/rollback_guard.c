@@ -1,4 +1,5 @@
-/* rollback_guard.c - a leader remembers what the voters have acknowledged, and tells each one that links again (P10). */
+/* rollback_guard.c - a leader remembers what the voters have acknowledged, and tells each one that links again
+ * (P10). */
 #include <string.h>
 
 #include "replica/internal.h"
@@ -21,7 +22,7 @@ void replica_remind(struct replica *replica, uint64_t node)
         if (raft_level_of(replica->raft, node) >= LEVEL_PROMISES)
                 replica_send(replica, node, &(struct node_message){ .kind = NODE_PROMISED, .promise = *promise });
         else if (!raft_is_linked(replica->raft, node))
-                replica->promises.is_due = all_know_it(replica);     /* its machine may be set back now */
+                replica->promises.is_due = all_know_it(replica); /* its machine may be set back now */
 }
 
 bool replica_is_promises(const struct raft_record *record)
@@ -37,7 +38,8 @@ void replica_load_promises(struct replica *replica, const struct raft_record *re
             bytes_get_u8(&reader) != FORMAT)
                 return;
         for (size_t i = 0; i < LIMIT_VOTERS && reader.left > 0; i++) {
-                uint64_t node = bytes_get_u64(&reader), log_term = bytes_get_u64(&reader), index = bytes_get_u64(&reader);
+                uint64_t node = bytes_get_u64(&reader), log_term = bytes_get_u64(&reader),
+                         index = bytes_get_u64(&reader);
 
                 if (!reader.bad)
                         raft_restore_acked(replica->raft, i, node, &(struct raft_acked){ log_term, index });

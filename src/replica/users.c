@@ -28,7 +28,8 @@ static bool is_same_host(const struct raft_revoked *former, const struct raft_me
         return former->entrance.host != 0 && former->entrance.host == member->entrance.host;
 }
 
-struct raft_users users_of_newcomer(const struct raft_configuration *configuration, const struct users_newcomer *newcomer)
+struct raft_users users_of_newcomer(const struct raft_configuration *configuration,
+                                    const struct users_newcomer *newcomer)
 {
         const struct raft_member *replaced = newcomer->replaced;
         struct raft_users users = { 0 };
@@ -47,7 +48,7 @@ struct raft_users users_of_newcomer(const struct raft_configuration *configurati
                 if (had_place || is_same_host(former, newcomer->member))
                         inherit(configuration, newcomer, former->users.guest, former->users.machine, &users);
                 if (had_place)
-                        place = "";          /* earlier members of that name may be other hosts */
+                        place = ""; /* earlier members of that name may be other hosts */
         }
         return users;
 }

@@ -7,15 +7,16 @@
 #include "raft/configuration.h"
 
 struct users_newcomer {
-        const struct raft_member *member;    /* what it will be */
-        const struct raft_member *replaced;  /* or NULL */
-        const char *place;                   /* the name that its invite gives it; or "" */
-        uint32_t machine;                    /* what it says */
-        const char *address;                 /* what the leader sees; or NULL */
+        const struct raft_member *member;   /* what it will be */
+        const struct raft_member *replaced; /* or NULL */
+        const char *place;                  /* the name that its invite gives it; or "" */
+        uint32_t machine;                   /* what it says */
+        const char *address;                /* what the leader sees; or NULL */
 };
 
 /* The names that the users of a new member get, and those that they inherit. */
-struct raft_users users_of_newcomer(const struct raft_configuration *configuration, const struct users_newcomer *newcomer);
+struct raft_users users_of_newcomer(const struct raft_configuration *configuration,
+                                    const struct users_newcomer *newcomer);
 /* The principal is the owner under another name of its host, or root of that host. */
 bool users_inherits(const struct raft_configuration *configuration, const char *principal, const char *owner);
 /* A member on the host of the principal. NULL: none is known. */

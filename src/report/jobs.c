@@ -104,8 +104,8 @@ static uint64_t find_usual_ms(const struct job *job)
 const char *job_result_name(enum job_result result)
 {
         static const char *const names[] = {
-                [JOB_OK] = "ok", [JOB_FAILED] = "failed", [JOB_STOPPED] = "stopped", [JOB_LOST] = "lost",
-                [JOB_RUNS] = "runs",
+                [JOB_OK] = "ok",     [JOB_FAILED] = "failed", [JOB_STOPPED] = "stopped",
+                [JOB_LOST] = "lost", [JOB_RUNS] = "runs",
         };
 
         return names[result];

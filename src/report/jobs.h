@@ -11,19 +11,19 @@
 #include "dlock.h"
 
 enum job_result {
-        JOB_OK,                              /* status 0 */
-        JOB_FAILED,                          /* another status, or a signal */
-        JOB_STOPPED,                         /* dlockctl stopped the command: it was killed, or lost the lock */
-        JOB_LOST,                            /* the run has no end, and its lock is gone */
+        JOB_OK,      /* status 0 */
+        JOB_FAILED,  /* another status, or a signal */
+        JOB_STOPPED, /* dlockctl stopped the command: it was killed, or lost the lock */
+        JOB_LOST,    /* the run has no end, and its lock is gone */
         JOB_RUNS,
 };
 
 struct job_run {
         uint64_t token;
-        uint64_t since_wall_ms;              /* the start, by the leader's clock */
-        int64_t took_ms;                     /* RUNS: so far; LOST: -1 */
+        uint64_t since_wall_ms; /* the start, by the leader's clock */
+        int64_t took_ms;        /* RUNS: so far; LOST: -1 */
         enum job_result result;
-        int status;                          /* OK, FAILED: the exit status, or 128 + signal; else -1 */
+        int status; /* OK, FAILED: the exit status, or 128 + signal; else -1 */
         char host[LIMIT_HOST_BYTES + 1];
         char user[LIMIT_PRINCIPAL_BYTES + 1]; /* "uid:1000", "guest uid:0" or "tcp" */
 };
@@ -31,14 +31,14 @@ struct job_run {
 /* An age is a time on the cluster's own clock. It never falls, and a wrong wall clock does not change it. */
 struct job {
         char name[LIMIT_LOCK_NAME_BYTES + 1];
-        char unit[LIMIT_UNIT_BYTES + 1];     /* of the last run; "": none */
-        char note[LIMIT_NOTE_BYTES + 1];     /* of the last run. With once_for, it is the WORD */
-        bool once_for, until_success;        /* options of the last run; once_for implies until_success */
-        uint64_t expect_ms;                  /* the TIME of --every; 0: the job is never late */
-        uint64_t usual_ms;                   /* the median duration of the successful runs; 0: none is known */
-        unsigned failures;                   /* runs in a row without a success, in this period or for this WORD */
-        uint64_t succeeded_wall_ms;          /* the end of the last success; 0: none */
-        uint64_t unsuccessful_ms;            /* time since then, or since the first run */
+        char unit[LIMIT_UNIT_BYTES + 1]; /* of the last run; "": none */
+        char note[LIMIT_NOTE_BYTES + 1]; /* of the last run. With once_for, it is the WORD */
+        bool once_for, until_success;    /* options of the last run; once_for implies until_success */
+        uint64_t expect_ms;              /* the TIME of --every; 0: the job is never late */
+        uint64_t usual_ms;               /* the median duration of the successful runs; 0: none is known */
+        unsigned failures;               /* runs in a row without a success, in this period or for this WORD */
+        uint64_t succeeded_wall_ms;      /* the end of the last success; 0: none */
+        uint64_t unsuccessful_ms;        /* time since then, or since the first run */
         bool late;
         uint64_t late_age_ms;                /* when it became late, or will; equal on all nodes; 0: never */
         uint64_t age_ms;                     /* now */

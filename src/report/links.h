@@ -8,12 +8,12 @@
 #include "dlock.h"
 
 struct member_link {
-        uint64_t id;                         /* of the member */
-        char kind[16];                       /* "encrypted", "this-host", "plain" or "none"; "": not known */
-        char key[65];                        /* SHA-256 of the member's public key; "": not known */
+        uint64_t id;   /* of the member */
+        char kind[16]; /* "encrypted", "this-host", "plain" or "none"; "": not known */
+        char key[65];  /* SHA-256 of the member's public key; "": not known */
         bool guest;
-        char version[32];                    /* of its program; "": not known */
-        uint64_t apart[LIMIT_VOTERS];        /* of a voter: other voters that run, but are not linked to it; 0: none */
+        char version[32];             /* of its program; "": not known */
+        uint64_t apart[LIMIT_VOTERS]; /* of a voter: other voters that run, but are not linked to it; 0: none */
 };
 
 /* Asks for DLOCK_OP_LINKS, which nodes below feature level 3 refuse. Returns the text, which is valid until the next

@@ -7,21 +7,21 @@
 
 struct member {
         struct dlock_member;
-        struct member_link link;             /* empty fields: not known */
-        const char *role;                    /* "leader", "voter" or "learner" */
-        const char *duty;                    /* "leads", "votes" or "learns": a follower may be named "leader" */
-        const char *state;                   /* "connected", "stopped" or "not connected" */
-        const char *version;                 /* of its program; "": not known */
-        int64_t behind;                      /* committed log entries that it lacks; -1: not known */
-        char host[LIMIT_ADDRESS_BYTES];      /* its address without the port; "": not known */
+        struct member_link link;        /* empty fields: not known */
+        const char *role;               /* "leader", "voter" or "learner" */
+        const char *duty;               /* "leads", "votes" or "learns": a follower may be named "leader" */
+        const char *state;              /* "connected", "stopped" or "not connected" */
+        const char *version;            /* of its program; "": not known */
+        int64_t behind;                 /* committed log entries that it lacks; -1: not known */
+        char host[LIMIT_ADDRESS_BYTES]; /* its address without the port; "": not known */
 };
 
 struct members {
-        struct dlock_answer *answer;         /* of DLOCK_OP_MEMBERS, with any outcome */
-        const char *no_grants;               /* why the cluster grants no locks now; NULL or "": no reason is known */
-        int connected;                       /* voters that are linked to the leader, or lead; -1: no leader answered */
-        bool knows_links;                    /* all members are new enough for DLOCK_OP_LINKS */
-        bool has_links;                      /* members_add_links got a text */
+        struct dlock_answer *answer; /* of DLOCK_OP_MEMBERS, with any outcome */
+        const char *no_grants;       /* why the cluster grants no locks now; NULL or "": no reason is known */
+        int connected;               /* voters that are linked to the leader, or lead; -1: no leader answered */
+        bool knows_links;            /* all members are new enough for DLOCK_OP_LINKS */
+        bool has_links;              /* members_add_links got a text */
         size_t count;
         struct member all[];
 };

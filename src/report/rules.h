@@ -8,7 +8,7 @@
 struct reported_rule {
         char name[LIMIT_LOCK_NAME_BYTES + 1];
         char who[LIMIT_RULE_BYTES + 1];
-        char by[RULE_BY_BYTES + 1];          /* "": it is built in */
+        char by[RULE_BY_BYTES + 1]; /* "": it is built in */
         uint64_t wall_ms;
 };
 

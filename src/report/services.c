@@ -155,9 +155,10 @@ bool services_next_warning(const struct service *service, size_t *at, char text[
                 if (!*host->state.outside)
                         continue;
                 *text = 0;
-                text_add(text, SERVICES_WARNING_BYTES, "%s on %s is outside the group of %s, so it may run on several "
-                         "hosts. Run add again there: \"dlockctl service add --again %s\".", host->state.outside,
-                         host->name, service->name, service->name);
+                text_add(text, SERVICES_WARNING_BYTES,
+                         "%s on %s is outside the group of %s, so it may run on several "
+                         "hosts. Run add again there: \"dlockctl service add --again %s\".",
+                         host->state.outside, host->name, service->name, service->name);
                 return true;
         }
         return (*at)++ == service->holders.count + service->next.count && warn_of_addresses(service, text);
@@ -233,8 +234,11 @@ static struct service_host *add_host(struct service_hosts *hosts, const struct d
 
         ARRAY_RESERVE(hosts->all, hosts->capacity, hosts->count + 1);
         host = &hosts->all[hosts->count++];
-        *host = (struct service_host){ .verified = row->host_verified, .token = row->token, .held_ms = row->held_ms,
-                                       .since_wall_ms = row->since_wall_ms, .ill = ill };
+        *host = (struct service_host){ .verified = row->host_verified,
+                                       .token = row->token,
+                                       .held_ms = row->held_ms,
+                                       .since_wall_ms = row->since_wall_ms,
+                                       .ill = ill };
         COPY(host->name, row->host);
         COPY(host->client, row->owner);
         COPY(host->note, row->note);

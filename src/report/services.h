@@ -21,13 +21,13 @@
 
 /* A holder, a waiter, or a drained host. */
 struct service_host {
-        char name[LIMIT_HOST_BYTES + 1];     /* "": not known */
-        int verified;                        /* as host_verified of struct dlock_row */
+        char name[LIMIT_HOST_BYTES + 1]; /* "": not known */
+        int verified;                    /* as host_verified of struct dlock_row */
         char client[DLOCK_CLIENT_MAX + 1];
         char note[DLOCK_NOTE_MAX + 1];
         uint64_t token, held_ms, since_wall_ms;
-        bool ill;                            /* only of a waiter */
-        struct service_state state;          /* of a waiter, only the addresses and the unit outside count */
+        bool ill;                   /* only of a waiter */
+        struct service_state state; /* of a waiter, only the addresses and the unit outside count */
 };
 
 struct service_hosts {
@@ -36,20 +36,20 @@ struct service_hosts {
 };
 
 struct service {
-        char name[LIMIT_UNIT_BYTES + 1];     /* "my-app" */
-        char lock[DLOCK_NAME_MAX + 1];       /* "my/app" */
-        struct service_hosts holders;        /* none: it runs nowhere. Several with --slots or --shared */
-        struct service_hosts next;           /* the holds that wait, in the order in which they would run it */
-        bool blocked;                        /* a client that is no hold is first in the queue */
-        bool movable;                        /* services_has_successor, for a drained holder */
+        char name[LIMIT_UNIT_BYTES + 1]; /* "my-app" */
+        char lock[DLOCK_NAME_MAX + 1];   /* "my/app" */
+        struct service_hosts holders;    /* none: it runs nowhere. Several with --slots or --shared */
+        struct service_hosts next;       /* the holds that wait, in the order in which they would run it */
+        bool blocked;                    /* a client that is no hold is first in the queue */
+        bool movable;                    /* services_has_successor, for a drained holder */
 };
 
 struct services {
-        struct service *all;                 /* by name */
+        struct service *all; /* by name */
         size_t count, capacity;
         struct service_hosts drained;
-        bool incomplete;                     /* too many locks: a service of other hosts may lack if nobody waits */
-        bool unsure;                         /* the node has no majority, so the reading may be old */
+        bool incomplete; /* too many locks: a service of other hosts may lack if nobody waits */
+        bool unsure;     /* the node has no majority, so the reading may be old */
 
         /* Where the reading is. */
         const char *units;

@@ -8,7 +8,8 @@
 
 #define BUS_SYSTEMD "org.freedesktop.systemd1"
 
-/* The functions of libsystemd that dlockctl calls. bus_open loads the library. Most commands do not need it, and loading takes longer than they run. */
+/* The functions of libsystemd that dlockctl calls. bus_open loads the library. Most commands do not need it, and
+ * loading takes longer than they run. */
 /* clang-format off */
 #define LIBSYSTEMD(DO) \
         DO(sd_bus_call) DO(sd_bus_close_unref) DO(sd_bus_flush_close_unref) DO(sd_bus_get_fd) \
@@ -29,6 +30,6 @@ struct libsystemd {
 /* All NULL before the first bus is open. */
 extern struct libsystemd libsystemd;
 
-uint64_t bus_now_us(void);                   /* CLOCK_MONOTONIC */
+uint64_t bus_now_us(void); /* CLOCK_MONOTONIC */
 /* The bus of the system, or that of this user's own manager. 0, or -errno. */
 int bus_open(bool of_user, uint64_t end_us, sd_bus **ret_bus);

@@ -13,8 +13,8 @@ struct check_user {
 };
 
 struct check {
-        pid_t pid;                           /* 0: none runs */
-        int result;                          /* a pipe, which becomes readable when the check has ended */
+        pid_t pid;  /* 0: none runs */
+        int result; /* a pipe, which becomes readable when the check has ended */
         uint64_t end_ms;
 };
 

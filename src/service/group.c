@@ -11,9 +11,8 @@ static const struct {
         const char *property;
         enum relation relation;
 } relations[] = {
-        { "ConsistsOf", PART },
-        { "RequiredBy", DEPENDANT }, { "BoundBy", DEPENDANT },
-        { "Requires", DEPENDENCY }, { "BindsTo", DEPENDENCY }, { "Wants", DEPENDENCY },
+        { "ConsistsOf", PART },     { "RequiredBy", DEPENDANT }, { "BoundBy", DEPENDANT },
+        { "Requires", DEPENDENCY }, { "BindsTo", DEPENDENCY },   { "Wants", DEPENDENCY },
 };
 
 bool group_has(const struct group *group, const char *unit)
@@ -90,7 +89,8 @@ static bool belongs(struct systemd *systemd, const struct group *group, const ch
                         return false;
                 return !follows_other_lock(systemd, unit, group->members[0], other) || strcmp(other, unit) != 0;
         case DEPENDENCY:
-                if (!unit_is_kind(unit, ".mount") && !(unit_is_kind(member, ".mount") && unit_is_kind(unit, ".service")))
+                if (!unit_is_kind(unit, ".mount") &&
+                    !(unit_is_kind(member, ".mount") && unit_is_kind(unit, ".service")))
                         return false;
                 return can_have_gate(systemd, unit) && !is_wanted_by_target(systemd, unit);
         }
@@ -130,11 +130,15 @@ static void add_member(struct systemd *systemd, struct group *group, const char 
 
         if (follows_other_lock(systemd, unit, service, other) ||
             (is_mount && is_needed_by_other_service(systemd, unit, service, other)))
-                refuse(group, unit, "%s would be in the groups of both %s and %s: to run them on the same host, run "
-                       "\"dlockctl service remove %s\" first", unit, service, other, other);
+                refuse(group, unit,
+                       "%s would be in the groups of both %s and %s: to run them on the same host, run "
+                       "\"dlockctl service remove %s\" first",
+                       unit, service, other, other);
         else if (is_mount && unit_has(systemd, unit, "Before", "local-fs.target"))
-                refuse(group, unit, "%s would block the shutdown, because it comes before local-fs.target: give it the "
-                       "options noauto,nofail, and run \"systemctl daemon-reload\"", unit);
+                refuse(group, unit,
+                       "%s would block the shutdown, because it comes before local-fs.target: give it the "
+                       "options noauto,nofail, and run \"systemctl daemon-reload\"",
+                       unit);
         else if (group->count == GROUP_MAX)
                 refuse(group, unit, "the group of %s is too large: expected up to %d units", service, GROUP_MAX);
         else
@@ -149,8 +153,10 @@ void group_find(struct systemd *systemd, const char *service, struct group *ret_
         group->count = 0;
         *group->refused = 0;
         if (find_other_service(systemd, service, "StopPropagatedFrom", service, other)) {
-                refuse(group, service, "%s is in the group of %s, and moves with it already: to add it by itself, run "
-                       "\"dlockctl service remove %s\" first", service, other, other);
+                refuse(group, service,
+                       "%s is in the group of %s, and moves with it already: to add it by itself, run "
+                       "\"dlockctl service remove %s\" first",
+                       service, other, other);
                 return;
         }
         (void)snprintf(group->members[group->count++], UNIT_NAME_BYTES, "%s", service);

@@ -17,10 +17,10 @@
 #define GROUP_PROBLEM_BYTES 1024
 
 struct group {
-        char members[GROUP_MAX][UNIT_NAME_BYTES];    /* the service comes first */
+        char members[GROUP_MAX][UNIT_NAME_BYTES]; /* the service comes first */
         size_t count;
-        char refused[UNIT_NAME_BYTES];       /* the first unit that should be a member, but cannot; "": none */
-        char problem[GROUP_PROBLEM_BYTES];   /* why not, and what helps */
+        char refused[UNIT_NAME_BYTES];     /* the first unit that should be a member, but cannot; "": none */
+        char problem[GROUP_PROBLEM_BYTES]; /* why not, and what helps */
 };
 
 /* The result is valid if systemd->error is 0. If the service itself is refused, the group is empty. */

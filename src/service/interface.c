@@ -32,9 +32,11 @@ static void append(struct request *request, unsigned short type, const void *dat
 static struct request request_about(const struct floating *floating, unsigned short type)
 {
         struct request request = {
-                .header = { .nlmsg_len = NLMSG_LENGTH(sizeof(struct ifaddrmsg)), .nlmsg_type = type,
+                .header = { .nlmsg_len = NLMSG_LENGTH(sizeof(struct ifaddrmsg)),
+                            .nlmsg_type = type,
                             .nlmsg_flags = NLM_F_REQUEST | NLM_F_ACK },
-                .address = { .ifa_family = (unsigned char)floating->family, .ifa_index = floating->interface,
+                .address = { .ifa_family = (unsigned char)floating->family,
+                             .ifa_index = floating->interface,
                              .ifa_prefixlen = (unsigned char)(floating->size * 8) },
         };
 
@@ -104,10 +106,15 @@ bool interface_lost_address(int watch)
 /* RFC 5227, section 2.3. */
 static int announce_by_arp(int fd, const struct floating *floating, const void *mac)
 {
-        struct sockaddr_ll all = { .sll_family = AF_PACKET, .sll_protocol = htons(ETH_P_ARP),
-                                   .sll_ifindex = (int)floating->interface, .sll_halen = ETH_ALEN };
-        struct ether_arp arp = { .ea_hdr = { .ar_hrd = htons(ARPHRD_ETHER), .ar_pro = htons(ETH_P_IP),
-                                             .ar_hln = ETH_ALEN, .ar_pln = 4, .ar_op = htons(ARPOP_REQUEST) } };
+        struct sockaddr_ll all = { .sll_family = AF_PACKET,
+                                   .sll_protocol = htons(ETH_P_ARP),
+                                   .sll_ifindex = (int)floating->interface,
+                                   .sll_halen = ETH_ALEN };
+        struct ether_arp arp = { .ea_hdr = { .ar_hrd = htons(ARPHRD_ETHER),
+                                             .ar_pro = htons(ETH_P_IP),
+                                             .ar_hln = ETH_ALEN,
+                                             .ar_pln = 4,
+                                             .ar_op = htons(ARPOP_REQUEST) } };
 
         memset(all.sll_addr, 0xff, ETH_ALEN);
         memcpy(arp.arp_sha, mac, ETH_ALEN);
@@ -119,7 +126,8 @@ static int announce_by_arp(int fd, const struct floating *floating, const void *
 /* RFC 4861, section 7.2.6. */
 static int announce_by_advertisement(int fd, const struct floating *floating, const void *mac)
 {
-        struct sockaddr_in6 all = { .sin6_family = AF_INET6, .sin6_scope_id = floating->interface,
+        struct sockaddr_in6 all = { .sin6_family = AF_INET6,
+                                    .sin6_scope_id = floating->interface,
                                     .sin6_addr.s6_addr = { 0xff, 0x02, [15] = 1 } };
         struct sockaddr_in6 source = { .sin6_family = AF_INET6 };
         struct {
@@ -145,8 +153,8 @@ static int announce_by_advertisement(int fd, const struct floating *floating, co
 int interface_announce(const struct floating *floating)
 {
         bool is_six = floating->family == AF_INET6;
-        _cleanup_close_ int fd = is_six ? socket(AF_INET6, SOCK_RAW | SOCK_CLOEXEC | SOCK_NONBLOCK, IPPROTO_ICMPV6) :
-                                          socket(AF_PACKET, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+        _cleanup_close_ int fd = is_six ? socket(AF_INET6, SOCK_RAW | SOCK_CLOEXEC | SOCK_NONBLOCK, IPPROTO_ICMPV6)
+                                        : socket(AF_PACKET, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
         struct ifreq link = { 0 };
 
         if (fd < 0 || !if_indextoname(floating->interface, link.ifr_name) || ioctl(fd, SIOCGIFHWADDR, &link) < 0)

@@ -18,8 +18,8 @@
 #include "base/parse.h"
 #include "interface.h"
 
-#define LOOK_MS 200                          /* between two looks at the record and for deleted addresses */
-#define KERNEL_MS 1000                       /* the kernel looks at lifetimes at most this often */
+#define LOOK_MS 200    /* between two looks at the record and for deleted addresses */
+#define KERNEL_MS 1000 /* the kernel looks at lifetimes at most this often */
 #define EXIT_USAGE 2
 
 struct addresses {

@@ -43,9 +43,9 @@ struct program {
         struct check check;
         struct floating addresses[FLOATING_MAX];
         size_t address_count;
-        char written[SERVICE_STATE_BYTES];   /* into NAME.state */
-        uint64_t answered_ms;                /* when systemd last answered a whole look */
-        uint64_t alert_ms, setup_ms;         /* until when looks are quick; when to read the setup again */
+        char written[SERVICE_STATE_BYTES]; /* into NAME.state */
+        uint64_t answered_ms;              /* when systemd last answered a whole look */
+        uint64_t alert_ms, setup_ms;       /* until when looks are quick; when to read the setup again */
 };
 
 /* --- files --- */
@@ -124,8 +124,10 @@ static void read_setup(struct program *program)
         if (program->systemd.error)
                 return;
         if (*outside && strncmp(outside, supervisor->state.outside, SERVICE_STATE_BYTES - 1) != 0)
-                diag_warning("%s is outside the group of %s, so it may run on several hosts: run "
-                             "\"dlockctl service add --again %s\"", outside, program->name, program->name);
+                diag_warning(
+                        "%s is outside the group of %s, so it may run on several hosts: run "
+                        "\"dlockctl service add --again %s\"",
+                        outside, program->name, program->name);
         (void)snprintf(supervisor->state.outside, SERVICE_STATE_BYTES, "%.*s", SERVICE_STATE_BYTES - 1, outside);
         supervisor->has_address = false;
         program->address_count = 0;

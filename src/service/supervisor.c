@@ -208,7 +208,8 @@ static bool is_dead(const struct supervisor *supervisor, const struct unit *unit
             get_time_ms(supervisor, name, "InactiveEnterTimestampMonotonic") > 0)
                 return false;
         /* A part that a condition of its own skips. */
-        return strcmp(name, supervisor->service) == 0 || unit_get_number(supervisor->systemd, name, "ConditionResult") ||
+        return strcmp(name, supervisor->service) == 0 ||
+               unit_get_number(supervisor->systemd, name, "ConditionResult") ||
                get_time_ms(supervisor, name, "ConditionTimestampMonotonic") < supervisor->granted_ms;
 }
 
@@ -219,7 +220,8 @@ static const struct unit *find_cause(const struct supervisor *supervisor, const 
         for (size_t i = 1; dead->phase != UNIT_FAILED && i < group->count; i++)
                 if (group->all[i].phase == UNIT_FAILED &&
                     get_time_ms(supervisor, group->all[i].name, "InactiveEnterTimestampMonotonic") >=
-                            supervisor->started_ms && !unit_has(supervisor->systemd, group->all[i].name, "After", dead->name))
+                            supervisor->started_ms &&
+                    !unit_has(supervisor->systemd, group->all[i].name, "After", dead->name))
                         return &group->all[i];
         return dead;
 }
@@ -243,9 +245,10 @@ static void restart_when_due(struct supervisor *supervisor, const struct units *
                 return;
         count_failure(supervisor, supervisor->state.reason, facts->now_ms);
         if (!has_failed)
-                diag_notice("starting %s again, because this host holds its lock. To keep it stopped for maintenance, "
-                            "first run \"systemctl stop %s\", and afterwards \"systemctl start %s\"",
-                            supervisor->service, supervisor->self, supervisor->self);
+                diag_notice(
+                        "starting %s again, because this host holds its lock. To keep it stopped for maintenance, "
+                        "first run \"systemctl stop %s\", and afterwards \"systemctl start %s\"",
+                        supervisor->service, supervisor->self, supervisor->self);
         start_all(supervisor, group, facts->now_ms);
 }
 
@@ -401,7 +404,8 @@ static void judge_link(struct supervisor *supervisor, const struct supervisor_fa
                 supervisor->dead_link_ms = facts->now_ms;
         if (!was_marked || supervisor->mark != MARK_KEEP)
                 return;
-        (void)snprintf(reason, sizeof(reason), "the link of %s has no carrier", facts->dead_link ? facts->dead_link : "");
+        (void)snprintf(reason, sizeof(reason), "the link of %s has no carrier",
+                       facts->dead_link ? facts->dead_link : "");
         set_mark(supervisor, facts->dead_link ? MARK_UNHEALTHY : MARK_HEALTHY, reason);
 }
 

@@ -14,18 +14,18 @@
 #define SUPERVISOR_FAILURES 3
 
 struct supervisor_facts {
-        uint64_t now_ms;                     /* CLOCK_MONOTONIC, as the timestamps of systemd */
+        uint64_t now_ms; /* CLOCK_MONOTONIC, as the timestamps of systemd */
         bool dpkg_runs;
-        const char *dead_link;               /* an address of the service whose link has no carrier; NULL: none */
+        const char *dead_link; /* an address of the service whose link has no carrier; NULL: none */
         bool check_runs;
-        const char *check_result;            /* NULL: no check has ended. "": it passed. Else why it failed */
+        const char *check_result; /* NULL: no check has ended. "": it passed. Else why it failed */
 };
 
 enum supervisor_mark {
         MARK_KEEP,
-        MARK_HEALTHY,                        /* delete the mark */
-        MARK_UNHEALTHY,                      /* a healthy host would be better */
-        MARK_DOWN,                           /* any other host would be better */
+        MARK_HEALTHY,   /* delete the mark */
+        MARK_UNHEALTHY, /* a healthy host would be better */
+        MARK_DOWN,      /* any other host would be better */
 };
 
 struct supervisor {
@@ -33,33 +33,33 @@ struct supervisor {
         struct systemd *systemd;
         char service[UNIT_NAME_BYTES], hold[UNIT_NAME_BYTES], address[UNIT_NAME_BYTES], self[UNIT_NAME_BYTES];
         bool has_address, has_check;
-        uint64_t every_ms, grace_ms;         /* of the check */
+        uint64_t every_ms, grace_ms; /* of the check */
 
         /* Results of a look. */
-        struct service_state state;          /* a look sets the phase and the reason */
-        bool holds;                          /* the hold is active */
-        bool is_changing;                    /* look again soon */
+        struct service_state state; /* a look sets the phase and the reason */
+        bool holds;                 /* the hold is active */
+        bool is_changing;           /* look again soon */
         bool wants_check;
-        uint64_t due_ms;                     /* look again then; UINT64_MAX: nothing is due */
+        uint64_t due_ms; /* look again then; UINT64_MAX: nothing is due */
         enum supervisor_mark mark;
         char mark_reason[SERVICE_STATE_BYTES];
 
         /* Memory. Times are 0 for never. */
-        bool was_standby;                    /* at the last look */
-        uint64_t granted_ms;                 /* when the hold became active */
-        uint64_t started_ms;                 /* when the supervisor last started the service */
-        uint64_t dpkg_ms;                    /* when dpkg last ran */
-        uint64_t up_ms;                      /* when the last watched unit became active */
-        uint64_t running_ms;                 /* since when the phase is "running" */
-        uint64_t dead_link_ms;               /* since when a link has no carrier */
-        uint64_t restarts;                   /* the sum of NRestarts= */
-        uint64_t failures_ms[SUPERVISOR_FAILURES];   /* newest first */
-        uint64_t stray_ms;                   /* when it last logged that it stops a unit */
+        bool was_standby;                          /* at the last look */
+        uint64_t granted_ms;                       /* when the hold became active */
+        uint64_t started_ms;                       /* when the supervisor last started the service */
+        uint64_t dpkg_ms;                          /* when dpkg last ran */
+        uint64_t up_ms;                            /* when the last watched unit became active */
+        uint64_t running_ms;                       /* since when the phase is "running" */
+        uint64_t dead_link_ms;                     /* since when a link has no carrier */
+        uint64_t restarts;                         /* the sum of NRestarts= */
+        uint64_t failures_ms[SUPERVISOR_FAILURES]; /* newest first */
+        uint64_t stray_ms;                         /* when it last logged that it stops a unit */
         struct {
                 uint64_t begun_ms, next_ms;
-                bool has_passed;             /* since up_ms */
-                unsigned failures;           /* in a row, after the grace */
-                char reason[SERVICE_STATE_BYTES];    /* of the first failure in a row; "": the last one passed */
+                bool has_passed;                  /* since up_ms */
+                unsigned failures;                /* in a row, after the grace */
+                char reason[SERVICE_STATE_BYTES]; /* of the first failure in a row; "": the last one passed */
         } check;
 };
 

@@ -87,7 +87,8 @@ char *systemd_get(struct systemd *systemd, const char *unit, const char *propert
         int r = file ? begin_call(systemd, unit, "Get", &call) : -ENOMEM;
 
         if (r >= 0)
-                r = libsystemd.sd_bus_message_append(call, "ss", of_service ? BUS_SYSTEMD ".Service" : BUS_SYSTEMD ".Unit",
+                r = libsystemd.sd_bus_message_append(call, "ss",
+                                                     of_service ? BUS_SYSTEMD ".Service" : BUS_SYSTEMD ".Unit",
                                                      property + (of_service ? strlen(SERVICE) : 0));
         if (r >= 0)
                 r = end_call(systemd, call, &reply);

@@ -14,15 +14,15 @@
 #define UNIT_NAME_BYTES (LIMIT_UNIT_BYTES + 1)
 
 struct systemd {
-        uint32_t patience_ms;                /* for each answer */
-        int error;                           /* 0, or the -errno of the question that got no answer */
+        uint32_t patience_ms; /* for each answer */
+        int error;            /* 0, or the -errno of the question that got no answer */
         struct sd_bus *bus;
 };
 
 enum unit_phase {
         UNIT_INACTIVE,
         UNIT_FAILED,
-        UNIT_CRASHED,                        /* systemd waits for RestartSec=, and will start it again */
+        UNIT_CRASHED, /* systemd waits for RestartSec=, and will start it again */
         UNIT_STARTING,
         UNIT_ACTIVE,
         UNIT_STOPPING,
@@ -31,8 +31,8 @@ enum unit_phase {
 struct unit {
         char name[UNIT_NAME_BYTES];
         enum unit_phase phase;
-        uint32_t job;                        /* 0: it has none */
-        bool is_start_job, is_stop_job;      /* a restart is a stop job first */
+        uint32_t job;                   /* 0: it has none */
+        bool is_start_job, is_stop_job; /* a restart is a stop job first */
 };
 
 void systemd_retry(struct systemd *systemd);
@@ -53,7 +53,7 @@ void systemd_cancel(struct systemd *systemd, uint32_t job);
 /* --- unit.c --- */
 
 /* Loops over a text of systemd_get, and cuts it up. */
-#define FOREACH_LINE(line, text) \
+#define FOREACH_LINE(line, text)                                                  \
         for (char *line##_rest, *line = strtok_r(text, "\n", &line##_rest); line; \
              line = strtok_r(NULL, "\n", &line##_rest))
 

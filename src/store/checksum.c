@@ -61,7 +61,7 @@ int checksum_append(int fd)
 
         if (r < 0)
                 return r;
-        errno = ENOSPC;                      /* for a short write */
+        errno = ENOSPC; /* for a short write */
         return pwrite(fd, line, LINE_BYTES, size) == (ssize_t)LINE_BYTES ? 0 : -errno;
 }
 

@@ -36,9 +36,10 @@ int history_write_grants(struct database *database, const void *data, size_t siz
         int rc = SQLITE_OK;
 
         while (rc == SQLITE_OK && store_next_grant(&reader, &grant))
-                rc = database_run_with(database, STATEMENT_GRANTED_PUT, SQL_WITH(
-                        SQL_NUMBER(grant.index), SQL_TEXT(grant.lock.text), SQL_TEXT(grant.client.text),
-                        SQL_BLOB(grant.holder.data, grant.holder.size)));
+                rc = database_run_with(database, STATEMENT_GRANTED_PUT,
+                                       SQL_WITH(SQL_NUMBER(grant.index), SQL_TEXT(grant.lock.text),
+                                                SQL_TEXT(grant.client.text),
+                                                SQL_BLOB(grant.holder.data, grant.holder.size)));
         return rc;
 }
 
@@ -47,8 +48,9 @@ static int copy_entries(struct store *store, size_t *ret_count)
 {
         struct writer *writer = &store->writer;
         struct database *database = &writer->database;
-        _cleanup_reset_ sqlite3_stmt *statement = database_statement(database, STATEMENT_AUDIT_CANDIDATES,
-                SQL_WITH(SQL_NUMBER(writer->audited), SQL_NUMBER(writer->base_index)));
+        _cleanup_reset_ sqlite3_stmt *statement =
+                database_statement(database, STATEMENT_AUDIT_CANDIDATES,
+                                   SQL_WITH(SQL_NUMBER(writer->audited), SQL_NUMBER(writer->base_index)));
         int rc;
 
         while ((rc = database_step(database, statement)) == SQLITE_ROW) {

@@ -3,8 +3,8 @@
 
 /* Connections of HTTP clients: each takes up to 32 KiB for its headers, so this is 16 MiB. */
 #define WEB_CONNECTIONS_MAX 512
-/* The first limit is for each user of this host and for each other host. The second is for all other hosts together, so that users of this host always
- * find room. */
+/* The first limit is for each user of this host and for each other host. The second is for all other hosts together, so
+ * that users of this host always find room. */
 #define WEB_CONNECTIONS_OF_ONE_MAX 128
 #define WEB_CONNECTIONS_OF_OTHERS_MAX 256
 /* Request line and headers of a request, and headers of its answer. */
@@ -13,44 +13,54 @@
 #define WEB_BODY_BYTES_MAX (16 * 1024)
 /* A connection on which nothing happens for so long is closed, unless its request waits for the cluster. */
 #define WEB_IDLE_SECONDS 30
-/* Answers stay in memory until their clients have read them. The largest, with 1,000 locks, has 1.3 MiB. The limits are for each user of this host and for each
- * other host, for all other hosts together, and for all. Answers up to the last size do not count. */
+/* Answers stay in memory until their clients have read them. The largest, with 1,000 locks, has 1.3 MiB. The limits are
+ * for each user of this host and for each other host, for all other hosts together, and for all. Answers up to the last
+ * size do not count. */
 #define WEB_ANSWERS_OF_ONE_BYTES_MAX (8 * 1024 * 1024)
 #define WEB_ANSWERS_OF_OTHERS_BYTES_MAX (16 * 1024 * 1024)
 #define WEB_ANSWERS_BYTES_MAX (48 * 1024 * 1024)
 #define WEB_ANSWER_BYTES_FREE (16 * 1024)
-/* The send buffer (SO_SNDBUF) of a connection. The kernel doubles this number. By default, a buffer can grow to 4 MiB. */
+/* The send buffer (SO_SNDBUF) of a connection. The kernel doubles this number. By default, a buffer can grow to 4
+ * MiB. */
 #define WEB_SEND_BUFFER_BYTES (64 * 1024)
-/* Open streams of server-sent events, and what one may leave unread: a browser that falls behind so far reads everything again. */
+/* Open streams of server-sent events, and what one may leave unread: a browser that falls behind so far reads
+ * everything again. */
 #define WEB_STREAMS_MAX 128
 #define WEB_STREAMS_OF_ONE_MAX 32
 #define WEB_STREAM_UNSENT_BYTES_MAX (512 * 1024)
-/* The limit for the unread events of all streams together. Above it, dlock-web closes streams with more unread bytes than the second number. */
+/* The limit for the unread events of all streams together. Above it, dlock-web closes streams with more unread bytes
+ * than the second number. */
 #define WEB_STREAMS_UNSENT_BYTES_MAX (8 * 1024 * 1024)
 #define WEB_STREAM_UNSENT_BYTES_FREE (64 * 1024)
 /* A stream without events gets a comment, so that proxies and dead connections are noticed. */
 #define WEB_STREAM_BEAT_MS 15000
 
-/* Connections to the nodes: one serves all reads, and each client id that changes locks has its own. The second number is the limit for one user. */
+/* Connections to the nodes: one serves all reads, and each client id that changes locks has its own. The second number
+ * is the limit for one user. */
 #define WEB_CLIENTS_MAX 128
 #define WEB_CLIENTS_OF_ONE_MAX 32
 /* Requests in flight to the nodes. A node takes 1,024 of one connection. */
 #define WEB_CALLS_MAX 1024
-/* Requests of a user that are still to be undone: during an outage, each "unknown" adds one. Above this limit, the user's requests for locks are refused. Each takes up to 5 KiB. */
+/* Requests of a user that are still to be undone: during an outage, each "unknown" adds one. Above this limit, the
+ * user's requests for locks are refused. Each takes up to 5 KiB. */
 #define WEB_UNDOS_OF_ONE_MAX 64
-/* Changes that are remembered for browsers that connect again. With the longest texts, each has less than 2,500 bytes as an event. So all of them fit into what a
- * stream may leave unread: otherwise a browser would get none of them, and ask for the same ones again. */
+/* Changes that are remembered for browsers that connect again. With the longest texts, each has less than 2,500 bytes
+ * as an event. So all of them fit into what a stream may leave unread: otherwise a browser would get none of them, and
+ * ask for the same ones again. */
 #define WEB_CHANGES_KEPT (WEB_STREAM_UNSENT_BYTES_MAX / 2500)
-/* Changes of a second that are read for those who do not want all. A node has some 100 times as many under its highest load. */
+/* Changes of a second that are read for those who do not want all. A node has some 100 times as many under its highest
+ * load. */
 #define WEB_CHANGES_PER_SECOND 500
 /* How old the known state of the cluster may be. All who ask within this time share one question. */
 #define WEB_VIEW_MS 1000
 /* Locks that one search reads at most before it answers with what it has found. */
 #define WEB_SEARCH_ROWS_MAX 20000
-/* With so many locks found, a search answers before it reads on: some 3 KiB each, in as many searches as there are connections. */
+/* With so many locks found, a search answers before it reads on: some 3 KiB each, in as many searches as there are
+ * connections. */
 #define WEB_SEARCH_FOUND_MAX 100
 
-/* Requests that read the holders and waiters of a lock at the same time; others wait for their turn. Each takes up to 6 MiB if there are 1,000 of both. */
+/* Requests that read the holders and waiters of a lock at the same time; others wait for their turn. Each takes up to 6
+ * MiB if there are 1,000 of both. */
 #define WEB_SHOWN_MAX 4
 
 /* How long a request for a lock may wait. */

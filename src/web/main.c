@@ -22,7 +22,8 @@
 #define PORT 7480
 /* Started by systemd on a connection, it ends after so long without one. */
 #define IDLE_MS 300000
-/* At its end, it releases locks that were granted to clients that have not heard of it. This is how long it tries, and how often it looks. */
+/* At its end, it releases locks that were granted to clients that have not heard of it. This is how long it tries, and
+ * how often it looks. */
 #define SETTLE_MS 5000
 #define SETTLE_LOOK_MS 10
 
@@ -41,15 +42,15 @@ static const char usage[] =
         "Exit status: 0 success; 1 failure; 2 wrong usage or settings.\n";
 
 struct arguments {
-        const char *settings;                /* NULL: the usual file, if it exists */
-        const char *addresses;               /* NULL: the usual ones */
+        const char *settings;  /* NULL: the usual file, if it exists */
+        const char *addresses; /* NULL: the usual ones */
         bool check_only;
 };
 
 struct program {
         struct web_settings settings;
         struct listen_sockets sockets;
-        bool is_activated;                   /* systemd has the sockets, and starts it again */
+        bool is_activated; /* systemd has the sockets, and starts it again */
         struct loop *loop;
         struct loop_source *interrupt, *terminate, *idle, *settle;
         uint64_t settle_by;
@@ -62,8 +63,9 @@ static bool read_arguments(int argc, char **argv, struct arguments *arguments, i
 {
         enum { CHECK = 256, LISTEN, VERSION };
         static const struct option options[] = {
-                { "config", required_argument, NULL, 'c' }, { "check-config", no_argument, NULL, CHECK }, { "listen", required_argument, NULL, LISTEN },
-                { "help", no_argument, NULL, 'h' }, { "version", no_argument, NULL, VERSION }, { 0 },
+                { "config", required_argument, NULL, 'c' },    { "check-config", no_argument, NULL, CHECK },
+                { "listen", required_argument, NULL, LISTEN }, { "help", no_argument, NULL, 'h' },
+                { "version", no_argument, NULL, VERSION },     { 0 },
         };
         int option;
 
@@ -105,7 +107,8 @@ static int open_address(const char *text, bool may_lack_ipv6, struct listen_sock
         int r;
 
         if (problem) {
-                diag_error("%s is no address%s%s: expected a socket path or a numeric address", text, *problem ? ": " : "", problem);
+                diag_error("%s is no address%s%s: expected a socket path or a numeric address", text,
+                           *problem ? ": " : "", problem);
                 return -EINVAL;
         }
         r = listen_bind(&address, sockets);
@@ -182,7 +185,8 @@ static int prepare(struct program *program, const char *addresses)
         if (*error)
                 diag_error("%s", error);
         if (r == 0)
-                r = server_new(&program->server, program->loop, program->cluster, &program->settings, routes, &program->sockets);
+                r = server_new(&program->server, program->loop, program->cluster, &program->settings, routes,
+                               &program->sockets);
         if (r == 0 && program->is_activated) {
                 r = loop_add_timer(program->loop, on_idle, program, &program->idle);
                 if (r == 0)
@@ -212,7 +216,8 @@ int main(int argc, char **argv)
 
         if (!read_arguments(argc, argv, &arguments, &code))
                 return code;
-        if (web_settings_load(&program.settings, arguments.settings ? arguments.settings : SETTINGS_PATH, arguments.settings, error) < 0) {
+        if (web_settings_load(&program.settings, arguments.settings ? arguments.settings : SETTINGS_PATH,
+                              arguments.settings, error) < 0) {
                 diag_error("%s", error);
                 return EXIT_USAGE;
         }

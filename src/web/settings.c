@@ -22,7 +22,8 @@ static bool is_prefix(const char *text)
 }
 
 /* "none", or up to max items. */
-static bool read_list(const char *value, char items[][ITEM_BYTES], size_t max, size_t *ret_count, bool (*is_good)(const char *text))
+static bool read_list(const char *value, char items[][ITEM_BYTES], size_t max, size_t *ret_count,
+                      bool (*is_good)(const char *text))
 {
         char item[ITEM_BYTES];
         size_t count = 0;
@@ -83,7 +84,8 @@ static bool take_value(void *user, _unused_ unsigned line, const struct value *k
                ini_refuse(problem, "%s = %.60s: expected %s", key->name, text, value_describe(key, expected));
 }
 
-int web_settings_load(struct web_settings *ret_settings, const char *path, bool is_required, char error[READER_ERROR_BYTES])
+int web_settings_load(struct web_settings *ret_settings, const char *path, bool is_required,
+                      char error[READER_ERROR_BYTES])
 {
         int r;
         _cleanup_fclose_ FILE *file = ini_open(path, &r, error);

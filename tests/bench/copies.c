@@ -1,7 +1,7 @@
 /* copies.c - copies PORT [FOLLOWER-PORT FOLLOWER-PORT]: the least that a leader and two followers must do.
  *
- * It stores requests and has no locks. It answers a request when SQLite has synced it at the leader and at one follower. The requests are those
- * of load_redis. It ends at the first failure. */
+ * It stores requests and has no locks. It answers a request when SQLite has synced it at the leader and at one
+ * follower. The requests are those of load_redis. It ends at the first failure. */
 #include <arpa/inet.h>
 #include <errno.h>
 #include <netinet/in.h>
@@ -28,8 +28,8 @@
 struct queue {
         struct {
                 int client;
-                char word;                   /* its first letter */
-                uint64_t end;                /* where it ends in the stream to the followers */
+                char word;    /* its first letter */
+                uint64_t end; /* where it ends in the stream to the followers */
         } items[CLIENTS];
         unsigned first, end;
 };
@@ -37,11 +37,11 @@ struct queue {
 struct leader {
         int epoll, listener;
         int followers[FOLLOWERS];
-        uint64_t stored[FOLLOWERS];          /* bytes of the stream */
+        uint64_t stored[FOLLOWERS]; /* bytes of the stream */
         uint64_t sent;
-        struct queue asked, poppers;         /* poppers wait for an element of the list */
+        struct queue asked, poppers; /* poppers wait for an element of the list */
         unsigned elements;
-        char batch[1 << 20];                 /* what came in this turn */
+        char batch[1 << 20]; /* what came in this turn */
         size_t size;
 };
 
@@ -59,8 +59,13 @@ static sqlite3_stmt *open_log(const char *file)
         sqlite3 *database;
 
         must(sqlite3_open(file, &database) == SQLITE_OK &&
-             sqlite3_exec(database, "PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL; PRAGMA wal_autocheckpoint = 8000; CREATE TABLE log (number INTEGER PRIMARY KEY, bytes BLOB)", NULL, NULL, NULL) == SQLITE_OK &&
-             sqlite3_prepare_v2(database, "INSERT OR REPLACE INTO log VALUES (? % 512, ?)", -1, &insert, NULL) == SQLITE_OK, file);
+                     sqlite3_exec(
+                             database,
+                             "PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL; PRAGMA wal_autocheckpoint = 8000; CREATE TABLE log (number INTEGER PRIMARY KEY, bytes BLOB)",
+                             NULL, NULL, NULL) == SQLITE_OK &&
+                     sqlite3_prepare_v2(database, "INSERT OR REPLACE INTO log VALUES (? % 512, ?)", -1, &insert,
+                                        NULL) == SQLITE_OK,
+             file);
         return insert;
 }
 
@@ -68,13 +73,17 @@ static void store(sqlite3_stmt *insert, const char *bytes, size_t size)
 {
         static sqlite3_int64 number;
 
-        must(sqlite3_bind_int64(insert, 1, number++) == SQLITE_OK && sqlite3_bind_blob64(insert, 2, bytes, size, SQLITE_STATIC) == SQLITE_OK &&
-             sqlite3_step(insert) == SQLITE_DONE && sqlite3_reset(insert) == SQLITE_OK, "store");
+        must(sqlite3_bind_int64(insert, 1, number++) == SQLITE_OK &&
+                     sqlite3_bind_blob64(insert, 2, bytes, size, SQLITE_STATIC) == SQLITE_OK &&
+                     sqlite3_step(insert) == SQLITE_DONE && sqlite3_reset(insert) == SQLITE_OK,
+             "store");
 }
 
 static struct sockaddr_in on_loopback(const char *port)
 {
-        return (struct sockaddr_in){ .sin_family = AF_INET, .sin_port = htons((uint16_t)strtoul(port, NULL, 10)), .sin_addr.s_addr = htonl(INADDR_LOOPBACK) };
+        return (struct sockaddr_in){ .sin_family = AF_INET,
+                                     .sin_port = htons((uint16_t)strtoul(port, NULL, 10)),
+                                     .sin_addr.s_addr = htonl(INADDR_LOOPBACK) };
 }
 
 static int listen_on(const char *port)
@@ -100,7 +109,7 @@ static int connect_to(const char *port)
         int fd = socket(AF_INET, SOCK_STREAM, 0);
 
         while (connect(fd, (struct sockaddr *)&address, sizeof(address)) != 0) {
-                must(errno == ECONNREFUSED, port);      /* the follower does not listen yet */
+                must(errno == ECONNREFUSED, port); /* the follower does not listen yet */
                 (void)usleep(10000);
         }
         return send_at_once(fd);
@@ -183,7 +192,8 @@ static void take_event(struct leader *leader, int fd)
 static void copy(struct leader *leader, sqlite3_stmt *insert)
 {
         for (unsigned i = 0; i < FOLLOWERS; i++)
-                must(send(leader->followers[i], leader->batch, leader->size, MSG_NOSIGNAL) == (ssize_t)leader->size, "follower");
+                must(send(leader->followers[i], leader->batch, leader->size, MSG_NOSIGNAL) == (ssize_t)leader->size,
+                     "follower");
         store(insert, leader->batch, leader->size);
         leader->sent += leader->size;
         leader->size = 0;
@@ -193,11 +203,14 @@ static void answer(struct leader *leader)
 {
         uint64_t stored = leader->stored[0] > leader->stored[1] ? leader->stored[0] : leader->stored[1];
 
-        for (; leader->asked.first != leader->asked.end && leader->asked.items[leader->asked.first % CLIENTS].end <= stored; leader->asked.first++) {
+        for (; leader->asked.first != leader->asked.end &&
+               leader->asked.items[leader->asked.first % CLIENTS].end <= stored;
+             leader->asked.first++) {
                 char word = leader->asked.items[leader->asked.first % CLIENTS].word;
 
                 leader->elements = word == 'L' ? 0 : leader->elements + (word == 'R');
-                tell(leader->asked.items[leader->asked.first % CLIENTS].client, word == 'R' || word == 'D' ? ":1\r\n" : "+OK\r\n");
+                tell(leader->asked.items[leader->asked.first % CLIENTS].client,
+                     word == 'R' || word == 'D' ? ":1\r\n" : "+OK\r\n");
         }
         for (; leader->elements > 0 && leader->poppers.first != leader->poppers.end; leader->elements--)
                 tell(leader->poppers.items[leader->poppers.first++ % CLIENTS].client, POPPED);

@@ -1,7 +1,7 @@
 /* least.c - least COMMAND...: what any client must do to run a command under a lock.
  *
- * It connects, acquires the lock, runs the command and releases the lock. Nothing renews the lease, passes signals on, or stops the command when the
- * lock is lost or this process dies. */
+ * It connects, acquires the lock, runs the command and releases the lock. Nothing renews the lease, passes signals on,
+ * or stops the command when the lock is lost or this process dies. */
 #include <dlock.h>
 #include <spawn.h>
 #include <stdio.h>

@@ -29,17 +29,17 @@
 
 struct runner {
         struct client *client;
-        uint64_t asked;                      /* ns */
+        uint64_t asked; /* ns */
         bool holds;
 };
 
 struct load {
         struct runner *runners;
-        unsigned count, busy;                /* busy: clients that wait for an answer */
+        unsigned count, busy; /* busy: clients that wait for an answer */
         bool is_contended;
-        uint64_t released;                   /* ns: contended: the last release was sent */
-        uint64_t until;                      /* ns: then nobody acquires any more */
-        uint64_t *times;                     /* ns: of each operation */
+        uint64_t released; /* ns: contended: the last release was sent */
+        uint64_t until;    /* ns: then nobody acquires any more */
+        uint64_t *times;   /* ns: of each operation */
         size_t operations, room;
 };
 
@@ -69,7 +69,8 @@ int load_connect(const char *server)
         if (inet_pton(AF_INET, host, &address.sin_addr) != 1)
                 load_fail("invalid server %s: expected IPV4-ADDRESS:PORT", server);
         fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-        if (fd < 0 || connect(fd, (struct sockaddr *)&address, sizeof(address)) < 0 || setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on)) < 0)
+        if (fd < 0 || connect(fd, (struct sockaddr *)&address, sizeof(address)) < 0 ||
+            setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on)) < 0)
                 load_fail("cannot connect to %s: %s", server, strerror(errno));
         return fd;
 }
@@ -177,7 +178,8 @@ static double own_processor_seconds(void)
         struct rusage usage;
 
         (void)getrusage(RUSAGE_SELF, &usage);
-        return (double)(usage.ru_utime.tv_sec + usage.ru_stime.tv_sec) + (double)(usage.ru_utime.tv_usec + usage.ru_stime.tv_usec) / 1e6;
+        return (double)(usage.ru_utime.tv_sec + usage.ru_stime.tv_sec) +
+               (double)(usage.ru_utime.tv_usec + usage.ru_stime.tv_usec) / 1e6;
 }
 
 int main(int argc, char **argv)
@@ -205,8 +207,8 @@ int main(int argc, char **argv)
         if (!load.times)
                 load_fail("no operation was done within %" PRIu64 " s", seconds);
         qsort(load.times, load.operations, sizeof(load.times[0]), compare_times);
-        (void)printf("{\"operations\": %zu, \"p50_us\": %.1f, \"p99_us\": %.1f, \"load_seconds\": %.6f}\n", load.operations, percentile_us(&load, 50),
-                     percentile_us(&load, 99), processor);
+        (void)printf("{\"operations\": %zu, \"p50_us\": %.1f, \"p99_us\": %.1f, \"load_seconds\": %.6f}\n",
+                     load.operations, percentile_us(&load, 50), percentile_us(&load, 99), processor);
         (void)fflush(stdout);
         for (unsigned i = 0; i < load.count; i++)
                 client_free(load.runners[i].client);

@@ -12,7 +12,7 @@ struct client {
         struct dlock *dlock;
         char *lock;
         bool is_contended;
-        uint64_t token;                      /* of what it holds */
+        uint64_t token; /* of what it holds */
 };
 
 struct client *client_new(const char *server, const char *lock, unsigned number, bool is_contended)

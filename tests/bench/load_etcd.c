@@ -1,7 +1,8 @@
-/* load_etcd.c - clients of etcd: gRPC over an HTTP/2 connection, without a proxy. Its messages have few fields, so they are written here.
+/* load_etcd.c - clients of etcd: gRPC over an HTTP/2 connection, without a proxy. Its messages have few fields, so they
+ * are written here.
  *
- * An own lock is a key, created by a transaction if nobody has it, and deleted. A contended lock belongs to etcd's lock service,
- * which queues the clients. Field numbers: rpc.proto and v3lock.proto of etcd. */
+ * An own lock is a key, created by a transaction if nobody has it, and deleted. A contended lock belongs to etcd's lock
+ * service, which queues the clients. Field numbers: rpc.proto and v3lock.proto of etcd. */
 #include <arpa/inet.h>
 #include <errno.h>
 #include <nghttp2/nghttp2.h>
@@ -31,7 +32,7 @@ struct client {
         bool is_contended, is_answered, is_good;
         uint64_t lease;
         struct message request, reply;
-        unsigned proof;                      /* the field that every good answer to this request has */
+        unsigned proof; /* the field that every good answer to this request has */
 };
 
 /* --- protocol buffers --- */
@@ -97,7 +98,8 @@ static uint64_t find_field(const struct message *message, unsigned field, size_t
 
 /* --- calls --- */
 
-static ssize_t give_request(nghttp2_session *session, int32_t stream, uint8_t *buffer, size_t room, uint32_t *flags, nghttp2_data_source *source, void *userdata)
+static ssize_t give_request(nghttp2_session *session, int32_t stream, uint8_t *buffer, size_t room, uint32_t *flags,
+                            nghttp2_data_source *source, void *userdata)
 {
         const struct client *client = userdata;
         uint32_t size = htonl((uint32_t)client->request.size);
@@ -112,8 +114,8 @@ static ssize_t give_request(nghttp2_session *session, int32_t stream, uint8_t *b
         return (ssize_t)(PREFIX_BYTES + client->request.size);
 }
 
-static int take_header(nghttp2_session *session, const nghttp2_frame *frame, const uint8_t *name, size_t name_size, const uint8_t *value, size_t value_size,
-                       uint8_t flags, void *userdata)
+static int take_header(nghttp2_session *session, const nghttp2_frame *frame, const uint8_t *name, size_t name_size,
+                       const uint8_t *value, size_t value_size, uint8_t flags, void *userdata)
 {
         struct client *client = userdata;
 
@@ -125,7 +127,8 @@ static int take_header(nghttp2_session *session, const nghttp2_frame *frame, con
         return 0;
 }
 
-static int take_data(nghttp2_session *session, uint8_t flags, int32_t stream, const uint8_t *data, size_t size, void *userdata)
+static int take_data(nghttp2_session *session, uint8_t flags, int32_t stream, const uint8_t *data, size_t size,
+                     void *userdata)
 {
         (void)session, (void)flags, (void)stream;
         put(&((struct client *)userdata)->reply, data, size);
@@ -163,17 +166,26 @@ static void send_frames(struct client *client)
                 load_fail("etcd: %s", strerror(errno));
 }
 
-#define HEADER(name, value) { (uint8_t *)(uintptr_t)(name), (uint8_t *)(uintptr_t)(value), strlen(name), strlen(value), NGHTTP2_NV_FLAG_NONE }
+#define HEADER(name, value)                                                                               \
+        {                                                                                                 \
+                (uint8_t *)(uintptr_t)(name), (uint8_t *)(uintptr_t)(value), strlen(name), strlen(value), \
+                        NGHTTP2_NV_FLAG_NONE                                                              \
+        }
 
 /* Sends the request. */
 static void call(struct client *client, const char *method, unsigned proof)
 {
         const nghttp2_nv headers[] = {
-                HEADER(":method", "POST"), HEADER(":scheme", "http"), HEADER(":path", method), HEADER(":authority", client->server),
-                HEADER("content-type", "application/grpc"), HEADER("te", "trailers"),
+                HEADER(":method", "POST"),
+                HEADER(":scheme", "http"),
+                HEADER(":path", method),
+                HEADER(":authority", client->server),
+                HEADER("content-type", "application/grpc"),
+                HEADER("te", "trailers"),
         };
         nghttp2_data_provider provider = { .read_callback = give_request };
-        int stream = nghttp2_submit_request(client->session, NULL, headers, sizeof(headers) / sizeof(headers[0]), &provider, NULL);
+        int stream = nghttp2_submit_request(client->session, NULL, headers, sizeof(headers) / sizeof(headers[0]),
+                                            &provider, NULL);
 
         if (stream < 0)
                 load_fail("etcd: %s", nghttp2_strerror(stream));
@@ -212,7 +224,8 @@ static void start_session(struct client *client)
         nghttp2_session_callbacks_set_on_header_callback(callbacks, take_header);
         nghttp2_session_callbacks_set_on_data_chunk_recv_callback(callbacks, take_data);
         nghttp2_session_callbacks_set_on_stream_close_callback(callbacks, end_call);
-        if (nghttp2_session_client_new(&client->session, callbacks, client) != 0 || nghttp2_submit_settings(client->session, NGHTTP2_FLAG_NONE, NULL, 0) != 0)
+        if (nghttp2_session_client_new(&client->session, callbacks, client) != 0 ||
+            nghttp2_submit_settings(client->session, NGHTTP2_FLAG_NONE, NULL, 0) != 0)
                 load_fail("out of memory");
         nghttp2_session_callbacks_del(callbacks);
 }
@@ -265,10 +278,10 @@ static void create_key(struct client *client)
 {
         struct message compare = { 0 }, pair = { 0 }, operation = { 0 };
 
-        put_number(&compare, 1, 0);          /* equal */
-        put_number(&compare, 2, 1);          /* the revision that created the key */
+        put_number(&compare, 1, 0); /* equal */
+        put_number(&compare, 2, 1); /* the revision that created the key */
         put_bytes(&compare, 3, client->lock, strlen(client->lock));
-        put_number(&compare, 5, 0);          /* none */
+        put_number(&compare, 5, 0); /* none */
         put_bytes(&pair, 1, client->lock, strlen(client->lock));
         put_bytes(&operation, 2, pair.data, pair.size);
         put_bytes(&client->request, 1, compare.data, compare.size);

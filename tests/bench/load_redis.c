@@ -1,6 +1,7 @@
 /* load_redis.c - clients of Redis: SET NX and DEL for own locks.
  *
- * A contended lock is a list with one element. BLPOP waits for it in order, and RPUSH hands it on. Redis has nothing that costs less. */
+ * A contended lock is a list with one element. BLPOP waits for it in order, and RPUSH hands it on. Redis has nothing
+ * that costs less. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -17,7 +18,7 @@ struct exchange {
 struct client {
         int fd;
         struct exchange acquire, release;
-        const char *expected;                /* the answer to the request in flight */
+        const char *expected; /* the answer to the request in flight */
         char received[128];
         size_t size;
 };
@@ -56,7 +57,8 @@ static void set_exchange(struct exchange *exchange, const char *const words[], c
                 count++;
         size = snprintf(exchange->question, sizeof(exchange->question), "*%d\r\n", count);
         for (int i = 0; i < count; i++)
-                size += snprintf(exchange->question + size, sizeof(exchange->question) - (size_t)size, "$%zu\r\n%s\r\n", strlen(words[i]), words[i]);
+                size += snprintf(exchange->question + size, sizeof(exchange->question) - (size_t)size, "$%zu\r\n%s\r\n",
+                                 strlen(words[i]), words[i]);
         (void)snprintf(exchange->answer, sizeof(exchange->answer), "%s\r\n", answer);
 }
 

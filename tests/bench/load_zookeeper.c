@@ -1,7 +1,7 @@
 /* load_zookeeper.c - clients of ZooKeeper: its C library. An own lock is a node that is created and deleted.
  *
- * A contended lock is a queue of nodes, by the recipe for locks of ZooKeeper's documentation: the first node holds it, and each
- * client watches the node before its own. */
+ * A contended lock is a queue of nodes, by the recipe for locks of ZooKeeper's documentation: the first node holds it,
+ * and each client watches the node before its own. */
 #include <errno.h>
 #include <poll.h>
 #include <stdio.h>
@@ -18,8 +18,8 @@ struct client {
         zhandle_t *handle;
         int fd;
         bool is_contended, is_answered;
-        char queue[64];                      /* contended: the parent of all nodes */
-        char node[128];                      /* what this client creates, and then what it has created */
+        char queue[64]; /* contended: the parent of all nodes */
+        char node[128]; /* what this client creates, and then what it has created */
 };
 
 static void check(int code, const char *what)
@@ -38,9 +38,11 @@ static void process(struct client *client, int timeout_ms)
         check(zookeeper_interest(client->handle, &client->fd, &interest, &time), "connection");
         if (timeout_ms > 0) {
                 poll_fd.fd = client->fd;
-                poll_fd.events = (short)((interest & ZOOKEEPER_READ ? POLLIN : 0) | (interest & ZOOKEEPER_WRITE ? POLLOUT : 0));
+                poll_fd.events =
+                        (short)((interest & ZOOKEEPER_READ ? POLLIN : 0) | (interest & ZOOKEEPER_WRITE ? POLLOUT : 0));
                 (void)poll(&poll_fd, 1, timeout_ms);
-                events = (poll_fd.revents & POLLIN ? ZOOKEEPER_READ : 0) | (poll_fd.revents & POLLOUT ? ZOOKEEPER_WRITE : 0);
+                events = (poll_fd.revents & POLLIN ? ZOOKEEPER_READ : 0) |
+                         (poll_fd.revents & POLLOUT ? ZOOKEEPER_WRITE : 0);
         }
         interest = zookeeper_process(client->handle, events);
         if (interest != ZNOTHING)
@@ -78,7 +80,9 @@ struct client *client_new(const char *server, const char *lock, unsigned number,
                 process(client, 1000);
         (void)snprintf(client->queue, sizeof(client->queue), "/%s", lock);
         if (is_contended) {
-                check(zoo_acreate(client->handle, client->queue, "", 0, &ZOO_OPEN_ACL_UNSAFE, 0, parent_created, client), "create");
+                check(zoo_acreate(client->handle, client->queue, "", 0, &ZOO_OPEN_ACL_UNSAFE, 0, parent_created,
+                                  client),
+                      "create");
                 while (!client->is_answered)
                         process(client, 1000);
         }
@@ -161,7 +165,8 @@ void client_acquire(struct client *client)
 {
         client->is_answered = false;
         (void)snprintf(client->node, sizeof(client->node), "%s%s", client->queue, client->is_contended ? "/" : "");
-        check(zoo_acreate(client->handle, client->node, "", 0, &ZOO_OPEN_ACL_UNSAFE, client->is_contended ? ZOO_EPHEMERAL_SEQUENTIAL : ZOO_EPHEMERAL, created, client),
+        check(zoo_acreate(client->handle, client->node, "", 0, &ZOO_OPEN_ACL_UNSAFE,
+                          client->is_contended ? ZOO_EPHEMERAL_SEQUENTIAL : ZOO_EPHEMERAL, created, client),
               "create");
 }
 

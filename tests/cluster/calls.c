@@ -1,4 +1,5 @@
-/* calls.c - a record of the calls that make a node's changes durable, and of those that send, for one that runs with LD_PRELOAD=this.
+/* calls.c - a record of the calls that make a node's changes durable, and of those that send, for one that runs with
+ * LD_PRELOAD=this.
  *
  * CALLS in its environment names the file that gets the record. calls.py reads it. strace(1) would do the same,
  * but containers may forbid it, and a program with LeakSanitizer does not run below it. */
@@ -23,8 +24,8 @@ enum file { FILE_DATABASE, FILE_WAL, FILE_OTHER };
 /* Before the bytes that were written or sent. */
 struct record {
         uint64_t call, file;
-        uint64_t begin_ns, end_ns;           /* CLOCK_MONOTONIC, the same for all processes */
-        uint64_t offset, size;               /* size: of the bytes that follow */
+        uint64_t begin_ns, end_ns; /* CLOCK_MONOTONIC, the same for all processes */
+        uint64_t offset, size;     /* size: of the bytes that follow */
 };
 
 static int log_fd = -1;
@@ -91,7 +92,13 @@ static void note_change(enum call call, int fd, uint64_t begin_ns, off64_t offse
         enum file file = file_of(fd);
 
         if (file != FILE_OTHER)
-                note((struct record){ .call = call, .file = file, .begin_ns = begin_ns, .end_ns = now_ns(), .offset = (uint64_t)offset, .size = size }, data);
+                note((struct record){ .call = call,
+                                      .file = file,
+                                      .begin_ns = begin_ns,
+                                      .end_ns = now_ns(),
+                                      .offset = (uint64_t)offset,
+                                      .size = size },
+                     data);
 }
 
 static int sync_file(int (*next)(int), int fd)
@@ -141,6 +148,9 @@ ssize_t send(int fd, const void *data, size_t size, int flags)
 {
         uint64_t begin_ns = now_ns();
 
-        note((struct record){ .call = CALL_SEND, .file = FILE_OTHER, .begin_ns = begin_ns, .end_ns = begin_ns, .size = size }, data);
+        note(
+                (struct record){
+                        .call = CALL_SEND, .file = FILE_OTHER, .begin_ns = begin_ns, .end_ns = begin_ns, .size = size },
+                data);
         return next_send(fd, data, size, flags);
 }

@@ -47,12 +47,14 @@ ssize_t send(int fd, const void *data, size_t size, int flags)
         ssize_t (*next)(int, const void *, size_t, int), sent;
 
         find("send", &next);
-        if (is_moment("report") && size == sizeof(struct run_report) && ((const struct run_report *)data)->news == RUN_ENDS) {
+        if (is_moment("report") && size == sizeof(struct run_report) &&
+            ((const struct run_report *)data)->news == RUN_ENDS) {
                 (void)kill(getppid(), SIGUSR1);
                 (void)poll(&order, 1, -1);
         }
         sent = next(fd, data, size, flags);
-        if (is_moment("report") && size == sizeof(struct run_order) && ((const struct run_order *)data)->number == SIGUSR1)
+        if (is_moment("report") && size == sizeof(struct run_order) &&
+            ((const struct run_order *)data)->number == SIGUSR1)
                 (void)poll(&end, 1, -1);
         return sent;
 }

@@ -11,12 +11,17 @@
 static struct dlock_request make_request(const char *operation, const char *lock, uint64_t token, const char *text)
 {
         if (strcmp(operation, "state") == 0)
-                return (struct dlock_request){ .operation = DLOCK_OP_STATE, .lock = lock, .token = token,
-                                               .state = text };
+                return (struct dlock_request){
+                        .operation = DLOCK_OP_STATE, .lock = lock, .token = token, .state = text
+                };
         if (strcmp(operation, "note") == 0)
                 return (struct dlock_request){ .operation = DLOCK_OP_NOTE, .lock = lock, .token = token, .note = text };
-        return (struct dlock_request){ .operation = DLOCK_OP_PREEMPT, .lock = lock, .ttl_ms = 3600000,
-                                       .wait_ms = 600000, .note = "first", .state = text };
+        return (struct dlock_request){ .operation = DLOCK_OP_PREEMPT,
+                                       .lock = lock,
+                                       .ttl_ms = 3600000,
+                                       .wait_ms = 600000,
+                                       .note = "first",
+                                       .state = text };
 }
 
 int main(int argc, char **argv)

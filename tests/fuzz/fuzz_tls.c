@@ -1,5 +1,6 @@
-/* What a stranger may send to a node, and what somebody between two nodes may change. An input that begins with 0 has changes of a
- * conversation: three bytes each, the place and what to flip there. Any other input is what a listening node receives first. */
+/* What a stranger may send to a node, and what somebody between two nodes may change. An input that begins with 0 has
+ * changes of a conversation: three bytes each, the place and what to flip there. Any other input is what a listening
+ * node receives first. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -73,7 +74,8 @@ static void converse(const uint8_t *changes, size_t size)
                 bytes_clear(received);
         }
         for (int end = 0; end < 2; end++) {
-                must(plain[end].size == 0 || (plain[end].size == sizeof(message) && memcmp(plain[end].data, message, sizeof(message)) == 0));
+                must(plain[end].size == 0 ||
+                     (plain[end].size == sizeof(message) && memcmp(plain[end].data, message, sizeof(message)) == 0));
                 must(size >= 3 || plain[end].size > 0);
                 bytes_done(&plain[end]);
                 bytes_done(&wire[end]);

@@ -1,4 +1,5 @@
-/* switch.h - bugs on purpose, of which a run has one (tests/README.md). plant.py puts them into copies of the source. */
+/* switch.h - bugs on purpose, of which a run has one (tests/README.md). plant.py puts them into copies of the
+ * source. */
 #pragma once
 
 #include <stdbool.h>

@@ -53,7 +53,8 @@ enum replica_verdict admission_judge(const struct sim_node *node, const struct s
 {
         const struct link_proof proof = proof_of(other, node);
 
-        return replica_judge(node->replica, other->replica ? raft_id(replica_raft(other->replica)) : other->disk.node, other->disk.incarnation, other->level, &proof);
+        return replica_judge(node->replica, other->replica ? raft_id(replica_raft(other->replica)) : other->disk.node,
+                             other->disk.incarnation, other->level, &proof);
 }
 
 /* --- joining --- */
@@ -83,12 +84,14 @@ void admission_ask(const struct sim_node *node, const struct sim_node *to, struc
                 join->host = node->number + 1;
 }
 
-void admission_enter(struct sim_node *node, const struct sim_node *newcomer, const struct replica_origin *origin, const struct node_message *join)
+void admission_enter(struct sim_node *node, const struct sim_node *newcomer, const struct replica_origin *origin,
+                     const struct node_message *join)
 {
         const struct link_proof proof = proof_of(newcomer, node);
         const struct digest secret = digest_of(join->secret);
 
-        replica_enter(node->replica, origin, join, &proof, &secret, raft_configuration(replica_raft(node->replica))->level < 3);
+        replica_enter(node->replica, origin, join, &proof, &secret,
+                      raft_configuration(replica_raft(node->replica))->level < 3);
 }
 
 void admission_vouch(const struct sim_node *leader, struct node_message *reply)
@@ -102,7 +105,8 @@ void admission_vouch(const struct sim_node *leader, struct node_message *reply)
 static void remember(struct sim *sim, struct sim_node *node, const struct node_message *reply)
 {
         node->disk.voucher = reply->voucher;
-        if (!replica_hear_members(node->replica, reply->configuration_index, reply->configuration, reply->configuration_size))
+        if (!replica_hear_members(node->replica, reply->configuration_index, reply->configuration,
+                                  reply->configuration_size))
                 sim_fail(sim, "node %u is let in by what is no configuration", node->number + 1);
 }
 
@@ -143,20 +147,24 @@ static void ask_operators_wish(struct sim *sim, struct sim_node *asked, struct a
 {
         (void)principal_set(&request->by, "uid:0", 5);
         sim->told = 0;
-        replica_admin(asked->replica, &(struct replica_origin){ .connection = OPERATOR_CONNECTION }, request, node_clock(sim, asked) + 3000);
+        replica_admin(asked->replica, &(struct replica_origin){ .connection = OPERATOR_CONNECTION }, request,
+                      node_clock(sim, asked) + 3000);
         node_want_turn(sim, asked);
 }
 
 uint64_t admission_invite(struct sim *sim, struct sim_node *asked, const char *name, uint16_t uses, bool guest)
 {
-        struct admin_request request = { .kind = ADMIN_INVITE, .invite = { .until_cluster_ms = 30000, .uses = uses, .guest = guest } };
+        struct admin_request request = { .kind = ADMIN_INVITE,
+                                         .invite = { .until_cluster_ms = 30000, .uses = uses, .guest = guest } };
         uint8_t secret[INVITE_SECRET_BYTES] = { 0 };
 
         set_secret(++sim->invite_last, secret);
         request.invite.secret = digest_of(secret);
         (void)snprintf(request.invite.name, sizeof(request.invite.name), "%s", name);
-        (void)snprintf(request.invite.stem, sizeof(request.invite.stem), "%s", sim->invite_stem ? sim->invite_stem : "");
-        sim_trace(sim, "an operator asks node %u for an invite%s%s%s", asked->number + 1, guest ? " of a guest" : "", name[0] ? " of a new " : "", name);
+        (void)snprintf(request.invite.stem, sizeof(request.invite.stem), "%s",
+                       sim->invite_stem ? sim->invite_stem : "");
+        sim_trace(sim, "an operator asks node %u for an invite%s%s%s", asked->number + 1, guest ? " of a guest" : "",
+                  name[0] ? " of a new " : "", name);
         ask_operators_wish(sim, asked, &request);
         return sim->invite_last;
 }
@@ -171,7 +179,8 @@ void admission_cancel(struct sim *sim, struct sim_node *asked, bool all)
         digest = digest_of(secret);
         if (!all)
                 (void)raft_invite_id(&digest, request.name);
-        sim_trace(sim, "an operator asks node %u to cancel %s", asked->number + 1, all ? "all invites" : "the last invite");
+        sim_trace(sim, "an operator asks node %u to cancel %s", asked->number + 1,
+                  all ? "all invites" : "the last invite");
         ask_operators_wish(sim, asked, &request);
 }
 
@@ -205,12 +214,14 @@ static bool is_taken(const struct sim *sim, const struct sim_node *node, uint64_
 /* Whoever lost its disk gets its place again. */
 static const char *place_of(struct sim *sim, const struct sim_node *node, char own[16])
 {
-        const struct raft_member *member = node->name[0] ? raft_configuration_find_name(sim->configuration, node->name) : NULL;
+        const struct raft_member *member =
+                node->name[0] ? raft_configuration_find_name(sim->configuration, node->name) : NULL;
 
         (void)snprintf(own, 16, "n%u", node->number + 1);
         if (member && !is_taken(sim, node, member->id))
                 return node->name;
-        return node->number == 0 || raft_configuration_find_name(sim->configuration, own) || sim_chance(sim, 700) ? own : "";
+        return node->number == 0 || raft_configuration_find_name(sim->configuration, own) || sim_chance(sim, 700) ? own
+                                                                                                                  : "";
 }
 
 void admission_next(struct sim *sim)
@@ -223,11 +234,14 @@ void admission_next(struct sim *sim)
 
                 if (!node->replica || node->paused_until > sim->now)
                         continue;
-                if (!sim->faults && sim->configuration->level >= 3 && node->disk.node != 0 && raft_leader(replica_raft(node->replica)) == 0)
+                if (!sim->faults && sim->configuration->level >= 3 && node->disk.node != 0 &&
+                    raft_leader(replica_raft(node->replica)) == 0)
                         introduce(sim, node);
-                if (!node->wants_invite || !asked->replica || asked == node || asked->disk.node == 0 || asked->guest || asked->paused_until > sim->now)
+                if (!node->wants_invite || !asked->replica || asked == node || asked->disk.node == 0 || asked->guest ||
+                    asked->paused_until > sim->now)
                         continue;
-                node->invite = admission_invite(sim, asked, place_of(sim, node, own), (uint16_t)sim_between(sim, 1, 2), node->guest);
+                node->invite = admission_invite(sim, asked, place_of(sim, node, own), (uint16_t)sim_between(sim, 1, 2),
+                                                node->guest);
                 node->wants_invite = false;
                 return;
         }
@@ -235,20 +249,25 @@ void admission_next(struct sim *sim)
 
 /* --- what must hold between a configuration and the next --- */
 
-static void watch_removed(struct sim *sim, const struct raft_configuration *before, const struct raft_configuration *after)
+static void watch_removed(struct sim *sim, const struct raft_configuration *before,
+                          const struct raft_configuration *after)
 {
         for (size_t i = 0; i < before->count; i++) {
-                const struct raft_member *member = &before->members[i], *now = raft_configuration_find(after, member->id);
+                const struct raft_member *member = &before->members[i],
+                                         *now = raft_configuration_find(after, member->id);
 
                 if (digest_is_null(&member->key))
                         continue;
                 if (!now && !raft_configuration_is_revoked(after, &member->key))
-                        sim_fail(sim, "K3: the key of member %lu is not revoked at %lu", (unsigned long)member->id, (unsigned long)after->index);
+                        sim_fail(sim, "K3: the key of member %lu is not revoked at %lu", (unsigned long)member->id,
+                                 (unsigned long)after->index);
                 for (size_t k = 0; !now && k < after->invite_count; k++)
                         if (after->invites[k].node == member->id)
-                                sim_fail(sim, "K3: an invite of member %lu is open at %lu", (unsigned long)member->id, (unsigned long)after->index);
+                                sim_fail(sim, "K3: an invite of member %lu is open at %lu", (unsigned long)member->id,
+                                         (unsigned long)after->index);
                 if (now && !digest_equal(&now->key, &member->key))
-                        sim_fail(sim, "K1: member %lu gets another key at %lu", (unsigned long)member->id, (unsigned long)after->index);
+                        sim_fail(sim, "K1: member %lu gets another key at %lu", (unsigned long)member->id,
+                                 (unsigned long)after->index);
         }
 }
 
@@ -271,7 +290,8 @@ void admission_watch(struct sim *sim, const struct raft_configuration *before, c
                 return;
         watch_removed(sim, before, after);
         if (newest && newest->id == after->index && uses_of(after, before) + 1 != uses_of(before, after))
-                sim_fail(sim, "K2: member %lu joins, and the invites have %u uses left of %u", (unsigned long)newest->id, uses_of(after, before), uses_of(before, after));
+                sim_fail(sim, "K2: member %lu joins, and the invites have %u uses left of %u",
+                         (unsigned long)newest->id, uses_of(after, before), uses_of(before, after));
         for (size_t i = 0; i < after->count; i++)
                 if (after->members[i].guest && after->members[i].standing != RAFT_LEARNER)
                         sim_fail(sim, "K4: guest %lu votes", (unsigned long)after->members[i].id);

@@ -15,7 +15,7 @@
 
 /* A request that is not answered yet. */
 struct pending {
-        struct watcher watcher;              /* first, so that one is found by the other */
+        struct watcher watcher; /* first, so that one is found by the other */
         LIST_ENTRY(pending) link;
         struct sim_socket *socket;
         struct wire_request request;
@@ -102,9 +102,15 @@ static void ask_change(const struct pending *pending, const struct replica_origi
 static void ask(struct sim *sim, struct sim_socket *socket, const struct wire_request *request)
 {
         static const enum lock_change_kind kinds[WIRE_WELCOME] = {
-                [WIRE_PREEMPT] = LOCK_CHANGE_PREEMPT, [WIRE_RELEASE] = LOCK_CHANGE_RELEASE, [WIRE_RENEW] = LOCK_RENEW,
-                [WIRE_CANCEL] = LOCK_CHANGE_CANCEL, [WIRE_OPEN] = LOCK_CHANGE_OPEN, [WIRE_CLOSE] = LOCK_CHANGE_CLOSE,
-                [WIRE_KEEP] = LOCK_CHANGE_KEEP, [WIRE_BREAK] = LOCK_CHANGE_BREAK, [WIRE_BEGIN] = LOCK_CHANGE_BEGIN,
+                [WIRE_PREEMPT] = LOCK_CHANGE_PREEMPT,
+                [WIRE_RELEASE] = LOCK_CHANGE_RELEASE,
+                [WIRE_RENEW] = LOCK_RENEW,
+                [WIRE_CANCEL] = LOCK_CHANGE_CANCEL,
+                [WIRE_OPEN] = LOCK_CHANGE_OPEN,
+                [WIRE_CLOSE] = LOCK_CHANGE_CLOSE,
+                [WIRE_KEEP] = LOCK_CHANGE_KEEP,
+                [WIRE_BREAK] = LOCK_CHANGE_BREAK,
+                [WIRE_BEGIN] = LOCK_CHANGE_BEGIN,
                 [WIRE_SET_STATE] = LOCK_CHANGE_STATE,
         };
         struct pending *pending = alloc_zeroed(1, sizeof(*pending));
@@ -113,8 +119,9 @@ static void ask(struct sim *sim, struct sim_socket *socket, const struct wire_re
         struct replica *replica = front->daemon.replica;
         uint64_t now = front->daemon.now;
 
-        *pending = (struct pending){ .socket = socket, .request = *request, .number = origin.tag,
-                                     .deadline = now + request->deadline_ms };
+        *pending = (struct pending){
+                .socket = socket, .request = *request, .number = origin.tag, .deadline = now + request->deadline_ms
+        };
         pending->request.version = WIRE_VERSION_MAX;
         LIST_INSERT_HEAD(&front->pendings, pending, link);
         if (kinds[request->type] != 0) {

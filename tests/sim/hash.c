@@ -49,10 +49,12 @@ uint64_t table_hash(const struct lock_table *table)
                 hash = mix(mix(mix(hash, lock.token), lock.since_age_ms), lock.since_wall_ms);
                 hash = mix(mix(mix(hash, lock.session), lock.waiter), lock.slots);
         }
-        for (const struct waiter_record *waiter = lock_table_waiter_after(table, 0); waiter; waiter = lock_table_waiter_after(table, waiter->id)) {
+        for (const struct waiter_record *waiter = lock_table_waiter_after(table, 0); waiter;
+             waiter = lock_table_waiter_after(table, waiter->id)) {
                 const struct place *place;
 
-                /* Whether its queue is held up is not of the state: it says where the leader looks, and a node that has just started looks at more. */
+                /* Whether its queue is held up is not of the state: it says where the leader looks, and a node that has
+                 * just started looks at more. */
                 for (unsigned i = 0; (place = lock_table_place(waiter, i)); i++)
                         hash = mix_text(hash, place->queue->name.text, place->queue->name.size);
                 hash = mix_text(hash, waiter->client->id.text, waiter->client->id.size);
@@ -73,7 +75,8 @@ uint64_t table_hash(const struct lock_table *table)
         while ((period = lock_table_next_period((struct lock_table *)table, period))) {
                 hash = mix_text(hash, period->name, period->name_size);
                 if (period->job)
-                        hash = mix_text(mix(hash, period->forget_ms), (const char *)period->job->data, period->job->size);
+                        hash = mix_text(mix(hash, period->forget_ms), (const char *)period->job->data,
+                                        period->job->size);
                 hash = mix_text(hash, period->client.text, period->client.size);
                 hash = mix(mix(mix(hash, period->token), period->age_ms), period->end_ms);
         }
@@ -91,7 +94,8 @@ uint64_t table_hash(const struct lock_table *table)
                 const struct lock_rule *rule = table->rules.sorted[i];
 
                 hash = mix_text(mix_text(hash, rule->name.text, rule->name.size), rule->who, strlen(rule->who));
-                hash = mix(mix(mix(mix_text(hash, rule->by, strlen(rule->by)), rule->index), rule->wall_ms), rule->slot);
+                hash = mix(mix(mix(mix_text(hash, rule->by, strlen(rule->by)), rule->index), rule->wall_ms),
+                           rule->slot);
         }
         TAILQ_FOREACH(client, &table->idle, idle)
                 hash = mix_text(hash, client->id.text, client->id.size);
@@ -102,5 +106,6 @@ uint64_t table_hash(const struct lock_table *table)
                 hash = mix_text(hash, result->name, result->name_size);
                 hash = mix_text(hash, lock_result_client(result).text, lock_result_client(result).size);
         }
-        return mix(mix(mix(mix(hash, table->lock_count), table->client_count), table->result_count), table->leaderless_ms);
+        return mix(mix(mix(mix(hash, table->lock_count), table->client_count), table->result_count),
+                   table->leaderless_ms);
 }

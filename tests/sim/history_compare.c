@@ -6,15 +6,20 @@ static void compare_delay(struct sim *sim, const struct raft_entry *entry, unsig
 {
         struct history *history = sim->history;
         struct lock_delay_view delay;
-        bool delayed = lock_table_find_delay(sim->truth, name, entry->cluster_ms, &delay), expected = entry->cluster_ms < history->lost[lock].until;
+        bool delayed = lock_table_find_delay(sim->truth, name, entry->cluster_ms, &delay),
+             expected = entry->cluster_ms < history->lost[lock].until;
 
         if (delayed && delay.token == history->lost[lock].token && delay.until_cluster_ms > history->lost[lock].until) {
                 history->lost[lock].until = delay.until_cluster_ms;
                 expected = true;
         }
-        if (delayed != expected || (delayed && (delay.token != history->lost[lock].token || delay.until_cluster_ms != history->lost[lock].until)))
-                sim_fail(sim, "%s is %s its lock-delay at %" PRIu64 ", cluster time %" PRIu64 ", and the last loss keeps it until %" PRIu64, name->text,
-                         delayed ? "in" : "not in", entry->index, entry->cluster_ms, history->lost[lock].until);
+        if (delayed != expected || (delayed && (delay.token != history->lost[lock].token ||
+                                                delay.until_cluster_ms != history->lost[lock].until)))
+                sim_fail(sim,
+                         "%s is %s its lock-delay at %" PRIu64 ", cluster time %" PRIu64
+                         ", and the last loss keeps it until %" PRIu64,
+                         name->text, delayed ? "in" : "not in", entry->index, entry->cluster_ms,
+                         history->lost[lock].until);
 }
 
 /* Its session has ended: it is freed in more than one step. */
@@ -26,7 +31,8 @@ static bool is_being_freed(const struct sim *sim, uint64_t id)
 }
 
 /* The table says the same of who has it. True: some of it is being freed. */
-static bool compare_holders(struct sim *sim, const struct raft_entry *entry, unsigned lock, const struct lock_name *name)
+static bool compare_holders(struct sim *sim, const struct raft_entry *entry, unsigned lock,
+                            const struct lock_name *name)
 {
         size_t expected = 0, found = 0;
         bool freeing = false;
@@ -42,8 +48,10 @@ static bool compare_holders(struct sim *sim, const struct raft_entry *entry, uns
                         continue;
                 }
                 found++;
-                if (!holder || strcmp(view.owner, holder->owner) != 0 || view.session != holder->session || view.slots != holder->slots)
-                        sim_fail(sim, "%s is of '%s' at %" PRIu64 " under token %" PRIu64 ", and should not be", name->text, view.owner, entry->index, view.token);
+                if (!holder || strcmp(view.owner, holder->owner) != 0 || view.session != holder->session ||
+                    view.slots != holder->slots)
+                        sim_fail(sim, "%s is of '%s' at %" PRIu64 " under token %" PRIu64 ", and should not be",
+                                 name->text, view.owner, entry->index, view.token);
         }
         if (found < expected && !freeing)
                 sim_fail(sim, "%zu have %s at %" PRIu64 ", and %zu should", found, name->text, entry->index, expected);
@@ -61,8 +69,10 @@ static void compare_queue(struct sim *sim, const struct raft_entry *entry, unsig
 
                 if (is_being_freed(sim, waiting.session))
                         continue;
-                if (at++ >= sim->history->queued[lock] || expected->id != waiting.token || expected->slots != waiting.slots)
-                        sim_fail(sim, "%s: %" PRIu64 " waits at %" PRIu64 " where another should, or nobody", name->text, waiting.token, entry->index);
+                if (at++ >= sim->history->queued[lock] || expected->id != waiting.token ||
+                    expected->slots != waiting.slots)
+                        sim_fail(sim, "%s: %" PRIu64 " waits at %" PRIu64 " where another should, or nobody",
+                                 name->text, waiting.token, entry->index);
         }
 }
 
@@ -76,7 +86,8 @@ void history_compare(struct sim *sim, const struct raft_entry *entry)
                 if (compare_holders(sim, entry, lock, &name))
                         continue;
                 if (lock_table_queue_length(sim->truth, &name) != sim->history->queued[lock])
-                        sim_fail(sim, "%zu wait for %s at %" PRIu64 ", and %zu should", lock_table_queue_length(sim->truth, &name), name.text, entry->index,
+                        sim_fail(sim, "%zu wait for %s at %" PRIu64 ", and %zu should",
+                                 lock_table_queue_length(sim->truth, &name), name.text, entry->index,
                                  sim->history->queued[lock]);
                 compare_queue(sim, entry, lock, &name);
                 compare_delay(sim, entry, lock, &name);

@@ -58,7 +58,9 @@ static void submit(struct program *program, unsigned place, unsigned locks, stru
         bool sees_all = request.operation == DLOCK_OP_CHECK && request.consistent;
         char note[16];
 
-        *asking = (struct asking){ .number = promise_ask(sim->programs), .lock = place, .locks = locks,
+        *asking = (struct asking){ .number = promise_ask(sim->programs),
+                                   .lock = place,
+                                   .locks = locks,
                                    .acked = sees_all ? sim->acked : program->seen };
         (void)snprintf(note, sizeof(note), "%u", asking->number);
         request.timeout_ms = (uint32_t)sim_between(sim, 200, sim_chance(sim, 500) ? 2000 : 15000);
@@ -71,10 +73,12 @@ static void submit(struct program *program, unsigned place, unsigned locks, stru
                 request.note = note;
         request.state = note;
         asking->id = dlock_submit(program->dlock, &request);
-        sim_trace(sim, "program %u: request %u: operation %u, %s, token %" PRIu64 ", session %" PRIu64 ", ttl %u, "
-                  "wait %" PRIu64 ", timeout %u", program->number, asking->number, request.operation,
-                  request.lock ? request.lock : "-", request.token, request.session, request.ttl_ms, request.wait_ms,
-                  request.timeout_ms);
+        sim_trace(sim,
+                  "program %u: request %u: operation %u, %s, token %" PRIu64 ", session %" PRIu64
+                  ", ttl %u, "
+                  "wait %" PRIu64 ", timeout %u",
+                  program->number, asking->number, request.operation, request.lock ? request.lock : "-", request.token,
+                  request.session, request.ttl_ms, request.wait_ms, request.timeout_ms);
         if (asking->id <= 0)
                 sim_fail(sim, "program %u cannot ask: %s", program->number, dlock_get_error(program->dlock));
 }
@@ -108,7 +112,8 @@ static void acquire(struct program *program, unsigned lock)
                 request.slots = sim_chance(sim, 500) ? 2 : DLOCK_SHARED;
         } else if (sim_chance(sim, 200)) {
                 request.period_ms = sim_between(sim, 1000, 3000) | (sim_chance(sim, 500) ? DLOCK_PERIOD_AT_BEGIN : 0);
-        } else if (sim_chance(sim, 300) && other != lock && !is_busy(program, other) && !program->beliefs[other].token) {
+        } else if (sim_chance(sim, 300) && other != lock && !is_busy(program, other) &&
+                   !program->beliefs[other].token) {
                 program_forget(program, other);
                 request.further = &names[other];
                 request.further_count = 1;
@@ -194,7 +199,8 @@ static void believe(struct program *program, const struct asking *asking, const 
         struct belief belief = { .token = answer->token };
         struct sim *sim = program->sim;
 
-        if (request->session != 0 && (!program->session || dlock_hold_get_session(program->session) != request->session))
+        if (request->session != 0 &&
+            (!program->session || dlock_hold_get_session(program->session) != request->session))
                 return;
         belief.hold = request->session != 0 ? program->session : request->ttl_ms != 0 ? hold(program, answer) : NULL;
         if (request->period_ms & DLOCK_PERIOD_AT_BEGIN)
@@ -296,7 +302,8 @@ void program_event(struct sim *sim, const struct sim_event *event)
         check_timeouts(program, system_clock(program));
         if (sim->faults && sim_chance(sim, 2))
                 program->paused_until = sim->now + sim_between(sim, 100, 6000) * MS;
-        program_wake(program, timeout_ms < 0 ? program->act_at : MIN(program->act_at, sim->now + (uint64_t)timeout_ms * MS));
+        program_wake(program,
+                     timeout_ms < 0 ? program->act_at : MIN(program->act_at, sim->now + (uint64_t)timeout_ms * MS));
 }
 
 /* --- life --- */
@@ -309,7 +316,8 @@ static void start(struct sim *sim, struct program *program)
 
         /* The first node is among them: it is neither a witness nor a guest. */
         for (unsigned i = 0; i < count; i++)
-                size += (size_t)snprintf(servers + size, 16, "%snode%u:7401", i > 0 ? "," : "", (first + i) % count + 1);
+                size += (size_t)snprintf(servers + size, 16, "%snode%u:7401", i > 0 ? "," : "",
+                                         (first + i) % count + 1);
         (void)snprintf(program->client, sizeof(program->client), "c%c", '0' + (char)program->number);
         system_enter(sim, program);
         if (dlock_new(&program->dlock, servers, error, sizeof(error)) < 0)
@@ -324,15 +332,17 @@ void programs_begin(struct sim *sim)
 {
         sim->programs = alloc_zeroed(1, sizeof(*sim->programs));
         for (unsigned i = 0; i < SIM_CLIENTS; i++) {
-                sim->programs->all[i] = (struct program){ .sim = sim, .number = i, .wake_at = UINT64_MAX,
-                                                          .clock_rate = sim_between(sim, 996, 1004) };
+                sim->programs->all[i] = (struct program){
+                        .sim = sim, .number = i, .wake_at = UINT64_MAX, .clock_rate = sim_between(sim, 996, 1004)
+                };
                 start(sim, &sim->programs->all[i]);
         }
 }
 
 const char *programs_what_is_wrong(const struct sim *sim)
 {
-        for (const struct program *program = sim->programs->all; program < sim->programs->all + SIM_CLIENTS; program++) {
+        for (const struct program *program = sim->programs->all; program < sim->programs->all + SIM_CLIENTS;
+             program++) {
                 bool asks = false;
 
                 for (unsigned place = 0; place < PROGRAM_ASKINGS; place++)

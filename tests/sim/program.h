@@ -17,21 +17,21 @@
 
 /* A request of a program. Its number is its note, so entries and holds tell which request made them. */
 struct asking {
-        int64_t id;                          /* of dlock_submit; 0: none is in flight */
-        unsigned number, lock, locks;        /* locks: a bit for each */
-        struct dlock_request request;        /* without its texts */
-        uint64_t acked;                      /* the highest index that anybody was told before it */
-        uint64_t answer_by;                  /* on the program's clock; 0: it may wait */
+        int64_t id;                   /* of dlock_submit; 0: none is in flight */
+        unsigned number, lock, locks; /* locks: a bit for each */
+        struct dlock_request request; /* without its texts */
+        uint64_t acked;               /* the highest index that anybody was told before it */
+        uint64_t answer_by;           /* on the program's clock; 0: it may wait */
 };
 
 /* A hold that a program counts on. */
 struct belief {
-        uint64_t token;                      /* 0: none */
-        struct dlock_hold *hold;             /* its lease or the program's session; NULL: it is permanent */
-        uint64_t period_ms;                  /* for its BEGIN; 0: none */
+        uint64_t token;          /* 0: none */
+        struct dlock_hold *hold; /* its lease or the program's session; NULL: it is permanent */
+        uint64_t period_ms;      /* for its BEGIN; 0: none */
 };
 
-#define PROGRAM_ASKINGS (SIM_LOCKS + 1)      /* one for each lock, and one for the session */
+#define PROGRAM_ASKINGS (SIM_LOCKS + 1) /* one for each lock, and one for the session */
 #define PROGRAM_WATCHED 256
 
 struct program {
@@ -39,51 +39,51 @@ struct program {
         unsigned number;
         char client[4];
         struct dlock *dlock;
-        uint64_t clock_rate;                 /* per 1,000 */
+        uint64_t clock_rate; /* per 1,000 */
         uint64_t wake_at, act_at, paused_until;
         struct asking askings[PROGRAM_ASKINGS];
         struct belief beliefs[SIM_LOCKS];
         struct dlock_hold *session;
-        uint64_t seen;                       /* the highest index that it was told */
-        unsigned answered;                   /* yes or no, since the faults stopped */
+        uint64_t seen;     /* the highest index that it was told */
+        unsigned answered; /* yes or no, since the faults stopped */
 
         struct dlock_watch *watch;
         uint64_t watched_index;
         struct {
                 unsigned lock;
                 uint64_t token;
-        } watched[PROGRAM_WATCHED];          /* the holds, by what the watch has reported */
+        } watched[PROGRAM_WATCHED]; /* the holds, by what the watch has reported */
         size_t watched_count;
 
-        struct id128 cluster;                /* in its state directory */
-        uint64_t names_known_at[SIM_NODES];  /* when the name server answers; 0: it was not asked */
+        struct id128 cluster;               /* in its state directory */
+        uint64_t names_known_at[SIM_NODES]; /* when the name server answers; 0: it was not asked */
 };
 
 /* One direction of a connection. */
 struct flow {
         struct bytes sent, arrived;
-        bool is_moving;                      /* an event is planned */
-        bool is_closed, has_ended;           /* by the sender; and the receiver can see that */
+        bool is_moving;            /* an event is planned */
+        bool is_closed, has_ended; /* by the sender; and the receiver can see that */
 };
 
 struct sim_socket {
         unsigned number;
         struct program *program;
         struct sim_node *node;
-        uint64_t life;                       /* of the node that accepted it; 0: it is not accepted, or closed there */
-        int connecting;                      /* as socket_connected returns */
-        uint32_t events;                     /* that the program waits for; 0: it has closed the socket */
-        struct flow up, down;                /* to the node, and from it */
+        uint64_t life;        /* of the node that accepted it; 0: it is not accepted, or closed there */
+        int connecting;       /* as socket_connected returns */
+        uint32_t events;      /* that the program waits for; 0: it has closed the socket */
+        struct flow up, down; /* to the node, and from it */
         uint64_t stalled_until;
         bool is_greeted;
 };
 
 struct programs {
         struct program all[SIM_CLIENTS];
-        struct sim_socket **sockets;         /* by descriptor */
+        struct sim_socket **sockets; /* by descriptor */
         size_t socket_count;
         struct front *fronts[SIM_NODES];
-        struct request_fate *fates;          /* by the number of a request */
+        struct request_fate *fates; /* by the number of a request */
         unsigned fate_count;
 };
 

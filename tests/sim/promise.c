@@ -6,9 +6,9 @@
 #include "program.h"
 
 struct request_fate {
-        uint64_t entry;                      /* the last one that granted it or queued it; 0: none */
-        bool is_refused;                     /* its program was told that it has no effect */
-        bool may_have_lease;                 /* even then: the library gave up a lease, which expires */
+        uint64_t entry;      /* the last one that granted it or queued it; 0: none */
+        bool is_refused;     /* its program was told that it has no effect */
+        bool may_have_lease; /* even then: the library gave up a lease, which expires */
 };
 
 unsigned promise_ask(struct programs *programs)
@@ -137,8 +137,8 @@ static void check_read(struct program *program, const struct asking *asking, con
         if (answer->index < asking->acked)
                 sim_fail(sim, "program %u reads as of %" PRIu64 " after %" PRIu64, program->number, answer->index,
                          asking->acked);
-        if (answer->outcome == DLOCK_YES ? !holding || strcmp(holding->owner, answer->owner) != 0 :
-                                           history_hold_at(sim->history, asking->lock, answer->index, 0) != NULL)
+        if (answer->outcome == DLOCK_YES ? !holding || strcmp(holding->owner, answer->owner) != 0
+                                         : history_hold_at(sim->history, asking->lock, answer->index, 0) != NULL)
                 sim_fail(sim, "program %u reads what was not so at %" PRIu64, program->number, answer->index);
 }
 
@@ -166,7 +166,8 @@ static size_t find_watched(const struct program *program, unsigned lock, uint64_
 {
         size_t at = 0;
 
-        while (at < program->watched_count && (program->watched[at].lock != lock || program->watched[at].token != token))
+        while (at < program->watched_count &&
+               (program->watched[at].lock != lock || program->watched[at].token != token))
                 at++;
         return at;
 }
@@ -211,7 +212,9 @@ void promise_watched(struct program *program)
         for (unsigned lock = 0; lock < SIM_LOCKS; lock++)
                 for (size_t at = 0; (holding = history_next_at(sim->history, lock, index, &at)); count++)
                         if (find_watched(program, lock, holding->token) == program->watched_count)
-                                sim_fail(sim, "the watch of program %u has missed %" PRIu64, program->number, holding->token);
+                                sim_fail(sim, "the watch of program %u has missed %" PRIu64, program->number,
+                                         holding->token);
         if (count != program->watched_count)
-                sim_fail(sim, "the watch of program %u has missed the end of a hold before %" PRIu64, program->number, index);
+                sim_fail(sim, "the watch of program %u has missed the end of a hold before %" PRIu64, program->number,
+                         index);
 }

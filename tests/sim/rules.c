@@ -23,7 +23,7 @@ static bool covers(const char *rule, const char *lock)
 /* The rule for the lock after this entry. False: there is none. */
 static bool find_rule(const struct sim *sim, const char *lock, uint64_t index, struct lock_rule *ret_rule)
 {
-        struct lock_rule newest[2] = { { .index = 0 }, { .index = 0 } }, rule;       /* of "lock/", and of the lock */
+        struct lock_rule newest[2] = { { .index = 0 }, { .index = 0 } }, rule; /* of "lock/", and of the lock */
 
         for (uint64_t at = sim->first_rule; at != 0 && at <= index; at++) {
                 const struct raft_entry *entry = sim->committed[at];
@@ -177,8 +177,9 @@ static void set_rule(struct sim *sim, struct sim_node *asked, const char *name, 
 void rules_next(struct sim *sim)
 {
         static const char *const names[] = { "lock/", "lock/", "lock/a", "lock/b", "lock/d" };
-        static const char *const allowed[] = { "", "", "ann", "bob cid eve", "@n1", "@n2 @n3 dan",
-                                               "ann@n* bob@*2", "@*" };
+        static const char *const allowed[] = {
+                "", "", "ann", "bob cid eve", "@n1", "@n2 @n3 dan", "ann@n* bob@*2", "@*"
+        };
         const struct lock_rules *rules = lock_table_rules(sim->truth);
         struct sim_node *asked;
 

@@ -14,13 +14,13 @@ struct words {
 };
 
 struct sentence {
-        const char *pattern;                 /* NULL: the list ends here */
-        enum { DO, UNTIL, NOW } mode;        /* do it; wait until it is so; it must be so now */
+        const char *pattern;          /* NULL: the list ends here */
+        enum { DO, UNTIL, NOW } mode; /* do it; wait until it is so; it must be so now */
         bool (*say)(struct sim *sim, const struct words *words);
 };
 
-extern const struct sentence sentences_node[], sentences_net[], sentences_client[], sentences_admission[], sentences_rules[],
-        sentences_job[], sentences_state[];
+extern const struct sentence sentences_node[], sentences_net[], sentences_client[], sentences_admission[],
+        sentences_rules[], sentences_job[], sentences_state[];
 
 /* Lets the node take what a client has just asked. Returns true. */
 bool asked(struct sim *sim, const struct sim_node *node);

@@ -45,10 +45,18 @@ static bool join_again(struct sim *sim, const struct words *words)
 
 static bool hold(struct sim *sim, const struct words *words)
 {
-        static const struct { const char *word; enum net_hold kinds; } kinds[] = {
-                { "entries", HOLD_ENTRIES }, { "heartbeats", HOLD_HEARTBEATS },
-                { "appends", HOLD_ENTRIES | HOLD_HEARTBEATS }, { "replies", HOLD_REPLIES }, { "votes", HOLD_VOTES },
-                { "snapshots", HOLD_SNAPSHOTS }, { "requests", HOLD_REQUESTS }, { "everything", HOLD_EVERYTHING },
+        static const struct {
+                const char *word;
+                enum net_hold kinds;
+        } kinds[] = {
+                { "entries", HOLD_ENTRIES },
+                { "heartbeats", HOLD_HEARTBEATS },
+                { "appends", HOLD_ENTRIES | HOLD_HEARTBEATS },
+                { "replies", HOLD_REPLIES },
+                { "votes", HOLD_VOTES },
+                { "snapshots", HOLD_SNAPSHOTS },
+                { "requests", HOLD_REQUESTS },
+                { "everything", HOLD_EVERYTHING },
         };
 
         for (size_t i = 0; i < ARRAY_SIZE(kinds); i++)

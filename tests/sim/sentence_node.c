@@ -254,7 +254,8 @@ const struct raft_member *member_of(struct sim *sim, const struct sim_node *node
 {
         const struct sim_node *leader = node_leader(sim);
 
-        return leader ? raft_configuration_find_incarnation(raft_configuration(raft_of(leader)), node->disk.incarnation) : NULL;
+        return leader ? raft_configuration_find_incarnation(raft_configuration(raft_of(leader)), node->disk.incarnation)
+                      : NULL;
 }
 
 static bool will_be_witness(struct sim *sim, const struct words *words)
@@ -314,7 +315,8 @@ static bool keep_entries(struct sim *sim, const struct words *words)
         for (unsigned i = 0; i < sim->node_count; i++) {
                 struct sim_node *node = &sim->nodes[i];
                 struct replica_settings settings = { .keep_entries = node->keep_entries = words->number,
-                                                     .raft = { .election_timeout_ms = TIMEOUT_MS, .heartbeat_ms = HEARTBEAT_MS,
+                                                     .raft = { .election_timeout_ms = TIMEOUT_MS,
+                                                               .heartbeat_ms = HEARTBEAT_MS,
                                                                .max_voters = sim->max_voters } };
 
                 if (node->replica)

@@ -144,8 +144,10 @@ int socket_connect(const struct sockaddr *address, socklen_t size, int *ret_fd)
         struct programs *programs = sim->programs;
 
         (void)size;
-        *socket = (struct sim_socket){ .number = (unsigned)programs->socket_count++, .program = system_program(),
-                                       .node = system_node_at(sim, address), .connecting = 1 };
+        *socket = (struct sim_socket){ .number = (unsigned)programs->socket_count++,
+                                       .program = system_program(),
+                                       .node = system_node_at(sim, address),
+                                       .connecting = 1 };
         programs->sockets = alloc_resized(programs->sockets, programs->socket_count, sizeof(struct sim_socket *));
         programs->sockets[socket->number] = socket;
         sim_trace(sim, "program %u: connection %u to node %u", socket->program->number, socket->number,

@@ -58,7 +58,7 @@ static bool votes_alone_with_wrong_clock(const struct sim *sim, uint64_t term)
 void wall_check_age(struct sim *sim, const struct raft_entry *entry)
 {
         uint64_t age_ms = sim->history->ages[entry->index], most_ms;
-        uint64_t fastest_rate = sim->drift_per_1000 == 10 ? 1004 : 1150;     /* of change_clock in fault.c */
+        uint64_t fastest_rate = sim->drift_per_1000 == 10 ? 1004 : 1150; /* of change_clock in fault.c */
 
         if (!sim->wall.wrong || entry->wall_ms == 0)
                 return;

@@ -20,7 +20,7 @@ int dlockctl_main(int argc, char **argv);
 static struct {
         char asked[8192];
         size_t answered;
-} *told;
+} * told;
 
 /* Each failure begins with the place of the command, if it is in a transcript, and with the command. */
 static char place_run[256], line_run[1300];
@@ -30,7 +30,7 @@ static char out_seen[65536], err_seen[8192];
 /* --- a timer on the test's clock --- */
 
 static int timer = -1;
-static uint64_t timer_ms;                    /* 0: it is not set */
+static uint64_t timer_ms; /* 0: it is not set */
 
 int timerfd_create(int clock _unused_, int flags _unused_)
 {
@@ -38,7 +38,8 @@ int timerfd_create(int clock _unused_, int flags _unused_)
         return timer;
 }
 
-int timerfd_settime(int file _unused_, int flags _unused_, const struct itimerspec *at, struct itimerspec *ret_before _unused_)
+int timerfd_settime(int file _unused_, int flags _unused_, const struct itimerspec *at,
+                    struct itimerspec *ret_before _unused_)
 {
         timer_ms = (uint64_t)at->it_value.tv_sec * 1000 + (uint64_t)at->it_value.tv_nsec / 1000000;
         return 0;
@@ -60,7 +61,7 @@ static const struct cli_reply *replies_left[CLI_REPLIES_MAX];
 static size_t reply_count;
 static struct client_id client;
 static struct pending {
-        const struct cli_reply *reply;       /* NULL: the place is free */
+        const struct cli_reply *reply; /* NULL: the place is free */
         uint64_t tag, at_ms;
 } pending[CLI_REPLIES_MAX];
 
@@ -87,11 +88,20 @@ static void add_number(const char *name, uint64_t value)
 }
 
 static const char *const names[] = {
-        [WIRE_PREEMPT] = "preempt", [WIRE_RELEASE] = "release", [WIRE_CHECK] = "check", [WIRE_LIST] = "list", [WIRE_HISTORY] = "history", [WIRE_CANCEL] = "cancel",
-        [WIRE_SHOW] = "show", [WIRE_RENEW] = "renew", [WIRE_AWAIT] = "await", [WIRE_KEEP] = "keep", [WIRE_BEGIN] = "begin", [WIRE_BREAK] = "break", [WIRE_EVICT] = "evict", [WIRE_QUEUE] = "queue", [WIRE_WATCH] = "watch",
-        [WIRE_STATUS] = "status", [WIRE_MEMBERS] = "members", [WIRE_RESET_PERIOD] = "reset-period", [WIRE_INVITE] = "invite", [WIRE_LINKS] = "links",
-        [WIRE_INVITES] = "invites", [WIRE_CANCEL_INVITE] = "cancel-invite", [WIRE_METRICS] = "metrics", [WIRE_JOBS] = "jobs",
-        [WIRE_RULES] = "rules", [WIRE_CLOSE] = "close", [WIRE_REMOVE] = "remove",
+        [WIRE_PREEMPT] = "preempt", [WIRE_RELEASE] = "release",
+        [WIRE_CHECK] = "check",     [WIRE_LIST] = "list",
+        [WIRE_HISTORY] = "history", [WIRE_CANCEL] = "cancel",
+        [WIRE_SHOW] = "show",       [WIRE_RENEW] = "renew",
+        [WIRE_AWAIT] = "await",     [WIRE_KEEP] = "keep",
+        [WIRE_BEGIN] = "begin",     [WIRE_BREAK] = "break",
+        [WIRE_EVICT] = "evict",     [WIRE_QUEUE] = "queue",
+        [WIRE_WATCH] = "watch",     [WIRE_STATUS] = "status",
+        [WIRE_MEMBERS] = "members", [WIRE_RESET_PERIOD] = "reset-period",
+        [WIRE_INVITE] = "invite",   [WIRE_LINKS] = "links",
+        [WIRE_INVITES] = "invites", [WIRE_CANCEL_INVITE] = "cancel-invite",
+        [WIRE_METRICS] = "metrics", [WIRE_JOBS] = "jobs",
+        [WIRE_RULES] = "rules",     [WIRE_CLOSE] = "close",
+        [WIRE_REMOVE] = "remove",
 };
 
 enum wire_type cli_request_type(const char *name)
@@ -134,7 +144,8 @@ static void add_request(const struct wire_request *request)
         add("%s%s", request->after.size ? " after=" : "", request->after.text);
         add_number("after-token", request->after_token != UINT64_MAX ? request->after_token : 0);
         add("%s", request->type == WIRE_SHOW && request->after_token == WIRE_LAST_GRANT ? " last-grant" : "");
-        add("%s%s%s%s", request->wait ? " wait" : "", request->now ? " now" : "", request->consistent ? " consistent" : "", request->exact ? " exact" : "");
+        add("%s%s%s%s", request->wait ? " wait" : "", request->now ? " now" : "",
+            request->consistent ? " consistent" : "", request->exact ? " exact" : "");
         if (request->holder.size > 0 && holder_get(request->holder, &holder)) {
                 add("%s%s", *holder.note ? " note=" : "", holder.note);
                 /* dlockctl ends at once: who called it is who has the lock. */
@@ -144,29 +155,60 @@ static void add_request(const struct wire_request *request)
         add("\n");
 }
 
-static void write_event(struct bytes *out, const struct cli_row *row, struct lock_name lock, struct client_id owner, uint64_t wall_ms)
+static void write_event(struct bytes *out, const struct cli_row *row, struct lock_name lock, struct client_id owner,
+                        uint64_t wall_ms)
 {
-        struct wire_event event = { .index = row->index, .term = 1, .token = row->token, .cluster_ms = row->index * 1000, .wall_ms = wall_ms, .lock = lock, .client = owner };
+        struct wire_event event = { .index = row->index,
+                                    .term = 1,
+                                    .token = row->token,
+                                    .cluster_ms = row->index * 1000,
+                                    .wall_ms = wall_ms,
+                                    .lock = lock,
+                                    .client = owner };
 
         (void)snprintf(event.kind, sizeof(event.kind), "%s", row->entry);
         (void)snprintf(event.detail, sizeof(event.detail), "%s", text_of(row->detail));
         wire_write_event(out, &event);
 }
 
-static void write_change(struct bytes *out, const struct cli_row *row, struct lock_name lock, struct client_id owner, uint64_t wall_ms, struct holder_view holder)
+static void write_change(struct bytes *out, const struct cli_row *row, struct lock_name lock, struct client_id owner,
+                         uint64_t wall_ms, struct holder_view holder)
 {
-        const struct wire_change change = { .kind = row->kind, .index = row->index, .wall_ms = wall_ms, .lock = lock, .client = owner, .token = row->token, .session = row->session,
-                                            .ttl_ms = row->ttl_ms, .slots = row->slots, .holder = row->kind == WIRE_CHANGE_GRANTED ? holder : (struct holder_view){ .size = 0 } };
+        const struct wire_change change = { .kind = row->kind,
+                                            .index = row->index,
+                                            .wall_ms = wall_ms,
+                                            .lock = lock,
+                                            .client = owner,
+                                            .token = row->token,
+                                            .session = row->session,
+                                            .ttl_ms = row->ttl_ms,
+                                            .slots = row->slots,
+                                            .holder = row->kind == WIRE_CHANGE_GRANTED
+                                                              ? holder
+                                                              : (struct holder_view){ .size = 0 } };
 
         wire_write_change(out, &change);
 }
 
-static void write_held(struct bytes *out, const struct cli_row *row, struct lock_name lock, struct client_id owner, uint64_t wall_ms, struct holder_view holder)
+static void write_held(struct bytes *out, const struct cli_row *row, struct lock_name lock, struct client_id owner,
+                       uint64_t wall_ms, struct holder_view holder)
 {
-        struct wire_row held = { .lock = lock, .owner = owner, .token = row->token, .held_ms = row->held_ms, .since_wall_ms = wall_ms, .session = row->session, .ttl_ms = row->ttl_ms,
-                                       .delay_ms = row->delay_ms, .lease = row->lease, .broken = row->broken, .waiting = row->waiting, .slots = row->slots,
-                                       .holders = row->holders ? row->holders : 1, .expires_ms = row->expires_ms ? row->expires_ms : -1,
-                                       .principal = { .size = 8, .text = "uid:1000" }, .holder = holder };
+        struct wire_row held = { .lock = lock,
+                                 .owner = owner,
+                                 .token = row->token,
+                                 .held_ms = row->held_ms,
+                                 .since_wall_ms = wall_ms,
+                                 .session = row->session,
+                                 .ttl_ms = row->ttl_ms,
+                                 .delay_ms = row->delay_ms,
+                                 .lease = row->lease,
+                                 .broken = row->broken,
+                                 .waiting = row->waiting,
+                                 .slots = row->slots,
+                                 .holders = row->holders ? row->holders : 1,
+                                 .expires_ms = row->expires_ms ? row->expires_ms : -1,
+                                 .principal = { .size = 8, .text = "uid:1000" },
+                                 .holder = holder };
 
         if (row->root)
                 held.principal = (struct principal){ .size = 5, .text = "uid:0" };
@@ -204,7 +246,10 @@ static enum wire_type answer_to(enum wire_type request)
 {
         if (request == WIRE_SHOW || request == WIRE_LIST || request == WIRE_QUEUE)
                 return WIRE_ROWS;
-        return request == WIRE_HISTORY ? WIRE_EVENTS : request == WIRE_WATCH ? WIRE_CHANGES : request == WIRE_MEMBERS ? WIRE_ROSTER : WIRE_RESULT;
+        return request == WIRE_HISTORY   ? WIRE_EVENTS
+               : request == WIRE_WATCH   ? WIRE_CHANGES
+               : request == WIRE_MEMBERS ? WIRE_ROSTER
+                                         : WIRE_RESULT;
 }
 
 static void say_page(const struct cli_reply *reply, struct wire_page *page)
@@ -240,10 +285,25 @@ static void say_reply(const struct cli_reply *reply, uint64_t tag)
 {
         uint64_t index = reply->index ? reply->index : CLI_INDEX;
         int64_t leader_age_ms = reply->leader_age_ms ? reply->leader_age_ms : 12;
-        struct wire_page page = { .tag = tag, .outcome = reply->outcome, .index = index, .leader_age_ms = leader_age_ms, .free_in_ms = reply->free_in_ms, .next_after = index,
-                                  .log_first = reply->log_first, .more = reply->more, .count = reply->count };
-        struct wire_result result = { .tag = tag, .outcome = reply->outcome, .token = reply->token, .index = index, .leader_age_ms = leader_age_ms, .free_in_ms = reply->free_in_ms,
-                                      .slots = reply->slots, .holders = reply->to == WIRE_CHECK && reply->owner && reply->holders == 0 ? 1 : reply->holders };
+        struct wire_page page = { .tag = tag,
+                                  .outcome = reply->outcome,
+                                  .index = index,
+                                  .leader_age_ms = leader_age_ms,
+                                  .free_in_ms = reply->free_in_ms,
+                                  .next_after = index,
+                                  .log_first = reply->log_first,
+                                  .more = reply->more,
+                                  .count = reply->count };
+        struct wire_result result = { .tag = tag,
+                                      .outcome = reply->outcome,
+                                      .token = reply->token,
+                                      .index = index,
+                                      .leader_age_ms = leader_age_ms,
+                                      .free_in_ms = reply->free_in_ms,
+                                      .slots = reply->slots,
+                                      .holders = reply->to == WIRE_CHECK && reply->owner && reply->holders == 0
+                                                         ? 1
+                                                         : reply->holders };
         struct bytes out = { 0 };
 
         if (reply->signal != 0)
@@ -288,7 +348,8 @@ static bool plan_reply(enum wire_type to, uint64_t tag)
                 return false;
         while (place->reply)
                 place++;
-        *place = (struct pending){ .reply = replies_left[i], .tag = tag, .at_ms = clock_ms + replies_left[i]->after_ms };
+        *place =
+                (struct pending){ .reply = replies_left[i], .tag = tag, .at_ms = clock_ms + replies_left[i]->after_ms };
         replies_left[i] = NULL;
         told->answered++;
         return true;
@@ -351,7 +412,8 @@ int __wrap_dlock_new(struct dlock **ret_dlock, const char *servers, char *error,
 struct dlock *__real_dlock_free(struct dlock *freed);
 struct dlock *__wrap_dlock_free(struct dlock *freed);
 
-/* The node, and the test's time, are where a handle is: the first process of dlockctl run only waits for the one that has it. */
+/* The node, and the test's time, are where a handle is: the first process of dlockctl run only waits for the one that
+ * has it. */
 int __wrap_dlock_new(struct dlock **ret_dlock, const char *servers, char *error, size_t error_size)
 {
         waits_for_others = false;
@@ -426,17 +488,21 @@ void cli_run_with(const char *line, const struct cli_reply *replies)
         status_seen = WIFSIGNALED(status) ? -WTERMSIG(status) : WEXITSTATUS(status);
         read_back(out, out_seen, sizeof(out_seen));
         read_back(err, err_seen, sizeof(err_seen));
-        ck_assert_msg(told->answered == reply_count, "%s: %zu of %zu replies were asked for; status %d, requests:\n%s%s%s", line_run, told->answered, reply_count, status_seen, told->asked, out_seen, err_seen);
+        ck_assert_msg(told->answered == reply_count,
+                      "%s: %zu of %zu replies were asked for; status %d, requests:\n%s%s%s", line_run, told->answered,
+                      reply_count, status_seen, told->asked, out_seen, err_seen);
 }
 
 static void expect_text(const char *what, const char *text, const char *expected)
 {
-        ck_assert_msg(strcmp(text, expected) == 0, "%s: %s is\n%sand not\n%s(status %d)\n%s", line_run, what, text, expected, status_seen, text == err_seen ? "" : err_seen);
+        ck_assert_msg(strcmp(text, expected) == 0, "%s: %s is\n%sand not\n%s(status %d)\n%s", line_run, what, text,
+                      expected, status_seen, text == err_seen ? "" : err_seen);
 }
 
 static void expect_status(int status)
 {
-        ck_assert_msg(status_seen == status, "%s: the exit status is %d and not %d\n%s%s", line_run, status_seen, status, out_seen, err_seen);
+        ck_assert_msg(status_seen == status, "%s: the exit status is %d and not %d\n%s%s", line_run, status_seen,
+                      status, out_seen, err_seen);
 }
 
 void cli_said(int status, const char *out)
@@ -457,7 +523,9 @@ void cli_warned(const char *text)
 {
         char *end = strchr(err_seen, '\n'), *found = strstr(err_seen, text);
 
-        ck_assert_msg(end && found && found < end, "%s: standard error is\n%sand its first line has not\n%s\n(status %d)\n%s", line_run, err_seen, text, status_seen, out_seen);
+        ck_assert_msg(end && found && found < end,
+                      "%s: standard error is\n%sand its first line has not\n%s\n(status %d)\n%s", line_run, err_seen,
+                      text, status_seen, out_seen);
         (void)memmove(err_seen, end + 1, strlen(end + 1) + 1);
 }
 
@@ -493,7 +561,8 @@ void cli_said_json(int status, const char *lines)
         while (*seen && *expected) {
                 struct json_object *one = json_tokener_parse(seen), *other = json_tokener_parse(expected);
 
-                ck_assert_msg(other && json_object_is_type(one, json_type_object) && has_all(one, other), "%s: standard output is\n%sand has not\n%s\n", line_run, out_seen, expected);
+                ck_assert_msg(other && json_object_is_type(one, json_type_object) && has_all(one, other),
+                              "%s: standard output is\n%sand has not\n%s\n", line_run, out_seen, expected);
                 (void)json_object_put(one);
                 (void)json_object_put(other);
                 seen = strchrnul(seen, '\n');
@@ -501,7 +570,8 @@ void cli_said_json(int status, const char *lines)
                 expected = strchrnul(expected, '\n');
                 expected += *expected != 0;
         }
-        ck_assert_msg(!*seen && !*expected, "%s: standard output is\n%sand not as many lines as\n%s\n", line_run, out_seen, lines);
+        ck_assert_msg(!*seen && !*expected, "%s: standard output is\n%sand not as many lines as\n%s\n", line_run,
+                      out_seen, lines);
         expect_status(status);
 }
 

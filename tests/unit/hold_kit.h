@@ -1,4 +1,5 @@
-/* hold_kit.h - nodes that answer renewals by themselves, and a client that holds locks. Time is the test's. For one test program each. */
+/* hold_kit.h - nodes that answer renewals by themselves, and a client that holds locks. Time is the test's. For one
+ * test program each. */
 #pragma once
 
 #include "base/os/clock.h"
@@ -84,7 +85,8 @@ static inline void serve(unsigned n)
         }
 }
 
-/* A while of the test's time goes by, in small steps: nodes answer, and nobody gets an answer that was not asked for. */
+/* A while of the test's time goes by, in small steps: nodes answer, and nobody gets an answer that was not asked
+ * for. */
 static inline void run_ms(unsigned ms)
 {
         for (unsigned passed = 0; passed < ms; passed += STEP_MS) {
@@ -146,7 +148,8 @@ static inline struct dlock_hold *hold_of(const struct dlock_answer *answer, uint
 {
         struct dlock_hold *hold;
 
-        ck_assert_msg(dlock_hold_new(&hold, dlock, answer, stop_ms, place ? on_state : NULL, place) == 0, "%s", dlock_get_error(dlock));
+        ck_assert_msg(dlock_hold_new(&hold, dlock, answer, stop_ms, place ? on_state : NULL, place) == 0, "%s",
+                      dlock_get_error(dlock));
         return hold;
 }
 

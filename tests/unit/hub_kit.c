@@ -113,7 +113,8 @@ static enum peer_meeting meet(void *context, uint64_t node, struct id128 run, bo
         return meeting;
 }
 
-static void on_join_up(void *context, const struct peer_hello *welcome, const char *local_host, const struct link_proof *proof)
+static void on_join_up(void *context, const struct peer_hello *welcome, const char *local_host,
+                       const struct link_proof *proof)
 {
         struct node *self = context;
 
@@ -172,7 +173,8 @@ int listen_somewhere(char address[32])
 
 int connect_from(const char *host)
 {
-        struct sockaddr_in source = { .sin_family = AF_INET }, target = { .sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK) };
+        struct sockaddr_in source = { .sin_family = AF_INET },
+                           target = { .sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK) };
         int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
         struct address address;
 
@@ -191,8 +193,13 @@ void say(int fd, const void *data, size_t size)
 
 struct peer_hello member_hello(uint16_t version)
 {
-        return (struct peer_hello){ .version_min = 1, .version_max = version, .cluster = { .bytes = { 1 } }, .node = 2,
-                                    .level = 1, .incarnation = { .bytes = { 2 } }, .name = "node-1" };
+        return (struct peer_hello){ .version_min = 1,
+                                    .version_max = version,
+                                    .cluster = { .bytes = { 1 } },
+                                    .node = 2,
+                                    .level = 1,
+                                    .incarnation = { .bytes = { 2 } },
+                                    .name = "node-1" };
 }
 
 static struct tls_key *make_key(void)
@@ -211,16 +218,30 @@ static struct tls_key *make_key(void)
 static void start(size_t at)
 {
         struct node *node = &nodes[at];
-        const struct peer_handler handler = {
-                .context = node, .linked = on_linked, .lost = on_lost, .node = on_node, .judge = judge, .is_at_home = is_at_home, .meet = meet, .join_up = on_join_up,
-                .join_down = on_join_down, .reached = on_reached, .crowded = on_crowded, .met_cluster = on_met_cluster, .removed = on_refusal, .outdated = on_refusal };
+        const struct peer_handler handler = { .context = node,
+                                              .linked = on_linked,
+                                              .lost = on_lost,
+                                              .node = on_node,
+                                              .judge = judge,
+                                              .is_at_home = is_at_home,
+                                              .meet = meet,
+                                              .join_up = on_join_up,
+                                              .join_down = on_join_down,
+                                              .reached = on_reached,
+                                              .crowded = on_crowded,
+                                              .met_cluster = on_met_cluster,
+                                              .removed = on_refusal,
+                                              .outdated = on_refusal };
         struct listen_sockets sockets = { .count = 1 };
 
         *node = (struct node){ .key = make_key(), .dials = true };
         sockets.fds[0] = listen_somewhere(node->address);
         for (size_t i = 0; i < NODES_MAX; i++)
                 node->is_member[i] = true;
-        node->self = (struct peer_hello){ .cluster = { .bytes = { 1 } }, .node = at + 1, .level = 1, .incarnation = { .bytes = { (uint8_t)(at + 1) } } };
+        node->self = (struct peer_hello){ .cluster = { .bytes = { 1 } },
+                                          .node = at + 1,
+                                          .level = 1,
+                                          .incarnation = { .bytes = { (uint8_t)(at + 1) } } };
         (void)snprintf(node->self.name, sizeof(node->self.name), "node-%zu", at);
         ck_assert_int_eq(peer_hub_new(loop, &handler, &node->self, node->key, &sockets, &node->hub), 0);
 }
@@ -230,7 +251,8 @@ static void tell_members(struct node *node)
         peer_hub_members_begin(node->hub);
         for (size_t i = 0; i < NODES_MAX; i++)
                 if (nodes[i].self.node != 0 && node->is_member[i])
-                        peer_hub_member(node->hub, i + 1, nodes[i].self.name, node->dials ? nodes[i].address : NULL, &node->keys[i]);
+                        peer_hub_member(node->hub, i + 1, nodes[i].self.name, node->dials ? nodes[i].address : NULL,
+                                        &node->keys[i]);
         peer_hub_members_end(node->hub);
 }
 
@@ -309,5 +331,6 @@ bool are_linked(void)
 
 bool are_encrypted(void)
 {
-        return peer_hub_link_kind(nodes[0].hub, 2) == PEER_LINK_ENCRYPTED && peer_hub_link_kind(nodes[1].hub, 1) == PEER_LINK_ENCRYPTED;
+        return peer_hub_link_kind(nodes[0].hub, 2) == PEER_LINK_ENCRYPTED &&
+               peer_hub_link_kind(nodes[1].hub, 1) == PEER_LINK_ENCRYPTED;
 }

@@ -13,7 +13,7 @@ static struct row {
         uint64_t number;
         size_t size;
         uint8_t body[1024];
-} *rows[2];
+} * rows[2];
 static size_t row_count[2], row_capacity[2];
 static struct lock_table *twin;
 
@@ -69,7 +69,8 @@ void twin_renew(void)
                 for (size_t i = 0; i < row_count[0]; i++) {
                         size_t j = 0;
 
-                        while (j < row_count[1] && (rows[1][j].kind != rows[0][i].kind || strcmp(rows[1][j].key, rows[0][i].key) != 0))
+                        while (j < row_count[1] &&
+                               (rows[1][j].kind != rows[0][i].kind || strcmp(rows[1][j].key, rows[0][i].key) != 0))
                                 j++;
                         ck_assert_uint_lt(j, row_count[1]);
                         ck_assert_uint_eq(rows[0][i].size, rows[1][j].size);
@@ -83,6 +84,7 @@ void twin_renew(void)
         if (row_count[0] > 0)
                 memcpy(rows[1], rows[0], row_count[0] * sizeof(struct row));
         for (size_t i = 0; i < row_count[0]; i++)
-                ck_assert(lock_table_load(twin, rows[0][i].kind, rows[0][i].key, rows[0][i].label, rows[0][i].number, rows[0][i].body, rows[0][i].size));
+                ck_assert(lock_table_load(twin, rows[0][i].kind, rows[0][i].key, rows[0][i].label, rows[0][i].number,
+                                          rows[0][i].body, rows[0][i].size));
         ck_assert(lock_table_load_finish(twin));
 }

@@ -51,7 +51,8 @@ static void post_raft(uint64_t from, const struct raft_message *message)
         for (size_t i = 0; i < message->entry_count; i++) {
                 const struct raft_entry *entry = message->entries[i];
 
-                letter->entries[i] = raft_entry_new(entry->index, entry->term, entry->kind, entry->cluster_ms, entry->wall_ms, entry->body, entry->size);
+                letter->entries[i] = raft_entry_new(entry->index, entry->term, entry->kind, entry->cluster_ms,
+                                                    entry->wall_ms, entry->body, entry->size);
         }
         letter->raft.entries = (const struct raft_entry *const *)letter->entries;
 }
@@ -104,8 +105,12 @@ struct replica *load_kept(uint64_t id)
         for (size_t i = 0; i < node->kept_count; i++) {
                 const struct kept *kept = &node->kept[i];
 
-                ck_assert(replica_load_record(replica, &(struct raft_record){ .table = kept->table, .key = kept->key, .label = kept->label, .number = kept->number,
-                                                                              .body = kept->body.data, .body_size = kept->body.size }));
+                ck_assert(replica_load_record(replica, &(struct raft_record){ .table = kept->table,
+                                                                              .key = kept->key,
+                                                                              .label = kept->label,
+                                                                              .number = kept->number,
+                                                                              .body = kept->body.data,
+                                                                              .body_size = kept->body.size }));
         }
         return replica;
 }
@@ -122,7 +127,8 @@ static uint64_t carry_out(uint64_t id)
                         post_raft(id, &effects->raft->messages[i]);
         for (size_t i = 0; i < effects->send_count; i++)
                 if (effects->sends[i].node <= NODES && !cut[id] && !cut[effects->sends[i].node])
-                        bytes_put(&add_letter(id, effects->sends[i].node)->node, effects->sends[i].data, effects->sends[i].size);
+                        bytes_put(&add_letter(id, effects->sends[i].node)->node, effects->sends[i].data,
+                                  effects->sends[i].size);
         for (size_t i = 0; i < effects->answer_count; i++) {
                 ck_assert_uint_lt(node->answer_count, ANSWERS);
                 node->answers[node->answer_count++] = effects->answers[i];
@@ -210,10 +216,19 @@ void run(uint64_t ms)
 
 struct replica *make(uint64_t id, const struct raft_base *base)
 {
-        struct replica_settings settings = { .raft = { .election_timeout_ms = 1000, .heartbeat_ms = 100, .campaigns = id == 1 || all_campaign, .max_voters = 5, .seed = id, .level = own_level[id] },
-                                             .keep_entries = 1000, .min_voters = 1, .cluster = cluster, .key = { { (uint8_t)id } } };
-        const struct raft_start start = { .id = id, .base = *base, .log_first = base->index + 1,
-                                          .hard = { .term = base->term } };
+        struct replica_settings settings = { .raft = { .election_timeout_ms = 1000,
+                                                       .heartbeat_ms = 100,
+                                                       .campaigns = id == 1 || all_campaign,
+                                                       .max_voters = 5,
+                                                       .seed = id,
+                                                       .level = own_level[id] },
+                                             .keep_entries = 1000,
+                                             .min_voters = 1,
+                                             .cluster = cluster,
+                                             .key = { { (uint8_t)id } } };
+        const struct raft_start start = {
+                .id = id, .base = *base, .log_first = base->index + 1, .hard = { .term = base->term }
+        };
 
         (void)snprintf(settings.address, sizeof(settings.address), "127.0.0.1:%u", (unsigned)(7000 + id));
         return replica_new(&settings, &start);
@@ -232,7 +247,10 @@ void start(size_t voters)
         now = 1000;
         configuration->count = voters;
         for (size_t i = 0; i < voters; i++) {
-                configuration->members[i] = (struct raft_member){ .id = i + 1, .incarnation = { { (uint8_t)(i + 1) } }, .standing = RAFT_VOTER, .preferred = i == 0 };
+                configuration->members[i] = (struct raft_member){ .id = i + 1,
+                                                                  .incarnation = { { (uint8_t)(i + 1) } },
+                                                                  .standing = RAFT_VOTER,
+                                                                  .preferred = i == 0 };
                 configuration->members[i].name[0] = (char)('a' + i);
         }
         if (guest != 0) {
@@ -244,7 +262,8 @@ void start(size_t voters)
         raft_configuration_put(&bytes, configuration);
         free(configuration);
         for (uint64_t id = 1; id <= NODES; id++) {
-                nodes[id].replica = make(id, &(struct raft_base){ .configuration = bytes.data, .configuration_size = bytes.size });
+                nodes[id].replica =
+                        make(id, &(struct raft_base){ .configuration = bytes.data, .configuration_size = bytes.size });
                 replica_tick(nodes[id].replica, now, now);
         }
         bytes_done(&bytes);
@@ -289,22 +308,26 @@ uint64_t token_of(const struct lock_name *name)
         return lock_table_find(replica_table(nodes[1].replica), name, &view) ? view.token : 1;
 }
 
-struct lock_request request_of(enum lock_change_kind kind, uint8_t handle, uint64_t seq, const char *client, const char *lock)
+struct lock_request request_of(enum lock_change_kind kind, uint8_t handle, uint64_t seq, const char *client,
+                               const char *lock)
 {
         struct lock_request request = { .kind = kind, .handle = { { handle } }, .seq = seq };
 
-        ck_assert(client_id_set(&request.client, client, strlen(client)) && principal_set(&request.principal, "uid:1", 5));
+        ck_assert(client_id_set(&request.client, client, strlen(client)) &&
+                  principal_set(&request.principal, "uid:1", 5));
         ck_assert(lock_name_set(&request.name, lock, strlen(lock)));
         if (kind == LOCK_CHANGE_RELEASE)
                 request.token = token_of(&request.name);
         return request;
 }
 
-void ask(uint64_t id, uint64_t tag, enum lock_change_kind kind, uint8_t handle, uint64_t seq, const char *client, const char *lock)
+void ask(uint64_t id, uint64_t tag, enum lock_change_kind kind, uint8_t handle, uint64_t seq, const char *client,
+         const char *lock)
 {
         const struct lock_request request = request_of(kind, handle, seq, client, lock);
 
-        replica_request(nodes[id].replica, &(struct replica_origin){ .connection = 1, .tag = tag }, &request, now + 5000);
+        replica_request(nodes[id].replica, &(struct replica_origin){ .connection = 1, .tag = tag }, &request,
+                        now + 5000);
         settle(id);
 }
 
@@ -343,7 +366,8 @@ void hold_disks(uint64_t a, uint64_t b, bool hold)
 
 void enter_from_here(uint64_t id, uint64_t tag, const struct node_message *message)
 {
-        replica_enter(nodes[id].replica, &(struct replica_origin){ .tag = tag }, message, &(struct link_proof){ .is_local = true }, &(struct digest){ 0 }, false);
+        replica_enter(nodes[id].replica, &(struct replica_origin){ .tag = tag }, message,
+                      &(struct link_proof){ .is_local = true }, &(struct digest){ 0 }, false);
 }
 
 void hand_over(uint64_t from, uint64_t to)
@@ -369,7 +393,8 @@ uint64_t granted(uint64_t id, uint64_t tag)
 
 void submit(uint64_t id, uint64_t tag, const struct lock_request *request)
 {
-        replica_request(nodes[id].replica, &(struct replica_origin){ .connection = 1, .tag = tag }, request, now + 60000);
+        replica_request(nodes[id].replica, &(struct replica_origin){ .connection = 1, .tag = tag }, request,
+                        now + 60000);
         settle(id);
 }
 

@@ -1,4 +1,5 @@
-/* replica_kit.h - three nodes in memory whose disks sync at once, unless held, and whose links lose nothing, unless cut. */
+/* replica_kit.h - three nodes in memory whose disks sync at once, unless held, and whose links lose nothing, unless
+ * cut. */
 #pragma once
 
 #include "replica/replica.h"
@@ -21,7 +22,7 @@ struct node {
         struct replica_answer answers[ANSWERS];
         size_t answer_count;
         bool left;
-        struct kept kept[RECORDS];           /* the state tables, as of the base */
+        struct kept kept[RECORDS]; /* the state tables, as of the base */
         size_t kept_count;
         struct raft_base base;
         struct bytes base_configuration;
@@ -29,14 +30,14 @@ struct node {
 
 extern struct node nodes[NODES + 1];
 extern bool cut[NODES + 1];
-extern struct letter *first;                 /* what is on its way; NULL: nothing */
+extern struct letter *first; /* what is on its way; NULL: nothing */
 extern uint64_t now;
 
 /* --- before start --- */
 extern unsigned own_level[NODES + 1];
-extern bool all_campaign;                    /* else node 1 only */
+extern bool all_campaign; /* else node 1 only */
 
-extern bool stopped;                         /* a node met what it does not know */
+extern bool stopped; /* a node met what it does not know */
 
 /* Node 1 leads. */
 void start(size_t voters);
@@ -66,9 +67,11 @@ struct replica *load_kept(uint64_t id);
 
 /* Of the hold that node 1 knows of. */
 uint64_t token_of(const struct lock_name *name);
-struct lock_request request_of(enum lock_change_kind kind, uint8_t handle, uint64_t seq, const char *client, const char *lock);
+struct lock_request request_of(enum lock_change_kind kind, uint8_t handle, uint64_t seq, const char *client,
+                               const char *lock);
 /* Of a node, and delivers all that comes of it. */
-void ask(uint64_t id, uint64_t tag, enum lock_change_kind kind, uint8_t handle, uint64_t seq, const char *client, const char *lock);
+void ask(uint64_t id, uint64_t tag, enum lock_change_kind kind, uint8_t handle, uint64_t seq, const char *client,
+         const char *lock);
 /* The same with a request that the test has filled in. */
 void submit(uint64_t id, uint64_t tag, const struct lock_request *request);
 struct lock_request about_session(enum lock_change_kind kind, uint8_t handle, uint64_t seq, const char *client);

@@ -9,7 +9,7 @@
 #include "unit/replica_kit.h"
 #include "unit/suite.h"
 
-static uint64_t entering_host;               /* what who asks to join says of its host */
+static uint64_t entering_host; /* what who asks to join says of its host */
 
 #define REMOTE(k) (&(struct link_proof){ .key = key_of(k) })
 static const struct link_proof local = { .is_local = true }, plain = { .is_local = false };
@@ -75,7 +75,7 @@ TEST(name_of_a_connected_member_is_taken_and_of_a_lost_one_is_not)
         ck_assert_int_eq(join(40, 9, "b")->join, JOIN_NAME_TAKEN);
         cut[2] = true;
         replica_link(nodes[1].replica, 2, 0, false);
-        ck_assert_int_eq(join(43, 9, "b")->join, JOIN_LATER);    /* it may only be starting again */
+        ck_assert_int_eq(join(43, 9, "b")->join, JOIN_LATER); /* it may only be starting again */
         run(3000);
         ck_assert_int_eq(join(41, 9, "b")->join, JOIN_WELCOME);
         ck_assert_ptr_null(raft_configuration_find(raft_configuration(replica_raft(nodes[1].replica)), 2));
@@ -85,7 +85,7 @@ TEST(follower_sends_a_joiner_to_the_leader)
 {
         struct node_message message = { .kind = NODE_JOIN, .incarnation = { { 9 } }, .name = "new" };
 
-        run(1500);                           /* addresses are announced */
+        run(1500); /* addresses are announced */
         enter_from_here(2, 40, &message);
         turn(2);
         ck_assert_int_eq(answer_of(2, 40)->join.join, JOIN_ELSEWHERE);
@@ -111,11 +111,15 @@ TEST(leader_says_where_it_is_before_it_lets_anybody_in)
 
 static void invite(uint8_t secret, uint16_t uses, const char *name, bool is_guest)
 {
-        struct admin_request request = { .kind = ADMIN_INVITE, .invite = { .secret = key_of(secret), .until_cluster_ms = 60000, .uses = uses, .guest = is_guest } };
+        struct admin_request request = {
+                .kind = ADMIN_INVITE,
+                .invite = { .secret = key_of(secret), .until_cluster_ms = 60000, .uses = uses, .guest = is_guest }
+        };
 
         (void)strcpy(request.invite.name, name);
         ck_assert(principal_set(&request.by, "uid:0@web1.0000000a", 19));
-        replica_admin(nodes[1].replica, &(struct replica_origin){ .connection = 1, .tag = 1000 + secret }, &request, now + 5000);
+        replica_admin(nodes[1].replica, &(struct replica_origin){ .connection = 1, .tag = 1000 + secret }, &request,
+                      now + 5000);
         run(500);
         ck_assert_int_eq(answer_of(1, 1000 + secret)->admin, ADMIN_DONE);
 }
@@ -131,8 +135,14 @@ static void remove_member(uint64_t id)
 static const struct node_message *enter(uint8_t incarnation, uint8_t secret, const struct link_proof *proof)
 {
         static uint64_t tag = 40;
-        struct node_message message = { .kind = NODE_ENTER, .incarnation = { { incarnation } }, .name = "new", .address = "10.0.0.9:7402", .key = key_of(99), .invited = secret != 0,
-                                        .followers = { 1 }, .host = entering_host };
+        struct node_message message = { .kind = NODE_ENTER,
+                                        .incarnation = { { incarnation } },
+                                        .name = "new",
+                                        .address = "10.0.0.9:7402",
+                                        .key = key_of(99),
+                                        .invited = secret != 0,
+                                        .followers = { 1 },
+                                        .host = entering_host };
         const struct digest digest = key_of(secret);
 
         tag++;
@@ -154,7 +164,8 @@ TEST(two_nodes_at_once_share_no_use)
         invite(50, 1, "", false);
         for (uint8_t i = 0; i < 2; i++) {
                 message.incarnation.bytes[0] = (uint8_t)(9 + i);
-                replica_enter(nodes[1].replica, &(struct replica_origin){ .tag = 30 + i }, &message, REMOTE((uint8_t)(9 + i)), &secret, false);
+                replica_enter(nodes[1].replica, &(struct replica_origin){ .tag = 30 + i }, &message,
+                              REMOTE((uint8_t)(9 + i)), &secret, false);
         }
         turn(1);
         run(300);
@@ -172,7 +183,8 @@ TEST(an_invite_that_is_used_up_makes_room)
         for (uint8_t i = 1; i <= LIMIT_INVITES; i++)
                 invite(begin + i, 1, "", false);
         for (uint8_t i = 0; i <= LIMIT_INVITES; i++)
-                ck_assert_int_eq(raft_configuration_find_invite(members(), &(struct digest){ { begin + i } }) != NULL, i > 0);
+                ck_assert_int_eq(raft_configuration_find_invite(members(), &(struct digest){ { begin + i } }) != NULL,
+                                 i > 0);
 }
 
 FIXTURE(setup_level_4, replica_teardown)
@@ -189,7 +201,7 @@ TEST(a_removed_host_does_not_return_with_its_invite)
         ck_assert_int_eq(enter(11, 50, REMOTE(11))->join, JOIN_WELCOME);
         entering_host = 70;
         ck_assert_int_eq(enter(10, 51, REMOTE(10))->join, JOIN_WELCOME);
-        entering_host = 0;                   /* a program that does not say it */
+        entering_host = 0; /* a program that does not say it */
         ck_assert_int_eq(enter(12, 50, REMOTE(12))->join, JOIN_WELCOME);
         ck_assert_int_eq(enter(13, 50, REMOTE(13))->join, JOIN_WELCOME);
 }
@@ -232,8 +244,9 @@ TEST(a_name_that_a_node_asks_for_replaces_nobody)
 {
         invite(50, 1, "", false);
         lose(2);
-        ck_assert_int_eq(ask_with((struct node_message){ .invited = true, .wants_name = true, .name = "b" }, REMOTE(9))->join,
-                         JOIN_NAME_TAKEN);
+        ck_assert_int_eq(
+                ask_with((struct node_message){ .invited = true, .wants_name = true, .name = "b" }, REMOTE(9))->join,
+                JOIN_NAME_TAKEN);
 }
 
 TEST(the_key_of_a_lost_member_signs_for_its_successor)
@@ -241,7 +254,8 @@ TEST(the_key_of_a_lost_member_signs_for_its_successor)
         const struct node_message message = { .invited = true };
 
         invite(50, 2, "", false);
-        ck_assert_str_eq(ask_with(message, &(struct link_proof){ .key = key_of(8), .signer = key_of(2) })->name, "follower-1");
+        ck_assert_str_eq(ask_with(message, &(struct link_proof){ .key = key_of(8), .signer = key_of(2) })->name,
+                         "follower-1");
         run(500);
         lose(2);
         ck_assert_str_eq(ask_with(message, &(struct link_proof){ .key = key_of(9), .signer = key_of(2) })->name, "b");
@@ -253,7 +267,8 @@ TEST(another_host_takes_no_place_without_an_invite)
 {
         lose(2);
         run(3000);
-        ck_assert_int_eq(ask_with((struct node_message){ .name = "b", .address = "127.0.0.1:9" }, REMOTE(9))->join, JOIN_NAME_TAKEN);
+        ck_assert_int_eq(ask_with((struct node_message){ .name = "b", .address = "127.0.0.1:9" }, REMOTE(9))->join,
+                         JOIN_NAME_TAKEN);
 }
 
 FIXTURE(setup_keys, replica_teardown)
@@ -289,7 +304,7 @@ TEST(a_new_node_takes_the_place_of_a_lost_one)
         ck_assert_str_eq(reply->name, "b");
         ck_assert_ptr_null(raft_configuration_find(members(), 2));
         ck_assert_int_eq(enter(2, 50, REMOTE(2))->join, JOIN_REVOKED);
-        ck_assert_int_eq(enter(10, 50, REMOTE(10))->join, JOIN_USED);        /* there is one place */
+        ck_assert_int_eq(enter(10, 50, REMOTE(10))->join, JOIN_USED); /* there is one place */
 }
 
 TEST(a_key_belongs_to_one_database)
@@ -322,7 +337,8 @@ TEST(a_member_is_linked_with_its_key_only)
         ck_assert_int_eq(judge(2, &local), REPLICA_LINK);
         ck_assert_int_eq(judge(2, REMOTE(3)), REPLICA_OTHER_KEY);
         ck_assert_int_eq(judge(2, &plain), REPLICA_PLAIN);
-        ck_assert_int_eq(replica_judge(nodes[1].replica, 2, (struct id128){ { 3 } }, 3, REMOTE(2)), REPLICA_OTHER_DATABASE);
+        ck_assert_int_eq(replica_judge(nodes[1].replica, 2, (struct id128){ { 3 } }, 3, REMOTE(2)),
+                         REPLICA_OTHER_DATABASE);
         ck_assert_int_eq(replica_judge(nodes[1].replica, 2, (struct id128){ { 2 } }, 2, REMOTE(2)), REPLICA_OUTDATED);
         ck_assert_int_eq(judge(4, REMOTE(4)), REPLICA_GONE);
         ck_assert_int_eq(judge(1000000, REMOTE(4)), REPLICA_NOT_YET);
@@ -334,11 +350,12 @@ TEST(a_member_is_linked_with_its_key_only)
 
 TEST(a_node_that_is_not_known_yet_is_linked_if_a_member_signed_for_its_key)
 {
-        const struct link_proof by_member = { .key = key_of(9), .signer = key_of(2) }, by_stranger = { .key = key_of(9), .signer = key_of(9) };
+        const struct link_proof by_member = { .key = key_of(9), .signer = key_of(2) },
+                                by_stranger = { .key = key_of(9), .signer = key_of(9) };
 
         ck_assert_int_eq(judge(1000000, &by_member), REPLICA_LINK);
         ck_assert_int_eq(judge(1000000, &by_stranger), REPLICA_NOT_YET);
-        ck_assert_int_eq(judge(4, &by_member), REPLICA_GONE);        /* it was removed after that */
+        ck_assert_int_eq(judge(4, &by_member), REPLICA_GONE); /* it was removed after that */
         ck_assert_int_eq(judge(3, &by_member), REPLICA_OTHER_KEY);
         ck_assert_uint_ne(raft_remove(replica_raft(nodes[1].replica), 2, ""), 0);
         run(500);
@@ -363,7 +380,12 @@ TEST(a_node_that_has_copied_no_members_yet_is_linked_with_the_leader)
         const struct raft_entry *entries[] = { &(struct raft_entry){ .index = 1, .term = 1, .kind = RAFT_ENTRY_NOOP } };
 
         replica_link(copying, 1, 1, true);
-        ck_assert(replica_raft_message(copying, &(struct raft_message){ .kind = RAFT_APPEND, .node = 1, .term = 1, .commit = 1, .entries = entries, .entry_count = 1 }));
+        ck_assert(replica_raft_message(copying, &(struct raft_message){ .kind = RAFT_APPEND,
+                                                                        .node = 1,
+                                                                        .term = 1,
+                                                                        .commit = 1,
+                                                                        .entries = entries,
+                                                                        .entry_count = 1 }));
         replica_link(copying, 1, 0, false);
         ck_assert_uint_eq(raft_commit(replica_raft(copying)), 1);
         ck_assert_int_eq(replica_judge(copying, 1, (struct id128){ { 1 } }, 3, &plain), REPLICA_LINK);
@@ -425,7 +447,8 @@ static enum lock_outcome ask_as(uint64_t tag, const char *principal, enum lock_c
         if (kind == LOCK_CHANGE_BREAK)
                 request.token = token_of(&request.name);
         ck_assert(principal_set(&request.principal, principal, strlen(principal)));
-        replica_request(nodes[3].replica, &(struct replica_origin){ .connection = 1, .tag = tag }, &request, now + 5000);
+        replica_request(nodes[3].replica, &(struct replica_origin){ .connection = 1, .tag = tag }, &request,
+                        now + 5000);
         run(500);
         ck_assert_ptr_nonnull(answer_of(3, tag));
         return answer_of(3, tag)->outcome;
@@ -464,7 +487,8 @@ TEST(a_guest_is_no_operator)
                 request.kind = kinds[i];
                 if (kinds[i] == ADMIN_EVICT)
                         request.name[0] = 0;
-                replica_admin(nodes[3].replica, &(struct replica_origin){ .connection = 1, .tag = 20 + i }, &request, now + 5000);
+                replica_admin(nodes[3].replica, &(struct replica_origin){ .connection = 1, .tag = 20 + i }, &request,
+                              now + 5000);
                 run(500);
                 ck_assert_int_eq(answer_of(3, 20 + i)->admin, ADMIN_GUEST);
         }
@@ -483,13 +507,16 @@ TEST(a_guest_deposes_nobody)
         ck_assert_int_eq(raft_role(raft), RAFT_LEADER);
         ck_assert_uint_lt(raft_term(raft), message.term);
         ck_assert_int_eq(raft_configuration_find(members(), 3)->standing, RAFT_LEARNER);
-        ck_assert(replica_believes(nodes[1].replica, 2) && !replica_believes(nodes[1].replica, 3) && !replica_believes(nodes[1].replica, 1000000));
-        ck_assert_int_eq(replica_judge(nodes[3].replica, 3, (struct id128){ { 3 } }, 3, REMOTE(3)), REPLICA_BOTH_GUESTS);
+        ck_assert(replica_believes(nodes[1].replica, 2) && !replica_believes(nodes[1].replica, 3) &&
+                  !replica_believes(nodes[1].replica, 1000000));
+        ck_assert_int_eq(replica_judge(nodes[3].replica, 3, (struct id128){ { 3 } }, 3, REMOTE(3)),
+                         REPLICA_BOTH_GUESTS);
 }
 
 TEST(a_guest_vouches_for_nobody)
 {
-        ck_assert_int_eq(judge(1000000, &(struct link_proof){ .key = key_of(9), .signer = key_of(3) }), REPLICA_NOT_YET);
+        ck_assert_int_eq(judge(1000000, &(struct link_proof){ .key = key_of(9), .signer = key_of(3) }),
+                         REPLICA_NOT_YET);
         ck_assert_int_eq(judge(1000000, &(struct link_proof){ .key = key_of(9), .signer = key_of(2) }), REPLICA_LINK);
 }
 

@@ -43,8 +43,8 @@ static bool leaves_for(const char *client, uint64_t held_ms)
         hold.granted_ms = clock_boottime_ms() - held_ms;
         hold.leaves = false;
         (void)hold_read_marks(&hold);
-        hold_hear(&hold, &(struct dlock_answer){ .operation = DLOCK_OP_QUEUE, .outcome = DLOCK_YES, .rows = &row,
-                                                 .count = 1 });
+        hold_hear(&hold, &(struct dlock_answer){
+                                 .operation = DLOCK_OP_QUEUE, .outcome = DLOCK_YES, .rows = &row, .count = 1 });
         return hold.leaves;
 }
 
@@ -52,8 +52,11 @@ static void hear_of_move(const char *user, const char *note)
 {
         const struct dlock_row row = { .user = user, .note = note };
 
-        hold_hear(&hold, &(struct dlock_answer){ .operation = DLOCK_OP_SHOW, .outcome = DLOCK_YES,
-                                                 .lock = SERVICES_MOVE "app", .rows = &row, .count = 1 });
+        hold_hear(&hold, &(struct dlock_answer){ .operation = DLOCK_OP_SHOW,
+                                                 .outcome = DLOCK_YES,
+                                                 .lock = SERVICES_MOVE "app",
+                                                 .rows = &row,
+                                                 .count = 1 });
 }
 
 static bool is_open(void)

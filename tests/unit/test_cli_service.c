@@ -45,10 +45,9 @@ TEST(a_service_goes_only_to_a_hold_that_is_next)
                 const char *queue;
                 bool if_drained, if_ill;
         } cases[] = {
-                { "", false, false }, { "h", true, true }, { "hc", true, true }, { "s", true, true },
-                { "i", true, false }, { "iih", true, true }, { "ich", true, false },
-                { "ch", false, false }, { "?h", false, false }, { "t", false, false }, { "p", false, false },
-                { "r", false, false },
+                { "", false, false },   { "h", true, true },   { "hc", true, true },   { "s", true, true },
+                { "i", true, false },   { "iih", true, true }, { "ich", true, false }, { "ch", false, false },
+                { "?h", false, false }, { "t", false, false }, { "p", false, false },  { "r", false, false },
         };
 
         for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {

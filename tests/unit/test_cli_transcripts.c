@@ -31,7 +31,7 @@ static struct {
                 char text[TEXT_MAX];
         } parts[CLI_REPLIES_MAX];
         size_t count;
-        char words[16384];                   /* the replies point here */
+        char words[16384]; /* the replies point here */
         size_t used;
 } node;
 
@@ -72,31 +72,34 @@ struct field {
         enum { NUMBER, FLAG, POINTER, ARRAY } kind;
 };
 
-#define KIND(value) _Generic(value, bool: FLAG, const char *: POINTER, char *: ARRAY, default: NUMBER)
-#define FIELD(type, name) { (#name), offsetof(type, name), sizeof(((type *)0)->name), KIND(((type *)0)->name) }
+#define KIND(value) _Generic(value, bool : FLAG, const char * : POINTER, char * : ARRAY, default : NUMBER)
+#define FIELD(type, name)                                                                         \
+        {                                                                                         \
+                (#name), offsetof(type, name), sizeof(((type *)0)->name), KIND(((type *)0)->name) \
+        }
 #define F(name) FIELD(struct cli_reply, name)
 static const struct field reply_fields[] = {
-        F(token), F(owner), F(slots), F(holders), F(free_in_ms), F(reason), F(more), F(index), F(log_first),
-        F(leader_age_ms), F(after_ms), F(signal), F(stops), { 0 },
+        F(token), F(owner),     F(slots),         F(holders),  F(free_in_ms), F(reason), F(more),
+        F(index), F(log_first), F(leader_age_ms), F(after_ms), F(signal),     F(stops),  { 0 },
 };
 #undef F
 #define F(name) FIELD(struct cli_row, name)
 static const struct field row_fields[] = {
-        F(kind), F(entry), F(lock), F(owner), F(token), F(index), F(slots), F(holders), F(waiting), F(held_ms),
-        F(session), F(ttl_ms), F(delay_ms), F(expires_ms), F(lease), F(broken), F(root), F(host), F(reported),
-        F(unit), F(pid), F(note), F(state), F(detail), { 0 },
+        F(kind),     F(entry),   F(lock),   F(owner),    F(token),      F(index),  F(slots),  F(holders), F(waiting),
+        F(held_ms),  F(session), F(ttl_ms), F(delay_ms), F(expires_ms), F(lease),  F(broken), F(root),    F(host),
+        F(reported), F(unit),    F(pid),    F(note),     F(state),      F(detail), { 0 },
 };
 #undef F
 #define F(name) FIELD(struct wire_member, name)
 static const struct field member_fields[] = {
-        F(id), F(name), F(address), F(voter), F(witness), F(preferred), F(leader), F(linked), F(away), F(match),
-        F(level), { 0 },
+        F(id),     F(name),   F(address), F(voter), F(witness), F(preferred),
+        F(leader), F(linked), F(away),    F(match), F(level),   { 0 },
 };
 #undef F
 #define F(name) FIELD(struct wire_state, name)
 static const struct field state_fields[] = {
-        F(node), F(role), F(leader), F(version), F(term), F(commit), F(applied), F(log_first), F(log_last), F(locks),
-        F(voters), F(members), F(leader_age_ms), { 0 },
+        F(node),      F(role),     F(leader), F(version), F(term),    F(commit),        F(applied),
+        F(log_first), F(log_last), F(locks),  F(voters),  F(members), F(leader_age_ms), { 0 },
 };
 
 static int64_t number_of(const struct line *line, const char *word)
@@ -105,10 +108,13 @@ static int64_t number_of(const struct line *line, const char *word)
                 const char *name;
                 int value;
         } names[] = {
-                { "yes", WIRE_YES }, { "no", WIRE_NO }, { "unknown", WIRE_UNKNOWN }, { "rejected", WIRE_REJECTED },
-                { "waiting", WIRE_WAITING }, { "silent", 0 }, { "shared", SLOTS_SHARED },
-                { "granted", 1 }, { "released", 2 }, { "expired", 3 },
-                { "SIGHUP", SIGHUP }, { "SIGINT", SIGINT }, { "SIGTERM", SIGTERM },
+                { "yes", WIRE_YES },         { "no", WIRE_NO },
+                { "unknown", WIRE_UNKNOWN }, { "rejected", WIRE_REJECTED },
+                { "waiting", WIRE_WAITING }, { "silent", 0 },
+                { "shared", SLOTS_SHARED },  { "granted", 1 },
+                { "released", 2 },           { "expired", 3 },
+                { "SIGHUP", SIGHUP },        { "SIGINT", SIGINT },
+                { "SIGTERM", SIGTERM },
         };
         char *end;
         int64_t number = strtoll(word, &end, 10);
@@ -195,9 +201,12 @@ static void begin_reply(const struct line *line, const char *request, const char
         REQUIRE(line, node.count < CLI_REPLIES_MAX, "too many replies");
         parts->state.cluster.bytes[0] = 1;
         node.replies[node.count++] = (struct cli_reply){
-                .to = to, .outcome = (enum wire_outcome)number_of(line, outcome), .rows = parts->rows,
+                .to = to,
+                .outcome = (enum wire_outcome)number_of(line, outcome),
+                .rows = parts->rows,
                 .members = to == WIRE_MEMBERS ? parts->members : NULL,
-                .state = to == WIRE_STATUS ? &parts->state : NULL, .text = parts->text,
+                .state = to == WIRE_STATUS ? &parts->state : NULL,
+                .text = parts->text,
         };
 }
 

@@ -4,8 +4,14 @@
 #include "unit/cli_kit.h"
 
 /* Until the end of the command nothing more becomes of the locks. */
-#define QUIET { .to = WIRE_WATCH }
-#define SIGNAL(number, ms) { .to = WIRE_HELLO, .signal = number, .after_ms = ms }
+#define QUIET                    \
+        {                        \
+                .to = WIRE_WATCH \
+        }
+#define SIGNAL(number, ms)                                         \
+        {                                                          \
+                .to = WIRE_HELLO, .signal = number, .after_ms = ms \
+        }
 
 /* From now on standard output is a pipe. Returns the end of the reader. */
 static int write_to_pipe(void)
@@ -43,6 +49,9 @@ TEST(watch_whose_reader_has_gone_ends_well)
 
 TEST(watch_whose_reader_stands_still_ends_when_it_is_told_to_stop)
 {
-        cli_run("watch", TO(LIST, YES), TO(WATCH, YES, .index = 31, .then = reader_stands_still, .ROWS({ .kind = WIRE_CHANGE_GRANTED, .lock = "db", .owner = "ann", .token = 31, .index = 31 })), SIGNAL(SIGTERM, 3000));
+        cli_run("watch", TO(LIST, YES),
+                TO(WATCH, YES, .index = 31, .then = reader_stands_still,
+                   .ROWS({ .kind = WIRE_CHANGE_GRANTED, .lock = "db", .owner = "ann", .token = 31, .index = 31 })),
+                SIGNAL(SIGTERM, 3000));
         cli_said(0, "(all locks held at entry 30; changes follow)\n");
 }

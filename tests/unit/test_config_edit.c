@@ -28,7 +28,7 @@ static void end(void)
 
         for (size_t i = 0; i < ARRAY_SIZE(names); i++)
                 (void)unlink(names[i]);
-        ck_assert_int_eq(rmdir(directory), 0);       /* nothing else remains */
+        ck_assert_int_eq(rmdir(directory), 0); /* nothing else remains */
 }
 
 static void put(const char *path, const char *text)
@@ -66,13 +66,15 @@ TEST(a_new_follower_gets_a_file_and_a_later_join_corrects_it)
         expect("follower-1.ini", HEAD "\n[listen]\n" PEERS "\n[cluster]\n" JOIN "\n[node]\nwitness = no\n");
         follower = (struct edit){ directory, 1, "10.0.0.2:7402", "db:7500", "web1", "yes" };
         write_twice(&follower);
-        expect("follower-1.ini", HEAD "\n[listen]\n" PEERS "\n[cluster]\njoin = db:7500\n\n[node]\nname = web1\nwitness = yes\n");
+        expect("follower-1.ini",
+               HEAD "\n[listen]\n" PEERS "\n[cluster]\njoin = db:7500\n\n[node]\nname = web1\nwitness = yes\n");
 }
 
 TEST(keys_are_found_however_they_are_typed)
 {
-        put("leader.ini", "\xef\xbb\xbf; mine\r\n[ LISTEN ]\r\nclients = none\r\n[Cluster]\r\nJOIN:\r\n  a,\r\n"
-                          "  ; the second\r\n  [fd00::1]:7402\r\n\r\n[listen]\r\n  Peers = 127.0.0.1:7402 ; old");
+        put("leader.ini",
+            "\xef\xbb\xbf; mine\r\n[ LISTEN ]\r\nclients = none\r\n[Cluster]\r\nJOIN:\r\n  a,\r\n"
+            "  ; the second\r\n  [fd00::1]:7402\r\n\r\n[listen]\r\n  Peers = 127.0.0.1:7402 ; old");
         write_twice(&leader);
         expect("leader.ini", "\xef\xbb\xbf; mine\r\n[ LISTEN ]\r\nclients = none\r\n[Cluster]\r\n" JOIN
                              "  ; the second\r\n\r\n[listen]\r\n" PEERS);

@@ -22,7 +22,7 @@ static uint64_t below(uint64_t limit)
 static void setup_guest(void)
 {
         start_at_level(3, GUEST);
-        cut[GUEST] = true;                   /* the test speaks for it */
+        cut[GUEST] = true; /* the test speaks for it */
 }
 
 /* As it comes from a link. */
@@ -54,7 +54,8 @@ static void check_others(void)
 /* Small numbers are often those of a hold or a session. */
 static uint64_t any_number(void)
 {
-        static const uint64_t edges[] = { 0, 1, 1000, LIMIT_TTL_MS, UINT16_MAX, UINT32_MAX, LIMIT_TOKEN, INT64_MAX, UINT64_MAX };
+        static const uint64_t edges[] = { 0,          1,           1000,      LIMIT_TTL_MS, UINT16_MAX,
+                                          UINT32_MAX, LIMIT_TOKEN, INT64_MAX, UINT64_MAX };
 
         return below(3) ? 1 + below(raft_last(replica_raft(nodes[1].replica))) : edges[below(ARRAY_SIZE(edges))];
 }
@@ -69,9 +70,13 @@ static void set_client(struct lock_request *request)
 /* One that a program of this version could send. */
 static struct lock_request make_request(void)
 {
-        static const enum lock_change_kind kinds[] = { LOCK_CHANGE_CLIENT, LOCK_CHANGE_PREEMPT, LOCK_CHANGE_PREEMPT, LOCK_CHANGE_PREEMPT, LOCK_CHANGE_RELEASE,
-                                                       LOCK_CHANGE_CANCEL, LOCK_CHANGE_OPEN, LOCK_CHANGE_CLOSE, LOCK_CHANGE_KEEP, LOCK_RENEW };
-        struct lock_request request = { .kind = kinds[below(ARRAY_SIZE(kinds))], .handle = { { (uint8_t)below(200) } }, .seq = 1 + below(3) };
+        static const enum lock_change_kind kinds[] = { LOCK_CHANGE_CLIENT,  LOCK_CHANGE_PREEMPT, LOCK_CHANGE_PREEMPT,
+                                                       LOCK_CHANGE_PREEMPT, LOCK_CHANGE_RELEASE, LOCK_CHANGE_CANCEL,
+                                                       LOCK_CHANGE_OPEN,    LOCK_CHANGE_CLOSE,   LOCK_CHANGE_KEEP,
+                                                       LOCK_RENEW };
+        struct lock_request request = { .kind = kinds[below(ARRAY_SIZE(kinds))],
+                                        .handle = { { (uint8_t)below(200) } },
+                                        .seq = 1 + below(3) };
         bool wants = request.kind == LOCK_CHANGE_PREEMPT, opens = request.kind == LOCK_CHANGE_OPEN;
 
         set_client(&request);
@@ -151,8 +156,11 @@ TEST_LOOP(requests_that_no_client_makes_stop_no_node, 0, 4)
 
         state = (uint64_t)_i;
         for (unsigned i = 0; i < 4000; i++) {
-                struct node_message message = { .kind = NODE_FORWARD, .id = i, .term = raft_term(replica_raft(nodes[1].replica)),
-                                                .cluster_ms = replica_cluster_ms(nodes[1].replica), .request = make_request() };
+                struct node_message message = { .kind = NODE_FORWARD,
+                                                .id = i,
+                                                .term = raft_term(replica_raft(nodes[1].replica)),
+                                                .cluster_ms = replica_cluster_ms(nodes[1].replica),
+                                                .request = make_request() };
 
                 if (below(2))
                         distort(&message.request);
@@ -163,7 +171,7 @@ TEST_LOOP(requests_that_no_client_makes_stop_no_node, 0, 4)
                         check_others();
         }
         ck_assert_uint_gt(taken, 1500);
-        run(1500);                           /* the base follows after a second */
+        run(1500); /* the base follows after a second */
         check_others();
         check_disk(2);
 }
@@ -174,7 +182,8 @@ static void ask_as_guest(uint64_t connection, uint64_t tag, const char *lock)
 
         (void)principal_set(&request.principal, GUEST_USER, strlen(GUEST_USER));
         memcpy(request.handle.bytes + 1, &tag, sizeof(tag));
-        replica_request(nodes[GUEST].replica, &(struct replica_origin){ .connection = connection, .tag = tag }, &request, now + 60000);
+        replica_request(nodes[GUEST].replica, &(struct replica_origin){ .connection = connection, .tag = tag },
+                        &request, now + 60000);
 }
 
 static enum lock_outcome ask_from(uint64_t tag, const char *host, bool is_verified)
@@ -188,7 +197,8 @@ static enum lock_outcome ask_from(uint64_t tag, const char *host, bool is_verifi
         request.holder = (struct holder_view){ .data = bytes.data, .size = (uint16_t)bytes.size };
         request.slots = SLOTS_SHARED;
         (void)principal_set(&request.principal, GUEST_USER, strlen(GUEST_USER));
-        replica_request(nodes[GUEST].replica, &(struct replica_origin){ .connection = 1, .tag = tag }, &request, now + 5000);
+        replica_request(nodes[GUEST].replica, &(struct replica_origin){ .connection = 1, .tag = tag }, &request,
+                        now + 5000);
         bytes_done(&bytes);
         run(500);
         ck_assert_ptr_nonnull(answer_of(GUEST, tag));
@@ -230,7 +240,7 @@ TEST(a_guest_does_not_fill_the_memory_of_the_leader)
         for (uint64_t tag = 1; tag <= 3; tag++)
                 ck_assert_ptr_null(answer_of(GUEST, tag));
 
-        replica_forget(nodes[GUEST].replica, 2);     /* there is no room for so many answers */
+        replica_forget(nodes[GUEST].replica, 2); /* there is no room for so many answers */
         hold_disks(1, 2, false);
         run(200);
         ck_assert_int_eq(answer_of(2, 7)->outcome, LOCK_YES);
@@ -246,8 +256,16 @@ TEST_LOOP(acknowledgements_of_what_was_never_sent_stop_no_node, 0, 4)
 {
         state = (uint64_t)_i;
         for (unsigned i = 0; i < 4000; i++) {
-                struct raft_message message = { .kind = below(2) ? RAFT_APPEND_REPLY : RAFT_SNAPSHOT_REPLY, .node = GUEST, .granted = below(2), .index = any_number() / 4,
-                                                .match = any_number(), .hint = any_number(), .offset = any_number(), .round = any_number(), .pre = below(2), .last = below(2) };
+                struct raft_message message = { .kind = below(2) ? RAFT_APPEND_REPLY : RAFT_SNAPSHOT_REPLY,
+                                                .node = GUEST,
+                                                .granted = below(2),
+                                                .index = any_number() / 4,
+                                                .match = any_number(),
+                                                .hint = any_number(),
+                                                .offset = any_number(),
+                                                .round = any_number(),
+                                                .pre = below(2),
+                                                .last = below(2) };
 
                 message.term = below(4) ? raft_term(replica_raft(nodes[1].replica)) : any_number() / 4;
                 ck_assert(replica_raft_message(nodes[1].replica, &message));
@@ -274,7 +292,11 @@ static void answer_heartbeat(void)
 {
         const struct raft *raft = replica_raft(nodes[1].replica);
 
-        (void)replica_raft_message(nodes[1].replica, &(struct raft_message){ .kind = RAFT_APPEND_REPLY, .node = GUEST, .term = raft_term(raft), .index = raft_last(raft), .hint = 1 });
+        (void)replica_raft_message(nodes[1].replica, &(struct raft_message){ .kind = RAFT_APPEND_REPLY,
+                                                                             .node = GUEST,
+                                                                             .term = raft_term(raft),
+                                                                             .index = raft_last(raft),
+                                                                             .hint = 1 });
 }
 
 TEST(a_guest_that_takes_no_snapshot_does_not_keep_the_log)

@@ -111,7 +111,8 @@ TEST(hold_lives_while_the_handle_is_full)
                 first = first ? first : id;
                 ck_assert_uint_eq(id, first + i);
         }
-        ck_assert_int_eq(dlock_submit(dlock, &(struct dlock_request){ .operation = DLOCK_OP_CHECK, .lock = "x" }), -EAGAIN);
+        ck_assert_int_eq(dlock_submit(dlock, &(struct dlock_request){ .operation = DLOCK_OP_CHECK, .lock = "x" }),
+                         -EAGAIN);
         renewals = 0;
         run_ms(30000);
         ck_assert_uint_ge(renewals, 9);

@@ -13,7 +13,7 @@ static struct dlock_hold *listening(void)
         struct dlock_hold *hold = held(1, 60000, 1000);
 
         run_ms(900);
-        ck_assert_int_eq(listened.type, 0);  /* what is held for so short a time costs nothing more */
+        ck_assert_int_eq(listened.type, 0); /* what is held for so short a time costs nothing more */
         run_ms(200);
         ck_assert_int_eq(listened.type, WIRE_AWAIT);
         ck_assert_uint_eq(listened.name.size, 0);
@@ -107,7 +107,8 @@ static void hear_both(struct wire_request asked[2], bool answers)
         }
 }
 
-/* Two of them, so that one is behind the other in the lists of the handle. The node says that both have ended, and answers nothing more. */
+/* Two of them, so that one is behind the other in the lists of the handle. The node says that both have ended, and
+ * answers nothing more. */
 TEST(hold_that_ends_while_its_renewal_gets_no_answer_drops_what_is_asked_for_it_once)
 {
         struct wire_request request, asked[2] = { { .tag = 0 } };

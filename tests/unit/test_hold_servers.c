@@ -37,8 +37,8 @@ TEST_LOOP(hold_survives_two_servers_of_which_one_is_silent_and_one_is_gone, 0, 2
         ck_assert_uint_gt(renewals_of[2], 5);
 }
 
-/* The leader's host vanishes right after a renewal, and for up to two and a half seconds nobody else can tell. The deadline is at
- * 2.97, the hold is lost at 2.67: then nobody must be waiting for the host that vanished. */
+/* The leader's host vanishes right after a renewal, and for up to two and a half seconds nobody else can tell. The
+ * deadline is at 2.97, the hold is lost at 2.67: then nobody must be waiting for the host that vanished. */
 TEST_LOOP(hold_of_three_seconds_survives_a_change_of_leaders, 0, 6)
 {
         struct dlock_hold *hold = held(3, 3000, 300);

@@ -26,12 +26,16 @@ static void end(void)
                 (void)snprintf(path, sizeof(path), "%s/%s", directory, names[i]);
                 (void)unlink(path);
         }
-        ck_assert_int_eq(rmdir(directory), 0);       /* nothing else remains */
+        ck_assert_int_eq(rmdir(directory), 0); /* nothing else remains */
 }
 
 static void write_joined(unsigned number, bool guest, const char *address)
 {
-        struct with_code_answer entered = { .reply = { .name = "web1", .guest = guest, .configuration_index = 7, .voucher = { { 8 } } }, .member = "leader", .join = "10.0.0.1:7402" };
+        struct with_code_answer entered = {
+                .reply = { .name = "web1", .guest = guest, .configuration_index = 7, .voucher = { { 8 } } },
+                .member = "leader",
+                .join = "10.0.0.1:7402"
+        };
 
         (void)snprintf(entered.address, sizeof(entered.address), "%s", address);
         bytes_put(&entered.members, "members", 7);
@@ -65,16 +69,19 @@ TEST(a_code_finds_its_node_and_no_other)
 TEST(the_code_is_not_printed)
 {
         write_joined(3, false, "10.0.0.2:7402");
-        assert_printed("name=web1\nnumber=3\nrole=voter\naddress=10.0.0.2:7402\nmember=leader\njoin=10.0.0.1:7402\n" CLUSTER);
+        assert_printed(
+                "name=web1\nnumber=3\nrole=voter\naddress=10.0.0.2:7402\nmember=leader\njoin=10.0.0.1:7402\n" CLUSTER);
 }
 
 TEST(a_node_on_the_host_of_the_member_has_a_loopback_address)
 {
         write_joined(3, true, "");
-        assert_printed("name=web1\nnumber=3\nrole=guest\naddress=127.77.0.3:7402\n"
-                       "member=leader\njoin=10.0.0.1:7402\n" CLUSTER);
+        assert_printed(
+                "name=web1\nnumber=3\nrole=guest\naddress=127.77.0.3:7402\n"
+                "member=leader\njoin=10.0.0.1:7402\n" CLUSTER);
         write_joined(0, false, "");
-        assert_printed("name=web1\nnumber=0\nrole=voter\naddress=127.0.0.1:7402\nmember=leader\njoin=10.0.0.1:7402\n" CLUSTER);
+        assert_printed(
+                "name=web1\nnumber=0\nrole=voter\naddress=127.0.0.1:7402\nmember=leader\njoin=10.0.0.1:7402\n" CLUSTER);
 }
 
 TEST(the_members_come_back)

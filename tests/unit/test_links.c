@@ -9,7 +9,7 @@
 #include "unit/hub_kit.h"
 #include "unit/suite.h"
 
-static int fds[2];                           /* the member's ends of both links */
+static int fds[2]; /* the member's ends of both links */
 
 static void greet(int fd)
 {
@@ -40,7 +40,7 @@ static bool link_twice(unsigned step)
                 return true;
         case 1:
                 return gets_messages(fds[1]);
-        case 2:                              /* the first connection is the last to greet */
+        case 2: /* the first connection is the last to greet */
                 greet(fds[0]);
                 return true;
         case 3:

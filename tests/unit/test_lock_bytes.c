@@ -117,12 +117,12 @@ TEST(begin_and_release_tell_of_the_run_and_older_versions_say_nothing)
         ck_assert_uint_eq(bytes.size, size + 2);
         ck_assert(lock_change_get(change.kind, bytes.data, bytes.size, &back) && back.run == RUN_IN_VAIN);
         ck_assert(lock_change_get(change.kind, bytes.data, size, &back) && back.run == 0);
-        memset(bytes.data + size, 0, 2);     /* nothing, said in so many words */
+        memset(bytes.data + size, 0, 2); /* nothing, said in so many words */
         ck_assert(!lock_change_get(change.kind, bytes.data, bytes.size, &back));
         for (uint64_t period_ms = 0; period_ms <= LIMIT_PERIOD_MIN_MS; period_ms += LIMIT_PERIOD_MIN_MS) {
                 bytes_clear(&bytes);
                 change.kind = LOCK_CHANGE_BEGIN;
-                change.run = 5;              /* of a later version */
+                change.run = 5; /* of a later version */
                 change.period_ms = period_ms;
                 lock_change_put(&bytes, &change);
                 ck_assert(lock_change_get(change.kind, bytes.data, bytes.size, &back) == (period_ms != 0));

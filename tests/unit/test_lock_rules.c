@@ -54,9 +54,10 @@ TEST(star_stands_for_any_text_of_a_host)
                 const char *word, *host;
                 bool matches;
         } cases[] = {
-                { "@web*", "web", true }, { "@web*", "web-12", true }, { "@web*", "myweb", false },
-                { "@web", "web1", false }, { "@*a*b", "aabab", true }, { "@*a*b", "aaba", false },
-                { "@*", "", false }, { "ann@example.org@db1", "db1", true },
+                { "@web*", "web", true },    { "@web*", "web-12", true },
+                { "@web*", "myweb", false }, { "@web", "web1", false },
+                { "@*a*b", "aabab", true },  { "@*a*b", "aaba", false },
+                { "@*", "", false },         { "ann@example.org@db1", "db1", true },
         };
         struct rule_word word;
 
@@ -70,8 +71,8 @@ TEST(star_stands_for_any_text_of_a_host)
 
 TEST(malformed_words_are_no_rule)
 {
-        static const char *const wrong[] = { " ann", "ann ", "ann  bob", "@", "ann@", "1000", "uid:1",
-                                             "a,b", "*", "a\tb" };
+        static const char *const wrong[] = { " ann", "ann ",  "ann  bob", "@", "ann@",
+                                             "1000", "uid:1", "a,b",      "*", "a\tb" };
 
         for (size_t i = 0; i < ARRAY_SIZE(wrong); i++)
                 ck_assert_msg(!rule_who_is_valid(wrong[i]), "%s", wrong[i]);

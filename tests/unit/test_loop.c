@@ -12,7 +12,7 @@
 
 static struct loop *loop;
 static struct loop_source *timer, *turn, *sources[4];
-static int pipes[2][2];                      /* they stay readable */
+static int pipes[2][2]; /* they stay readable */
 static char called[16];
 
 /* context: a letter. */
@@ -189,7 +189,7 @@ TEST(work_that_blocks_does_not_hold_up_the_loop)
         ck_assert_uint_eq(done, 3);
 }
 
-static sem_t last_work;                      /* is done */
+static sem_t last_work; /* is done */
 
 static void do_last_work(void *context)
 {

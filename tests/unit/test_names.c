@@ -8,7 +8,7 @@
 
 #include "base/os/resolver.h"
 
-static atomic_bool silent;                   /* no name server answers */
+static atomic_bool silent; /* no name server answers */
 static atomic_uint asked, answered;
 static sem_t never;
 
@@ -23,7 +23,8 @@ int __wrap_getaddrinfo(const char *host, const char *service, const struct addri
         while (silent)
                 (void)sem_wait(&never);
         answered++;
-        return strcmp(host, "missing.test") == 0 ? EAI_NONAME : __real_getaddrinfo("127.0.0.1", service, hints, ret_list);
+        return strcmp(host, "missing.test") == 0 ? EAI_NONAME
+                                                 : __real_getaddrinfo("127.0.0.1", service, hints, ret_list);
 }
 
 static void pause_briefly(void)
@@ -130,7 +131,7 @@ TEST(a_client_comes_back_to_the_last_known_address_while_no_name_server_answers)
         (void)snprintf(server, sizeof(server), "node.test:%u", node_start_tcp(0));
         make_handle_of(server);
         (void)ask(DLOCK_OP_CHECK, "x");
-        stop_clock();                        /* the lookup takes the time that it takes */
+        stop_clock(); /* the lookup takes the time that it takes */
         for (; !node_hears(0, &frame); pause_briefly())
                 ck_assert_int_eq(dlock_process(dlock), 0);
         node_welcome(0, cluster, NULL);
@@ -155,7 +156,7 @@ TEST(who_holds_a_lease_knows_the_next_server_before_the_name_server_dies)
         (void)snprintf(servers, sizeof(servers), "node.test:%u,other.test:%u", node_start_tcp(0), node_start_tcp(1));
         make_handle_of(servers);
         (void)submit((struct dlock_request){ .operation = DLOCK_OP_OPEN, .ttl_ms = 6000 });
-        stop_clock();                        /* the lookup takes the time that it takes */
+        stop_clock(); /* the lookup takes the time that it takes */
         for (; !node_hears(0, &frame); pause_briefly())
                 ck_assert_int_eq(dlock_process(dlock), 0);
         node_welcome(0, cluster, NULL);

@@ -81,7 +81,7 @@ static struct lock_request of_a_kind(unsigned kind)
         request.ttl_ms = 0;
         request.wait = false;
         memset(&request.handle, 0, sizeof(request.handle));
-        request.handle.bytes[0] = 3;         /* as which he waits */
+        request.handle.bytes[0] = 3; /* as which he waits */
         return request;
 }
 
@@ -143,7 +143,8 @@ static bool is_never_late(unsigned first, unsigned second)
 {
         static const unsigned on_the_way = 1u << 1 | 1u << 2 | 1u << 3 | 1u << 13 | 1u << 19 | 1u << 20 | 1u << 21;
 
-        return first != second && (on_the_way & 1u << first) && (on_the_way & 1u << second) && (first + second != 13 + 19);
+        return first != second && (on_the_way & 1u << first) && (on_the_way & 1u << second) &&
+               (first + second != 13 + 19);
 }
 
 static void compare_with(const struct lock_change *first, const struct lock_request *second, bool must_decide)
@@ -163,7 +164,7 @@ static void compare_with(const struct lock_change *first, const struct lock_requ
 
 FIXTURE(lock_setup, lock_teardown)
 
-TEST_LOOP(request_is_decided_as_after_the_request_in_flight_or_later, 0, KINDS * KINDS)
+TEST_LOOP(request_is_decided_as_after_the_request_in_flight_or_later, 0, KINDS *KINDS)
 {
         struct lock_request first = of_a_kind((unsigned)_i / KINDS), second = of_a_kind((unsigned)_i % KINDS);
         struct lock_decision entry;
@@ -176,7 +177,7 @@ TEST_LOOP(request_is_decided_as_after_the_request_in_flight_or_later, 0, KINDS *
                 compare_with(&entry.change, &second, is_never_late((unsigned)_i / KINDS, (unsigned)_i % KINDS));
 }
 
-TEST_LOOP(request_is_decided_as_after_an_entry_that_nobody_requested_or_later, 0, OWN_ENTRIES * KINDS)
+TEST_LOOP(request_is_decided_as_after_an_entry_that_nobody_requested_or_later, 0, OWN_ENTRIES *KINDS)
 {
         const struct lock_change first = change_of(&own_entries[(unsigned)_i / KINDS]);
         struct lock_request second = of_a_kind((unsigned)_i % KINDS);

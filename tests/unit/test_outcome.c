@@ -52,7 +52,9 @@ static void teardown(void)
 /* Of a lock that ann held under token 12. */
 static struct wire_result told(enum wire_type type, enum lock_outcome outcome)
 {
-        struct replica_answer answer = { .outcome = outcome, .token = 12, .index = 20, .until_cluster_ms = cluster_ms + 3210 };
+        struct replica_answer answer = {
+                .outcome = outcome, .token = 12, .index = 20, .until_cluster_ms = cluster_ms + 3210
+        };
         struct wire_result result;
 
         ck_assert(client_id_set(&answer.owner, "ann", 3));
@@ -61,7 +63,8 @@ static struct wire_result told(enum wire_type type, enum lock_outcome outcome)
         return result;
 }
 
-static void expect(enum wire_type type, enum lock_outcome asked, enum wire_outcome outcome, const char *owner, const char *reason)
+static void expect(enum wire_type type, enum lock_outcome asked, enum wire_outcome outcome, const char *owner,
+                   const char *reason)
 {
         struct wire_result result = told(type, asked);
 
@@ -88,20 +91,26 @@ TEST(refusal_says_what_is_in_the_way)
 
         expect(WIRE_PREEMPT, LOCK_HELD, WIRE_NO, "ann", "");
         expect(WIRE_PREEMPT, LOCK_TOO_SOON, WIRE_NO, "", "already granted within the period, to ann");
-        expect(WIRE_BREAK, LOCK_GUEST, WIRE_REJECTED, "ann", "this host is a guest of the cluster: run the command on a member that is no guest");
+        expect(WIRE_BREAK, LOCK_GUEST, WIRE_REJECTED, "ann",
+               "this host is a guest of the cluster: run the command on a member that is no guest");
         outcome_of_change(&node, WIRE_PREEMPT, &answer, &result);
         ck_assert_int_eq(result.outcome, WIRE_NO);
-        ck_assert_str_eq(result.reason, "it is free, but reserved for an earlier waiter that also waits for other locks");
+        ck_assert_str_eq(result.reason,
+                         "it is free, but reserved for an earlier waiter that also waits for other locks");
 }
 
 TEST(end_of_a_session_is_told_by_what_was_asked)
 {
         expect(WIRE_AWAIT, LOCK_ENDED, WIRE_NO, "ann", "the session or lease has ended");
         expect(WIRE_AWAIT, LOCK_BROKEN, WIRE_NO, "ann", "an operator broke the lock");
-        expect(WIRE_AWAIT, LOCK_NO_SESSION, WIRE_NO, "ann", "no longer waiting: the session has ended, or the wait was given up");
-        expect(WIRE_KEEP, LOCK_NO_SESSION, WIRE_NO, "ann", "an operator broke this lock: it becomes free when its lease expires");
-        expect(WIRE_RENEW, LOCK_NO_SESSION, WIRE_NO, "ann", "no such session: it has ended, belongs to another client, or is a lease");
-        expect(WIRE_PREEMPT, LOCK_NO_SESSION, WIRE_REJECTED, "ann", "no such session: it has ended, belongs to another client, or is a lease");
+        expect(WIRE_AWAIT, LOCK_NO_SESSION, WIRE_NO, "ann",
+               "no longer waiting: the session has ended, or the wait was given up");
+        expect(WIRE_KEEP, LOCK_NO_SESSION, WIRE_NO, "ann",
+               "an operator broke this lock: it becomes free when its lease expires");
+        expect(WIRE_RENEW, LOCK_NO_SESSION, WIRE_NO, "ann",
+               "no such session: it has ended, belongs to another client, or is a lease");
+        expect(WIRE_PREEMPT, LOCK_NO_SESSION, WIRE_REJECTED, "ann",
+               "no such session: it has ended, belongs to another client, or is a lease");
         expect(WIRE_BREAK, LOCK_NOT_ALONE, WIRE_REJECTED, "ann",
                "this lock shares a session or lease with others, so it can only be broken at once (--now)");
 }
@@ -110,7 +119,8 @@ TEST(unknown_outcome_says_whether_there_was_a_majority)
 {
         expect(WIRE_PREEMPT, LOCK_UNKNOWN, WIRE_UNKNOWN, "ann", "no answer in time: it may have happened or not");
         has_majority = false;
-        expect(WIRE_PREEMPT, LOCK_UNKNOWN, WIRE_UNKNOWN, "ann", "the cluster lost its leader or its majority: it may have happened or not");
+        expect(WIRE_PREEMPT, LOCK_UNKNOWN, WIRE_UNKNOWN, "ann",
+               "the cluster lost its leader or its majority: it may have happened or not");
 }
 
 TEST(refusal_at_a_limit_names_the_limit_its_number_and_whose_it_is)
@@ -119,10 +129,12 @@ TEST(refusal_at_a_limit_names_the_limit_its_number_and_whose_it_is)
                 uint64_t token;
                 const char *reason;
         } cases[] = {
-                { LOCK_LIMIT_SESSIONS | LOCK_LIMIT_OF_USER, "limit reached: a user may have at most 250000 sessions and leases" },
-                { LOCK_LIMIT_PERIODS | LOCK_LIMIT_OF_USER, "limit reached: a user may have at most 250000 locks with a period" },
+                { LOCK_LIMIT_SESSIONS | LOCK_LIMIT_OF_USER,
+                  "limit reached: a user may have at most 250000 sessions and leases" },
+                { LOCK_LIMIT_PERIODS | LOCK_LIMIT_OF_USER,
+                  "limit reached: a user may have at most 250000 locks with a period" },
                 { LOCK_LIMIT_LOCKS, "limit reached: the cluster may have at most 4000000 locks, held or waited for" },
-                { 0, "the cluster has reached its limit of locks, sessions or recent requests" },        /* an older leader */
+                { 0, "the cluster has reached its limit of locks, sessions or recent requests" }, /* an older leader */
         };
 
         for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {

@@ -37,7 +37,8 @@ static int connect_from(const char *host, const struct sockaddr_in *address)
 TEST(a_client_on_loopback_is_its_user)
 {
         struct sockaddr_in address;
-        int listener = listen_on_loopback(&address), client = connect_from("127.0.0.2", &address), accepted = accept(listener, NULL, NULL);
+        int listener = listen_on_loopback(&address), client = connect_from("127.0.0.2", &address),
+            accepted = accept(listener, NULL, NULL);
         uid_t uid = UNTOUCHED;
 
         ck_assert_int_eq(owner_of_peer(accepted, &uid), OWNER_LOCAL);

@@ -123,7 +123,8 @@ TEST(the_users_of_a_guest_count_as_one)
                 (void)snprintf(user, sizeof(user), "uid:%u@shop.g0000009", i);
                 request = as(user, request_of(LOCK_CHANGE_PREEMPT, user, user));
                 last = make(request);
-                lock_account_add(lock_account_of(&table->accounts, &request.principal), LOCK_LIMIT_LOCKS, LIMIT_LOCKS / 16 - 1);
+                lock_account_add(lock_account_of(&table->accounts, &request.principal), LOCK_LIMIT_LOCKS,
+                                 LIMIT_LOCKS / 16 - 1);
         }
         request = as("uid:9@shop.g0000009", request_of(LOCK_CHANGE_PREEMPT, "late", "free"));
         expect_full(request, LOCK_LIMIT_LOCKS | LOCK_LIMIT_OF_USER);
@@ -167,7 +168,8 @@ TEST(who_is_refused_at_a_limit_can_cancel_and_release)
 /* One thing of each kind that is forgotten by an entry after its time. Returns when that is. */
 static uint64_t have_for_a_time(enum lock_limit limit)
 {
-        struct lock_request request = limit == LOCK_LIMIT_LOCKS ? lease_of("a", "lost", 5000) : request_of(LOCK_CHANGE_PREEMPT, "a", "once");
+        struct lock_request request =
+                limit == LOCK_LIMIT_LOCKS ? lease_of("a", "lost", 5000) : request_of(LOCK_CHANGE_PREEMPT, "a", "once");
 
         if (limit == LOCK_LIMIT_LOCKS)
                 request.delay_ms = 5000;
@@ -247,7 +249,8 @@ static void expect_counts(const struct lock_table *counted, const char *principa
         for (enum lock_limit limit = LOCK_LIMIT_LOCKS; limit <= LOCK_LIMIT_RESULTS; limit++) {
                 size_t count = account ? account->counts[limit] : 0;
 
-                ck_assert_msg(count == counts[limit - 1], "limit %d of %s: %zu, not %zu", limit, principal, count, counts[limit - 1]);
+                ck_assert_msg(count == counts[limit - 1], "limit %d of %s: %zu, not %zu", limit, principal, count,
+                              counts[limit - 1]);
         }
 }
 
@@ -266,8 +269,8 @@ TEST(each_record_counts_for_its_user_as_long_as_it_is_there_and_after_a_load)
         waiter = make(request);
         expect_counts(table, "uid:1", (const size_t[]){ 2, 1, 0, 0, 2 });
         expect_counts(table, "uid:2", (const size_t[]){ 1, 1, 1, 1, 1 });
-        (void)give_back("a", "plain", 1);  /* the waiter has it now */
-        expire(lease, "a");                  /* its lock waits for the end of its delay */
+        (void)give_back("a", "plain", 1); /* the waiter has it now */
+        expire(lease, "a");               /* its lock waits for the end of its delay */
         expect_counts(table, "uid:1", (const size_t[]){ 1, 0, 0, 0, 3 });
         expect_counts(table, "uid:2", (const size_t[]){ 1, 1, 0, 1, 1 });
         load_all(table, loaded);
@@ -276,7 +279,7 @@ TEST(each_record_counts_for_its_user_as_long_as_it_is_there_and_after_a_load)
         lock_table_free(loaded);
         expire(waiter, "b");
         index_next += LIMIT_REQUEST_KEPT_MS / 10 + 1;
-        (void)make(as("uid:3", request_of(LOCK_CHANGE_CLIENT, "c", NULL)));  /* and all that was is forgotten */
+        (void)make(as("uid:3", request_of(LOCK_CHANGE_CLIENT, "c", NULL))); /* and all that was is forgotten */
         expect_counts(table, "uid:1", (const size_t[]){ 0, 0, 0, 0, 0 });
         expect_counts(table, "uid:2", (const size_t[]){ 0, 0, 0, 0, 0 });
 }
@@ -311,7 +314,8 @@ static struct lock_change evict_of(uint64_t session, uint64_t token, const char 
 {
         struct lock_change change = { .kind = LOCK_CHANGE_EVICT, .session = session, .token = token };
 
-        ck_assert(client_id_set(&change.client, "a", 1) && principal_set(&change.principal, "uid:0", 5) && principal_set(&change.evicted, "uid:1", 5));
+        ck_assert(client_id_set(&change.client, "a", 1) && principal_set(&change.principal, "uid:0", 5) &&
+                  principal_set(&change.evicted, "uid:1", 5));
         if (lock)
                 ck_assert(lock_name_set(&change.name, lock, strlen(lock)));
         return change;
@@ -332,7 +336,7 @@ TEST(an_eviction_ends_what_it_names_and_does_not_miss_what_has_gone)
         }
         ck_assert(!is_owned("plain"));
         ck_assert_uint_eq(queue_length("lease"), 0);
-        ck_assert(is_owned("lease"));        /* by who waited */
+        ck_assert(is_owned("lease")); /* by who waited */
         change = evict_of(0, waiter, NULL);
         apply(index_next++, &change);
         ck_assert(!is_owned("lease"));
@@ -340,7 +344,8 @@ TEST(an_eviction_ends_what_it_names_and_does_not_miss_what_has_gone)
 
 TEST(a_reset_period_forgets_the_grant_that_it_names)
 {
-        struct lock_request request = request_of(LOCK_CHANGE_PREEMPT, "a", "once"), next = request_of(LOCK_CHANGE_PREEMPT, "b", "once");
+        struct lock_request request = request_of(LOCK_CHANGE_PREEMPT, "a", "once"),
+                            next = request_of(LOCK_CHANGE_PREEMPT, "b", "once");
         struct lock_change change;
         uint64_t token;
 
@@ -389,7 +394,7 @@ TEST(names_and_notes_count_for_their_user_and_after_a_load)
         load_all(table, loaded);
         ck_assert_uint_eq(bytes_of(loaded), 2 * each + holder.size);
         lock_table_free(loaded);
-        (void)give_back("a", "plain", token);  /* the waiter has it now */
+        (void)give_back("a", "plain", token); /* the waiter has it now */
         ck_assert_uint_eq(bytes_of(table), each + holder.size);
         expire(waiter, "b");
         expire(session, "c");

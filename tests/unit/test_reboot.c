@@ -63,8 +63,19 @@ TEST(window_goes_over_midnight)
 
 TEST(wrong_settings_are_refused)
 {
-        static const char *const wrong[] = { "window = 2:00-5:00", "window = 24:00-05:00", "window = 02:60-05:00", "window = 02:00", "window = 02:00-02:00", "window = 02:00-05:00x",
-                                             "hosts = 0", "hosts = 4097", "hosts = two", "patience = 0", "patience = soon", "lock =", "host = 1" };
+        static const char *const wrong[] = { "window = 2:00-5:00",
+                                             "window = 24:00-05:00",
+                                             "window = 02:60-05:00",
+                                             "window = 02:00",
+                                             "window = 02:00-02:00",
+                                             "window = 02:00-05:00x",
+                                             "hosts = 0",
+                                             "hosts = 4097",
+                                             "hosts = two",
+                                             "patience = 0",
+                                             "patience = soon",
+                                             "lock =",
+                                             "host = 1" };
         char text[128];
 
         for (size_t i = 0; i < sizeof(wrong) / sizeof(wrong[0]); i++) {

@@ -14,15 +14,17 @@ TEST(tables_on_disk_make_the_same_state_again)
 
         ask(1, 1, LOCK_CHANGE_PREEMPT, 1, 1, "alice", "a");
         ask(1, 2, LOCK_CHANGE_PREEMPT, 2, 1, "bob", "b");
-        run(1500);                           /* the base follows after a second */
+        run(1500); /* the base follows after a second */
         ask(1, 3, LOCK_CHANGE_RELEASE, 2, 2, "bob", "b");
         run(1500);
         ck_assert_uint_eq(nodes[2].base.index, replica_applied(nodes[2].replica));
         again = load_kept(2);
         ck_assert(replica_load_finish(again));
         ck_assert_uint_eq(lock_table_lock_count(replica_table(again)), 1);
-        ck_assert_uint_eq(lock_table_client_count(replica_table(again)), lock_table_client_count(replica_table(nodes[2].replica)));
-        ck_assert_uint_eq(lock_table_count(replica_table(again), LOCK_LIMIT_RESULTS), lock_table_count(replica_table(nodes[2].replica), LOCK_LIMIT_RESULTS));
+        ck_assert_uint_eq(lock_table_client_count(replica_table(again)),
+                          lock_table_client_count(replica_table(nodes[2].replica)));
+        ck_assert_uint_eq(lock_table_count(replica_table(again), LOCK_LIMIT_RESULTS),
+                          lock_table_count(replica_table(nodes[2].replica), LOCK_LIMIT_RESULTS));
         ck_assert_str_eq(replica_address(again, 1), "127.0.0.1:7001");
         replica_free(again);
 }
@@ -55,10 +57,12 @@ TEST(address_in_a_snapshot_is_newer_than_what_was_heard_before)
 {
         struct directory_change moved = { .node = 2, .address = "127.0.0.1:8002" };
         struct replica *replica = nodes[3].replica;
-        struct raft_message snapshot = { .kind = RAFT_SNAPSHOT, .node = 1, .term = raft_term(replica_raft(replica)), .index = 1000, .last = true };
+        struct raft_message snapshot = {
+                .kind = RAFT_SNAPSHOT, .node = 1, .term = raft_term(replica_raft(replica)), .index = 1000, .last = true
+        };
         struct bytes configuration = { 0 }, body = { 0 };
 
-        run(1500);                           /* addresses are announced */
+        run(1500); /* addresses are announced */
         ck_assert_str_eq(replica_address(replica, 2), "127.0.0.1:7002");
         cut[3] = true;
         raft_configuration_put(&configuration, raft_configuration(replica_raft(replica)));
@@ -71,8 +75,12 @@ TEST(address_in_a_snapshot_is_newer_than_what_was_heard_before)
         bytes_put_u8(&body, 1);
         bytes_put_u64(&body, 900);
         directory_change_put(&body, &moved);
-        ck_assert(replica_staged_record(replica, &(struct raft_record){ .table = RAFT_TABLE_ADDRESS, .key = "2", .label = moved.address, .number = 900,
-                                                                          .body = body.data, .body_size = body.size }));
+        ck_assert(replica_staged_record(replica, &(struct raft_record){ .table = RAFT_TABLE_ADDRESS,
+                                                                        .key = "2",
+                                                                        .label = moved.address,
+                                                                        .number = 900,
+                                                                        .body = body.data,
+                                                                        .body_size = body.size }));
         ck_assert(replica_staged_finish(replica));
         replica_effects_clear(replica);
         replica_staged(replica);
@@ -88,7 +96,9 @@ TEST(addresses_of_many_that_came_and_went_do_not_keep_a_node_from_starting)
 
         /* Every time its disk is empty, so that it is another node. */
         for (unsigned i = 0; i < LIMIT_MEMBERS + 20; i++) {
-                struct node_message message = { .kind = NODE_JOIN, .incarnation = { { (uint8_t)i, 1 } }, .name = "new" };
+                struct node_message message = { .kind = NODE_JOIN,
+                                                .incarnation = { { (uint8_t)i, 1 } },
+                                                .name = "new" };
 
                 (void)strcpy(message.address, "127.0.0.1:9");
                 enter_from_here(1, 1000 + i, &message);
@@ -114,7 +124,7 @@ TEST(whole_log_becomes_the_state_when_a_cluster_begins_anew)
         ask(1, 2, LOCK_CHANGE_PREEMPT, 2, 1, "bob", "b");
         run(1500);
         ask(1, 3, LOCK_CHANGE_RELEASE, 2, 2, "bob", "b");
-        cut[2] = cut[3] = true;              /* what follows is in one log, and not committed */
+        cut[2] = cut[3] = true; /* what follows is in one log, and not committed */
         ask(1, 4, LOCK_CHANGE_PREEMPT, 3, 1, "carol", "c");
         last_index = raft_last(raft);
         ck_assert_uint_gt(last_index, raft_commit(raft));

@@ -9,7 +9,8 @@
 #include "unit/replica_kit.h"
 #include "unit/suite.h"
 
-static const char *detail_of(enum raft_entry_kind kind, const struct bytes *body, const struct raft_configuration *members, char text[LIMIT_REASON_BYTES + 1])
+static const char *detail_of(enum raft_entry_kind kind, const struct bytes *body,
+                             const struct raft_configuration *members, char text[LIMIT_REASON_BYTES + 1])
 {
         struct raft_entry *entry = raft_entry_new(9, 1, kind, 0, 0, body->data, body->size);
         struct entry_columns columns;
@@ -33,11 +34,13 @@ TEST(details_of_what_is_longest_are_whole_words)
         for (members->count = 0; members->count < LIMIT_MEMBERS; members->count++) {
                 struct raft_member *member = &members->members[members->count];
 
-                *member = (struct raft_member){ .id = members->count + 1, .standing = members->count == 0 ? RAFT_VOTER : RAFT_LEARNER };
+                *member = (struct raft_member){ .id = members->count + 1,
+                                                .standing = members->count == 0 ? RAFT_VOTER : RAFT_LEARNER };
                 memset(member->name, 'n', LIMIT_NODE_NAME_BYTES);
         }
         raft_configuration_put(&body, members);
-        ck_assert_ptr_nonnull(strstr(detail_of(RAFT_ENTRY_CONFIGURATION, &body, members, text), "n (learner), ... of 128"));
+        ck_assert_ptr_nonnull(
+                strstr(detail_of(RAFT_ENTRY_CONFIGURATION, &body, members, text), "n (learner), ... of 128"));
         bytes_clear(&body);
         members->level = 3;
         (void)strcpy(members->cause, "uid:0@web1 removed follower-2");
@@ -57,7 +60,7 @@ TEST(details_of_what_is_longest_are_whole_words)
         directory_change_put(&body, &change);
         members->members[6].name[3] = 0;
         ck_assert_str_eq(detail_of(RAFT_ENTRY_ADDRESS, &body, members, text), "nnn at 10.0.0.7:7402, stopped");
-        members->count = 6;                  /* it is no member any more */
+        members->count = 6; /* it is no member any more */
         ck_assert_str_eq(detail_of(RAFT_ENTRY_ADDRESS, &body, members, text), "node 7 at 10.0.0.7:7402, stopped");
         bytes_clear(&body);
         memset(change.address, 'a', LIMIT_ADDRESS_BYTES - 30);

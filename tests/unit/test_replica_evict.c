@@ -16,7 +16,8 @@ static void evict(uint64_t id, uint64_t tag, const char *user, uint64_t patience
         request.holder_size = (uint16_t)holder.size;
         memcpy(request.holder, holder.data, holder.size);
         bytes_done(&holder);
-        replica_admin(nodes[id].replica, &(struct replica_origin){ .connection = 1, .tag = tag }, &request, now + patience);
+        replica_admin(nodes[id].replica, &(struct replica_origin){ .connection = 1, .tag = tag }, &request,
+                      now + patience);
 }
 
 /* Each with a handle of its own. */
@@ -30,7 +31,8 @@ static void take_many(unsigned count, uint64_t period_ms)
                 request = request_of(LOCK_CHANGE_PREEMPT, 200, 1, "alice", lock);
                 memcpy(request.handle.bytes + 1, &i, sizeof(i));
                 request.period_ms = period_ms;
-                replica_request(nodes[1].replica, &(struct replica_origin){ .connection = 1, .tag = 1000 + i }, &request, now + 5000);
+                replica_request(nodes[1].replica, &(struct replica_origin){ .connection = 1, .tag = 1000 + i },
+                                &request, now + 5000);
         }
         run(1000);
 }
@@ -54,7 +56,9 @@ TEST(eviction_through_any_node_ends_all_that_a_user_has_and_nothing_else)
         ck_assert_int_eq(answer_of(3, 50)->admin, ADMIN_DONE);
         for (uint64_t id = 1; id <= NODES; id++) {
                 table = replica_table(nodes[id].replica);
-                ck_assert_uint_eq(lock_table_lock_count(table) + lock_table_session_count(table) + lock_table_count(table, LOCK_LIMIT_PERIODS), 0);
+                ck_assert_uint_eq(lock_table_lock_count(table) + lock_table_session_count(table) +
+                                          lock_table_count(table, LOCK_LIMIT_PERIODS),
+                                  0);
         }
 }
 
@@ -66,7 +70,7 @@ TEST(eviction_that_takes_longer_than_it_is_waited_for_goes_on)
         evict(1, 50, "uid:1", 200);
         run(300);
         ck_assert_int_eq(answer_of(1, 50)->admin, ADMIN_GOES_ON);
-        replica_forget(nodes[1].replica, 1);         /* who asked has gone */
+        replica_forget(nodes[1].replica, 1); /* who asked has gone */
         hold_disks(2, 3, false);
         run(1000);
         ck_assert_uint_eq(lock_table_lock_count(replica_table(nodes[3].replica)), 0);
@@ -107,14 +111,15 @@ static size_t all_in_table(uint64_t id)
 {
         const struct lock_table *table = replica_table(nodes[id].replica);
 
-        return lock_table_count(table, LOCK_LIMIT_LOCKS) + lock_table_count(table, LOCK_LIMIT_SESSIONS) + lock_table_count(table, LOCK_LIMIT_WAITERS) +
-               lock_table_count(table, LOCK_LIMIT_PERIODS);
+        return lock_table_count(table, LOCK_LIMIT_LOCKS) + lock_table_count(table, LOCK_LIMIT_SESSIONS) +
+               lock_table_count(table, LOCK_LIMIT_WAITERS) + lock_table_count(table, LOCK_LIMIT_PERIODS);
 }
 
 /* The entry that ends what the first has grants the lock to the second. */
 TEST(eviction_forgets_what_a_waiter_of_the_user_was_granted_by_it)
 {
-        struct lock_request lease = request_of(LOCK_CHANGE_PREEMPT, 1, 1, "alice", "job"), wait = request_of(LOCK_CHANGE_PREEMPT, 2, 1, "her-other", "job");
+        struct lock_request lease = request_of(LOCK_CHANGE_PREEMPT, 1, 1, "alice", "job"),
+                            wait = request_of(LOCK_CHANGE_PREEMPT, 2, 1, "her-other", "job");
 
         start_anew_at_level_2();
         lease.ttl_ms = wait.ttl_ms = 60000;
@@ -130,7 +135,8 @@ TEST(eviction_forgets_what_a_waiter_of_the_user_was_granted_by_it)
 
 TEST(eviction_ends_what_is_kept_in_no_session_while_it_begins)
 {
-        struct lock_request lease = request_of(LOCK_CHANGE_PREEMPT, 1, 1, "alice", "kept"), keep = request_of(LOCK_CHANGE_KEEP, 2, 1, "alice", "kept");
+        struct lock_request lease = request_of(LOCK_CHANGE_PREEMPT, 1, 1, "alice", "kept"),
+                            keep = request_of(LOCK_CHANGE_KEEP, 2, 1, "alice", "kept");
 
         start_anew_at_level_2();
         lease.ttl_ms = 60000;
@@ -139,7 +145,7 @@ TEST(eviction_ends_what_is_kept_in_no_session_while_it_begins)
         hold_disks(2, 3, true);
         ask(1, 8, LOCK_CHANGE_PREEMPT, 3, 1, "bob", "other");
         evict(1, 50, "uid:1", 5000);
-        turn(1);                             /* it waits for that of bob */
+        turn(1); /* it waits for that of bob */
         submit(1, 9, &keep);
         hold_disks(2, 3, false);
         run(1000);

@@ -57,7 +57,7 @@ TEST(a_member_whose_link_is_not_up_yet_is_not_forgotten_for_another)
 
 TEST(a_member_that_stopped_is_at_home_only_where_it_was)
 {
-        run(1500);                           /* addresses are announced */
+        run(1500); /* addresses are announced */
         replica_leave(nodes[3].replica, false);
         run(500);
         ck_assert(replica_is_away(nodes[1].replica, 3));
@@ -97,7 +97,8 @@ static void want(uint64_t id, uint64_t tag, enum admin_kind kind, const char *na
         struct admin_request request = { .kind = kind };
 
         (void)strcpy(request.name, name);
-        replica_admin(nodes[id].replica, &(struct replica_origin){ .connection = 1, .tag = tag }, &request, now + patience);
+        replica_admin(nodes[id].replica, &(struct replica_origin){ .connection = 1, .tag = tag }, &request,
+                      now + patience);
 }
 
 TEST(leadership_is_transferred_through_any_node)
@@ -106,12 +107,12 @@ TEST(leadership_is_transferred_through_any_node)
         run(1000);
         ck_assert_int_eq(answer_of(3, 50)->admin, ADMIN_DONE);
         ck_assert_uint_eq(raft_leader(replica_raft(nodes[1].replica)), 2);
-        want(2, 51, ADMIN_TRANSFER, "b", 3000);      /* as it is */
+        want(2, 51, ADMIN_TRANSFER, "b", 3000); /* as it is */
         want(2, 52, ADMIN_TRANSFER, "nobody", 3000);
         run(30000);
         ck_assert_int_eq(answer_of(2, 51)->admin, ADMIN_DONE);
         ck_assert_int_eq(answer_of(2, 52)->admin, ADMIN_NO_SUCH_NODE);
-        ck_assert_uint_eq(raft_leader(replica_raft(nodes[1].replica)), 2);   /* it stays there */
+        ck_assert_uint_eq(raft_leader(replica_raft(nodes[1].replica)), 2); /* it stays there */
 }
 
 TEST(member_is_removed_through_any_node_the_leader_too)
@@ -151,9 +152,9 @@ TEST(member_is_not_removed_when_the_rest_could_not_go_on)
         want(1, 49, ADMIN_REMOVE, "b", 500);
         run(1000);
         ck_assert_int_eq(answer_of(1, 49)->admin, ADMIN_NO_MAJORITY_LEFT);
-        want(1, 50, ADMIN_REMOVE, "b", 10000);       /* 1 and 3 would be left, and 3 is not there */
+        want(1, 50, ADMIN_REMOVE, "b", 10000); /* 1 and 3 would be left, and 3 is not there */
         run(1000);
-        ck_assert_ptr_null(answer_of(1, 50));        /* links may be on their way */
+        ck_assert_ptr_null(answer_of(1, 50)); /* links may be on their way */
         run(2000);
         ck_assert_int_eq(answer_of(1, 50)->admin, ADMIN_NO_MAJORITY_LEFT);
         want(1, 51, ADMIN_REMOVE, "c", 1000);
@@ -173,14 +174,14 @@ TEST(removal_that_went_on_to_another_leader_is_not_refused_by_the_one_before)
         run(1000);
         ck_assert_uint_eq(raft_leader(replica_raft(nodes[1].replica)), 2);
         ck_assert_ptr_null(answer_of(1, 50));
-        cut[2] = true;                       /* its answer is lost */
+        cut[2] = true; /* its answer is lost */
         run(5000);
         ck_assert_int_eq(answer_of(1, 50)->admin, ADMIN_LATER);
 }
 
 TEST(log_knows_who_stopped_until_it_is_back)
 {
-        run(1500);                           /* addresses are announced */
+        run(1500); /* addresses are announced */
         replica_leave(nodes[3].replica, false);
         run(500);
         ck_assert(nodes[3].left);
@@ -200,8 +201,8 @@ TEST(log_knows_who_stopped_until_it_is_back)
 /* Of three that were started again one by one, the last may know the others to be away: then they must dial it. */
 TEST(who_said_bye_may_be_dialled_when_the_log_says_that_it_is_back)
 {
-        run(1500);                           /* addresses are announced */
-        replica_bye(nodes[2].replica, 3);    /* before it has heard of it by the log */
+        run(1500);                        /* addresses are announced */
+        replica_bye(nodes[2].replica, 3); /* before it has heard of it by the log */
         replica_link(nodes[2].replica, 3, 0, false);
         run(1000);
         ck_assert(!replica_is_away(nodes[2].replica, 3) && replica_said_bye(nodes[2].replica, 3));
@@ -219,7 +220,7 @@ TEST(who_said_bye_may_be_dialled_when_the_log_says_that_it_is_back)
 
 TEST(what_a_leader_was_told_before_it_went_is_told_the_next_at_once)
 {
-        run(1500);                           /* addresses are announced */
+        run(1500); /* addresses are announced */
         cut[1] = true;
         replica_set_address(nodes[3].replica, "127.0.0.1:8003");
         run(60);
@@ -246,10 +247,10 @@ TEST(level_rises_when_all_members_know_it_and_not_before)
         ck_assert_uint_eq(raft_configuration(replica_raft(nodes[1].replica))->level, 1);
         replica_link(nodes[1].replica, 3, 0, false);
         run(1000);
-        ck_assert_uint_eq(raft_configuration(replica_raft(nodes[1].replica))->level, 1);     /* nobody knows about 3 now */
-        replica_link(nodes[1].replica, 3, 2, true);  /* it comes back with a newer program, as far as its hello goes */
+        ck_assert_uint_eq(raft_configuration(replica_raft(nodes[1].replica))->level, 1); /* nobody knows about 3 now */
+        replica_link(nodes[1].replica, 3, 2, true); /* it comes back with a newer program, as far as its hello goes */
         for (uint64_t end = now + 3000; now < end && !stopped; run(10))
                 ;
         ck_assert_uint_eq(raft_configuration(replica_raft(nodes[1].replica))->level, 2);
-        ck_assert(stopped);                  /* and what it does not know stops it */
+        ck_assert(stopped); /* and what it does not know stops it */
 }

@@ -36,7 +36,8 @@ TEST(retry_of_a_wait_is_told_the_waiter_whatever_has_become_of_it)
         for (uint64_t id = 1; id <= 3; id++) {
                 submit(id, 20 + id, &wait);
                 submit(id, 30 + id, &cancel);
-                replica_await(nodes[id].replica, &(struct replica_origin){ .connection = 1, .tag = 40 + id }, &wait.name, waiter, now + 5000);
+                replica_await(nodes[id].replica, &(struct replica_origin){ .connection = 1, .tag = 40 + id },
+                              &wait.name, waiter, now + 5000);
                 run(200);
                 ck_assert_int_eq(answer_of(id, 20 + id)->outcome, LOCK_WAITING);
                 ck_assert_uint_eq(answer_of(id, 20 + id)->token, waiter);
@@ -64,7 +65,7 @@ TEST(waiter_of_a_leadership_that_is_over_is_nobody)
         ask(1, 8, LOCK_CHANGE_PREEMPT, 4, 1, "dave", "x");
         run(200);
         cut[1] = true;
-        ask(1, 9, LOCK_CHANGE_PREEMPT, 5, 1, "erin", "z");   /* where the next leader begins its term */
+        ask(1, 9, LOCK_CHANGE_PREEMPT, 5, 1, "erin", "z"); /* where the next leader begins its term */
         submit(1, 10, &wait);
         index = raft_last(replica_raft(nodes[1].replica));
         run(4000);
@@ -84,7 +85,8 @@ TEST(waiter_of_a_leadership_that_is_over_is_nobody)
         ck_assert_uint_eq(answer_of(1, 10)->token, token_of(&wait.name));
 }
 
-static uint64_t in_session(enum lock_change_kind kind, uint8_t handle, uint64_t seq, const char *client, const char *lock, uint64_t session, uint64_t period_ms)
+static uint64_t in_session(enum lock_change_kind kind, uint8_t handle, uint64_t seq, const char *client,
+                           const char *lock, uint64_t session, uint64_t period_ms)
 {
         struct lock_request request = request_of(kind, handle, seq, client, lock);
 
@@ -98,7 +100,8 @@ static uint64_t in_session(enum lock_change_kind kind, uint8_t handle, uint64_t 
         return nodes[1].answers[0].token;
 }
 
-/* Nobody has the lock, and who waits for it wants it once in a period, in which somebody else had it; and does not go. */
+/* Nobody has the lock, and who waits for it wants it once in a period, in which somebody else had it; and does not
+ * go. */
 static void hold_up(const char *lock, uint64_t seq, const uint64_t sessions[3], uint64_t period_ms)
 {
         (void)in_session(LOCK_CHANGE_PREEMPT, 3, 2 * seq, "dan", lock, sessions[1], 0);

@@ -17,14 +17,14 @@ FIXTURE(replica_setup, replica_teardown)
 TEST(followers_answer_entries_but_not_that_more_is_committed)
 {
         append();
-        ck_assert_uint_eq(settle(1), 2 * 3);         /* to or from each follower: entry, answer, commit */
+        ck_assert_uint_eq(settle(1), 2 * 3); /* to or from each follower: entry, answer, commit */
         ck_assert_uint_eq(raft_commit(raft(3)), raft_last(raft(1)));
 }
 
 TEST(follower_whose_link_is_back_gets_entries_at_once)
 {
         hold_disks(1, 2, true);
-        append();                            /* node 3 has it and does not know that it is committed */
+        append(); /* node 3 has it and does not know that it is committed */
         settle(1);
         set_linked(3, false);
         hold_disks(1, 2, false);
@@ -54,7 +54,7 @@ TEST(follower_hears_its_leader_while_old_entries_are_read_for_it)
         append();
         append();
         settle(1);
-        raft_rest(raft(1));                  /* the entries leave memory, and the kit reads none from a disk */
+        raft_rest(raft(1)); /* the entries leave memory, and the kit reads none from a disk */
         set_linked(3, true);
         run(5000);
         ck_assert_uint_lt(raft_last(raft(3)), raft_last(raft(1)));
@@ -97,8 +97,9 @@ TEST(leader_hands_over_to_no_node_that_stops)
 
 static void tell_to_campaign(uint64_t index)
 {
-        const struct raft_message message = { .kind = RAFT_TIMEOUT_NOW, .node = 1, .term = raft_term(raft(1)),
-                                              .index = index };
+        const struct raft_message message = {
+                .kind = RAFT_TIMEOUT_NOW, .node = 1, .term = raft_term(raft(1)), .index = index
+        };
 
         raft_receive(raft(3), &message);
 }
@@ -130,7 +131,7 @@ TEST(follower_whose_disk_is_behind_still_hears_its_leader)
                 append();
                 settle(1);
         }
-        raft_rest(raft(1));                  /* the entries leave memory */
+        raft_rest(raft(1)); /* the entries leave memory */
         run(5000);
         ck_assert_uint_eq(raft_leader(raft(3)), 1);
         ck_assert_int_le(replica_leader_age_ms(nodes[3].replica), 200);

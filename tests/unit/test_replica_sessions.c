@@ -86,7 +86,8 @@ TEST(many_that_end_at_once_are_freed_together)
                 (void)snprintf(client, sizeof(client), "c%u", i);
                 close = about_session(LOCK_CHANGE_CLOSE, i + 1, 100, client);
                 close.session = sessions[i];
-                replica_request(nodes[1].replica, &(struct replica_origin){ .connection = 1, .tag = 1000u + i }, &close, now + 60000);
+                replica_request(nodes[1].replica, &(struct replica_origin){ .connection = 1, .tag = 1000u + i }, &close,
+                                now + 60000);
         }
         hold_disks(2, 3, true);
         for (turn(1); lock_table_lock_count(replica_table(nodes[1].replica)) > 0; commits++) {
@@ -131,11 +132,12 @@ TEST(many_wait_for_what_is_being_freed)
                 struct lock_request request = request_of(LOCK_CHANGE_PREEMPT, 2, 1, "bob", "alice/299");
 
                 memcpy(request.handle.bytes + 1, &i, sizeof(i));
-                replica_request(nodes[1].replica, &(struct replica_origin){ .connection = 2, .tag = i }, &request, now + 60000);
+                replica_request(nodes[1].replica, &(struct replica_origin){ .connection = 2, .tag = i }, &request,
+                                now + 60000);
         }
         turn(1);
         ck_assert(!replica_has_more(nodes[1].replica));
-        hold_disks(2, 3, false);             /* the first of what it holds is free */
+        hold_disks(2, 3, false); /* the first of what it holds is free */
         hold_disks(2, 3, true);
         while (first && !replica_has_more(nodes[1].replica))
                 deliver();
@@ -143,7 +145,7 @@ TEST(many_wait_for_what_is_being_freed)
                 ck_assert_uint_lt(turns, 10);
                 turn(1);
         }
-        ck_assert_uint_ge(turns, 2);         /* a turn whose write is done at once is two */
+        ck_assert_uint_ge(turns, 2); /* a turn whose write is done at once is two */
         ck_assert_uint_eq(replica_pending_count(nodes[1].replica), waiting);
         replica_forget(nodes[1].replica, 2);
         ask(1, 8, LOCK_CHANGE_PREEMPT, 3, 1, "carol", "alice/298");

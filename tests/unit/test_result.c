@@ -35,7 +35,8 @@ FIXTURE(lock_setup, lock_teardown)
 /* Also those that look like a UUID. */
 TEST_LOOP(result_has_the_client_id_as_it_was_said, 0, 5)
 {
-        static const char *const ids[] = { "me", CLIENT, "6F1C2A52-8F5E-4C53-9D0E-2F6F0C1B7A11", "6f1c2a52-8f5e-4c53-9d0e-2f6f0c1b7a1x",
+        static const char *const ids[] = { "me", CLIENT, "6F1C2A52-8F5E-4C53-9D0E-2F6F0C1B7A11",
+                                           "6f1c2a52-8f5e-4c53-9d0e-2f6f0c1b7a1x",
                                            "0123456789012345678901234567890123456789012345678901234567890123" };
         struct lock_request request = request_of(LOCK_CHANGE_PREEMPT, ids[_i], "job");
 
@@ -54,11 +55,12 @@ TEST(handle_has_one_result_whatever_it_is_about)
         const struct id128 handle = request.handle;
         struct lock_image image = { .kind = LOCK_IMAGE_LOCK };
 
-        (void)make(request);                 /* its result is replaced before the disk has it */
+        (void)make(request); /* its result is replaced before the disk has it */
         for (unsigned i = 0; i < ARRAY_SIZE(locks); i++) {
                 unsigned images = 0;
 
-                request = i < 3 ? request_of(LOCK_CHANGE_PREEMPT, "me", locks[i]) : release_of("me", locks[i], index_next - 1);
+                request = i < 3 ? request_of(LOCK_CHANGE_PREEMPT, "me", locks[i])
+                                : release_of("me", locks[i], index_next - 1);
                 request.handle = handle;
                 request.seq = i + 2;
                 (void)make(request);

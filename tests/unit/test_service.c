@@ -37,7 +37,9 @@ static void change(const char *unit, enum unit_phase phase)
 {
         fake_unit(unit)->phase = phase;
         if (phase == UNIT_ACTIVE || unit_is_off(fake_unit(unit)))
-                fake_set_time(unit, phase == UNIT_ACTIVE ? "ActiveEnterTimestampMonotonic" : "InactiveEnterTimestampMonotonic",
+                fake_set_time(unit,
+                              phase == UNIT_ACTIVE ? "ActiveEnterTimestampMonotonic"
+                                                   : "InactiveEnterTimestampMonotonic",
                               facts.now_ms);
 }
 

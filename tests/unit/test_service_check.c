@@ -40,7 +40,8 @@ TEST(a_check_has_no_descriptor_of_the_supervisor)
 
 TEST(a_check_has_no_capability_and_is_root_only_if_its_unit_says_so)
 {
-        static const char none[] = "grep -q '^CapPrm:.0*$' /proc/self/status && grep -q '^NoNewPrivs:.1' /proc/self/status";
+        static const char none[] =
+                "grep -q '^CapPrm:.0*$' /proc/self/status && grep -q '^NoNewPrivs:.1' /proc/self/status";
 
         ck_assert_str_eq(run_check("test $(id -u) != 0 && ! id -G | grep -qw 0"), "");
         ck_assert_str_eq(run_check(none), "");

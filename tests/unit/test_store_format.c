@@ -1,5 +1,5 @@
-/* The first change of the tables. The two files that know them are compiled here with a version that is one higher, and open what
- * the versions before have written. */
+/* The first change of the tables. The two files that know them are compiled here with a version that is one higher, and
+ * open what the versions before have written. */
 #include "store/schema.h"
 
 #undef STORE_SCHEMA_VERSION
@@ -12,7 +12,8 @@
 #include <sqlite3.h>
 
 /* The new version has no text in the table of steps: its step is here. */
-static int run_step(sqlite3 *handle, const char *sql, int (*row)(void *, int, char **, char **), void *context, char **words)
+static int run_step(sqlite3 *handle, const char *sql, int (*row)(void *, int, char **, char **), void *context,
+                    char **words)
 {
         return sqlite3_exec(handle, sql ? sql : "ALTER TABLE meta ADD COLUMN configuration BLOB", row, context, words);
 }
@@ -30,7 +31,8 @@ static void make_old_database(void)
         run_sql("PRAGMA journal_mode = WAL");
         run_sql(steps[0]);
         run_sql("ALTER TABLE meta DROP COLUMN configuration; PRAGMA user_version = 1;"
-                "INSERT INTO meta (one, incarnation, name) VALUES (1, '11111111-2222-3333-4444-555555555555', '" NODE "')");
+                "INSERT INTO meta (one, incarnation, name) VALUES (1, '11111111-2222-3333-4444-555555555555', '" NODE
+                "')");
 }
 
 FIXTURE(make_directory, remove_directory)

@@ -12,8 +12,8 @@
 /* An entry with a body is of an operator. */
 static bool describe_any(const struct raft_entry *entry, struct store_columns *ret_columns)
 {
-        *ret_columns = (struct store_columns){ .kind = raft_entry_kind_name(entry->kind),
-                                               .by_operator = entry->size > 0 };
+        *ret_columns =
+                (struct store_columns){ .kind = raft_entry_kind_name(entry->kind), .by_operator = entry->size > 0 };
         return true;
 }
 
@@ -68,8 +68,12 @@ static void keep_page(void *context, const struct store_event *event)
         ck_assert_msg(!event->text, "%s", event->text);
         if (event->kind != STORE_HISTORY)
                 return;
-        *page = (struct page){ .done = true, .more = event->more, .rows = event->entry_count, .bytes = event->size,
-                               .until = event->looked_until, .since = event->audit_since_wall_ms };
+        *page = (struct page){ .done = true,
+                               .more = event->more,
+                               .rows = event->entry_count,
+                               .bytes = event->size,
+                               .until = event->looked_until,
+                               .since = event->audit_since_wall_ms };
         while (store_next_grant(&data, &one))
                 page->grants++;
 }

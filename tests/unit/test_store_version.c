@@ -1,5 +1,5 @@
-/* When a database gets version 2, and what dlock 1.0.0 says about it then. That program knows version 1: its look at a file is
- * compiled here, beside today's. */
+/* When a database gets version 2, and what dlock 1.0.0 says about it then. That program knows version 1: its look at a
+ * file is compiled here, beside today's. */
 #include "store/store.h"
 
 #undef STORE_SCHEMA_VERSION
@@ -24,7 +24,8 @@ static void append_configuration(struct store *store, uint64_t index, unsigned f
 {
         struct raft_entry *entry = entry_new(index, 1, RAFT_ENTRY_CONFIGURATION, format == 2 ? "xx" : "x", "", 0);
 
-        (void)store_write(store, &(struct store_batch){ .entries = (const struct raft_entry *const *)&entry, .entry_count = 1 });
+        (void)store_write(
+                store, &(struct store_batch){ .entries = (const struct raft_entry *const *)&entry, .entry_count = 1 });
         free(entry);
 }
 
@@ -146,7 +147,9 @@ static void assert_too_new_for_1_0_0(int r, struct bytes *before)
 {
         struct bytes after = picture();
 
-        ck_assert_msg(r == -ENOTSUP && strstr(error, "schema version 2") && strstr(error, "install the newer dlockd again"), "%d: %s", r, error);
+        ck_assert_msg(r == -ENOTSUP && strstr(error, "schema version 2") &&
+                              strstr(error, "install the newer dlockd again"),
+                      "%d: %s", r, error);
         ck_assert_uint_eq(before->size, after.size);
         ck_assert_mem_eq(before->data, after.data, before->size);
         bytes_done(before);

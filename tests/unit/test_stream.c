@@ -146,7 +146,7 @@ TEST(half_a_record_is_never_read)
 /* The first bytes are wrong, or later ones. In both cases the other side is told, and the connection reports it. */
 TEST(wrong_bytes_end_the_connection)
 {
-        static const char wrong[] = "\x16\x03\x01\0\4none";      /* a record of 4 bytes, which are no hello */
+        static const char wrong[] = "\x16\x03\x01\0\4none"; /* a record of 4 bytes, which are no hello */
         struct stream streams[2];
         uint8_t alert[64];
 
@@ -168,9 +168,14 @@ static void send_descriptors(int fd, size_t count)
         union {
                 struct cmsghdr header;
                 char room[CMSG_SPACE(253 * sizeof(int))];
-        } control = { .header = { .cmsg_len = CMSG_LEN(count * sizeof(int)), .cmsg_level = SOL_SOCKET, .cmsg_type = SCM_RIGHTS } };
+        } control = { .header = { .cmsg_len = CMSG_LEN(count * sizeof(int)),
+                                  .cmsg_level = SOL_SOCKET,
+                                  .cmsg_type = SCM_RIGHTS } };
         struct iovec part = { .iov_base = (char[]){ "hello" }, .iov_len = 5 };
-        struct msghdr message = { .msg_iov = &part, .msg_iovlen = 1, .msg_control = &control, .msg_controllen = CMSG_SPACE(count * sizeof(int)) };
+        struct msghdr message = { .msg_iov = &part,
+                                  .msg_iovlen = 1,
+                                  .msg_control = &control,
+                                  .msg_controllen = CMSG_SPACE(count * sizeof(int)) };
 
         for (size_t i = 0; i < count; i++)
                 memcpy(CMSG_DATA(&control.header) + i * sizeof(int), &fd, sizeof(fd));

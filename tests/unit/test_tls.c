@@ -1,4 +1,5 @@
-/* Encryption between two ends in one process. What one end sends is a buffer, so the test can split, change or cut it. */
+/* Encryption between two ends in one process. What one end sends is a buffer, so the test can split, change or cut
+ * it. */
 #include <check.h>
 #include <errno.h>
 #include <gnutls/gnutls.h>
@@ -73,7 +74,8 @@ TEST(nothing_waits_inside)
         }
         for (size_t taken = 1; pair.wire[0].size > 0; taken++) {
                 ck_assert_int_eq(pair_pass(&pair, 1, 1), 0);
-                ck_assert_uint_eq(pair.plain[1].size, (size_t)12 * (size_t)((taken >= ends[0]) + (taken >= ends[1]) + (taken >= ends[2])));
+                ck_assert_uint_eq(pair.plain[1].size,
+                                  (size_t)12 * (size_t)((taken >= ends[0]) + (taken >= ends[1]) + (taken >= ends[2])));
         }
         pair_done(&pair);
 }
@@ -97,7 +99,7 @@ TEST(data_of_every_size_arrives)
 
 TEST(keys_change_while_the_link_is_up)
 {
-        const size_t record = 1 + 5 + 1 + 16;        /* a byte with its header, kind and proof */
+        const size_t record = 1 + 5 + 1 + 16; /* a byte with its header, kind and proof */
         unsigned changes = 0;
         struct pair pair;
 
@@ -258,9 +260,9 @@ struct stranger {
         SSL_CTX *context;
         SSL *ssl;
         BIO *in, *out;
-        unsigned key_updates;                /* that it received */
+        unsigned key_updates; /* that it received */
         struct tls *node;
-        struct bytes plain, wire;            /* of the node */
+        struct bytes plain, wire; /* of the node */
 };
 
 static void count_key_updates(int writes, int version, int type, const void *data, size_t size, SSL *ssl, void *context)
@@ -332,11 +334,13 @@ static void stranger_init(struct stranger *stranger, const struct stranger_with 
         *stranger = (struct stranger){ .context = SSL_CTX_new(TLS_method()) };
         if (!with)
                 return;
-        pkey = strcmp(with->algorithm, "EC") == 0 ? EVP_PKEY_Q_keygen(NULL, NULL, "EC", "P-256") : EVP_PKEY_Q_keygen(NULL, NULL, with->algorithm);
+        pkey = strcmp(with->algorithm, "EC") == 0 ? EVP_PKEY_Q_keygen(NULL, NULL, "EC", "P-256")
+                                                  : EVP_PKEY_Q_keygen(NULL, NULL, with->algorithm);
         certificate = X509_new();
         ck_assert(ASN1_TIME_set_string_X509(X509_getm_notBefore(certificate), with->from));
         ck_assert(ASN1_TIME_set_string_X509(X509_getm_notAfter(certificate), with->until));
-        ck_assert(X509_NAME_add_entry_by_txt(X509_get_subject_name(certificate), "CN", MBSTRING_ASC, (const uint8_t *)"somebody else", -1, -1, 0));
+        ck_assert(X509_NAME_add_entry_by_txt(X509_get_subject_name(certificate), "CN", MBSTRING_ASC,
+                                             (const uint8_t *)"somebody else", -1, -1, 0));
         ck_assert(X509_set_pubkey(certificate, pkey));
         ck_assert(X509_sign(certificate, pkey, strcmp(with->algorithm, "EC") == 0 ? EVP_sha256() : NULL));
         ck_assert_int_eq(SSL_CTX_use_certificate(stranger->context, certificate), 1);
@@ -442,7 +446,8 @@ static void note_secret(const SSL *ssl, const char *line)
         const char *secret = strrchr(line, ' ') + 1;
 
         (void)ssl;
-        for (size_t i = 0; strncmp(line, "CLIENT_HANDSHAKE_TRAFFIC_SECRET ", 32) == 0 && i < sizeof(handshake_secret); i++)
+        for (size_t i = 0; strncmp(line, "CLIENT_HANDSHAKE_TRAFFIC_SECRET ", 32) == 0 && i < sizeof(handshake_secret);
+             i++)
                 handshake_secret[i] = (uint8_t)strtoul((char[]){ secret[2 * i], secret[2 * i + 1], 0 }, NULL, 16);
 }
 
@@ -544,7 +549,8 @@ TEST(a_key_is_kept_in_its_file)
 
 TEST(a_file_without_a_usable_key_is_refused)
 {
-        EVP_PKEY *elliptic = EVP_PKEY_Q_keygen(NULL, NULL, "EC", "P-256"), *locked = EVP_PKEY_Q_keygen(NULL, NULL, "ED25519");
+        EVP_PKEY *elliptic = EVP_PKEY_Q_keygen(NULL, NULL, "EC", "P-256"),
+                 *locked = EVP_PKEY_Q_keygen(NULL, NULL, "ED25519");
         struct tls_key *key;
 
         for (int kind = 0; kind < 4; kind++) {
@@ -556,7 +562,8 @@ TEST(a_file_without_a_usable_key_is_refused)
                 else if (kind == 2)
                         ck_assert(PEM_write_PrivateKey(file, elliptic, NULL, NULL, 0, NULL, NULL));
                 else if (kind == 3)
-                        ck_assert(PEM_write_PrivateKey(file, locked, EVP_aes_256_cbc(), (const uint8_t *)"secret", 6, NULL, NULL));
+                        ck_assert(PEM_write_PrivateKey(file, locked, EVP_aes_256_cbc(), (const uint8_t *)"secret", 6,
+                                                       NULL, NULL));
                 ck_assert_int_eq(fclose(file), 0);
                 ck_assert_int_eq(tls_key_load(kit_path("other"), &key), -EBADMSG);
         }
@@ -585,7 +592,8 @@ TEST(a_digest_is_sha256)
         struct digest digest;
 
         tls_digest("abc", 3, &digest);
-        ck_assert_str_eq(digest_format(&digest, text), "ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad");
+        ck_assert_str_eq(digest_format(&digest, text),
+                         "ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad");
 }
 
 /* --- vouchers --- */
@@ -633,15 +641,18 @@ TEST(a_changed_voucher_is_refused)
         ck_assert(!tls_is_vouched(&voucher, cluster, 7, &vouched, &signer));
 }
 
-/* GnuTLS reads the settings of the system when a program starts. So this program starts a second time, with settings that allow no link. */
+/* GnuTLS reads the settings of the system when a program starts. So this program starts a second time, with settings
+ * that allow no link. */
 static void start_with_settings(void)
 {
-        static const char settings[] = "[overrides]\ndisabled-version = TLS1.3\ntls-disabled-cipher = AES-256-GCM\ninsecure-sig = EdDSA-Ed25519\n";
+        static const char settings[] =
+                "[overrides]\ndisabled-version = TLS1.3\ntls-disabled-cipher = AES-256-GCM\ninsecure-sig = EdDSA-Ed25519\n";
         int fd = memfd_create("settings", 0);
         char path[64];
 
         (void)snprintf(path, sizeof(path), "/proc/self/fd/%d", fd);
-        if (write(fd, settings, strlen(settings)) == (ssize_t)strlen(settings) && setenv("GNUTLS_SYSTEM_PRIORITY_FILE", path, 1) == 0)
+        if (write(fd, settings, strlen(settings)) == (ssize_t)strlen(settings) &&
+            setenv("GNUTLS_SYSTEM_PRIORITY_FILE", path, 1) == 0)
                 (void)execl("/proc/self/exe", "unit_tls", NULL);
         perror("cannot start with settings");
         exit(EXIT_FAILURE);

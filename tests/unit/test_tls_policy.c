@@ -58,7 +58,9 @@ static bool lose_disk(unsigned step)
         switch (step) {
         case 0:
                 nodes[1].dials = false;
-                peer_hub_set_self(nodes[1].hub, &(struct peer_hello){ .level = 1, .incarnation = { .bytes = { 9 } }, .name = "node-1" });
+                peer_hub_set_self(
+                        nodes[1].hub,
+                        &(struct peer_hello){ .level = 1, .incarnation = { .bytes = { 9 } }, .name = "node-1" });
                 nodes[0].keys[1] = *tls_key_digest(nodes[0].key);
                 return true;
         case 1:
@@ -254,8 +256,8 @@ TEST(the_voucher_of_another_node_does_not_count)
 static struct {
         int listener, fd;
         struct loop_source *accepts, *reads;
-        const struct bytes *answer;          /* NULL: it closes */
-        uint8_t first[3];                    /* that it received */
+        const struct bytes *answer; /* NULL: it closes */
+        uint8_t first[3];           /* that it received */
 } relay = { .fd = -1 };
 
 static void relay_reads(void *context, uint32_t events)
@@ -267,7 +269,8 @@ static void relay_reads(void *context, uint32_t events)
         if (recv(relay.fd, buffer, sizeof(buffer), 0) > (ssize_t)sizeof(relay.first)) {
                 memcpy(relay.first, buffer, sizeof(relay.first));
                 if (relay.answer)
-                        ck_assert_int_eq(send(relay.fd, relay.answer->data, relay.answer->size, MSG_NOSIGNAL), (ssize_t)relay.answer->size);
+                        ck_assert_int_eq(send(relay.fd, relay.answer->data, relay.answer->size, MSG_NOSIGNAL),
+                                         (ssize_t)relay.answer->size);
         }
         relay.reads = loop_source_free(relay.reads);
         (void)close(relay.fd);
@@ -306,7 +309,7 @@ TEST(who_answers_tls_with_plain_text_or_ends_it_gets_no_link_and_the_log_says_wh
                 ck_assert_int_eq(loop_add_io(loop, relay.listener, EPOLLIN, relay_accepts, NULL, &relay.accepts), 0);
                 play(until_relay_is_named, 1);
                 ck_assert_uint_eq(nodes[0].hellos, 0);
-                ck_assert_uint_eq(relay.first[0], 22);       /* a record of the handshake, RFC 8446 section 5.1 */
+                ck_assert_uint_eq(relay.first[0], 22); /* a record of the handshake, RFC 8446 section 5.1 */
                 ck_assert_uint_eq(relay.first[1], 3);
                 relay.accepts = loop_source_free(relay.accepts);
                 relay.reads = loop_source_free(relay.reads);

@@ -13,7 +13,14 @@ static void make_rows(unsigned seed)
 {
         for (size_t i = 0; i < ROWS; i++) {
                 (void)snprintf(names[i], sizeof(names[i]), "lock-%zu", i);
-                rows[i] = (struct dlock_row){ .lock = names[i], .owner = "ann", .user = "", .host = "", .unit = "", .note = "", .token = 1 + (i * 7919 + seed) % 10007, .waiting = (uint32_t)((i * 31 + seed) % 97) };
+                rows[i] = (struct dlock_row){ .lock = names[i],
+                                              .owner = "ann",
+                                              .user = "",
+                                              .host = "",
+                                              .unit = "",
+                                              .note = "",
+                                              .token = 1 + (i * 7919 + seed) % 10007,
+                                              .waiting = (uint32_t)((i * 31 + seed) % 97) };
         }
 }
 
@@ -28,7 +35,8 @@ static int by_waiters(const void *a, const void *b)
 {
         const struct dlock_row *left = a, *right = b;
 
-        return left->waiting != right->waiting ? (left->waiting < right->waiting) - (left->waiting > right->waiting) : by_token(a, b);
+        return left->waiting != right->waiting ? (left->waiting < right->waiting) - (left->waiting > right->waiting)
+                                               : by_token(a, b);
 }
 
 static void expect_first(const struct top_ranking *ranking, int (*compare)(const void *a, const void *b))
@@ -71,7 +79,7 @@ TEST(a_ranking_follows_a_lock_and_forgets_what_was_not_seen_again)
         }
         row = rows[2];
         row.waiting = 9;
-        row.token = 20000;                   /* another holder */
+        row.token = 20000; /* another holder */
         top_rank(&waited, &row, 2);
         ck_assert_uint_eq(waited.count, 3);
         ck_assert_str_eq(waited.holds[0]->row.lock, "lock-2");

@@ -162,8 +162,11 @@ TEST(refusal_after_a_long_outage_is_not_final_in_a_session)
 /* An operator has broken the first lock during the outage, and the other one may be permanent. */
 TEST(refused_keep_of_several_locks_is_not_final_after_an_outage)
 {
-        const struct dlock_request both = { .operation = DLOCK_OP_PREEMPT, .lock = "x", .wait_ms = DLOCK_WAIT_FOREVER,
-                                            .further = (const char *const[]){ "y" }, .further_count = 1 };
+        const struct dlock_request both = { .operation = DLOCK_OP_PREEMPT,
+                                            .lock = "x",
+                                            .wait_ms = DLOCK_WAIT_FOREVER,
+                                            .further = (const char *const[]){ "y" },
+                                            .further_count = 1 };
         struct wire_request request;
 
         greeted_handle();

@@ -73,7 +73,9 @@ static void ask(struct asked *who, const char *name, bool exact, uint64_t after,
 {
         bytes_clear(&who->out);
         who->answered = false;
-        who->request = (struct wire_request){ .type = WIRE_WATCH, .tag = 5, .exact = exact, .after_index = after, .limit = limit };
+        who->request = (struct wire_request){
+                .type = WIRE_WATCH, .tag = 5, .exact = exact, .after_index = after, .limit = limit
+        };
         who->request.name.size = (uint8_t)strlen(name);
         memcpy(who->request.name.text, name, strlen(name) + 1);
         watch_add(watch, &lanes[who->user], &who->watcher, &who->request, node.now + 1000);
@@ -86,7 +88,8 @@ static void read_answer(const struct asked *who)
         struct bytes_reader rows;
 
         ck_assert(who->answered);
-        ck_assert_int_eq(wire_frame_parse(who->out.data, who->out.size, LIMIT_CLIENT_REPLY_BYTES, &frame), WIRE_FRAME_READY);
+        ck_assert_int_eq(wire_frame_parse(who->out.data, who->out.size, LIMIT_CLIENT_REPLY_BYTES, &frame),
+                         WIRE_FRAME_READY);
         ck_assert(wire_read_page(&frame, &page, &rows));
         ck_assert_uint_eq(page.tag, 5);
         ck_assert_uint_eq(page.index, index_next - 1);
@@ -176,7 +179,7 @@ TEST(changes_are_told_in_order_with_their_cause)
         ck_assert_uint_eq(page.count, 2);
         ask(&asked, "w/", true, 0, 100);
         (void)watch_turn(watch);
-        ck_assert(!asked.answered);          /* a prefix of names, and no name */
+        ck_assert(!asked.answered); /* a prefix of names, and no name */
         watch_remove(watch, &asked.watcher);
 }
 
@@ -185,7 +188,8 @@ TEST(holds_that_share_a_lock_are_told_each)
         uint64_t tokens[3];
 
         for (unsigned i = 0; i < 3; i++) {
-                struct lock_request request = i == 0 ? lease_of("me", "w", 1000) : request_of(LOCK_CHANGE_PREEMPT, "me", "w");
+                struct lock_request request =
+                        i == 0 ? lease_of("me", "w", 1000) : request_of(LOCK_CHANGE_PREEMPT, "me", "w");
 
                 if (i == 2)
                         expire(tokens[0], "me");

@@ -12,8 +12,14 @@ FIXTURE(NULL, clear_out)
 
 TEST(result_is_read_as_written)
 {
-        struct wire_result result = { .tag = 77, .outcome = WIRE_NO, .token = LIMIT_TOKEN, .index = 12, .leader_age_ms = -1,
-                                      .owner = client_of("other"), .reason = "held" }, seen;
+        struct wire_result result = { .tag = 77,
+                                      .outcome = WIRE_NO,
+                                      .token = LIMIT_TOKEN,
+                                      .index = 12,
+                                      .leader_age_ms = -1,
+                                      .owner = client_of("other"),
+                                      .reason = "held" },
+                           seen;
 
         wire_write_result(&out, &result);
         ck_assert(wire_read_result(only_frame(), &seen));
@@ -28,14 +34,18 @@ TEST(result_is_read_as_written)
         expect_types(reads_result, (const uint8_t[]){ WIRE_RESULT }, 1);
         expect_refused_with(reads_result, 0, 0);
         expect_refused_with(reads_result, 0, 7);
-        expect_refused_with(reads_result, 8, 0xff);               /* a token that JSON could not hold */
-        expect_refused_with(reads_result, 17, 0xfe);              /* -2 ms ago */
+        expect_refused_with(reads_result, 8, 0xff);  /* a token that JSON could not hold */
+        expect_refused_with(reads_result, 17, 0xfe); /* -2 ms ago */
         expect_refused_with(reads_result, 30, 0x1b);
 }
 
 TEST(reason_that_is_not_clean_is_written_clean)
 {
-        struct wire_result result = { .outcome = WIRE_REJECTED, .reason = "a\033[2J\xff" "b" }, seen;
+        struct wire_result result = { .outcome = WIRE_REJECTED,
+                                      .reason =
+                                              "a\033[2J\xff"
+                                              "b" },
+                           seen;
 
         wire_write_result(&out, &result);
         ck_assert(wire_read_result(only_frame(), &seen));
@@ -56,8 +66,21 @@ TEST(reason_cut_in_the_middle_of_a_letter_is_written_clean)
 
 TEST(state_is_read_as_written)
 {
-        struct wire_state state = { .tag = 9, .node = "leader", .role = "leader", .leader = "leader", .version = "1.0.0", .cluster = id128_random(),
-                                    .term = 1, .commit = 2, .applied = 3, .log_first = 4, .log_last = 5, .locks = 6, .voters = 7, .members = 8 }, seen;
+        struct wire_state state = { .tag = 9,
+                                    .node = "leader",
+                                    .role = "leader",
+                                    .leader = "leader",
+                                    .version = "1.0.0",
+                                    .cluster = id128_random(),
+                                    .term = 1,
+                                    .commit = 2,
+                                    .applied = 3,
+                                    .log_first = 4,
+                                    .log_last = 5,
+                                    .locks = 6,
+                                    .voters = 7,
+                                    .members = 8 },
+                          seen;
 
         wire_write_state(&out, &state);
         ck_assert(wire_read_state(only_frame(), &seen));
@@ -94,8 +117,16 @@ TEST(state_without_a_leader_is_read_as_written)
 
 TEST(piece_is_read_as_written)
 {
-        struct wire_piece piece = { .tag = 4, .outcome = WIRE_YES, .index = 11, .leader_age_ms = 12, .backup = 13, .offset = 14, .total = 18,
-                                    .data = (const uint8_t *)"data", .size = 4 }, seen;
+        struct wire_piece piece = { .tag = 4,
+                                    .outcome = WIRE_YES,
+                                    .index = 11,
+                                    .leader_age_ms = 12,
+                                    .backup = 13,
+                                    .offset = 14,
+                                    .total = 18,
+                                    .data = (const uint8_t *)"data",
+                                    .size = 4 },
+                          seen;
 
         wire_write_piece(&out, &piece);
         ck_assert(wire_read_piece(only_frame(), &seen));
@@ -111,9 +142,9 @@ TEST(piece_is_read_as_written)
         expect_exact(reads_piece);
         expect_types(reads_piece, (const uint8_t[]){ WIRE_PIECE }, 1);
         expect_refused_with(reads_piece, 0, 0);
-        expect_refused_with(reads_piece, 0, WIRE_REJECTED);       /* a no that has data */
-        expect_refused_with(reads_piece, 17, 0);                  /* of no backup */
-        expect_refused_with(reads_piece, 25, 15);                 /* one byte beyond the end */
+        expect_refused_with(reads_piece, 0, WIRE_REJECTED); /* a no that has data */
+        expect_refused_with(reads_piece, 17, 0);            /* of no backup */
+        expect_refused_with(reads_piece, 25, 15);           /* one byte beyond the end */
         expect_refused_with(reads_piece, 32, 255);
         expect_refused_with(reads_piece, 33, 17);
         expect_refused_with(reads_piece, 44, 255);
@@ -121,10 +152,12 @@ TEST(piece_is_read_as_written)
 
 TEST(piece_without_data_is_read_as_written)
 {
-        wire_write_piece(&out, &(struct wire_piece){ .outcome = WIRE_YES, .backup = 1, .total = 4096, .leader_age_ms = -1 });
+        wire_write_piece(&out,
+                         &(struct wire_piece){ .outcome = WIRE_YES, .backup = 1, .total = 4096, .leader_age_ms = -1 });
         expect_exact(reads_piece);
         bytes_clear(&out);
-        wire_write_piece(&out, &(struct wire_piece){ .outcome = WIRE_REJECTED, .leader_age_ms = -1, .reason = "only root" });
+        wire_write_piece(&out,
+                         &(struct wire_piece){ .outcome = WIRE_REJECTED, .leader_age_ms = -1, .reason = "only root" });
         expect_exact(reads_piece);
         expect_refused_with(reads_piece, 33, 1);
 }
@@ -134,7 +167,11 @@ TEST(largest_piece_fits_its_limit)
         _cleanup_free_ uint8_t *data = calloc(1, LIMIT_BACKUP_PIECE_BYTES);
         struct wire_piece seen;
 
-        wire_write_piece(&out, &(struct wire_piece){ .outcome = WIRE_YES, .backup = 1, .total = UINT64_MAX, .leader_age_ms = -1, .data = data,
+        wire_write_piece(&out, &(struct wire_piece){ .outcome = WIRE_YES,
+                                                     .backup = 1,
+                                                     .total = UINT64_MAX,
+                                                     .leader_age_ms = -1,
+                                                     .data = data,
                                                      .size = LIMIT_BACKUP_PIECE_BYTES });
         ck_assert(wire_read_piece(only_frame(), &seen));
         ck_assert_uint_eq(seen.size, LIMIT_BACKUP_PIECE_BYTES);

@@ -10,8 +10,14 @@
 
 static void write_rows(unsigned count)
 {
-        struct wire_page page = { .tag = 5, .outcome = WIRE_YES, .index = 40, .leader_age_ms = 3, .more = true, .count = (uint16_t)count };
-        struct wire_row row = { .holders = 1, .owner = client_of("owner"), .held_ms = 6, .since_wall_ms = 1700000000000, .holder = holder_of("why") };
+        struct wire_page page = {
+                .tag = 5, .outcome = WIRE_YES, .index = 40, .leader_age_ms = 3, .more = true, .count = (uint16_t)count
+        };
+        struct wire_row row = { .holders = 1,
+                                .owner = client_of("owner"),
+                                .held_ms = 6,
+                                .since_wall_ms = 1700000000000,
+                                .holder = holder_of("why") };
         size_t frame = wire_write_page_begin(&out, WIRE_ROWS, &page);
 
         ck_assert(principal_set(&row.principal, "uid:7", 5));
@@ -67,17 +73,17 @@ TEST(rows_are_read_as_written)
         ck_assert(!wire_read_row(&rows, &row));
         expect_exact(reads_page);
         expect_types(reads_page, (const uint8_t[]){ WIRE_ROWS }, 1);
-        expect_refused_with(reads_page, 0, WIRE_UNKNOWN);         /* rows that rest on nothing */
-        expect_refused_with(reads_page, 17, 1);                   /* free in a while, and held */
+        expect_refused_with(reads_page, 0, WIRE_UNKNOWN); /* rows that rest on nothing */
+        expect_refused_with(reads_page, 17, 1);           /* free in a while, and held */
         expect_refused_with(reads_page, 21, 2);
-        expect_refused_with(reads_page, 22, 2);                   /* fewer, or more rows than there are */
+        expect_refused_with(reads_page, 22, 2); /* fewer, or more rows than there are */
         expect_refused_with(reads_page, 22, 4);
         expect_refused_with(reads_page, 23, 0xff);
-        expect_refused_with(reads_page, 25, 0);                   /* a row without a name */
-        expect_refused_with(reads_page, 62, 1);                   /* a session without a time to live, */
-        expect_refused_with(reads_page, 70, 1);                   /* or the other way round */
-        expect_refused_with(reads_page, 74, 1);                   /* a delay without either */
-        expect_refused_with(reads_page, 78, 0xfe);                /* less than never */
+        expect_refused_with(reads_page, 25, 0);    /* a row without a name */
+        expect_refused_with(reads_page, 62, 1);    /* a session without a time to live, */
+        expect_refused_with(reads_page, 70, 1);    /* or the other way round */
+        expect_refused_with(reads_page, 74, 1);    /* a delay without either */
+        expect_refused_with(reads_page, 78, 0xfe); /* less than never */
 }
 
 TEST(row_of_a_session_that_cannot_be_is_refused)
@@ -85,9 +91,9 @@ TEST(row_of_a_session_that_cannot_be_is_refused)
         size_t row;
 
         write_rows(2);
-        row = 25 + (only_frame()->body_size - 25) / 2;             /* the second, which is in one */
-        expect_refused_with(reads_page, row + 44, 0x20);          /* higher than every token */
-        expect_refused_with(reads_page, row + 60, 0x80);          /* it was over long ago */
+        row = 25 + (only_frame()->body_size - 25) / 2;   /* the second, which is in one */
+        expect_refused_with(reads_page, row + 44, 0x20); /* higher than every token */
+        expect_refused_with(reads_page, row + 60, 0x80); /* it was over long ago */
 }
 
 TEST(empty_page_is_read_as_written)
@@ -110,7 +116,7 @@ TEST(lock_that_is_free_in_a_while_is_read_as_written)
         ck_assert_uint_eq(page.free_in_ms, LIMIT_DELAY_MS);
         expect_exact(reads_page);
         expect_refused_with(reads_page, 0, WIRE_UNKNOWN);
-        expect_refused_with(reads_page, 20, 1);                   /* hours */
+        expect_refused_with(reads_page, 20, 1); /* hours */
         bytes_clear(&out);
         wire_write_result(&out, &result);
         ck_assert(wire_read_result(only_frame(), &told));
@@ -122,8 +128,20 @@ TEST(lock_that_is_free_in_a_while_is_read_as_written)
 
 static void write_events(unsigned count)
 {
-        struct wire_page page = { .tag = 6, .outcome = WIRE_YES, .index = 40, .leader_age_ms = -1, .next_after = 12, .log_first = 3, .count = (uint16_t)count };
-        struct wire_event event = { .term = 2, .cluster_ms = 9, .wall_ms = 10, .kind = "preempt", .lock = name_of("db"), .client = client_of("me"), .token = 10,
+        struct wire_page page = { .tag = 6,
+                                  .outcome = WIRE_YES,
+                                  .index = 40,
+                                  .leader_age_ms = -1,
+                                  .next_after = 12,
+                                  .log_first = 3,
+                                  .count = (uint16_t)count };
+        struct wire_event event = { .term = 2,
+                                    .cluster_ms = 9,
+                                    .wall_ms = 10,
+                                    .kind = "preempt",
+                                    .lock = name_of("db"),
+                                    .client = client_of("me"),
+                                    .token = 10,
                                     .detail = "as it was" };
         size_t frame = wire_write_page_begin(&out, WIRE_EVENTS, &page);
 
@@ -136,7 +154,14 @@ static void write_events(unsigned count)
 
 TEST(members_are_read_as_written)
 {
-        const struct wire_member member = { .id = 7, .name = "follower-1", .address = "10.0.0.2:7402", .voter = true, .preferred = true, .linked = true, .match = 9, .level = 1 };
+        const struct wire_member member = { .id = 7,
+                                            .name = "follower-1",
+                                            .address = "10.0.0.2:7402",
+                                            .voter = true,
+                                            .preferred = true,
+                                            .linked = true,
+                                            .match = 9,
+                                            .level = 1 };
         const struct wire_page head = { .tag = 6, .outcome = WIRE_YES, .index = 40, .leader_age_ms = 5, .count = 1 };
         struct wire_member seen;
         struct bytes_reader rows;
@@ -181,21 +206,39 @@ TEST(events_are_read_as_written)
         ck_assert_uint_eq(event.wall_ms, 10);
         expect_exact(reads_page);
         expect_types(reads_page, (const uint8_t[]){ WIRE_EVENTS }, 1);
-        expect_refused_with(reads_page, 77, 0);                   /* a kind without a name: what follows is shifted */
+        expect_refused_with(reads_page, 77, 0); /* a kind without a name: what follows is shifted */
         expect_refused_with(reads_page, 78, 0x1b);
 }
 
 static void write_changes(unsigned count)
 {
-        struct wire_page page = { .tag = 6, .outcome = WIRE_YES, .index = 40, .leader_age_ms = -1, .next_after = 12, .log_first = 3, .more = true, .count = (uint16_t)count };
-        struct wire_change change = { .kind = WIRE_CHANGE_GRANTED, .index = 11, .wall_ms = 10, .lock = name_of("db"), .client = client_of("me"), .token = 11 };
+        struct wire_page page = { .tag = 6,
+                                  .outcome = WIRE_YES,
+                                  .index = 40,
+                                  .leader_age_ms = -1,
+                                  .next_after = 12,
+                                  .log_first = 3,
+                                  .more = true,
+                                  .count = (uint16_t)count };
+        struct wire_change change = { .kind = WIRE_CHANGE_GRANTED,
+                                      .index = 11,
+                                      .wall_ms = 10,
+                                      .lock = name_of("db"),
+                                      .client = client_of("me"),
+                                      .token = 11 };
         size_t frame = wire_write_page_begin(&out, WIRE_CHANGES, &page);
 
         change.holder = holder_of("why");
         for (unsigned i = 0; i < count; i++) {
                 wire_write_change(&out, &change);
                 /* A kind that only a later version knows. */
-                change = (struct wire_change){ .kind = 200, .index = 12, .lock = change.lock, .client = change.client, .token = 11, .session = 5, .ttl_ms = 1000 };
+                change = (struct wire_change){ .kind = 200,
+                                               .index = 12,
+                                               .lock = change.lock,
+                                               .client = change.client,
+                                               .token = 11,
+                                               .session = 5,
+                                               .ttl_ms = 1000 };
         }
         wire_write_page_end(&out, frame);
 }
@@ -225,8 +268,8 @@ TEST(what_became_of_locks_is_read_as_written)
         ck_assert_uint_eq(change.ttl_ms, 1000);
         expect_exact(reads_page);
         expect_types(reads_page, (const uint8_t[]){ WIRE_CHANGES }, 1);
-        expect_refused_with(reads_page, 37, 0);                   /* nothing became of it */
-        expect_refused_with(reads_page, 37, 2);                   /* it is free, and somebody holds it */
+        expect_refused_with(reads_page, 37, 0); /* nothing became of it */
+        expect_refused_with(reads_page, 37, 2); /* it is free, and somebody holds it */
         expect_refused_with(reads_page, 0, WIRE_NO);
 }
 
@@ -285,22 +328,31 @@ TEST(largest_pages_fit_their_limit)
 
 TEST(any_flipped_bit_is_refused_or_read_within_bounds)
 {
-        static const frame_reader readers[] = { reads_hello, reads_welcome, reads_refusal, reads_request, reads_result, reads_page, reads_state, reads_piece };
+        static const frame_reader readers[] = { reads_hello,  reads_welcome, reads_refusal, reads_request,
+                                                reads_result, reads_page,    reads_state,   reads_piece };
         struct wire_frame frame;
 
         write_events(2);
         write_rows(2);
         write_changes(2);
-        wire_write_request(&out, &(struct wire_request){ .type = WIRE_WATCH, .name = name_of("x"), .exact = true, .limit = 1 });
+        wire_write_request(
+                &out, &(struct wire_request){ .type = WIRE_WATCH, .name = name_of("x"), .exact = true, .limit = 1 });
         wire_write_request(&out, &(struct wire_request){ .type = WIRE_HISTORY, .name = name_of("x"), .limit = 1 });
         for (enum wire_type type = WIRE_OPEN; type <= WIRE_RENEW; type++) {
                 struct wire_request request = about_session(type);
 
                 wire_write_request(&out, &request);
         }
-        wire_write_piece(&out, &(struct wire_piece){ .outcome = WIRE_YES, .backup = 1, .total = 5, .leader_age_ms = 1, .data = (const uint8_t *)"piece", .size = 5 });
+        wire_write_piece(&out, &(struct wire_piece){ .outcome = WIRE_YES,
+                                                     .backup = 1,
+                                                     .total = 5,
+                                                     .leader_age_ms = 1,
+                                                     .data = (const uint8_t *)"piece",
+                                                     .size = 5 });
         for (size_t offset = 0; offset < out.size; offset += frame.total) {
-                ck_assert_int_eq(wire_frame_parse(out.data + offset, out.size - offset, LIMIT_CLIENT_REPLY_BYTES, &frame), WIRE_FRAME_READY);
+                ck_assert_int_eq(
+                        wire_frame_parse(out.data + offset, out.size - offset, LIMIT_CLIENT_REPLY_BYTES, &frame),
+                        WIRE_FRAME_READY);
                 for (size_t bit = 0; bit < frame.body_size * 8; bit++) {
                         _cleanup_free_ uint8_t *body = malloc(frame.body_size);
                         struct wire_frame flipped = frame;

@@ -9,11 +9,20 @@
 
 static struct wire_request change_of(enum wire_type type)
 {
-        return (struct wire_request){ .type = type, .tag = 7, .deadline_ms = 1000, .handle = id128_random(), .seq = 3,
-                                      .client = client_of("c"), .name = name_of("db/backup"), .token = type == WIRE_RELEASE || type == WIRE_KEEP || type == WIRE_BREAK || type == WIRE_BEGIN ? 12 : 0,
-                                      .period_ms = type == WIRE_BEGIN ? 72000000 : 0,
-                                      .now = type == WIRE_BREAK,
-                                      .holder = type == WIRE_PREEMPT || type == WIRE_BREAK ? holder_of("nightly") : (struct holder_view){ .size = 0 } };
+        return (struct wire_request){
+                .type = type,
+                .tag = 7,
+                .deadline_ms = 1000,
+                .handle = id128_random(),
+                .seq = 3,
+                .client = client_of("c"),
+                .name = name_of("db/backup"),
+                .token = type == WIRE_RELEASE || type == WIRE_KEEP || type == WIRE_BREAK || type == WIRE_BEGIN ? 12 : 0,
+                .period_ms = type == WIRE_BEGIN ? 72000000 : 0,
+                .now = type == WIRE_BREAK,
+                .holder = type == WIRE_PREEMPT || type == WIRE_BREAK ? holder_of("nightly")
+                                                                     : (struct holder_view){ .size = 0 }
+        };
 }
 
 /* Writes the request as the only frame in out, and reads it back. */
@@ -39,7 +48,13 @@ FIXTURE(NULL, clear_out)
 
 TEST_LOOP(changes_are_read_as_written, 0, 6)
 {
-        struct wire_request request = change_of(_i == 0 ? WIRE_PREEMPT : _i == 1 ? WIRE_RELEASE : _i == 2 ? WIRE_CANCEL : _i == 3 ? WIRE_KEEP : _i == 4 ? WIRE_BREAK : WIRE_BEGIN), seen;
+        struct wire_request request = change_of(_i == 0   ? WIRE_PREEMPT
+                                                : _i == 1 ? WIRE_RELEASE
+                                                : _i == 2 ? WIRE_CANCEL
+                                                : _i == 3 ? WIRE_KEEP
+                                                : _i == 4 ? WIRE_BREAK
+                                                          : WIRE_BEGIN),
+                            seen;
 
         seen = read_back(&request);
         ck_assert_int_eq(seen.type, request.type);
@@ -54,12 +69,12 @@ TEST_LOOP(changes_are_read_as_written, 0, 6)
         expect_note(seen.holder, request.type == WIRE_PREEMPT || request.type == WIRE_BREAK ? "nightly" : "");
         ck_assert(seen.now == request.now);
         ck_assert_uint_eq(seen.limit, 0);
-        expect_refused_with(reads_request, 3, 0x80);              /* patience of 24 days */
-        expect_refused_with(reads_request, 28, 0);                /* without a client the c belongs to the name */
-        expect_refused_with(reads_request, 31, 0);                /* a zero in the name */
+        expect_refused_with(reads_request, 3, 0x80); /* patience of 24 days */
+        expect_refused_with(reads_request, 28, 0);   /* without a client the c belongs to the name */
+        expect_refused_with(reads_request, 31, 0);   /* a zero in the name */
         expect_refused_with(reads_request, 31, 0x1b);
         expect_refused_with(reads_request, 31, 0x7f);
-        expect_refused_with(reads_request, 31, 0x80);             /* a continuation without a start */
+        expect_refused_with(reads_request, 31, 0x80); /* a continuation without a start */
         expect_refused_with(reads_request, 31, 0xff);
         expect_refused_with(reads_request, 30, 0);
 }
@@ -72,7 +87,7 @@ TEST_LOOP(wait_is_asked_for_in_a_session_only, 0, 2)
         request.session = _i == 0 ? 0 : 12;
         request.wait = true;
         ck_assert(read_back(&request).wait);
-        expect_refused_with(reads_request, 67, 2);                /* more than true */
+        expect_refused_with(reads_request, 67, 2); /* more than true */
         request.ttl_ms = 0;
         request.session = 0;
         ck_assert(is_refused(&request));
@@ -80,7 +95,8 @@ TEST_LOOP(wait_is_asked_for_in_a_session_only, 0, 2)
 
 TEST(preempt_says_how_many_may_hold_the_lock)
 {
-        static const uint16_t right[] = { 0, 2, LIMIT_SLOTS, SLOTS_SHARED }, wrong[] = { 1, LIMIT_SLOTS + 1, 32768, SLOTS_SHARED - 1 };
+        static const uint16_t right[] = { 0, 2, LIMIT_SLOTS, SLOTS_SHARED },
+                              wrong[] = { 1, LIMIT_SLOTS + 1, 32768, SLOTS_SHARED - 1 };
         struct wire_request request = change_of(WIRE_PREEMPT);
 
         for (unsigned i = 0; i < ARRAY_SIZE(right); i++) {
@@ -94,8 +110,10 @@ TEST(preempt_says_how_many_may_hold_the_lock)
 /* All or nothing: each once, in order, so many at most, each alone, and not once in a period. */
 TEST(several_locks_are_asked_for_in_order)
 {
-        static const uint8_t right[] = { 4, 'd', 'b', '/', 'c', 1, 'e' }, twice[] = { 9, 'd', 'b', '/', 'b', 'a', 'c', 'k', 'u', 'p' }, before[] = { 1, 'a' },
-                             unordered[] = { 1, 'f', 1, 'e' }, many[] = { 1, 'e', 1, 'f', 1, 'g', 1, 'h', 1, 'i', 1, 'j', 1, 'k', 1, 'l' };
+        static const uint8_t right[] = { 4, 'd', 'b', '/', 'c', 1, 'e' },
+                             twice[] = { 9, 'd', 'b', '/', 'b', 'a', 'c', 'k', 'u', 'p' }, before[] = { 1, 'a' },
+                             unordered[] = { 1, 'f', 1, 'e' },
+                             many[] = { 1, 'e', 1, 'f', 1, 'g', 1, 'h', 1, 'i', 1, 'j', 1, 'k', 1, 'l' };
         static const struct names_view wrong[] = {
                 { .data = twice, .size = sizeof(twice), .count = 1 },
                 { .data = before, .size = sizeof(before), .count = 1 },
@@ -125,17 +143,23 @@ TEST(several_locks_are_asked_for_in_order)
 
 TEST(question_about_a_wait_names_it)
 {
-        struct wire_request request = { .type = WIRE_AWAIT, .tag = 7, .deadline_ms = 1000, .name = name_of("db/backup"), .token = 12 }, seen;
+        struct wire_request request = { .type = WIRE_AWAIT,
+                                        .tag = 7,
+                                        .deadline_ms = 1000,
+                                        .name = name_of("db/backup"),
+                                        .token = 12 },
+                            seen;
 
         seen = read_back(&request);
         ck_assert_str_eq(seen.name.text, "db/backup");
         ck_assert_uint_eq(seen.token, 12);
-        expect_refused_with(reads_request, 14, 0);                /* none */
+        expect_refused_with(reads_request, 14, 0); /* none */
 }
 
 TEST(question_about_a_session_names_no_lock)
 {
-        struct wire_request request = { .type = WIRE_AWAIT, .tag = 7, .deadline_ms = 1000, .token = 12, .bound = true }, seen;
+        struct wire_request request = { .type = WIRE_AWAIT, .tag = 7, .deadline_ms = 1000, .token = 12, .bound = true },
+                            seen;
 
         seen = read_back(&request);
         ck_assert_uint_eq(seen.name.size, 0);
@@ -161,26 +185,26 @@ TEST_LOOP(preempt_says_how_long_it_lives, 0, 4)
         ck_assert_uint_eq(seen.period_ms, request.period_ms);
         expect_note(seen.holder, "nightly");
         if (_i == 0)
-                expect_refused_with(reads_request, 48, 1);        /* a millisecond */
+                expect_refused_with(reads_request, 48, 1); /* a millisecond */
         if (_i == 1)
-                expect_refused_with(reads_request, 49, 4);        /* a second, in a session */
+                expect_refused_with(reads_request, 49, 4); /* a second, in a session */
         if (_i == 2)
-                expect_refused_with(reads_request, 48, 0xe7);     /* 999 ms */
+                expect_refused_with(reads_request, 48, 0xe7); /* 999 ms */
         if (_i >= 2)
-                expect_refused_with(reads_request, 40, 1);        /* and a session */
+                expect_refused_with(reads_request, 40, 1); /* and a session */
         if (_i == 3)
-                expect_refused_with(reads_request, 48, 1);        /* a day and a millisecond */
+                expect_refused_with(reads_request, 48, 1); /* a day and a millisecond */
         if (_i < 2)
-                expect_refused_with(reads_request, 52, 1);        /* a delay, and no time to live of its own */
+                expect_refused_with(reads_request, 52, 1); /* a delay, and no time to live of its own */
         if (_i == 3)
-                expect_refused_with(reads_request, 55, 1);        /* a delay of hours */
+                expect_refused_with(reads_request, 55, 1); /* a delay of hours */
 }
 
 TEST_LOOP(requests_about_sessions_are_read_as_written, 0, 3)
 {
         static const enum wire_type types[] = { WIRE_OPEN, WIRE_CLOSE, WIRE_RENEW };
         struct wire_request request = about_session(types[_i]), seen;
-        size_t named = types[_i] == WIRE_RENEW ? 6 : 30;          /* what comes after the client */
+        size_t named = types[_i] == WIRE_RENEW ? 6 : 30; /* what comes after the client */
 
         seen = read_back(&request);
         ck_assert_int_eq(seen.type, types[_i]);
@@ -193,23 +217,29 @@ TEST_LOOP(requests_about_sessions_are_read_as_written, 0, 3)
         ck_assert_uint_eq(seen.ttl_ms, request.ttl_ms);
         ck_assert_uint_eq(seen.delay_ms, request.delay_ms);
         expect_note(seen.holder, types[_i] == WIRE_OPEN ? "worker" : "");
-        expect_refused_with(reads_request, 3, 0x80);              /* patience of 24 days */
-        expect_refused_with(reads_request, named - 1, ' ');       /* no client id has spaces */
+        expect_refused_with(reads_request, 3, 0x80);        /* patience of 24 days */
+        expect_refused_with(reads_request, named - 1, ' '); /* no client id has spaces */
         if (types[_i] == WIRE_OPEN) {
                 expect_refused_with(reads_request, named + 1, 3); /* 816 ms */
                 expect_refused_with(reads_request, named + 3, 6); /* 28 hours */
                 expect_refused_with(reads_request, named + 7, 1); /* a delay of hours */
                 expect_refused_with(reads_request, named + 8, 0); /* who holds it is longer than it says */
         } else {
-                expect_refused_with(reads_request, named, 0);     /* session 0 */
+                expect_refused_with(reads_request, named, 0); /* session 0 */
         }
         if (types[_i] == WIRE_RENEW)
-                expect_refused_with(reads_request, named + 11, 6);        /* 28 hours */
+                expect_refused_with(reads_request, named + 11, 6); /* 28 hours */
 }
 
 TEST_LOOP(check_is_read_as_written, 0, 3)
 {
-        struct wire_request request = { .type = _i == 0 ? WIRE_CHECK : _i == 1 ? WIRE_SHOW : WIRE_QUEUE, .tag = 1, .min_index = UINT64_MAX, .consistent = true, .name = name_of("ä") };
+        struct wire_request request = { .type = _i == 0   ? WIRE_CHECK
+                                                : _i == 1 ? WIRE_SHOW
+                                                          : WIRE_QUEUE,
+                                        .tag = 1,
+                                        .min_index = UINT64_MAX,
+                                        .consistent = true,
+                                        .name = name_of("ä") };
         struct wire_request seen;
 
         seen = read_back(&request);
@@ -218,12 +248,17 @@ TEST_LOOP(check_is_read_as_written, 0, 3)
         ck_assert(seen.consistent);
         ck_assert_str_eq(seen.name.text, "ä");
         expect_types(reads_request, (const uint8_t[]){ WIRE_CHECK, WIRE_SHOW, WIRE_QUEUE }, 3);
-        expect_refused_with(reads_request, 12, 2);                /* neither consistent nor not */
+        expect_refused_with(reads_request, 12, 2); /* neither consistent nor not */
 }
 
 TEST(list_is_read_as_written)
 {
-        struct wire_request request = { .type = WIRE_LIST, .min_index = 9, .after = name_of("db/a"), .after_token = 77, .limit = LIMIT_PAGE_ROWS }, seen;
+        struct wire_request request = { .type = WIRE_LIST,
+                                        .min_index = 9,
+                                        .after = name_of("db/a"),
+                                        .after_token = 77,
+                                        .limit = LIMIT_PAGE_ROWS },
+                            seen;
 
         seen = read_back(&request);
         ck_assert_uint_eq(seen.name.size, 0);
@@ -231,14 +266,15 @@ TEST(list_is_read_as_written)
         ck_assert_uint_eq(seen.limit, LIMIT_PAGE_ROWS);
         ck_assert_uint_eq(seen.min_index, 9);
         ck_assert_uint_eq(seen.after_token, 77);
-        expect_refused_with(reads_request, 26, 0xe9);             /* 1001 rows */
+        expect_refused_with(reads_request, 26, 0xe9); /* 1001 rows */
         request.limit = 0;
         ck_assert(is_refused(&request));
 }
 
 TEST(history_is_read_as_written)
 {
-        struct wire_request request = { .type = WIRE_HISTORY, .name = name_of("x"), .after_index = 12, .limit = 1 }, seen;
+        struct wire_request request = { .type = WIRE_HISTORY, .name = name_of("x"), .after_index = 12, .limit = 1 },
+                            seen;
 
         seen = read_back(&request);
         ck_assert_str_eq(seen.name.text, "x");
@@ -248,7 +284,12 @@ TEST(history_is_read_as_written)
 
 TEST(watch_is_read_as_written)
 {
-        struct wire_request request = { .type = WIRE_WATCH, .name = name_of("x"), .exact = true, .after_index = 12, .limit = 7 }, seen;
+        struct wire_request request = { .type = WIRE_WATCH,
+                                        .name = name_of("x"),
+                                        .exact = true,
+                                        .after_index = 12,
+                                        .limit = 7 },
+                            seen;
 
         seen = read_back(&request);
         ck_assert_str_eq(seen.name.text, "x");
@@ -266,7 +307,8 @@ TEST(watch_is_read_as_written)
 
 TEST_LOOP(wishes_of_an_operator_are_read_as_written, 0, 2)
 {
-        struct wire_request request = { .type = _i ? WIRE_TRANSFER : WIRE_REMOVE, .tag = 1, .node = "follower-2" }, seen;
+        struct wire_request request = { .type = _i ? WIRE_TRANSFER : WIRE_REMOVE, .tag = 1, .node = "follower-2" },
+                            seen;
 
         seen = read_back(&request);
         ck_assert_str_eq(seen.node, "follower-2");
@@ -276,7 +318,13 @@ TEST_LOOP(wishes_of_an_operator_are_read_as_written, 0, 2)
 
 TEST_LOOP(invite_is_read_as_written, 0, 3)
 {
-        struct wire_request request = { .type = WIRE_INVITE, .tag = 1, .period_ms = LIMIT_INVITE_MS, .limit = LIMIT_MEMBERS, .witness = _i == 1, .guest = _i == 2 }, seen;
+        struct wire_request request = { .type = WIRE_INVITE,
+                                        .tag = 1,
+                                        .period_ms = LIMIT_INVITE_MS,
+                                        .limit = LIMIT_MEMBERS,
+                                        .witness = _i == 1,
+                                        .guest = _i == 2 },
+                            seen;
 
         seen = read_back(&request);
         ck_assert_str_eq(seen.node, "");
@@ -317,13 +365,18 @@ TEST_LOOP(status_has_nothing_but_a_deadline, 0, 5)
 
 TEST(backup_is_read_as_written)
 {
-        struct wire_request request = { .type = WIRE_BACKUP, .tag = 1, .min_index = 7, .backup = UINT64_MAX, .offset = 1 }, seen;
+        struct wire_request request = { .type = WIRE_BACKUP,
+                                        .tag = 1,
+                                        .min_index = 7,
+                                        .backup = UINT64_MAX,
+                                        .offset = 1 },
+                            seen;
 
         seen = read_back(&request);
         ck_assert_uint_eq(seen.min_index, 7);
         ck_assert_uint_eq(seen.backup, UINT64_MAX);
         ck_assert_uint_eq(seen.offset, 1);
-        request.backup = 0;                                       /* from the middle of what is still to be made */
+        request.backup = 0; /* from the middle of what is still to be made */
         ck_assert(is_refused(&request));
         request.offset = 0;
         (void)read_back(&request);

@@ -20,7 +20,10 @@ static struct holder_view with_state(const char *state)
 static void write_request(enum wire_type type, const char *state)
 {
         bytes_clear(&out);
-        wire_write_request(&out, &(struct wire_request){ .type = type, .name = name_of("x"), .token = 5, .ttl_ms = 1000,
+        wire_write_request(&out, &(struct wire_request){ .type = type,
+                                                         .name = name_of("x"),
+                                                         .token = 5,
+                                                         .ttl_ms = 1000,
                                                          .user = { .size = 5, .text = "uid:9" },
                                                          .holder = with_state(state) });
 }

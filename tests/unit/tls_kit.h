@@ -14,8 +14,8 @@ const char *kit_path(const char *name);
 /* End 0 dials. */
 struct pair {
         struct tls *tls[2];
-        struct bytes plain[2];               /* what each end received, decrypted */
-        struct bytes wire[2];                /* what each end sent, and the other has not taken */
+        struct bytes plain[2]; /* what each end received, decrypted */
+        struct bytes wire[2];  /* what each end sent, and the other has not taken */
 };
 
 void pair_start(struct pair *pair);

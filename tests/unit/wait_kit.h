@@ -25,8 +25,8 @@ static inline struct wire_request hear(unsigned n, enum wire_type type)
 
 static inline uint64_t submit_wait(uint32_t ttl_ms, uint64_t session, uint64_t wait_ms)
 {
-        return submit((struct dlock_request){ .operation = DLOCK_OP_PREEMPT, .lock = "x", .ttl_ms = ttl_ms,
-                                              .session = session, .wait_ms = wait_ms });
+        return submit((struct dlock_request){
+                .operation = DLOCK_OP_PREEMPT, .lock = "x", .ttl_ms = ttl_ms, .session = session, .wait_ms = wait_ms });
 }
 
 /* A handle whose request waits at node 0, which has been asked how it stands. */

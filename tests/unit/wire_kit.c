@@ -122,7 +122,8 @@ void expect_exact(frame_reader reads)
                 body = realloc(body, size ? size : 1);
                 cut.body = body;
                 cut.body_size = size;
-                ck_assert_msg(reads(&cut) == (size == frame.body_size), "body of %zu bytes where %zu are right", size, frame.body_size);
+                ck_assert_msg(reads(&cut) == (size == frame.body_size), "body of %zu bytes where %zu are right", size,
+                              frame.body_size);
         }
 }
 
@@ -174,7 +175,15 @@ void expect_note(struct holder_view view, const char *note)
 
 struct wire_request about_session(enum wire_type type)
 {
-        return (struct wire_request){ .type = type, .tag = 7, .deadline_ms = 1000, .handle = type == WIRE_RENEW ? (struct id128){ 0 } : id128_random(),
-                                      .seq = type == WIRE_RENEW ? 0 : 3, .client = client_of("c"), .session = type == WIRE_OPEN ? 0 : 12,
-                                      .ttl_ms = type == WIRE_CLOSE ? 0 : 30000, .delay_ms = type == WIRE_OPEN ? 700 : 0, .holder = type == WIRE_OPEN ? holder_of("worker") : (struct holder_view){ .size = 0 } };
+        return (struct wire_request){ .type = type,
+                                      .tag = 7,
+                                      .deadline_ms = 1000,
+                                      .handle = type == WIRE_RENEW ? (struct id128){ 0 } : id128_random(),
+                                      .seq = type == WIRE_RENEW ? 0 : 3,
+                                      .client = client_of("c"),
+                                      .session = type == WIRE_OPEN ? 0 : 12,
+                                      .ttl_ms = type == WIRE_CLOSE ? 0 : 30000,
+                                      .delay_ms = type == WIRE_OPEN ? 700 : 0,
+                                      .holder = type == WIRE_OPEN ? holder_of("worker")
+                                                                  : (struct holder_view){ .size = 0 } };
 }

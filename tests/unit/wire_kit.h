@@ -1,4 +1,5 @@
-/* wire_kit.h - frames of the client protocol: a test writes one to out, and reads it back whole, cut short and changed. */
+/* wire_kit.h - frames of the client protocol: a test writes one to out, and reads it back whole, cut short and
+ * changed. */
 #pragma once
 
 #include <check.h>

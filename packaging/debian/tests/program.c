@@ -12,7 +12,8 @@ int main(void)
         dlock_set_timeout(dlock, 60000);
         if (dlock_preempt(dlock, "backup", &acquired) == 0 && acquired.outcome == DLOCK_YES)
                 (void)dlock_release_token(dlock, "backup", acquired.token, &released);
-        (void)printf("acquired: %s, released: %s\n", dlock_outcome_name(acquired.outcome), dlock_outcome_name(released.outcome));
+        (void)printf("acquired: %s, released: %s\n", dlock_outcome_name(acquired.outcome),
+                     dlock_outcome_name(released.outcome));
         dlock_free(dlock);
         return released.outcome != DLOCK_YES;
 }

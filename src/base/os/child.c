@@ -30,8 +30,8 @@ pid_t child_start(const char *const *words, const int fds[3], short flags)
         (void)posix_spawnattr_init(&attributes);
         r = posix_spawnattr_setflags(&attributes, flags);
         for (int fd = 0; r == 0 && fd < 3; fd++)
-                r = fds[fd] < 0 ? posix_spawn_file_actions_addopen(&files, fd, "/dev/null", O_RDWR, 0) :
-                                  posix_spawn_file_actions_adddup2(&files, fds[fd], fd);
+                r = fds[fd] < 0 ? posix_spawn_file_actions_addopen(&files, fd, "/dev/null", O_RDWR, 0)
+                                : posix_spawn_file_actions_adddup2(&files, fds[fd], fd);
         if (r == 0)
                 r = posix_spawnp(&pid, words[0], &files, &attributes, (char *const *)words, environ);
         (void)posix_spawnattr_destroy(&attributes);
@@ -53,7 +53,7 @@ int child_wait(pid_t pid)
 
 /* The last line of what a command prints. */
 struct tail {
-        char line[CHILD_LINE_BYTES];       /* the one that is not complete yet */
+        char line[CHILD_LINE_BYTES]; /* the one that is not complete yet */
         size_t size;
         char *last;
 };

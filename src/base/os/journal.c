@@ -19,13 +19,14 @@
 
 bool journal_has_stderr(void)
 {
-        const char *stream = getenv("JOURNAL_STREAM");       /* "DEVICE:INODE" */
+        const char *stream = getenv("JOURNAL_STREAM"); /* "DEVICE:INODE" */
         struct stat status;
         char *end;
 
         if (!stream || fstat(2, &status) < 0)
                 return false;
-        return strtoull(stream, &end, 10) == status.st_dev && *end == ':' && strtoull(end + 1, NULL, 10) == status.st_ino;
+        return strtoull(stream, &end, 10) == status.st_dev && *end == ':' &&
+               strtoull(end + 1, NULL, 10) == status.st_ino;
 }
 
 /* The journal looks up in /proc which unit a sender belongs to. So the sender must live until then. */
@@ -51,13 +52,15 @@ bool journal_send(int priority, const char *id, const char *text, bool ends)
 
         if (!journal_has_stderr())
                 return false;
-        begin = snprintf(message, sizeof(message), "MESSAGE_ID=%s\nPRIORITY=%d\nSYSLOG_IDENTIFIER=%s\nMESSAGE=", id, priority, program_invocation_short_name);
+        begin = snprintf(message, sizeof(message), "MESSAGE_ID=%s\nPRIORITY=%d\nSYSLOG_IDENTIFIER=%s\nMESSAGE=", id,
+                         priority, program_invocation_short_name);
         (void)snprintf(message + begin, sizeof(message) - (size_t)begin, "%.2048s", text);
-        sanitize_text(message + begin);         /* a line end would begin the next field */
+        sanitize_text(message + begin); /* a line end would begin the next field */
         size = (int)strlen(message);
         message[size++] = '\n';
         fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-        if (fd < 0 || sendto(fd, message, (size_t)size, MSG_NOSIGNAL | MSG_DONTWAIT, (const struct sockaddr *)&journal, sizeof(journal)) != size)
+        if (fd < 0 || sendto(fd, message, (size_t)size, MSG_NOSIGNAL | MSG_DONTWAIT, (const struct sockaddr *)&journal,
+                             sizeof(journal)) != size)
                 return false;
         if (ends)
                 wait_until_read(fd);

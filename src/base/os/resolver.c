@@ -15,25 +15,26 @@
 
 /* A result counts as new for so long. After that, the next question begins another lookup. */
 #define NEW_MS 1000
-/* More names than a cluster has members, or a client servers. Beyond it, the one that was asked for longest ago is forgotten. */
+/* More names than a cluster has members, or a client servers. Beyond it, the one that was asked for longest ago is
+ * forgotten. */
 #define NAMES_MAX 512
 
 /* Shared with its thread. Whoever is done with it last frees it. */
 struct lookup {
-        atomic_bool left;                    /* by one of the two */
+        atomic_bool left; /* by one of the two */
         char host[LIMIT_ADDRESS_BYTES];
         uint16_t port;
         struct resolved found;
-        int error;                           /* of getaddrinfo(3) */
+        int error; /* of getaddrinfo(3) */
 };
 
 struct resolver_name {
-        TAILQ_ENTRY(resolver_name) link;     /* the one that was asked for last comes first */
+        TAILQ_ENTRY(resolver_name) link; /* the one that was asked for last comes first */
         struct address address;
-        struct resolved known;               /* by the last lookup that found something */
-        struct lookup *lookup;               /* under way; NULL: none */
-        int error;                           /* of the last one */
-        uint64_t ended_ms;                   /* 0: none has ended */
+        struct resolved known; /* by the last lookup that found something */
+        struct lookup *lookup; /* under way; NULL: none */
+        int error;             /* of the last one */
+        uint64_t ended_ms;     /* 0: none has ended */
 };
 
 socklen_t resolved_size(const struct sockaddr_storage *item)
@@ -155,7 +156,8 @@ static struct resolver_name *find_name(struct resolver *resolver, const struct a
         return name;
 }
 
-int resolver_find(struct resolver *resolver, const struct address *address, struct resolved *ret_found, const char **ret_problem)
+int resolver_find(struct resolver *resolver, const struct address *address, struct resolved *ret_found,
+                  const char **ret_problem)
 {
         uint64_t now = clock_monotonic_ms();
         struct resolver_name *name;
@@ -195,5 +197,6 @@ void resolver_prepare(struct resolver *resolver, const struct address *address)
 void resolver_done(struct resolver *resolver)
 {
         while (resolver->count > 0)
-                forget(resolver, TAILQ_FIRST(&resolver->names));        /* NOLINT(clang-analyzer-unix.Malloc): it loses track of queue(3) */
+                /* NOLINT(clang-analyzer-unix.Malloc): it loses track of queue(3) */
+                forget(resolver, TAILQ_FIRST(&resolver->names));
 }

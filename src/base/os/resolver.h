@@ -1,7 +1,7 @@
 /* resolver.h - the addresses of host names, without waiting for a name server.
  *
- * Each lookup has a thread, because getaddrinfo(3) waits 10 s and more for a name server that does not answer. Until a new lookup
- * succeeds, the addresses of the last one count. */
+ * Each lookup has a thread, because getaddrinfo(3) waits 10 s and more for a name server that does not answer. Until a
+ * new lookup succeeds, the addresses of the last one count. */
 #pragma once
 
 #include <stddef.h>
@@ -16,7 +16,7 @@
 
 struct resolved {
         size_t count;
-        struct sockaddr_storage items[RESOLVED_MAX];         /* with the port */
+        struct sockaddr_storage items[RESOLVED_MAX]; /* with the port */
 };
 
 /* Starts as zeros. One thread uses it. */
@@ -25,9 +25,10 @@ struct resolver {
         size_t count;
 };
 
-/* 0: addresses, from 1 on. -EAGAIN: none are known yet, ask again soon. -EHOSTUNREACH: there are none, and *ret_problem says why.
- * address: of kind TCP. */
-int resolver_find(struct resolver *resolver, const struct address *address, struct resolved *ret_found, const char **ret_problem);
+/* 0: addresses, from 1 on. -EAGAIN: none are known yet, ask again soon. -EHOSTUNREACH: there are none, and *ret_problem
+ * says why. address: of kind TCP. */
+int resolver_find(struct resolver *resolver, const struct address *address, struct resolved *ret_found,
+                  const char **ret_problem);
 /* Looks a name up that has no known address, so that it is known when a name server no longer answers. */
 void resolver_prepare(struct resolver *resolver, const struct address *address);
 socklen_t resolved_size(const struct sockaddr_storage *item);

@@ -13,10 +13,11 @@
 #include "base/cleanup.h"
 
 /* The first one says that the others are complete. */
-static const char *const names[] = { "joined", "dlock.db", "dlock.db-wal", "dlock.db-shm", "dlock.db-journal",
-                                     "members", "hosts", "origin", "node.id", "node.key" };
+static const char *const names[] = { "joined",  "dlock.db", "dlock.db-wal", "dlock.db-shm", "dlock.db-journal",
+                                     "members", "hosts",    "origin",       "node.id",      "node.key" };
 
-void retire_state_name(const char *directory, const char *separator, const char *why, char kept[RETIRE_STATE_PATH_BYTES])
+void retire_state_name(const char *directory, const char *separator, const char *why,
+                       char kept[RETIRE_STATE_PATH_BYTES])
 {
         size_t size = strlen(directory);
         time_t now = time(NULL);
@@ -27,7 +28,8 @@ void retire_state_name(const char *directory, const char *separator, const char 
                 size--;
         for (; gmtime_r(&now, &parts); now++) {
                 (void)strftime(when, sizeof(when), "%Y%m%dT%H%M%SZ", &parts);
-                (void)snprintf(kept, RETIRE_STATE_PATH_BYTES, "%.*s%s%s-%s", (int)size, directory, separator, why, when);
+                (void)snprintf(kept, RETIRE_STATE_PATH_BYTES, "%.*s%s%s-%s", (int)size, directory, separator, why,
+                               when);
                 if (access(kept, F_OK) < 0)
                         return;
         }
@@ -87,7 +89,8 @@ static bool are_same(const char *first, const char *second)
                one.st_ino == other.st_ino;
 }
 
-int retire_state_directory(const char *directory, const char *spared, const char *why, char ret_kept[RETIRE_STATE_PATH_BYTES])
+int retire_state_directory(const char *directory, const char *spared, const char *why,
+                           char ret_kept[RETIRE_STATE_PATH_BYTES])
 {
         if (spared && are_same(directory, spared))
                 return -ENOENT;

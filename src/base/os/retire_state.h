@@ -7,9 +7,11 @@
 #define RETIRE_STATE_PATH_BYTES 640
 
 /* A path that is free. separator: "." for one beside the directory, "/" for one in it. */
-void retire_state_name(const char *directory, const char *separator, const char *why, char kept[RETIRE_STATE_PATH_BYTES]);
+void retire_state_name(const char *directory, const char *separator, const char *why,
+                       char kept[RETIRE_STATE_PATH_BYTES]);
 /* Moves the files of the node into the new subdirectory WHY-TIME. */
 int retire_state_files(const char *directory, const char *why, char ret_kept[RETIRE_STATE_PATH_BYTES]);
 /* Renames the directory to DIRECTORY.WHY-TIME. Moves only the files if it has others too, or cannot be renamed.
  * spared: the directory of the node that goes on, which may be the same one by another name; or NULL. */
-int retire_state_directory(const char *directory, const char *spared, const char *why, char ret_kept[RETIRE_STATE_PATH_BYTES]);
+int retire_state_directory(const char *directory, const char *spared, const char *why,
+                           char ret_kept[RETIRE_STATE_PATH_BYTES]);

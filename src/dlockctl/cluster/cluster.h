@@ -6,7 +6,8 @@
  *   for operators    transfer.c, remove.c, backup.c
  *   this client      whoami.c, forget_cluster.c
  *
- * units.c knows the units of this host's nodes. program.c runs systemctl and dlockd, and fields.c reads their output. */
+ * units.c knows the units of this host's nodes. program.c runs systemctl and dlockd, and fields.c reads their
+ * output. */
 #pragma once
 
 #include "dlockctl/tool.h"

@@ -72,7 +72,8 @@ static bool is_reachable_at(const char *wanted, char *choices, size_t size)
                 /* A link-local address has the name of its interface behind a percent sign. */
                 if ((family != AF_INET && family != AF_INET6) ||
                     getnameinfo(each->ifa_addr, sizeof(struct sockaddr_in6), own.host, sizeof(own.host), NULL, 0,
-                                NI_NUMERICHOST) != 0 || strchr(own.host, '%') || address_is_local(&own))
+                                NI_NUMERICHOST) != 0 ||
+                    strchr(own.host, '%') || address_is_local(&own))
                         continue;
                 found |= strcmp(own.host, wanted) == 0;
                 if (strlen(choices) + strlen(own.host) + 4 < size)
@@ -90,8 +91,8 @@ static int read_address(const char *text, struct address *ret_address)
         if (is_reachable_at(is_numeric ? ret_address->host : "", choices, sizeof(choices)))
                 return EXIT_YES;
         return tool_fail(EXIT_USAGE,
-                         "invalid address %s: expected an IP address of this host that others can reach%s%s",
-                         text, *choices ? ", such as " : ", but this host has none", choices);
+                         "invalid address %s: expected an IP address of this host that others can reach%s%s", text,
+                         *choices ? ", such as " : ", but this host has none", choices);
 }
 
 static int check_port(const struct address *address)
@@ -107,7 +108,9 @@ static int check_port(const struct address *address)
                 return tool_fail(EXIT_USAGE, "cannot listen on %s", address->host);
         fd = socket(found->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
         error = fd < 0 || setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &(int){ 1 }, sizeof(int)) < 0 ||
-                bind(fd, found->ai_addr, found->ai_addrlen) < 0 ? errno : 0;
+                                bind(fd, found->ai_addr, found->ai_addrlen) < 0
+                        ? errno
+                        : 0;
         freeaddrinfo(found);
         if (error == 0)
                 return EXIT_YES;
@@ -129,7 +132,7 @@ static bool listens_at(const struct node *node, const struct address *wanted)
 static int run_dlockd(const char *option, unsigned number, char *output, size_t size)
 {
         char directory[JOIN_PATH_BYTES], digits[16];
-        char *argv[] = { (char *)join_dlockd(), directory, (char *)option, number ? "follower" : "leader",
+        char *argv[] = { (char *)join_dlockd(),  directory, (char *)option, number ? "follower" : "leader",
                          number ? digits : NULL, NULL };
         int r;
 
@@ -139,7 +142,7 @@ static int run_dlockd(const char *option, unsigned number, char *output, size_t 
         if (r < 0)
                 return tool_fail(EXIT_USAGE, "cannot run %s: %s; is the package dlock-server installed?", argv[0],
                                  strerror(-r));
-        return r == 0 ? EXIT_YES : EXIT_USAGE;       /* it has said why */
+        return r == 0 ? EXIT_YES : EXIT_USAGE; /* it has said why */
 }
 
 static bool has_database(const char *directory)
@@ -171,8 +174,8 @@ static int refuse_node(unsigned number, const struct node *node)
         struct address address;
         bool is_trial = address_parse(node->peers, JOIN_PORT, &address) && address_is_local(&address);
 
-        return tool_fail(EXIT_USAGE, "this host has a node already, %s on %s: %s",
-                         units_of(number).service, node->peers,
+        return tool_fail(EXIT_USAGE, "this host has a node already, %s on %s: %s", units_of(number).service,
+                         node->peers,
                          is_trial ? "end this trial first, as man dlock-cluster shows"
                                   : "run \"dlockctl invite\" to add hosts to its cluster");
 }
@@ -200,15 +203,18 @@ static int refuse_former_cluster(const struct node *leader)
         struct address member;
 
         if (strcmp(leader->join, "none") != 0)
-                return tool_fail(EXIT_USAGE, "leader.ini lets this host join %s: run \"dlockctl invite\" there, or set "
-                                             "join = none for a new cluster", leader->join);
+                return tool_fail(EXIT_USAGE,
+                                 "leader.ini lets this host join %s: run \"dlockctl invite\" there, or set "
+                                 "join = none for a new cluster",
+                                 leader->join);
         (void)snprintf(path, sizeof(path), "%s/cluster/members", join_config_directory());
         file = fopen(path, "re");
         while (file && fgets(line, sizeof(line), file)) {
                 line[strcspn(line, "\n")] = 0;
                 if (address_parse(line, 0, &member) && address_is_plain(&member) && !address_is_local(&member))
-                        return tool_fail(EXIT_USAGE, "this host was in a cluster with %s: run \"dlockctl invite "
-                                                     "leader\" there, or delete %s for a new cluster",
+                        return tool_fail(EXIT_USAGE,
+                                         "this host was in a cluster with %s: run \"dlockctl invite "
+                                         "leader\" there, or delete %s for a new cluster",
                                          member.host, path);
         }
         return EXIT_YES;
@@ -225,8 +231,10 @@ static int refuse_used_cluster(const struct tool *tool)
         if (code != EXIT_YES)
                 return code;
         if (dlock_ask(dlock, &request, &answer) == 0 && answer.outcome == DLOCK_YES)
-                code = tool_fail(EXIT_USAGE, "this host uses the cluster at %s already: run \"dlockctl invite\" on one "
-                                             "of its nodes to add this host", answer.server);
+                code = tool_fail(EXIT_USAGE,
+                                 "this host uses the cluster at %s already: run \"dlockctl invite\" on one "
+                                 "of its nodes to add this host",
+                                 answer.server);
         (void)dlock_free(dlock);
         return code;
 }
@@ -273,8 +281,9 @@ static int wait_for_leader(const struct tool *tool, const char *socket)
         (void)dlock_forget_cluster(dlock);
         while (dlock_ask(dlock, &request, &answer) < 0 || answer.outcome != DLOCK_YES || !*answer.status->leader) {
                 if (clock_boottime_ms() >= end_ms) {
-                        code = tool_fail(EXIT_UNKNOWN, "dlock-leader is started, but has no working cluster: "
-                                                       "\"journalctl -u dlock-leader\" says why");
+                        code = tool_fail(EXIT_UNKNOWN,
+                                         "dlock-leader is started, but has no working cluster: "
+                                         "\"journalctl -u dlock-leader\" says why");
                         break;
                 }
                 (void)poll(NULL, 0, LOOK_MS);
@@ -287,7 +296,7 @@ int command_create(struct tool *tool, char **operands)
 {
         char text[ADDRESS_BYTES];
         struct address address;
-        static struct node leader;           /* tool keeps its socket */
+        static struct node leader; /* tool keeps its socket */
         int code = read_address(operands[0], &address);
 
         if (code != EXIT_YES)

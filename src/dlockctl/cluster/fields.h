@@ -1,4 +1,5 @@
-/* fields.h - texts with a value on each line: "name=follower-1", as nodes and dlockd print them, or "peers = 10.0.0.1" in an ini file. */
+/* fields.h - texts with a value on each line: "name=follower-1", as nodes and dlockd print them, or "peers = 10.0.0.1"
+ * in an ini file. */
 #pragma once
 
 #include <stdbool.h>

@@ -69,13 +69,15 @@ static const char *in_words(int64_t ms, char buffer[48])
         return buffer;
 }
 
-/* As short as it can be typed: without the usual port, and then without the brackets of IPv6, which some shells expand. */
+/* As short as it can be typed: without the usual port, and then without the brackets of IPv6, which some shells
+ * expand. */
 static const char *shorten(const char *text, struct address *address)
 {
         return address_parse(text, PORT, address) && address->port == PORT ? address->host : text;
 }
 
-static void print_invite(const struct tool *tool, uint32_t uses, int64_t for_ms, const char *address, const char *code, const char *id)
+static void print_invite(const struct tool *tool, uint32_t uses, int64_t for_ms, const char *address, const char *code,
+                         const char *id)
 {
         char words[48];
 
@@ -91,11 +93,13 @@ static void print_invite(const struct tool *tool, uint32_t uses, int64_t for_ms,
         } else if (tool->quiet) {
                 (void)printf("%s\n", code);
         } else {
-                (void)printf("Run this command as root on %s new host, within %s:\n  dlockctl join %s %s\n", uses > 1 ? "each" : "the", in_words(for_ms, words), address, code);
+                (void)printf("Run this command as root on %s new host, within %s:\n  dlockctl join %s %s\n",
+                             uses > 1 ? "each" : "the", in_words(for_ms, words), address, code);
         }
 }
 
-/* One that was removed before can come back, but a mistyped name leaves the lost node in the cluster, where it counts for the majority. */
+/* One that was removed before can come back, but a mistyped name leaves the lost node in the cluster, where it counts
+ * for the majority. */
 static void warn_of_new_name(const struct dlock_answer *members, const char *name)
 {
         for (size_t i = 0; i < members->count; i++)
@@ -108,7 +112,8 @@ static void look_at_members(const struct tool *tool, const char *name)
 {
         struct dlock_answer answer;
 
-        if (waiting_ask(tool, &(struct dlock_request){ .operation = DLOCK_OP_MEMBERS }, &answer) < 0 || answer.outcome != DLOCK_YES)
+        if (waiting_ask(tool, &(struct dlock_request){ .operation = DLOCK_OP_MEMBERS }, &answer) < 0 ||
+            answer.outcome != DLOCK_YES)
                 return;
         if (name)
                 warn_of_new_name(&answer, name);
@@ -160,7 +165,9 @@ static void add_code(struct table *table, const struct open_code *code)
         host = strchr(user, '@');
         if (host)
                 *host++ = 0;
-        table_add(table, (const char *const[]){ code->id, code->role, code->node, uses, tool_duration(code->left_ms, left), user_text_format(user, host ? host : "", who) });
+        table_add(table,
+                  (const char *const[]){ code->id, code->role, code->node, uses, tool_duration(code->left_ms, left),
+                                         user_text_format(user, host ? host : "", who) });
 }
 
 static int list_codes(struct tool *tool)
@@ -192,7 +199,8 @@ static int cancel_code(struct tool *tool)
         struct dlock_answer answer;
         int r;
 
-        r = tool_request(tool, &(struct dlock_request){ .operation = DLOCK_OP_CANCEL_INVITE, .node = tool->cancelled }, &answer);
+        r = tool_request(tool, &(struct dlock_request){ .operation = DLOCK_OP_CANCEL_INVITE, .node = tool->cancelled },
+                         &answer);
         if (r)
                 return r;
         if (tool->json) {
@@ -200,7 +208,8 @@ static int cancel_code(struct tool *tool)
                 json_object_object_add(object, "cancelled", json_object_new_string(tool->cancelled));
                 tool_put_json(object);
         } else if (!tool->quiet) {
-                (void)printf("%s\n", strcmp(tool->cancelled, "all") == 0 ? "all codes are cancelled" : "the code is cancelled");
+                (void)printf("%s\n",
+                             strcmp(tool->cancelled, "all") == 0 ? "all codes are cancelled" : "the code is cancelled");
         }
         return EXIT_YES;
 }
@@ -217,7 +226,9 @@ static int ask_for_code(const struct tool *tool, const struct dlock_request *req
 {
         int r = waiting_ask(tool, request, ret_answer);
 
-        for (int i = 0; i < KEY_TRIES && r == 0 && ret_answer->outcome != DLOCK_YES && strstr(ret_answer->reason, "in a moment"); i++) {
+        for (int i = 0;
+             i < KEY_TRIES && r == 0 && ret_answer->outcome != DLOCK_YES && strstr(ret_answer->reason, "in a moment");
+             i++) {
                 (void)poll(NULL, 0, KEY_PAUSE_MS);
                 r = waiting_ask(tool, request, ret_answer);
         }
@@ -241,7 +252,8 @@ int command_invite(struct tool *tool, char **operands)
         int r;
 
         if ((tool->lists || tool->cancelled) && (has_wishes(tool, operands) || (tool->lists && tool->cancelled)))
-                return tool_fail(EXIT_USAGE, "contradictory options: expected %s alone", tool->lists ? "--list" : "--cancel");
+                return tool_fail(EXIT_USAGE, "contradictory options: expected %s alone",
+                                 tool->lists ? "--list" : "--cancel");
         if (tool->stem && operands[0])
                 return tool_fail(EXIT_USAGE, "contradictory options: expected --name or NODE");
         r = tool_open(tool);
@@ -258,7 +270,8 @@ int command_invite(struct tool *tool, char **operands)
         r = tool_outcome(&answer);
         if (r)
                 return r;
-        if (!answer.data || !fields_get(answer.data, "code", code, sizeof(code)) || !fields_get(answer.data, "address", address, sizeof(address)))
+        if (!answer.data || !fields_get(answer.data, "code", code, sizeof(code)) ||
+            !fields_get(answer.data, "address", address, sizeof(address)))
                 return tool_fail(EXIT_UNKNOWN, "the node at %s gave no code", answer.server);
         (void)fields_get(answer.data, "id", id, sizeof(id));
         look_at_members(tool, operands[0]);

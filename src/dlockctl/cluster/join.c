@@ -42,7 +42,8 @@ bool join_parse_address(const char *text, struct address *ret_address)
         char bracketed[LIMIT_ADDRESS_BYTES + 16];
         const char *colon = strchr(text, ':');
 
-        (void)snprintf(bracketed, sizeof(bracketed), *text != '[' && colon && strchr(colon + 1, ':') ? "[%s]" : "%s", text);
+        (void)snprintf(bracketed, sizeof(bracketed), *text != '[' && colon && strchr(colon + 1, ':') ? "[%s]" : "%s",
+                       text);
         return address_parse(bracketed, JOIN_PORT, ret_address) && ret_address->kind == ADDRESS_TCP &&
                address_is_plain(ret_address) && !address_is_any(ret_address);
 }
@@ -52,7 +53,9 @@ static int read_address(const char *text, char buffer[LIMIT_ADDRESS_BYTES + 16])
         struct address address;
 
         if (!join_parse_address(text, &address))
-                return tool_fail(EXIT_USAGE, "invalid address %s: expected a host name or address of a member, such as 10.0.0.1", text);
+                return tool_fail(EXIT_USAGE,
+                                 "invalid address %s: expected a host name or address of a member, such as 10.0.0.1",
+                                 text);
         (void)address_format(&address, buffer);
         return EXIT_YES;
 }
@@ -94,8 +97,10 @@ static int refuse_other_cluster(const struct join *join)
 
         if (!*join->cluster_here || !*join->cluster || strcmp(join->cluster_here, join->cluster) == 0)
                 return EXIT_YES;
-        return tool_fail(EXIT_USAGE, "this host runs a node of another cluster, which its clients use: run \"%s\", and this command again",
-                         command_to_end_all(join, command));
+        return tool_fail(
+                EXIT_USAGE,
+                "this host runs a node of another cluster, which its clients use: run \"%s\", and this command again",
+                command_to_end_all(join, command));
 }
 
 /* Its directories are moved away when the host has joined. */
@@ -105,8 +110,11 @@ static int end_trial(struct join *join)
         int code = EXIT_YES;
 
         if (!confirm(join->tool, "This host runs a cluster of its own. End it, with all its locks?"))
-                return tool_fail(EXIT_USAGE, "this host runs a cluster of its own, which its clients use: end it first with \"%s\", "
-                                             "and run this command again", command_to_end_all(join, command));
+                return tool_fail(
+                        EXIT_USAGE,
+                        "this host runs a cluster of its own, which its clients use: end it first with \"%s\", "
+                        "and run this command again",
+                        command_to_end_all(join, command));
         for (unsigned number = 0; number < UNITS_NODES && code == EXIT_YES; number++)
                 if (units_may_run(number))
                         code = units_end(number, NULL, NULL);
@@ -128,18 +136,23 @@ int join_run_dlockd(const struct join *join, char *const words[], char *text, si
         (void)snprintf(state, sizeof(state), "--state-dir=%s", join_state_directory());
         r = program_run(argv, invite_code_format(join->code, code), text, size);
         if (r == -ENOENT)
-                return tool_fail(EXIT_USAGE, "%s is missing: install the package dlock-server, and run this command again", argv[0]);
+                return tool_fail(EXIT_USAGE,
+                                 "%s is missing: install the package dlock-server, and run this command again",
+                                 argv[0]);
         if (r < 0)
                 return tool_fail(EXIT_USAGE, "cannot run %s: %s", argv[0], strerror(-r));
-        return r == 0 ? EXIT_YES : EXIT_USAGE;       /* it has said why */
+        return r == 0 ? EXIT_YES : EXIT_USAGE; /* it has said why */
 }
 
 int join_take_node(struct join *join, const char *text)
 {
         if (!fields_get(text, "name", join->name, sizeof(join->name)) || !join->number[0] ||
-            !fields_get(text, "role", join->role, sizeof(join->role)) || !fields_get(text, "address", join->address, sizeof(join->address)) ||
-            !fields_get(text, "member", join->member, sizeof(join->member)) || !fields_get(text, "join", join->join, sizeof(join->join)))
-                return tool_fail(EXIT_USAGE, "%s does not say which node this is: it has another version than dlockctl", join_dlockd());
+            !fields_get(text, "role", join->role, sizeof(join->role)) ||
+            !fields_get(text, "address", join->address, sizeof(join->address)) ||
+            !fields_get(text, "member", join->member, sizeof(join->member)) ||
+            !fields_get(text, "join", join->join, sizeof(join->join)))
+                return tool_fail(EXIT_USAGE, "%s does not say which node this is: it has another version than dlockctl",
+                                 join_dlockd());
         (void)fields_get(text, "cluster", join->cluster, sizeof(join->cluster));
         return EXIT_YES;
 }
@@ -163,13 +176,14 @@ static int enter(struct join *join)
 
 static void print_plan(const char *address)
 {
-        (void)printf("# The cluster chooses the number N. ADDRESS is the one of this host that reaches the member.\n"
-                     "%s --join=%s    # reads the code, and makes %s/follower-N\n"
-                     "# It also writes %s/follower-N.ini:\n"
-                     "#   [listen]\n#   peers = ADDRESS:%d\n#   [cluster]\n#   join = %s\n"
-                     "%s daemon-reload\n%s enable --now dlock-follower@N\n",
-                     join_dlockd(), address, join_state_directory(), join_config_directory(), JOIN_PORT, address,
-                     join_systemctl(), join_systemctl());
+        (void)printf(
+                "# The cluster chooses the number N. ADDRESS is the one of this host that reaches the member.\n"
+                "%s --join=%s    # reads the code, and makes %s/follower-N\n"
+                "# It also writes %s/follower-N.ini:\n"
+                "#   [listen]\n#   peers = ADDRESS:%d\n#   [cluster]\n#   join = %s\n"
+                "%s daemon-reload\n%s enable --now dlock-follower@N\n",
+                join_dlockd(), address, join_state_directory(), join_config_directory(), JOIN_PORT, address,
+                join_systemctl(), join_systemctl());
 }
 
 static void put_join(const struct join *join)
@@ -199,14 +213,14 @@ static void print_join(const struct join *join)
                 return;
         (void)printf("%s has joined the cluster of %s (%s); it listens on %s and %s\n", join->name, join->member,
                      address_parse(join->join, JOIN_PORT, &member) ? member.host : join->join, join->address,
-                     join->votes                          ? "votes"
+                     join->votes                        ? "votes"
                      : strcmp(join->role, "guest") == 0 ? "is a guest, which never votes"
-                                                          : "does not vote, because the cluster has enough voters");
+                                                        : "does not vote, because the cluster has enough voters");
 }
 
 static void print_member(struct join *join)
 {
-        join->unit[0] = 0;                   /* so that a script sees that nothing has changed */
+        join->unit[0] = 0; /* so that a script sees that nothing has changed */
         if (join->tool->json)
                 put_join(join);
         else if (!join->tool->quiet)
@@ -222,7 +236,8 @@ static void print_result(struct join *join)
         else if (join->tool->json)
                 put_join(join);
         else if (!join->tool->quiet)
-                (void)printf("%s of this host is a member, and was stopped; it runs again, and listens on %s\n", join->name, join->address);
+                (void)printf("%s of this host is a member, and was stopped; it runs again, and listens on %s\n",
+                             join->name, join->address);
 }
 
 /* The others end before it starts. So a host whose node runs has nothing left to do, also after an interruption. */

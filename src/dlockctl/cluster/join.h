@@ -14,55 +14,56 @@
 /* A node that this host had before. */
 struct join_node {
         enum {
-                JOIN_STAYS,                  /* it is a member, or runs for another cluster, or is not there */
-                JOIN_END,                    /* when the host has its node */
-                JOIN_STOP_FIRST,             /* the same, but it may listen where the new node will */
-                JOIN_END_FIRST,              /* it can never take part again */
+                JOIN_STAYS,      /* it is a member, or runs for another cluster, or is not there */
+                JOIN_END,        /* when the host has its node */
+                JOIN_STOP_FIRST, /* the same, but it may listen where the new node will */
+                JOIN_END_FIRST,  /* it can never take part again */
         } fate;
-        char directory[JOIN_PATH_BYTES];     /* "": there is nothing in it */
+        char directory[JOIN_PATH_BYTES]; /* "": there is nothing in it */
 };
 
 struct join {
         const struct tool *tool;
-        const char *asked;                   /* the address of a member, as it was typed */
+        const char *asked; /* the address of a member, as it was typed */
         const struct invite_code *code;
         struct join_node nodes[UNITS_NODES];
         /* As dlockd --join printed them. */
         char name[LIMIT_NODE_NAME_BYTES + 1];
-        char number[8];                      /* of the follower; "0": the leader */
-        char role[16];                       /* "voter", "witness" or "guest" */
+        char number[8]; /* of the follower; "0": the leader */
+        char role[16];  /* "voter", "witness" or "guest" */
         char address[LIMIT_ADDRESS_BYTES + 1];
-        char member[LIMIT_NODE_NAME_BYTES + 1];      /* the node that let it in, */
-        char join[LIMIT_ADDRESS_BYTES + 1];          /* and its address */
+        char member[LIMIT_NODE_NAME_BYTES + 1]; /* the node that let it in, */
+        char join[LIMIT_ADDRESS_BYTES + 1];     /* and its address */
         char cluster[40];
-        char cluster_here[40];               /* of the nodes that run on this host already; "": there are none */
-        bool was_here;                       /* this host has the node already, and needs no code */
-        bool was_stopped, has_moved;         /* of such a node. has_moved: it needs another address */
-        bool has_begun;                      /* this host has used the code, in an earlier attempt */
+        char cluster_here[40];       /* of the nodes that run on this host already; "": there are none */
+        bool was_here;               /* this host has the node already, and needs no code */
+        bool was_stopped, has_moved; /* of such a node. has_moved: it needs another address */
+        bool has_begun;              /* this host has used the code, in an earlier attempt */
 
         char unit[32];
-        char directory[JOIN_PATH_BYTES];     /* its state directory */
-        char file[JOIN_PATH_BYTES];          /* its ini file */
-        char socket[JOIN_PATH_BYTES];        /* for clients; "": it has none */
-        bool votes;                          /* when it is waited for no more */
+        char directory[JOIN_PATH_BYTES]; /* its state directory */
+        char file[JOIN_PATH_BYTES];      /* its ini file */
+        char socket[JOIN_PATH_BYTES];    /* for clients; "": it has none */
+        bool votes;                      /* when it is waited for no more */
 };
 
 /* Programs and directories, which tests set to others. Without root, a test must set DLOCK_CONFIG_DIR. */
-const char *join_dlockd(void);               /* $DLOCK_DLOCKD, or the one that is installed with this program */
-const char *join_systemctl(void);            /* $DLOCK_SYSTEMCTL, or systemctl */
-const char *join_config_directory(void);     /* $DLOCK_CONFIG_DIR, or /etc/dlock */
-const char *join_state_directory(void);      /* $DLOCK_STATE_DIR, or /var/lib/dlock */
+const char *join_dlockd(void);           /* $DLOCK_DLOCKD, or the one that is installed with this program */
+const char *join_systemctl(void);        /* $DLOCK_SYSTEMCTL, or systemctl */
+const char *join_config_directory(void); /* $DLOCK_CONFIG_DIR, or /etc/dlock */
+const char *join_state_directory(void);  /* $DLOCK_STATE_DIR, or /var/lib/dlock */
 
 /* The host of a node as people type it, with JOIN_PORT unless it has a port. */
 bool join_parse_address(const char *text, struct address *ret_address);
 
 enum join_here {
-        JOIN_HERE_UNKNOWN,                   /* no node, or none that can tell */
-        JOIN_HERE_MEMBER,                    /* a node of the cluster that the code is for */
-        JOIN_HERE_TRIAL,                     /* a cluster that has nodes on this host only */
+        JOIN_HERE_UNKNOWN, /* no node, or none that can tell */
+        JOIN_HERE_MEMBER,  /* a node of the cluster that the code is for */
+        JOIN_HERE_TRIAL,   /* a cluster that has nodes on this host only */
 };
 
-/* Finds the nodes that run on this host. Sets their cluster, or "". If one is a member, also sets its name and the node that made the code. */
+/* Finds the nodes that run on this host. Sets their cluster, or "". If one is a member, also sets its name and the node
+ * that made the code. */
 enum join_here join_look_here(struct join *join, const struct invite_code *code);
 
 unsigned join_number(const struct join *join);

@@ -6,8 +6,8 @@
 #include "join.h"
 
 #define ANSWER_MS 1000
-/* A leader without data answers nobody for 3 s, while it listens for an existing cluster. Then it makes its own, and the
- * other nodes of a trial join it. On a busy host that takes longer. */
+/* A leader without data answers nobody for 3 s, while it listens for an existing cluster. Then it makes its own, and
+ * the other nodes of a trial join it. On a busy host that takes longer. */
 #define SETTLE_MS 20000
 #define LISTEN_MS 4000
 #define LOOK_MS 200
@@ -49,8 +49,8 @@ static bool ask_any_cluster(const struct tool *tool, struct dlock_answer *ret_an
 {
         char known[37];
 
-        return ask_status(tool, ret_answer) ||
-               (dlock_get_cluster(tool->dlock, known, sizeof(known)) == 0 && dlock_forget_cluster(tool->dlock) == 0 && ask_status(tool, ret_answer));
+        return ask_status(tool, ret_answer) || (dlock_get_cluster(tool->dlock, known, sizeof(known)) == 0 &&
+                                                dlock_forget_cluster(tool->dlock) == 0 && ask_status(tool, ret_answer));
 }
 
 /* As the fingerprint of that key begins. */
@@ -63,10 +63,12 @@ static bool made_code(const struct member_link *link, const struct invite_code *
         return strncmp(link->key, hex, strlen(hex)) == 0;
 }
 
-/* Nodes on other hosts cannot be reached there, so the code is not from one of them. The only node of a cluster has not said its address yet. */
+/* Nodes on other hosts cannot be reached there, so the code is not from one of them. The only node of a cluster has not
+ * said its address yet. */
 static bool is_on_loopback(const struct member *member)
 {
-        return !*member->address || strncmp(member->address, "127.", 4) == 0 || strncmp(member->address, "[::1]", 5) == 0;
+        return !*member->address || strncmp(member->address, "127.", 4) == 0 ||
+               strncmp(member->address, "[::1]", 5) == 0;
 }
 
 /* A node that still copies the log is waited for, as after an interruption. */

@@ -73,8 +73,9 @@ static int refuse_credential(unsigned number)
         (void)program_run((char *[]){ (char *)join_systemctl(), "cat", units.service, NULL }, NULL, text, sizeof(text));
         if (!strstr(text, "=dlock.key"))
                 return EXIT_YES;
-        return tool_fail(EXIT_USAGE, "%s is stopped, and gets its key from systemd: run \"systemctl start %s\" if it "
-                                     "is in this cluster, or else remove its credential; then run this command again",
+        return tool_fail(EXIT_USAGE,
+                         "%s is stopped, and gets its key from systemd: run \"systemctl start %s\" if it "
+                         "is in this cluster, or else remove its credential; then run this command again",
                          units.service, units.service);
 }
 
@@ -140,7 +141,7 @@ int join_make_room(struct join *join)
                         code = units_stop(number);
                 } else if (node->fate == JOIN_END_FIRST) {
                         code = units_end(number, node->directory, NULL);
-                        *node = (struct join_node){ .fate = JOIN_END };      /* its settings are left */
+                        *node = (struct join_node){ .fate = JOIN_END }; /* its settings are left */
                 }
         }
         return code;

@@ -76,7 +76,9 @@ static int read_settings(struct join *join, char text[SETTINGS_BYTES])
         (void)snprintf(directory, sizeof(directory), "--config-dir=%s", join_config_directory());
         r = program_run(is_leader(join) ? leader : follower, NULL, text, SETTINGS_BYTES);
         if (r != 0)
-                return tool_fail(EXIT_USAGE, "%s has joined, but its settings are wrong: correct them, and run this command again", join->name);
+                return tool_fail(EXIT_USAGE,
+                                 "%s has joined, but its settings are wrong: correct them, and run this command again",
+                                 join->name);
         (void)fields_get(text, "directory", join->directory, sizeof(join->directory));
         (void)fields_get(text, "clients", join->socket, sizeof(join->socket));
         join->socket[join->socket[0] == '/' ? strcspn(join->socket, ",") : 0] = 0;

@@ -18,12 +18,14 @@
 
 struct look {
         bool votes, caught_up, removed;
-        char why[512];                       /* it does not vote yet */
+        char why[512]; /* it does not vote yet */
 };
 
 void join_read_status(const char *unit, char *text, size_t size)
 {
-        char *const argv[] = { (char *)join_systemctl(), "show", "--property=StatusText", "--value", (char *)unit, NULL };
+        char *const argv[] = {
+                (char *)join_systemctl(), "show", "--property=StatusText", "--value", (char *)unit, NULL
+        };
 
         if (program_run(argv, NULL, text, size) != 0)
                 text[0] = 0;
@@ -44,7 +46,9 @@ static void look_at_unit(const struct join *join, struct look *ret_look)
 
 bool join_has_caught_up(struct dlock *dlock)
 {
-        const struct dlock_request request = { .operation = DLOCK_OP_CHECK, .lock = "any", .consistent = 1, .timeout_ms = ANSWER_MS };
+        const struct dlock_request request = {
+                .operation = DLOCK_OP_CHECK, .lock = "any", .consistent = 1, .timeout_ms = ANSWER_MS
+        };
         struct dlock_answer answer;
 
         return dlock_ask(dlock, &request, &answer) == 0 && (answer.outcome == DLOCK_YES || answer.outcome == DLOCK_NO);
@@ -55,7 +59,8 @@ static void look_at_node(struct dlock *dlock, struct look *ret_look)
         struct dlock_answer answer;
         const char *role;
 
-        if (dlock_ask(dlock, &(struct dlock_request){ .operation = DLOCK_OP_STATUS, .timeout_ms = ANSWER_MS }, &answer) < 0)
+        if (dlock_ask(dlock, &(struct dlock_request){ .operation = DLOCK_OP_STATUS, .timeout_ms = ANSWER_MS },
+                      &answer) < 0)
                 return;
         if (answer.outcome != DLOCK_YES) {
                 (void)snprintf(ret_look->why, sizeof(ret_look->why), "%s", answer.reason);
@@ -66,7 +71,8 @@ static void look_at_node(struct dlock *dlock, struct look *ret_look)
         /* A node that the others refuse calls itself a follower, too. */
         ret_look->votes = (strcmp(role, "follower") == 0 && *answer.status->leader) || strcmp(role, "leader") == 0;
         (void)snprintf(ret_look->why, sizeof(ret_look->why), "%s",
-                       strcmp(role, "learner") != 0 ? "it has no connection to the leader yet" : "it copies the locks of the cluster");
+                       strcmp(role, "learner") != 0 ? "it has no connection to the leader yet"
+                                                    : "it copies the locks of the cluster");
         ret_look->caught_up = strcmp(role, "learner") == 0 && join_has_caught_up(dlock);
 }
 
@@ -80,7 +86,9 @@ static void tell(const struct join *join, const char *why, char told[512])
 
 static int wait_with(struct join *join, struct dlock *dlock)
 {
-        uint64_t begin_ms = clock_boottime_ms(), end_ms = begin_ms + (join->tool->timeout_ms ? join->tool->timeout_ms : PATIENCE_MS), caught_up_ms = 0, now_ms;
+        uint64_t begin_ms = clock_boottime_ms(),
+                 end_ms = begin_ms + (join->tool->timeout_ms ? join->tool->timeout_ms : PATIENCE_MS), caught_up_ms = 0,
+                 now_ms;
         bool is_guest = strcmp(join->role, "guest") == 0;
         char told[512] = "", command[UNITS_COMMAND_BYTES] = "";
         struct look look;
@@ -98,11 +106,15 @@ static int wait_with(struct join *join, struct dlock *dlock)
                 if (look.votes || (look.caught_up && (is_guest || now_ms - caught_up_ms >= VOTE_MS)))
                         return EXIT_YES;
                 if (look.removed)
-                        return tool_fail(EXIT_USAGE, "%s was removed from the cluster: run \"%s\" here, \"dlockctl invite\" on a member, and join with the new code",
-                                         join->name, units_add_to_command(join_number(join), command));
+                        return tool_fail(
+                                EXIT_USAGE,
+                                "%s was removed from the cluster: run \"%s\" here, \"dlockctl invite\" on a member, and join with the new code",
+                                join->name, units_add_to_command(join_number(join), command));
                 if (now_ms >= end_ms)
-                        return tool_fail(EXIT_UNKNOWN, "%s has joined, but does not take part yet%s%s; \"journalctl -u %s\" may say why", join->name, *look.why ? ": " : "",
-                                         look.why, join->unit);
+                        return tool_fail(
+                                EXIT_UNKNOWN,
+                                "%s has joined, but does not take part yet%s%s; \"journalctl -u %s\" may say why",
+                                join->name, *look.why ? ": " : "", look.why, join->unit);
                 if (now_ms - begin_ms >= ANSWER_MS)
                         tell(join, look.caught_up ? "it has all locks, and waits for its vote" : look.why, told);
                 (void)poll(NULL, 0, LOOK_MS);

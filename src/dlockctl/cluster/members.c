@@ -24,7 +24,10 @@ const char members_details[] =
 /* For people. */
 static const char *link_of(const struct member_link *link)
 {
-        return strcmp(link->kind, "plain") == 0 ? "PLAIN" : strcmp(link->kind, "this-host") == 0 ? "this host" : strcmp(link->kind, "encrypted") == 0 ? "encrypted" : "-";
+        return strcmp(link->kind, "plain") == 0       ? "PLAIN"
+               : strcmp(link->kind, "this-host") == 0 ? "this host"
+               : strcmp(link->kind, "encrypted") == 0 ? "encrypted"
+                                                      : "-";
 }
 
 static const char *note_of(const struct member *member)
@@ -50,7 +53,8 @@ static void print_members(const struct members *members)
 {
         char number[24];
 
-        (void)printf("%-24s  %4s  %-7s  %-13s  %7s  %-21s  %-9s  %-9s  %s\n", "NAME", "ID", "ROLE", "STATE", "BEHIND", "ADDRESS", "NOTE", "LINK", "VERSION");
+        (void)printf("%-24s  %4s  %-7s  %-13s  %7s  %-21s  %-9s  %-9s  %s\n", "NAME", "ID", "ROLE", "STATE", "BEHIND",
+                     "ADDRESS", "NOTE", "LINK", "VERSION");
         for (const struct member *member = members->all; member < members->all + members->count; member++) {
                 tool_print_column(member->name, 24);
                 (void)printf("  %4" PRIu64 "  %-7s  %-13s  %7s  ", member->id, member->role, member->state,
@@ -71,8 +75,9 @@ static void print_keys(const struct members *members)
 
 static void print_for_people(const struct members *members)
 {
-        const char *const titles[] = { "NAME", "HOST", "ROLE", "STATE", "BEHIND", "NOTE", "VERSION",
-                                       members->has_links ? "LINK" : NULL, NULL };
+        const char *const titles[] = { "NAME",   "HOST", "ROLE",    "STATE",
+                                       "BEHIND", "NOTE", "VERSION", members->has_links ? "LINK" : NULL,
+                                       NULL };
         struct table table = { .titles = titles };
         char number[24];
 
@@ -104,8 +109,8 @@ static bool is_upgraded(const struct tool *tool)
 {
         struct dlock_answer answer;
 
-        return dlock_ask(tool->dlock, &(struct dlock_request){ .operation = DLOCK_OP_STATUS }, &answer) == 0 && answer.outcome == DLOCK_YES &&
-               strcmp(answer.status->version, "1.0.0") != 0;
+        return dlock_ask(tool->dlock, &(struct dlock_request){ .operation = DLOCK_OP_STATUS }, &answer) == 0 &&
+               answer.outcome == DLOCK_YES && strcmp(answer.status->version, "1.0.0") != 0;
 }
 
 int command_members(struct tool *tool, char **operands)

@@ -30,10 +30,10 @@ const char remove_details[] =
 /* The cluster without the node. */
 struct outlook {
         bool is_member, votes;
-        int voters, connected, servers;      /* the other voters; those that are connected; those that serve clients */
-        int spare;                           /* how many of them may fail; -1: they have no majority */
-        bool is_refused;                     /* this user may not remove nodes */
-        bool has_successor;                  /* a learner can get the vote */
+        int voters, connected, servers; /* the other voters; those that are connected; those that serve clients */
+        int spare;                      /* how many of them may fail; -1: they have no majority */
+        bool is_refused;                /* this user may not remove nodes */
+        bool has_successor;             /* a learner can get the vote */
 };
 
 static void count_other(const struct member *member, struct outlook *outlook)
@@ -42,7 +42,8 @@ static void count_other(const struct member *member, struct outlook *outlook)
         outlook->connected += member->voter && member->linked;
         outlook->servers += member->voter && !member->witness;
         outlook->has_successor = outlook->has_successor || (!member->voter && member->linked && !member->link.guest);
-        outlook->is_refused = outlook->is_refused || (member->link.guest && strcmp(member->link.kind, "this-host") == 0);
+        outlook->is_refused =
+                outlook->is_refused || (member->link.guest && strcmp(member->link.kind, "this-host") == 0);
 }
 
 /* Only operators may list the invites. */
@@ -108,7 +109,8 @@ static int print_dry_run(const struct tool *tool, const char *name, const struct
         return EXIT_YES;
 }
 
-/* How many are left; nothing, when the node that is asked does not know of the removal: it may be the removed one itself. */
+/* How many are left; nothing, when the node that is asked does not know of the removal: it may be the removed one
+ * itself. */
 static void print_rest(const struct tool *tool, const char *removed)
 {
         struct dlock_answer answer;
@@ -156,7 +158,8 @@ static void print_left_locks(struct json_object *locks)
                 (void)printf("  ");
                 tool_print_line(json_object_get_string(json_object_array_get_idx(locks, i)));
         }
-        (void)printf("When nothing on those hosts needs them any more, free each with \"dlockctl break --reason TEXT NAME\".\n");
+        (void)printf(
+                "When nothing on those hosts needs them any more, free each with \"dlockctl break --reason TEXT NAME\".\n");
 }
 
 /* The units of a node with a name of its own are not known here. */
@@ -165,12 +168,14 @@ static void print_next_steps(const char *name)
         char command[UNITS_COMMAND_BYTES] = "";
         uint64_t number = 0;
 
-        if (strcmp(name, "leader") == 0 || (strncmp(name, "follower-", 9) == 0 && parse_u64(name + 9, &number) && number < UNITS_NODES))
+        if (strcmp(name, "leader") == 0 ||
+            (strncmp(name, "follower-", 9) == 0 && parse_u64(name + 9, &number) && number < UNITS_NODES))
                 (void)printf("On its host, run \"%s\"", units_add_to_command((unsigned)number, command));
         else
                 (void)printf("On its host, run \"systemctl disable --now\" for the node and its sockets");
-        (void)printf(", or the next boot starts it again.\n"
-                     "To let that host join again, run \"dlockctl invite\" on a member, and \"dlockctl join\" there.\n");
+        (void)printf(
+                ", or the next boot starts it again.\n"
+                "To let that host join again, run \"dlockctl invite\" on a member, and \"dlockctl join\" there.\n");
 }
 
 static int remove_node(struct tool *tool, char **operands, const struct outlook *outlook)
@@ -190,12 +195,13 @@ static int remove_node(struct tool *tool, char **operands, const struct outlook 
         if (!tool->json) {
                 (void)printf("%s is removed from the cluster", operands[0]);
                 print_rest(tool, operands[0]);
-                (void)printf("%s%s. It is cut off, and cannot come back with its key.\n", *kept->reason ? ". " : "", kept->reason);
+                (void)printf("%s%s. It is cut off, and cannot come back with its key.\n", *kept->reason ? ". " : "",
+                             kept->reason);
                 print_next_steps(operands[0]);
                 if (outlook->spare >= 0)
                         (void)printf("Now %s.\n", describe(outlook, text));
         }
-        if (kept->holders > 0) {             /* it was a guest */
+        if (kept->holders > 0) { /* it was a guest */
                 locks = find_left_locks(tool);
                 json_object_object_add(object, "locks", locks);
                 if (!tool->json)
@@ -221,6 +227,7 @@ int command_remove(struct tool *tool, char **operands)
                 return print_dry_run(tool, operands[0], &outlook);
         /* A refusal gets one line, which says why. */
         if (outlook.votes && outlook.spare >= 0 && !outlook.is_refused && !tool->quiet)
-                (void)tool_fail(0, "%swithout %s, %s", outlook.spare == 0 ? "warning: " : "", operands[0], describe(&outlook, text));
+                (void)tool_fail(0, "%swithout %s, %s", outlook.spare == 0 ? "warning: " : "", operands[0],
+                                describe(&outlook, text));
         return remove_node(tool, operands, &outlook);
 }

@@ -21,7 +21,7 @@ struct trial {
         struct {
                 uint64_t id;
                 char name[LIMIT_NODE_NAME_BYTES + 1];
-                unsigned number;             /* on this host; UNITS_NODES: it is not found here */
+                unsigned number; /* on this host; UNITS_NODES: it is not found here */
         } nodes[NODES_MAX];
         char names[NODES_MAX * (LIMIT_NODE_NAME_BYTES + 2)];
 };

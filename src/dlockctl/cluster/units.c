@@ -122,8 +122,10 @@ static int run_to_start(char *const argv[], const char *unit, const char *done)
         if (r < 0)
                 return tool_fail(EXIT_USAGE, "%s, but the node cannot be started: %s: %s", done, argv[0], strerror(-r));
         if (r != 0)
-                return tool_fail(EXIT_USAGE, "%s, but \"systemctl %s\" failed: \"journalctl -u %s\" may say why; "
-                                             "then run this command again", done, argv[2], unit);
+                return tool_fail(EXIT_USAGE,
+                                 "%s, but \"systemctl %s\" failed: \"journalctl -u %s\" may say why; "
+                                 "then run this command again",
+                                 done, argv[2], unit);
         return EXIT_YES;
 }
 

@@ -11,8 +11,8 @@
 #define UNITS_COMMAND_BYTES 1024
 
 struct units {
-        char service[32];                    /* "dlock-follower@1" */
-        char clients[48], peers[48];         /* its sockets */
+        char service[32];            /* "dlock-follower@1" */
+        char clients[48], peers[48]; /* its sockets */
 };
 
 struct units units_of(unsigned number);

@@ -22,7 +22,7 @@ struct hold_record {
         char lock[DLOCK_NAME_MAX + 1];
         char client[ID128_TEXT_BYTES];
         uint64_t token;
-        uint64_t session;                    /* of a lease of several locks; else 0 */
+        uint64_t session; /* of a lease of several locks; else 0 */
         uint64_t deadline_ms, margin_ms;
 };
 
@@ -31,37 +31,37 @@ struct hold {
         struct lease_times times;
         struct lease lease;
         struct hold_record record;
-        struct dlock_hold *hold;             /* NULL: the lock is not held, or no longer renewed */
+        struct dlock_hold *hold; /* NULL: the lock is not held, or no longer renewed */
         struct bound bound;
-        int systemd;                         /* see notify.h */
+        int systemd; /* see notify.h */
         int signals, timer;
-        int stopped_by;                      /* a signal; 0: none yet */
-        bool hopeless;                       /* the request itself is invalid, such as by a wrong name */
+        int stopped_by; /* a signal; 0: none yet */
+        bool hopeless;  /* the request itself is invalid, such as by a wrong name */
         bool lost;
-        uint64_t pinged_ms;                  /* the watchdog */
-        char label[TOOL_LABEL_SIZE];         /* of the locks, for people */
-        char reason[512];                    /* why it was lost */
-        char status[1024];                   /* what systemd knows of the wait */
+        uint64_t pinged_ms;          /* the watchdog */
+        char label[TOOL_LABEL_SIZE]; /* of the locks, for people */
+        char reason[512];            /* why it was lost */
+        char status[1024];           /* what systemd knows of the wait */
 
-        enum hold_standing standing;         /* at the last look */
-        struct mark mark;                    /* of that standing */
-        bool requeues;                       /* the standing or the first state has changed while it waited */
-        bool leaves;                         /* it gives the lock up, because another host can take it */
-        uint64_t stay_ms;                    /* until then it keeps the lock although it is ill */
-        uint64_t granted_ms;                 /* 0: it waits */
-        char chosen[DLOCK_CLIENT_MAX + 1];   /* the waiter that a move wants in its place; "": none */
-        bool was_chosen;                     /* by a move, so an older mark does not count */
+        enum hold_standing standing;       /* at the last look */
+        struct mark mark;                  /* of that standing */
+        bool requeues;                     /* the standing or the first state has changed while it waited */
+        bool leaves;                       /* it gives the lock up, because another host can take it */
+        uint64_t stay_ms;                  /* until then it keeps the lock although it is ill */
+        uint64_t granted_ms;               /* 0: it waits */
+        char chosen[DLOCK_CLIENT_MAX + 1]; /* the waiter that a move wants in its place; "": none */
+        bool was_chosen;                   /* by a move, so an older mark does not count */
 
-        struct service_state service;        /* as the supervisor last wrote it */
-        bool is_supervised;                  /* the service has a supervisor, which may be stopped */
-        bool was_watched;                    /* the supervisor has run since the grant */
-        char first_state[SERVICE_STATE_BYTES];       /* of its request for the lock */
-        char told[SERVICE_STATE_BYTES];      /* the state that it last sent as the holder */
-        uint64_t tell_ms;                    /* it sends no other before then */
+        struct service_state service;          /* as the supervisor last wrote it */
+        bool is_supervised;                    /* the service has a supervisor, which may be stopped */
+        bool was_watched;                      /* the supervisor has run since the grant */
+        char first_state[SERVICE_STATE_BYTES]; /* of its request for the lock */
+        char told[SERVICE_STATE_BYTES];        /* the state that it last sent as the holder */
+        uint64_t tell_ms;                      /* it sends no other before then */
 
         struct {
                 struct hold_record record;
-                struct dlock *dlock;         /* NULL: there is nothing to release */
+                struct dlock *dlock; /* NULL: there is nothing to release */
                 bool is_asked;
         } former;
 };

@@ -9,13 +9,16 @@ void hold_former_begin(struct hold *hold)
         char error[512];
 
         if (hold_read_former(hold, &hold->former.record))
-                (void)tool_make_handle(hold->tool, hold->former.record.client, &hold->former.dlock, error, sizeof(error));
+                (void)tool_make_handle(hold->tool, hold->former.record.client, &hold->former.dlock, error,
+                                       sizeof(error));
 }
 
 void hold_former_release(struct hold *hold)
 {
         const struct hold_record *record = &hold->former.record;
-        const struct dlock_request one = { .operation = DLOCK_OP_RELEASE, .lock = record->lock, .token = record->token };
+        const struct dlock_request one = { .operation = DLOCK_OP_RELEASE,
+                                           .lock = record->lock,
+                                           .token = record->token };
         const struct dlock_request all = { .operation = DLOCK_OP_CLOSE, .session = record->session };
         struct dlock *dlock = hold->former.dlock;
         struct dlock_answer answer;

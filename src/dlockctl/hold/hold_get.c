@@ -70,7 +70,8 @@ static void tell_why_not(struct hold *hold)
 
         if (hold->stopped_by || hold->requeues || !*lease->text)
                 return;
-        if ((waiting_is_news(&lease->waiting, lease->text) || lease->code == LEASE_EXIT_TIMED_OUT) && !(is_refusal && hold->tool->quiet))
+        if ((waiting_is_news(&lease->waiting, lease->text) || lease->code == LEASE_EXIT_TIMED_OUT) &&
+            !(is_refusal && hold->tool->quiet))
                 (void)tool_fail(0, "%s", lease->text);
         tell_systemd(hold);
 }
@@ -83,7 +84,8 @@ static int take(struct hold *hold, const struct dlock_answer *answer)
 
         hold->record.token = answer->token;
         hold->record.session = hold->tool->further_count > 0 ? answer->session : 0;
-        if (dlock_hold_new(&hold->hold, hold->lease.dlock, answer, hold->times.grace_ms + hold->times.margin_ms, NULL, NULL) < 0) {
+        if (dlock_hold_new(&hold->hold, hold->lease.dlock, answer, hold->times.grace_ms + hold->times.margin_ms, NULL,
+                           NULL) < 0) {
                 code = tool_fail(LEASE_EXIT_FAILED, "%s", dlock_get_error(hold->lease.dlock));
         } else if (hold_passes_on(hold)) {
                 code = LEASE_EXIT_HELD;
@@ -106,7 +108,9 @@ static int take(struct hold *hold, const struct dlock_answer *answer)
 /* Waits in the queue until end_ms. -1: acquired. Else the exit status. */
 static int try_once(struct hold *hold, uint64_t end_ms)
 {
-        uint64_t now_ms = clock_boottime_ms(), wait_ms = end_ms == UINT64_MAX ? DLOCK_WAIT_FOREVER : end_ms > now_ms ? end_ms - now_ms : 0;
+        uint64_t now_ms = clock_boottime_ms(), wait_ms = end_ms == UINT64_MAX ? DLOCK_WAIT_FOREVER
+                                                         : end_ms > now_ms    ? end_ms - now_ms
+                                                                              : 0;
         struct lease *lease = &hold->lease;
         struct dlock_answer answer;
         bool was_ill;
@@ -149,7 +153,10 @@ static void rest(struct hold *hold, uint64_t end_ms)
 int hold_get(struct hold *hold)
 {
         const struct tool *tool = hold->tool;
-        uint64_t end_ms = tool->tries ? 0 : tool->wait_ms == 0 || tool->wait_ms == DLOCK_WAIT_FOREVER ? UINT64_MAX : clock_boottime_ms() + tool->wait_ms;
+        uint64_t end_ms = tool->tries ? 0
+                          : tool->wait_ms == 0 || tool->wait_ms == DLOCK_WAIT_FOREVER
+                                  ? UINT64_MAX
+                                  : clock_boottime_ms() + tool->wait_ms;
         int code;
 
         for (;;) {

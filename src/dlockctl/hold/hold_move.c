@@ -78,7 +78,8 @@ const char *hold_tell_standing(const struct hold *hold, char text[HOLD_STANDING_
         if (hold->standing == HOLD_FIT)
                 return strcpy(text, "\"dlockctl service move\" asks for that");
         (void)snprintf(text, HOLD_STANDING_BYTES, "%s%s%s",
-                       hold->standing == HOLD_DRAINED ? "this host is drained" : "the service is unhealthy on this host",
+                       hold->standing == HOLD_DRAINED ? "this host is drained"
+                                                      : "the service is unhealthy on this host",
                        *hold->mark.reason ? ": " : "", hold->mark.reason);
         return text;
 }
@@ -101,8 +102,9 @@ static bool wants_to_leave(const struct hold *hold)
 /* The read is consistent. Otherwise a host that is cut off could stop its service for a waiter that has left. */
 static struct dlock_request question(const struct hold *hold, enum dlock_operation operation)
 {
-        return (struct dlock_request){ .operation = operation, .lock = hold->record.lock, .consistent = true,
-                                       .timeout_ms = ANSWER_MS };
+        return (struct dlock_request){
+                .operation = operation, .lock = hold->record.lock, .consistent = true, .timeout_ms = ANSWER_MS
+        };
 }
 
 static bool is_shared_with_hold(const struct hold *hold, const struct dlock_answer *holders)

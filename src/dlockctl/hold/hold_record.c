@@ -10,14 +10,17 @@
 
 #define RECORD_PATH_BYTES 4096
 
-/* Where a record may be, in the order of the search. This version writes only the first. Holds of version 1.0.0 may still use the others. */
+/* Where a record may be, in the order of the search. This version writes only the first. Holds of version 1.0.0 may
+ * still use the others. */
 enum place { PLACE_OF_UNIT, PLACE_OF_INSTANCE, PLACE_OF_DIRECTORY, PLACES };
 
 /* In the first runtime directory of the service, which other services may share. False: there is none. */
 static bool make_path(const struct hold *hold, enum place place, const char *suffix, char path[RECORD_PATH_BYTES])
 {
-        const char *directory = getenv("RUNTIME_DIRECTORY"), *unit = hold->tool->unit, *instance = unit ? strchr(unit, '@') : NULL;
-        int length = directory ? (int)strcspn(directory, ":") : 0, stem = unit ? (int)(strlen(unit) - strlen(".service")) : 0, size = 0;
+        const char *directory = getenv("RUNTIME_DIRECTORY"), *unit = hold->tool->unit,
+                   *instance = unit ? strchr(unit, '@') : NULL;
+        int length = directory ? (int)strcspn(directory, ":") : 0,
+            stem = unit ? (int)(strlen(unit) - strlen(".service")) : 0, size = 0;
 
         if (length == 0 || directory[0] != '/')
                 return false;
@@ -26,11 +29,13 @@ static bool make_path(const struct hold *hold, enum place place, const char *suf
                 if (unit)
                         size = snprintf(path, RECORD_PATH_BYTES, "%.*s/%.*s.%s", length, directory, stem, unit, suffix);
                 else
-                        size = snprintf(path, RECORD_PATH_BYTES, "%.*s/hold%s", length, directory, strcmp(suffix, "new") == 0 ? ".new" : "");
+                        size = snprintf(path, RECORD_PATH_BYTES, "%.*s/hold%s", length, directory,
+                                        strcmp(suffix, "new") == 0 ? ".new" : "");
                 break;
         case PLACE_OF_INSTANCE:
                 if (instance)
-                        size = snprintf(path, RECORD_PATH_BYTES, "%.*s/%.*s/hold", length, directory, stem - (int)(instance + 1 - unit), instance + 1);
+                        size = snprintf(path, RECORD_PATH_BYTES, "%.*s/%.*s/hold", length, directory,
+                                        stem - (int)(instance + 1 - unit), instance + 1);
                 break;
         case PLACE_OF_DIRECTORY:
                 if (unit)
@@ -47,9 +52,11 @@ static bool write_all(const struct hold *hold, FILE *file)
 {
         const struct hold_record *record = &hold->record;
 
-        (void)fprintf(file, "%s\n%s %" PRIu64 " %" PRIu64 " %" PRIu64 " %" PRIu64 "\n", record->lock, record->client, record->token, record->deadline_ms, record->margin_ms, record->session);
+        (void)fprintf(file, "%s\n%s %" PRIu64 " %" PRIu64 " %" PRIu64 " %" PRIu64 "\n", record->lock, record->client,
+                      record->token, record->deadline_ms, record->margin_ms, record->session);
         for (size_t i = 0; i < hold->bound.count; i++)
-                (void)fprintf(file, "%s %s\n", hold->bound.units[i].name, hold->bound.units[i].cgroup ? hold->bound.units[i].cgroup : "-");
+                (void)fprintf(file, "%s %s\n", hold->bound.units[i].name,
+                              hold->bound.units[i].cgroup ? hold->bound.units[i].cgroup : "-");
         return !ferror(file);
 }
 
@@ -83,8 +90,10 @@ static bool read_head(FILE *file, struct hold_record *record)
                 return false;
         memcpy(record->lock, line, length);
         record->lock[length] = 0;
-        record->session = 0;                 /* records of older versions have none */
-        return fgets(line, sizeof(line), file) && sscanf(line, "%36s %" SCNu64 " %" SCNu64 " %" SCNu64 " %" SCNu64, record->client, &record->token, &record->deadline_ms, &record->margin_ms, &record->session) >= 4 &&
+        record->session = 0; /* records of older versions have none */
+        return fgets(line, sizeof(line), file) &&
+               sscanf(line, "%36s %" SCNu64 " %" SCNu64 " %" SCNu64 " %" SCNu64, record->client, &record->token,
+                      &record->deadline_ms, &record->margin_ms, &record->session) >= 4 &&
                record->margin_ms <= record->deadline_ms;
 }
 
@@ -97,7 +106,8 @@ static void adopt_record(const struct hold *hold)
         if (!make_path(hold, PLACE_OF_UNIT, "hold", path) || access(path, F_OK) == 0)
                 return;
         for (enum place place = PLACE_OF_INSTANCE; place < PLACES; place++)
-                if (make_path(hold, place, "hold", old) && stat(old, &status) == 0 && S_ISREG(status.st_mode) && rename(old, path) == 0)
+                if (make_path(hold, place, "hold", old) && stat(old, &status) == 0 && S_ISREG(status.st_mode) &&
+                    rename(old, path) == 0)
                         return;
 }
 
@@ -165,8 +175,8 @@ bool hold_open_gate(const struct hold *hold)
 {
         char gate[RECORD_PATH_BYTES], record[RECORD_PATH_BYTES];
 
-        if (!make_unit_path(hold, "gate", gate) || !make_unit_path(hold, "hold", record) || symlink(record, gate) == 0 ||
-            errno == EEXIST)
+        if (!make_unit_path(hold, "gate", gate) || !make_unit_path(hold, "hold", record) ||
+            symlink(record, gate) == 0 || errno == EEXIST)
                 return true;
         (void)tool_fail(0, "%s: %s", gate, strerror(errno));
         return false;

@@ -24,8 +24,11 @@ const char *hold_first_state(const struct hold *hold, char text[SERVICE_STATE_BY
 static void tell(struct hold *hold, const struct service_state *state)
 {
         char text[SERVICE_STATE_BYTES];
-        const struct dlock_request request = { .operation = DLOCK_OP_STATE, .lock = hold->record.lock, .state = text,
-                                               .token = hold->record.token, .timeout_ms = ANSWER_MS };
+        const struct dlock_request request = { .operation = DLOCK_OP_STATE,
+                                               .lock = hold->record.lock,
+                                               .state = text,
+                                               .token = hold->record.token,
+                                               .timeout_ms = ANSWER_MS };
 
         if (!hold->lease.dlock || clock_boottime_ms() < hold->tell_ms ||
             strcmp(service_state_format(state, text), hold->told) == 0 || dlock_submit(hold->lease.dlock, &request) < 0)
@@ -62,7 +65,8 @@ void hold_hear_of_state(struct hold *hold, const struct dlock_answer *answer)
 {
         if (answer->operation != DLOCK_OP_STATE)
                 return;
-        hold->tell_ms = answer->outcome == DLOCK_REJECTED || answer->outcome == DLOCK_NO ? clock_boottime_ms() + RETRY_MS : 0;
+        hold->tell_ms =
+                answer->outcome == DLOCK_REJECTED || answer->outcome == DLOCK_NO ? clock_boottime_ms() + RETRY_MS : 0;
         if (answer->outcome != DLOCK_YES)
                 (void)strcpy(hold->told, "?");
 }

@@ -36,11 +36,11 @@
 /* The message for one program. */
 struct news {
         char lock[sizeof("dlock/alarm/") + NAME_MAX];
-        char last_word[LIMIT_NOTE_BYTES + 1];        /* of the program's last run; "": it never ran */
+        char last_word[LIMIT_NOTE_BYTES + 1]; /* of the program's last run; "": it never ran */
         enum job_result last_result;
-        uint64_t age_ms;                             /* of the cluster, when that run was read */
-        size_t late;                                 /* number of late jobs */
-        struct job named[NAMED_MAX];                 /* those that became late last, newest first */
+        uint64_t age_ms;             /* of the cluster, when that run was read */
+        size_t late;                 /* number of late jobs */
+        struct job named[NAMED_MAX]; /* those that became late last, newest first */
 };
 
 struct command_line {
@@ -187,8 +187,8 @@ static void change_user(struct command_line *line)
                 return;
         }
         /* Before systemd-sysusers has run. The message matters more than the name of its sender. */
-        ADD(line, "setpriv", "--reuid=65534", "--regid=65534", "--clear-groups", "--inh-caps=-all",
-            "env", "USER=nobody", "LOGNAME=nobody", "HOME=/nonexistent");
+        ADD(line, "setpriv", "--reuid=65534", "--regid=65534", "--clear-groups", "--inh-caps=-all", "env",
+            "USER=nobody", "LOGNAME=nobody", "HOME=/nonexistent");
 }
 
 /* Each start checks the program, so a wrong mode shows before the first job is late. */

@@ -24,7 +24,7 @@ const char jobs_details[] =
 
 struct listing {
         const struct tool *tool;
-        const char *name;                    /* NULL: all jobs */
+        const char *name; /* NULL: all jobs */
         struct table table;
         size_t count, late;
 };
@@ -56,9 +56,9 @@ static void print_runs(const struct job *job)
 
         for (const struct job_run *run = job->runs; run < job->runs + job->run_count; run++) {
                 (void)snprintf(token, sizeof(token), "%" PRIu64, run->token);
-                table_add(&table, (const char *const[]){ token, tool_time(run->since_wall_ms, since), host_of(run),
-                                                         jobs_took(run->took_ms, took),
-                                                         jobs_result(job, run, result) });
+                table_add(&table,
+                          (const char *const[]){ token, tool_time(run->since_wall_ms, since), host_of(run),
+                                                 jobs_took(run->took_ms, took), jobs_result(job, run, result) });
         }
         table_print(&table, 0);
 }
@@ -110,8 +110,8 @@ static void add_row(struct table *table, const struct job *job)
         (void)jobs_result(job, run, result);
         if (job->late)
                 text_add(result, sizeof(result), "; late");
-        table_add(table, (const char *const[]){ job->name, since, host_of(run), jobs_took(run->took_ms, took),
-                                                result });
+        table_add(table,
+                  (const char *const[]){ job->name, since, host_of(run), jobs_took(run->took_ms, took), result });
 }
 
 static void on_job(const struct job *job, void *data)

@@ -10,7 +10,7 @@
 /* The holds that callers have of one lock. */
 struct held {
         uint32_t count;
-        uint32_t slots;                      /* as in struct dlock_row */
+        uint32_t slots; /* as in struct dlock_row */
         uint32_t waiting;
 };
 
@@ -19,14 +19,19 @@ static bool is_caller(const struct dlock_row *row)
 {
         char host[HOST_NAME_MAX + 1];
 
-        return gethostname(host, sizeof(host)) < 0 || strcmp(host, row->host) != 0 || tree_is_below(getpid(), (pid_t)row->pid);
+        return gethostname(host, sizeof(host)) < 0 || strcmp(host, row->host) != 0 ||
+               tree_is_below(getpid(), (pid_t)row->pid);
 }
 
 /* The run may have ended. Then nobody holds the lock under its token. */
 static void count_hold(struct dlock *dlock, const char *lock, uint64_t token, struct held *held)
 {
         const struct dlock_request request = {
-                .operation = DLOCK_OP_SHOW, .lock = lock, .after_token = token - 1, .limit = 1, .consistent = 1,
+                .operation = DLOCK_OP_SHOW,
+                .lock = lock,
+                .after_token = token - 1,
+                .limit = 1,
+                .consistent = 1,
         };
         struct dlock_answer answer;
 

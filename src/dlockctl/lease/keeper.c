@@ -1,8 +1,8 @@
 /* keeper.c - the process that renews the lease of "dlockctl lock --hold-for PID".
  *
- * When process PID ends, the keeper releases the lock and ends. It also ends after "dlockctl unlock". If the lease is lost, it sends SIGTERM to PID and
- * its descendants: a shell runs its trap only when its command has ended. It never sends SIGKILL, because PID may be somebody's shell. If the keeper is
- * killed, its parent sends the SIGTERM. */
+ * When process PID ends, the keeper releases the lock and ends. It also ends after "dlockctl unlock". If the lease is
+ * lost, it sends SIGTERM to PID and its descendants: a shell runs its trap only when its command has ended. It never
+ * sends SIGKILL, because PID may be somebody's shell. If the keeper is killed, its parent sends the SIGTERM. */
 #include "keeper.h"
 
 #include <errno.h>
@@ -24,19 +24,22 @@
 struct keeping {
         const struct keeper *keeper;
         uint64_t token;
-        uint32_t stop_ms;                    /* what the process has from SIGTERM to the deadline */
+        uint32_t stop_ms; /* what the process has from SIGTERM to the deadline */
         struct dlock *dlock;
         struct dlock_hold *hold;
         struct dlock_watch *watches[DLOCK_LOCKS_MAX]; /* of each lock that was not released */
-        char reason[512];                    /* why the lease was lost */
+        char reason[512];                             /* why the lease was lost */
 };
 
 int keeper_begin(struct keeper *keeper, const struct tool *tool, const char *lock)
 {
         *keeper = (struct keeper){ .tool = tool, .lock = lock, .process = pidfd_open(tool->hold_for, 0) };
         if (keeper->process < 0 || pidfd_send_signal(keeper->process, 0, NULL, 0) < 0)
-                return tool_fail(EXIT_USAGE, "invalid --hold-for %d: expected a process that you may signal, such as $$ in a script: %s", tool->hold_for,
-                                 errno == EINVAL || errno == ENOENT ? "this is the number of a thread" : strerror(errno));
+                return tool_fail(
+                        EXIT_USAGE,
+                        "invalid --hold-for %d: expected a process that you may signal, such as $$ in a script: %s",
+                        tool->hold_for,
+                        errno == EINVAL || errno == ENOENT ? "this is the number of a thread" : strerror(errno));
         return lease_plan_times(tool, false, &keeper->times);
 }
 
@@ -62,16 +65,20 @@ static bool is_released(struct keeping *keeping, uint32_t patience_ms)
 static bool keep(struct keeping *keeping)
 {
         for (;;) {
-                struct pollfd ready[] = { { .fd = dlock_get_fd(keeping->dlock), .events = (short)dlock_get_events(keeping->dlock) }, { .fd = KEPT_FILE, .events = POLLIN } };
+                struct pollfd ready[] = { { .fd = dlock_get_fd(keeping->dlock),
+                                            .events = (short)dlock_get_events(keeping->dlock) },
+                                          { .fd = KEPT_FILE, .events = POLLIN } };
 
                 (void)dlock_process(keeping->dlock);
                 if (is_released(keeping, 0))
                         return true;
                 if (dlock_hold_get_state(keeping->hold) == DLOCK_LOST) {
-                        uint64_t now_ms = clock_boottime_ms(), last_ms = dlock_hold_get_deadline(keeping->hold) - keeping->stop_ms;
+                        uint64_t now_ms = clock_boottime_ms(),
+                                 last_ms = dlock_hold_get_deadline(keeping->hold) - keeping->stop_ms;
                         uint64_t left_ms = last_ms > now_ms ? last_ms - now_ms : 0;
 
-                        (void)snprintf(keeping->reason, sizeof(keeping->reason), "%s", dlock_hold_get_reason(keeping->hold));
+                        (void)snprintf(keeping->reason, sizeof(keeping->reason), "%s",
+                                       dlock_hold_get_reason(keeping->hold));
                         /* Somebody has ended it early, maybe the script itself. */
                         return is_released(keeping, left_ms < NEWS_MS ? (uint32_t)left_ms : NEWS_MS);
                 }
@@ -94,7 +101,8 @@ static void stop_process(const struct keeping *keeping)
                 (void)dup2(file, STDERR_FILENO);
                 (void)close(file);
         }
-        (void)tool_fail(0, "%s: the lock was lost, so process %d gets SIGTERM: %s", tool_label(tool, keeping->keeper->lock, label), tool->hold_for,
+        (void)tool_fail(0, "%s: the lock was lost, so process %d gets SIGTERM: %s",
+                        tool_label(tool, keeping->keeper->lock, label), tool->hold_for,
                         *keeping->reason ? keeping->reason : "the lease was not renewed in time");
         spawn_leave_files(KEPT_FILE);
         if (!tree_signal_other(tool->hold_for, SIGTERM))
@@ -148,12 +156,16 @@ static void renew(struct keeping *keeping, const char *client, const struct dloc
         }
         keeping->hold = dlock_hold_free(keeping->hold);
         if (keeping->dlock)
-                (void)dlock_ask(keeping->dlock, &(struct dlock_request){ .operation = DLOCK_OP_CLOSE, .session = granted->session }, NULL);
+                (void)dlock_ask(keeping->dlock,
+                                &(struct dlock_request){ .operation = DLOCK_OP_CLOSE, .session = granted->session },
+                                NULL);
 }
 
 int keeper_start(const struct keeper *keeper, const char *client, const struct dlock_answer *granted)
 {
-        struct keeping keeping = { .keeper = keeper, .token = granted->token, .stop_ms = keeper->times.grace_ms + keeper->times.margin_ms };
+        struct keeping keeping = { .keeper = keeper,
+                                   .token = granted->token,
+                                   .stop_ms = keeper->times.grace_ms + keeper->times.margin_ms };
         pid_t pid = fork();
         int status;
 

@@ -5,9 +5,9 @@
 
 struct keeper {
         const struct tool *tool;
-        const char *lock;                    /* the first, of several */
+        const char *lock; /* the first, of several */
         struct lease_times times;
-        int process;                         /* pidfd: the number may belong to another process later */
+        int process; /* pidfd: the number may belong to another process later */
 };
 
 /* Finds the process of --hold-for and plans the lease. 0, or what to exit with after a line on standard error. */

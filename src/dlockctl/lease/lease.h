@@ -11,14 +11,14 @@
 #include "waiting.h"
 
 /* The help for the options that run and hold share. */
-#define LEASE_HELP \
-        "  -x, --exclusive         hold the lock alone (default)\n" \
-        "  --shared                share the lock with other --shared holders; exclusive\n" \
-        "                          and --slots requests wait for all of them\n" \
+#define LEASE_HELP                                                                           \
+        "  -x, --exclusive         hold the lock alone (default)\n"                          \
+        "  --shared                share the lock with other --shared holders; exclusive\n"  \
+        "                          and --slots requests wait for all of them\n"              \
         "  --slots N               share the lock with up to N holders in all, which give\n" \
-        "                          the same N (1 to 4096)\n" \
-        "  --also NAME             acquire this lock too: all of them or none, up to 8\n" \
-        "  --ttl TIME              duration of the lease, 1s to 24h (default: 30s)\n" \
+        "                          the same N (1 to 4096)\n"                                 \
+        "  --also NAME             acquire this lock too: all of them or none, up to 8\n"    \
+        "  --ttl TIME              duration of the lease, 1s to 24h (default: 30s)\n"        \
         "  --lock-delay TIME       nobody can acquire a lost lock for TIME, up to 10min\n"
 
 /* Exit statuses of run and hold. run also has those of its command. */
@@ -34,11 +34,12 @@ enum lease_exit {
 struct lease_times {
         uint32_t ttl_ms;
         uint32_t lock_delay_ms;
-        uint32_t grace_ms;                   /* from SIGTERM to SIGKILL */
-        uint32_t margin_ms;                  /* from SIGKILL to the deadline */
+        uint32_t grace_ms;  /* from SIGTERM to SIGKILL */
+        uint32_t margin_ms; /* from SIGKILL to the deadline */
 };
 
-/* Computes the times from the options. kills_at_once: SIGKILL comes without SIGTERM. 0, or the exit status after a line on standard error. */
+/* Computes the times from the options. kills_at_once: SIGKILL comes without SIGTERM. 0, or the exit status after a line
+ * on standard error. */
 int lease_plan_times(const struct tool *tool, bool kills_at_once, struct lease_times *ret_times);
 
 /* Writes "NAME is held by ..., for 3 min". row: of a SHOW. */
@@ -57,41 +58,45 @@ bool lease_is_silent(const struct tool *tool);
 /* The locks of run or hold, from the first request to the release. */
 struct lease {
         const struct tool *tool;
-        const char *lock;                    /* the first, of several */
-        const char *label;                   /* all of them, for people */
+        const char *lock;  /* the first, of several */
+        const char *label; /* all of them, for people */
         const struct lease_times *times;
         struct dlock *dlock;
-        uint32_t pid;                        /* the process that will hold them; 0: this one */
-        const char *state;                   /* their first state; NULL or "": none */
-        bool runs;                           /* a command. Else it tells at once for whom it waits, also when nobody watches, and the caller tries again */
+        uint32_t pid;      /* the process that will hold them; 0: this one */
+        const char *state; /* their first state; NULL or "": none */
+        /* a command. Else it tells at once for whom it waits, also when nobody watches, and the caller tries again */
+        bool runs;
 
-        /* Waits until the handle has something to do, for at most timeout_ms (-1: no limit), and may set the next two. NULL: it only waits. */
+        /* Waits until the handle has something to do, for at most timeout_ms (-1: no limit), and may set the next two.
+         * NULL: it only waits. */
         void (*pause)(struct lease *lease, int timeout_ms);
         void *data;
-        bool unwanted;                       /* nobody needs the locks any more: a request that waits for them leaves the queue */
-        bool is_queued;                      /* the present request may wait in a queue, and was not given up */
-        uint64_t end_ms;                     /* of the wait for the present answer; UINT64_MAX: the timeout of the request ends it */
+        bool unwanted;   /* nobody needs the locks any more: a request that waits for them leaves the queue */
+        bool is_queued;  /* the present request may wait in a queue, and was not given up */
+        uint64_t end_ms; /* of the wait for the present answer; UINT64_MAX: the timeout of the request ends it */
 
-        bool at_begin;                       /* lease_begin uses up the period of --once-per. False: older nodes did so when they granted the lock */
-        bool stands_in;                      /* lease_get asks without the period, and only lease_begin has it */
-        bool was_refused_by_job;             /* lease_get: a run of a job had the lock */
-        uint64_t ending;                     /* for lease_release: how the run ended, as period_ms of a release */
-        bool is_unheard;                     /* lease_release failed, and another attempt may succeed */
-        bool was_held;                       /* lease_release: one of them was held until then */
+        /* lease_begin uses up the period of --once-per. False: older nodes did so when they granted the lock */
+        bool at_begin;
+        bool stands_in;          /* lease_get asks without the period, and only lease_begin has it */
+        bool was_refused_by_job; /* lease_get: a run of a job had the lock */
+        uint64_t ending;         /* for lease_release: how the run ended, as period_ms of a release */
+        bool is_unheard;         /* lease_release failed, and another attempt may succeed */
+        bool was_held;           /* lease_release: one of them was held until then */
         struct waiting waiting;
-        int code;                            /* why they were not acquired: the exit status, and a line for people, or "" */
+        int code; /* why they were not acquired: the exit status, and a line for people, or "" */
         char text[1024];
 };
 
-/* 1: acquired. 0: not acquired, and code and text say why. -ECANCELED: not acquired in time. Else -errno: no such request can succeed.
- * A request that may wait tells of a refusal by a rule once, and waits for the rule to change. */
+/* 1: acquired. 0: not acquired, and code and text say why. -ECANCELED: not acquired in time. Else -errno: no such
+ * request can succeed. A request that may wait tells of a refusal by a rule once, and waits for the rule to change. */
 int lease_get(struct lease *lease, uint64_t wait_ms, struct dlock_answer *ret_answer);
 /* After the grant: may the command begin? False: code and text say why not. */
 bool lease_begin(struct lease *lease, uint64_t token, uint64_t period_ms);
 /* As dlock_ask, but it calls pause. -ECANCELED: there was no answer until end_ms. */
 int lease_ask(struct lease *lease, const struct dlock_request *request, struct dlock_answer *ret_answer);
-/* Closes the session, or if that is 0, releases each lock by the token; token 0: whatever the client holds. True: it holds them no longer. False:
- * *ret_reason says why, and is valid until the next request. timeout_ms 0: the usual timeout. */
+/* Closes the session, or if that is 0, releases each lock by the token; token 0: whatever the client holds. True: it
+ * holds them no longer. False: *ret_reason says why, and is valid until the next request. timeout_ms 0: the usual
+ * timeout. */
 bool lease_release(struct lease *lease, uint64_t token, uint64_t session, uint32_t timeout_ms, const char **ret_reason);
 /* After the release, with older nodes: the grant of this token no longer counts for --once-per. False: as above. */
 bool lease_reset_period(struct lease *lease, uint64_t token, const char **ret_reason);

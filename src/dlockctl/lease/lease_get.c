@@ -65,7 +65,9 @@ int lease_ask(struct lease *lease, const struct dlock_request *request, struct d
 
 static const char *why_no_answer(const struct lease *lease, int r, const struct dlock_answer *answer)
 {
-        return r == -ECANCELED ? "a signal ended the wait for a server" : r < 0 ? dlock_get_error(lease->dlock) : answer->reason;
+        return r == -ECANCELED ? "a signal ended the wait for a server"
+               : r < 0         ? dlock_get_error(lease->dlock)
+                               : answer->reason;
 }
 
 /* --- releasing --- */
@@ -78,8 +80,14 @@ bool lease_release(struct lease *lease, uint64_t token, uint64_t session, uint32
         lease->unwanted = true;
         lease->was_held = false;
         for (size_t i = 0; (lock = tool_lock_of(lease->tool, lease->lock, i)) && (session == 0 || i == 0); i++) {
-                const struct dlock_request one = { .operation = DLOCK_OP_RELEASE, .lock = lock, .token = token, .period_ms = lease->ending, .timeout_ms = timeout_ms };
-                const struct dlock_request all = { .operation = DLOCK_OP_CLOSE, .session = session, .timeout_ms = timeout_ms };
+                const struct dlock_request one = { .operation = DLOCK_OP_RELEASE,
+                                                   .lock = lock,
+                                                   .token = token,
+                                                   .period_ms = lease->ending,
+                                                   .timeout_ms = timeout_ms };
+                const struct dlock_request all = { .operation = DLOCK_OP_CLOSE,
+                                                   .session = session,
+                                                   .timeout_ms = timeout_ms };
                 int r = lease_ask(lease, session == 0 ? &one : &all, &answer);
 
                 *ret_reason = why_no_answer(lease, r, &answer);
@@ -99,12 +107,18 @@ static bool release_all(struct lease *lease)
         return lease_release(lease, 0, 0, lease->runs ? 0 : HURRY_MS, &ignored);
 }
 
-/* Nodes remember only the last grant with a period. So a new grant with the shortest period makes them forget the old one, a second later. */
+/* Nodes remember only the last grant with a period. So a new grant with the shortest period makes them forget the old
+ * one, a second later. */
 bool lease_reset_period(struct lease *lease, uint64_t token, const char **ret_reason)
 {
         const struct tool *tool = lease->tool;
-        const struct dlock_request request = { .operation = DLOCK_OP_PREEMPT, .lock = lease->lock, .ttl_ms = PERIOD_TTL_MS, .period_ms = PERIOD_MS, .slots = tool->slots,
-                                               .note = "resets --once-per after a command that could not be run", .pid = lease->pid };
+        const struct dlock_request request = { .operation = DLOCK_OP_PREEMPT,
+                                               .lock = lease->lock,
+                                               .ttl_ms = PERIOD_TTL_MS,
+                                               .period_ms = PERIOD_MS,
+                                               .slots = tool->slots,
+                                               .note = "resets --once-per after a command that could not be run",
+                                               .pid = lease->pid };
         uint64_t end_ms = clock_boottime_ms() + (tool->timeout_ms ? tool->timeout_ms : DLOCK_TIMEOUT_DEFAULT);
         struct dlock_answer answer;
 
@@ -158,17 +172,23 @@ static bool look_at(struct lease *lease, const char *lock, char *text, size_t si
 /* A skipped run is a success. The line says until when others are skipped, too. */
 static void tell_skip(struct lease *lease)
 {
-        const struct dlock_request request = { .operation = DLOCK_OP_LAST_GRANT, .lock = lease->lock, .timeout_ms = LOOK_MS };
+        const struct dlock_request request = { .operation = DLOCK_OP_LAST_GRANT,
+                                               .lock = lease->lock,
+                                               .timeout_ms = LOOK_MS };
         uint64_t period_ms = lease->tool->period_ms, age_ms, left_ms;
         struct dlock_answer answer;
         char age[48], left[48];
 
-        conclude(lease, EXIT_SUCCESS, "%s: skipped: the last run began less than %s ago", lease->label, tool_duration(period_ms, age));
-        if (lease_ask(lease, &request, &answer) < 0 || !is_answered(&answer) || answer.count == 0 || answer.rows->held_ms >= period_ms)
+        conclude(lease, EXIT_SUCCESS, "%s: skipped: the last run began less than %s ago", lease->label,
+                 tool_duration(period_ms, age));
+        if (lease_ask(lease, &request, &answer) < 0 || !is_answered(&answer) || answer.count == 0 ||
+            answer.rows->held_ms >= period_ms)
                 return;
         age_ms = answer.rows->held_ms;
-        left_ms = period_ms - age_ms < (uint64_t)answer.rows->expires_ms ? period_ms - age_ms : (uint64_t)answer.rows->expires_ms;
-        conclude(lease, EXIT_SUCCESS, "%s: skipped: the last run began %s ago; the next one can begin in %s", lease->label, tool_duration(age_ms, age), tool_duration(left_ms, left));
+        left_ms = period_ms - age_ms < (uint64_t)answer.rows->expires_ms ? period_ms - age_ms
+                                                                         : (uint64_t)answer.rows->expires_ms;
+        conclude(lease, EXIT_SUCCESS, "%s: skipped: the last run began %s ago; the next one can begin in %s",
+                 lease->label, tool_duration(age_ms, age), tool_duration(left_ms, left));
 }
 
 /* Names the holder of each lock that is held. reason: if none is any more. */
@@ -177,7 +197,9 @@ static void tell_holders(struct lease *lease, int code, const char *reason)
         char all[sizeof(lease->text)] = "", one[sizeof(lease->text)];
         const char *lock;
 
-        for (size_t i = 0; (lock = tool_lock_of(lease->tool, lease->lock, i)) && strlen(all) + 1 < sizeof(all) && look_at(lease, lock, one, sizeof(one)); i++)
+        for (size_t i = 0; (lock = tool_lock_of(lease->tool, lease->lock, i)) && strlen(all) + 1 < sizeof(all) &&
+                           look_at(lease, lock, one, sizeof(one));
+             i++)
                 if (*one)
                         text_add(all, sizeof(all), "%s%s", *all ? "; " : "", one);
         if (!*all)
@@ -197,16 +219,20 @@ static void tell_why_not(struct lease *lease, const struct dlock_answer *answer)
                 conclude(lease, LEASE_EXIT_HELD, "%s", "");
                 (void)release_all(lease);
         } else if (answer->free_in_ms > 0 && !several) {
-                conclude(lease, LEASE_EXIT_HELD, "%s %s%s", lease->lock, lease->runs ? "is " : "cannot be acquired yet, ", *answer->reason ? answer->reason : tool_free(answer, words));
+                conclude(lease, LEASE_EXIT_HELD, "%s %s%s", lease->lock,
+                         lease->runs ? "is " : "cannot be acquired yet, ",
+                         *answer->reason ? answer->reason : tool_free(answer, words));
         } else if (is_too_soon(answer)) {
                 tell_skip(lease);
         } else if (answer->free_in_ms > 0 || answer->owner || answer->timed_out) {
                 tell_holders(lease, answer->timed_out ? LEASE_EXIT_TIMED_OUT : LEASE_EXIT_HELD, answer->reason);
         } else if (lease->tool->wait_ms == 0) {
                 /* The lock is free, but reserved for a waiter that also waits for others. */
-                conclude(lease, LEASE_EXIT_HELD, "%s: %s%s", lease->label, several ? "one of them: " : "", answer->reason);
+                conclude(lease, LEASE_EXIT_HELD, "%s: %s%s", lease->label, several ? "one of them: " : "",
+                         answer->reason);
         } else {
-                conclude(lease, LEASE_EXIT_UNKNOWN, "%s: %s%s", lease->label, lease->runs ? "nothing was run: " : "", answer->reason);
+                conclude(lease, LEASE_EXIT_UNKNOWN, "%s: %s%s", lease->label, lease->runs ? "nothing was run: " : "",
+                         answer->reason);
         }
 }
 
@@ -218,14 +244,19 @@ static void be_unsure(struct lease *lease, uint64_t begin_ms)
         const char *ignored;
         bool released;
 
-        released = lease->unwanted ? release_all(lease) : lease_release(lease, 0, 0, tool_time_left(lease->tool, begin_ms), &ignored);
-        conclude(lease, LEASE_EXIT_UNKNOWN, "%s: outcome unknown%s: %s%s%s", lease->label, lease->runs ? ", nothing was run" : "", answer->reason,
-                 released ? "" : "; if a lease was granted, it expires within ", released ? "" : tool_duration(lease->times->ttl_ms, duration));
+        released = lease->unwanted ? release_all(lease)
+                                   : lease_release(lease, 0, 0, tool_time_left(lease->tool, begin_ms), &ignored);
+        conclude(lease, LEASE_EXIT_UNKNOWN, "%s: outcome unknown%s: %s%s%s", lease->label,
+                 lease->runs ? ", nothing was run" : "", answer->reason,
+                 released ? "" : "; if a lease was granted, it expires within ",
+                 released ? "" : tool_duration(lease->times->ttl_ms, duration));
 }
 
 bool lease_begin(struct lease *lease, uint64_t token, uint64_t period_ms)
 {
-        const struct dlock_request request = { .operation = DLOCK_OP_BEGIN, .lock = lease->lock, .token = token, .period_ms = period_ms };
+        const struct dlock_request request = {
+                .operation = DLOCK_OP_BEGIN, .lock = lease->lock, .token = token, .period_ms = period_ms
+        };
         struct dlock_answer answer;
         int r = lease_ask(lease, &request, &answer);
 
@@ -234,17 +265,28 @@ bool lease_begin(struct lease *lease, uint64_t token, uint64_t period_ms)
         if (r == 0 && is_too_soon(&answer))
                 tell_skip(lease);
         else
-                conclude(lease, r == 0 && answer.outcome == DLOCK_REJECTED ? LEASE_EXIT_FAILED : LEASE_EXIT_UNKNOWN, "%s: nothing was run: %s", lease->label,
-                         r == 0 && answer.outcome == DLOCK_NO ? "the lock was lost before that" : why_no_answer(lease, r, &answer));
+                conclude(lease, r == 0 && answer.outcome == DLOCK_REJECTED ? LEASE_EXIT_FAILED : LEASE_EXIT_UNKNOWN,
+                         "%s: nothing was run: %s", lease->label,
+                         r == 0 && answer.outcome == DLOCK_NO ? "the lock was lost before that"
+                                                              : why_no_answer(lease, r, &answer));
         return false;
 }
 
 static int get_once(struct lease *lease, uint64_t wait_ms, struct dlock_answer *ret_answer)
 {
         const struct tool *tool = lease->tool;
-        struct dlock_request request = { .operation = DLOCK_OP_PREEMPT, .lock = lease->lock, .ttl_ms = lease->times->ttl_ms, .lock_delay_ms = lease->times->lock_delay_ms, .period_ms = tool->period_ms,
-                                               .wait_ms = wait_ms, .slots = tool->slots, .further = tool->further, .further_count = tool->further_count, .note = tool->note, .pid = lease->pid,
-                                               .state = lease->state };
+        struct dlock_request request = { .operation = DLOCK_OP_PREEMPT,
+                                         .lock = lease->lock,
+                                         .ttl_ms = lease->times->ttl_ms,
+                                         .lock_delay_ms = lease->times->lock_delay_ms,
+                                         .period_ms = tool->period_ms,
+                                         .wait_ms = wait_ms,
+                                         .slots = tool->slots,
+                                         .further = tool->further,
+                                         .further_count = tool->further_count,
+                                         .note = tool->note,
+                                         .pid = lease->pid,
+                                         .state = lease->state };
         uint64_t begin_ms = clock_boottime_ms();
         int r;
 
@@ -257,8 +299,9 @@ static int get_once(struct lease *lease, uint64_t wait_ms, struct dlock_answer *
         if (lease->at_begin)
                 request.period_ms = lease->stands_in ? 0 : request.period_ms | DLOCK_PERIOD_AT_BEGIN;
         r = lease_ask(lease, &request, ret_answer);
-        if (r == 0 && lease->at_begin && !lease->stands_in && ret_answer->outcome == DLOCK_REJECTED && !DLOCK_IS_FORBIDDEN(ret_answer)) {
-                lease->at_begin = false;             /* an older node, or member */
+        if (r == 0 && lease->at_begin && !lease->stands_in && ret_answer->outcome == DLOCK_REJECTED &&
+            !DLOCK_IS_FORBIDDEN(ret_answer)) {
+                lease->at_begin = false; /* an older node, or member */
                 request.period_ms = tool->period_ms;
                 r = lease_ask(lease, &request, ret_answer);
         }
@@ -280,7 +323,7 @@ static int get_once(struct lease *lease, uint64_t wait_ms, struct dlock_answer *
                 conclude(lease, LEASE_EXIT_UNREACHABLE, "%s", ret_answer->reason);
                 return 0;
         case DLOCK_REJECTED:
-        case DLOCK_REENTERED:                /* never for a lease */
+        case DLOCK_REENTERED: /* never for a lease */
                 conclude(lease, LEASE_EXIT_FAILED, "%s: refused: %s", lease->label, ret_answer->reason);
                 return 0;
         }

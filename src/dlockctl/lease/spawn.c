@@ -47,7 +47,8 @@ int spawn_look_up(const char *file, char ret_path[PATH_MAX])
         for (const char *directory = directories ? directories : "/bin:/usr/bin"; *file; directory = end + 1) {
                 end = strchrnul(directory, ':');
                 /* An empty one is this directory. */
-                if (snprintf(ret_path, PATH_MAX, "%.*s%s%s", (int)(end - directory), directory, end > directory ? "/" : "", file) < PATH_MAX) {
+                if (snprintf(ret_path, PATH_MAX, "%.*s%s%s", (int)(end - directory), directory,
+                             end > directory ? "/" : "", file) < PATH_MAX) {
                         int r = look_at(ret_path, true);
 
                         if (r == 0)

@@ -34,7 +34,8 @@ void waiting_tell_holder(const struct tool *tool, const char *lock)
         struct dlock_answer answer;
         char text[1024];
 
-        if (tool->json || !waiting_is_watched(tool) || dlock_ask(tool->dlock, &request, &answer) < 0 || answer.count == 0)
+        if (tool->json || !waiting_is_watched(tool) || dlock_ask(tool->dlock, &request, &answer) < 0 ||
+            answer.count == 0)
                 return;
         lease_tell_holder(lock, answer.rows, text, sizeof(text));
         (void)tool_fail(0, "%s", text);
@@ -69,7 +70,9 @@ static void tell_run(struct waiting *waiting, const struct dlock_row *row)
 /* Asks for one lock after the other, until one is not free. */
 static void look_at(struct waiting *waiting, size_t number)
 {
-        const struct dlock_request request = { .operation = DLOCK_OP_SHOW, .lock = tool_lock_of(waiting->tool, waiting->lock, number), .timeout_ms = SILENT_MS };
+        const struct dlock_request request = { .operation = DLOCK_OP_SHOW,
+                                               .lock = tool_lock_of(waiting->tool, waiting->lock, number),
+                                               .timeout_ms = SILENT_MS };
 
         waiting->looked_at = number;
         if (request.lock && dlock_submit(waiting->dlock, &request) >= 0)
@@ -91,7 +94,8 @@ static void hear(struct waiting *waiting, const struct dlock_answer *answer)
                 lease_tell_holder(answer->lock, answer->rows, text, sizeof(text));
                 tell(waiting, text);
         } else if (answer->free_in_ms > 0) {
-                (void)snprintf(text, sizeof(text), "%s cannot be acquired yet, %s", answer->lock, tool_free(answer, words));
+                (void)snprintf(text, sizeof(text), "%s cannot be acquired yet, %s", answer->lock,
+                               tool_free(answer, words));
                 tell(waiting, text);
         } else {
                 look_at(waiting, waiting->looked_at + 1);
@@ -113,7 +117,9 @@ static int go_on(struct waiting *waiting)
                         look_at(waiting, 0);
         }
         timeout = dlock_get_timeout(waiting->dlock);
-        return waiting->look_ms == UINT64_MAX || (timeout >= 0 && (uint64_t)timeout < waiting->look_ms - now_ms) ? timeout : (int)(waiting->look_ms - now_ms);
+        return waiting->look_ms == UINT64_MAX || (timeout >= 0 && (uint64_t)timeout < waiting->look_ms - now_ms)
+                       ? timeout
+                       : (int)(waiting->look_ms - now_ms);
 }
 
 int waiting_for(struct waiting *waiting, const struct dlock_request *request, struct dlock_answer *ret_answer)

@@ -1,8 +1,8 @@
 /* waiting.h - waits for the answer to a request, and tells people why it takes long: who holds the lock, or what is
  * wrong with the cluster.
  *
- * A person at a terminal is told after a second, and again when the reason changes. Scripts and services are told only of a cluster that grants no
- * locks for a while. */
+ * A person at a terminal is told after a second, and again when the reason changes. Scripts and services are told only
+ * of a cluster that grants no locks for a while. */
 #pragma once
 
 #include "dlockctl/tool.h"
@@ -11,17 +11,17 @@
 struct waiting {
         const struct tool *tool;
         struct dlock *dlock;
-        const char *lock;                    /* the first, of several */
-        bool tells_at_once;                  /* it names the holder without a delay, and also to a service */
+        const char *lock;   /* the first, of several */
+        bool tells_at_once; /* it names the holder without a delay, and also to a service */
         /* Replaces poll(2) of the handle; timeout_ms -1: no limit. A result below 0 ends the wait. May be NULL. */
         int (*pause)(struct waiting *waiting, int timeout_ms);
-        void *data;                          /* for pause */
+        void *data; /* for pause */
 
-        uint64_t id;                         /* of the request */
-        bool acquires;                       /* else the holder of the lock is no reason */
-        size_t looked_at;                    /* which of the locks */
-        uint64_t look_ms;                    /* when a node is asked next; UINT64_MAX: never */
-        char told[1024];                     /* the last reason */
+        uint64_t id;      /* of the request */
+        bool acquires;    /* else the holder of the lock is no reason */
+        size_t looked_at; /* which of the locks */
+        uint64_t look_ms; /* when a node is asked next; UINT64_MAX: never */
+        char told[1024];  /* the last reason */
 };
 
 /* Somebody at a terminal reads standard error, and did not ask for silence. */
@@ -29,7 +29,8 @@ bool waiting_is_watched(const struct tool *tool);
 /* Why no lock is granted now, whoever holds it, as an answer to SHOW tells it; NULL: it tells nothing of that. */
 const char *waiting_find_trouble(const struct dlock_answer *answer);
 
-/* After a refusal: names the holder to a person at a terminal. The id of its client, which the answer has, says little to people. */
+/* After a refusal: names the holder to a person at a terminal. The id of its client, which the answer has, says little
+ * to people. */
 void waiting_tell_holder(const struct tool *tool, const char *lock);
 
 /* Notes the reason. False: it is the last one, which people know. */

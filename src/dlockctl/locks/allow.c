@@ -30,7 +30,7 @@ const char allow_details[] =
 /* --- who would be refused --- */
 
 struct taker {
-        bool is_new;                         /* only the change refuses this user */
+        bool is_new; /* only the change refuses this user */
         uint64_t times, last_wall_ms, holds;
         char user[65], host[65];
 };
@@ -52,10 +52,10 @@ static bool next_taker(const char **text, struct taker *ret_taker)
 
 struct change {
         const char *name;
-        char who[LIMIT_RULE_BYTES + 1];      /* "": the rule is removed */
-        const char *takers;                  /* the text of DLOCK_OP_PREVIEW */
-        uint64_t refused;                    /* takers who are allowed now, but not after the change */
-        uint64_t holds;                      /* locks whose holders could not take them again */
+        char who[LIMIT_RULE_BYTES + 1]; /* "": the rule is removed */
+        const char *takers;             /* the text of DLOCK_OP_PREVIEW */
+        uint64_t refused;               /* takers who are allowed now, but not after the change */
+        uint64_t holds;                 /* locks whose holders could not take them again */
 };
 
 static void count_takers(struct change *change)
@@ -179,7 +179,9 @@ static void print_who(const struct tool *tool, const char *who, char unknown[RUL
                 count++;
         for (size_t at = 0; rule_take_word(&who, &word); at++) {
                 (void)printf("%s%.*s%s", separator(at, count), (int)word.user_size, word.user,
-                             word.user_size == 0 ? "all users of " : word.hosts_size > 0 ? " on " : "");
+                             word.user_size == 0   ? "all users of "
+                             : word.hosts_size > 0 ? " on "
+                                                   : "");
                 if (word.hosts_size > 0 && !print_hosts(&word, &members) && knows_members)
                         text_add(unknown, RULE_WORDS_BYTES, "%s%.*s", *unknown ? ", " : "", (int)word.hosts_size,
                                  word.hosts);
@@ -323,8 +325,10 @@ int command_allow(struct tool *tool, char **operands)
         if (sets && !*change.who)
                 return tool_fail(EXIT_USAGE, "missing users or hosts: expected dlockctl allow NAME WHO...");
         if (sets && strchr(change.name, '*'))
-                return tool_fail(EXIT_USAGE, "%s: the name of a rule cannot contain *: end it with / to cover all "
-                                 "locks below it", change.name);
+                return tool_fail(EXIT_USAGE,
+                                 "%s: the name of a rule cannot contain *: end it with / to cover all "
+                                 "locks below it",
+                                 change.name);
         code = tool_open(tool);
         if (code)
                 return code;

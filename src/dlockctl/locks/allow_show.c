@@ -13,8 +13,9 @@
 static const char *ask_rules(const struct tool *tool, const char *lock, bool consistent)
 {
         uint32_t timeout_ms = tool->timeout_ms ? MIN(tool->timeout_ms, LOOK_MS) : LOOK_MS;
-        const struct dlock_request request = { .operation = DLOCK_OP_RULES, .lock = lock, .consistent = consistent,
-                                               .timeout_ms = timeout_ms };
+        const struct dlock_request request = {
+                .operation = DLOCK_OP_RULES, .lock = lock, .consistent = consistent, .timeout_ms = timeout_ms
+        };
         struct dlock_answer answer;
 
         if (dlock_ask(tool->dlock, &request, &answer) < 0 || answer.outcome != DLOCK_YES)

@@ -78,7 +78,7 @@ void break_print_command(const struct tool *tool, const struct dlock_row *hold, 
 struct result {
         bool is_known;
         struct dlock_answer answer;
-        const struct dlock_row *hold;        /* the broken one, if it still holds the lock */
+        const struct dlock_row *hold; /* the broken one, if it still holds the lock */
 };
 
 static struct result look_again(const struct tool *tool, const char *lock)
@@ -159,12 +159,18 @@ static void put_answer(const struct tool *tool, const struct dlock_answer *answe
 
 static int ask(const struct tool *tool, const char *lock, struct dlock_answer *ret_answer)
 {
-        const struct dlock_request request = { .operation = DLOCK_OP_BREAK, .lock = lock, .note = tool->reason, .token = tool->token, .now = tool->now,
+        const struct dlock_request request = { .operation = DLOCK_OP_BREAK,
+                                               .lock = lock,
+                                               .note = tool->reason,
+                                               .token = tool->token,
+                                               .now = tool->now,
                                                .pid = (uint32_t)getppid() };
 
         /* Nobody has it. */
         if (tool->token == 0) {
-                *ret_answer = (struct dlock_answer){ .operation = DLOCK_OP_BREAK, .outcome = DLOCK_NO, .lock = lock, .reason = "", .server = "" };
+                *ret_answer = (struct dlock_answer){
+                        .operation = DLOCK_OP_BREAK, .outcome = DLOCK_NO, .lock = lock, .reason = "", .server = ""
+                };
                 return 0;
         }
         return waiting_ask(tool, &request, ret_answer);
@@ -181,7 +187,9 @@ static int choose(struct tool *tool, const char *lock)
         if (code)
                 return code;
         if (holds.count > 1)
-                return tool_fail(EXIT_USAGE, "%s: %zu clients share this lock (tokens %s): choose one with --token TOKEN", lock, holds.count, holds.text);
+                return tool_fail(EXIT_USAGE,
+                                 "%s: %zu clients share this lock (tokens %s): choose one with --token TOKEN", lock,
+                                 holds.count, holds.text);
         tool->token = holds.first;
         return -1;
 }
@@ -195,5 +203,6 @@ int command_break(struct tool *tool, char **operands)
         code = tool->token == 0 ? choose(tool, operands[0]) : -1;
         if (code >= 0)
                 return code;
-        return tool_ask(tool, operands[0], &(struct tool_question){ .call = ask, .print = print_answer, .put_json = put_answer });
+        return tool_ask(tool, operands[0],
+                        &(struct tool_question){ .call = ask, .print = print_answer, .put_json = put_answer });
 }

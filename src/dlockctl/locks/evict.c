@@ -27,7 +27,9 @@ static bool is_user(const char *text)
 
 int command_evict(struct tool *tool, char **operands)
 {
-        const struct dlock_request request = { .operation = DLOCK_OP_EVICT, .node = operands[0], .note = tool->reason, .pid = (uint32_t)getppid() };
+        const struct dlock_request request = {
+                .operation = DLOCK_OP_EVICT, .node = operands[0], .note = tool->reason, .pid = (uint32_t)getppid()
+        };
         struct json_object *object;
         struct dlock_answer answer;
         int code;

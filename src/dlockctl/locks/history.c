@@ -1,7 +1,7 @@
 /* history.c - the entries of the log, for people and for programs.
  *
- * The log does not say which waiter got a released lock, so a node adds the grants to each page. A node before 1.1.0 does not.
- * But it remembers the newest grants for DLOCK_OP_WATCH, so this asks for them if a client waited. */
+ * The log does not say which waiter got a released lock, so a node adds the grants to each page. A node before 1.1.0
+ * does not. But it remembers the newest grants for DLOCK_OP_WATCH, so this asks for them if a client waited. */
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -36,10 +36,10 @@ struct grant {
 };
 
 struct grants {
-        struct grant *all;                   /* by index */
+        struct grant *all; /* by index */
         size_t count;
-        struct dlock_answer *page;           /* of the history; it is kept while an older node is asked for grants */
-        bool waited;                         /* a client waited, in this page or an earlier one */
+        struct dlock_answer *page; /* of the history; it is kept while an older node is asked for grants */
+        bool waited;               /* a client waited, in this page or an earlier one */
 };
 
 static void add_grant(struct grants *grants, const struct dlock_change *change)
@@ -47,7 +47,7 @@ static void add_grant(struct grants *grants, const struct dlock_change *change)
         struct grant *all = reallocarray(grants->all, grants->count + 1, sizeof(all[0])), *grant;
 
         if (!all)
-                return;                      /* the history is shown without it */
+                return; /* the history is shown without it */
         grants->all = all;
         grant = &all[grants->count++];
         *grant = (struct grant){ .index = change->index, .token = change->token };
@@ -60,10 +60,15 @@ static void add_grant(struct grants *grants, const struct dlock_change *change)
 /* Finds the grants between two indices that the node remembers. */
 static void find_grants(const struct tool *tool, const char *lock, uint64_t after, uint64_t last, struct grants *grants)
 {
-        struct dlock_request request = { .operation = DLOCK_OP_WATCH, .lock = lock, .exact = lock != NULL, .after_index = after, .timeout_ms = GRANTS_PATIENCE_MS };
+        struct dlock_request request = { .operation = DLOCK_OP_WATCH,
+                                         .lock = lock,
+                                         .exact = lock != NULL,
+                                         .after_index = after,
+                                         .timeout_ms = GRANTS_PATIENCE_MS };
         struct dlock_answer answer;
 
-        while (request.after_index < last && dlock_ask(tool->dlock, &request, &answer) == 0 && (answer.outcome == DLOCK_NO || (answer.outcome == DLOCK_YES && answer.count > 0))) {
+        while (request.after_index < last && dlock_ask(tool->dlock, &request, &answer) == 0 &&
+               (answer.outcome == DLOCK_NO || (answer.outcome == DLOCK_YES && answer.count > 0))) {
                 for (size_t i = 0; i < answer.count; i++)
                         if (answer.changes[i].kind == DLOCK_CHANGE_GRANTED &&
                             answer.changes[i].token == answer.changes[i].index)
@@ -75,7 +80,8 @@ static void find_grants(const struct tool *tool, const char *lock, uint64_t afte
 /* True: the token of this event is the id of a session. */
 static bool is_of_session(const struct dlock_event *event)
 {
-        return strcmp(event->kind, "open") == 0 || ((strcmp(event->kind, "close") == 0 || strcmp(event->kind, "expire") == 0) && !*event->lock);
+        return strcmp(event->kind, "open") == 0 ||
+               ((strcmp(event->kind, "close") == 0 || strcmp(event->kind, "expire") == 0) && !*event->lock);
 }
 
 /* True: the detail says more about the lock, such as the other locks of the request, or who broke it and why. */
@@ -137,7 +143,8 @@ static void print_grant(const struct dlock_event *event, const struct grant *gra
 
 /* --- on a terminal --- */
 
-static const char *name_client(const struct dlock_answer *answer, size_t at, const char *client, char buffer[USER_TEXT_SIZE])
+static const char *name_client(const struct dlock_answer *answer, size_t at, const char *client,
+                               char buffer[USER_TEXT_SIZE])
 {
         struct user_text who;
 
@@ -156,7 +163,8 @@ static void add_event(struct table *table, const struct dlock_answer *answer, si
         (void)user_text_read_event(event, &who);
         if (event->token != 0)
                 (void)snprintf(token, sizeof(token), "%" PRIu64, event->token);
-        table_add(table, (const char *const[]){ tool_time(event->wall_ms, when), event->kind, event->lock, name_client(answer, at + 1, event->client, buffer), token, who.note });
+        table_add(table, (const char *const[]){ tool_time(event->wall_ms, when), event->kind, event->lock,
+                                                name_client(answer, at + 1, event->client, buffer), token, who.note });
 }
 
 static void add_granted(struct table *table, const struct dlock_answer *answer, size_t at, const struct grant *grant)
@@ -164,7 +172,9 @@ static void add_granted(struct table *table, const struct dlock_answer *answer, 
         char when[48], token[24], buffer[USER_TEXT_SIZE];
 
         (void)snprintf(token, sizeof(token), "%" PRIu64, grant->token);
-        table_add(table, (const char *const[]){ tool_time(answer->events[at].wall_ms, when), "granted", grant->lock, name_client(answer, at + 1, grant->owner, buffer), token, grant->note });
+        table_add(table,
+                  (const char *const[]){ tool_time(answer->events[at].wall_ms, when), "granted", grant->lock,
+                                         name_client(answer, at + 1, grant->owner, buffer), token, grant->note });
 }
 
 /* --- for programs --- */
@@ -255,9 +265,12 @@ static void print_page(const struct tool *tool, const struct dlock_answer *answe
 }
 
 /* Reads a page, and the waiters that got a lock by its entries. */
-static int ask_page(const struct tool *tool, const char *lock, uint64_t after, struct grants *grants, struct dlock_answer *ret_answer)
+static int ask_page(const struct tool *tool, const char *lock, uint64_t after, struct grants *grants,
+                    struct dlock_answer *ret_answer)
 {
-        const struct dlock_request request = { .operation = DLOCK_OP_HISTORY, .lock = lock, .after_index = after, .exact = 1 };
+        const struct dlock_request request = {
+                .operation = DLOCK_OP_HISTORY, .lock = lock, .after_index = after, .exact = 1
+        };
 
         if (waiting_ask(tool, &request, ret_answer) < 0)
                 return -1;
@@ -297,7 +310,8 @@ int command_history(struct tool *tool, char **operands)
                 return code;
         do {
                 grants.count = 0;
-                code = ask_page(tool, operands[0], after, &grants, &answer) < 0 ? tool_call_failed(tool) : tool_outcome(&answer);
+                code = ask_page(tool, operands[0], after, &grants, &answer) < 0 ? tool_call_failed(tool)
+                                                                                : tool_outcome(&answer);
                 if (code)
                         break;
                 if (first && answer.log_first > 1 && !tool->json)
@@ -314,6 +328,7 @@ int command_history(struct tool *tool, char **operands)
         (void)dlock_answer_free(grants.page);
         /* Not on standard output, where scripts count lines. */
         if (code == EXIT_YES && is_empty && operands[0] && !tool->json)
-                (void)tool_fail(0, "%s: the log has no change of this lock; dlockctl history lists those of all locks", operands[0]);
+                (void)tool_fail(0, "%s: the log has no change of this lock; dlockctl history lists those of all locks",
+                                operands[0]);
         return code;
 }

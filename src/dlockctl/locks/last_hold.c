@@ -16,13 +16,15 @@ static bool ask_newest(const struct tool *tool, const char *lock, uint64_t index
                 uint64_t begin = index > width ? index - width : 0, after = begin, found = UINT64_MAX;
 
                 do {
-                        if (dlock_history(tool->dlock, lock, after, 0, ret_answer) < 0 || ret_answer->outcome != DLOCK_YES)
+                        if (dlock_history(tool->dlock, lock, after, 0, ret_answer) < 0 ||
+                            ret_answer->outcome != DLOCK_YES)
                                 return false;
                         found = ret_answer->count > 0 ? after : found;
                         after = ret_answer->next_after;
                 } while (ret_answer->more);
                 if (found != UINT64_MAX)
-                        return ret_answer->count > 0 || (dlock_history(tool->dlock, lock, found, 0, ret_answer) == 0 && ret_answer->count > 0);
+                        return ret_answer->count > 0 ||
+                               (dlock_history(tool->dlock, lock, found, 0, ret_answer) == 0 && ret_answer->count > 0);
                 if (begin == 0)
                         return false;
         }
@@ -60,15 +62,20 @@ bool last_hold_find(const struct tool *tool, const char *lock, uint64_t index, s
         if (!ask_newest(tool, lock, index, &answer) || !find_end(&answer, &at))
                 return false;
         end = &answer.events[at];
-        /* The token is the index of the entry that granted the lock. But an expired lease has the index of its request, which may have waited. */
+        /* The token is the index of the entry that granted the lock. But an expired lease has the index of its request,
+         * which may have waited. */
         for (size_t i = 0; i <= at; i++)
                 if (answer.events[i].index == end->token)
                         begin = &answer.events[i];
-        client = strcmp(end->kind, "break") != 0 ? end->client : begin && user_text_is_request(begin) ? begin->client : "";
+        client = strcmp(end->kind, "break") != 0        ? end->client
+                 : begin && user_text_is_request(begin) ? begin->client
+                                                        : "";
         (void)user_text_find(&answer, at + 1, client, &who);
         *ret_hold = (struct last_hold){
                 .token = end->token,
-                .since_wall_ms = begin && (strcmp(begin->kind, "wait") != 0 || strcmp(end->kind, "expire") != 0) ? begin->wall_ms : 0,
+                .since_wall_ms = begin && (strcmp(begin->kind, "wait") != 0 || strcmp(end->kind, "expire") != 0)
+                                         ? begin->wall_ms
+                                         : 0,
                 .until_wall_ms = ends_hold(end) ? end->wall_ms : 0,
         };
         (void)snprintf(ret_hold->client, sizeof(ret_hold->client), "%s", client);

@@ -5,9 +5,9 @@
 
 struct last_hold {
         uint64_t token;
-        char client[DLOCK_CLIENT_MAX + 1];   /* "": not known */
-        char user[80], host[80];             /* "": not known */
-        uint64_t since_wall_ms, until_wall_ms;   /* 0: not known */
+        char client[DLOCK_CLIENT_MAX + 1];     /* "": not known */
+        char user[80], host[80];               /* "": not known */
+        uint64_t since_wall_ms, until_wall_ms; /* 0: not known */
 };
 
 /* Searches the log up to index. False: it has no hold of this lock. */

@@ -46,7 +46,8 @@ static void print_life(const struct dlock_row *row)
                 (void)tool_duration(row->ttl_ms, ttl);
         if (row->session != 0 && row->expires_ms >= 0)
                 (void)tool_duration((uint64_t)row->expires_ms, left);
-        (void)printf("  %10s  %12s  %12s  %7" PRIu32 "  %12s\n", session, ttl, left, row->waiting, how_held(row, holders));
+        (void)printf("  %10s  %12s  %12s  %7" PRIu32 "  %12s\n", session, ttl, left, row->waiting,
+                     how_held(row, holders));
 }
 
 static void print_row(const struct dlock_row *row)
@@ -56,7 +57,8 @@ static void print_row(const struct dlock_row *row)
         tool_print_column(row->lock, 32);
         (void)printf("  ");
         tool_print_column(row->owner, 36);
-        (void)printf("  %10" PRIu64 "  %12s  %-19s", row->token, tool_duration(row->held_ms, held), tool_time(row->since_wall_ms, since));
+        (void)printf("  %10" PRIu64 "  %12s  %-19s", row->token, tool_duration(row->held_ms, held),
+                     tool_time(row->since_wall_ms, since));
         print_life(row);
 }
 
@@ -64,7 +66,8 @@ static void print_row(const struct dlock_row *row)
 static void print_page(const struct dlock_answer *answer, bool first)
 {
         if (first && answer->count > 0)
-                (void)printf("%-32s  %-36s  %10s  %12s  %-19s  %10s  %12s  %12s  %7s  %12s\n", "LOCK", "OWNER", "TOKEN", "HELD", "SINCE", "SESSION", "TTL", "LEFT", "WAITING", "HOLDERS");
+                (void)printf("%-32s  %-36s  %10s  %12s  %-19s  %10s  %12s  %12s  %7s  %12s\n", "LOCK", "OWNER", "TOKEN",
+                             "HELD", "SINCE", "SESSION", "TTL", "LEFT", "WAITING", "HOLDERS");
         for (size_t i = 0; i < answer->count; i++)
                 print_row(&answer->rows[i]);
 }
@@ -79,7 +82,7 @@ static void print_page_for_people(const struct tool *tool, const struct dlock_an
                 const struct dlock_row *row = &answer->rows[i];
 
                 (void)tool_time(row->since_wall_ms, since);
-                since[sizeof("2026-12-19 18:00") - 1] = 0;       /* seconds do not matter here */
+                since[sizeof("2026-12-19 18:00") - 1] = 0; /* seconds do not matter here */
                 (void)user_text_format(row->user, user_text_host(row->host, row->host_verified, host), who);
                 (void)user_text_add_client(who, row->owner);
                 (void)snprintf(waiting, sizeof(waiting), "%" PRIu32, row->waiting);

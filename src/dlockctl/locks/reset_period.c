@@ -71,7 +71,11 @@ int command_reset_period(struct tool *tool, char **operands)
         }
         if (token == 0)
                 return tell(tool, operands[0], "", 0);
-        request = (struct dlock_request){ .operation = DLOCK_OP_RESET_PERIOD, .lock = operands[0], .token = token, .note = tool->reason, .pid = (uint32_t)getppid() };
+        request = (struct dlock_request){ .operation = DLOCK_OP_RESET_PERIOD,
+                                          .lock = operands[0],
+                                          .token = token,
+                                          .note = tool->reason,
+                                          .pid = (uint32_t)getppid() };
         code = tool_request(tool, &request, &answer);
         return code ? code : tell(tool, operands[0], owner, request.token);
 }

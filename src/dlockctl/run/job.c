@@ -141,7 +141,8 @@ static bool is_wanted(struct run_job *run, const struct job *job)
         run->is_routine = true;
         conclude(lease, LEASE_EXIT_HELD,
                  "%s: not run: %u runs in a row failed, the last on %s; it may run again in %s, or after dlockctl "
-                 "reset-period", lease->label, job->failures, job->runs->host, tool_duration(job->pause_left_ms, left));
+                 "reset-period",
+                 lease->label, job->failures, job->runs->host, tool_duration(job->pause_left_ms, left));
         return false;
 }
 

@@ -9,9 +9,9 @@
 
 struct run_job {
         struct lease *lease;
-        uint64_t succeeded;                  /* the token of the last success before the wait; 0: none */
-        bool has_failed;                     /* the last read showed only failures in this period */
-        bool is_routine;                     /* the text of the lease is no news for cron */
+        uint64_t succeeded; /* the token of the last success before the wait; 0: none */
+        bool has_failed;    /* the last read showed only failures in this period */
+        bool is_routine;    /* the text of the lease is no news for cron */
 };
 
 /* Checks these options, and sets those that follow from them. 0, or the exit status after a message. */

@@ -91,7 +91,9 @@ bool relay_pass_on(const struct relay *relay)
         } control;
         char text[TEXT_BYTES];
         struct iovec data = { .iov_base = text, .iov_len = sizeof(text) };
-        struct msghdr in = { .msg_iov = &data, .msg_iovlen = 1, .msg_control = &control, .msg_controllen = sizeof(control) };
+        struct msghdr in = {
+                .msg_iov = &data, .msg_iovlen = 1, .msg_control = &control, .msg_controllen = sizeof(control)
+        };
         ssize_t size = relay->command < 0 ? -1 : recvmsg(relay->command, &in, MSG_CMSG_CLOEXEC);
         struct cmsghdr *files = NULL;
         bool trusted = false;
@@ -106,7 +108,10 @@ bool relay_pass_on(const struct relay *relay)
         data.iov_len = drop_main_pid(text, (size_t)size);
         if (trusted && data.iov_len > 0 && !(in.msg_flags & (MSG_TRUNC | MSG_CTRUNC))) {
                 const struct msghdr out = {
-                        .msg_iov = &data, .msg_iovlen = 1, .msg_control = files, .msg_controllen = files ? files->cmsg_len : 0,
+                        .msg_iov = &data,
+                        .msg_iovlen = 1,
+                        .msg_control = files,
+                        .msg_controllen = files ? files->cmsg_len : 0,
                 };
 
                 (void)poll(&(struct pollfd){ .fd = relay->systemd, .events = POLLOUT }, 1, PATIENCE_MS);

@@ -1,13 +1,13 @@
 /* relay.h - passes the messages of sd_notify(3) from the command of a run on to systemd.
  *
- * By default systemd accepts them only from the main process of a service, which is the front. The command cannot become
- * the main process: systemd would take its end for that of the service, before the lock is released. */
+ * By default systemd accepts them only from the main process of a service, which is the front. The command cannot
+ * become the main process: systemd would take its end for that of the service, before the lock is released. */
 #pragma once
 
 #include <stdbool.h>
 
 struct relay {
-        int command, systemd;                /* sockets; -1: there is nothing to pass on */
+        int command, systemd; /* sockets; -1: there is nothing to pass on */
 };
 
 /* If $NOTIFY_SOCKET is set, this sets it to a socket of this process. After a failure it stays as it is. */

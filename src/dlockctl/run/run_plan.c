@@ -21,8 +21,7 @@ const char run_details[] =
         "\n"
         "  -n, --try               do not wait for a held lock (default)\n"
         "  -w TIME, --wait[=TIME]  wait in the queue of a held lock, for TIME or without\n"
-        "                          a limit; first come, first served\n"
-        LEASE_HELP
+        "                          a limit; first come, first served\n" LEASE_HELP
         "                          (default: 1s more than it takes to stop the command)\n"
         "  --kill-after TIME       time from SIGTERM to SIGKILL, up to a quarter of --ttl\n"
         "                          (default: a fifth of --ttl, at most 10s)\n"
@@ -81,7 +80,8 @@ static bool names_signal(const char *text)
         return text[strspn(text, "0123456789")] == 0;
 }
 
-/* "run my backup -- backup.sh" takes backup for the command. Returns where "--" is, if words of a name may stand before it; else 0. */
+/* "run my backup -- backup.sh" takes backup for the command. Returns where "--" is, if words of a name may stand before
+ * it; else 0. */
 static size_t count_name_words(char **operands)
 {
         for (size_t i = 1; operands[i] && !strpbrk(operands[i], "/'"); i++)
@@ -100,10 +100,13 @@ static int refuse_command(char **operands, int problem)
         for (size_t i = 0; i < words; i++)
                 text_add(name, sizeof(name), "%s%s", i > 0 ? " " : "", operands[i]);
         if (words > 0)
-                return tool_fail((int)run_exit_of(problem), "%s cannot be run: %s; expected quotes around a lock name with spaces: '%s'",
-                                 command, strerror(problem), name);
+                return tool_fail((int)run_exit_of(problem),
+                                 "%s cannot be run: %s; expected quotes around a lock name with spaces: '%s'", command,
+                                 strerror(problem), name);
         return tool_fail((int)run_exit_of(problem), "%s cannot be run: %s%s", command, strerror(problem),
-                         problem == ENOENT && strchr(command, ' ') ? "; expected the command without quotes, or after sh -c" : "");
+                         problem == ENOENT && strchr(command, ' ')
+                                 ? "; expected the command without quotes, or after sh -c"
+                                 : "");
 }
 
 int run_make_plan(struct run_plan *plan, struct tool *tool, char **operands)
@@ -112,11 +115,22 @@ int run_make_plan(struct run_plan *plan, struct tool *tool, char **operands)
         static char label[TOOL_LABEL_SIZE], program[PATH_MAX];
         int code;
 
-        *plan = (struct run_plan){ .tool = tool, .lock = operands[0], .label = tool_label(tool, operands[0], label), .command = operands + 1, .program = program, .on_lost = plan_on_lost(tool->on_lost), .front = getpid(), .group = getpgrp() };
+        *plan = (struct run_plan){ .tool = tool,
+                                   .lock = operands[0],
+                                   .label = tool_label(tool, operands[0], label),
+                                   .command = operands + 1,
+                                   .program = program,
+                                   .on_lost = plan_on_lost(tool->on_lost),
+                                   .front = getpid(),
+                                   .group = getpgrp() };
         if (tool->json)
-                return tool_fail(LEASE_EXIT_FAILED, "run does not accept --json: standard output is that of the command");
+                return tool_fail(LEASE_EXIT_FAILED,
+                                 "run does not accept --json: standard output is that of the command");
         if (tool->on_lost && plan->on_lost == tool->on_lost && names_signal(plan->on_lost))
-                return tool_fail(LEASE_EXIT_FAILED, "invalid --on-lost %s: expected TERM, KILL or a shell command, such as 'kill -HUP $DLOCK_PID'", plan->on_lost);
+                return tool_fail(
+                        LEASE_EXIT_FAILED,
+                        "invalid --on-lost %s: expected TERM, KILL or a shell command, such as 'kill -HUP $DLOCK_PID'",
+                        plan->on_lost);
         code = run_job_plan(tool);
         if (code == 0)
                 code = lease_plan_times(tool, run_kills_at_once(plan), &plan->times);

@@ -1,9 +1,10 @@
 /* signals.c - signals from outside: one that is sent once reaches the command once.
  *
- * timeout(1) and shells signal a process group, systemd all processes of a service. Then the command has the signal already, and must not get it from
- * the front, too: terraform, say, cleans up at the first SIGTERM and abandons everything at the second. The kernel does not tell the front who else
- * got a signal. So there is a signal probe, a process that does nothing else, in the command's group and in its scope or service: what has reached
- * the signal probe has reached the command. */
+ * timeout(1) and shells signal a process group, systemd all processes of a service. Then the command has the signal
+ * already, and must not get it from the front, too: terraform, say, cleans up at the first SIGTERM and abandons
+ * everything at the second. The kernel does not tell the front who else got a signal. So there is a signal probe, a
+ * process that does nothing else, in the command's group and in its scope or service: what has reached the signal probe
+ * has reached the command. */
 #include <errno.h>
 #include <poll.h>
 #include <stdio.h>
@@ -39,7 +40,8 @@ void signals_block(struct run_plan *plan)
         (void)signal(SIGCHLD, SIG_DFL);
 }
 
-/* All that can be caught are passed on, but for those of job control, which stop and continue this process like any other. */
+/* All that can be caught are passed on, but for those of job control, which stop and continue this process like any
+ * other. */
 int signals_open(const struct run_plan *plan)
 {
         static const int left_alone[] = { SIGTSTP, SIGTTIN, SIGTTOU, SIGCONT };
@@ -132,7 +134,8 @@ static void settle(const struct run_plan *plan, pid_t sender, uint64_t end_ms)
 static void pass_on(const struct signals *signals, int number, uint32_t count)
 {
         uint64_t probe_ms = atomic_exchange(&signals->plan->shared->probe_ms[number], 0);
-        const struct run_order order = { .number = number, .of_group = probe_ms > 0 && probe_ms + FRESH_MS >= clock_boottime_ms() };
+        const struct run_order order = { .number = number,
+                                         .of_group = probe_ms > 0 && probe_ms + FRESH_MS >= clock_boottime_ms() };
 
         /* In the kernel, too, those of one number become one when they come at once, but for real-time signals. */
         for (uint32_t i = 0; i < (number < SIGRTMIN ? 1 : count); i++)
@@ -160,7 +163,8 @@ static int take(struct signals *signals, const struct signalfd_siginfo *info)
 
         if (number == SIGINT && info->ssi_code == SI_KERNEL)
                 signals->interrupted = true;
-        if (number != SIGCHLD && ends_by_default(number) && atomic_compare_exchange_strong(&signals->plan->shared->phase, &asking, RUN_WITHDRAWN))
+        if (number != SIGCHLD && ends_by_default(number) &&
+            atomic_compare_exchange_strong(&signals->plan->shared->phase, &asking, RUN_WITHDRAWN))
                 return 128 + number;
         return 0;
 }

@@ -25,8 +25,8 @@ struct add {
         const struct setup *setup;
         struct systemd systemd;
         struct group group;
-        struct drop_ins gated;               /* of the group */
-        char texts[PARTS][SERVICE_TEXT_BYTES];       /* of the drop-ins; "": none. The group has that of the service */
+        struct drop_ins gated;                 /* of the group */
+        char texts[PARTS][SERVICE_TEXT_BYTES]; /* of the drop-ins; "": none. The group has that of the service */
         struct view view;
         bool is_drained, ran;
 };
@@ -87,14 +87,19 @@ static int check_lock(struct add *add)
         if (code > EXIT_NO)
                 return code;
         if ((answer.count > 0 && strncmp(answer.rows->unit, "dlock-hold@", strlen("dlock-hold@")) == 0 &&
-             !strchr(answer.rows->unit, '?')) || !add->ran)
+             !strchr(answer.rows->unit, '?')) ||
+            !add->ran)
                 return EXIT_YES;
         if (answer.count > 0)
-                return tool_fail(EXIT_NO, "%s would stop, because another client holds the lock %s: "
-                                 "\"dlockctl show %s\" names it", setup->name, setup->lock, setup->lock);
+                return tool_fail(EXIT_NO,
+                                 "%s would stop, because another client holds the lock %s: "
+                                 "\"dlockctl show %s\" names it",
+                                 setup->name, setup->lock, setup->lock);
         if (add->is_drained)
-                return tool_fail(EXIT_NO, "%s would stop, because this host is drained: run \"dlockctl undrain\", or "
-                                 "add the service on another host first", setup->name);
+                return tool_fail(EXIT_NO,
+                                 "%s would stop, because this host is drained: run \"dlockctl undrain\", or "
+                                 "add the service on another host first",
+                                 setup->name);
         return EXIT_YES;
 }
 
@@ -296,7 +301,8 @@ static int put_in_force(struct add *add)
         const char *hold = setup->units[PART_HOLD], *supervisor = setup->units[PART_CHECK];
         bool waits = systemctl_is(hold, "activating"), runs = waits || systemctl_is(hold, "active");
         bool enables = !add->tool->again || setup_has_link(setup, "dlock-hold-boot@");
-        bool starts = !add->tool->again || (runs ? changes(add, PART_HOLD) : enables || setup_has_link(setup, "dlock-check@"));
+        bool starts = !add->tool->again ||
+                      (runs ? changes(add, PART_HOLD) : enables || setup_has_link(setup, "dlock-check@"));
         int code = runs ? make_gate(setup) : EXIT_YES;
 
         if (code == EXIT_YES)
@@ -352,7 +358,8 @@ static void wait_for_cluster(struct add *add, bool holds, const struct service_s
         uint64_t end_ms = clock_boottime_ms() + TELL_MS;
 
         while (view_read(add->tool, &add->view) == EXIT_YES && clock_boottime_ms() < end_ms) {
-                const struct service_host *here = view_find_here(&add->view, holds ? &service->holders : &service->next);
+                const struct service_host *here =
+                        view_find_here(&add->view, holds ? &service->holders : &service->next);
 
                 if (here ? here->state.phase == state->phase && strcmp(here->state.addresses, state->addresses) == 0
                          : add->is_drained)
@@ -368,7 +375,8 @@ static void warn(const struct add *add)
         for (size_t at = 0; services_next_warning(add->view.services->all, &at, text);)
                 (void)tool_fail(0, "%s", text);
         if (add->view.voters == 2)
-                (void)tool_fail(0, "the cluster has two voters, so %s stops if either host fails, even the standby. "
+                (void)tool_fail(0,
+                                "the cluster has two voters, so %s stops if either host fails, even the standby. "
                                 "A witness on a third host prevents that: run \"dlockctl invite --witness\"",
                                 add->setup->name);
 }
@@ -435,7 +443,8 @@ static int add_again(struct add *add)
 
         if (code)
                 return code;
-        tell(add, NULL, text_add(line, sizeof(line), "The gate and the supervisor of %s are set up.", add->setup->name));
+        tell(add, NULL,
+             text_add(line, sizeof(line), "The gate and the supervisor of %s are set up.", add->setup->name));
         return *add->group.refused ? EXIT_NO : EXIT_YES;
 }
 

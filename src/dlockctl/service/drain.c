@@ -37,8 +37,8 @@ const char undrain_details[] = "\nRun it as root. Nothing moves back by itself. 
 /* The state of one service during a drain. */
 struct progress {
         bool was_here, is_told;
-        bool had_ended;                      /* at the last look, its hold was neither active nor stopping */
-        uint64_t since_ms;                   /* of the present wait */
+        bool had_ended;    /* at the last look, its hold was neither active nor stopping */
+        uint64_t since_ms; /* of the present wait */
         struct arrival arrival;
 };
 
@@ -91,8 +91,10 @@ static int announce(const struct tool *tool, const struct view *view, const char
         }
         if (!reason)
                 return EXIT_YES;
-        request = (struct dlock_request){ .operation = DLOCK_OP_PREEMPT, .lock = SERVICES_DRAINED,
-                                          .slots = DLOCK_SHARED, .note = *reason ? reason : NULL };
+        request = (struct dlock_request){ .operation = DLOCK_OP_PREEMPT,
+                                          .lock = SERVICES_DRAINED,
+                                          .slots = DLOCK_SHARED,
+                                          .note = *reason ? reason : NULL };
         (void)id128_format(id128_random(), client);
         return ask_as(tool, client, &request);
 }
@@ -163,7 +165,7 @@ static bool judge_held(struct drain *drain, const struct service *service, struc
                 return false;
         }
         tell(drain, service, view_find_here(&drain->view, &service->holders),
-             can_go ? "stays here, because its dlock-hold@ unit does not give it up"
+             can_go             ? "stays here, because its dlock-hold@ unit does not give it up"
              : service->blocked ? "stays here, because no other host can take it: another client waits first"
                                 : "stays here, because no other host can take it");
         return true;
@@ -285,7 +287,8 @@ int command_undrain(struct tool *tool, _unused_ char **operands)
                 return tool_fail(EXIT_USAGE, "cannot delete %s: %s", path, strerror(errno));
         if (view_open(tool, &view) != EXIT_YES || catch_up(tool, &view) != EXIT_YES ||
             announce(tool, &view, NULL) != EXIT_YES)
-                return tool_fail(EXIT_UNKNOWN, "this host takes services again, but other hosts may still show it as "
+                return tool_fail(EXIT_UNKNOWN,
+                                 "this host takes services again, but other hosts may still show it as "
                                  "drained: run this command again");
         if (tool->json) {
                 struct json_object *object = json_object_new_object();

@@ -120,6 +120,7 @@ bool setup_has_link(const struct setup *setup, const char *template)
         char path[PATH_MAX];
         struct stat status;
 
-        (void)snprintf(path, sizeof(path), SERVICES_UNITS "/multi-user.target.wants/%s%s.service", template, setup->name);
+        (void)snprintf(path, sizeof(path), SERVICES_UNITS "/multi-user.target.wants/%s%s.service", template,
+                       setup->name);
         return lstat(path, &status) == 0;
 }

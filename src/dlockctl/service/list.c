@@ -23,7 +23,8 @@ static const char *name_hosts(const struct service_hosts *hosts, const char *non
         *text = 0;
         for (size_t i = 0; i < hosts->count; i++)
                 text_add(text, SERVICE_TEXT_BYTES, "%s%s%s", i > 0 ? ", " : "",
-                         user_text_host(hosts->all[i].name, hosts->all[i].verified, name), hosts->all[i].ill ? " (ill)" : "");
+                         user_text_host(hosts->all[i].name, hosts->all[i].verified, name),
+                         hosts->all[i].ill ? " (ill)" : "");
         return hosts->count > 0 ? text : none;
 }
 
@@ -58,10 +59,12 @@ static void print_table(const struct services *services)
                 if (service->blocked)
                         text_add(next, sizeof(next), "another client%s", service->next.count > 0 ? ", " : "");
                 text_add(next, sizeof(next), "%s", name_hosts(&service->next, service->blocked ? "" : "nobody", hosts));
-                table_add(&table, (const char *const[]){
-                        service->name, name_hosts(&service->holders, "nowhere", holders),
-                        name_states(services, &service->holders, states),
-                        service->holders.count > 0 ? service_age(service->holders.all->held_ms, age) : "-", next });
+                table_add(&table,
+                          (const char *const[]){
+                                  service->name, name_hosts(&service->holders, "nowhere", holders),
+                                  name_states(services, &service->holders, states),
+                                  service->holders.count > 0 ? service_age(service->holders.all->held_ms, age) : "-",
+                                  next });
         }
         table_print(&table, table_terminal_columns());
 }
@@ -76,7 +79,8 @@ static void print_remarks(const struct service *service)
                 *line = 0;
                 if (*host->state.reason && host->state.phase != SERVICE_UNKNOWN)
                         tool_print_line(text_add(line, sizeof(line), "%s is %s on %s: %s", service->name,
-                                                 service_phase_name(host->state.phase), host->name, host->state.reason));
+                                                 service_phase_name(host->state.phase), host->name,
+                                                 host->state.reason));
         }
         for (size_t at = 0; services_next_warning(service, &at, line);)
                 tool_print_line(line);
@@ -95,8 +99,9 @@ static void print_services(const struct services *services)
         for (size_t i = 0; i < services->drained.count; i++) {
                 const struct service_host *host = &services->drained.all[i];
 
-                (void)snprintf(line, sizeof(line), "%s is drained for %s%s%s", user_text_host(host->name, host->verified, name),
-                               service_age(host->held_ms, age), *host->note ? ": " : "", host->note);
+                (void)snprintf(line, sizeof(line), "%s is drained for %s%s%s",
+                               user_text_host(host->name, host->verified, name), service_age(host->held_ms, age),
+                               *host->note ? ": " : "", host->note);
                 tool_print_line(line);
         }
 }
@@ -117,6 +122,7 @@ int service_list(struct tool *tool)
         if (!view.services->unsure)
                 return EXIT_YES;
         (void)fflush(stdout);
-        return tool_fail(EXIT_UNKNOWN, "the states are unknown, because the node has no majority: "
+        return tool_fail(EXIT_UNKNOWN,
+                         "the states are unknown, because the node has no majority: "
                          "\"dlockctl status\" tells more");
 }

@@ -14,8 +14,8 @@
 #define MARK_DRAINED "drained"
 
 struct mark {
-        char reason[DLOCK_NOTE_MAX + 1];     /* the first line; may be "" */
-        bool is_down;                        /* the service does not run at all */
+        char reason[DLOCK_NOTE_MAX + 1]; /* the first line; may be "" */
+        bool is_down;                    /* the service does not run at all */
         uint64_t age_ms;
 };
 

@@ -68,8 +68,10 @@ static int choose(struct move *move, const char *host)
         if (!to)
                 return refuse_host(move, host);
         if (service->blocked)
-                return tool_fail(EXIT_NO, "%s cannot move, because another client waits first: \"dlockctl show %s\" "
-                                 "names it", service->name, service->lock);
+                return tool_fail(EXIT_NO,
+                                 "%s cannot move, because another client waits first: \"dlockctl show %s\" "
+                                 "names it",
+                                 service->name, service->lock);
         move->from = *from;
         move->to = *to;
         return EXIT_YES;
@@ -80,8 +82,9 @@ static const struct service_host *find_new_holder(const struct move *move, uint6
 {
         const struct service_hosts *holders = &move->service->holders;
 
-        return holders->count > 0 && holders->all[holders->count - 1].token > newest_token ?
-                &holders->all[holders->count - 1] : NULL;
+        return holders->count > 0 && holders->all[holders->count - 1].token > newest_token
+                       ? &holders->all[holders->count - 1]
+                       : NULL;
 }
 
 static int conclude(const struct move *move, const struct service_host *holder, const char *host)
@@ -89,13 +92,16 @@ static int conclude(const struct move *move, const struct service_host *holder, 
         char problem[1024] = "";
 
         if (holder && holder->token == move->from.token)
-                text_add(problem, sizeof(problem), "stays on %s, because its hold does not give it up. A hold of 1.1.0 "
-                         "needs \"systemctl restart dlock-hold@%s\" there", holder->name, move->service->name);
+                text_add(problem, sizeof(problem),
+                         "stays on %s, because its hold does not give it up. A hold of 1.1.0 "
+                         "needs \"systemctl restart dlock-hold@%s\" there",
+                         holder->name, move->service->name);
         else if (holder && service_phase_serves(holder->state.phase) &&
                  (host ? strcmp(holder->name, host) != 0 : strcmp(holder->name, move->from.name) == 0))
-                text_add(problem, sizeof(problem), "did not stay on %s, and %s has it now: \"journalctl -u "
-                         "dlock-check@%s\" on %s says why", move->to.name, holder->name, move->service->name,
-                         move->to.name);
+                text_add(problem, sizeof(problem),
+                         "did not stay on %s, and %s has it now: \"journalctl -u "
+                         "dlock-check@%s\" on %s says why",
+                         move->to.name, holder->name, move->service->name, move->to.name);
         return arrival_tell(move->tool, move->service->name, holder, move->begin_ms, *problem ? problem : NULL);
 }
 
@@ -133,8 +139,9 @@ static int ask_holds(struct move *move, const char *host)
 {
         struct dlock *dlock = move->tool->dlock;
         char lock[DLOCK_NAME_MAX + 1], note[DLOCK_NOTE_MAX + 1];
-        const struct dlock_request preempt = { .operation = DLOCK_OP_PREEMPT, .lock = lock, .note = note,
-                                               .ttl_ms = TTL_MS };
+        const struct dlock_request preempt = {
+                .operation = DLOCK_OP_PREEMPT, .lock = lock, .note = note, .ttl_ms = TTL_MS
+        };
         struct dlock_request release = { .operation = DLOCK_OP_RELEASE, .lock = lock };
         struct dlock_hold *lease = NULL;
         struct dlock_answer answer;

@@ -56,7 +56,9 @@ int service_check_options(const struct tool *tool, const struct setup *setup)
                 return tool_fail(EXIT_USAGE, "nothing was changed: %s has OPTIONS=%s, which come after " SERVICE_TIMES,
                                  setup->units[PART_HOLD], options);
         if (tool->address_count > 0 && (hold.slots > 1 || times.ttl_ms < ADDRESS_TTL_MS_MIN))
-                return tool_fail(EXIT_USAGE, "--address does not fit OPTIONS=%s of %s: expected one holder, "
-                                 "and a --ttl of 4s or more", options, setup->units[PART_HOLD]);
+                return tool_fail(EXIT_USAGE,
+                                 "--address does not fit OPTIONS=%s of %s: expected one holder, "
+                                 "and a --ttl of 4s or more",
+                                 options, setup->units[PART_HOLD]);
         return EXIT_YES;
 }

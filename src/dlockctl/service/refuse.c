@@ -76,9 +76,10 @@ int service_check_members(const struct tool *tool)
                 for (size_t at = 0; at < members->count; at++)
                         if (!floating_parse(tool->addresses[i], &floating) && *members->all[at].host &&
                             host_has(members->all[at].host, &floating))
-                                return tool_fail(EXIT_USAGE, "invalid --address %s: it is the address of the member "
-                                                 "%s; expected one that no host has", tool->addresses[i],
-                                                 members->all[at].name);
+                                return tool_fail(EXIT_USAGE,
+                                                 "invalid --address %s: it is the address of the member "
+                                                 "%s; expected one that no host has",
+                                                 tool->addresses[i], members->all[at].name);
         return EXIT_YES;
 }
 
@@ -109,10 +110,11 @@ int service_check_arguments(const struct tool *tool, const struct setup *setup)
 
 static int refuse_timer(const char *timer, const char *service)
 {
-        return tool_fail(EXIT_USAGE, "%s starts a job, not a service that keeps running. To run a daily job on one host, "
+        return tool_fail(EXIT_USAGE,
+                         "%s starts a job, not a service that keeps running. To run a daily job on one host, "
                          "run \"systemctl edit --full %s\" on each, and put \"dlockctl run --every 1d %.*s --\" before "
-                         "the command of ExecStart=: see dlock-jobs(7)", timer, service,
-                         (int)(strlen(service) - strlen(".service")), service);
+                         "the command of ExecStart=: see dlock-jobs(7)",
+                         timer, service, (int)(strlen(service) - strlen(".service")), service);
 }
 
 /* The name has the suffix of another kind of unit, such as backup.timer. */
@@ -129,32 +131,44 @@ static int refuse_missing(struct systemd *systemd, const struct setup *setup)
                                          name);
                 if (unit_is_kind(name, ".timer"))
                         return refuse_timer(name, service);
-                return tool_fail(EXIT_USAGE, "%s is no service: run \"systemctl disable --now %s\", and then "
-                                 "\"dlockctl service add %s\"", name, name, service);
+                return tool_fail(EXIT_USAGE,
+                                 "%s is no service: run \"systemctl disable --now %s\", and then "
+                                 "\"dlockctl service add %s\"",
+                                 name, name, service);
         }
         if (unit_is_kind(name, ".mount") || unit_is_kind(name, ".target"))
-                return tool_fail(EXIT_USAGE, "%s is no service: run \"dlockctl service add\" with the service that "
-                                 "needs it. Its noauto mounts, and units with PartOf= it, move with it", name);
-        return tool_fail(EXIT_USAGE, "this host has no unit %s: expected one that \"systemctl list-unit-files "
-                         "--type=service\" lists", setup->units[PART_SERVICE]);
+                return tool_fail(EXIT_USAGE,
+                                 "%s is no service: run \"dlockctl service add\" with the service that "
+                                 "needs it. Its noauto mounts, and units with PartOf= it, move with it",
+                                 name);
+        return tool_fail(EXIT_USAGE,
+                         "this host has no unit %s: expected one that \"systemctl list-unit-files "
+                         "--type=service\" lists",
+                         setup->units[PART_SERVICE]);
 }
 
 /* A socket that is installed but not used, as that of mariadb, does no harm. */
 static int check_trigger(struct systemd *systemd, const char *service, const char *trigger)
 {
-        bool is_needed = unit_has(systemd, service, "Requires", trigger) || unit_has(systemd, service, "Wants", trigger);
+        bool is_needed =
+                unit_has(systemd, service, "Requires", trigger) || unit_has(systemd, service, "Wants", trigger);
         bool is_enabled = unit_has(systemd, trigger, "UnitFileState", "enabled");
 
-        if (!is_needed && !is_enabled && (unit_has(systemd, trigger, "ActiveState", "inactive") ||
-                                          unit_has(systemd, trigger, "ActiveState", "failed")))
+        if (!is_needed && !is_enabled &&
+            (unit_has(systemd, trigger, "ActiveState", "inactive") ||
+             unit_has(systemd, trigger, "ActiveState", "failed")))
                 return EXIT_YES;
         if (unit_is_kind(trigger, ".timer"))
                 return refuse_timer(trigger, service);
         if (is_needed || (!is_enabled && !unit_has(systemd, trigger, "UnitFileState", "disabled")))
-                return tool_fail(EXIT_USAGE, "%s is started by %s, and cannot do without it: expected a service that "
-                                 "only the lock starts", service, trigger);
-        return tool_fail(EXIT_USAGE, "%s is started by %s, not by a lock: run \"systemctl disable --now %s\", and then "
-                         "this command again", service, trigger, trigger);
+                return tool_fail(EXIT_USAGE,
+                                 "%s is started by %s, and cannot do without it: expected a service that "
+                                 "only the lock starts",
+                                 service, trigger);
+        return tool_fail(EXIT_USAGE,
+                         "%s is started by %s, not by a lock: run \"systemctl disable --now %s\", and then "
+                         "this command again",
+                         service, trigger, trigger);
 }
 
 int service_check_unit(struct systemd *systemd, const struct setup *setup)
@@ -165,8 +179,10 @@ int service_check_unit(struct systemd *systemd, const struct setup *setup)
         _cleanup_free_ char *triggers = systemd_get(systemd, unit, "TriggeredBy");
 
         if (systemd->error)
-                return tool_fail(EXIT_USAGE, "systemd does not answer on the system bus: %s; is the package dbus "
-                                 "installed?", strerror(-systemd->error));
+                return tool_fail(EXIT_USAGE,
+                                 "systemd does not answer on the system bus: %s; is the package dbus "
+                                 "installed?",
+                                 strerror(-systemd->error));
         if (strcmp(state, "not-found") == 0)
                 return refuse_missing(systemd, setup);
         if (strcmp(state, "loaded") != 0)

@@ -69,8 +69,10 @@ static void conclude(const struct tool *tool, const struct setup *setup, const s
                 service_tell(tool, setup, files, NULL, NULL,
                              "Deleted these files. %s goes on running here, without the lock.", name);
         else if (strcmp(systemctl_get(unit, "UnitFileState"), "enabled") == 0)
-                service_tell(tool, setup, files, NULL, NULL, "Deleted these files. %s is stopped here. It starts at the "
-                             "next boot, without the lock, unless you run \"systemctl disable %s\".", name, name);
+                service_tell(tool, setup, files, NULL, NULL,
+                             "Deleted these files. %s is stopped here. It starts at the "
+                             "next boot, without the lock, unless you run \"systemctl disable %s\".",
+                             name, name);
         else
                 service_tell(tool, setup, files, NULL, NULL, "Deleted these files. %s is stopped here.", name);
 }

@@ -45,8 +45,8 @@ int systemctl_run(const char *const words[], char output[SERVICE_TEXT_BYTES])
         r = program_run((char *const *)argv, NULL, output, SERVICE_TEXT_BYTES);
         if (r == 0)
                 return EXIT_YES;
-        return tool_fail(EXIT_USAGE, "%s failed%s%s; correct that, and run this command again", line,
-                         r < 0 ? ": " : "", r < 0 ? strerror(-r) : "");
+        return tool_fail(EXIT_USAGE, "%s failed%s%s; correct that, and run this command again", line, r < 0 ? ": " : "",
+                         r < 0 ? strerror(-r) : "");
 }
 
 const char *systemctl_get(const char *unit, const char *property)
@@ -83,7 +83,8 @@ int view_open(struct tool *tool, struct view *ret_view)
 
         if (code)
                 return code;
-        *ret_view = (struct view){ .services = services_new(SERVICES_UNITS, UINT_MAX), .voters = answer.status->voters };
+        *ret_view =
+                (struct view){ .services = services_new(SERVICES_UNITS, UINT_MAX), .voters = answer.status->voters };
         (void)snprintf(ret_view->here, sizeof(ret_view->here), "%s", answer.status->node);
         members = members_ask(tool->dlock);
         node = members ? members_find(members, ret_view->here) : NULL;
@@ -184,10 +185,12 @@ static int check_usage(const struct tool *tool, char **operands)
         bool has_settings = tool->service_check || tool->address_count > 0;
 
         if (*operands && ((!adds && !moves && strcmp(verb, "remove") != 0) || !operands[1] || (operands[2] && !moves)))
-                return tool_fail(EXIT_USAGE, "expected dlockctl service, service add UNIT, service remove UNIT or "
+                return tool_fail(EXIT_USAGE,
+                                 "expected dlockctl service, service add UNIT, service remove UNIT or "
                                  "service move UNIT [HOST]");
         if (!adds && (tool->print || tool->again || has_settings))
-                return tool_fail(EXIT_USAGE, "misplaced option: --check, --address, --again and --print belong to "
+                return tool_fail(EXIT_USAGE,
+                                 "misplaced option: --check, --address, --again and --print belong to "
                                  "service add");
         if (tool->again && has_settings)
                 return tool_fail(EXIT_USAGE, "contradictory options: --again keeps the check and the addresses");

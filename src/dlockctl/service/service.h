@@ -33,8 +33,8 @@
 enum part { PART_SERVICE, PART_HOLD, PART_CHECK, PART_ADDRESS, PARTS };
 
 struct setup {
-        char name[UNIT_NAME_BYTES];          /* "my-app" */
-        char lock[DLOCK_NAME_MAX + 1];       /* "my/app" */
+        char name[UNIT_NAME_BYTES];    /* "my-app" */
+        char lock[DLOCK_NAME_MAX + 1]; /* "my/app" */
         char units[PARTS][UNIT_NAME_BYTES];
 };
 
@@ -124,7 +124,7 @@ int service_try_check(const struct tool *tool, const struct setup *setup, const 
 /* --- arrival.c --- */
 
 struct arrival {
-        uint64_t since_ms, trouble_ms, unwatched_ms;         /* 0: not yet */
+        uint64_t since_ms, trouble_ms, unwatched_ms; /* 0: not yet */
 };
 
 /* Call it after each reading with the new holder. True: the service runs there, or it has had its time. */

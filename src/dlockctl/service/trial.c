@@ -64,7 +64,9 @@ int service_try_check(const struct tool *tool, const struct setup *setup, const 
         (void)unlink(path);
         if (code || !*result.reason)
                 return code;
-        return tool_fail(EXIT_USAGE, "nothing was changed, because the check fails although %s runs here: %s. It runs "
-                         "in a sandbox: see dlock-services(7)%s", setup->name, result.reason,
+        return tool_fail(EXIT_USAGE,
+                         "nothing was changed, because the check fails although %s runs here: %s. It runs "
+                         "in a sandbox: see dlock-services(7)%s",
+                         setup->name, result.reason,
                          lacks_address ? ". If it needs the address, run this command without --check first" : "");
 }

@@ -88,7 +88,8 @@ static void print_metrics(const char *text)
 /* Whole numbers stay so. */
 static struct json_object *describe_value(double value)
 {
-        return fabs(value) < 1e15 && value == (double)(int64_t)value ? json_object_new_int64((int64_t)value) : json_object_new_double(value);
+        return fabs(value) < 1e15 && value == (double)(int64_t)value ? json_object_new_int64((int64_t)value)
+                                                                     : json_object_new_double(value);
 }
 
 static void put_metrics(const char *text, const char *server)

@@ -9,7 +9,8 @@
 static bool read_line(const char *line, struct sample *ret_sample)
 {
         const char *value = strstr(line, "} ");
-        int fields = sscanf(line, "%63[a-zA-Z0-9_]{node=\"%*[^\"]\",%*[a-z]=\"%127[^\"]\"", ret_sample->name, ret_sample->kind);
+        int fields = sscanf(line, "%63[a-zA-Z0-9_]{node=\"%*[^\"]\",%*[a-z]=\"%127[^\"]\"", ret_sample->name,
+                            ret_sample->kind);
 
         if (fields < 2)
                 ret_sample->kind[0] = 0;
@@ -72,7 +73,7 @@ void samples_read_histogram(const char *text, const char *name, struct samples_h
         while (ret_histogram->count < HISTOGRAM_LIMITS_MAX && samples_next(&text, &sample)) {
                 if (strcmp(sample.name, bucket) != 0)
                         continue;
-                ret_histogram->limits[ret_histogram->count] = strtod(sample.kind, NULL);     /* of "+Inf", too */
+                ret_histogram->limits[ret_histogram->count] = strtod(sample.kind, NULL); /* of "+Inf", too */
                 ret_histogram->totals[ret_histogram->count++] = sample.value;
         }
 }

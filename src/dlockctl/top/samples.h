@@ -7,8 +7,8 @@
 
 /* A sample of a metric. Its label "node" is left out, because all samples are of one node. */
 struct sample {
-        char name[64];                       /* such as "dlock_sync_seconds_bucket" */
-        char kind[128];                      /* the value of its other label, such as "held"; "": it has none */
+        char name[64];  /* such as "dlock_sync_seconds_bucket" */
+        char kind[128]; /* the value of its other label, such as "held"; "": it has none */
         double value;
 };
 
@@ -34,5 +34,6 @@ struct samples_histogram {
 void samples_read_histogram(const char *text, const char *name, struct samples_histogram *ret_histogram);
 /* Takes away what an earlier sample of the same metric has. */
 void samples_subtract(struct samples_histogram *histogram, const struct samples_histogram *earlier);
-/* Returns the limit, in seconds, that percent % of the times did not exceed. INFINITY: it is above all others. NAN: nothing was measured. */
+/* Returns the limit, in seconds, that percent % of the times did not exceed. INFINITY: it is above all others. NAN:
+ * nothing was measured. */
 double samples_percentile(const struct samples_histogram *histogram, unsigned percent);

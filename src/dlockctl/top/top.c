@@ -166,7 +166,9 @@ int command_top(struct tool *tool, char **operands)
 
         (void)operands;
         if (!tool->once && (tool->json || !has_screen()))
-                return tool_fail(EXIT_USAGE, "%s: expected --once", tool->json ? "--json prints one object" : "standard output is not a terminal with a screen");
+                return tool_fail(EXIT_USAGE, "%s: expected --once",
+                                 tool->json ? "--json prints one object"
+                                            : "standard output is not a terminal with a screen");
         code = top_open(&top);
         if (code == 0)
                 code = try_servers(&top);

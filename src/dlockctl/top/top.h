@@ -18,12 +18,13 @@
 /* A copy of a row and its texts. */
 struct top_hold {
         struct dlock_row row;
-        unsigned round;                      /* in which it was seen last */
+        unsigned round; /* in which it was seen last */
         char texts[6][TOP_TEXT_BYTES];
 };
 
 struct top_ranking {
-        bool by_waiters;                     /* a lock with waiters stands here once, the one with the most first. Else each hold does, the oldest first */
+        /* a lock with waiters stands here once, the one with the most first. Else each hold does, the oldest first */
+        bool by_waiters;
         struct top_hold *holds[TOP_HOLDS_MAX];
         size_t count;
 };
@@ -40,12 +41,12 @@ struct top_times {
         double median_ms, p99_ms;
 };
 
-struct top_load {                            /* -1: not known */
+struct top_load { /* -1: not known */
         double answer_ms;
-        double requests;                     /* per second */
+        double requests; /* per second */
         struct top_times sync, commit;
-        struct top_counts {                  /* when it was asked last */
-                char node[TOP_TEXT_BYTES];   /* "": it did not tell */
+        struct top_counts {                /* when it was asked last */
+                char node[TOP_TEXT_BYTES]; /* "": it did not tell */
                 double uptime, requests;
                 struct samples_histogram sync, commit;
         } counts;
@@ -61,21 +62,21 @@ void top_load_take(struct top_load *load, const char *text, uint64_t own);
 /* A server that is asked in each round. The first one is the server of all other questions, too. */
 struct top_server {
         struct dlock *dlock;
-        char node[TOP_TEXT_BYTES];           /* which node answered last; "": none yet */
-        uint64_t asked_ns;                   /* 0: it has nothing to answer */
-        uint64_t requests;                   /* that it was sent */
-        uint64_t counted;                    /* of these, up to the one for its counts; 0: that has been answered */
-        unsigned too_old;                    /* in this round it said that its version has no counts; 0: it did not */
+        char node[TOP_TEXT_BYTES]; /* which node answered last; "": none yet */
+        uint64_t asked_ns;         /* 0: it has nothing to answer */
+        uint64_t requests;         /* that it was sent */
+        uint64_t counted;          /* of these, up to the one for its counts; 0: that has been answered */
+        unsigned too_old;          /* in this round it said that its version has no counts; 0: it did not */
         struct top_load load;
 };
 
 struct top_node {
         char name[TOP_TEXT_BYTES], host[LIMIT_ADDRESS_BYTES];
-        const char *state;                   /* "leads", "votes", "learns", "stopped" or "not connected" */
+        const char *state; /* "leads", "votes", "learns", "stopped" or "not connected" */
         bool linked, away;
-        bool behind_known;                   /* the leader told it in this round or the last one */
-        uint64_t behind;                     /* log entries */
-        unsigned behind_round;               /* in which the leader told it; 0: it did not */
+        bool behind_known;     /* the leader told it in this round or the last one */
+        uint64_t behind;       /* log entries */
+        unsigned behind_round; /* in which the leader told it; 0: it did not */
         const struct top_load *load;
 };
 
@@ -84,24 +85,24 @@ struct top {
         struct top_server servers[TOP_SERVERS_MAX];
         size_t server_count;
 
-        unsigned round;                      /* one each second */
-        unsigned pending;                    /* number of questions of this round without an answer */
-        char trouble[512];                   /* why there are no answers; "": there are */
+        unsigned round;    /* one each second */
+        unsigned pending;  /* number of questions of this round without an answer */
+        char trouble[512]; /* why there are no answers; "": there are */
 
-        char leader[TOP_TEXT_BYTES];         /* "": there is no majority */
+        char leader[TOP_TEXT_BYTES]; /* "": there is no majority */
         uint64_t term, locks, commit, commit_ns;
-        double changes;                      /* log entries per second; -1: not known yet */
+        double changes; /* log entries per second; -1: not known yet */
         struct top_node *nodes;
         size_t node_count;
 
         struct top_ranking waited, oldest;
-        char after[DLOCK_NAME_MAX + 1];      /* the list goes on behind this hold */
+        char after[DLOCK_NAME_MAX + 1]; /* the list goes on behind this hold */
         uint64_t after_token;
-        uint64_t page_id;                    /* of the request for the next page */
-        unsigned pages;                      /* that may still be read in this round */
-        unsigned pass;                       /* the round in which this pass through the list began */
-        uint64_t read;                       /* number of holds that it has read */
-        bool passed;                         /* all locks were read at least once */
+        uint64_t page_id; /* of the request for the next page */
+        unsigned pages;   /* that may still be read in this round */
+        unsigned pass;    /* the round in which this pass through the list began */
+        uint64_t read;    /* number of holds that it has read */
+        bool passed;      /* all locks were read at least once */
 };
 
 /* Opens the servers. 0, or what to exit with. */
@@ -122,7 +123,7 @@ void top_put_json(const struct top *top);
 
 enum top_event {
         TOP_NOTHING,
-        TOP_REDRAW,                          /* the size may have changed */
+        TOP_REDRAW, /* the size may have changed */
         TOP_END,
 };
 

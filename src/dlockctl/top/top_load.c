@@ -29,17 +29,23 @@ static struct top_times measure(struct samples_histogram now, const struct sampl
 
 void top_load_take(struct top_load *load, const char *text, uint64_t own)
 {
-        struct top_counts now = { .uptime = samples_value(text, "dlock_uptime_seconds"), .requests = samples_value(text, "dlock_requests_total") - (double)own };
+        struct top_counts now = { .uptime = samples_value(text, "dlock_uptime_seconds"),
+                                  .requests = samples_value(text, "dlock_requests_total") - (double)own };
         struct top_counts before = load->counts;
 
         samples_node(text, now.node, sizeof(now.node));
         samples_read_histogram(text, "dlock_sync_seconds", &now.sync);
         samples_read_histogram(text, "dlock_commit_seconds", &now.commit);
-        *load = (struct top_load){ .answer_ms = load->answer_ms, .requests = -1, .sync = top_load_unknown.sync, .commit = top_load_unknown.commit, .counts = now };
+        *load = (struct top_load){ .answer_ms = load->answer_ms,
+                                   .requests = -1,
+                                   .sync = top_load_unknown.sync,
+                                   .commit = top_load_unknown.commit,
+                                   .counts = now };
         if (!continues(&now, &before))
                 return;
         /* A request of this program can have reached another node. */
-        load->requests = now.requests > before.requests ? (now.requests - before.requests) / (now.uptime - before.uptime) : 0;
+        load->requests =
+                now.requests > before.requests ? (now.requests - before.requests) / (now.uptime - before.uptime) : 0;
         load->sync = measure(now.sync, &before.sync);
         load->commit = measure(now.commit, &before.commit);
 }

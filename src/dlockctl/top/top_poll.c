@@ -1,7 +1,7 @@
 /* top_poll.c - asks the nodes once a second, and never waits for them.
  *
- * There can be millions of locks, so a round reads only some pages of the list, and the next round goes on there. The holds that are shown are asked for in each
- * round. So are the locks with waiters, which a node lists by themselves. */
+ * There can be millions of locks, so a round reads only some pages of the list, and the next round goes on there. The
+ * holds that are shown are asked for in each round. So are the locks with waiters, which a node lists by themselves. */
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -16,7 +16,8 @@
 #define PATIENCE_MS 3000
 /* With --once, all rounds wait for a node that hangs. */
 #define PATIENCE_ONCE_MS 1000
-/* A node without counts ends the connection when it is asked for them. It may be upgraded, so it is asked again after so many rounds. */
+/* A node without counts ends the connection when it is asked for them. It may be upgraded, so it is asked again after
+ * so many rounds. */
 #define OLD_ROUNDS 60
 
 /* --- questions --- */
@@ -66,15 +67,17 @@ static void ask_counts(const struct top *top, struct top_server *server)
 {
         bool is_too_old = server->too_old != 0 && top->round - server->too_old < OLD_ROUNDS;
 
-        if (!is_too_old && !is_second(top, server) && server->counted == 0 && send(top, server, (struct dlock_request){ .operation = DLOCK_OP_METRICS }))
+        if (!is_too_old && !is_second(top, server) && server->counted == 0 &&
+            send(top, server, (struct dlock_request){ .operation = DLOCK_OP_METRICS }))
                 server->counted = server->requests;
 }
 
 static void ask_page(struct top *top)
 {
         top->pages--;
-        top->page_id = submit(top, (struct dlock_request){ .operation = DLOCK_OP_LIST, .after = top->after,
-                                                           .after_token = top->after_token });
+        top->page_id =
+                submit(top, (struct dlock_request){
+                                    .operation = DLOCK_OP_LIST, .after = top->after, .after_token = top->after_token });
 }
 
 static bool has(const struct top_ranking *ranking, const char *lock)
@@ -90,10 +93,12 @@ static bool has(const struct top_ranking *ranking, const char *lock)
 static void ask_again(struct top *top)
 {
         for (size_t i = 0; i < top->waited.count; i++)
-                submit(top, (struct dlock_request){ .operation = DLOCK_OP_SHOW, .lock = top->waited.holds[i]->row.lock });
+                submit(top,
+                       (struct dlock_request){ .operation = DLOCK_OP_SHOW, .lock = top->waited.holds[i]->row.lock });
         for (size_t i = 0; i < top->oldest.count; i++)
                 if (!has(&top->waited, top->oldest.holds[i]->row.lock))
-                        submit(top, (struct dlock_request){ .operation = DLOCK_OP_SHOW, .lock = top->oldest.holds[i]->row.lock });
+                        submit(top, (struct dlock_request){ .operation = DLOCK_OP_SHOW,
+                                                            .lock = top->oldest.holds[i]->row.lock });
 }
 
 /* After the status, which this would delay. */
@@ -248,7 +253,9 @@ static void take_lags(const struct top *top, const char *text, const char *leade
         struct sample sample;
 
         while (samples_next(&text, &sample)) {
-                struct top_node *node = strcmp(sample.name, "dlock_peer_lag_entries") == 0 ? find_node(top, sample.kind) : NULL, *self = find_node(top, leader);
+                struct top_node *node = strcmp(sample.name, "dlock_peer_lag_entries") == 0 ? find_node(top, sample.kind)
+                                                                                           : NULL,
+                                *self = find_node(top, leader);
 
                 if (node)
                         set_behind(top, node, (uint64_t)sample.value);
@@ -305,7 +312,8 @@ void top_hear(struct top *top)
 
 /* --- servers --- */
 
-/* A connection starts a node that was stopped on purpose, by its socket unit. So only nodes that run are asked, and each by one server. */
+/* A connection starts a node that was stopped on purpose, by its socket unit. So only nodes that run are asked, and
+ * each by one server. */
 static bool may_ask(const struct top *top, const struct top_server *server)
 {
         bool none_is_away = true;
@@ -367,7 +375,8 @@ static void add_local(struct top *top)
                 const struct top_node *node = &top->nodes[i];
 
                 (void)snprintf(path, sizeof(path), "/run/dlock/%s.sock", node->name);
-                if (node->linked && !strchr(node->name, '/') && !is_asked(top, node->name) && access(path, W_OK) == 0 && add_server(top, path) == 0)
+                if (node->linked && !strchr(node->name, '/') && !is_asked(top, node->name) && access(path, W_OK) == 0 &&
+                    add_server(top, path) == 0)
                         keep(top->servers[top->server_count - 1].node, TOP_TEXT_BYTES, node->name);
         }
 }

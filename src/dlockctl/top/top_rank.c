@@ -32,7 +32,8 @@ static void drop_known(struct top_ranking *ranking, const struct dlock_row *row)
 static struct top_hold *copy(const struct dlock_row *row, unsigned round)
 {
         struct top_hold *hold = malloc(sizeof(*hold));
-        const char **texts[] = { &hold->row.lock, &hold->row.owner, &hold->row.user, &hold->row.host, &hold->row.unit, &hold->row.note };
+        const char **texts[] = { &hold->row.lock, &hold->row.owner, &hold->row.user,
+                                 &hold->row.host, &hold->row.unit,  &hold->row.note };
 
         if (!hold)
                 abort();

@@ -1,7 +1,8 @@
 /* top_screen.c - takes a terminal, and gives it back as it was.
  *
- * The picture is on the other screen that terminals have for full-screen programs. The sequences are those of xterm, which terminals of today know. All signals
- * that end a program from outside are read from a descriptor, so that the terminal is restored first. */
+ * The picture is on the other screen that terminals have for full-screen programs. The sequences are those of xterm,
+ * which terminals of today know. All signals that end a program from outside are read from a descriptor, so that the
+ * terminal is restored first. */
 #include <errno.h>
 #include <signal.h>
 #include <sys/epoll.h>
@@ -20,9 +21,9 @@
 
 static struct {
         struct termios before;
-        sigset_t mask;                       /* before */
+        sigset_t mask; /* before */
         int epoll, signals;
-        bool has_keys;                       /* standard input is the terminal */
+        bool has_keys; /* standard input is the terminal */
         bool taken;
 } screen = { .epoll = -1, .signals = -1 };
 
@@ -63,7 +64,8 @@ static int listen_to(int fd)
 
 int top_screen_begin(void)
 {
-        static const int numbers[] = { SIGINT, SIGTERM, SIGHUP, SIGQUIT, SIGTSTP, SIGCONT, SIGWINCH, SIGALRM, SIGPIPE, SIGUSR1, SIGUSR2, SIGVTALRM, SIGPROF, SIGXCPU, SIGPOLL, SIGPWR };
+        static const int numbers[] = { SIGINT,  SIGTERM, SIGHUP,  SIGQUIT,   SIGTSTP, SIGCONT, SIGWINCH, SIGALRM,
+                                       SIGPIPE, SIGUSR1, SIGUSR2, SIGVTALRM, SIGPROF, SIGXCPU, SIGPOLL,  SIGPWR };
         sigset_t signals;
 
         (void)sigemptyset(&signals);
@@ -73,7 +75,8 @@ int top_screen_begin(void)
         screen.has_keys = isatty(STDIN_FILENO) == 1;
         screen.epoll = epoll_create1(EPOLL_CLOEXEC);
         screen.signals = signalfd(-1, &signals, SFD_CLOEXEC | SFD_NONBLOCK);
-        if (screen.epoll < 0 || screen.signals < 0 || listen_to(screen.signals) < 0 || (screen.has_keys && listen_to(STDIN_FILENO) < 0))
+        if (screen.epoll < 0 || screen.signals < 0 || listen_to(screen.signals) < 0 ||
+            (screen.has_keys && listen_to(STDIN_FILENO) < 0))
                 return -errno;
         take_terminal();
         return screen.epoll;
@@ -107,7 +110,7 @@ static enum top_event hear_signals(void)
                 if (number == SIGTSTP)
                         stop();
                 else if (number == SIGCONT)
-                        take_keys();         /* the shell may have changed that */
+                        take_keys(); /* the shell may have changed that */
                 event = TOP_REDRAW;
         }
         return event;

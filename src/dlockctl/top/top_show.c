@@ -31,7 +31,8 @@ static void print_summary(const struct top *top)
                 (void)printf("no majority: no lock can be acquired or released now");
         } else {
                 tool_print(stdout, top->leader);
-                (void)printf(" leads in term %" PRIu64 ", %" PRIu64 " lock%s, %s changes/s", top->term, top->locks, top->locks == 1 ? "" : "s", format_number(top->changes, changes));
+                (void)printf(" leads in term %" PRIu64 ", %" PRIu64 " lock%s, %s changes/s", top->term, top->locks,
+                             top->locks == 1 ? "" : "s", format_number(top->changes, changes));
         }
         if (!top->passed && top->read > 0)
                 (void)printf(", %" PRIu64 " read so far", top->read);
@@ -63,7 +64,9 @@ static void print_hidden(const struct top *top, int columns, size_t shown)
 /* If not all nodes fit, the last of the rows says so. */
 static void print_nodes(const struct top *top, int columns, size_t most)
 {
-        const char *titles[] = { "NODE", "HOST", "STATE", "BEHIND", "ANSWER MS", "REQ/S", "SYNC MS", "COMMIT MS", NULL };
+        const char *titles[] = {
+                "NODE", "HOST", "STATE", "BEHIND", "ANSWER MS", "REQ/S", "SYNC MS", "COMMIT MS", NULL
+        };
         struct table table = { .titles = titles, .whole = 1 };
         size_t shown = top->node_count <= most ? top->node_count : most - 1;
 
@@ -77,8 +80,11 @@ static void print_nodes(const struct top *top, int columns, size_t most)
                 (void)snprintf(behind, sizeof(behind), "-");
                 if (node->behind_known && !*top->trouble)
                         (void)snprintf(behind, sizeof(behind), "%" PRIu64, node->behind);
-                table_add(&table, (const char *const[]){ node->name, *node->host ? node->host : "-", state, behind, format_number(node->load->answer_ms, answer),
-                                                         format_number(node->load->requests, requests), format_times(&node->load->sync, sync), format_times(&node->load->commit, commit) });
+                table_add(&table, (const char *const[]){ node->name, *node->host ? node->host : "-", state, behind,
+                                                         format_number(node->load->answer_ms, answer),
+                                                         format_number(node->load->requests, requests),
+                                                         format_times(&node->load->sync, sync),
+                                                         format_times(&node->load->commit, commit) });
         }
         table_print(&table, columns);
         if (shown < top->node_count)
@@ -88,7 +94,8 @@ static void print_nodes(const struct top *top, int columns, size_t most)
 /* The holds of a ranking, with the number that they are ranked by in front. */
 static void print_holds(const struct top_ranking *ranking, int columns, size_t most)
 {
-        const char *titles[] = { ranking->by_waiters ? "WAITING" : "HELD FOR", "LOCK", "HOLDER", ranking->by_waiters ? "HELD FOR" : "WAITING", "NOTE", NULL };
+        const char *titles[] = { ranking->by_waiters ? "WAITING" : "HELD FOR", "LOCK", "HOLDER",
+                                 ranking->by_waiters ? "HELD FOR" : "WAITING", "NOTE", NULL };
         struct table table = { .titles = titles, .whole = 1 };
 
         if (columns > 0 && columns < COLUMNS_OF_MOST)
@@ -100,7 +107,8 @@ static void print_holds(const struct top_ranking *ranking, int columns, size_t m
                 (void)snprintf(waiting, sizeof(waiting), "%" PRIu32, row->waiting);
                 (void)tool_duration(row->held_ms, held);
                 (void)user_text_format(row->user, user_text_host(row->host, row->host_verified, host), who);
-                table_add(&table, (const char *const[]){ ranking->by_waiters ? waiting : held, row->lock, who, ranking->by_waiters ? held : waiting, row->note });
+                table_add(&table, (const char *const[]){ ranking->by_waiters ? waiting : held, row->lock, who,
+                                                         ranking->by_waiters ? held : waiting, row->note });
         }
         if (ranking->count == 0)
                 (void)printf(ranking->by_waiters ? "No client waits for a lock.\n" : "No locks are held.\n");
@@ -112,12 +120,14 @@ static size_t least(size_t a, size_t b)
         return a < b ? a : b;
 }
 
-/* Two lines are around all tables, and each has a title and a line behind it. A lower terminal shows only the first tables, so that each has two rows. */
+/* Two lines are around all tables, and each has a title and a line behind it. A lower terminal shows only the first
+ * tables, so that each has two rows. */
 void top_show(const struct top *top, int columns, int lines)
 {
         size_t tables = lines == 0 ? TABLES : lines < 10 ? 1 : least(TABLES, ((size_t)lines - 2) / 4);
         size_t rows = lines == 0 ? SIZE_MAX / 2 : lines > 5 ? (size_t)lines - 2 - 2 * tables : 1;
-        size_t nodes = least(top->node_count, tables > 1 ? rows / 2 : rows), waited = tables < TABLES ? rows - nodes : least(top->waited.count, (rows - nodes) / 2);
+        size_t nodes = least(top->node_count, tables > 1 ? rows / 2 : rows),
+               waited = tables < TABLES ? rows - nodes : least(top->waited.count, (rows - nodes) / 2);
 
         print_summary(top);
         print_nodes(top, columns, nodes);
@@ -149,7 +159,8 @@ static struct json_object *describe_nodes(const struct top *top)
                 json_object_object_add(object, "name", json_object_new_string(node->name));
                 json_object_object_add(object, "host", tool_json_text(node->host));
                 json_object_object_add(object, "state", json_object_new_string(node->state));
-                json_object_object_add(object, "behind", node->behind_known ? json_object_new_uint64(node->behind) : NULL);
+                json_object_object_add(object, "behind",
+                                       node->behind_known ? json_object_new_uint64(node->behind) : NULL);
                 json_object_object_add(object, "answer_ms", describe_number(node->load->answer_ms));
                 json_object_object_add(object, "requests_per_second", describe_number(node->load->requests));
                 json_object_object_add(object, "sync_median_ms", describe_number(node->load->sync.median_ms));

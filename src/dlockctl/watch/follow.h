@@ -4,16 +4,16 @@
 #include "dlockctl/tool.h"
 
 struct follow {
-        const char *lock;                    /* NULL: all locks */
-        bool exact;                          /* the lock with this name; else all whose names begin with it */
-        bool silent;                         /* nothing is written to standard output */
+        const char *lock; /* NULL: all locks */
+        bool exact;       /* the lock with this name; else all whose names begin with it */
+        bool silent;      /* nothing is written to standard output */
         /* False: no change can be handled now. It is asked again within a second. NULL: there is always time. */
         bool (*ready)(void *state);
         /* Handles a change. True: it counts for --count. */
         bool (*tell)(const struct tool *tool, const struct dlock_change *change, void *state);
         /* All changes up to this log entry were handled. NULL: nobody needs that. */
         void (*passed)(uint64_t index, void *state);
-        void *state;                         /* for all of them */
+        void *state; /* for all of them */
 };
 
 /* Opens a handle if there is none, and follows the locks. Returns the exit status. */

@@ -32,7 +32,8 @@ static void print_change(const struct dlock_change *change)
 {
         char when[48], mode[24];
 
-        (void)printf("%10" PRIu64 "  %s  %-9s ", change->index, tool_time(change->wall_ms, when), dlock_change_name(change->kind));
+        (void)printf("%10" PRIu64 "  %s  %-9s ", change->index, tool_time(change->wall_ms, when),
+                     dlock_change_name(change->kind));
         tool_print_column(change->lock, 32);
         (void)printf("  ");
         tool_print(stdout, change->owner);

@@ -1,7 +1,8 @@
 /* watch_exec.c - runs a command for each change, one after the other.
  *
- * The command gets the change only in its environment, never in its text, because clients choose the names and notes of locks. While a command runs, the
- * watch asks the cluster nothing. If the command is so slow that the cluster has forgotten changes meanwhile, the watch begins anew and says so. */
+ * The command gets the change only in its environment, never in its text, because clients choose the names and notes of
+ * locks. While a command runs, the watch asks the cluster nothing. If the command is so slow that the cluster has
+ * forgotten changes meanwhile, the watch begins anew and says so. */
 #include <errno.h>
 #include <inttypes.h>
 #include <poll.h>
@@ -20,11 +21,11 @@
 
 struct hook {
         const struct tool *tool;
-        sigset_t mask;                       /* for the command */
+        sigset_t mask; /* for the command */
         struct watch_state state;
-        uint64_t skipped;                    /* number of changes that an earlier watch has done */
-        bool anew;                           /* the command must be told first that changes are lost */
-        bool failed;                         /* for at least one change */
+        uint64_t skipped; /* number of changes that an earlier watch has done */
+        bool anew;        /* the command must be told first that changes are lost */
+        bool failed;      /* for at least one change */
 };
 
 /* --- the environment --- */
@@ -70,7 +71,13 @@ static int run_shell(const struct hook *hook, int *ret_status)
         char shell[] = "/bin/sh", option[] = "-c", *line = strdup(hook->tool->exec);
         char *argv[] = { shell, option, line, NULL };
         pid_t pid;
-        int r = line ? spawn(&(struct spawn){ .argv = argv, .mask = &hook->mask, .group = getpgrp(), .cgroup = "", .output = STDOUT_FILENO }, &pid) : -ENOMEM;
+        int r = line ? spawn(&(struct spawn){ .argv = argv,
+                                              .mask = &hook->mask,
+                                              .group = getpgrp(),
+                                              .cgroup = "",
+                                              .output = STDOUT_FILENO },
+                             &pid)
+                     : -ENOMEM;
 
         free(line);
         while (r == 0 && waitpid(pid, ret_status, 0) < 0)
@@ -93,7 +100,8 @@ static bool run_at_last(const struct hook *hook, int *ret_status)
         return r == 0;
 }
 
-/* False: the change is not done. A signal can end both the command and this program, and then the command may also exit by itself. */
+/* False: the change is not done. A signal can end both the command and this program, and then the command may also exit
+ * by itself. */
 static bool run(struct hook *hook, const struct dlock_change *change)
 {
         char end[64];
@@ -108,7 +116,8 @@ static bool run(struct hook *hook, const struct dlock_change *change)
                 (void)snprintf(end, sizeof(end), "was ended by signal %d", WTERMSIG(status));
         else
                 (void)snprintf(end, sizeof(end), "exited with %d", WEXITSTATUS(status));
-        (void)tool_fail_explained(0, MESSAGE_COMMAND_FAILED, "the command %s for: %s%s%s", end, dlock_change_name(change->kind), *change->lock ? " " : "", change->lock);
+        (void)tool_fail_explained(0, MESSAGE_COMMAND_FAILED, "the command %s for: %s%s%s", end,
+                                  dlock_change_name(change->kind), *change->lock ? " " : "", change->lock);
         hook->failed = true;
         return !follow_must_end();
 }
@@ -118,7 +127,9 @@ static bool tell(const struct tool *tool, const struct dlock_change *change, voi
         struct hook *hook = data;
 
         if (hook->anew && change->kind != DLOCK_CHANGE_ANEW &&
-            !run(hook, &(struct dlock_change){ .kind = DLOCK_CHANGE_ANEW, .lock = "", .owner = "", .host = "", .unit = "", .note = "" }))
+            !run(hook,
+                 &(struct dlock_change){
+                         .kind = DLOCK_CHANGE_ANEW, .lock = "", .owner = "", .host = "", .unit = "", .note = "" }))
                 return false;
         hook->anew = false;
         if (hook->skipped > 0 && change->kind < DLOCK_CHANGE_LISTED) {
@@ -154,7 +165,8 @@ int watch_exec(struct tool *tool, const char *prefix)
         int code;
 
         if (tool->json)
-                return tool_fail(EXIT_USAGE, "contradictory options: with --exec, watch prints nothing; expected no --json");
+                return tool_fail(EXIT_USAGE,
+                                 "contradictory options: with --exec, watch prints nothing; expected no --json");
         if (tool->state && tool->after_index > 0)
                 return tool_fail(EXIT_USAGE, "contradictory options: expected one of --after and --state");
         code = tool_open(tool);
@@ -167,9 +179,15 @@ int watch_exec(struct tool *tool, const char *prefix)
         hook.skipped = hook.state.after > 0 ? hook.state.done : 0;
         if (tool->state)
                 tool->after_index = hook.state.after;
-        /* If the parent of this program ignores SIGCHLD, so does this program, and the exit status of a command would be lost. */
+        /* If the parent of this program ignores SIGCHLD, so does this program, and the exit status of a command would
+         * be lost. */
         (void)signal(SIGCHLD, SIG_DFL);
         (void)sigprocmask(SIG_SETMASK, NULL, &hook.mask);
-        code = follow(tool, &(struct follow){ .lock = prefix, .silent = true, .ready = ready, .tell = tell, .passed = passed, .state = &hook });
+        code = follow(tool, &(struct follow){ .lock = prefix,
+                                              .silent = true,
+                                              .ready = ready,
+                                              .tell = tell,
+                                              .passed = passed,
+                                              .state = &hook });
         return code == EXIT_YES && hook.failed ? EXIT_NO : code;
 }

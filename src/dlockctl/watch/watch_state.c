@@ -1,13 +1,14 @@
 /* watch_state.c - a watch remembers which changes are done.
  *
- * The rule: before a command runs, the disk has that all earlier changes are done. So whatever ends a watch, the next one misses no change, and repeats at most
- * the last one. While the file cannot be written, no command runs.
+ * The rule: before a command runs, the disk has that all earlier changes are done. So whatever ends a watch, the next
+ * one misses no change, and repeats at most the last one. While the file cannot be written, no command runs.
  *
- * One log entry can change many locks, such as the end of a session, and a watch can only begin behind a whole entry. So the file also has the number of
- * changes that are done behind that entry. They come again in the same order, and are left out.
+ * One log entry can change many locks, such as the end of a session, and a watch can only begin behind a whole entry.
+ * So the file also has the number of changes that are done behind that entry. They come again in the same order, and
+ * are left out.
  *
- * The file has one line, which is written over the old one: this needs no space on the disk. If a crash of the host leaves a part of the new line and a part
- * of the old one, their numbers differ, and the next watch begins anew. */
+ * The file has one line, which is written over the old one: this needs no space on the disk. If a crash of the host
+ * leaves a part of the new line and a part of the old one, their numbers differ, and the next watch begins anew. */
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -35,13 +36,15 @@ static size_t format(const struct watch_state *state, char line[LINE_BYTES])
         if (dlock_get_cluster(state->dlock, cluster, sizeof(cluster)) < 0)
                 (void)strcpy(cluster, "-");
         (void)snprintf(pair, sizeof(pair), "%020" PRIu64 " %020" PRIu64 " ", state->after, state->done);
-        return (size_t)snprintf(line, LINE_BYTES, "%s%s%s %.*s\n", pair, pair, cluster, DLOCK_NAME_MAX, state->prefix ? state->prefix : "");
+        return (size_t)snprintf(line, LINE_BYTES, "%s%s%s %.*s\n", pair, pair, cluster, DLOCK_NAME_MAX,
+                                state->prefix ? state->prefix : "");
 }
 
 static void explain(struct watch_state *state)
 {
         if (!state->fails)
-                (void)tool_fail(0, "cannot write %s: %s; no command runs until this works", state->path, strerror(errno));
+                (void)tool_fail(0, "cannot write %s: %s; no command runs until this works", state->path,
+                                strerror(errno));
         state->fails = true;
 }
 
@@ -53,7 +56,8 @@ static void write_state(struct watch_state *state)
 
         /* A full disk can take a part of the line, which is no error of the call. */
         errno = ENOSPC;
-        done = pwrite(state->fd, line, size, 0) == (ssize_t)size && ftruncate(state->fd, (off_t)size) == 0 && fdatasync(state->fd) == 0;
+        done = pwrite(state->fd, line, size, 0) == (ssize_t)size && ftruncate(state->fd, (off_t)size) == 0 &&
+               fdatasync(state->fd) == 0;
 
         /* A power cut could remove a new file. */
         if (done && !state->named)
@@ -65,7 +69,8 @@ static void write_state(struct watch_state *state)
         state->fails = !done;
 }
 
-/* Also a part of a line, or zeros, as a crash of the host can leave them. They tell nothing, so the watch begins anew. */
+/* Also a part of a line, or zeros, as a crash of the host can leave them. They tell nothing, so the watch begins
+ * anew. */
 static bool is_state(const char *line, size_t size)
 {
         return *line == 0 || strspn(line, "0123456789 ") >= (size < NUMBERS_BYTES ? size : NUMBERS_BYTES);
@@ -73,7 +78,8 @@ static bool is_state(const char *line, size_t size)
 
 static bool is_whole(const char *line, const char *own)
 {
-        return strlen(line) > NUMBERS_BYTES && memcmp(line, line + PAIR_BYTES, PAIR_BYTES) == 0 && strcmp(line + NUMBERS_BYTES, own + NUMBERS_BYTES) == 0;
+        return strlen(line) > NUMBERS_BYTES && memcmp(line, line + PAIR_BYTES, PAIR_BYTES) == 0 &&
+               strcmp(line + NUMBERS_BYTES, own + NUMBERS_BYTES) == 0;
 }
 
 /* No command has run yet, of any watch. */
@@ -87,7 +93,8 @@ static int open_file(struct watch_state *state)
 {
         struct stat status;
 
-        while ((state->fd = open(state->path, O_RDWR | O_CREAT | O_CLOEXEC, 0600)) < 0 && (errno == ENOSPC || errno == EDQUOT)) {
+        while ((state->fd = open(state->path, O_RDWR | O_CREAT | O_CLOEXEC, 0600)) < 0 &&
+               (errno == ENOSPC || errno == EDQUOT)) {
                 explain(state);
                 (void)poll(NULL, 0, PAUSE_MS);
         }
@@ -107,7 +114,8 @@ int watch_state_begin(struct watch_state *state, bool *ret_anew)
         if (code)
                 return code;
         if (flock(state->fd, LOCK_EX | LOCK_NB) < 0)
-                return tool_fail(EXIT_USAGE, "%s is used by another watch: expected a file of its own for each", state->path);
+                return tool_fail(EXIT_USAGE, "%s is used by another watch: expected a file of its own for each",
+                                 state->path);
         size = pread(state->fd, line, sizeof(line) - 1, 0);
         if (size < 0)
                 return tool_fail(EXIT_USAGE, "cannot read %s: %s", state->path, strerror(errno));

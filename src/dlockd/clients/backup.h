@@ -15,9 +15,10 @@ void backup_make(struct daemon *daemon, uint64_t connection, uint64_t tag);
 /* Reads a piece: connection_backup is called then. False: the connection has no such backup. */
 bool backup_read(struct daemon *daemon, uint64_t connection, const struct wire_request *request, uint64_t tag);
 
-/* Turns the store's answer into the piece for the client, without its tag. If the read failed, event is NULL and why has the reason. A backup whose
- * connection is gone is deleted. False: the connection has no backup any more. */
-bool backup_piece(struct daemon *daemon, const struct read_request *read, const struct store_event *event, const char *why, struct wire_piece *ret_piece);
+/* Turns the store's answer into the piece for the client, without its tag. If the read failed, event is NULL and why
+ * has the reason. A backup whose connection is gone is deleted. False: the connection has no backup any more. */
+bool backup_piece(struct daemon *daemon, const struct read_request *read, const struct store_event *event,
+                  const char *why, struct wire_piece *ret_piece);
 
 /* The connection is gone, or wants no backup any more. */
 void backup_forget(struct daemon *daemon, uint64_t connection);

@@ -1,8 +1,9 @@
 /* clients.h - the connections of clients, their requests and their answers.
  *
  * connection.c accepts clients, whose sockets are all behind one epoll descriptor. host.c names their users and hosts.
- * flow.c reads the users in turn (fair.c), each within its share (share.c). dispatch.c gives each request to the replica or
- * the store, and keeps it until the answer. dispatch_pages.c lets long answers take turns. These files write the answers:
+ * flow.c reads the users in turn (fair.c), each within its share (share.c). dispatch.c gives each request to the
+ * replica or the store, and keeps it until the answer. dispatch_pages.c lets long answers take turns. These files write
+ * the answers:
  *
  *   outcome.c   to changes                 watch.c    to watches
  *   page.c      to checks and lists        status.c    about the node and its cluster
@@ -22,9 +23,11 @@ struct connection_table *connection_table_free(struct connection_table *table);
 /* Hands an answer of the replica to who waits for it. */
 void connection_answer(struct connection_table *table, const struct replica_answer *answer);
 /* A backup was made, or a piece of it read; event NULL: it failed, and why. */
-void connection_backup(struct connection_table *table, const struct read_request *request, const struct store_event *event, const char *why);
+void connection_backup(struct connection_table *table, const struct read_request *request,
+                       const struct store_event *event, const char *why);
 /* The store's answer to a history request; event NULL: it could not be read. */
-void connection_history(struct connection_table *table, const struct read_request *request, const struct store_event *event);
+void connection_history(struct connection_table *table, const struct read_request *request,
+                        const struct store_event *event);
 /* Another node asks for the name of a user, or tells it. */
 void connection_user_message(struct connection_table *table, uint64_t from, const struct node_message *message);
 /* Sends what is queued, and takes requests that had to wait. Once per turn. */

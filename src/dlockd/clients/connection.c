@@ -106,7 +106,8 @@ static bool has_something(const struct connection *connection)
         const struct principal principal = connection_principal(connection);
         struct lock_client_view view;
 
-        return lock_table_find_client(replica_table(connection->table->daemon->replica), &connection->client, &view) && view.held > 0 &&
+        return lock_table_find_client(replica_table(connection->table->daemon->replica), &connection->client, &view) &&
+               view.held > 0 &&
                (strcmp(view.principal, principal.text) == 0 || principal_is_same_user(view.principal, principal.text));
 }
 
@@ -142,7 +143,8 @@ static bool make_room(const struct connection *newcomer, const struct user *user
         struct connection *stranger;
 
         TAILQ_FOREACH(stranger, &newcomer->table->strange, strange_link)
-                if (stranger != newcomer && (user ? stranger->user == user : !is_root(stranger)) && !stranger->assigning && !stranger->closing) {
+                if (stranger != newcomer && (user ? stranger->user == user : !is_root(stranger)) &&
+                    !stranger->assigning && !stranger->closing) {
                         connection_refuse(stranger, WIRE_REFUSAL_BUSY, too_many);
                         return true;
                 }
@@ -187,9 +189,11 @@ static void add_connection(struct connection_table *table, int fd)
         connection->one_of_last = table->count > table->count_max - kept(table) && !is_root(connection);
         if (table->stopped)
                 connection_refuse(connection, WIRE_REFUSAL_STOPPING, "this node is stopping; try another");
-        else if (share_passes_half(connection, connection->user->count, table->count_max) && !make_room(connection, connection->user))
-                connection_refuse(connection, WIRE_REFUSAL_BUSY,
-                                  "this user has half of the connections to this node, the maximum for one user; try another node");
+        else if (share_passes_half(connection, connection->user->count, table->count_max) &&
+                 !make_room(connection, connection->user))
+                connection_refuse(
+                        connection, WIRE_REFUSAL_BUSY,
+                        "this user has half of the connections to this node, the maximum for one user; try another node");
         else if (table->count > table->count_max && !make_room(connection, NULL))
                 connection_refuse(connection, WIRE_REFUSAL_BUSY, too_many);
 }
@@ -199,7 +203,9 @@ static void add_connection(struct connection_table *table, int fd)
 void connection_welcome(struct connection *connection)
 {
         struct daemon *daemon = connection->table->daemon;
-        struct wire_welcome welcome_frame = { .version = connection->version, .cluster = replica_cluster(daemon->replica), .client = connection->client };
+        struct wire_welcome welcome_frame = { .version = connection->version,
+                                              .cluster = replica_cluster(daemon->replica),
+                                              .client = connection->client };
 
         (void)snprintf(welcome_frame.node, sizeof(welcome_frame.node), "%s", daemon->config.name);
         wire_write_welcome(connection_out(connection), &welcome_frame);
@@ -210,7 +216,10 @@ void connection_welcome(struct connection *connection)
 /* An id nobody has: random, and made known to every node by an entry of its own. */
 static void assign_client(struct connection *connection)
 {
-        struct lock_request request = { .kind = LOCK_CHANGE_CLIENT, .handle = id128_timed(clock_wall_ms()), .seq = 1, .principal = connection_principal(connection) };
+        struct lock_request request = { .kind = LOCK_CHANGE_CLIENT,
+                                        .handle = id128_timed(clock_wall_ms()),
+                                        .seq = 1,
+                                        .principal = connection_principal(connection) };
         struct replica_origin origin = { .connection = connection->id };
         char text[ID128_TEXT_BYTES];
         bool valid;
@@ -232,11 +241,13 @@ static void on_hello(struct connection *connection, const struct wire_frame *fra
                 return;
         }
         if (hello.version_min > WIRE_VERSION_MAX || hello.version_max < WIRE_VERSION_MIN) {
-                connection_refuse(connection, WIRE_REFUSAL_VERSION, "no common version of the client protocol: upgrade the older of the two");
+                connection_refuse(connection, WIRE_REFUSAL_VERSION,
+                                  "no common version of the client protocol: upgrade the older of the two");
                 return;
         }
         if (!id128_is_null(hello.cluster) && !id128_is_null(cluster) && !id128_equal(hello.cluster, cluster)) {
-                connection_refuse(connection, WIRE_REFUSAL_CLUSTER, "this node belongs to a different cluster than this client");
+                connection_refuse(connection, WIRE_REFUSAL_CLUSTER,
+                                  "this node belongs to a different cluster than this client");
                 return;
         }
         connection->client = hello.client;
@@ -279,7 +290,8 @@ static void pause_accepting(struct connection_table *table, int reason)
         if (table->now < table->starved_say)
                 return;
         table->starved_say = table->now + STARVED_SAY_MS;
-        diag_explained(DIAG_WARNING, MESSAGE_DESCRIPTORS, "cannot accept another client: %s: raise LimitNOFILE, or the system's limits", strerror(reason));
+        diag_explained(DIAG_WARNING, MESSAGE_DESCRIPTORS,
+                       "cannot accept another client: %s: raise LimitNOFILE, or the system's limits", strerror(reason));
 }
 
 /* Each listening socket has its part of a turn's connections. After the last one, the sockets rest until the turn. */
@@ -355,7 +367,8 @@ void connection_stop(struct connection_table *table)
         table->stopped = true;
         for (uint32_t i = 0; i < table->slot_count; i++)
                 if (table->slots[i].connection)
-                        connection_refuse(table->slots[i].connection, WIRE_REFUSAL_STOPPING, "this node is stopping; try another");
+                        connection_refuse(table->slots[i].connection, WIRE_REFUSAL_STOPPING,
+                                          "this node is stopping; try another");
         connection_flush(table);
 }
 

@@ -15,30 +15,31 @@
 struct waiting {
         TAILQ_ENTRY(waiting) link, page_link;
         struct connection *connection;
-        uint64_t tag;                        /* the client's */
+        uint64_t tag; /* the client's */
         enum wire_type type;
-        struct wire_request *request;        /* reads: what was asked; NULL for changes */
-        bool due, fresh;                     /* a page in connection->pages */
-        bool parked;                         /* WATCH: in table->watch */
-        bool counted_out;                    /* WATCH, AWAIT: not in the counts of what waits */
-        uint64_t bound;                      /* AWAIT: this waiter, or session, is given up when the client's process has ended; 0: it is not */
-        bool of_session;                     /* BOUND is one */
-        struct lock_request *wants;          /* PREEMPT that is ready to wait: the same; NULL: it is not */
+        struct wire_request *request; /* reads: what was asked; NULL for changes */
+        bool due, fresh;              /* a page in connection->pages */
+        bool parked;                  /* WATCH: in table->watch */
+        bool counted_out;             /* WATCH, AWAIT: not in the counts of what waits */
+        /* AWAIT: this waiter, or session, is given up when the client's process has ended; 0: it is not */
+        uint64_t bound;
+        bool of_session;            /* BOUND is one */
+        struct lock_request *wants; /* PREEMPT that is ready to wait: the same; NULL: it is not */
         struct watcher watcher;
-        uint64_t deadline;                   /* WATCH, TEST_RULE, PREVIEW */
-        struct rule_wait *rule_wait;         /* it waits for the name of a user, or is a preview; else NULL */
-        struct invite_code *code;            /* INVITE */
-        unsigned codes;                      /* REMOVE: so many open ones were made on that node, */
-        bool guest;                          /* and it is one */
+        uint64_t deadline;           /* WATCH, TEST_RULE, PREVIEW */
+        struct rule_wait *rule_wait; /* it waits for the name of a user, or is a preview; else NULL */
+        struct invite_code *code;    /* INVITE */
+        unsigned codes;              /* REMOVE: so many open ones were made on that node, */
+        bool guest;                  /* and it is one */
 };
 
 /* A user of this host, or another host. */
 struct user {
         RB_ENTRY(user) link;
-        struct principal name;               /* the principal, or the address of the host */
-        size_t count;                        /* of connections */
-        size_t waiting_count, watches, awaits, unread_bytes;         /* of all its connections */
-        TAILQ_HEAD(, connection) unread;     /* its connections with unsent answers */
+        struct principal name;                               /* the principal, or the address of the host */
+        size_t count;                                        /* of connections */
+        size_t waiting_count, watches, awaits, unread_bytes; /* of all its connections */
+        TAILQ_HEAD(, connection) unread;                     /* its connections with unsent answers */
         struct fair_lane readers, pages, histories, watchers;
 };
 
@@ -49,29 +50,29 @@ struct connection {
         uint64_t id;
         struct loop_source *source;
         bool greeted, assigning, dirty, closing;
-        bool backlog;                        /* it may have sent requests that were not taken yet */
-        bool backup;                         /* it has asked for one */
-        bool one_of_last;                    /* it may stay only if its client holds or waits for something */
+        bool backlog;     /* it may have sent requests that were not taken yet */
+        bool backup;      /* it has asked for one */
+        bool one_of_last; /* it may stay only if its client holds or waits for something */
         uint64_t hello_by;
-        uint16_t version;                    /* of the protocol */
+        uint16_t version; /* of the protocol */
         struct client_id client;
         struct principal principal;
-        struct lock_asker asker;             /* without the user's name */
-        uid_t uid;                           /* of a client on this host */
-        char address[LIMIT_IP_BYTES + 1];    /* of a client on another host; else "" */
+        struct lock_asker asker;          /* without the user's name */
+        uid_t uid;                        /* of a client on this host */
+        char address[LIMIT_IP_BYTES + 1]; /* of a client on another host; else "" */
         TAILQ_HEAD(, waiting) waiting;
         size_t waiting_count;
-        size_t watches;                      /* of waiting; those that are parked are not counted there */
-        size_t awaits;                       /* of waiting; not counted there */
-        pid_t pid;                           /* of the process at the other end, as it and the kernel say; 0: not known */
-        uint64_t *waiters;                   /* those of its that it was told of, and has not asked about yet */
+        size_t watches;    /* of waiting; those that are parked are not counted there */
+        size_t awaits;     /* of waiting; not counted there */
+        pid_t pid;         /* of the process at the other end, as it and the kernel say; 0: not known */
+        uint64_t *waiters; /* those of its that it was told of, and has not asked about yet */
         size_t waiter_count, waiter_capacity;
-        size_t waiting_rows;                 /* the most that the pages asked for may have */
-        TAILQ_HEAD(, waiting) pages;         /* that are due */
-        struct fair_item reader, pager;      /* in table->readers; in table->pages or table->histories */
-        size_t unread_bytes;                 /* the memory for its unsent answers */
-        uint64_t sent_ms;                    /* since when nothing could be sent */
-        uint64_t read_ms;                    /* when the client last made room for unsent answers; 0: never */
+        size_t waiting_rows;            /* the most that the pages asked for may have */
+        TAILQ_HEAD(, waiting) pages;    /* that are due */
+        struct fair_item reader, pager; /* in table->readers; in table->pages or table->histories */
+        size_t unread_bytes;            /* the memory for its unsent answers */
+        uint64_t sent_ms;               /* since when nothing could be sent */
+        uint64_t read_ms;               /* when the client last made room for unsent answers; 0: never */
         TAILQ_ENTRY(connection) dirty_link, strange_link, unread_link;
 };
 
@@ -91,29 +92,29 @@ struct connection_table {
         struct daemon *daemon;
         struct listen_sockets sockets;
         struct listener listeners[LISTEN_FDS_MAX];
-        size_t listener_count;               /* 0 after the stop */
+        size_t listener_count; /* 0 after the stop */
         struct slot *slots;
         uint32_t slot_count, first_free;
         size_t count, count_max;
         RB_HEAD(user_tree, user) users;
-        size_t waiting_count;                /* of all connections */
+        size_t waiting_count; /* of all connections */
         struct watch_table *watch;
         struct departed_table *departed;
-        struct rule_desk *rule_desk;         /* NULL: no rule has needed a name yet */
-        size_t watches, awaits, unread_bytes;        /* of all connections */
-        struct fair_queue readers;           /* connections with a backlog that may be taken */
-        struct fair_queue pages, histories;  /* connections with room for their next page */
-        bool reads_history;                  /* the store reads a page */
-        size_t work, accepted;               /* in this turn */
+        struct rule_desk *rule_desk;          /* NULL: no rule has needed a name yet */
+        size_t watches, awaits, unread_bytes; /* of all connections */
+        struct fair_queue readers;            /* connections with a backlog that may be taken */
+        struct fair_queue pages, histories;   /* connections with room for their next page */
+        bool reads_history;                   /* the store reads a page */
+        size_t work, accepted;                /* in this turn */
         TAILQ_HEAD(, connection) dirty, strange;
         uint64_t now, next_look, unread_say;
-        uint64_t accept_again, starved_say;  /* 0: listening */
-        bool held;                           /* no request is taken now */
+        uint64_t accept_again, starved_say; /* 0: listening */
+        bool held;                          /* no request is taken now */
         bool stopped;
-        char host_tag[PRINCIPAL_TAG_BYTES];  /* "1a2b3c4d", of the users of this host; "": it has no machine id */
+        char host_tag[PRINCIPAL_TAG_BYTES]; /* "1a2b3c4d", of the users of this host; "": it has no machine id */
         char host_name[LIMIT_HOST_BYTES + 1];
         uint64_t host_name_until;
-        struct bytes holder;                 /* of the request that is read now */
+        struct bytes holder; /* of the request that is read now */
 };
 
 /* --- connection.c --- */
@@ -153,7 +154,8 @@ void flow_forget(struct connection *connection);
 
 /* --- host.c --- */
 
-/* What tells the users of this host from those of others, also after it got another name. Hosts that were copied with their machine id have the same. */
+/* What tells the users of this host from those of others, also after it got another name. Hosts that were copied with
+ * their machine id have the same. */
 void host_find_tag(char tag[PRINCIPAL_TAG_BYTES]);
 /* Who is at the other end. */
 void host_find_user(struct connection *connection);

@@ -2,7 +2,8 @@
  *
  * The table at the end has a row for each type. The row's start function gets the request. It answers at once, or it
  * makes a struct waiting and asks the replica. The row's finish function gets the replica's answer. It answers the
- * client and forgets the struct waiting, or it passes that on: to the queue of pages, a watch, the rules or the store. */
+ * client and forgets the struct waiting, or it passes that on: to the queue of pages, a watch, the rules or the
+ * store. */
 #include <assert.h>
 #include <stdio.h>
 #include <string.h>
@@ -429,8 +430,7 @@ static void start_remove(struct connection *connection, const struct wire_reques
 
 static void finish_remove(struct waiting *waiting, const struct replica_answer *answer)
 {
-        const char *what =
-                waiting->codes == 1 ? "code that was made there is" : "codes that were made there are";
+        const char *what = waiting->codes == 1 ? "code that was made there is" : "codes that were made there are";
         struct wire_result result;
 
         outcome_of_admin(answer->admin, &result);

@@ -54,7 +54,9 @@ static struct waiting *take_page(struct fair_queue *queue)
 static void read_history(const struct connection *connection, const struct waiting *waiting)
 {
         const struct wire_request *request = waiting->request;
-        const struct read_request read = { .kind = READ_HISTORY, .connection = connection->id, .tag = (uint64_t)(uintptr_t)waiting };
+        const struct read_request read = { .kind = READ_HISTORY,
+                                           .connection = connection->id,
+                                           .tag = (uint64_t)(uintptr_t)waiting };
         const char *lock = request->name.size ? request->name.text : NULL;
         struct daemon *daemon = connection->table->daemon;
         uint64_t cookie = daemon_read_cookie(daemon, &read), applied = replica_applied(daemon->replica);
@@ -90,7 +92,8 @@ void dispatch_write_pages(struct connection_table *table)
         }
 }
 
-void connection_history(struct connection_table *table, const struct read_request *request, const struct store_event *event)
+void connection_history(struct connection_table *table, const struct read_request *request,
+                        const struct store_event *event)
 {
         struct connection *connection = connection_find(table, request->connection);
         struct waiting *waiting = (struct waiting *)(uintptr_t)request->tag;

@@ -182,13 +182,13 @@ void dispatch_gone(const struct connection *connection)
                         ids[known++] = (struct departed_id){ .id = waiting->bound, .waits = !waiting->of_session };
         }
         departed_look(connection->table->departed, &(struct departed_left){
-                .pid = connection->pid,
-                .principal = &principal,
-                .ids = ids,
-                .id_count = known,
-                .pending = pending,
-                .pending_count = asked,
-        });
+                                                           .pid = connection->pid,
+                                                           .principal = &principal,
+                                                           .ids = ids,
+                                                           .id_count = known,
+                                                           .pending = pending,
+                                                           .pending_count = asked,
+                                                   });
         free(ids);
         free(pending);
 }

@@ -11,11 +11,11 @@ struct fair_lane;
 
 struct fair_item {
         TAILQ_ENTRY(fair_item) link;
-        struct fair_lane *lane;              /* NULL: it is not queued */
+        struct fair_lane *lane; /* NULL: it is not queued */
 };
 
 /* The struct that has the item as this member. */
-#define FAIR_OWNER(item, type, member) ((type *)(void *)((char *)(item) - offsetof(type, member)))
+#define FAIR_OWNER(item, type, member) ((type *)(void *)((char *)(item)-offsetof(type, member)))
 
 /* The lanes that have items. Initialize it with TAILQ_INIT. */
 TAILQ_HEAD(fair_queue, fair_lane);

@@ -52,8 +52,8 @@ static bool next_needs_share(const struct connection *connection)
 static bool may_take(const struct connection *connection)
 {
         const struct connection_table *table = connection->table;
-        bool has_share = connection->user->waiting_count < LIMIT_USER_REQUESTS &&
-                         table->waiting_count < LIMIT_REQUESTS_WAITING;
+        bool has_share =
+                connection->user->waiting_count < LIMIT_USER_REQUESTS && table->waiting_count < LIMIT_REQUESTS_WAITING;
 
         return !connection->closing && !connection->assigning && !table->held &&
                (has_share || connection->waiting_count == 0 || !next_needs_share(connection)) &&
@@ -135,7 +135,7 @@ void flow_ready(struct connection *connection, uint32_t events)
         if (events & EPOLLIN && may_take(connection) && connection->table->work < LIMIT_CLIENT_WORK_PER_TURN) {
                 visit(connection);
         } else if (events & (EPOLLHUP | EPOLLRDHUP | EPOLLERR)) {
-                connection_close(connection);        /* a client that is gone wants nothing any more */
+                connection_close(connection); /* a client that is gone wants nothing any more */
         } else {
                 connection->backlog = connection->backlog || events & EPOLLIN;
                 resume(connection);
@@ -196,7 +196,7 @@ static void send_some(struct connection *connection)
         if (after < before || connection->unread_bytes == 0)
                 connection->sent_ms = table->now;
         if (after < before && connection->unread_bytes > 0)
-                connection->read_ms = table->now;    /* the kernel's buffer was full */
+                connection->read_ms = table->now; /* the kernel's buffer was full */
         stream_shrink(&connection->stream);
         count_unread(connection, after > 0 ? connection->stream.out.capacity : 0);
         dispatch_offer_page(connection);
@@ -234,8 +234,8 @@ bool flow_turn(struct connection_table *table)
 
 static bool has_stalled(const struct connection *connection)
 {
-        bool may_pause = stream_unsent(&connection->stream) <= PAUSED_BYTES && !connection->backlog &&
-                         !connection->closing;
+        bool may_pause =
+                stream_unsent(&connection->stream) <= PAUSED_BYTES && !connection->backlog && !connection->closing;
 
         return connection->unread_bytes > 0 && !may_pause &&
                connection->table->now - connection->sent_ms >= LIMIT_STALL_MS;

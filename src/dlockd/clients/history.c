@@ -20,18 +20,19 @@ static void write_exact_history(struct bytes *out, const struct store_event *eve
                 while (event->entries[at]->index < grant.index)
                         at++;
                 wire_write_change(out, &(struct wire_change){
-                        .kind = WIRE_CHANGE_GRANTED,
-                        .index = grant.index,
-                        .wall_ms = event->entries[at]->wall_ms,
-                        .lock = grant.lock,
-                        .client = grant.client,
-                        .token = grant.index,
-                        .holder = grant.holder,
-                });
+                                               .kind = WIRE_CHANGE_GRANTED,
+                                               .index = grant.index,
+                                               .wall_ms = event->entries[at]->wall_ms,
+                                               .lock = grant.lock,
+                                               .client = grant.client,
+                                               .token = grant.index,
+                                               .holder = grant.holder,
+                                       });
         }
 }
 
-void page_write_history(const struct daemon *daemon, struct bytes *out, const struct wire_request *request, const struct store_event *event)
+void page_write_history(const struct daemon *daemon, struct bytes *out, const struct wire_request *request,
+                        const struct store_event *event)
 {
         struct wire_page page = {
                 .tag = request->tag,
@@ -58,7 +59,10 @@ void page_write_history(const struct daemon *daemon, struct bytes *out, const st
         for (size_t i = 0; i < shown; i++) {
                 const struct raft_entry *entry = event->entries[i];
                 struct entry_columns columns;
-                struct wire_event row = { .index = entry->index, .term = entry->term, .cluster_ms = entry->cluster_ms, .wall_ms = entry->wall_ms };
+                struct wire_event row = { .index = entry->index,
+                                          .term = entry->term,
+                                          .cluster_ms = entry->cluster_ms,
+                                          .wall_ms = entry->wall_ms };
                 bool valid = entry_describe(entry, &columns);
 
                 assert(valid);
@@ -66,7 +70,8 @@ void page_write_history(const struct daemon *daemon, struct bytes *out, const st
                 row.lock = columns.further.count > 0 && request->name.size > 0 ? request->name : columns.lock;
                 row.client = columns.client;
                 row.token = columns.token;
-                entry_detail(entry, raft_configuration(replica_raft(daemon->replica)), &row.lock, request->version >= WIRE_VERSION_HOSTS, row.detail);
+                entry_detail(entry, raft_configuration(replica_raft(daemon->replica)), &row.lock,
+                             request->version >= WIRE_VERSION_HOSTS, row.detail);
                 wire_write_event(out, &row);
         }
         if (event && request->exact)

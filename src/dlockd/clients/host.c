@@ -1,5 +1,5 @@
-/* host.c - who uses this node, and from which host. The kernel tells the user. The node tells the host, because a local user could pass for one of
- * another host otherwise. */
+/* host.c - who uses this node, and from which host. The kernel tells the user. The node tells the host, because a local
+ * user could pass for one of another host otherwise. */
 #include "dlockd/clients/host.h"
 
 #include <assert.h>
@@ -21,7 +21,8 @@
 uint32_t host_machine(void)
 {
         /* The machine id itself is no text for the public. */
-        static const sd_id128_t application = SD_ID128_MAKE(5d, 0e, 72, c3, 91, 4f, 4b, 7a, 8e, 26, d0, 13, 6b, f9, a8, 54);
+        static const sd_id128_t application =
+                SD_ID128_MAKE(5d, 0e, 72, c3, 91, 4f, 4b, 7a, 8e, 26, d0, 13, 6b, f9, a8, 54);
         sd_id128_t id;
 
         if (sd_id128_get_machine_app_specific(application, &id) < 0)
@@ -83,10 +84,12 @@ void host_find_user(struct connection *connection)
                 set_principal(&connection->principal, text);
                 return;
         case OWNER_GONE:
-                set_principal(&connection->principal, "gone");       /* no user has this name, so the client can act for nobody */
+                /* no user has this name, so the client can act for nobody */
+                set_principal(&connection->principal, "gone");
                 return;
         case OWNER_REMOTE:
-                set_principal(&connection->principal, LOCK_PRINCIPAL_TCP);   /* without TLS, clients on other hosts cannot be told apart */
+                /* without TLS, clients on other hosts cannot be told apart */
+                set_principal(&connection->principal, LOCK_PRINCIPAL_TCP);
                 stream_peer_host(connection->stream.fd, connection->address, sizeof(connection->address));
                 return;
         }
@@ -104,7 +107,8 @@ static void name_guest(struct principal *principal, const char *tag)
         char text[LIMIT_PRINCIPAL_BYTES + PRINCIPAL_TAG_BYTES + 2];
         bool has_host = principal_user_size(principal->text) < principal->size;
 
-        (void)snprintf(text, sizeof(text), "%.*s%s.%s", (int)principal_said_size(principal->text), principal->text, has_host ? "" : "@", tag);
+        (void)snprintf(text, sizeof(text), "%.*s%s.%s", (int)principal_said_size(principal->text), principal->text,
+                       has_host ? "" : "@", tag);
         set_principal(principal, text);
 }
 
@@ -117,7 +121,8 @@ static void name_remote(struct principal *principal, const char *address)
         set_principal(principal, text);
 }
 
-/* A leader of an older version knows root by "uid:0" alone. A client may have connected before the upgrade, or before this node was a member. */
+/* A leader of an older version knows root by "uid:0" alone. A client may have connected before the upgrade, or before
+ * this node was a member. */
 struct principal connection_principal(const struct connection *connection)
 {
         struct replica *replica = connection->table->daemon->replica;
@@ -165,7 +170,7 @@ static void check_unit(const struct connection *connection, struct holder *holde
                 return;
         size = strnlen(holder->unit, LIMIT_UNIT_BYTES - 1);
         while ((holder->unit[size] & 0xc0) == 0x80)
-                size--;                      /* no half letter remains */
+                size--; /* no half letter remains */
         (void)strcpy(holder->unit + size, "?");
 }
 
@@ -176,7 +181,7 @@ void host_name_holder(struct connection *connection, struct wire_request *reques
         bool valid;
 
         valid = holder_get(request->holder, &holder);
-        assert(valid);                       /* it was read so */
+        assert(valid); /* it was read so */
         holder.is_host_verified = false;
         if (is_local(connection)) {
                 name_host(connection, &holder);

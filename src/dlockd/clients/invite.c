@@ -30,8 +30,10 @@ static const char *example_address(char buffer[INET_ADDRSTRLEN])
         if (getifaddrs(&all) < 0)
                 return buffer;
         for (const struct ifaddrs *one = all; one; one = one->ifa_next)
-                if (one->ifa_addr && one->ifa_addr->sa_family == AF_INET && (one->ifa_flags & IFF_UP) && !(one->ifa_flags & IFF_LOOPBACK)) {
-                        (void)inet_ntop(AF_INET, &((const struct sockaddr_in *)(const void *)one->ifa_addr)->sin_addr, buffer, INET_ADDRSTRLEN);
+                if (one->ifa_addr && one->ifa_addr->sa_family == AF_INET && (one->ifa_flags & IFF_UP) &&
+                    !(one->ifa_flags & IFF_LOOPBACK)) {
+                        (void)inet_ntop(AF_INET, &((const struct sockaddr_in *)(const void *)one->ifa_addr)->sin_addr,
+                                        buffer, INET_ADDRSTRLEN);
                         break;
                 }
         freeifaddrs(all);
@@ -60,22 +62,31 @@ const char *invite_problem(const struct daemon *daemon, const struct wire_reques
                 return "a witness cannot take the place of dlock-leader: remove that node with \"dlockctl remove\", "
                        "and invite the witness without a name";
         if (address_parse(daemon->address, 0, &address) && !address_is_local(&address) && !address_is_any(&address))
-                return digest_is_null(&self->key) ? "the cluster does not know the key of this node yet: try again in a moment" : NULL;
+                return digest_is_null(&self->key)
+                               ? "the cluster does not know the key of this node yet: try again in a moment"
+                               : NULL;
         if (config->role == CONFIG_FOLLOWER)
                 (void)snprintf(file, sizeof(file), "follower-%u.ini", config->instance);
-        (void)snprintf(words, LIMIT_REASON_BYTES + 1, "%.24s listens on %.15s%s; set \"peers = %s\" in %.26s/%s and restart its sockets: \"dlockctl help invite\" shows how", config->name,
-                       config->peers.host, address_is_any(&config->peers) ? "" : " only", example_address(example), daemon->config_directory, file);
+        (void)snprintf(
+                words, LIMIT_REASON_BYTES + 1,
+                "%.24s listens on %.15s%s; set \"peers = %s\" in %.26s/%s and restart its sockets: \"dlockctl help invite\" shows how",
+                config->name, config->peers.host, address_is_any(&config->peers) ? "" : " only",
+                example_address(example), daemon->config_directory, file);
         return words;
 }
 
-void invite_make(const struct daemon *daemon, const struct wire_request *request, struct invite_code *ret_code, struct raft_invite *ret_invite)
+void invite_make(const struct daemon *daemon, const struct wire_request *request, struct invite_code *ret_code,
+                 struct raft_invite *ret_invite)
 {
         const uint64_t random[] = { random_u64(), random_u64() };
 
         static_assert(sizeof(random) >= INVITE_SECRET_BYTES, "all of the secret is random");
         memcpy(ret_code->key, own_member(daemon)->key.bytes, sizeof(ret_code->key));
         memcpy(ret_code->secret, random, sizeof(ret_code->secret));
-        *ret_invite = (struct raft_invite){ .until_cluster_ms = request->period_ms, .uses = request->limit, .witness = request->witness, .guest = request->guest };
+        *ret_invite = (struct raft_invite){ .until_cluster_ms = request->period_ms,
+                                            .uses = request->limit,
+                                            .witness = request->witness,
+                                            .guest = request->guest };
         if (request->is_stem)
                 memcpy(ret_invite->stem, request->node, LIMIT_STEM_BYTES);
         else
@@ -85,18 +96,21 @@ void invite_make(const struct daemon *daemon, const struct wire_request *request
 
 void invite_write(const struct daemon *daemon, struct bytes *out, uint64_t tag, const struct invite_code *code)
 {
-        char text[INVITE_CODE_TEXT_BYTES + LIMIT_ADDRESS_BYTES + 64], buffer[INVITE_CODE_TEXT_BYTES], id[RAFT_INVITE_ID_BYTES];
+        char text[INVITE_CODE_TEXT_BYTES + LIMIT_ADDRESS_BYTES + 64], buffer[INVITE_CODE_TEXT_BYTES],
+                id[RAFT_INVITE_ID_BYTES];
         struct digest secret;
         int size;
 
         tls_digest(code->secret, sizeof(code->secret), &secret);
-        size = snprintf(text, sizeof(text), "code=%s\naddress=%s\nid=%s\n", invite_code_format(code, buffer), daemon->address, raft_invite_id(&secret, id));
+        size = snprintf(text, sizeof(text), "code=%s\naddress=%s\nid=%s\n", invite_code_format(code, buffer),
+                        daemon->address, raft_invite_id(&secret, id));
         page_write_text(daemon, out, tag, text, (size_t)size);
 }
 
 static bool is_usable(const struct daemon *daemon, const struct raft_invite *invite)
 {
-        return raft_invite_is_open(invite, RAFT_INVITE_ALL) && invite->until_cluster_ms > replica_cluster_ms(daemon->replica);
+        return raft_invite_is_open(invite, RAFT_INVITE_ALL) &&
+               invite->until_cluster_ms > replica_cluster_ms(daemon->replica);
 }
 
 unsigned invite_count_of(const struct daemon *daemon, uint64_t node)

@@ -9,7 +9,8 @@
 const char *invite_problem(const struct daemon *daemon, const struct wire_request *request,
                            char words[LIMIT_REASON_BYTES + 1]);
 /* Makes a code with a new secret, and the wish of it. */
-void invite_make(const struct daemon *daemon, const struct wire_request *request, struct invite_code *ret_code, struct raft_invite *ret_invite);
+void invite_make(const struct daemon *daemon, const struct wire_request *request, struct invite_code *ret_code,
+                 struct raft_invite *ret_invite);
 /* The answer, when the cluster has the invite. */
 void invite_write(const struct daemon *daemon, struct bytes *out, uint64_t tag, const struct invite_code *code);
 /* How many open codes were made on this member. They go with it. */

@@ -22,7 +22,7 @@ static void put_run(struct bytes *text, const struct lock_table *table, const st
 
         line_printf(text, "run\t%" PRIu64 "\t%" PRIu64 "\t%" PRIu64 "\t%s\t%u\t%s\t%s\n", run->token, run->wall_ms,
                     is_held ? time_between(hold.since_age_ms, age_ms) : run->took_ms, end, (uint8_t)run->end, run->host,
-                 run->user);
+                    run->user);
 }
 
 static void put_job(struct bytes *text, const struct lock_table *table, const struct lock_job_view *view,
@@ -35,11 +35,12 @@ static void put_job(struct bytes *text, const struct lock_table *table, const st
         if (view->is_forgotten)
                 return;
         (void)holder_get(state->holder, &holder);
-        line_printf(text, "job\t%s\t%s\t%s\t%s\t%" PRIu64 "\t%" PRIu64 "\t%" PRIu64 "\t%" PRIu64 "\t%" PRIu64 "\t%" PRIu64
-                       "\t%" PRIu64 "\t%" PRIu64 "\t%" PRIu64 "\n",
-                 view->name.text, holder.unit, holder.note, kind, age_ms, state->expect_ms, state->expected_since_ms,
-                 view->job.succeeded_wall_ms, state->failures, view->pause_end_ms, view->period.token,
-                 view->period.age_ms, view->period.end_age_ms);
+        line_printf(text,
+                    "job\t%s\t%s\t%s\t%s\t%" PRIu64 "\t%" PRIu64 "\t%" PRIu64 "\t%" PRIu64 "\t%" PRIu64 "\t%" PRIu64
+                    "\t%" PRIu64 "\t%" PRIu64 "\t%" PRIu64 "\n",
+                    view->name.text, holder.unit, holder.note, kind, age_ms, state->expect_ms, state->expected_since_ms,
+                    view->job.succeeded_wall_ms, state->failures, view->pause_end_ms, view->period.token,
+                    view->period.age_ms, view->period.end_age_ms);
         for (size_t i = 0; i < view->job.run_count; i++)
                 put_run(text, table, &view->name, &view->job.runs[i], age_ms);
 }

@@ -17,7 +17,8 @@ static const struct telling changes[] = {
         [LOCK_YES] = { WIRE_YES, "" },
         [LOCK_HELD] = { WIRE_NO, "" },
         [LOCK_NOT_OWNER] = { WIRE_NO, "" },
-        [LOCK_FOREIGN_CLIENT] = { WIRE_REJECTED, "this client id belongs to another user or host: expected an id of your own" },
+        [LOCK_FOREIGN_CLIENT] = { WIRE_REJECTED,
+                                  "this client id belongs to another user or host: expected an id of your own" },
         [LOCK_FULL] = { WIRE_REJECTED, "" },
         [LOCK_UNKNOWN] = { WIRE_UNKNOWN, "no answer in time: it may have happened or not" },
         [LOCK_NO_LEADER] = { WIRE_UNKNOWN, "no leader with a majority in time" },
@@ -28,15 +29,19 @@ static const struct telling changes[] = {
         [LOCK_LATER] = { WIRE_UNKNOWN, "the lock was about to become free, but not in time" },
         [LOCK_WAITING] = { WIRE_WAITING, "" },
         [LOCK_REENTERED] = { WIRE_REENTERED, "" },
-        [LOCK_NOT_ALONE] = { WIRE_REJECTED, "this lock shares a session or lease with others, so it can only be broken at once (--now)" },
+        [LOCK_NOT_ALONE] = { WIRE_REJECTED,
+                             "this lock shares a session or lease with others, so it can only be broken at once (--now)" },
         [LOCK_DELAYED] = { WIRE_NO, "" },
         [LOCK_OTHER_TTL] = { WIRE_REJECTED, "" },
         [LOCK_ENDED] = { WIRE_NO, "the session or lease has ended" },
         [LOCK_BROKEN] = { WIRE_NO, "an operator broke the lock" },
-        [LOCK_OLD_MEMBER] = { WIRE_REJECTED, "a member of the cluster runs an older version that cannot do this: upgrade it first" },
+        [LOCK_OLD_MEMBER] = { WIRE_REJECTED,
+                              "a member of the cluster runs an older version that cannot do this: upgrade it first" },
         [LOCK_FORBIDDEN] = { WIRE_REJECTED, "" },
-        [LOCK_NAMELESS] = { WIRE_UNKNOWN, "a rule needs the name of this user, and the node could not look it up in time" },
-        [LOCK_GUEST] = { WIRE_REJECTED, "this host is a guest of the cluster: run the command on a member that is no guest" },
+        [LOCK_NAMELESS] = { WIRE_UNKNOWN,
+                            "a rule needs the name of this user, and the node could not look it up in time" },
+        [LOCK_GUEST] = { WIRE_REJECTED,
+                         "this host is a guest of the cluster: run the command on a member that is no guest" },
 };
 
 /* Yes, not possible, and not yet. */
@@ -44,19 +49,30 @@ static const struct telling admins[] = {
         [ADMIN_DONE] = { WIRE_YES, "" },
         [ADMIN_NO_SUCH_NODE] = { WIRE_REJECTED, "no member has this name; \"dlockctl members\" lists the members" },
         [ADMIN_NOT_A_VOTER] = { WIRE_REJECTED, "this node does not vote, so it cannot lead" },
-        [ADMIN_NOT_CAUGHT_UP] = { WIRE_UNKNOWN, "this node was not connected to the leader, or not up to date, in time; the request may still take effect" },
-        [ADMIN_LAST_VOTER] = { WIRE_REJECTED, "this is the only voter that serves clients: let another host join first" },
-        [ADMIN_NO_MAJORITY_LEFT] = { WIRE_REJECTED, "too few of the other voters are connected to continue without this one" },
-        [ADMIN_LATER] = { WIRE_UNKNOWN, "no leader with a majority in time, or another change was in progress; the request may still take effect" },
-        [ADMIN_WITNESS] = { WIRE_REJECTED, "this node is a witness, which leads only while no other node can: expected a node that serves clients" },
+        [ADMIN_NOT_CAUGHT_UP] = { WIRE_UNKNOWN,
+                                  "this node was not connected to the leader, or not up to date, in time; the request may still take effect" },
+        [ADMIN_LAST_VOTER] = { WIRE_REJECTED,
+                               "this is the only voter that serves clients: let another host join first" },
+        [ADMIN_NO_MAJORITY_LEFT] = { WIRE_REJECTED,
+                                     "too few of the other voters are connected to continue without this one" },
+        [ADMIN_LATER] = { WIRE_UNKNOWN,
+                          "no leader with a majority in time, or another change was in progress; the request may still take effect" },
+        [ADMIN_WITNESS] = { WIRE_REJECTED,
+                            "this node is a witness, which leads only while no other node can: expected a node that serves clients" },
         [ADMIN_HAD_NOTHING] = { WIRE_NO, "" },
-        [ADMIN_GOES_ON] = { WIRE_UNKNOWN, "not everything has ended in time, but the rest will; repeat the command to wait for it" },
-        [ADMIN_OLD_MEMBER] = { WIRE_REJECTED, "a member of the cluster runs an older version that cannot do this: upgrade it first; \"dlockctl members\" lists the members" },
-        [ADMIN_FOREIGN_GRANT] = { WIRE_REJECTED, "only root, the user of the nodes and the user who acquired the lock can do this, through the Unix socket of a node" },
-        [ADMIN_GUEST] = { WIRE_REJECTED, "this host is a guest of the cluster: run the command on a host whose node votes" },
-        [ADMIN_TOO_MANY_INVITES] = { WIRE_REJECTED, "16 codes are open, which is the limit: \"dlockctl invite --list\" shows them, and \"dlockctl invite --cancel\" cancels one" },
+        [ADMIN_GOES_ON] = { WIRE_UNKNOWN,
+                            "not everything has ended in time, but the rest will; repeat the command to wait for it" },
+        [ADMIN_OLD_MEMBER] = { WIRE_REJECTED,
+                               "a member of the cluster runs an older version that cannot do this: upgrade it first; \"dlockctl members\" lists the members" },
+        [ADMIN_FOREIGN_GRANT] = { WIRE_REJECTED,
+                                  "only root, the user of the nodes and the user who acquired the lock can do this, through the Unix socket of a node" },
+        [ADMIN_GUEST] = { WIRE_REJECTED,
+                          "this host is a guest of the cluster: run the command on a host whose node votes" },
+        [ADMIN_TOO_MANY_INVITES] = { WIRE_REJECTED,
+                                     "16 codes are open, which is the limit: \"dlockctl invite --list\" shows them, and \"dlockctl invite --cancel\" cancels one" },
         [ADMIN_NO_SUCH_INVITE] = { WIRE_REJECTED, "no open code has this id; \"dlockctl invite --list\" lists them" },
-        [ADMIN_CONNECTED] = { WIRE_REJECTED, "the node of this name is connected: stop it first, or invite without a name" },
+        [ADMIN_CONNECTED] = { WIRE_REJECTED,
+                              "the node of this name is connected: stop it first, or invite without a name" },
         [ADMIN_NO_SUCH_RULE] = { WIRE_NO, "" },
         [ADMIN_TOO_MANY_RULES] = { WIRE_REJECTED, "the cluster has 256 rules, which is the limit: remove one first" },
         [ADMIN_NOT_LEADER] = { WIRE_UNKNOWN, "no leader in time" },
@@ -72,12 +88,16 @@ static struct wire_result result_of(const struct telling *telling)
 
 static void tell_quiet(uint64_t ms, char reason[LIMIT_REASON_BYTES + 1])
 {
-        (void)snprintf(reason, LIMIT_REASON_BYTES + 1, "the cluster was restored or recovered, and grants no locks for another %" PRIu64 " s, until earlier leases have expired", (ms + 999) / 1000);
+        (void)snprintf(reason, LIMIT_REASON_BYTES + 1,
+                       "the cluster was restored or recovered, and grants no locks for another %" PRIu64
+                       " s, until earlier leases have expired",
+                       (ms + 999) / 1000);
 }
 
 void outcome_tell_quiet(const struct daemon *daemon, char reason[LIMIT_REASON_BYTES + 1])
 {
-        uint64_t until = lock_table_quiet_until(replica_table(daemon->replica)), now = replica_cluster_ms(daemon->replica);
+        uint64_t until = lock_table_quiet_until(replica_table(daemon->replica)),
+                 now = replica_cluster_ms(daemon->replica);
 
         if (until > now)
                 tell_quiet(until - now, reason);
@@ -89,8 +109,9 @@ static void tell_delay(const struct daemon *daemon, const struct replica_answer 
         uint64_t until = answer->until_cluster_ms, now = replica_cluster_ms(daemon->replica);
 
         result->free_in_ms = until > now ? (uint32_t)MIN(until - now, (uint64_t)LIMIT_DELAY_MS) : 1;
-        (void)snprintf(result->reason, sizeof(result->reason), "free in %" PRIu32 ".%" PRIu32 " s (lock-delay after %s lost it)", (result->free_in_ms + 99) / 1000,
-                       (result->free_in_ms + 99) / 100 % 10, answer->owner.text);
+        (void)snprintf(result->reason, sizeof(result->reason),
+                       "free in %" PRIu32 ".%" PRIu32 " s (lock-delay after %s lost it)",
+                       (result->free_in_ms + 99) / 1000, (result->free_in_ms + 99) / 100 % 10, answer->owner.text);
 }
 
 /* token: as LOCK_FULL says it. A leader of an older version does not. */
@@ -107,36 +128,43 @@ static void tell_limit(uint64_t token, char reason[LIMIT_REASON_BYTES + 1])
         uint64_t limit = token & ~(uint64_t)LOCK_LIMIT_OF_USER;
 
         if (limit == LOCK_LIMIT_BYTES)
-                (void)snprintf(reason, LIMIT_REASON_BYTES + 1, "limit reached: a user may have at most %d MiB of lock names and notes",
+                (void)snprintf(reason, LIMIT_REASON_BYTES + 1,
+                               "limit reached: a user may have at most %d MiB of lock names and notes",
                                LIMIT_USER_BYTES >> 20);
         else if (limit == LOCK_LIMIT_JOBS)
                 (void)snprintf(reason, LIMIT_REASON_BYTES + 1, "limit reached: %s may have at most %d jobs",
                                of_user ? "a user" : "the cluster", LIMIT_JOBS / (of_user ? LIMIT_USERS : 1));
         else if (limit == 0 || limit >= LOCK_LIMIT_END)
-                (void)snprintf(reason, LIMIT_REASON_BYTES + 1, "the cluster has reached its limit of locks, sessions or recent requests");
+                (void)snprintf(reason, LIMIT_REASON_BYTES + 1,
+                               "the cluster has reached its limit of locks, sessions or recent requests");
         else
-                (void)snprintf(reason, LIMIT_REASON_BYTES + 1, "limit reached: %s may have at most %zu %s", of_user ? "a user" : "the cluster",
-                               lock_limit_most((enum lock_limit)limit, of_user), names[limit]);
+                (void)snprintf(reason, LIMIT_REASON_BYTES + 1, "limit reached: %s may have at most %zu %s",
+                               of_user ? "a user" : "the cluster", lock_limit_most((enum lock_limit)limit, of_user),
+                               names[limit]);
 }
 
 /* Writes the reasons that depend on more than the outcome. */
-static void explain(const struct daemon *daemon, enum wire_type type, const struct replica_answer *answer, struct wire_result *result)
+static void explain(const struct daemon *daemon, enum wire_type type, const struct replica_answer *answer,
+                    struct wire_result *result)
 {
         const char *reason = NULL;
 
         switch ((int)answer->outcome) {
         case LOCK_HELD:
-                reason = answer->owner.size > 0 ? NULL : "it is free, but reserved for an earlier waiter that also waits for other locks";
+                reason = answer->owner.size > 0
+                                 ? NULL
+                                 : "it is free, but reserved for an earlier waiter that also waits for other locks";
                 break;
         case LOCK_WAITING:
                 outcome_tell_quiet(daemon, result->reason);
                 break;
         case LOCK_QUIET:
-                tell_quiet(1, result->reason);       /* at least: it may be over since the leader refused */
+                tell_quiet(1, result->reason); /* at least: it may be over since the leader refused */
                 outcome_tell_quiet(daemon, result->reason);
                 break;
         case LOCK_TOO_SOON:
-                (void)snprintf(result->reason, sizeof(result->reason), "already granted within the period, to %s", answer->owner.text);
+                (void)snprintf(result->reason, sizeof(result->reason), "already granted within the period, to %s",
+                               answer->owner.text);
                 break;
         case LOCK_DELAYED:
                 tell_delay(daemon, answer, result);
@@ -145,30 +173,36 @@ static void explain(const struct daemon *daemon, enum wire_type type, const stru
                 tell_limit(answer->token, result->reason);
                 break;
         case LOCK_FORBIDDEN:
-                lock_rules_explain(lock_table_rules(replica_table(daemon->replica)), &answer->told, daemon->config.name, result->reason);
+                lock_rules_explain(lock_table_rules(replica_table(daemon->replica)), &answer->told, daemon->config.name,
+                                   result->reason);
                 result->token = 0;
                 result->owner = (struct client_id){ .size = 0 };
                 result->holders = WIRE_HOLDERS_FORBIDDEN;
                 break;
         case LOCK_OTHER_TTL:
-                (void)snprintf(result->reason, sizeof(result->reason), "a renewal cannot change the time to live: expected %" PRIu64 ".%03" PRIu64 " s",
+                (void)snprintf(result->reason, sizeof(result->reason),
+                               "a renewal cannot change the time to live: expected %" PRIu64 ".%03" PRIu64 " s",
                                answer->token / 1000, answer->token % 1000);
                 break;
         case LOCK_NO_SESSION:
                 result->outcome = type == WIRE_PREEMPT ? WIRE_REJECTED : WIRE_NO;
                 reason = type == WIRE_AWAIT ? "no longer waiting: the session has ended, or the wait was given up"
-                         : type == WIRE_KEEP || type == WIRE_BEGIN ? "an operator broke this lock: it becomes free when its lease expires"
-                                             : NULL;
+                         : type == WIRE_KEEP || type == WIRE_BEGIN
+                                 ? "an operator broke this lock: it becomes free when its lease expires"
+                                 : NULL;
                 break;
         case LOCK_UNKNOWN:
-                reason = raft_has_quorum(replica_raft(daemon->replica)) ? NULL : "the cluster lost its leader or its majority: it may have happened or not";
+                reason = raft_has_quorum(replica_raft(daemon->replica))
+                                 ? NULL
+                                 : "the cluster lost its leader or its majority: it may have happened or not";
                 break;
         }
         if (reason)
                 (void)snprintf(result->reason, sizeof(result->reason), "%s", reason);
 }
 
-void outcome_of_change(const struct daemon *daemon, enum wire_type type, const struct replica_answer *answer, struct wire_result *ret_result)
+void outcome_of_change(const struct daemon *daemon, enum wire_type type, const struct replica_answer *answer,
+                       struct wire_result *ret_result)
 {
         *ret_result = result_of(&changes[answer->outcome]);
         ret_result->index = answer->index;

@@ -20,14 +20,14 @@
 /* A user of one node. */
 struct taker {
         struct principal principal;
-        struct lock_asker asker;             /* node 0: not known */
+        struct lock_asker asker; /* node 0: not known */
         uint64_t times, holds, last_wall_ms;
 };
 
 struct preview {
         struct lock_rule rule;
-        uint64_t first, after;               /* of the log: the first entry that was read, and the last so far */
-        uint64_t last;                       /* applied when the preview began */
+        uint64_t first, after; /* of the log: the first entry that was read, and the last so far */
+        uint64_t last;         /* applied when the preview began */
         size_t records, count;
         struct taker takers[TAKERS_MAX];
 };
@@ -153,7 +153,8 @@ static void take_holds(struct preview *preview, const struct replica *replica)
                         continue;
                 take_view(preview, &hold, true);
                 for (uint64_t after = 0; is_first && preview->records < RECORDS_MAX &&
-                                         lock_table_next_waiting(table, &name, after, &waiter); after = waiter.token)
+                                         lock_table_next_waiting(table, &name, after, &waiter);
+                     after = waiter.token)
                         take_view(preview, &waiter, false);
         }
 }
@@ -207,7 +208,7 @@ static void find_nodes(struct preview *preview, const struct raft_configuration 
                 } else if (member) {
                         taker->asker.node = member->id;
                 } else if (principal_is_of_machine(taker->principal.text, host_machine())) {
-                        taker->asker.node = own_id;  /* members that joined before level 4 have told no machine id */
+                        taker->asker.node = own_id; /* members that joined before level 4 have told no machine id */
                 }
         }
 }
@@ -256,8 +257,8 @@ static const struct lock_rule *rule_afterwards(const struct preview *preview, co
         return *preview->rule.who ? &preview->rule : lock_rules_find(rules_of(replica), name, name);
 }
 
-bool preview_next_nameless(const struct preview *preview, const struct replica *replica, size_t *at,
-                           uint64_t *ret_node, uint32_t *ret_uid)
+bool preview_next_nameless(const struct preview *preview, const struct replica *replica, size_t *at, uint64_t *ret_node,
+                           uint32_t *ret_uid)
 {
         while (*at < preview->count) {
                 const struct taker *taker = &preview->takers[(*at)++];
@@ -293,8 +294,8 @@ static void write_taker(const struct taker *taker, const struct lock_asker *aske
                 host = host_size > 0 ? host + 1 : "-";
                 host_size = principal_is_remote(principal) ? (int)strlen(host) : MAX(host_size, 1);
         }
-        line_printf(text, "%d %" PRIu64 " %" PRIu64 " %" PRIu64 " %s %.*s\n", is_new, taker->times,
-                    taker->last_wall_ms, taker->holds, over_tcp ? "*" : asker->user.text, host_size, host);
+        line_printf(text, "%d %" PRIu64 " %" PRIu64 " %" PRIu64 " %s %.*s\n", is_new, taker->times, taker->last_wall_ms,
+                    taker->holds, over_tcp ? "*" : asker->user.text, host_size, host);
 }
 
 void preview_write(const struct preview *preview, const struct replica *replica, struct bytes *text)

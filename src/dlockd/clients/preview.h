@@ -18,8 +18,8 @@ uint64_t preview_log_after(const struct preview *preview);
 void preview_take_log(struct preview *preview, const struct replica *replica, const struct store_event *event);
 
 /* Lists the users whose names are needed. *at begins with 0. False: there are no more. */
-bool preview_next_nameless(const struct preview *preview, const struct replica *replica, size_t *at,
-                           uint64_t *ret_node, uint32_t *ret_uid);
+bool preview_next_nameless(const struct preview *preview, const struct replica *replica, size_t *at, uint64_t *ret_node,
+                           uint32_t *ret_uid);
 void preview_take_name(struct preview *preview, uint64_t node, uint32_t uid, const char *name);
 
 /* Appends the text of WIRE_PREVIEW. */

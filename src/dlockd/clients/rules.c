@@ -18,7 +18,7 @@
 struct rule_wait {
         TAILQ_ENTRY(rule_wait) link;
         struct waiting *waiting;
-        struct preview *preview;             /* WIRE_PREVIEW */
+        struct preview *preview; /* WIRE_PREVIEW */
 };
 
 /* Created when the node first needs the name of a user. */
@@ -147,8 +147,10 @@ static bool judge(const struct waiting *waiting, struct lock_answer *ret_answer)
 {
         const struct connection *connection = waiting->connection;
         struct replica *replica = connection->table->daemon->replica;
-        struct lock_request request = { .kind = LOCK_CHANGE_PREEMPT, .name = waiting->request->name,
-                                        .principal = connection_principal(connection), .asker = connection->asker };
+        struct lock_request request = { .kind = LOCK_CHANGE_PREEMPT,
+                                        .name = waiting->request->name,
+                                        .principal = connection_principal(connection),
+                                        .asker = connection->asker };
 
         *ret_answer = replica_try_rules(replica, &request);
         if (ret_answer->outcome == LOCK_NAMELESS && find_name(connection->table, connection->uid, &request.asker.user))
@@ -257,7 +259,8 @@ static void finish_preview(struct waiting *waiting)
 
 void rules_read_log(const struct waiting *waiting)
 {
-        const struct read_request read = { .kind = READ_HISTORY, .connection = waiting->connection->id,
+        const struct read_request read = { .kind = READ_HISTORY,
+                                           .connection = waiting->connection->id,
                                            .tag = (uint64_t)(uintptr_t)waiting };
         struct daemon *daemon = waiting->connection->table->daemon;
 

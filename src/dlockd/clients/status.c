@@ -73,7 +73,7 @@ void page_write_text(const struct daemon *daemon, struct bytes *out, uint64_t ta
                 .outcome = WIRE_YES,
                 .index = replica_applied(daemon->replica),
                 .leader_age_ms = replica_leader_age_ms(daemon->replica),
-                .backup = 1,                 /* for the protocol, a text is a whole backup */
+                .backup = 1, /* for the protocol, a text is a whole backup */
                 .total = size,
                 .data = (const uint8_t *)text,
                 .size = size,
@@ -101,7 +101,8 @@ static const char *link_name(const struct daemon *daemon, uint64_t node)
 
 static const char *version_of(const struct daemon *daemon, uint64_t node)
 {
-        const char *version = node == raft_id(replica_raft(daemon->replica)) ? DLOCK_VERSION : peer_hub_version(daemon->hub, node);
+        const char *version =
+                node == raft_id(replica_raft(daemon->replica)) ? DLOCK_VERSION : peer_hub_version(daemon->hub, node);
 
         return version ? version : "-";
 }

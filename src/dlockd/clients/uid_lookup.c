@@ -30,13 +30,13 @@ struct lookup {
 
 struct known {
         uid_t uid;
-        struct client_id name;               /* size 0: no lookup has ended yet */
+        struct client_id name; /* size 0: no lookup has ended yet */
         uint64_t found_ms;
-        bool is_running;                     /* a thread is looking the name up */
+        bool is_running; /* a thread is looking the name up */
 };
 
 struct uid_lookup {
-        int fds[2];                          /* of the loop, and for the threads */
+        int fds[2]; /* of the loop, and for the threads */
         struct loop_source *source;
         void (*found)(void *context);
         void *context;

@@ -27,7 +27,8 @@ static bool find_birth(const struct daemon *daemon, char text[TEXT_BYTES])
         (void)snprintf(path, sizeof(path), "%s/dlock.db", daemon->config.directory);
         if (statx(AT_FDCWD, path, 0, STATX_BTIME, &status) < 0 || !(status.stx_mask & STATX_BTIME))
                 return false;
-        (void)snprintf(text, TEXT_BYTES, "%" PRId64 ".%09u\n", (int64_t)status.stx_btime.tv_sec, status.stx_btime.tv_nsec);
+        (void)snprintf(text, TEXT_BYTES, "%" PRId64 ".%09u\n", (int64_t)status.stx_btime.tv_sec,
+                       status.stx_btime.tv_nsec);
         return true;
 }
 
@@ -67,10 +68,12 @@ void copy_check_start(struct daemon *daemon)
         }
         raft_doubt_log(raft);
         if (raft_configuration_votes(configuration, raft_id(raft)))
-                diag_explained(DIAG_WARNING, MESSAGE_SET_BACK,
-                               "the database is a copy, and an older copy would lack acknowledged changes: this node votes when it "
-                               "has heard a leader or all other voters; if you know that the copy is the newest, remove "
-                               "%s/" FILE_NAME " and restart this node", daemon->config.directory);
+                diag_explained(
+                        DIAG_WARNING, MESSAGE_SET_BACK,
+                        "the database is a copy, and an older copy would lack acknowledged changes: this node votes when it "
+                        "has heard a leader or all other voters; if you know that the copy is the newest, remove "
+                        "%s/" FILE_NAME " and restart this node",
+                        daemon->config.directory);
 }
 
 void copy_check_turn(struct daemon *daemon)
@@ -80,10 +83,11 @@ void copy_check_turn(struct daemon *daemon)
         uint64_t witness = raft_set_back(raft, &promise);
 
         if (witness != 0 && !daemon->is_set_back)
-                diag_explained(DIAG_WARNING, MESSAGE_SET_BACK,
-                               "this node was set back to a snapshot or an older copy: %s remembers that it had entry %" PRIu64
-                               ", which it has lost; it votes only for nodes that have this entry",
-                               daemon_node_name(daemon, witness), promise.index);
+                diag_explained(
+                        DIAG_WARNING, MESSAGE_SET_BACK,
+                        "this node was set back to a snapshot or an older copy: %s remembers that it had entry %" PRIu64
+                        ", which it has lost; it votes only for nodes that have this entry",
+                        daemon_node_name(daemon, witness), promise.index);
         daemon->is_set_back = witness != 0;
         if (daemon->is_copy && !raft_doubts_log(raft)) {
                 daemon->is_copy = false;

@@ -10,7 +10,8 @@
 #include "dlockd/daemon.h"
 #include "dlockd/join/joined.h"
 
-/* How long a leader with an empty disk listens for an existing cluster. A member that misses it dials it twice in that time. */
+/* How long a leader with an empty disk listens for an existing cluster. A member that misses it dials it twice in that
+ * time. */
 #define LISTEN_MS 3000
 static_assert(LISTEN_MS > 2 * PEER_REDIAL_MS_MAX, "a cluster that is alive must be heard");
 /* Two ticks. A longer gap between two looks at the clock means that the process did not run, and so heard nobody. */
@@ -27,11 +28,13 @@ static void complain(void *context, const char *reason, _unused_ bool lasts)
 
         if (daemon->join == JOIN_DONE)
                 return;
-        (void)snprintf(discovery->complaint, sizeof(discovery->complaint), "%.100s: %.200s", daemon->joining.at, reason);
+        (void)snprintf(discovery->complaint, sizeof(discovery->complaint), "%.100s: %.200s", daemon->joining.at,
+                       reason);
         for (size_t i = 0; i < ARRAY_SIZE(discovery->logged); i++)
                 if (strcmp(discovery->complaint, discovery->logged[i]) == 0)
                         return;
-        memcpy(discovery->logged[discovery->logged_count++ % ARRAY_SIZE(discovery->logged)], discovery->complaint, sizeof(discovery->complaint));
+        memcpy(discovery->logged[discovery->logged_count++ % ARRAY_SIZE(discovery->logged)], discovery->complaint,
+               sizeof(discovery->complaint));
         diag_explained(DIAG_NOTICE, MESSAGE_NOT_JOINED, "not a member yet: %s", discovery->complaint);
 }
 
@@ -41,8 +44,9 @@ static void ask_for_invite(struct daemon *daemon)
         bool leads = daemon->config.role == CONFIG_LEADER;
         char reason[200];
 
-        (void)snprintf(reason, sizeof(reason), "it is on another host: run \"dlockctl invite%s%s\" on a member, and \"dlockctl join\" here", leads ? " " : "",
-                       leads ? daemon->config.name : "");
+        (void)snprintf(reason, sizeof(reason),
+                       "it is on another host: run \"dlockctl invite%s%s\" on a member, and \"dlockctl join\" here",
+                       leads ? " " : "", leads ? daemon->config.name : "");
         joining_fail(&daemon->joining, reason, true);
 }
 
@@ -56,9 +60,10 @@ static bool bootstraps_at_once(const struct daemon *daemon)
 static void say_how_to_create(const struct daemon *daemon, const char *first, const char *second)
 {
         if (daemon->saved_peers.had_bootstrap_now)
-                diag_notice("%s%s; to create a new cluster instead, set [cluster] bootstrap = now, "
-                            "delete %s/" SAVED_PEERS_FILE ", and restart this node",
-                            first, second, daemon->saved_peers.directory);
+                diag_notice(
+                        "%s%s; to create a new cluster instead, set [cluster] bootstrap = now, "
+                        "delete %s/" SAVED_PEERS_FILE ", and restart this node",
+                        first, second, daemon->saved_peers.directory);
         else
                 diag_notice("%s%s; to create a new cluster instead, set [cluster] bootstrap = now", first, second);
 }
@@ -80,7 +85,8 @@ static void guess_hello(const struct daemon *daemon, const char *host, struct pe
 
         (void)snprintf(address.host, sizeof(address.host), "%s", host);
         *ret_hello = (struct peer_hello){ .node = 0 };
-        (void)snprintf(ret_hello->address, sizeof(ret_hello->address), "%.*s", LIMIT_ADDRESS_BYTES, address_format(&address, text));
+        (void)snprintf(ret_hello->address, sizeof(ret_hello->address), "%.*s", LIMIT_ADDRESS_BYTES,
+                       address_format(&address, text));
 }
 
 /* From this host, the hub takes a hello only of root and the user of the nodes. */
@@ -156,8 +162,10 @@ static void ask(struct daemon *daemon, unsigned level)
         joining_ask(daemon->hub, &join);
 }
 
-/* On this host the kernel says whom the other process belongs to. On another one it may be anybody, and only an invite has its key. */
-void daemon_on_join_up(void *context, const struct peer_hello *welcome, const char *local_host, const struct link_proof *proof)
+/* On this host the kernel says whom the other process belongs to. On another one it may be anybody, and only an invite
+ * has its key. */
+void daemon_on_join_up(void *context, const struct peer_hello *welcome, const char *local_host,
+                       const struct link_proof *proof)
 {
         struct daemon *daemon = context;
 
@@ -180,7 +188,8 @@ static void keep_welcome(struct daemon *daemon, const struct node_message *reply
         if (r < 0)
                 diag_warning("cannot write %s/members: %s", daemon->config.directory, strerror(-r));
         daemon->voucher = reply->voucher;
-        (void)replica_hear_members(daemon->replica, reply->configuration_index, reply->configuration, reply->configuration_size);
+        (void)replica_hear_members(daemon->replica, reply->configuration_index, reply->configuration,
+                                   reply->configuration_size);
 }
 
 static void let_in(struct daemon *daemon, const struct node_message *reply)
@@ -189,7 +198,7 @@ static void let_in(struct daemon *daemon, const struct node_message *reply)
         daemon->identity.node = reply->node;
         daemon->join = JOIN_DONE;
         daemon->discovery.complaint[0] = daemon->discovery.met[0] = 0;
-        daemon->linked_at = 0;               /* the address that let it in is dialled at once, as a member's */
+        daemon->linked_at = 0; /* the address that let it in is dialled at once, as a member's */
         joining_go_to(&daemon->joining, daemon->joining.at, NULL);
         diag_notice("joined the cluster as node %" PRIu64, reply->node);
         replica_joined(daemon->replica, reply->cluster, reply->node);
@@ -265,7 +274,8 @@ bool daemon_may_bootstrap(const struct daemon *daemon)
                (!daemon->saved_peers.is_elsewhere && (daemon->config.bootstrap_now || daemon->config.join.count == 0));
 }
 
-/* Members on other hosts call again with TLS when they are refused. Those of version 1.0.0 cannot, and need the setting on all hosts. */
+/* Members on other hosts call again with TLS when they are refused. Those of version 1.0.0 cannot, and need the setting
+ * on all hosts. */
 bool daemon_heeds_caller(const struct daemon *daemon, const struct link_proof *proof)
 {
         return proof->is_local || !digest_is_null(&proof->key) || daemon->config.allow_insecure;
@@ -278,7 +288,8 @@ static bool has_asked_all(const struct daemon *daemon)
         return ended >= daemon->config.join.count + daemon->saved_peers.members.count;
 }
 
-/* The clients of a host use any of its nodes, and would get locks of one cluster or the other. False: it stays without a cluster, and has said why. */
+/* The clients of a host use any of its nodes, and would get locks of one cluster or the other. False: it stays without
+ * a cluster, and has said why. */
 static bool may_stand_alone(struct daemon *daemon)
 {
         char directory[512];
@@ -286,8 +297,10 @@ static bool may_stand_alone(struct daemon *daemon)
         if (bootstraps_at_once(daemon) || !joined_beside(daemon->config.directory, directory))
                 return true;
         daemon->join = JOIN_SEEKING;
-        (void)snprintf(daemon->discovery.complaint, sizeof(daemon->discovery.complaint), "this host is in a cluster already, by the node in %.200s", directory);
-        say_how_to_create(daemon, daemon->discovery.complaint, ": it does not need this node, so end it with \"systemctl disable --now\"");
+        (void)snprintf(daemon->discovery.complaint, sizeof(daemon->discovery.complaint),
+                       "this host is in a cluster already, by the node in %.200s", directory);
+        say_how_to_create(daemon, daemon->discovery.complaint,
+                          ": it does not need this node, so end it with \"systemctl disable --now\"");
         return false;
 }
 
@@ -296,14 +309,15 @@ static void bootstrap(struct daemon *daemon)
         if (!may_stand_alone(daemon))
                 return;
         if (daemon_bootstrap(daemon) < 0) {
-                daemon_on_store(daemon, 0);  /* it says why */
+                daemon_on_store(daemon, 0); /* it says why */
                 return;
         }
         daemon->join = JOIN_DONE;
         daemon->discovery.complaint[0] = 0;
         daemon->joining.dialling = false;
         peer_hub_join(daemon->hub, NULL, NULL);
-        diag_notice("created a new cluster with this node as its first member; to join an existing one, set [cluster] join");
+        diag_notice(
+                "created a new cluster with this node as its first member; to join an existing one, set [cluster] join");
         daemon_tell_hub(daemon);
 }
 
@@ -318,7 +332,9 @@ static void recall_welcome(struct daemon *daemon)
 
         if (joined_members(daemon->config.directory, &daemon->voucher, &index, &body) && !has_log &&
             !replica_hear_members(daemon->replica, index, body.data, body.size))
-                diag_warning("%s/members is damaged: if this node cannot join, remove its state directory and run \"dlockctl join\" again", daemon->config.directory);
+                diag_warning(
+                        "%s/members is damaged: if this node cannot join, remove its state directory and run \"dlockctl join\" again",
+                        daemon->config.directory);
         bytes_done(&body);
 }
 
@@ -336,7 +352,7 @@ void daemon_discovery_start(struct daemon *daemon)
                 if (!daemon_may_bootstrap(daemon))
                         say_how_to_create(daemon, "the state directory is empty: asking to join at the addresses ",
                                           daemon->saved_peers.is_elsewhere ? "of the members that this node knew"
-                                                                     : "in [cluster] join");
+                                                                           : "in [cluster] join");
         } else {
                 daemon->join = JOIN_SEEKING;
         }

@@ -31,10 +31,10 @@
 struct work {
         const struct join *join;
         struct invite_code code;
-        struct digest secret;                /* the SHA-256 of the code's */
-        const struct passwd *user;           /* who gets the files; NULL: whoever runs this */
-        char directory[CONFIG_PATH_BYTES];   /* the unfinished one */
-        struct place place;                  /* of the node, when it has joined */
+        struct digest secret;              /* the SHA-256 of the code's */
+        const struct passwd *user;         /* who gets the files; NULL: whoever runs this */
+        char directory[CONFIG_PATH_BYTES]; /* the unfinished one */
+        struct place place;                /* of the node, when it has joined */
 };
 
 static int read_code(struct work *work)
@@ -54,7 +54,7 @@ static int prepare(struct work *work, int *ret_fd)
 {
         const char *state = work->join->state_directory, *config = work->join->config_directory;
 
-        (void)umask(0022);                   /* the user of the nodes must find its directories */
+        (void)umask(0022); /* the user of the nodes must find its directories */
         if (mkdir(state, 0755) < 0 && errno != EEXIST)
                 return fail("cannot create %s: %s; run this command as root", state, strerror(errno));
         *ret_fd = open(state, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -103,12 +103,14 @@ static int print_neighbour(const struct with_code_answer *entered, struct node_m
         char address[LIMIT_ADDRESS_BYTES + 16];
 
         reply->witness = reply->witness || config->witness;
-        (void)printf("here=yes\nname=%s\nnumber=%u\nrole=%s\naddress=%s\nmember=%s\njoin=%s\n", config->name, config->instance, joined_role(reply),
-                     address_format(&config->peers, address), entered->member, entered->join);
+        (void)printf("here=yes\nname=%s\nnumber=%u\nrole=%s\naddress=%s\nmember=%s\njoin=%s\n", config->name,
+                     config->instance, joined_role(reply), address_format(&config->peers, address), entered->member,
+                     entered->join);
         return fflush(stdout) == 0 ? EXIT_MEMBER : fail("cannot write to standard output: %s", strerror(errno));
 }
 
-/* A node of this host has the address that a new one would get. If it is in the cluster, the host needs no other one. */
+/* A node of this host has the address that a new one would get. If it is in the cluster, the host needs no other
+ * one. */
 static int look_at_neighbour(const struct with_code *wish, const struct with_code_answer *entered)
 {
         char path[CONFIG_PATH_BYTES + 16], command[DAEMON_REOPEN_BYTES];
@@ -134,7 +136,8 @@ static int look_at_neighbour(const struct with_code *wish, const struct with_cod
         if (answer.reply.join == JOIN_WELCOME || answer.reply.join == JOIN_COPY)
                 return print_neighbour(&answer, &answer.reply);
         if (answer.reply.join == JOIN_REVOKED)
-                return fail("%s of this host was removed from the cluster: run \"%s\", and this command again", answer.neighbour.name, neighbour_end_command(&answer.neighbour, command));
+                return fail("%s of this host was removed from the cluster: run \"%s\", and this command again",
+                            answer.neighbour.name, neighbour_end_command(&answer.neighbour, command));
         return fail("%s", entered->problem);
 }
 
@@ -149,7 +152,7 @@ static unsigned number_of(const struct join *join, const struct node_message *re
             number <= CONFIG_INSTANCE_MAX && reply->name[9] != '0')
                 return (unsigned)number;
         number = neighbour_number_for(join, reply->cluster, reply->name);
-        return number != 0 ? (unsigned)number : CONFIG_INSTANCE_MAX;       /* which is in use */
+        return number != 0 ? (unsigned)number : CONFIG_INSTANCE_MAX; /* which is in use */
 }
 
 /* Whether the node could run as the cluster says. name: the one that it will have. */
@@ -172,7 +175,8 @@ static int check_node(const struct join *join, const struct with_code_answer *en
 }
 
 /* The cluster offers follower-N unless it has a name for the node. Its settings may ask for another. */
-static bool accept_offer(const struct join *join, const struct with_code_answer *offer, char name[LIMIT_NODE_NAME_BYTES + 1])
+static bool accept_offer(const struct join *join, const struct with_code_answer *offer,
+                         char name[LIMIT_NODE_NAME_BYTES + 1])
 {
         struct place place;
 
@@ -209,7 +213,9 @@ static int enter(struct work *work, const struct tls_key *former, struct with_co
 
 static int write_database(const struct work *work, const struct with_code_answer *entered)
 {
-        struct store_identity identity = { .cluster = entered->reply.cluster, .node = entered->reply.node, .incarnation = entered->incarnation };
+        struct store_identity identity = { .cluster = entered->reply.cluster,
+                                           .node = entered->reply.node,
+                                           .incarnation = entered->incarnation };
         struct store *store;
         char error[512];
         int r;
@@ -282,7 +288,8 @@ static int drop_files(struct work *work)
 
 static int become(const struct passwd *user)
 {
-        if (setgroups(0, NULL) < 0 || setresgid(user->pw_gid, user->pw_gid, user->pw_gid) < 0 || setresuid(user->pw_uid, user->pw_uid, user->pw_uid) < 0)
+        if (setgroups(0, NULL) < 0 || setresgid(user->pw_gid, user->pw_gid, user->pw_gid) < 0 ||
+            setresuid(user->pw_uid, user->pw_uid, user->pw_uid) < 0)
                 return fail("cannot become the user %s: %s", user->pw_name, strerror(errno));
         return EXIT_SUCCESS;
 }
@@ -419,7 +426,8 @@ int join_run(const struct join *join)
 int join_set_peers(const struct join *join, unsigned number, const char *peers)
 {
         const struct edit edit = {
-                .directory = join->config_directory, .number = number, .peers = peers, .join = join->address };
+                .directory = join->config_directory, .number = number, .peers = peers, .join = join->address
+        };
 
         return write_settings(join, &edit);
 }

@@ -38,17 +38,21 @@ const char *joined_address(const struct with_code_answer *entered, unsigned numb
         return text;
 }
 
-int joined_write(const char *directory, const struct digest *code, unsigned number, const struct with_code_answer *entered)
+int joined_write(const char *directory, const struct digest *code, unsigned number,
+                 const struct with_code_answer *entered)
 {
-        char lines[8 * JOINED_LINE_BYTES], hex[DIGEST_TEXT_BYTES], cluster[ID128_TEXT_BYTES], local[LIMIT_ADDRESS_BYTES + 16];
+        char lines[8 * JOINED_LINE_BYTES], hex[DIGEST_TEXT_BYTES], cluster[ID128_TEXT_BYTES],
+                local[LIMIT_ADDRESS_BYTES + 16];
         struct node_message reply = entered->reply;
         int r, size;
 
         reply.configuration = entered->members.data;
         reply.configuration_size = entered->members.size;
         r = joined_write_members(directory, &reply);
-        size = snprintf(lines, sizeof(lines), "code=%s\nname=%s\nnumber=%u\nrole=%s\naddress=%s\nmember=%s\njoin=%s\ncluster=%s\n", digest_format(code, hex), entered->reply.name,
-                        number, joined_role(&entered->reply), joined_address(entered, number, local), entered->member, entered->join,
+        size = snprintf(lines, sizeof(lines),
+                        "code=%s\nname=%s\nnumber=%u\nrole=%s\naddress=%s\nmember=%s\njoin=%s\ncluster=%s\n",
+                        digest_format(code, hex), entered->reply.name, number, joined_role(&entered->reply),
+                        joined_address(entered, number, local), entered->member, entered->join,
                         id128_format(entered->reply.cluster, cluster));
         return r == 0 ? file_replace(directory, "joined", lines, (size_t)size, 0600) : r;
 }
@@ -69,8 +73,8 @@ bool joined_get(const char *directory, const char *key, char value[JOINED_LINE_B
 
         while (file && fgets(line, sizeof(line), file))
                 if (strncmp(line, key, size) == 0 && line[size] == '=') {
-                        (void)snprintf(value, JOINED_LINE_BYTES, "%.*s",
-                                       (int)strcspn(line + size + 1, "\r\n"), line + size + 1);
+                        (void)snprintf(value, JOINED_LINE_BYTES, "%.*s", (int)strcspn(line + size + 1, "\r\n"),
+                                       line + size + 1);
                         return true;
                 }
         return false;
@@ -98,7 +102,8 @@ bool joined_beside(const char *directory, char ret_found[512])
         (void)snprintf(pattern, sizeof(pattern), "%.*s/*/joined", end ? (int)(end - directory) : 0, directory);
         is_there = end && glob(pattern, 0, NULL, &found) == 0;
         if (is_there)
-                (void)snprintf(ret_found, 512, "%.*s", (int)(strlen(found.gl_pathv[0]) - strlen("/joined")), found.gl_pathv[0]);
+                (void)snprintf(ret_found, 512, "%.*s", (int)(strlen(found.gl_pathv[0]) - strlen("/joined")),
+                               found.gl_pathv[0]);
         globfree(&found);
         return is_there;
 }
@@ -125,7 +130,8 @@ bool joined_members(const char *directory, struct voucher *ret_voucher, uint64_t
 
         (void)snprintf(path, sizeof(path), "%s/members", directory);
         file = fopen(path, "re");
-        if (!file || fread(ret_voucher, sizeof(*ret_voucher), 1, file) != 1 || fread(index, sizeof(index), 1, file) != 1)
+        if (!file || fread(ret_voucher, sizeof(*ret_voucher), 1, file) != 1 ||
+            fread(index, sizeof(index), 1, file) != 1)
                 return false;
         *ret_index = bytes_load_u64(index);
         size = fread(bytes_reserve(ret_body, LIMIT_ENTRY_BYTES), 1, LIMIT_ENTRY_BYTES, file);

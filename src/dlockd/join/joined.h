@@ -1,7 +1,8 @@
 /* joined.h - what the cluster said when it let a node in, in two files beside its database.
  *
- * "joined" has lines for "dlockctl join", if the node joined with a code. "members" has the configuration, by which the node knows the keys of the others
- * before it has the log, and the voucher, by which others know the node before they have the log. */
+ * "joined" has lines for "dlockctl join", if the node joined with a code. "members" has the configuration, by which the
+ * node knows the keys of the others before it has the log, and the voucher, by which others know the node before they
+ * have the log. */
 #pragma once
 
 #include <stdbool.h>
@@ -12,10 +13,13 @@
 
 #define JOINED_LINE_BYTES 512
 
-/* 0 or -errno; complete and on disk, or not there. code: the SHA-256 of the secret. number: of the follower, 0: the leader. */
-int joined_write(const char *directory, const struct digest *code, unsigned number, const struct with_code_answer *entered);
+/* 0 or -errno; complete and on disk, or not there. code: the SHA-256 of the secret. number: of the follower, 0: the
+ * leader. */
+int joined_write(const char *directory, const struct digest *code, unsigned number,
+                 const struct with_code_answer *entered);
 /* Where the node listens for others. number: as above. Returns text. */
-const char *joined_address(const struct with_code_answer *entered, unsigned number, char text[LIMIT_ADDRESS_BYTES + 16]);
+const char *joined_address(const struct with_code_answer *entered, unsigned number,
+                           char text[LIMIT_ADDRESS_BYTES + 16]);
 /* The value of a line, such as "name". False: there is none. */
 bool joined_get(const char *directory, const char *key, char value[JOINED_LINE_BYTES]);
 /* True: the node in this directory joined with this code. */

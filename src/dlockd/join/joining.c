@@ -83,8 +83,10 @@ bool joining_read(struct joining *joining, const void *data, size_t size, struct
         else if (ret_reply->join == JOIN_ELSEWHERE)
                 joining_go_to(joining, ret_reply->address, &ret_reply->key);
         else if (ret_reply->join == JOIN_LATER)
-                joining_fail(joining, "the cluster has no leader, is changing another member, "
-                                      "or was linked to a node of this name a moment ago", false);
+                joining_fail(joining,
+                             "the cluster has no leader, is changing another member, "
+                             "or was linked to a node of this name a moment ago",
+                             false);
         else
                 return true;
         return false;

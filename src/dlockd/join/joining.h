@@ -16,11 +16,11 @@ struct joining {
         /* The attempt has failed. lasts: only a person can mend that. */
         void (*failed)(void *context, const char *reason, bool lasts);
 
-        char at[JOINING_ADDRESS_BYTES];      /* the node that is asked */
+        char at[JOINING_ADDRESS_BYTES]; /* the node that is asked */
         struct peer_pin pin;
         bool dialling;
-        bool is_chosen;                      /* the next attempt goes to at */
-        uint64_t now, next;                  /* next: when to dial, or to give up the attempt */
+        bool is_chosen;     /* the next attempt goes to at */
+        uint64_t now, next; /* next: when to dial, or to give up the attempt */
 };
 
 /* Dials when it is time, and ends an attempt that takes too long. */

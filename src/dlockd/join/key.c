@@ -52,7 +52,9 @@ int daemon_take_key(struct daemon *daemon)
                 return 0;
         }
         if (r == -EBADMSG)
-                (void)snprintf(line, sizeof(line), "%.300s has no Ed25519 key in PEM: restore the file, or remove it to get a new key", path);
+                (void)snprintf(line, sizeof(line),
+                               "%.300s has no Ed25519 key in PEM: restore the file, or remove it to get a new key",
+                               path);
         else
                 (void)snprintf(line, sizeof(line), "cannot read or create %.300s: %s", path, strerror(-r));
         failure_say(MESSAGE_START_FAILED, line);

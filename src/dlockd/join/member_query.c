@@ -23,15 +23,15 @@
 
 struct node {
         struct config config;
-        struct tls_key *key;                 /* NULL: it has no key file */
-        struct store_identity identity;      /* node 0: it runs, or has no database of a member that can be read */
+        struct tls_key *key;            /* NULL: it has no key file */
+        struct store_identity identity; /* node 0: it runs, or has no database of a member that can be read */
         bool runs, has_database;
-        bool has_joined, has_used_code;      /* it joined with some code; with this one */
+        bool has_joined, has_used_code; /* it joined with some code; with this one */
         struct invite_code code;
-        struct digest secret;                /* the SHA-256 of the code's */
+        struct digest secret; /* the SHA-256 of the code's */
         struct with_code question;
         struct with_code_answer answer;
-        struct address peers;                /* where it has to listen */
+        struct address peers; /* where it has to listen */
 };
 
 /* --- its files --- */
@@ -156,7 +156,7 @@ static bool has_original(const struct node *node, const struct address *address)
         bool answers;
 
         question.address = *address;
-        question.incarnation = &stranger;    /* it would refuse its own */
+        question.incarnation = &stranger; /* it would refuse its own */
         memcpy(question.code.key, tls_key_digest(node->key)->bytes, sizeof(question.code.key));
         (void)dup2(nowhere, STDERR_FILENO);
         answers = with_code_join(&question, &answer) == WITH_CODE_DONE;
@@ -224,8 +224,8 @@ static void print(struct node *node)
 
         node->peers = config->peers;
         (void)printf("standing=%s\n", judge(node));
-        (void)printf("name=%s\ndirectory=%s\nruns=%s\n", reply->name[0] ? reply->name : config->name,
-                     config->directory, node->runs ? "yes" : "no");
+        (void)printf("name=%s\ndirectory=%s\nruns=%s\n", reply->name[0] ? reply->name : config->name, config->directory,
+                     node->runs ? "yes" : "no");
         if (config->clients.count > 0 && config->clients.items[0].kind == ADDRESS_UNIX)
                 (void)printf("socket=%s\n", address_format(&config->clients.items[0], address));
         if (!node->key)

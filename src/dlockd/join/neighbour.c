@@ -121,7 +121,8 @@ unsigned neighbour_number_for(const struct join *join, struct id128 cluster, con
 
 bool neighbour_listens_at(const struct config *config, const struct address *address)
 {
-        return config->peers.port == address->port && (address_is_any(&config->peers) || strcmp(config->peers.host, address->host) == 0);
+        return config->peers.port == address->port &&
+               (address_is_any(&config->peers) || strcmp(config->peers.host, address->host) == 0);
 }
 
 /* False: no node has this address in its settings. */
@@ -133,7 +134,8 @@ static bool find_config(const char *config_directory, const struct address *addr
                 (void)snprintf(ini, sizeof(ini), "%s/follower-%u.ini", config_directory, number);
                 if (number > 0 && access(ini, F_OK) < 0)
                         continue;
-                if (config_load(config_directory, number == 0 ? CONFIG_LEADER : CONFIG_FOLLOWER, number, ret_config, error) >= 0 &&
+                if (config_load(config_directory, number == 0 ? CONFIG_LEADER : CONFIG_FOLLOWER, number, ret_config,
+                                error) >= 0 &&
                     neighbour_listens_at(ret_config, address))
                         return true;
         }
@@ -150,7 +152,8 @@ char *neighbour_end_command(const struct config *config, char text[DAEMON_REOPEN
         return text;
 }
 
-bool neighbour_is_there(const char *config_directory, const struct address *address, struct config *ret_config, char problem[512])
+bool neighbour_is_there(const char *config_directory, const struct address *address, struct config *ret_config,
+                        char problem[512])
 {
         char text[LIMIT_ADDRESS_BYTES + 16], command[DAEMON_REOPEN_BYTES];
         struct listen_sockets sockets = { 0 };
@@ -160,11 +163,16 @@ bool neighbour_is_there(const char *config_directory, const struct address *addr
         if (r != -EADDRINUSE)
                 return false;
         if (find_config(config_directory, address, ret_config)) {
-                (void)snprintf(problem, 512, "%.64s of this host already listens on %.100s; run \"%.160s\", or set another [listen] peers in its file in %.60s", ret_config->name,
-                               address_format(address, text), neighbour_end_command(ret_config, command), config_directory);
+                (void)snprintf(
+                        problem, 512,
+                        "%.64s of this host already listens on %.100s; run \"%.160s\", or set another [listen] peers in its file in %.60s",
+                        ret_config->name, address_format(address, text), neighbour_end_command(ret_config, command),
+                        config_directory);
         } else {
                 ret_config->name[0] = 0;
-                (void)snprintf(problem, 512, "another process of this host already listens on %.200s; \"ss -ltnp\" names it", address_format(address, text));
+                (void)snprintf(problem, 512,
+                               "another process of this host already listens on %.200s; \"ss -ltnp\" names it",
+                               address_format(address, text));
         }
         return true;
 }

@@ -9,16 +9,16 @@
 #include "replica/message.h"
 
 enum neighbour_kind {
-        NEIGHBOUR_NONE,                      /* there is no database, or one that is not a member of a cluster */
+        NEIGHBOUR_NONE, /* there is no database, or one that is not a member of a cluster */
         NEIGHBOUR_MEMBER,
         NEIGHBOUR_DAMAGED,
-        NEIGHBOUR_UNREADABLE,                /* for another reason, such as a newer version */
+        NEIGHBOUR_UNREADABLE, /* for another reason, such as a newer version */
         NEIGHBOUR_RUNS,
 };
 
 struct neighbour {
-        struct id128 cluster;                /* MEMBER */
-        char error[512];                     /* DAMAGED, UNREADABLE: for people */
+        struct id128 cluster; /* MEMBER */
+        char error[512];      /* DAMAGED, UNREADABLE: for people */
 };
 
 /* In these, number is that of a follower, or 0 for the leader. */
@@ -35,8 +35,9 @@ struct tls_key *neighbour_former_key(const struct join *join);
 /* The number for a follower of this name: one whose settings have it, or else the lowest free one. 0: all are used. */
 unsigned neighbour_number_for(const struct join *join, struct id128 cluster, const char *name);
 bool neighbour_listens_at(const struct config *config, const struct address *address);
-/* True: something listens at this address already. problem says what, and what to do. ret_config: the settings of the node that does; its name "": it is
- * another process. */
-bool neighbour_is_there(const char *config_directory, const struct address *address, struct config *ret_config, char problem[512]);
+/* True: something listens at this address already. problem says what, and what to do. ret_config: the settings of the
+ * node that does; its name "": it is another process. */
+bool neighbour_is_there(const char *config_directory, const struct address *address, struct config *ret_config,
+                        char problem[512]);
 /* The command that ends this node for good. The next boot would start a node that was only stopped. */
 char *neighbour_end_command(const struct config *config, char text[DAEMON_REOPEN_BYTES]);

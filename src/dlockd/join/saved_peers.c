@@ -13,8 +13,9 @@
 #define LOOK_MS 100
 #define AGAIN_MS 5000
 
-#define HEAD "# dlock-leader keeps the addresses of other members here. If it loses its state directory,\n" \
-             "# this file keeps it from creating a second cluster. See dlockd(8).\n"
+#define HEAD                                                                                           \
+        "# dlock-leader keeps the addresses of other members here. If it loses its state directory,\n" \
+        "# this file keeps it from creating a second cluster. See dlockd(8).\n"
 #define BOOTSTRAP_NOW "bootstrap = now"
 
 static bool parse(const char *text, struct address *ret_address)
@@ -128,9 +129,10 @@ void saved_peers_tick(struct saved_peers *saved, const struct config *config, st
                 return;
         saved->next = now + AGAIN_MS;
         if (saved->is_needed && !saved->has_warned)
-                diag_warning("cannot write to %s: %s; so that a lost disk makes no second cluster, name other members "
-                             "in [cluster] join, and set bootstrap = auto",
-                             saved->directory, strerror(-saved->error));
+                diag_warning(
+                        "cannot write to %s: %s; so that a lost disk makes no second cluster, name other members "
+                        "in [cluster] join, and set bootstrap = auto",
+                        saved->directory, strerror(-saved->error));
         saved->has_warned = saved->has_warned || saved->is_needed;
 }
 

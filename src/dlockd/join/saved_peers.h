@@ -16,16 +16,16 @@
 struct saved_peers {
         /* As the file was when the node started. */
         struct config_addresses members;
-        bool is_elsewhere;                   /* a member was on another host */
-        bool had_bootstrap_now;              /* the setting was for that cluster, and is used up */
+        bool is_elsewhere;      /* a member was on another host */
+        bool had_bootstrap_now; /* the setting was for that cluster, and is used up */
 
         char directory[4096];
-        char text[SAVED_PEERS_TEXT_BYTES];         /* of the file; "": there is none */
+        char text[SAVED_PEERS_TEXT_BYTES]; /* of the file; "": there is none */
         uint64_t next;
         pthread_t writer;
         bool is_writing, has_warned;
-        bool is_needed;                      /* the settings alone would allow a second cluster */
-        int error;                           /* of the last write */
+        bool is_needed; /* the settings alone would allow a second cluster */
+        int error;      /* of the last write */
 };
 
 void saved_peers_load(struct saved_peers *saved, const char *config_directory);

@@ -43,8 +43,10 @@ static int check_directory(const char *directory)
         if (access(directory, R_OK | W_OK | X_OK) == 0)
                 return EXIT_SUCCESS;
         if (errno != ENOENT)
-                return fail("cannot use %s ([node] directory): %s; give it to the user of the nodes, and run this "
-                            "command again", directory, strerror(errno));
+                return fail(
+                        "cannot use %s ([node] directory): %s; give it to the user of the nodes, and run this "
+                        "command again",
+                        directory, strerror(errno));
         (void)snprintf(path, sizeof(path), "%s", directory);
         while (access(found, F_OK) < 0 && strlen(found) > 1)
                 found = dirname(found);
@@ -76,8 +78,10 @@ int state_dir_check(const struct place *place, struct id128 cluster, const char 
         case NEIGHBOUR_MEMBER:
                 if (id128_equal(found.cluster, cluster))
                         return EXIT_SUCCESS;
-                return fail("%s belongs to another cluster: if you do not need it, run \"%s\", "
-                            "move the directory away, and run this command again", path, command);
+                return fail(
+                        "%s belongs to another cluster: if you do not need it, run \"%s\", "
+                        "move the directory away, and run this command again",
+                        path, command);
         case NEIGHBOUR_RUNS:
                 return fail("%s is in use: run \"%s\", and this command again", path, command);
         }

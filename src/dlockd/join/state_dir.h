@@ -10,8 +10,8 @@
 #include "replica/message.h"
 
 struct place {
-        struct config config;                /* of the node that runs there */
-        bool is_usual;                       /* its settings name no other directory than its unit does */
+        struct config config; /* of the node that runs there */
+        bool is_usual;        /* its settings name no other directory than its unit does */
 };
 
 /* Loads the settings of a node. number: of the follower; 0: the leader. */

@@ -14,7 +14,8 @@
 #include "dlockd/join/neighbour.h"
 #include "net/loop.h"
 
-/* Patience with a cluster that has no leader, or whose leader dies while it answers; and with a host from which nothing has come yet. */
+/* Patience with a cluster that has no leader, or whose leader dies while it answers; and with a host from which nothing
+ * has come yet. */
 #define PATIENCE_MS 30000
 #define SILENCE_MS 10000
 #define TICK_MS 50
@@ -30,8 +31,8 @@ struct attempt {
         struct joining joining;
         struct node_message request;
         uint64_t begin;
-        bool met;                            /* a node has proved its key */
-        char waits_for[512];                 /* as it has said */
+        bool met;            /* a node has proved its key */
+        char waits_for[512]; /* as it has said */
         enum with_code_outcome outcome;
 };
 
@@ -84,13 +85,17 @@ static void on_failed(void *context, const char *reason, bool lasts)
         char text[sizeof(attempt->waits_for)];
 
         if (is_silence(reason))
-                (void)snprintf(text, sizeof(text), "%s does not answer on port %u; "
-                               "check that its node runs and its firewall allows the port", at.host, at.port);
+                (void)snprintf(text, sizeof(text),
+                               "%s does not answer on port %u; "
+                               "check that its node runs and its firewall allows the port",
+                               at.host, at.port);
         else
                 (void)snprintf(text, sizeof(text), "%s: %.200s", at.host, reason);
         if (strcmp(reason, PEER_REASON_OTHER_KEY) == 0 && attempt->joining.pin.size == INVITE_KEY_BYTES) {
-                fail(attempt, "%s is not the node that made this code; "
-                              "use the address that \"dlockctl invite\" printed", at.host);
+                fail(attempt,
+                     "%s is not the node that made this code; "
+                     "use the address that \"dlockctl invite\" printed",
+                     at.host);
         } else if (lasts || spent_ms >= patience_ms) {
                 fail(attempt, "%s", lasts ? reason : text);
         } else if (spent_ms >= QUIET_MS && strcmp(text, attempt->waits_for) != 0) {
@@ -120,8 +125,8 @@ static const char *judge(void *context, const struct peer_hello *hello, const st
         return NULL;
 }
 
-/* The new node listens where this host has reached the member. A node on the same host has the loopback address of its number instead. False: it cannot
- * listen there. */
+/* The new node listens where this host has reached the member. A node on the same host has the loopback address of its
+ * number instead. False: it cannot listen there. */
 static bool choose_address(struct attempt *attempt, const char *local_host, const struct link_proof *proof)
 {
         struct address address = { .kind = ADDRESS_TCP, .port = INI_PORT_PEERS };
@@ -141,22 +146,26 @@ static bool choose_address(struct attempt *attempt, const char *local_host, cons
         return true;
 }
 
-/* Says which host this is, whatever key its node has. Hosts that were cloned with one machine id differ by their address. */
+/* Says which host this is, whatever key its node has. Hosts that were cloned with one machine id differ by their
+ * address. */
 static uint64_t mark_host(const char *local_host)
 {
-        static const sd_id128_t application = SD_ID128_MAKE(2f, 86, b1, 5c, 0d, e3, 47, 9a, 92, 7b, 61, 3e, c8, 04, fd, 1a);
+        static const sd_id128_t application =
+                SD_ID128_MAKE(2f, 86, b1, 5c, 0d, e3, 47, 9a, 92, 7b, 61, 3e, c8, 04, fd, 1a);
         char text[SD_ID128_STRING_MAX + LIMIT_HOST_BYTES + 1];
         sd_id128_t machine = SD_ID128_NULL;
         struct digest digest;
         int size;
 
         (void)sd_id128_get_machine_app_specific(application, &machine);
-        size = snprintf(text, sizeof(text), SD_ID128_FORMAT_STR "%.*s", SD_ID128_FORMAT_VAL(machine), LIMIT_HOST_BYTES, local_host);
+        size = snprintf(text, sizeof(text), SD_ID128_FORMAT_STR "%.*s", SD_ID128_FORMAT_VAL(machine), LIMIT_HOST_BYTES,
+                        local_host);
         tls_digest(text, (size_t)size, &digest);
         return bytes_load_u64(digest.bytes);
 }
 
-static void on_join_up(void *context, const struct peer_hello *welcome, const char *local_host, const struct link_proof *proof)
+static void on_join_up(void *context, const struct peer_hello *welcome, const char *local_host,
+                       const struct link_proof *proof)
 {
         struct attempt *attempt = context;
         const struct with_code *enter = attempt->enter;
@@ -196,8 +205,9 @@ static void check_leader(struct attempt *attempt, const struct address *member)
                 attempt->joining.is_chosen = false;
                 joining_fail(&attempt->joining, "the key of the leader is not known yet", false);
         } else if (address_is_local(&leader) && attempt->entered->address[0]) {
-                fail(attempt, "the leader listens on %s only; "
-                              "set \"peers = %s\" in its leader.ini and restart its sockets",
+                fail(attempt,
+                     "the leader listens on %s only; "
+                     "set \"peers = %s\" in its leader.ini and restart its sockets",
                      leader.host, member->host);
         }
 }
@@ -274,9 +284,14 @@ static struct id128 incarnation_of(const struct tls_key *key)
 
 static int start(struct attempt *attempt)
 {
-        const struct peer_handler handler = {
-                .context = attempt, .judge = judge, .join_up = on_join_up, .join_message = on_join_message, .join_down = on_join_down };
-        const struct peer_hello self = { .incarnation = attempt->entered->incarnation, .level = RAFT_FEATURE_LEVEL, .name = "new-node" };
+        const struct peer_handler handler = { .context = attempt,
+                                              .judge = judge,
+                                              .join_up = on_join_up,
+                                              .join_message = on_join_message,
+                                              .join_down = on_join_down };
+        const struct peer_hello self = { .incarnation = attempt->entered->incarnation,
+                                         .level = RAFT_FEATURE_LEVEL,
+                                         .name = "new-node" };
         struct listen_sockets none = { 0 };
         int r = loop_new(&attempt->loop);
 
@@ -289,7 +304,9 @@ static int start(struct attempt *attempt)
 
 enum with_code_outcome with_code_join(const struct with_code *enter, struct with_code_answer *ret_entered)
 {
-        struct attempt attempt = { .enter = enter, .entered = ret_entered, .begin = clock_monotonic_ms(), .outcome = WITH_CODE_FAILED };
+        struct attempt attempt = {
+                .enter = enter, .entered = ret_entered, .begin = clock_monotonic_ms(), .outcome = WITH_CODE_FAILED
+        };
         int r;
 
         ret_entered->incarnation = enter->incarnation ? *enter->incarnation : incarnation_of(enter->key);

@@ -13,11 +13,13 @@ void dashboard_answer(struct server_request *request)
 {
         char policy[512];
 
-        /* The browser runs this script and nothing else, talks to this server only, and never makes HTML out of text. */
-        (void)snprintf(policy, sizeof(policy),
-                       "default-src 'none'; script-src 'sha256-%s'; style-src 'sha256-%s'; connect-src 'self'; img-src data:; base-uri 'none'; "
-                       "form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'; trusted-types 'none'",
-                       script_hash, style_hash);
+        /* The browser runs this script and nothing else, talks to this server only, and never makes HTML out of
+         * text. */
+        (void)snprintf(
+                policy, sizeof(policy),
+                "default-src 'none'; script-src 'sha256-%s'; style-src 'sha256-%s'; connect-src 'self'; img-src data:; base-uri 'none'; "
+                "form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'; trusted-types 'none'",
+                script_hash, style_hash);
         server_set_header(request, "Content-Security-Policy", policy);
         server_set_header(request, "Cache-Control", "no-cache");
         server_answer_static(request, 200, "text/html; charset=utf-8", dashboard, (size_t)(dashboard_end - dashboard));

@@ -19,10 +19,10 @@
 struct listener {
         struct server_stream *stream;
         struct cluster_subscription *subscription;
-        char *prefix;                        /* of the names of locks */
-        uint64_t per_second;                 /* UINT64_MAX: all changes */
-        uint64_t second_ms, sent, skipped;   /* in the second that began then */
-        struct loop_source *timer;           /* tells what was skipped; NULL: nothing is */
+        char *prefix;                      /* of the names of locks */
+        uint64_t per_second;               /* UINT64_MAX: all changes */
+        uint64_t second_ms, sent, skipped; /* in the second that began then */
+        struct loop_source *timer;         /* tells what was skipped; NULL: nothing is */
 };
 
 static void listener_free(void *context)
@@ -40,8 +40,9 @@ static void send_object(struct listener *listener, const char *event, uint64_t a
         char id[24];
 
         (void)snprintf(id, sizeof(id), "%" PRIu64, after);
-        server_stream_send(listener->stream, event, after ? id : NULL,
-                           json_object_to_json_string_ext(object, JSON_C_TO_STRING_PLAIN | JSON_C_TO_STRING_NOSLASHESCAPE));
+        server_stream_send(
+                listener->stream, event, after ? id : NULL,
+                json_object_to_json_string_ext(object, JSON_C_TO_STRING_PLAIN | JSON_C_TO_STRING_NOSLASHESCAPE));
         (void)json_object_put(object);
 }
 
@@ -98,7 +99,8 @@ static void on_skipped(uint64_t changes, void *context)
 
 void events_answer(struct server_request *request)
 {
-        const char *prefix = server_query(request, "prefix"), *per_second = server_query(request, "per_second"), *last = server_header(request, "Last-Event-ID");
+        const char *prefix = server_query(request, "prefix"), *per_second = server_query(request, "per_second"),
+                   *last = server_header(request, "Last-Event-ID");
         struct listener *listener;
         uint64_t number = UINT64_MAX, after = 0;
 
@@ -108,7 +110,7 @@ void events_answer(struct server_request *request)
         }
         if (!last)
                 last = server_query(request, "after");
-        (void)(last && parse_u64(last, &after));     /* otherwise it begins anew */
+        (void)(last && parse_u64(last, &after)); /* otherwise it begins anew */
         listener = alloc_zeroed(1, sizeof(*listener));
         listener->prefix = alloc_text(prefix ? prefix : "", prefix ? strlen(prefix) : 0);
         listener->per_second = number;
@@ -119,5 +121,7 @@ void events_answer(struct server_request *request)
                 listener_free(listener);
                 return;
         }
-        listener->subscription = cluster_subscribe(request->cluster, after, on_change, number <= WEB_CHANGES_PER_SECOND && !*listener->prefix ? on_skipped : NULL, listener);
+        listener->subscription =
+                cluster_subscribe(request->cluster, after, on_change,
+                                  number <= WEB_CHANGES_PER_SECOND && !*listener->prefix ? on_skipped : NULL, listener);
 }

@@ -18,7 +18,7 @@
 struct question {
         struct server_request *request;
         struct cluster_call *call;
-        char host[LIMIT_HOST_BYTES + 1];     /* this host, as rows name it */
+        char host[LIMIT_HOST_BYTES + 1]; /* this host, as rows name it */
 };
 
 /* reason NULL: yes. Other hosts may read this answer, so it does not name the holder. */

@@ -187,10 +187,15 @@ void holding_acquire(struct holding *holding)
 {
         const char *names[DLOCK_LOCKS_MAX + 1];
         const struct dlock_request question = {
-                .operation = DLOCK_OP_PREEMPT, .lock = holding->lock, .ttl_ms = (uint32_t)holding->ttl_ms,
-                .wait_ms = holding->wait_ms, .lock_delay_ms = (uint32_t)holding->lock_delay_ms, .slots = holding->slots,
+                .operation = DLOCK_OP_PREEMPT,
+                .lock = holding->lock,
+                .ttl_ms = (uint32_t)holding->ttl_ms,
+                .wait_ms = holding->wait_ms,
+                .lock_delay_ms = (uint32_t)holding->lock_delay_ms,
+                .slots = holding->slots,
                 .note = *holding->note ? holding->note : NULL,
-                .further = names + 1, .further_count = holding->lock_count - 1,
+                .further = names + 1,
+                .further_count = holding->lock_count - 1,
         };
 
         list_names(holding, names);

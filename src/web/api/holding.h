@@ -13,21 +13,21 @@
 
 struct holding {
         LIST_ENTRY(holding) link;
-        struct server_request *request;      /* NULL: the client has left, or has its answer */
+        struct server_request *request; /* NULL: the client has left, or has its answer */
         struct cluster *cluster;
-        struct cluster_call *call;           /* the open question */
-        char locks[DLOCK_LOCKS_MAX][DLOCK_NAME_MAX + 2];     /* that of the path, which may be too long; then others */
-        char *lock;                          /* the first of them */
+        struct cluster_call *call;                       /* the open question */
+        char locks[DLOCK_LOCKS_MAX][DLOCK_NAME_MAX + 2]; /* that of the path, which may be too long; then others */
+        char *lock;                                      /* the first of them */
         size_t lock_count, checked_count;
         uid_t uid;
         char client[DLOCK_CLIENT_MAX + 1], holder[CLIENT_ID_HOLDER_MAX + 1], note[DLOCK_NOTE_MAX + 1];
         uint64_t ttl_ms, wait_ms, lock_delay_ms, token;
         uint32_t slots;
-        bool releases, releases_all;         /* the lock; all locks of its grant */
-        bool acquires;                       /* it may get the lock, so it goes on after the client has left */
-        cluster_handler decided;             /* gets the yes or no of holding_acquire while the client waits */
+        bool releases, releases_all; /* the lock; all locks of its grant */
+        bool acquires;               /* it may get the lock, so it goes on after the client has left */
+        cluster_handler decided;     /* gets the yes or no of holding_acquire while the client waits */
         bool (*is_same)(const struct holding *a, const struct holding *b);
-        void (*start)(struct holding *holding);      /* NULL, unless it waits for its turn */
+        void (*start)(struct holding *holding); /* NULL, unless it waits for its turn */
 };
 
 /* For the lock with the name of the request after prefix. */

@@ -33,7 +33,8 @@ static void answer_held(struct holding *holding, unsigned status, const struct d
         json_object_object_add(object, "owner", json_object_new_string(holding->client));
         json_object_object_add(object, "token", json_object_new_uint64(token));
         json_object_object_add(object, "ttl_ms", json_object_new_uint64(answer->ttl_ms));
-        json_object_object_add(object, "expires_ms", json_object_new_uint64(answer->deadline_ms > now ? answer->deadline_ms - now : 0));
+        json_object_object_add(object, "expires_ms",
+                               json_object_new_uint64(answer->deadline_ms > now ? answer->deadline_ms - now : 0));
         server_json(holding->request, status, object);
         holding_free(holding);
 }
@@ -90,8 +91,12 @@ static void on_released(const struct dlock_answer *answer, void *context)
 
 static void use_hold(struct holding *holding, const struct dlock_row *row)
 {
-        const struct dlock_request renewal = { .operation = DLOCK_OP_RENEW, .session = row->session, .ttl_ms = row->ttl_ms };
-        const struct dlock_request release = { .operation = DLOCK_OP_RELEASE, .lock = holding->lock, .token = holding->token };
+        const struct dlock_request renewal = { .operation = DLOCK_OP_RENEW,
+                                               .session = row->session,
+                                               .ttl_ms = row->ttl_ms };
+        const struct dlock_request release = { .operation = DLOCK_OP_RELEASE,
+                                               .lock = holding->lock,
+                                               .token = holding->token };
         const struct dlock_request close = { .operation = DLOCK_OP_CLOSE, .session = row->session };
 
         (void)snprintf(holding->client, sizeof(holding->client), "%s", row->owner);
@@ -102,7 +107,7 @@ static void use_hold(struct holding *holding, const struct dlock_row *row)
                 holding_ask(holding, holding->client, holding->releases_all && row->lease ? &close : &release,
                             on_released);
         else if (row->session == 0 && holding->ttl_ms > 0)
-                holding_acquire(holding);    /* in vain: it is held, but not by this holder, who always has a lease */
+                holding_acquire(holding); /* in vain: it is held, but not by this holder, who always has a lease */
         else if (row->session == 0)
                 holding_refuse(holding, 409, "no-lease",
                                "The lock is held until it is released, so there is nothing to renew.");
@@ -124,7 +129,9 @@ static void on_found(const struct dlock_answer *answer, void *context)
 
 static void find_hold(struct holding *holding)
 {
-        const struct dlock_request question = { .operation = DLOCK_OP_SHOW, .lock = holding->lock, .after_token = holding->token - 1, .consistent = 1 };
+        const struct dlock_request question = {
+                .operation = DLOCK_OP_SHOW, .lock = holding->lock, .after_token = holding->token - 1, .consistent = 1
+        };
 
         holding_ask(holding, NULL, &question, on_found);
 }
@@ -157,7 +164,8 @@ void holds_release(struct server_request *request)
         uint64_t token = 0;
 
         if (!text || !parse_u64(text, &token) || token == 0) {
-                server_problem(request, 400, "bad-field", "The address must end with ?token= and the token of the lock.");
+                server_problem(request, 400, "bad-field",
+                               "The address must end with ?token= and the token of the lock.");
                 return;
         }
         if (all && !parse_bool(all, &releases_all)) {
@@ -216,7 +224,8 @@ static void on_decided(const struct dlock_answer *answer, void *context)
 static void on_checked(const struct dlock_answer *answer, void *context)
 {
         struct holding *holding = context;
-        bool is_own = answer->outcome == DLOCK_YES && answer->owner && client_id_matches(answer->owner, holding->client);
+        bool is_own =
+                answer->outcome == DLOCK_YES && answer->owner && client_id_matches(answer->owner, holding->client);
         uint64_t token = is_own ? answer->token : 0, before = holding->token;
 
         holding->token = token;

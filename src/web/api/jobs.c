@@ -138,7 +138,7 @@ void jobs_show(struct server_request *request)
 
 struct samples {
         struct bytes late, success, duration;
-        size_t count;                        /* of jobs, also of those that are left out */
+        size_t count; /* of jobs, also of those that are left out */
 };
 
 static void put_seconds(struct bytes *out, const char *metric, const char *job, uint64_t ms)

@@ -11,5 +11,6 @@ struct json_object;
 bool lock_info_write(const char *body, char note[DLOCK_NOTE_MAX + 1]);
 /* Both have the same ID. */
 bool lock_info_is_same(const char *note, const char *other);
-/* The lock info of a hold, as Terraform reads it. Somebody else may have written the note. state: the name of the state. */
+/* The lock info of a hold, as Terraform reads it. Somebody else may have written the note. state: the name of the
+ * state. */
 struct json_object *lock_info_read(const struct dlock_row *row, const char *state);

@@ -1,7 +1,7 @@
 /* locks.c - lists and shows locks.
  *
- * A search may have to read millions of locks. So a request reads a limited number of them, answers with what it has found, and says where the next
- * request continues. */
+ * A search may have to read millions of locks. So a request reads a limited number of them, answers with what it has
+ * found, and says where the next request continues. */
 #include <inttypes.h>
 #include <json-c/json.h>
 #include <stdio.h>
@@ -23,12 +23,12 @@
 struct listing {
         struct server_request *request;
         struct cluster_call *call;
-        const char *prefix, *search;         /* "": all */
-        bool only_waiting;                   /* locks that somebody waits for */
+        const char *prefix, *search; /* "": all */
+        bool only_waiting;           /* locks that somebody waits for */
         uint64_t limit;
-        char after[DLOCK_NAME_MAX + 1];      /* the last row that was read, */
-        uint64_t after_token;                /* and its token */
-        size_t read;                         /* rows */
+        char after[DLOCK_NAME_MAX + 1]; /* the last row that was read, */
+        uint64_t after_token;           /* and its token */
+        size_t read;                    /* rows */
         struct json_object *locks;
 };
 
@@ -78,8 +78,9 @@ static bool read_place(struct listing *listing, const char *text)
 static const char *read_query(struct listing *listing)
 {
         const struct server_request *request = listing->request;
-        const char *prefix = server_query(request, "prefix"), *search = server_query(request, "search"), *waiting = server_query(request, "waiting"),
-                   *after = server_query(request, "after"), *limit = server_query(request, "limit");
+        const char *prefix = server_query(request, "prefix"), *search = server_query(request, "search"),
+                   *waiting = server_query(request, "waiting"), *after = server_query(request, "after"),
+                   *limit = server_query(request, "limit");
 
         listing->prefix = prefix ? prefix : "";
         listing->search = search ? search : "";
@@ -156,8 +157,11 @@ static void ask_for_page(struct listing *listing)
 {
         /* An older node lists locks without waiters, too. */
         uint32_t limit = listing->only_waiting ? DLOCK_LIST_WAITED : *listing->search ? 0 : (uint32_t)listing->limit;
-        const struct dlock_request question = { .operation = DLOCK_OP_LIST, .lock = listing->prefix, .limit = limit,
-                                                .after = listing->after, .after_token = listing->after_token };
+        const struct dlock_request question = { .operation = DLOCK_OP_LIST,
+                                                .lock = listing->prefix,
+                                                .limit = limit,
+                                                .after = listing->after,
+                                                .after_token = listing->after_token };
         int r = cluster_ask(listing->request->cluster, NULL, &question, on_page, listing, &listing->call);
 
         if (r < 0) {
@@ -187,11 +191,11 @@ void locks_list(struct server_request *request)
 /* --- one lock --- */
 
 struct showing {
-        TAILQ_ENTRY(showing) link;           /* while it waits for its turn */
+        TAILQ_ENTRY(showing) link; /* while it waits for its turn */
         bool has_begun;
         struct server_request *request;
         struct cluster_call *call;
-        struct json_object *object;          /* NULL: the holders are not known yet */
+        struct json_object *object; /* NULL: the holders are not known yet */
 };
 
 static TAILQ_HEAD(, showing) waiting = TAILQ_HEAD_INITIALIZER(waiting);

@@ -18,7 +18,7 @@ static void put_text(struct bytes *out, const char *text)
 
 /* A metric in the text of a node. */
 struct metric {
-        const char *name;                    /* in its line of help, which comes first */
+        const char *name; /* in its line of help, which comes first */
         const char *samples, *end;
 };
 
@@ -138,7 +138,8 @@ void merge_add_lock(struct merge_locks *locks, const struct dlock_row *row)
         }
         (void)snprintf(locks->last, sizeof(locks->last), "%s", row->lock);
         locks->count++;
-        merge_put_sample(&locks->held, "dlock_lock_held_seconds", row->lock, "%" PRIu64 ".%03" PRIu64, row->held_ms / 1000, row->held_ms % 1000);
+        merge_put_sample(&locks->held, "dlock_lock_held_seconds", row->lock, "%" PRIu64 ".%03" PRIu64,
+                         row->held_ms / 1000, row->held_ms % 1000);
         merge_put_sample(&locks->holders, "dlock_lock_holders", row->lock, "%" PRIu32, row->holders);
         merge_put_sample(&locks->waiters, "dlock_lock_waiters", row->lock, "%" PRIu32, row->waiting);
 }
@@ -157,10 +158,12 @@ void merge_put_metric(struct bytes *out, const char *name, const char *help, con
 
 void merge_put_locks(struct bytes *out, const struct merge_locks *locks)
 {
-        merge_put_metric(out, "dlock_lock_held_seconds", " Time since the oldest holder got the lock. Missing while the lock is free.", &locks->held);
+        merge_put_metric(out, "dlock_lock_held_seconds",
+                         " Time since the oldest holder got the lock. Missing while the lock is free.", &locks->held);
         merge_put_metric(out, "dlock_lock_holders", " Holders of the lock.", &locks->holders);
         merge_put_metric(out, "dlock_lock_waiters", " Waiters of the lock.", &locks->waiters);
-        merge_put_metric(out, "dlock_locks_left_out", " 1 if some locks with the prefixes in web.ini are missing here.", &(const struct bytes){ 0 });
+        merge_put_metric(out, "dlock_locks_left_out", " 1 if some locks with the prefixes in web.ini are missing here.",
+                         &(const struct bytes){ 0 });
         put_text(out, locks->lacks_some ? "dlock_locks_left_out 1\n" : "dlock_locks_left_out 0\n");
 }
 

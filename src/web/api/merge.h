@@ -26,9 +26,9 @@ void merge_put_metric(struct bytes *out, const char *name, const char *help, con
 /* Samples of single locks, a part of the text for each of their metrics. All zero is empty and valid. */
 struct merge_locks {
         struct bytes held, holders, waiters;
-        char last[DLOCK_NAME_MAX + 1];       /* the lock that was added last */
+        char last[DLOCK_NAME_MAX + 1]; /* the lock that was added last */
         size_t count;
-        bool lacks_some;                     /* there are more than MERGE_LOCKS_MAX, or they could not be read */
+        bool lacks_some; /* there are more than MERGE_LOCKS_MAX, or they could not be read */
 };
 
 /* Adds the lock of a row. The rows come as in a list: if a lock has several, the first one is of its oldest holder. */

@@ -31,12 +31,12 @@ static struct look {
         struct cluster *cluster;
         const struct web_settings *settings;
         struct node_metrics *reports;
-        struct cluster_call *call;           /* NULL: none is in progress */
-        char *remote;                        /* metrics of a node on another host, when there is none on this one; NULL: none */
-        size_t prefix;                       /* number of the prefix whose locks are read */
+        struct cluster_call *call; /* NULL: none is in progress */
+        char *remote;              /* metrics of a node on another host, when there is none on this one; NULL: none */
+        size_t prefix;             /* number of the prefix whose locks are read */
         struct merge_locks locks;
-        struct services *services;           /* NULL: they could not be read */
-        struct job_list_wish *jobs;          /* NULL: they are not being read */
+        struct services *services;  /* NULL: they could not be read */
+        struct job_list_wish *jobs; /* NULL: they are not being read */
 } look;
 
 static void end_look(void)
@@ -113,7 +113,8 @@ static void put_services(struct bytes *out, const struct services *services)
                 for (size_t i = 0; i < holders->count; i++)
                         put_state(&samples, service->name, holders->all[i].name, holders->all[i].state.phase);
         }
-        merge_put_metric(out, "dlock_service_state", " 1 for the state of a service on each holder of its lock.", &samples);
+        merge_put_metric(out, "dlock_service_state", " 1 for the state of a service on each holder of its lock.",
+                         &samples);
         bytes_done(&samples);
 }
 
@@ -196,7 +197,8 @@ static bool is_covered(size_t number)
         for (size_t i = 0; i < look.settings->prefix_count; i++) {
                 const char *other = look.settings->prefixes[i];
 
-                if (i != number && strncmp(prefix, other, strlen(other)) == 0 && (strlen(other) < strlen(prefix) || i < number))
+                if (i != number && strncmp(prefix, other, strlen(other)) == 0 &&
+                    (strlen(other) < strlen(prefix) || i < number))
                         return true;
         }
         return false;
@@ -251,7 +253,8 @@ static void on_nodes(void *context)
         struct node_metrics_answer first;
 
         (void)context;
-        if (node_metrics_get(look.reports, 0, &first) || cluster_ask(look.cluster, NULL, &request, on_remote, NULL, &look.call) < 0)
+        if (node_metrics_get(look.reports, 0, &first) ||
+            cluster_ask(look.cluster, NULL, &request, on_remote, NULL, &look.call) < 0)
                 read_locks(NULL);
 }
 
@@ -276,7 +279,8 @@ void metrics_answer(struct server_request *request)
                 look.cluster = request->cluster;
                 look.settings = request->settings;
                 if (node_metrics_query(&look.reports, request->loop, on_nodes, NULL) < 0) {
-                        server_problem(request, 503, "busy", "This program has no memory or descriptor left to ask the nodes.");
+                        server_problem(request, 503, "busy",
+                                       "This program has no memory or descriptor left to ask the nodes.");
                         return;
                 }
         }

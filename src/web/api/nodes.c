@@ -35,7 +35,10 @@ static void show_health(const struct cluster_view *view, void *context)
 
         json_object_object_add(object, "healthy", json_object_new_boolean(is_healthy));
         json_object_object_add(object, "leader", tool_json_text(is_healthy ? status->leader : NULL));
-        json_object_object_add(object, "reason", tool_json_text(is_healthy ? NULL : status ? "no majority: no lock can be acquired or released" : view->status->reason));
+        json_object_object_add(object, "reason",
+                               tool_json_text(is_healthy ? NULL
+                                              : status   ? "no majority: no lock can be acquired or released"
+                                                         : view->status->reason));
         server_json(context, is_healthy ? 200 : 503, object);
 }
 
@@ -49,8 +52,8 @@ void health_answer(struct server_request *request)
 static void show_nodes(const struct cluster_view *view, void *context)
 {
         /* These fields are only for dlockctl. */
-        static const char *const unused[] = { "applied", "log_first", "log_last", "members", "host",
-                                              "leader_host", "guest" };
+        static const char *const unused[] = { "applied", "log_first",   "log_last", "members",
+                                              "host",    "leader_host", "guest" };
         struct json_object *object, *nodes;
 
         if (!view->status->status) {

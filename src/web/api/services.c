@@ -20,7 +20,7 @@ static struct reading {
         LIST_HEAD(, asker) askers;
         struct cluster *cluster;
         struct services *services;
-        struct cluster_call *call;           /* NULL: none is in progress */
+        struct cluster_call *call; /* NULL: none is in progress */
 } reading;
 
 static void end_reading(void)

@@ -59,7 +59,8 @@ static void on_unlocked(const struct dlock_answer *unlocked, void *context)
 /* "terraform force-unlock" sends no lock info, and means any lock of its user. */
 static void unlock(struct holding *holding, const struct dlock_row *row)
 {
-        const struct dlock_request release = { .operation = DLOCK_OP_RELEASE, .lock = holding->lock,
+        const struct dlock_request release = { .operation = DLOCK_OP_RELEASE,
+                                               .lock = holding->lock,
                                                .token = row->token };
 
         if (*holding->note && !lock_info_is_same(holding->note, row->note))

@@ -1,10 +1,10 @@
 /* changes.c - one watch for all who want to hear of changes.
  *
- * It begins where the first subscription wants to continue, or at the present, and ends with the last subscription. It never lists the held locks: there
- * may be millions.
+ * It begins where the first subscription wants to continue, or at the present, and ends with the last subscription. It
+ * never lists the held locks: there may be millions.
  *
- * When more happens than anybody wants to read, the watch rests for a part of each second, and then begins at the present. Otherwise a page that shows ten
- * changes a second would cost the nodes some thousand. */
+ * When more happens than anybody wants to read, the watch rests for a part of each second, and then begins at the
+ * present. Otherwise a page that shows ten changes a second would cost the nodes some thousand. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -20,8 +20,8 @@ struct cluster_subscription {
         cluster_change_handler handler;
         void (*skipped)(uint64_t changes, void *context);
         void *context;
-        bool is_new;                         /* it was told nothing yet */
-        uint64_t after;                      /* where it wants to continue; 0: nowhere */
+        bool is_new;    /* it was told nothing yet */
+        uint64_t after; /* where it wants to continue; 0: nowhere */
 };
 
 static char *put_text(char *place, const char **text)
@@ -38,7 +38,8 @@ static struct dlock_change *copy_change(const struct dlock_change *change)
         struct dlock_change *copy;
         char *place;
 
-        copy = alloc_zeroed(1, sizeof(*copy) + strlen(change->lock) + strlen(change->owner) + strlen(change->host) + strlen(change->unit) + strlen(change->note) + 5);
+        copy = alloc_zeroed(1, sizeof(*copy) + strlen(change->lock) + strlen(change->owner) + strlen(change->host) +
+                                       strlen(change->unit) + strlen(change->note) + 5);
         *copy = *change;
         place = (char *)(copy + 1);
         place = put_text(place, &copy->lock);
@@ -101,7 +102,7 @@ static void take_change(struct changes *changes, const struct dlock_change *chan
                 return;
         }
         if (change->kind >= DLOCK_CHANGE_LISTED)
-                return;                      /* it tells of no change */
+                return; /* it tells of no change */
         changes->taken++;
         copy = copy_change(change);
         forget_oldest(changes);
@@ -113,7 +114,13 @@ static void take_change(struct changes *changes, const struct dlock_change *chan
 static void begin_subscription(struct changes *changes, struct cluster_subscription *subscription)
 {
         const uint64_t index = dlock_watch_get_index(changes->watch), after = subscription->after;
-        const struct dlock_change anew = { .kind = DLOCK_CHANGE_ANEW, .lock = "", .owner = "", .host = "", .unit = "", .note = "", .index = index,
+        const struct dlock_change anew = { .kind = DLOCK_CHANGE_ANEW,
+                                           .lock = "",
+                                           .owner = "",
+                                           .host = "",
+                                           .unit = "",
+                                           .note = "",
+                                           .index = index,
                                            .after = index > changes->begin ? index : changes->begin };
 
         subscription->is_new = false;
@@ -121,7 +128,8 @@ static void begin_subscription(struct changes *changes, struct cluster_subscript
                 subscription->handler(&anew, subscription->context);
                 return;
         }
-        for (uint64_t i = changes->count > WEB_CHANGES_KEPT ? changes->count - WEB_CHANGES_KEPT : 0; i < changes->count; i++)
+        for (uint64_t i = changes->count > WEB_CHANGES_KEPT ? changes->count - WEB_CHANGES_KEPT : 0; i < changes->count;
+             i++)
                 if (changes->kept[i % WEB_CHANGES_KEPT]->index > after)
                         subscription->handler(changes->kept[i % WEB_CHANGES_KEPT], subscription->context);
 }
@@ -168,7 +176,7 @@ static void on_status(const struct dlock_answer *answer, void *context)
 
         changes->starting = false;
         if (!subscription || now == 0)
-                return;                      /* the next turn asks again, if somebody still wants to know */
+                return; /* the next turn asks again, if somebody still wants to know */
         if (changes->left != 0)
                 end_rest(changes, now);
         else
@@ -226,7 +234,12 @@ struct cluster_subscription *cluster_subscribe(struct cluster *cluster, uint64_t
         struct cluster_subscription *subscription;
 
         subscription = alloc_zeroed(1, sizeof(*subscription));
-        *subscription = (struct cluster_subscription){ .cluster = cluster, .handler = handler, .skipped = skipped, .context = context, .is_new = true, .after = after };
+        *subscription = (struct cluster_subscription){ .cluster = cluster,
+                                                       .handler = handler,
+                                                       .skipped = skipped,
+                                                       .context = context,
+                                                       .is_new = true,
+                                                       .after = after };
         LIST_INSERT_HEAD(&changes->subscriptions, subscription, link);
         loop_want_turn(cluster->turn);
         return subscription;

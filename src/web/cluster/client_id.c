@@ -9,7 +9,8 @@
 /* Random once: the id of the machine itself is not for others. */
 #define APPLICATION SD_ID128_MAKE(5b, 0c, 3e, 71, d2, 4a, 4f, 8e, 9b, 16, a7, e4, 08, 3d, 62, cf)
 
-/* Of a renamed client id. One user could take a few in a hundred of the possible ids, so a second request nearly always succeeds. */
+/* Of a renamed client id. One user could take a few in a hundred of the possible ids, so a second request nearly always
+ * succeeds. */
 #define RANDOM_BYTES 4
 
 const char *client_id_for_reads(char client[DLOCK_CLIENT_MAX + 1])
@@ -17,7 +18,8 @@ const char *client_id_for_reads(char client[DLOCK_CLIENT_MAX + 1])
         sd_id128_t machine = SD_ID128_NULL;
 
         (void)sd_id128_get_machine_app_specific(APPLICATION, &machine);
-        (void)snprintf(client, DLOCK_CLIENT_MAX + 1, "web-%02x%02x%02x%02x", machine.bytes[0], machine.bytes[1], machine.bytes[2], machine.bytes[3]);
+        (void)snprintf(client, DLOCK_CLIENT_MAX + 1, "web-%02x%02x%02x%02x", machine.bytes[0], machine.bytes[1],
+                       machine.bytes[2], machine.bytes[3]);
         return client;
 }
 
@@ -32,7 +34,8 @@ const char *client_id_of_holder(uid_t uid, const char *holder, char client[DLOCK
 {
         char host[DLOCK_CLIENT_MAX + 1];
 
-        (void)snprintf(client, DLOCK_CLIENT_MAX + 1, "%.12s-%u%s%.40s", client_id_for_reads(host), (unsigned)uid, *holder ? "-" : "", holder);
+        (void)snprintf(client, DLOCK_CLIENT_MAX + 1, "%.12s-%u%s%.40s", client_id_for_reads(host), (unsigned)uid,
+                       *holder ? "-" : "", holder);
         return client;
 }
 
@@ -41,7 +44,7 @@ static size_t user_bytes(const char *client)
 {
         size_t size = strcspn(client, "-");
 
-        for (unsigned part = 0; part < 2 && client[size]; part++)    /* host and user */
+        for (unsigned part = 0; part < 2 && client[size]; part++) /* host and user */
                 size += 1 + strcspn(client + size + 1, "-~");
         return size;
 }

@@ -49,7 +49,7 @@ static void end_call(struct agent *agent, const struct dlock_answer *answer)
         struct cluster_call *call;
 
         LIST_FOREACH(call, &agent->calls, link)
-                if (call->id == answer->id)  /* NOLINT(clang-analyzer-unix.Malloc): it loses track of queue(3) */
+                if (call->id == answer->id) /* NOLINT(clang-analyzer-unix.Malloc): it loses track of queue(3) */
                         break;
         if (!call)
                 return;
@@ -97,7 +97,8 @@ static void on_turn(void *context, uint32_t events)
         set_timer(cluster);
 }
 
-static int new_agent(struct cluster *cluster, const char *client, struct agent **ret_agent, char *error, size_t error_size)
+static int new_agent(struct cluster *cluster, const char *client, struct agent **ret_agent, char *error,
+                     size_t error_size)
 {
         struct agent *agent;
         struct dlock *dlock;
@@ -146,7 +147,8 @@ static bool has_too_many(const struct cluster *cluster, const char *client)
         size_t used = 0;
 
         LIST_FOREACH(agent, &cluster->agents, link)
-                used += agent != cluster->reader && !LIST_EMPTY(&agent->calls) && client_id_same_user(client, agent->client);
+                used += agent != cluster->reader && !LIST_EMPTY(&agent->calls) &&
+                        client_id_same_user(client, agent->client);
         return used >= WEB_CLIENTS_OF_ONE_MAX;
 }
 
@@ -167,7 +169,8 @@ static int get_agent(struct cluster *cluster, const char *client, struct agent *
 
 /* --- calls --- */
 
-static int begin_call(struct cluster *cluster, struct agent *agent, int64_t id, cluster_handler handler, void *context, struct cluster_call **ret_call)
+static int begin_call(struct cluster *cluster, struct agent *agent, int64_t id, cluster_handler handler, void *context,
+                      struct cluster_call **ret_call)
 {
         struct cluster_call *call;
 
@@ -184,19 +187,21 @@ static int begin_call(struct cluster *cluster, struct agent *agent, int64_t id, 
         return 0;
 }
 
-int cluster_ask(struct cluster *cluster, const char *client, const struct dlock_request *request, cluster_handler handler, void *context,
-                struct cluster_call **ret_call)
+int cluster_ask(struct cluster *cluster, const char *client, const struct dlock_request *request,
+                cluster_handler handler, void *context, struct cluster_call **ret_call)
 {
         struct agent *agent;
         int r;
 
-        if (cluster->call_count >= WEB_CALLS_MAX || (request->operation == DLOCK_OP_PREEMPT && undos_are_too_many(cluster, client)))
+        if (cluster->call_count >= WEB_CALLS_MAX ||
+            (request->operation == DLOCK_OP_PREEMPT && undos_are_too_many(cluster, client)))
                 return -EAGAIN;
         r = get_agent(cluster, client ? client : cluster->client, &agent);
         return r < 0 ? r : begin_call(cluster, agent, dlock_submit(agent->dlock, request), handler, context, ret_call);
 }
 
-int cluster_cancel(struct cluster *cluster, const char *client, const struct dlock_doubt *doubt, cluster_handler handler, void *context)
+int cluster_cancel(struct cluster *cluster, const char *client, const struct dlock_doubt *doubt,
+                   cluster_handler handler, void *context)
 {
         struct agent *agent;
         int r = get_agent(cluster, client, &agent);

@@ -10,10 +10,10 @@
 
 struct cluster_call {
         LIST_ENTRY(cluster_call) link;
-        struct agent *agent;                 /* NULL: it waits for the view */
-        uint64_t id;                         /* of the library */
-        cluster_handler handler;             /* NULL: forgotten */
-        cluster_view_handler look;           /* the same, for the view */
+        struct agent *agent;       /* NULL: it waits for the view */
+        uint64_t id;               /* of the library */
+        cluster_handler handler;   /* NULL: forgotten */
+        cluster_view_handler look; /* the same, for the view */
         void *context;
 };
 
@@ -27,27 +27,27 @@ struct agent {
         struct dlock *dlock;
         struct loop_source *ready;
         struct call_list calls;
-        uint64_t used;                       /* counts requests of all agents: the lowest was used longest ago */
+        uint64_t used; /* counts requests of all agents: the lowest was used longest ago */
 };
 
 /* The last answers about the cluster. */
 struct view {
-        uint64_t taken_ms;                   /* 0: never */
+        uint64_t taken_ms; /* 0: never */
         bool asking;
         struct call_list looking;
         struct dlock_answer *status;
-        struct members *members;             /* NULL: the node was not asked for them */
+        struct members *members; /* NULL: the node was not asked for them */
 };
 
 /* The watch that all subscriptions share, and its last changes. */
 struct changes {
         struct dlock_watch *watch;
-        bool starting;                       /* asks where to begin */
-        uint64_t begin;                      /* all changes after this index were seen, and those in kept are known */
+        bool starting;  /* asks where to begin */
+        uint64_t begin; /* all changes after this index were seen, and those in kept are known */
         struct dlock_change *kept[WEB_CHANGES_KEPT];
-        uint64_t count;                      /* ever kept: the next one goes to kept[count % WEB_CHANGES_KEPT] */
-        uint64_t second_ms, taken;           /* changes in the second that began then */
-        uint64_t left;                       /* the watch rests, and has seen everything up to this index; 0: it does not */
+        uint64_t count;            /* ever kept: the next one goes to kept[count % WEB_CHANGES_KEPT] */
+        uint64_t second_ms, taken; /* changes in the second that began then */
+        uint64_t left;             /* the watch rests, and has seen everything up to this index; 0: it does not */
         LIST_HEAD(, cluster_subscription) subscriptions;
 };
 
@@ -57,15 +57,16 @@ struct cluster {
         LIST_HEAD(, agent) agents;
         LIST_HEAD(, undo) undos;
         size_t agent_count, call_count;
-        struct agent *reader;                /* asks questions, and watches */
+        struct agent *reader; /* asks questions, and watches */
         uint64_t used;
-        char client[DLOCK_CLIENT_MAX + 1];   /* of the reader */
+        char client[DLOCK_CLIENT_MAX + 1]; /* of the reader */
         struct view view;
         struct changes changes;
 };
 
 /* Cancels a request, as cluster_ask asks one. */
-int cluster_cancel(struct cluster *cluster, const char *client, const struct dlock_doubt *doubt, cluster_handler handler, void *context);
+int cluster_cancel(struct cluster *cluster, const char *client, const struct dlock_doubt *doubt,
+                   cluster_handler handler, void *context);
 /* For the handler of an answer to this client. False: it is not "unknown". */
 bool cluster_get_doubt(struct cluster *cluster, const char *client, struct dlock_doubt *ret_doubt);
 

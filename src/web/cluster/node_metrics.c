@@ -18,7 +18,7 @@
 struct node {
         struct node_metrics *reports;
         char *server;
-        struct dlock *dlock;                 /* NULL: it has answered */
+        struct dlock *dlock; /* NULL: it has answered */
         struct loop_source *ready;
         enum dlock_outcome outcome;
         char *text, *reason;
@@ -31,7 +31,7 @@ struct node_metrics {
         void *context;
         struct node items[NODE_METRICS_MAX];
         size_t count, waiting;
-        bool is_over;                        /* the handler was called */
+        bool is_over; /* the handler was called */
 };
 
 static void end_question(struct node *node, enum dlock_outcome outcome, const char *text, const char *reason)
@@ -131,7 +131,8 @@ static void ask_all(struct node_metrics *reports)
         globfree(&found);
 }
 
-int node_metrics_query(struct node_metrics **ret_reports, struct loop *loop, node_metrics_handler handler, void *context)
+int node_metrics_query(struct node_metrics **ret_reports, struct loop *loop, node_metrics_handler handler,
+                       void *context)
 {
         struct node_metrics *reports = alloc_zeroed(1, sizeof(*reports));
         const char *servers = getenv("DLOCK_SERVER");
@@ -147,7 +148,7 @@ int node_metrics_query(struct node_metrics **ret_reports, struct loop *loop, nod
                 ask_named(reports, servers);
         else
                 ask_all(reports);
-        loop_timer_set(reports->timer, clock_monotonic_ms());  /* the library connects then */
+        loop_timer_set(reports->timer, clock_monotonic_ms()); /* the library connects then */
         *ret_reports = reports;
         return 0;
 }
@@ -158,7 +159,9 @@ bool node_metrics_get(const struct node_metrics *reports, size_t number, struct 
 
         if (number >= reports->count)
                 return false;
-        *ret_report = (struct node_metrics_answer){ .server = node->server, .outcome = node->outcome, .text = node->text, .reason = node->reason };
+        *ret_report = (struct node_metrics_answer){
+                .server = node->server, .outcome = node->outcome, .text = node->text, .reason = node->reason
+        };
         return true;
 }
 

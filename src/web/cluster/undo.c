@@ -1,6 +1,7 @@
 /* undo.c - undoes requests for locks whose answers nobody was told.
  *
- * A grant is released. A request that ended "unknown" is cancelled, because it may still be granted (A5). Both are tried until the cluster is certain. */
+ * A grant is released. A request that ended "unknown" is cancelled, because it may still be granted (A5). Both are
+ * tried until the cluster is certain. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -19,11 +20,11 @@ struct undo {
         struct loop_source *timer;
         char client[DLOCK_CLIENT_MAX + 1];
         struct dlock_doubt doubt;
-        uint64_t token;                      /* to release; 0: the request in doubt is cancelled */
+        uint64_t token; /* to release; 0: the request in doubt is cancelled */
         uint64_t until_ms;
         cluster_undo_handler handler;
         void *context;
-        size_t left;                         /* locks to release, the last one first */
+        size_t left; /* locks to release, the last one first */
         char locks[][DLOCK_NAME_MAX + 1];
 };
 
@@ -67,16 +68,19 @@ static void on_answer(const struct dlock_answer *answer, void *context)
 static void attempt(void *context, uint32_t events)
 {
         struct undo *undo = context;
-        const struct dlock_request release = { .operation = DLOCK_OP_RELEASE, .lock = undo->locks[undo->left - 1], .token = undo->token };
-        int r = undo->token != 0 ? cluster_ask(undo->cluster, undo->client, &release, on_answer, undo, NULL) :
-                              cluster_cancel(undo->cluster, undo->client, &undo->doubt, on_answer, undo);
+        const struct dlock_request release = { .operation = DLOCK_OP_RELEASE,
+                                               .lock = undo->locks[undo->left - 1],
+                                               .token = undo->token };
+        int r = undo->token != 0 ? cluster_ask(undo->cluster, undo->client, &release, on_answer, undo, NULL)
+                                 : cluster_cancel(undo->cluster, undo->client, &undo->doubt, on_answer, undo);
 
         (void)events;
         if (r < 0)
                 loop_timer_set(undo->timer, clock_monotonic_ms() + AGAIN_MS);
 }
 
-void cluster_undo(struct cluster *cluster, const char *client, const char *const locks[], uint64_t token, cluster_undo_handler handler, void *context)
+void cluster_undo(struct cluster *cluster, const char *client, const char *const locks[], uint64_t token,
+                  cluster_undo_handler handler, void *context)
 {
         struct undo *undo;
         size_t count = 0;
@@ -94,7 +98,8 @@ void cluster_undo(struct cluster *cluster, const char *client, const char *const
         undo->until_ms = clock_monotonic_ms() + DLOCK_TTL_MAX;
         undo->token = token;
         LIST_INSERT_HEAD(&cluster->undos, undo, link);
-        if ((token != 0 || cluster_get_doubt(cluster, client, &undo->doubt)) && loop_add_timer(cluster->loop, attempt, undo, &undo->timer) == 0)
+        if ((token != 0 || cluster_get_doubt(cluster, client, &undo->doubt)) &&
+            loop_add_timer(cluster->loop, attempt, undo, &undo->timer) == 0)
                 attempt(undo, 0);
         else
                 end(undo);

@@ -26,7 +26,7 @@ static struct json_object *parse(const char *text, size_t size, int flags, enum 
         if (!tokener)
                 abort();
         json_tokener_set_flags(tokener, flags | JSON_TOKENER_VALIDATE_UTF8);
-        object = json_tokener_parse_ex(tokener, text, (int)size + 1);        /* with the zero: nothing follows */
+        object = json_tokener_parse_ex(tokener, text, (int)size + 1); /* with the zero: nothing follows */
         *ret_error = json_tokener_get_error(tokener);
         json_tokener_free(tokener);
         if (json_object_is_type(object, json_type_object))
@@ -73,7 +73,8 @@ static bool read_members(struct server_request *request, const struct value *fie
 {
         char expected[VALUE_EXPECTED_BYTES], detail[2 * VALUE_EXPECTED_BYTES];
 
-        json_object_object_foreach(object, name, value) {
+        json_object_object_foreach(object, name, value)
+        {
                 const struct value *field = fields;
                 bool is_plain = strlen(name) <= 60 && name_is_clean_utf8(name, strlen(name));
 
@@ -98,12 +99,14 @@ bool body_read(struct server_request *request, const struct value *fields, void 
 {
         enum json_tokener_error error = json_tokener_success;
         _cleanup_(put_object) struct json_object *object =
-                request->body_size > 0 ? parse(request->body, request->body_size, JSON_TOKENER_STRICT, &error) : json_object_new_object();
+                request->body_size > 0 ? parse(request->body, request->body_size, JSON_TOKENER_STRICT, &error)
+                                       : json_object_new_object();
         _cleanup_(put_object) struct json_object *lenient = NULL;
 
         if (object)
                 return read_members(request, fields, object, target);
-        /* From json-c 0.18 on, a number above 2^64 is an error of the text. Read leniently, the text shows which field has it. */
+        /* From json-c 0.18 on, a number above 2^64 is an error of the text. Read leniently, the text shows which field
+         * has it. */
         if (error == json_tokener_error_parse_number)
                 lenient = parse(request->body, request->body_size, 0, &error);
         if (!lenient || read_members(request, fields, lenient, target))

@@ -44,7 +44,7 @@ bool connections_use(const struct server *server, struct peer *new, enum share s
                 remote += peer->kind == OWNER_REMOTE ? peer->uses[share] : 0;
         }
         if (all > limits[share].all || same > limits[share].same ||
-            (new->kind == OWNER_REMOTE && remote > limits[share].remote))
+            (new->kind == OWNER_REMOTE &&remote > limits[share].remote))
                 return false;
         new->uses[share] = amount;
         return true;
@@ -91,17 +91,20 @@ static void on_connection(void *context, uint32_t events)
         }
         LIST_INSERT_HEAD(&server->peers, peer, link);
         /* It closes the descriptor in any case. */
-        if (MHD_add_connection(server->daemon, fd, (const struct sockaddr *)&peer->address, size) != MHD_YES && find_peer(server, fd) == peer)
+        if (MHD_add_connection(server->daemon, fd, (const struct sockaddr *)&peer->address, size) != MHD_YES &&
+            find_peer(server, fd) == peer)
                 remove_peer(server, peer);
         loop_want_turn(server->turn);
 }
 
-void connections_notify(void *context, struct MHD_Connection *connection, void **peer, enum MHD_ConnectionNotificationCode code)
+void connections_notify(void *context, struct MHD_Connection *connection, void **peer,
+                        enum MHD_ConnectionNotificationCode code)
 {
         struct server *server = context;
 
         if (code == MHD_CONNECTION_NOTIFY_STARTED)
-                *peer = find_peer(server, MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd);
+                *peer = find_peer(server,
+                                  MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd);
         else if (*peer)
                 remove_peer(server, *peer);
 }

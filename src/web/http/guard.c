@@ -44,7 +44,8 @@ static bool is_own_origin(const char *origin, const char *host)
 /* A link on another site may lead to the dashboard. */
 static bool is_followed_link(const struct guard_headers *headers)
 {
-        return strcmp(headers->method, "GET") == 0 && headers->fetch_mode && strcmp(headers->fetch_mode, "navigate") == 0;
+        return strcmp(headers->method, "GET") == 0 && headers->fetch_mode &&
+               strcmp(headers->fetch_mode, "navigate") == 0;
 }
 
 const char *guard_refuses(const struct guard_headers *headers, const struct web_settings *settings)

@@ -54,13 +54,14 @@ static void on_beat(void *context, uint32_t events)
         loop_timer_set(server->beat, clock_monotonic_ms() + WEB_STREAM_BEAT_MS);
 }
 
-void server_sleep(struct server *server, struct MHD_Connection *connection, loop_handler handler, void *context, struct loop_source **ret_hangup)
+void server_sleep(struct server *server, struct MHD_Connection *connection, loop_handler handler, void *context,
+                  struct loop_source **ret_hangup)
 {
         int fd = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd;
 
         MHD_suspend_connection(connection);
         if (loop_add_io(server->loop, fd, EPOLLRDHUP, handler, context, ret_hangup) < 0)
-                *ret_hangup = NULL;          /* its end is noticed when something is sent */
+                *ret_hangup = NULL; /* its end is noticed when something is sent */
 }
 
 void server_wake(struct server *server, struct MHD_Connection *connection, struct loop_source **hangup)
@@ -74,7 +75,7 @@ void server_wake(struct server *server, struct MHD_Connection *connection, struc
 
 static struct exchange *exchange_of(const struct server_request *request)
 {
-        return (struct exchange *)request;   /* its first member */
+        return (struct exchange *)request; /* its first member */
 }
 
 void exchange_answer(struct exchange *exchange, unsigned status, struct MHD_Response *response)
@@ -97,7 +98,8 @@ void server_set_header(struct server_request *request, const char *name, const c
         exchange->headers[exchange->header_count++].value = alloc_text(value, strlen(value));
 }
 
-static void answer(struct server_request *request, unsigned status, const char *type, const void *body, size_t size, enum MHD_ResponseMemoryMode mode)
+static void answer(struct server_request *request, unsigned status, const char *type, const void *body, size_t size,
+                   enum MHD_ResponseMemoryMode mode)
 {
         struct MHD_Response *response = MHD_create_response_from_buffer(size, (void *)body, mode);
 
@@ -111,15 +113,18 @@ void server_answer(struct server_request *request, unsigned status, const char *
 {
         struct exchange *exchange = exchange_of(request);
 
-        if (size > WEB_ANSWER_BYTES_FREE && !connections_use(exchange->server, exchange->peer, SHARE_ANSWER_BYTES, size)) {
+        if (size > WEB_ANSWER_BYTES_FREE &&
+            !connections_use(exchange->server, exchange->peer, SHARE_ANSWER_BYTES, size)) {
                 server_set_header(request, "Retry-After", "1");
-                server_problem(request, 503, "busy", "Clients have not read earlier answers. Read them, and send the request again.");
+                server_problem(request, 503, "busy",
+                               "Clients have not read earlier answers. Read them, and send the request again.");
                 return;
         }
         answer(request, status, type, body, size, MHD_RESPMEM_MUST_COPY);
 }
 
-void server_answer_static(struct server_request *request, unsigned status, const char *type, const void *body, size_t size)
+void server_answer_static(struct server_request *request, unsigned status, const char *type, const void *body,
+                          size_t size)
 {
         answer(request, status, type, body, size, MHD_RESPMEM_PERSISTENT);
 }
@@ -127,7 +132,8 @@ void server_answer_static(struct server_request *request, unsigned status, const
 static void answer_object(struct server_request *request, unsigned status, const char *type, struct json_object *object)
 {
         size_t size;
-        const char *text = json_object_to_json_string_length(object, JSON_C_TO_STRING_PLAIN | JSON_C_TO_STRING_NOSLASHESCAPE, &size);
+        const char *text = json_object_to_json_string_length(
+                object, JSON_C_TO_STRING_PLAIN | JSON_C_TO_STRING_NOSLASHESCAPE, &size);
 
         server_answer(request, status, type, text, size);
         (void)json_object_put(object);
@@ -138,7 +144,8 @@ void server_json(struct server_request *request, unsigned status, struct json_ob
         answer_object(request, status, "application/json", object);
 }
 
-void server_problem_with(struct server_request *request, unsigned status, const char *kind, const char *detail, struct json_object *fields)
+void server_problem_with(struct server_request *request, unsigned status, const char *kind, const char *detail,
+                         struct json_object *fields)
 {
         char type[64];
 
@@ -189,7 +196,11 @@ static void *begin_exchange(void *context, const char *target, struct MHD_Connec
         exchange->connection = connection;
         exchange->peer = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_SOCKET_CONTEXT)->socket_context;
         exchange->is_parsed = url_parse(&exchange->url, target);
-        exchange->request = (struct server_request){ .path = exchange->url.path, .name = "", .body = "", .cluster = server->cluster, .loop = server->loop,
+        exchange->request = (struct server_request){ .path = exchange->url.path,
+                                                     .name = "",
+                                                     .body = "",
+                                                     .cluster = server->cluster,
+                                                     .loop = server->loop,
                                                      .settings = server->settings };
         if (exchange->peer && exchange->peer->kind == OWNER_LOCAL) {
                 exchange->request.is_user = true;
@@ -199,7 +210,8 @@ static void *begin_exchange(void *context, const char *target, struct MHD_Connec
         return exchange;
 }
 
-static void end_exchange(void *context, struct MHD_Connection *connection, void **data, enum MHD_RequestTerminationCode code)
+static void end_exchange(void *context, struct MHD_Connection *connection, void **data,
+                         enum MHD_RequestTerminationCode code)
 {
         struct exchange *exchange = *data;
 
@@ -243,7 +255,8 @@ static const struct server_route *find_route(struct exchange *exchange, char all
                         continue;
                 if (strcmp(route->method, request->method) == 0)
                         return route;
-                text_add(allowed, ALLOWED_BYTES, "%s, ", strcmp(route->method, "GET") == 0 ? "GET, HEAD" : route->method);
+                text_add(allowed, ALLOWED_BYTES, "%s, ",
+                         strcmp(route->method, "GET") == 0 ? "GET, HEAD" : route->method);
         }
         if (*allowed)
                 text_add(allowed, ALLOWED_BYTES, "OPTIONS");
@@ -271,17 +284,22 @@ static void check(struct exchange *exchange)
 {
         struct server_request *request = &exchange->request;
         const struct guard_headers headers = {
-                .method = request->method, .host = exchange->url.host ? exchange->url.host : server_header(request, "Host"), .origin = server_header(request, "Origin"),
-                .fetch_site = server_header(request, "Sec-Fetch-Site"), .fetch_mode = server_header(request, "Sec-Fetch-Mode"),
+                .method = request->method,
+                .host = exchange->url.host ? exchange->url.host : server_header(request, "Host"),
+                .origin = server_header(request, "Origin"),
+                .fetch_site = server_header(request, "Sec-Fetch-Site"),
+                .fetch_mode = server_header(request, "Sec-Fetch-Mode"),
                 .is_local = exchange->peer && exchange->peer->address.ss_family == AF_UNIX,
         };
         bool changes = strcmp(request->method, "GET") != 0 && strcmp(request->method, "OPTIONS") != 0;
         const char *refusal = guard_refuses(&headers, exchange->server->settings);
 
         if (!exchange->is_parsed)
-                server_problem(request, 400, "bad-address", "The path or query is not UTF-8 text, has control characters, or has too many values.");
+                server_problem(request, 400, "bad-address",
+                               "The path or query is not UTF-8 text, has control characters, or has too many values.");
         else if (exchange->peer && exchange->peer->kind == OWNER_REMOTE && !is_for_other_hosts(request))
-                server_problem(request, 403, "other-host", "Other hosts may not read here: see allow_remote in /etc/dlock/web.ini.");
+                server_problem(request, 403, "other-host",
+                               "Other hosts may not read here: see allow_remote in /etc/dlock/web.ini.");
         else if (refusal)
                 server_problem(request, 403, "other-site", refusal);
         else if (memchr(request->body, 0, request->body_size))
@@ -290,7 +308,8 @@ static void check(struct exchange *exchange)
                 server_problem(request, 403, "nobody", "Only users of this host can change locks here.");
 }
 
-/* Answers at once if the body is too large, and closes the connection. A body in chunks does not say its size before. */
+/* Answers at once if the body is too large, and closes the connection. A body in chunks does not say its size
+ * before. */
 static void check_size(struct exchange *exchange)
 {
         const char *size = server_header(&exchange->request, "Content-Length");
@@ -325,7 +344,8 @@ static void handle(struct exchange *exchange)
                 return;
         route = find_route(exchange, allowed);
         if (route && lacks_json(request)) {
-                server_problem(request, 415, "not-json", "The body must be JSON, with the header Content-Type: application/json.");
+                server_problem(request, 415, "not-json",
+                               "The body must be JSON, with the header Content-Type: application/json.");
         } else if (route) {
                 route->handle(request);
         } else if (strcmp(request->path, "*") == 0 && strcmp(request->method, "OPTIONS") == 0) {
@@ -337,7 +357,8 @@ static void handle(struct exchange *exchange)
                 server_set_header(request, "Allow", allowed);
                 server_problem(request, 405, "method", "This path does not have this method.");
         } else {
-                server_problem(request, 404, "no-path", "There is nothing at this path. /v1/openapi.json describes all paths.");
+                server_problem(request, 404, "no-path",
+                               "There is nothing at this path. /v1/openapi.json describes all paths.");
         }
 }
 
@@ -352,7 +373,8 @@ static bool has_header(const struct exchange *exchange, const char *name)
 static enum MHD_Result queue_answer(struct exchange *exchange)
 {
         for (size_t i = 0; i < exchange->header_count; i++)
-                (void)MHD_add_response_header(exchange->response, exchange->headers[i].name, exchange->headers[i].value);
+                (void)MHD_add_response_header(exchange->response, exchange->headers[i].name,
+                                              exchange->headers[i].value);
         for (size_t i = 0; i < ARRAY_SIZE(usual_headers); i++)
                 if (!has_header(exchange, usual_headers[i][0]))
                         (void)MHD_add_response_header(exchange->response, usual_headers[i][0], usual_headers[i][1]);
@@ -372,9 +394,10 @@ static void on_hangup(void *context, uint32_t events)
         server_wake(exchange->server, exchange->connection, &exchange->hangup);
 }
 
-/* libmicrohttpd calls it when it has the headers, for each part of the body, at the end of the request, and after server_wake. */
-static enum MHD_Result on_request(void *context, struct MHD_Connection *connection, const char *url, const char *method, const char *version, const char *data,
-                                  size_t *data_size, void **exchange_data)
+/* libmicrohttpd calls it when it has the headers, for each part of the body, at the end of the request, and after
+ * server_wake. */
+static enum MHD_Result on_request(void *context, struct MHD_Connection *connection, const char *url, const char *method,
+                                  const char *version, const char *data, size_t *data_size, void **exchange_data)
 {
         struct exchange *exchange = *exchange_data;
 
@@ -412,20 +435,27 @@ static enum MHD_Result on_request(void *context, struct MHD_Connection *connecti
 
 /* --- the server --- */
 
-int server_new(struct server **ret_server, struct loop *loop, struct cluster *cluster, const struct web_settings *settings, const struct server_route *routes,
+int server_new(struct server **ret_server, struct loop *loop, struct cluster *cluster,
+               const struct web_settings *settings, const struct server_route *routes,
                const struct listen_sockets *sockets)
 {
         struct server *server = alloc_zeroed(1, sizeof(*server));
         int r = -ENOMEM;
 
-        *server = (struct server){ .loop = loop, .cluster = cluster, .settings = settings, .routes = routes, .idle_since = clock_monotonic_ms() };
-        server->daemon = MHD_start_daemon(MHD_USE_EPOLL | MHD_ALLOW_SUSPEND_RESUME | MHD_USE_NO_LISTEN_SOCKET, 0, NULL, NULL, on_request, server,
-                                          MHD_OPTION_URI_LOG_CALLBACK, begin_exchange, server, MHD_OPTION_NOTIFY_COMPLETED, end_exchange, server,
-                                          MHD_OPTION_NOTIFY_CONNECTION, connections_notify, server, MHD_OPTION_CONNECTION_LIMIT, WEB_CONNECTIONS_MAX,
-                                          MHD_OPTION_CONNECTION_TIMEOUT, WEB_IDLE_SECONDS, MHD_OPTION_CONNECTION_MEMORY_LIMIT, (size_t)WEB_HEADERS_BYTES_MAX,
-                                          MHD_OPTION_END);
+        *server = (struct server){ .loop = loop,
+                                   .cluster = cluster,
+                                   .settings = settings,
+                                   .routes = routes,
+                                   .idle_since = clock_monotonic_ms() };
+        server->daemon = MHD_start_daemon(
+                MHD_USE_EPOLL | MHD_ALLOW_SUSPEND_RESUME | MHD_USE_NO_LISTEN_SOCKET, 0, NULL, NULL, on_request, server,
+                MHD_OPTION_URI_LOG_CALLBACK, begin_exchange, server, MHD_OPTION_NOTIFY_COMPLETED, end_exchange, server,
+                MHD_OPTION_NOTIFY_CONNECTION, connections_notify, server, MHD_OPTION_CONNECTION_LIMIT,
+                WEB_CONNECTIONS_MAX, MHD_OPTION_CONNECTION_TIMEOUT, WEB_IDLE_SECONDS,
+                MHD_OPTION_CONNECTION_MEMORY_LIMIT, (size_t)WEB_HEADERS_BYTES_MAX, MHD_OPTION_END);
         if (server->daemon)
-                r = loop_add_io(loop, MHD_get_daemon_info(server->daemon, MHD_DAEMON_INFO_EPOLL_FD)->epoll_fd, EPOLLIN, run, server, &server->ready);
+                r = loop_add_io(loop, MHD_get_daemon_info(server->daemon, MHD_DAEMON_INFO_EPOLL_FD)->epoll_fd, EPOLLIN,
+                                run, server, &server->ready);
         if (r == 0)
                 r = loop_add_turn(loop, run, server, &server->turn);
         if (r == 0)

@@ -1,4 +1,5 @@
-/* server_internal.h - the server from the inside. libmicrohttpd parses and writes HTTP. It runs in our event loop, by its epoll descriptor. */
+/* server_internal.h - the server from the inside. libmicrohttpd parses and writes HTTP. It runs in our event loop, by
+ * its epoll descriptor. */
 #pragma once
 
 #include <microhttpd.h>
@@ -24,22 +25,22 @@ struct peer {
         LIST_ENTRY(peer) link;
         int fd;
         enum owner_kind kind;
-        uid_t uid;                           /* OWNER_LOCAL */
-        struct sockaddr_storage address;     /* without the port */
-        size_t uses[SHARE_COUNT];            /* streams and answers count until their exchange ends */
+        uid_t uid;                       /* OWNER_LOCAL */
+        struct sockaddr_storage address; /* without the port */
+        size_t uses[SHARE_COUNT];        /* streams and answers count until their exchange ends */
 };
 
 /* A request and its answer. */
 struct exchange {
-        struct server_request request;       /* what routes know of it */
+        struct server_request request; /* what routes know of it */
         LIST_ENTRY(exchange) link;
         struct server *server;
         struct peer *peer;
         struct MHD_Connection *connection;
         struct url url;
         bool is_parsed, has_begun, is_handled, is_dead, is_head;
-        bool sleeps;                         /* its connection is suspended */
-        struct loop_source *hangup;          /* while it sleeps */
+        bool sleeps;                /* its connection is suspended */
+        struct loop_source *hangup; /* while it sleeps */
         char *body;
         size_t body_size, body_size_max;
         struct {
@@ -47,7 +48,7 @@ struct exchange {
         } headers[EXCHANGE_HEADERS_MAX];
         size_t header_count;
         unsigned status;
-        struct MHD_Response *response;       /* NULL: it is not answered yet */
+        struct MHD_Response *response; /* NULL: it is not answered yet */
 };
 
 struct listener {
@@ -67,7 +68,7 @@ struct server {
         size_t listener_count;
         LIST_HEAD(, peer) peers;
         uint64_t idle_since;
-        bool stops;                          /* no request may wait any more */
+        bool stops; /* no request may wait any more */
         LIST_HEAD(, exchange) exchanges;
         LIST_HEAD(, server_stream) streams;
 };
@@ -78,10 +79,12 @@ void connections_stop(struct server *server);
 /* Sets what a connection uses. False: its user or host, all other hosts, or all clients would use too much. */
 bool connections_use(const struct server *server, struct peer *new, enum share share, size_t amount);
 /* For MHD_OPTION_NOTIFY_CONNECTION. */
-void connections_notify(void *context, struct MHD_Connection *connection, void **peer, enum MHD_ConnectionNotificationCode code);
+void connections_notify(void *context, struct MHD_Connection *connection, void **peer,
+                        enum MHD_ConnectionNotificationCode code);
 
 /* Suspends a connection. handler is called if the client leaves meanwhile. */
-void server_sleep(struct server *server, struct MHD_Connection *connection, loop_handler handler, void *context, struct loop_source **ret_hangup);
+void server_sleep(struct server *server, struct MHD_Connection *connection, loop_handler handler, void *context,
+                  struct loop_source **ret_hangup);
 void server_wake(struct server *server, struct MHD_Connection *connection, struct loop_source **hangup);
 /* Sets the answer of a request, and sends it soon. */
 void exchange_answer(struct exchange *exchange, unsigned status, struct MHD_Response *response);

@@ -10,11 +10,11 @@ struct server_stream {
         LIST_ENTRY(server_stream) link;
         struct server *server;
         struct MHD_Connection *connection;
-        void (*closed)(void *context);       /* NULL: its owner knows */
+        void (*closed)(void *context); /* NULL: its owner knows */
         void *context;
         struct bytes unsent;
-        bool ends;                           /* after what is unsent */
-        bool sleeps;                         /* there is nothing to send, and the connection is suspended */
+        bool ends;   /* after what is unsent */
+        bool sleeps; /* there is nothing to send, and the connection is suspended */
         struct loop_source *hangup;
 };
 
@@ -82,7 +82,9 @@ struct server_stream *server_stream_open(struct server_request *request, void (*
                 return NULL;
         }
         stream = alloc_zeroed(1, sizeof(*stream));
-        *stream = (struct server_stream){ .server = server, .connection = exchange->connection, .closed = closed, .context = context };
+        *stream = (struct server_stream){
+                .server = server, .connection = exchange->connection, .closed = closed, .context = context
+        };
         response = MHD_create_response_from_callback(MHD_SIZE_UNKNOWN, 4096, read_stream, stream, free_stream);
         if (!response)
                 abort();

@@ -7,8 +7,8 @@
 #define URL_VALUES_MAX 16
 
 struct url {
-        char *text;                          /* holds all others */
-        const char *host;                    /* of "http://host/path", which replaces the header Host; NULL: there is none */
+        char *text;       /* holds all others */
+        const char *host; /* of "http://host/path", which replaces the header Host; NULL: there is none */
         const char *path;
         size_t count;
         struct {

@@ -1,4 +1,5 @@
-/* limits.h - limits that a random run reaches, before src/base/limits.h in the second build of the simulator. All others stay. */
+/* limits.h - limits that a random run reaches, before src/base/limits.h in the second build of the simulator. All
+ * others stay. */
 #pragma once
 
 #include "../../../../src/base/limits.h"
