@@ -1,12 +1,14 @@
 """Lints the files that are younger than the linters: lint.py COMPILER-FLAG...
 
-clang-tidy, shellcheck and ruff read all of them, mypy the Python outside tests/. Files that existed before are exempt,
-except from the warnings of clang.
+clang-format, clang-tidy, shellcheck and ruff read all of them, mypy the Python outside tests/. Files that existed
+before are exempt, except from the warnings of clang. "lint.py --format" formats the C files, and checks nothing.
 """
 import concurrent.futures
 import json
 import os
 import pathlib
+import re
+import shutil
 import subprocess
 import sys
 import tomllib
@@ -18,6 +20,11 @@ BEFORE = "847d499"
 RUFF = "@astral-sh/ruff-wasm-nodejs@0.17.4"
 # How many states clang's analyzer visits in one function. Its own limit, 225000, takes three times as long.
 ANALYZER_NODES = os.environ.get("ANALYZER_NODES", "30000")
+# Each version formats differently. Debian 12 has this one.
+FORMAT_VERSION = 14
+COLUMNS = 120
+# A line that has only one string may be wider, so that grep finds the whole message.
+ONLY_STRING = re.compile(r'\s*(return |[?:] )?"([^"\\]|\\.)*"[ )},;\\]*')
 
 
 def young_files() -> list[str]:
@@ -44,6 +51,21 @@ def ruff(files: list[str]) -> list[str]:
     return ["node", ".ci/ruff.cjs", str(home), json.dumps(options), *files]
 
 
+def clang_format() -> str:
+    """The program. Exits if it is missing, or has another version."""
+    program = shutil.which(f"clang-format-{FORMAT_VERSION}") or shutil.which("clang-format")
+    found = subprocess.run([program, "--version"], stdout=subprocess.PIPE, text=True, check=True).stdout.strip() if program else "none"
+    if not program or f"version {FORMAT_VERSION}." not in found:
+        sys.exit(f"lint: error: the format needs clang-format {FORMAT_VERSION}, as in Debian 12. Found: {found}")
+    return program
+
+
+def wide_lines(name: str) -> list[str]:
+    """The places that clang-format leaves too wide."""
+    lines = pathlib.Path(name).read_text(encoding="utf-8").split("\n")
+    return [f"{name}:{number}" for number, line in enumerate(lines, 1) if len(line) > COLUMNS and not ONLY_STRING.fullmatch(line)]
+
+
 def lint(command: list[str]) -> subprocess.CompletedProcess[str]:
     return subprocess.run(command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
                           text=True, errors="replace", check=False)
@@ -53,6 +75,9 @@ def main() -> int:
     os.chdir(ROOT)
     flags = sys.argv[1:]
     files = young_files()
+    formatted = [name for name in files if name.endswith((".c", ".h"))]
+    if flags == ["--format"]:
+        return subprocess.run([clang_format(), "-i", *formatted], check=False).returncode
     code = [name for name in files if name.endswith(".c")]
     all_code = sorted(str(path) for top in ("src", "tests") for path in pathlib.Path(top).rglob("*.c"))
     scripts = [name for name in files if is_shell(name)]
@@ -61,13 +86,17 @@ def main() -> int:
     depth = ["-Xclang", "-analyzer-config", "-Xclang", f"max-nodes={ANALYZER_NODES}"]
     # Each command, with the files that it reads.
     runs = [
+        ([clang_format(), "--dry-run", "--Werror", "--ferror-limit=1", *formatted], formatted),
         *((["clang-tidy", "--quiet", name, "--", *flags, *depth], [name]) for name in code),
         *((["clang", "-fsyntax-only", *flags, name], [name]) for name in all_code),
         (["shellcheck", *scripts], scripts),
         (ruff(python), python),
         (["mypy", "--strict", "--cache-dir", str(BUILD / "mypy"), *typed], typed),
     ]
-    passed = failed = 0
+    wide = [place for name in formatted for place in wide_lines(name)]
+    for place in wide:
+        print(f"FAIL  {place}: the line is wider than {COLUMNS} columns")
+    passed, failed = 0, len(wide)
     with concurrent.futures.ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:
         for (command, some), done in zip(runs, pool.map(lint, [command for command, _ in runs]), strict=True):
             if done.returncode:

@@ -411,6 +411,10 @@ test-programs: $(UNIT_PROGRAMS) $(REPLAYS) $(BUILD)/tests/sim $(BUILD)/tests/hol
 lint:
 	@BUILD=$(BUILD) python3 .ci/lint.py $(DIALECT) $(WARNINGS) $(ALL_CPPFLAGS) -Itests
 
+.PHONY: format
+format:
+	@python3 .ci/lint.py --format
+
 # Printed, not asserted. BENCH_SECONDS per row.
 .PHONY: bench
 BENCH_SECONDS ?= 5
