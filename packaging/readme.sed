@@ -14,7 +14,7 @@ s/^As root, build and install the packages\. Then start/As root, start/
 # A table would break its commands into several lines.
 /^| for |/,/^|-/d
 s/^| \([a-z]*\) | `\([^`]*\)` | \(.*\) |$/**\u\1:** \3.\n\n    \2\n/
-/^To work on dlock/d
+/^\[The manual/,$d
 s/: see \[the [a-z]*\]([^)]*)//
 s/^## More$/## See also/
 /^## /s/.*/\U&/
