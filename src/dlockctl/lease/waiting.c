@@ -86,7 +86,7 @@ static void hear(struct waiting *waiting, const struct dlock_answer *answer)
 
         if (trouble) {
                 tell(waiting, trouble);
-        } else if (!waiting->acquires) {
+        } else if (!waiting->queues) {
                 return;
         } else if (answer->count > 0 && waiting->tool->until_success && lease_is_of_job(answer->owner)) {
                 tell_run(waiting, answer->rows);
@@ -129,7 +129,7 @@ int waiting_for(struct waiting *waiting, const struct dlock_request *request, st
         int r = id < 0 ? (int)id : 0;
 
         waiting->id = (uint64_t)id;
-        waiting->acquires = request->operation == DLOCK_OP_PREEMPT;
+        waiting->queues = request->operation == DLOCK_OP_PREEMPT && request->wait_ms > 0;
         waiting->looked_at = 0;
         waiting->look_ms = waiting_is_watched(waiting->tool) ? clock_boottime_ms() + SILENT_MS : UINT64_MAX;
         if (waiting->tells_at_once)

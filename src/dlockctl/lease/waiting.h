@@ -18,7 +18,7 @@ struct waiting {
         void *data; /* for pause */
 
         uint64_t id;      /* of the request */
-        bool acquires;    /* else the holder of the lock is no reason */
+        bool queues;      /* else the holder of the lock is no reason */
         size_t looked_at; /* which of the locks */
         uint64_t look_ms; /* when a node is asked next; UINT64_MAX: never */
         char told[1024];  /* the last reason */
