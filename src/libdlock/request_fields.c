@@ -181,7 +181,7 @@ static int set_invite(struct dlock *dlock, const struct dlock_request *asked, st
         request->witness = strcmp(role, "witness") == 0;
         request->guest = strcmp(role, "guest") == 0;
         request->limit = (uint16_t)(asked->limit ? asked->limit : 1);
-        request->period_ms = asked->period_ms ? asked->period_ms : INVITE_MS;
+        request->invite_ms = asked->period_ms ? asked->period_ms : INVITE_MS;
         if (*role && !request->witness && !request->guest)
                 return set_error(dlock, -EINVAL, "invalid role: expected witness or guest");
         if (asked->limit > LIMIT_MEMBERS)
@@ -192,7 +192,7 @@ static int set_invite(struct dlock *dlock, const struct dlock_request *asked, st
                                  LIMIT_STEM_BYTES);
         if (asked->node && !request->is_stem && request->limit != 1)
                 return set_error(dlock, -EINVAL, "invalid number of nodes: expected one to replace %s", asked->node);
-        if (request->period_ms > LIMIT_INVITE_MS)
+        if (request->invite_ms > LIMIT_INVITE_MS)
                 return set_error(dlock, -EINVAL, "invalid time for an invite: expected up to 30 days");
         return 0;
 }

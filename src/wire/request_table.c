@@ -237,7 +237,7 @@ static void code_invite(struct codec codec, struct wire_request *request)
         bool replaces;
 
         wire_code_node_name(codec, true, request->node);
-        codec_u64(codec, &request->period_ms);
+        codec_u64(codec, &request->invite_ms);
         codec_u16(codec, &request->limit);
         code_role(codec, request);
         if (codec.out ? request->is_stem : codec.in->left > 0) {
@@ -245,7 +245,7 @@ static void code_invite(struct codec codec, struct wire_request *request)
                 codec_check(codec, request->is_stem && *request->node && strlen(request->node) <= LIMIT_STEM_BYTES);
         }
         replaces = *request->node && !request->is_stem;
-        codec_check(codec, request->period_ms > 0 && request->period_ms <= LIMIT_INVITE_MS);
+        codec_check(codec, request->invite_ms > 0 && request->invite_ms <= LIMIT_INVITE_MS);
         codec_check(codec, request->limit > 0 && request->limit <= (replaces ? 1 : LIMIT_MEMBERS));
 }
 

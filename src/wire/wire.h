@@ -130,7 +130,7 @@ struct wire_refusal {
  *   session       CLOSE, RENEW: its id; a lease has its token as id. PREEMPT: the lock is held in it; 0: in none
  *   ttl_ms        OPEN. PREEMPT: of the lease; 0: none. RENEW: as at the start, or the renewal is rejected; 0: not known
  *   delay_ms      OPEN, PREEMPT. A no because of a lock-delay has a token and no owner
- *   period_ms     PREEMPT, BEGIN. A no because of a period has a token and no owner. INVITE: how long the invite lasts, up to LIMIT_INVITE_MS
+ *   period_ms     PREEMPT, BEGIN. A no because of a period has a token and no owner
  *   slots, further, wait
  *                 PREEMPT
  *   run           BEGIN, RELEASE. A release that has it needs LEVEL_JOBS, and so does a period with PERIOD_AT_BEGIN
@@ -149,6 +149,7 @@ struct wire_request {
                 struct lock_fields fields;
         };
         char node[LIMIT_NODE_NAME_BYTES + 1]; /* TRANSFER, REMOVE; INVITE: whose place the new node takes, or ""; CANCEL_INVITE: the id */
+        uint64_t invite_ms;                  /* INVITE: how long it lasts, up to LIMIT_INVITE_MS */
         bool witness, guest;                 /* INVITE: what the new nodes are */
         bool is_stem;                        /* INVITE: node is what their names begin with. From LEVEL_1_1 on */
         const uint8_t *who;                  /* SET_RULE, PREVIEW: whom the rule of that name allows. Borrowed */

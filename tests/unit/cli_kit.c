@@ -138,7 +138,7 @@ static void add_request(const struct wire_request *request)
         add_number("session", request->session);
         add_number("ttl", request->ttl_ms);
         add_number("delay", request->delay_ms);
-        add_number("period", request->period_ms);
+        add_number("period", request->type == WIRE_INVITE ? request->invite_ms : request->period_ms);
         add_number("slots", request->slots);
         add_number("after-index", request->after_index);
         add("%s%s", request->after.size ? " after=" : "", request->after.text);

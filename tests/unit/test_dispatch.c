@@ -32,7 +32,7 @@ static void write_request(enum wire_type type)
         request.name = name_of("db");
         request.holder = holder_of("why");
         request.token = 1;
-        request.period_ms = 1000;
+        request.invite_ms = 1000;
         ck_assert(principal_set(&request.user, "uid:1", strlen("uid:1")));
         bytes_clear(&out);
         wire_write_request(&out, &request);

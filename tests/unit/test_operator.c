@@ -166,7 +166,7 @@ TEST(invite_says_who_may_join)
         request = node_gets(wish);
         ck_assert(request.type == WIRE_INVITE && request.guest && !request.witness && !*request.node);
         ck_assert_uint_eq(request.limit, 20);
-        ck_assert_uint_eq(request.period_ms, 5000);
+        ck_assert_uint_eq(request.invite_ms, 5000);
         say_text(&request, "code=K7\n", 8);
         answer = expect_answer(DLOCK_YES);
         ck_assert_str_eq(answer.data, "code=K7\n");
@@ -175,7 +175,7 @@ TEST(invite_says_who_may_join)
         (void)ask_node(DLOCK_OP_INVITE, "leader");
         request = node_wait_request(0);
         ck_assert_str_eq(request.node, "leader");
-        ck_assert(request.limit == 1 && request.period_ms == 3600000 && !request.guest && !request.witness);
+        ck_assert(request.limit == 1 && request.invite_ms == 3600000 && !request.guest && !request.witness);
 }
 
 TEST(text_that_is_cut_is_refused)

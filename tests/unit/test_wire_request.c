@@ -320,7 +320,7 @@ TEST_LOOP(invite_is_read_as_written, 0, 3)
 {
         struct wire_request request = { .type = WIRE_INVITE,
                                         .tag = 1,
-                                        .period_ms = LIMIT_INVITE_MS,
+                                        .invite_ms = LIMIT_INVITE_MS,
                                         .limit = LIMIT_MEMBERS,
                                         .witness = _i == 1,
                                         .guest = _i == 2 },
@@ -328,12 +328,12 @@ TEST_LOOP(invite_is_read_as_written, 0, 3)
 
         seen = read_back(&request);
         ck_assert_str_eq(seen.node, "");
-        ck_assert_uint_eq(seen.period_ms, LIMIT_INVITE_MS);
+        ck_assert_uint_eq(seen.invite_ms, LIMIT_INVITE_MS);
         ck_assert_uint_eq(seen.limit, LIMIT_MEMBERS);
         ck_assert(seen.witness == request.witness && seen.guest == request.guest);
         expect_refused_with(reads_request, out.size - WIRE_HEADER_BYTES - 1, 3);
         request.limit = 1;
-        request.period_ms = 5000;
+        request.invite_ms = 5000;
         (void)strcpy(request.node, "leader");
         ck_assert_str_eq(read_back(&request).node, "leader");
         expect_types(reads_request, (const uint8_t[]){ WIRE_INVITE }, 1);
@@ -343,10 +343,10 @@ TEST_LOOP(invite_that_cannot_be_is_refused, 0, 5)
 {
         static const struct wire_request wrong[] = {
                 { .limit = 1 },
-                { .limit = 1, .period_ms = LIMIT_INVITE_MS + 1 },
-                { .period_ms = 1000 },
-                { .period_ms = 1000, .limit = LIMIT_MEMBERS + 1 },
-                { .period_ms = 1000, .limit = 2, .node = "leader" },
+                { .limit = 1, .invite_ms = LIMIT_INVITE_MS + 1 },
+                { .invite_ms = 1000 },
+                { .invite_ms = 1000, .limit = LIMIT_MEMBERS + 1 },
+                { .invite_ms = 1000, .limit = 2, .node = "leader" },
         };
         struct wire_request request = wrong[_i];
 

@@ -83,7 +83,7 @@ void invite_make(const struct daemon *daemon, const struct wire_request *request
         static_assert(sizeof(random) >= INVITE_SECRET_BYTES, "all of the secret is random");
         memcpy(ret_code->key, own_member(daemon)->key.bytes, sizeof(ret_code->key));
         memcpy(ret_code->secret, random, sizeof(ret_code->secret));
-        *ret_invite = (struct raft_invite){ .until_cluster_ms = request->period_ms,
+        *ret_invite = (struct raft_invite){ .until_cluster_ms = request->invite_ms,
                                             .uses = request->limit,
                                             .witness = request->witness,
                                             .guest = request->guest };
