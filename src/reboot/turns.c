@@ -28,6 +28,7 @@
 #include "record.h"
 #include "report/jobs.h"
 #include "report/links.h"
+#include "report/requests.h"
 
 #define CHECKS_DIRECTORY "/etc/dlock/reboot.d"
 /* Present from the grant to the end of this boot: without it, the held lock is from before the reboot. */
@@ -185,10 +186,8 @@ static struct other describe_other(const struct turns *turns, const struct dlock
 /* Nobody waits for a host that is no member any more. False: this host may not break locks, or the turn is over. */
 static bool end_turn_of(struct turns *turns, const struct other *other)
 {
-        struct dlock_request request = { .operation = DLOCK_OP_BREAK,
-                                         .lock = turns->settings->lock,
-                                         .token = other->token,
-                                         .note = "its node was removed from the cluster" };
+        struct dlock_request request =
+                request_break(turns->settings->lock, other->token, false, "its node was removed from the cluster", 0);
         struct dlock_answer answer;
 
         if (dlock_ask(turns->dlock, &request, &answer) < 0 || answer.outcome != DLOCK_YES)

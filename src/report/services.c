@@ -10,6 +10,7 @@
 #include "base/alloc.h"
 #include "base/name.h"
 #include "base/text.h"
+#include "report/requests.h"
 
 #define COPY(place, text) (void)snprintf(place, sizeof(place), "%s", text)
 /* A hold stops its service if the cluster is silent for 4 s of a lease of 10 s. An election takes less than this. */
@@ -268,9 +269,10 @@ bool services_next(struct services *services, struct dlock_request *ret_request)
         case SERVICES_HELD:
         case SERVICES_WAITED:
                 ret_request->operation = DLOCK_OP_LIST;
+                if (services->step == SERVICES_WAITED)
+                        *ret_request = request_list_waited();
                 ret_request->after = services->after;
                 ret_request->after_token = services->after_token;
-                ret_request->limit = DLOCK_PAGE_MAX | (services->step == SERVICES_WAITED ? DLOCK_LIST_WAITED : 0);
                 return true;
         case SERVICES_QUEUE:
                 ret_request->operation = DLOCK_OP_QUEUE;

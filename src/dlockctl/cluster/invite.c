@@ -10,6 +10,7 @@
 #include "dlockctl/table.h"
 #include "dlockctl/user_text.h"
 #include "fields.h"
+#include "report/requests.h"
 #include "trial.h"
 
 #define HOUR_MS INT64_C(3600000)
@@ -238,14 +239,14 @@ static int ask_for_code(const struct tool *tool, const struct dlock_request *req
 int command_invite(struct tool *tool, char **operands)
 {
         int64_t for_ms = tool->for_ms >= 0 ? tool->for_ms : HOUR_MS;
-        const struct dlock_request request = {
-                .operation = DLOCK_OP_INVITE,
-                .node = tool->stem ? tool->stem : operands[0],
-                .exact = tool->stem != NULL,
-                .note = tool->role,
-                .limit = tool->uses ? tool->uses : 1,
-                .period_ms = (uint64_t)for_ms,
+        const struct invite_terms terms = {
+                .replaces = operands[0],
+                .stem = tool->stem,
+                .role = tool->role,
+                .uses = tool->uses ? tool->uses : 1,
+                .valid_ms = (uint64_t)for_ms,
         };
+        const struct dlock_request request = request_invite(&terms);
         char code[64], address[LIMIT_ADDRESS_BYTES + 1], id[16] = "";
         struct address parsed;
         struct dlock_answer answer;
@@ -275,6 +276,6 @@ int command_invite(struct tool *tool, char **operands)
                 return tool_fail(EXIT_UNKNOWN, "the node at %s gave no code", answer.server);
         (void)fields_get(answer.data, "id", id, sizeof(id));
         look_at_members(tool, operands[0]);
-        print_invite(tool, request.limit, for_ms, shorten(address, &parsed), code, id);
+        print_invite(tool, terms.uses, for_ms, shorten(address, &parsed), code, id);
         return EXIT_YES;
 }

@@ -7,6 +7,7 @@
 #include "base/text.h"
 #include "cluster.h"
 #include "report/json.h"
+#include "report/requests.h"
 #include "units.h"
 
 const char remove_details[] =
@@ -201,7 +202,7 @@ static int remove_node(struct tool *tool, char **operands, const struct outlook 
                 if (outlook->spare >= 0)
                         (void)printf("Now %s.\n", describe(outlook, text));
         }
-        if (kept->holders > 0) { /* it was a guest */
+        if (answer_removed_guest(kept)) {
                 locks = find_left_locks(tool);
                 json_object_object_add(object, "locks", locks);
                 if (!tool->json)

@@ -8,6 +8,7 @@
 #pragma once
 
 #include "base/id128.h"
+#include "report/requests.h"
 #include "waiting.h"
 
 /* The help for the options that run and hold share. */
@@ -79,7 +80,7 @@ struct lease {
         bool at_begin;
         bool stands_in;          /* lease_get asks without the period, and only lease_begin has it */
         bool was_refused_by_job; /* lease_get: a run of a job had the lock */
-        uint64_t ending;         /* for lease_release: how the run ended, as period_ms of a release */
+        struct run_end ending;   /* for lease_release: how the run ended */
         bool is_unheard;         /* lease_release failed, and another attempt may succeed */
         bool was_held;           /* lease_release: one of them was held until then */
         struct waiting waiting;
@@ -91,7 +92,7 @@ struct lease {
  * request can succeed. A request that may wait tells of a refusal by a rule once, and waits for the rule to change. */
 int lease_get(struct lease *lease, uint64_t wait_ms, struct dlock_answer *ret_answer);
 /* After the grant: may the command begin? False: code and text say why not. */
-bool lease_begin(struct lease *lease, uint64_t token, uint64_t period_ms);
+bool lease_begin(struct lease *lease, uint64_t token, const struct run_rhythm *rhythm);
 /* As dlock_ask, but it calls pause. -ECANCELED: there was no answer until end_ms. */
 int lease_ask(struct lease *lease, const struct dlock_request *request, struct dlock_answer *ret_answer);
 /* Closes the session, or if that is 0, releases each lock by the token; token 0: whatever the client holds. True: it

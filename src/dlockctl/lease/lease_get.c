@@ -80,16 +80,13 @@ bool lease_release(struct lease *lease, uint64_t token, uint64_t session, uint32
         lease->unwanted = true;
         lease->was_held = false;
         for (size_t i = 0; (lock = tool_lock_of(lease->tool, lease->lock, i)) && (session == 0 || i == 0); i++) {
-                const struct dlock_request one = { .operation = DLOCK_OP_RELEASE,
-                                                   .lock = lock,
-                                                   .token = token,
-                                                   .period_ms = lease->ending,
-                                                   .timeout_ms = timeout_ms };
-                const struct dlock_request all = { .operation = DLOCK_OP_CLOSE,
-                                                   .session = session,
-                                                   .timeout_ms = timeout_ms };
-                int r = lease_ask(lease, session == 0 ? &one : &all, &answer);
+                struct dlock_request request = { .operation = DLOCK_OP_CLOSE, .session = session };
+                int r;
 
+                if (session == 0)
+                        request = request_release(lock, token, lease->ending);
+                request.timeout_ms = timeout_ms;
+                r = lease_ask(lease, &request, &answer);
                 *ret_reason = why_no_answer(lease, r, &answer);
                 lease->is_unheard = r == 0 && (answer.outcome == DLOCK_UNKNOWN || answer.outcome == DLOCK_UNREACHABLE);
                 if (r < 0 || !is_answered(&answer))
@@ -252,11 +249,9 @@ static void be_unsure(struct lease *lease, uint64_t begin_ms)
                  released ? "" : tool_duration(lease->times->ttl_ms, duration));
 }
 
-bool lease_begin(struct lease *lease, uint64_t token, uint64_t period_ms)
+bool lease_begin(struct lease *lease, uint64_t token, const struct run_rhythm *rhythm)
 {
-        const struct dlock_request request = {
-                .operation = DLOCK_OP_BEGIN, .lock = lease->lock, .token = token, .period_ms = period_ms
-        };
+        const struct dlock_request request = request_begin_run(lease->lock, token, rhythm);
         struct dlock_answer answer;
         int r = lease_ask(lease, &request, &answer);
 
@@ -296,8 +291,10 @@ static int get_once(struct lease *lease, uint64_t wait_ms, struct dlock_answer *
         }
         lease->unwanted = false;
         lease->at_begin = lease->runs && tool->period_ms != 0;
-        if (lease->at_begin)
-                request.period_ms = lease->stands_in ? 0 : request.period_ms | DLOCK_PERIOD_AT_BEGIN;
+        if (lease->at_begin && lease->stands_in)
+                request.period_ms = 0;
+        else if (lease->at_begin)
+                request = request_defer_period(request);
         r = lease_ask(lease, &request, ret_answer);
         if (r == 0 && lease->at_begin && !lease->stands_in && ret_answer->outcome == DLOCK_REJECTED &&
             !DLOCK_IS_FORBIDDEN(ret_answer)) {

@@ -7,6 +7,7 @@
 #include "base/os/clock.h"
 #include "base/line.h"
 #include "base/text.h"
+#include "report/requests.h"
 #include "report/rules.h"
 
 /* Further users and hosts are counted, but not named. */
@@ -253,7 +254,7 @@ static int read_who(char **operands, char who[LIMIT_RULE_BYTES + 1])
 
 static int change_rule(struct tool *tool, struct change *change)
 {
-        struct dlock_request request = { .operation = DLOCK_OP_PREVIEW, .lock = change->name, .note = change->who };
+        struct dlock_request request = request_preview_rule(change->name, change->who);
         _cleanup_answer_ struct dlock_answer *preview = NULL;
         struct dlock_answer answer;
         int code = tool_refuse_old_member(tool, LEVEL_RULES) ? EXIT_USAGE : tool_request(tool, &request, &answer);
@@ -270,7 +271,7 @@ static int change_rule(struct tool *tool, struct change *change)
                         print_preview(change);
                 return EXIT_NO;
         }
-        request.operation = DLOCK_OP_SET_RULE;
+        request = request_set_rule(change->name, change->who);
         code = tool_request(tool, &request, &answer);
         if (code == EXIT_NO)
                 return tool_fail(EXIT_NO, "%s: there is no rule of this name: \"dlockctl allow\" lists them",

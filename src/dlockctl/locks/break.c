@@ -6,6 +6,7 @@
 
 #include "dlockctl/lease/waiting.h"
 #include "locks.h"
+#include "report/requests.h"
 
 const char break_details[] =
         "\n"
@@ -159,12 +160,8 @@ static void put_answer(const struct tool *tool, const struct dlock_answer *answe
 
 static int ask(const struct tool *tool, const char *lock, struct dlock_answer *ret_answer)
 {
-        const struct dlock_request request = { .operation = DLOCK_OP_BREAK,
-                                               .lock = lock,
-                                               .note = tool->reason,
-                                               .token = tool->token,
-                                               .now = tool->now,
-                                               .pid = (uint32_t)getppid() };
+        const struct dlock_request request =
+                request_break(lock, tool->token, tool->now, tool->reason, (uint32_t)getppid());
 
         /* Nobody has it. */
         if (tool->token == 0) {

@@ -2,6 +2,7 @@
 #include <unistd.h>
 
 #include "locks.h"
+#include "report/requests.h"
 
 const char evict_details[] =
         "\n"
@@ -27,9 +28,7 @@ static bool is_user(const char *text)
 
 int command_evict(struct tool *tool, char **operands)
 {
-        const struct dlock_request request = {
-                .operation = DLOCK_OP_EVICT, .node = operands[0], .note = tool->reason, .pid = (uint32_t)getppid()
-        };
+        const struct dlock_request request = request_evict(operands[0], tool->reason, (uint32_t)getppid());
         struct json_object *object;
         struct dlock_answer answer;
         int code;

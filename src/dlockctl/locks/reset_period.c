@@ -3,6 +3,7 @@
 
 #include "locks.h"
 #include "report/jobs.h"
+#include "report/requests.h"
 
 const char reset_period_details[] =
         "\n"
@@ -71,11 +72,7 @@ int command_reset_period(struct tool *tool, char **operands)
         }
         if (token == 0)
                 return tell(tool, operands[0], "", 0);
-        request = (struct dlock_request){ .operation = DLOCK_OP_RESET_PERIOD,
-                                          .lock = operands[0],
-                                          .token = token,
-                                          .note = tool->reason,
-                                          .pid = (uint32_t)getppid() };
+        request = request_reset_period(operands[0], token, tool->reason, (uint32_t)getppid());
         code = tool_request(tool, &request, &answer);
         return code ? code : tell(tool, operands[0], owner, request.token);
 }

@@ -246,17 +246,19 @@ bool run_job_begin(struct run_job *run, uint64_t token)
 {
         struct lease *lease = run->lease;
         const struct tool *tool = lease->tool;
-        uint64_t period_ms = tool->every_ms != 0 ? tool->every_ms | DLOCK_RUN_EVERY : tool->period_ms;
+        const struct run_rhythm rhythm = {
+                .period_ms = tool->every_ms != 0 ? tool->every_ms : tool->period_ms,
+                .every = tool->every_ms != 0,
+                .until_success = lease->stands_in && !tool->once_for,
+                .once_for = lease->stands_in && tool->once_for,
+        };
         struct job job;
 
         if (!lease->at_begin)
                 return true;
-        if (lease->stands_in) {
-                period_ms |= tool->once_for ? DLOCK_RUN_ONCE_FOR : DLOCK_RUN_UNTIL_SUCCESS;
-                if (read_job(lease, false, 0, &job) != DLOCK_YES || !is_wanted(run, &job))
-                        return false;
-        }
-        if (!lease_begin(lease, token, period_ms)) {
+        if (lease->stands_in && (read_job(lease, false, 0, &job) != DLOCK_YES || !is_wanted(run, &job)))
+                return false;
+        if (!lease_begin(lease, token, &rhythm)) {
                 /* The leader's clock may be a moment behind that of this node. */
                 if (lease->code == EXIT_SUCCESS && run->has_failed)
                         conclude(lease, LEASE_EXIT_HELD, "%s: not run: too many runs in a row failed", lease->label);

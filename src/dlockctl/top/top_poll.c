@@ -9,6 +9,7 @@
 
 #include "base/alloc.h"
 #include "base/os/clock.h"
+#include "report/requests.h"
 #include "top.h"
 
 /* Pages of the list of locks that one round reads, with DLOCK_PAGE_MAX rows each. */
@@ -116,7 +117,7 @@ static void ask_rest(struct top *top)
         }
         ask_page(top);
         ask_again(top);
-        submit(top, (struct dlock_request){ .operation = DLOCK_OP_LIST, .limit = DLOCK_LIST_WAITED });
+        submit(top, request_list_waited());
 }
 
 /* --- answers --- */

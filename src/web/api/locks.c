@@ -13,6 +13,7 @@
 #include "base/cleanup.h"
 #include "base/parse.h"
 #include "report/json.h"
+#include "report/requests.h"
 #include "web/api/outcome.h"
 #include "web/api/routes.h"
 #include "web/cluster/cluster.h"
@@ -155,15 +156,18 @@ static void on_page(const struct dlock_answer *answer, void *context)
 
 static void ask_for_page(struct listing *listing)
 {
-        /* An older node lists locks without waiters, too. */
-        uint32_t limit = listing->only_waiting ? DLOCK_LIST_WAITED : *listing->search ? 0 : (uint32_t)listing->limit;
-        const struct dlock_request question = { .operation = DLOCK_OP_LIST,
-                                                .lock = listing->prefix,
-                                                .limit = limit,
-                                                .after = listing->after,
-                                                .after_token = listing->after_token };
-        int r = cluster_ask(listing->request->cluster, NULL, &question, on_page, listing, &listing->call);
+        struct dlock_request question = { .operation = DLOCK_OP_LIST };
+        int r;
 
+        /* An older node lists locks without waiters, too. */
+        if (listing->only_waiting)
+                question = request_list_waited();
+        else if (!*listing->search)
+                question.limit = (uint32_t)listing->limit;
+        question.lock = listing->prefix;
+        question.after = listing->after;
+        question.after_token = listing->after_token;
+        r = cluster_ask(listing->request->cluster, NULL, &question, on_page, listing, &listing->call);
         if (r < 0) {
                 outcome_failed(listing->request, r);
                 listing_free(listing);
