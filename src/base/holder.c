@@ -8,7 +8,7 @@
 /* The first byte. */
 enum {
         HOST_REPORTED = 1,
-        HOST_VERIFIED = 2,                   /* from feature level 4 on */
+        HOST_VERIFIED = 2,                   /* from LEVEL_1_1 on */
         HOST_REMOVED = 4                     /* the same, to clients only */
 };
 

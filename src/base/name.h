@@ -23,8 +23,8 @@ struct client_id {
 };
 
 /* A user: "uid:1000@web1.1a2b3c4d" is number 1000 on the host web1, which the last eight digits tell from any other; "uid:1000" is from before
- * feature level 2, or of a host without a machine id, and is that user of every host but of guests. "tcp" is everybody
- * from elsewhere. From feature level 4 on, "tcp@192.0.2.7" also says from which address. */
+ * LEVEL_USERS, or of a host without a machine id, and is that user of every host but of guests. "tcp" is everybody
+ * from elsewhere. From LEVEL_1_1 on, "tcp@192.0.2.7" also says from which address. */
 struct principal {
         uint8_t size;
         char text[LIMIT_PRINCIPAL_BYTES + 1];

@@ -158,7 +158,7 @@ static bool is_only_voter(const struct work *work)
         return raft_configuration_voters(configuration) == 1 && raft_configuration_votes(configuration, work->content.identity.node);
 }
 
-/* K5: their users keep what they have when these hosts join the new cluster. Only level 4 can say that. */
+/* K5: their users keep what they have when these hosts join the new cluster. Only LEVEL_1_1 can say that. */
 static void remember_members(struct raft_configuration *configuration, const struct raft_configuration *old)
 {
         configuration->revoked_count = old->revoked_count;

@@ -109,7 +109,7 @@ struct lock_change {
         };
         struct principal principal;          /* who spoke for the client; EVICT, RESET_PERIOD: who does it */
         struct principal evicted;            /* EVICT: whose it was */
-        uint64_t node;                       /* PREEMPT, WAIT, from level 4 on: the member that was asked; else 0 */
+        uint64_t node;                       /* PREEMPT, WAIT, from LEVEL_1_1 on: the member that was asked; else 0 */
         bool over_tcp;                       /* with node: the client did not use its Unix socket */
 };
 

@@ -164,7 +164,7 @@ static void image_promise(const struct lock_table *table, struct lock_image *ima
         image->number = table->promise.longest_ttl_ms;
         bytes_put_u32(&image->body, table->promise.longest_ttl_ms);
         bytes_put_u64(&image->body, table->promise.quiet_until);
-        if (table->leaderless_ms > 0)        /* from feature level 4 on: older nodes read no more */
+        if (table->leaderless_ms > 0)        /* from LEVEL_1_1 on: older nodes read no more */
                 bytes_put_u64(&image->body, table->leaderless_ms);
 }
 
@@ -670,7 +670,7 @@ static void charge_client(struct lock_table *table, struct lock_account **accoun
                 lock_table_charge(table, account, &client->account->principal, limit);
 }
 
-/* These records name only a client, and periods do so since a time before feature level 2. Who used that first is taken for whose they are; nobody is, when the client is forgotten. */
+/* These records name only a client, and periods do so since a time before LEVEL_USERS. Who used that first is taken for whose they are; nobody is, when the client is forgotten. */
 static void charge_clients(struct lock_table *table)
 {
         struct result_record *result;

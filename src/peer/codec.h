@@ -33,7 +33,7 @@ enum peer_type {
         PEER_RUN = 7,                        /* before PEER_READY: which process the sender is; after it: which other one says to be the receiver */
         PEER_READY = 8,                      /* the sender takes the receiver for the member that it says to be. From 1.1.0 on with its version, which older programs skip */
         PEER_VOUCHER = 9,                    /* who signed for the sender: the receiver may not know it yet */
-        PEER_NEWS = 10,                      /* to programs from level 4 on: the sender's leader and links */
+        PEER_NEWS = 10,                      /* to programs from LEVEL_1_1 on: the sender's leader and links */
 };
 
 /* Both directions of the handshake. */

@@ -17,13 +17,13 @@ enum raft_standing {
         RAFT_VOTER = 2,
 };
 
-/* How a node joined with a code. Null: without one. From level 4 on. */
+/* How a node joined with a code. Null: without one. From LEVEL_1_1 on. */
 struct raft_entrance {
         uint64_t invite;                     /* how the digest of its secret begins */
         uint64_t host;                       /* a hash of a secret of its host, and of the address that it came from */
 };
 
-/* The names that the users of a member's host have, and had before (K5). From level 4 on. */
+/* The names that the users of a member's host have, and had before (K5). From LEVEL_1_1 on. */
 struct raft_users {
         uint64_t guest;                      /* the host's first guest, whose id is in the names of its users; 0: none */
         uint32_t machine;                    /* the digits in these names while the host is no guest; 0: not known */
@@ -36,14 +36,14 @@ struct raft_member {
         enum raft_standing standing;
         bool preferred;                      /* leadership belongs here; on one member at most */
         bool witness;                        /* a voter without client listeners */
-        bool guest;                          /* a learner for ever, which is believed about its own users only. From level 3 on */
+        bool guest;                          /* a learner for ever, which is believed about its own users only. From LEVEL_KEYS on */
         char name[LIMIT_NODE_NAME_BYTES + 1];
-        struct digest key;                   /* of its public key; null: not known yet. From level 3 on */
+        struct digest key;                   /* of its public key; null: not known yet. From LEVEL_KEYS on */
         struct raft_entrance entrance;
         struct raft_users users;
 };
 
-/* A former member. Before level 4 it is only a key. */
+/* A former member. Before LEVEL_1_1 it is only a key. */
 struct raft_revoked {
         struct digest key;                   /* null: it was a member of the cluster that this one replaces */
         struct raft_entrance entrance;
@@ -66,17 +66,17 @@ struct raft_invite {
         uint16_t uses;                       /* left; 0: used up, and kept until its end to say so */
         bool witness, guest;                 /* what the new node is */
         char name[LIMIT_NODE_NAME_BYTES + 1];        /* whose place the new node takes; "": a new one */
-        char stem[LIMIT_STEM_BYTES + 1];     /* new nodes are STEM-1, STEM-2 and so on; "": follower-N. From level 4 on */
+        char stem[LIMIT_STEM_BYTES + 1];     /* new nodes are STEM-1, STEM-2 and so on; "": follower-N. From LEVEL_1_1 on */
         char used_by[LIMIT_NODE_NAME_BYTES + 1];     /* the node that joined with it last; "": none */
         struct principal by;                 /* who made it; empty: not known */
-        uint64_t node;                       /* where, and whose key the code names; 0: not known. From level 4 on */
+        uint64_t node;                       /* where, and whose key the code names; 0: not known. From LEVEL_1_1 on */
 };
 
 /* What people call an invite: how the digest of its secret begins. */
 #define RAFT_INVITE_ID_BYTES 9
 #define RAFT_INVITE_ALL "all"
 
-/* Up to level 2 there are no invites, revoked keys and causes. */
+/* Up to LEVEL_USERS there are no invites, revoked keys and causes. */
 struct raft_configuration {
         uint64_t index;                      /* of its entry; 0: made at bootstrap, or empty */
         unsigned level;                      /* what every member is known to understand (RAFT_FEATURE_LEVEL of its program) */
@@ -115,7 +115,7 @@ struct raft_revoked *raft_configuration_revoke(struct raft_configuration *config
 size_t raft_configuration_voters(const struct raft_configuration *configuration);
 bool raft_configuration_votes(const struct raft_configuration *configuration, uint64_t id);
 
-/* Appends the entry body: in format 1, that of dlock 1.0.0, up to level 2; else in format 2. */
+/* Appends the entry body: in format 1, that of dlock 1.0.0, up to LEVEL_USERS; else in format 2. */
 void raft_configuration_put(struct bytes *bytes, const struct raft_configuration *configuration);
 /* The format of such a body, without a look at the rest. 0: it is empty. */
 static inline unsigned raft_configuration_format(const uint8_t *body, size_t size)

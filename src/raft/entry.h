@@ -19,7 +19,7 @@
  * cluster's feature level is not proposed; a node that meets a kind it does
  * not know stops with a message. */
 enum raft_entry_kind {
-        RAFT_ENTRY_NOOP = 1,                 /* opens a term; empty body, or from level 4 on the age of the cluster (raft_entry_age_ms) */
+        RAFT_ENTRY_NOOP = 1,                 /* opens a term; empty body, or from LEVEL_1_1 on the age of the cluster (raft_entry_age_ms) */
         RAFT_ENTRY_CONFIGURATION = 2,        /* the members, body by raft/configuration */
         RAFT_ENTRY_ADDRESS = 3,              /* where a member is reached, body by replica/directory */
         RAFT_ENTRY_CLIENT = 4,               /* an id assigned to a client, body by lock/change */
@@ -34,12 +34,12 @@ enum raft_entry_kind {
         RAFT_ENTRY_KEEP = 13,                /* a lock held from here on in no session, body by lock/change */
         RAFT_ENTRY_GRANT = 14,               /* a free lock goes to whoever is next, body by lock/change */
         RAFT_ENTRY_BREAK = 15,               /* a lock that is taken from its owner, body by lock/change */
-        RAFT_ENTRY_EVICT = 16,               /* level 2: something that an evicted user had, body by lock/change */
-        RAFT_ENTRY_RESET_PERIOD = 17,        /* level 2: a grant that --once-per no longer counts, body by lock/change */
-        RAFT_ENTRY_BEGIN = 18,               /* level 4: a holder begins its run, body by lock/change */
-        RAFT_ENTRY_NOTE = 19,                /* level 4: a holder changes its note, body by lock/change */
-        RAFT_ENTRY_RULE = 20,                /* level 4: who may take which locks, body by lock/rules */
-        RAFT_ENTRY_STATE = 21,               /* level 5: a holder changes its state, body by lock/change */
+        RAFT_ENTRY_EVICT = 16,               /* LEVEL_USERS: something that an evicted user had, body by lock/change */
+        RAFT_ENTRY_RESET_PERIOD = 17,        /* LEVEL_USERS: a grant that --once-per no longer counts, body by lock/change */
+        RAFT_ENTRY_BEGIN = 18,               /* LEVEL_1_1: a holder begins its run, body by lock/change */
+        RAFT_ENTRY_NOTE = 19,                /* LEVEL_1_1: a holder changes its note, body by lock/change */
+        RAFT_ENTRY_RULE = 20,                /* LEVEL_1_1: who may take which locks, body by lock/rules */
+        RAFT_ENTRY_STATE = 21,               /* LEVEL_1_2: a holder changes its state, body by lock/change */
 #ifdef RAFT_NEXT_LEVEL
         RAFT_ENTRY_NEXT = 100,               /* stands for what the next level brings, in tests of upgrades; empty body */
 #endif

@@ -57,11 +57,11 @@ struct raft_message {
         uint64_t term;                       /* the sender's; pre-votes: the one it would campaign in */
         uint64_t index;                      /* VOTE: last index; APPEND: previous index; APPEND_REPLY: verified up to here, or the
                                               * rejected previous index; SNAPSHOT*: base index; VOTE_REPLY granted, not PRE: the age of the cluster
-                                              * in ms, of programs from level 4 on */
+                                              * in ms, of programs from LEVEL_1_1 on */
         uint64_t log_term;                   /* VOTE: last term; APPEND: previous term; SNAPSHOT: base term */
         uint64_t commit;                     /* APPEND: the leader's */
         uint64_t match;                      /* APPEND_REPLY: verified in this term, and durable */
-        uint64_t hint;                       /* APPEND_REPLY rejected: try from here; accepted, from level 4 on: the
+        uint64_t hint;                       /* APPEND_REPLY rejected: try from here; accepted, from LEVEL_1_1 on: the
                                               * next heartbeat may come after so many ms (C7) */
         uint64_t round;                      /* APPEND, SNAPSHOT: read round; replies: the highest seen in this term */
         bool pre;                            /* VOTE, VOTE_REPLY */
@@ -176,9 +176,9 @@ bool raft_may_change(const struct raft *raft);
 /* Lets a learner in; its id is the index. Of newcomer its id and standing don't count, and preferred only when no other member is.
  * replaces: a member that leaves in the same entry, or 0. invite: the secret's digest of the one that it uses, or NULL. cause: for people. */
 uint64_t raft_add_learner(struct raft *raft, const struct raft_member *newcomer, uint64_t replaces, const struct digest *invite, const char *cause);
-/* From level 3 on. A key is set once, and no member has that of another. */
+/* From LEVEL_KEYS on. A key is set once, and no member has that of another. */
 uint64_t raft_set_key(struct raft *raft, uint64_t id, const struct digest *key);
-/* From level 3 on, with room for it: takes the place of one whose time is over. */
+/* From LEVEL_KEYS on, with room for it: takes the place of one whose time is over. */
 uint64_t raft_add_invite(struct raft *raft, const struct raft_invite *invite, const char *cause);
 /* Takes out the open invites of this id (see raft_invite_is_open). Only if raft_may_change. */
 uint64_t raft_cancel_invites(struct raft *raft, const char *id, const char *cause);

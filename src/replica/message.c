@@ -113,7 +113,7 @@ static void code_admin(struct codec codec, struct admin_request *admin)
         case ADMIN_TRANSFER:
                 return;
         case ADMIN_REMOVE:
-                if (codec.out ? admin->by.size > 0 : codec.in->left > 0)     /* nodes up to level 2 don't say who */
+                if (codec.out ? admin->by.size > 0 : codec.in->left > 0)     /* nodes up to LEVEL_USERS don't say who */
                         codec_principal(codec, &admin->by);
                 return;
         case ADMIN_EVICT:

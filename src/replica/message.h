@@ -28,12 +28,12 @@ enum node_message_kind {
         NODE_READ_REPLY = 9,
         NODE_ADMIN = 10,                     /* to the leader: what an operator wants */
         NODE_ADMIN_REPLY = 11,
-        /* from level 3 on */
+        /* from LEVEL_KEYS on */
         NODE_ENTER = 12,                     /* not yet a member, to any member: as NODE_JOIN, with a key, and an invite if need be */
         NODE_ENTER_REPLY = 13,
         NODE_KEY = 14,                       /* a member to the leader, while its key is not in the configuration */
         NODE_MEMBERS = 15,                   /* a member to another, when a link is up: the newest committed configuration */
-        /* from level 4 on */
+        /* from LEVEL_1_1 on */
         NODE_REACH = 16,                     /* a voter to all members: to which voters it is linked */
         NODE_PROMISED = 17,                  /* to a member that links again: what the sender remembers of it (P10) */
         NODE_USER = 18,                      /* to a member: what is the name of your user? With the name, it is the reply */
@@ -52,19 +52,19 @@ enum join_outcome {
         JOIN_EXPIRED = 9,
         JOIN_REVOKED = 10,                   /* its key is that of a removed member */
         JOIN_COPY = 11,                      /* a member has the same database with another key, or the same key with another database */
-        JOIN_BARRED = 12,                    /* level 4: a node of its host has joined with this invite, and was removed */
-        JOIN_OFFER = 13,                     /* level 4: it would be let in, with this name and role */
+        JOIN_BARRED = 12,                    /* LEVEL_1_1: a node of its host has joined with this invite, and was removed */
+        JOIN_OFFER = 13,                     /* LEVEL_1_1: it would be let in, with this name and role */
 };
 
 /* What an operator may want of the cluster. Each names a state; it is done when a leader sees it. */
 enum admin_kind {
         ADMIN_TRANSFER = 1,                  /* the node leads, and keeps to it until it dies */
         ADMIN_REMOVE = 2,                    /* the node is no member */
-        ADMIN_EVICT = 3,                     /* level 2: the user has nothing of what it had when its leader was asked */
-        ADMIN_RESET_PERIOD = 4,              /* level 2: --once-per does not count this grant */
-        ADMIN_INVITE = 5,                    /* level 3: there is this invite */
-        ADMIN_CANCEL_INVITE = 6,             /* level 3: there is no open invite of this id */
-        ADMIN_RULE = 7,                      /* level 4: the rule of this name allows these users and hosts */
+        ADMIN_EVICT = 3,                     /* LEVEL_USERS: the user has nothing of what it had when its leader was asked */
+        ADMIN_RESET_PERIOD = 4,              /* LEVEL_USERS: --once-per does not count this grant */
+        ADMIN_INVITE = 5,                    /* LEVEL_KEYS: there is this invite */
+        ADMIN_CANCEL_INVITE = 6,             /* LEVEL_KEYS: there is no open invite of this id */
+        ADMIN_RULE = 7,                      /* LEVEL_1_1: the rule of this name allows these users and hosts */
 };
 
 enum admin_outcome {
@@ -97,7 +97,7 @@ struct admin_request {
         struct lock_name lock;               /* RULE: its name. RESET_PERIOD: the lock, */
         uint64_t token;                      /* and the token of the grant */
         bool is_operator;                    /* RESET_PERIOD: may do that to the grants of all users */
-        struct principal by;                 /* EVICT, RESET_PERIOD, INVITE, CANCEL_INVITE, and REMOVE from level 3 on: who wants it */
+        struct principal by;                 /* EVICT, RESET_PERIOD, INVITE, CANCEL_INVITE, and REMOVE from LEVEL_KEYS on: who wants it */
         uint16_t holder_size;                /* EVICT, RESET_PERIOD: of who wants it, and the reason */
         union {
                 uint8_t holder[LIMIT_HOLDER_BYTES];
@@ -139,7 +139,7 @@ struct node_message {
         bool wants_name;                     /* ENTER, with host: it asks for its name, although it is invited */
         uint8_t secret[INVITE_SECRET_BYTES]; /* ENTER */
         uint8_t followers[FOLLOWERS_BYTES];  /* ENTER: numbers that its host uses already */
-        uint64_t host;                       /* ENTER, to a node of level 4: of struct raft_entrance; 0: not said */
+        uint64_t host;                       /* ENTER, to a node of LEVEL_1_1: of struct raft_entrance; 0: not said */
         uint32_t machine;                    /* ENTER, with host: of struct raft_users */
         struct digest key;                   /* ENTER, KEY: own; ENTER_REPLY ELSEWHERE: the leader's, WELCOME: the new member's, null for a guest */
         struct voucher voucher;              /* ENTER_REPLY, WELCOME: the leader's for that key; ENTER, with host: a former node's */

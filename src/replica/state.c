@@ -16,7 +16,7 @@
 /* Rows of the log are deleted only when there are at least this many. */
 #define TRIM_ROWS 128
 
-/* First byte of an address record. From level 4 on, that of a node that has moved says when it did. */
+/* First byte of an address record. From LEVEL_1_1 on, that of a node that has moved says when it did. */
 #define ADDRESS_FORMAT 1
 #define ADDRESS_FORMAT_MOVED 2
 

@@ -16,7 +16,7 @@ struct member_link {
         uint64_t apart[LIMIT_VOTERS]; /* of a voter: other voters that run, but are not linked to it; 0: none */
 };
 
-/* Asks for DLOCK_OP_LINKS, which nodes below feature level 3 refuse. Returns the text, which is valid until the next
+/* Asks for DLOCK_OP_LINKS, which nodes below LEVEL_KEYS refuse. Returns the text, which is valid until the next
  * request. NULL: there is no answer. */
 const char *links_ask(struct dlock *dlock);
 /* Reads the first line of *links, and moves *links to the next one. False: *links is empty or NULL. */

@@ -48,7 +48,7 @@ bool services_lock_of(const char *name, char ret_lock[DLOCK_NAME_MAX + 1])
 }
 
 /* A node marks the unit of a local user who only claims to be a hold. It cannot check a client on another host.
- * Below feature level 4 no row is verified. Then only system users count, whom people cannot log in as. */
+ * Below LEVEL_1_1 no row is verified. Then only system users count, whom people cannot log in as. */
 bool services_is_hold(const struct dlock_row *row)
 {
         char name[LIMIT_UNIT_BYTES + 1];
@@ -89,7 +89,7 @@ bool services_move_lock(const char *lock, char ret_lock[DLOCK_NAME_MAX + 1])
         return snprintf(ret_lock, DLOCK_NAME_MAX + 1, SERVICES_MOVE "%s", lock) <= DLOCK_NAME_MAX;
 }
 
-/* Below feature level 4, every user can acquire the lock. */
+/* Below LEVEL_1_1, every user can acquire the lock. */
 bool services_read_move(const struct dlock_answer *show, struct service_move *ret_move)
 {
         char *rest;

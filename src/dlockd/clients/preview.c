@@ -208,7 +208,7 @@ static void find_nodes(struct preview *preview, const struct raft_configuration 
                 } else if (member) {
                         taker->asker.node = member->id;
                 } else if (principal_is_of_machine(taker->principal.text, host_machine())) {
-                        taker->asker.node = own_id; /* members that joined before level 4 have told no machine id */
+                        taker->asker.node = own_id; /* members that joined before LEVEL_1_1 have told no machine id */
                 }
         }
 }
