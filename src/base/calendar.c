@@ -168,7 +168,7 @@ static int64_t offset_s(int64_t time_s)
 
 /* --- due times --- */
 
-static bool has(const struct calendar *calendar, enum calendar_field field, int value)
+static bool has_value(const struct calendar *calendar, enum calendar_field field, int value)
 {
         return calendar->values[field] & BIT(value);
 }
@@ -182,12 +182,12 @@ static int64_t find_mismatch_s(const struct calendar *calendar, int64_t local_s)
         int days;
 
         (void)gmtime_r(&(time_t){ local_s }, &local);
-        days = has(calendar, CALENDAR_DAY, local.tm_mday) + has(calendar, CALENDAR_WEEKDAY, local.tm_wday);
-        if (!has(calendar, CALENDAR_MONTH, local.tm_mon + 1) || days < 1 + needs_both)
+        days = has_value(calendar, CALENDAR_DAY, local.tm_mday) + has_value(calendar, CALENDAR_WEEKDAY, local.tm_wday);
+        if (!has_value(calendar, CALENDAR_MONTH, local.tm_mon + 1) || days < 1 + needs_both)
                 return DAY_S;
-        if (!has(calendar, CALENDAR_HOUR, local.tm_hour))
+        if (!has_value(calendar, CALENDAR_HOUR, local.tm_hour))
                 return HOUR_S;
-        return has(calendar, CALENDAR_MINUTE, local.tm_min) ? 0 : MINUTE_S;
+        return has_value(calendar, CALENDAR_MINUTE, local.tm_min) ? 0 : MINUTE_S;
 }
 
 static bool is_due(const struct calendar *calendar, int64_t time_s)
@@ -241,7 +241,7 @@ uint64_t calendar_utc_minutes(const struct calendar *calendar, int64_t time_s)
 
         for (int64_t week = 0; week <= 52; week++)
                 for (int minute = 0; minute < 60; minute++)
-                        if (has(calendar, CALENDAR_MINUTE, minute))
+                        if (has_value(calendar, CALENDAR_MINUTE, minute))
                                 minutes |=
                                         BIT((minute + (DAY_S - offset_s(time_s + week * 7 * DAY_S)) / MINUTE_S) % 60);
         return minutes;

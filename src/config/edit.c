@@ -51,7 +51,7 @@ static bool take_value(void *user, unsigned line, const char *section, const cha
         return true;
 }
 
-static struct place find(char *text, const struct config_key *key)
+static struct place find_key(char *text, const struct config_key *key)
 {
         _cleanup_fclose_ FILE *stream = fmemopen(text, strlen(text), "r");
         struct place place = { .key = key };
@@ -69,7 +69,7 @@ static bool is_item(const char *line)
         return *line == '[' ? line[strcspn(line, ":]")] == ':' : !strchr(";#\r\n", *line);
 }
 
-static void put(struct file *file, const struct place *place, const char *value)
+static void write_value(struct file *file, const struct place *place, const char *value)
 {
         unsigned at = place->line != 0 ? place->line : place->first, number = 1;
         const char *line = file->text;
@@ -108,7 +108,7 @@ static bool will_do(const struct file *file, const struct config_key *key, const
         return strcmp(key->value.name, "join") == 0;
 }
 
-static int set(struct file *file, const char *section, const char *name, const char *value, char error[512])
+static int set_key(struct file *file, const char *section, const char *name, const char *value, char error[512])
 {
         const struct config_key *key = config_key_find(file->role, section, name);
         char now[CONFIG_VALUE_BYTES];
@@ -116,12 +116,12 @@ static int set(struct file *file, const char *section, const char *name, const c
 
         if (!key || !value)
                 return 0;
-        place = find(file->text, key);
+        place = find_key(file->text, key);
         config_key_format(key, &file->config, now);
         if (strcmp(now, value) == 0 && (place.line != 0 || strcmp(name, "name") == 0))
                 return 0;
         if (place.line == 0 || !file->is_foreign) {
-                put(file, &place, value);
+                write_value(file, &place, value);
                 return 0;
         }
         if (will_do(file, key, value))
@@ -186,7 +186,7 @@ static int prepare(const struct edit *edit, struct file *file, char error[512])
         if (r == 0)
                 r = read_text(file, error);
         for (size_t i = 0; i < ARRAY_SIZE(wanted) && r == 0; i++)
-                r = set(file, wanted[i][0], wanted[i][1], wanted[i][2], error);
+                r = set_key(file, wanted[i][0], wanted[i][1], wanted[i][2], error);
         return r < 0 ? r : config_settings_try(edit->directory, edit->number, file->path, file->text, &config, error);
 }
 

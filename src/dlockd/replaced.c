@@ -72,7 +72,7 @@ static void end_node(const struct replaced *replaced, const struct config *confi
                       unit, units[0], units[1], units[2], config->directory);
 }
 
-static int serve(const struct replaced *replaced, int fd)
+static int serve_requests(const struct replaced *replaced, int fd)
 {
         struct config config;
         uint8_t number;
@@ -93,7 +93,7 @@ int replaced_begin(struct replaced *replaced)
         child = fork();
         if (child == 0) {
                 (void)close(fds[0]);
-                _exit(serve(replaced, fds[1]));
+                _exit(serve_requests(replaced, fds[1]));
         }
         r = child < 0 ? -errno : 0;
         (void)close(fds[1]);

@@ -101,8 +101,8 @@ struct lock_flight *lock_flight_free(struct lock_flight *flight)
         return NULL;
 }
 
-static struct mark *find(const struct lock_flight *flight, enum subject subject, uint64_t number, const void *data,
-                         size_t size)
+static struct mark *find_mark(const struct lock_flight *flight, enum subject subject, uint64_t number, const void *data,
+                              size_t size)
 {
         struct mark probe;
 
@@ -116,12 +116,12 @@ static struct mark *find(const struct lock_flight *flight, enum subject subject,
 
 static struct mark *find_lock(const struct lock_flight *flight, const struct lock_name *name)
 {
-        return find(flight, LOCK, 0, name->text, name->size);
+        return find_mark(flight, LOCK, 0, name->text, name->size);
 }
 
 /* The entry at the last index is about this, too. */
-static struct mark *add(struct lock_flight *flight, enum subject subject, uint64_t number, const void *data,
-                        size_t size)
+static struct mark *add_mark(struct lock_flight *flight, enum subject subject, uint64_t number, const void *data,
+                             size_t size)
 {
         struct mark *mark = alloc_zeroed(1, sizeof(*mark) + size), *before;
 
@@ -146,7 +146,7 @@ static struct mark *add(struct lock_flight *flight, enum subject subject, uint64
 
 static void add_lock(struct lock_flight *flight, const struct lock_name *name, const struct lock_change *change)
 {
-        struct mark *mark = add(flight, LOCK, 0, name->text, name->size);
+        struct mark *mark = add_mark(flight, LOCK, 0, name->text, name->size);
 
         if (mark->entries == 1)
                 mark->slots = change->slots;
@@ -154,14 +154,14 @@ static void add_lock(struct lock_flight *flight, const struct lock_name *name, c
             change->period_ms == 0)
                 mark->joins++;
         if (change->kind == LOCK_CHANGE_GRANT)
-                (void)add(flight, GRANT, 0, name->text, name->size);
+                (void)add_mark(flight, GRANT, 0, name->text, name->size);
         if (lock_change_wants(change->kind) && change->session != 0)
-                (void)add(flight, WANT, change->session, name->text, name->size);
+                (void)add_mark(flight, WANT, change->session, name->text, name->size);
 }
 
 static void add_request(struct lock_flight *flight, const struct lock_change *change)
 {
-        struct mark *mark = add(flight, REQUEST, 0, change->handle.bytes, sizeof(change->handle.bytes));
+        struct mark *mark = add_mark(flight, REQUEST, 0, change->handle.bytes, sizeof(change->handle.bytes));
 
         assert(!mark->account); /* a request whose handle is in flight is decided later */
         mark->account = lock_account_of(&flight->accounts, &change->principal);
@@ -207,11 +207,11 @@ void lock_flight_add(struct lock_flight *flight, const struct lock_table *table,
                 add_lock(flight, &name, change);
         if (change->kind == LOCK_CHANGE_RESET_PERIOD || change->kind == LOCK_CHANGE_EVICT ||
             (change->kind == LOCK_CHANGE_RELEASE && change->run == RUN_IN_VAIN))
-                (void)add(flight, PERIOD, change->token, NULL, 0);
+                (void)add_mark(flight, PERIOD, change->token, NULL, 0);
         if (change->token != 0 && change->kind != LOCK_CHANGE_RESET_PERIOD)
-                (void)add(flight, HOLD, change->token, NULL, 0);
+                (void)add_mark(flight, HOLD, change->token, NULL, 0);
         if (change->session != 0 && !lock_change_wants(change->kind))
-                (void)add(flight, SESSION, change->session, NULL, 0);
+                (void)add_mark(flight, SESSION, change->session, NULL, 0);
         if (lock_change_ends(change->kind))
                 flight->last_end = index;
         if (may_delay(table, change))
@@ -220,10 +220,10 @@ void lock_flight_add(struct lock_flight *flight, const struct lock_table *table,
                 return;
         add_request(flight, change);
         if (change->kind != LOCK_CHANGE_BREAK)
-                (void)add(flight, CLIENT, names_client(table, change), change->client.text, change->client.size);
+                (void)add_mark(flight, CLIENT, names_client(table, change), change->client.text, change->client.size);
 }
 
-static void drop(struct lock_flight *flight, struct mark *mark)
+static void drop_mark(struct lock_flight *flight, struct mark *mark)
 {
         RB_REMOVE(mark_tree, &flight->marks[mark->hash % TREES], mark);
         TAILQ_REMOVE(&flight->order, mark, link);
@@ -241,7 +241,7 @@ static void drop_until(struct lock_flight *flight, uint64_t index)
 
         for (mark = TAILQ_FIRST(&flight->order); mark && mark->index <= index; mark = next) {
                 next = TAILQ_NEXT(mark, link);
-                drop(flight, mark);
+                drop_mark(flight, mark);
         }
 }
 
@@ -264,27 +264,27 @@ bool lock_flight_moves(const struct lock_flight *flight, const struct lock_name 
 
 bool lock_flight_lets_in(const struct lock_flight *flight, const struct lock_name *name)
 {
-        return find(flight, GRANT, 0, name->text, name->size);
+        return find_mark(flight, GRANT, 0, name->text, name->size);
 }
 
 bool lock_flight_wants(const struct lock_flight *flight, const struct lock_name *name, uint64_t session)
 {
-        return find(flight, WANT, session, name->text, name->size);
+        return find_mark(flight, WANT, session, name->text, name->size);
 }
 
 bool lock_flight_gives_up(const struct lock_flight *flight, uint64_t id)
 {
-        return find(flight, HOLD, id, NULL, 0);
+        return find_mark(flight, HOLD, id, NULL, 0);
 }
 
 bool lock_flight_resets(const struct lock_flight *flight, uint64_t token)
 {
-        return find(flight, PERIOD, token, NULL, 0);
+        return find_mark(flight, PERIOD, token, NULL, 0);
 }
 
 bool lock_flight_ends(const struct lock_flight *flight, uint64_t session)
 {
-        return find(flight, SESSION, session, NULL, 0);
+        return find_mark(flight, SESSION, session, NULL, 0);
 }
 
 bool lock_flight_ends_some(const struct lock_flight *flight)
@@ -301,14 +301,14 @@ bool lock_flight_names(const struct lock_flight *flight, const struct lock_table
 {
         struct lock_client_view view;
 
-        return find(flight, CLIENT, true, client->text, client->size) ||
-               (find(flight, CLIENT, false, client->text, client->size) &&
+        return find_mark(flight, CLIENT, true, client->text, client->size) ||
+               (find_mark(flight, CLIENT, false, client->text, client->size) &&
                 !lock_table_find_client(table, client, &view));
 }
 
 bool lock_flight_answers(const struct lock_flight *flight, struct id128 handle)
 {
-        return find(flight, REQUEST, 0, handle.bytes, sizeof(handle.bytes));
+        return find_mark(flight, REQUEST, 0, handle.bytes, sizeof(handle.bytes));
 }
 
 bool lock_flight_makes(const struct lock_flight *flight, uint64_t id)

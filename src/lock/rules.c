@@ -225,7 +225,7 @@ void lock_table_expect_rule(struct lock_table *table, const struct lock_name *na
         table->rules.is_active = name || table->rules.count > 0;
 }
 
-static void add(struct lock_rules *rules, size_t place, const struct lock_rule *rule)
+static void insert_rule(struct lock_rules *rules, size_t place, const struct lock_rule *rule)
 {
         struct lock_rule **sorted = &rules->sorted[place];
 
@@ -262,7 +262,7 @@ void lock_table_apply_rule(struct lock_table *table, const struct lock_moment *m
                 fresh.wall_ms = moment->wall_ms;
                 for (fresh.slot = 0; rules->slots[fresh.slot];)
                         fresh.slot++;
-                add(rules, place, &fresh);
+                insert_rule(rules, place, &fresh);
                 mark_dirty(rules, fresh.slot);
         }
         lock_table_expect_rule(table, NULL);
@@ -318,7 +318,7 @@ bool lock_rules_load(struct lock_rules *rules, const char *key, const char *labe
             number != rule.index || !*rule.who || rules->slots[rule.slot] ||
             seek(rules, rule.name.text, rule.name.size, &place))
                 return false;
-        add(rules, place, &rule);
+        insert_rule(rules, place, &rule);
         rules->persisted[rule.slot] = true;
         return true;
 }

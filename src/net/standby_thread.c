@@ -36,7 +36,7 @@ static void wait_for_look(struct standby_thread *standby)
         (void)pthread_cond_timedwait(&standby->wake, &standby->mutex, &at);
 }
 
-static void *run(void *argument)
+static void *run_thread(void *argument)
 {
         struct standby_thread *standby = argument;
         unsigned in_vain = 0;
@@ -66,7 +66,7 @@ static int start_thread(struct standby_thread *standby)
 
         (void)sigfillset(&all);
         (void)pthread_sigmask(SIG_SETMASK, &all, &before);
-        r = pthread_create(&standby->thread, NULL, run, standby);
+        r = pthread_create(&standby->thread, NULL, run_thread, standby);
         (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
         if (r == 0)
                 (void)pthread_setname_np(standby->thread, "stand-in");

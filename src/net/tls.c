@@ -361,7 +361,7 @@ struct tls *tls_free(struct tls *tls)
         return NULL;
 }
 
-static void fail(struct tls *tls, int error)
+static void fail_session(struct tls *tls, int error)
 {
         (void)gnutls_alert_send_appropriate(tls->session, error);
         tls->failed = true;
@@ -393,7 +393,7 @@ static void shake_hands(struct tls *tls)
         if (r == 0 && !identify(tls, &tls->peer))
                 r = GNUTLS_E_CERTIFICATE_ERROR;
         if (r < 0) {
-                fail(tls, r);
+                fail_session(tls, r);
                 return;
         }
         tls_put(tls, tls->kept.data, tls->kept.size, tls->wire);
@@ -411,7 +411,7 @@ static void decrypt(struct tls *tls, struct bytes *plain)
         else if (count == 0)
                 tls->has_ended = true;
         else if (count != GNUTLS_E_AGAIN)
-                fail(tls, (int)count);
+                fail_session(tls, (int)count);
 }
 
 /* RFC 8446, sections 4 and 5. GnuTLS would wait for the end of a first message that is no hello. */
@@ -434,7 +434,7 @@ static size_t find_record(struct tls *tls, const uint8_t *data, size_t size)
                 return 0;
         record_size = RECORD_HEADER_BYTES + (size_t)(data[3] << 8 | data[4]);
         if (!is_record(tls, data) || record_size > size_max)
-                fail(tls, GNUTLS_E_UNEXPECTED_PACKET);
+                fail_session(tls, GNUTLS_E_UNEXPECTED_PACKET);
         return tls->failed || record_size > size ? 0 : record_size;
 }
 

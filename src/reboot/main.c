@@ -27,7 +27,7 @@ static const char help[] =
         " do so by themselves.\n"
         "\"dlockctl show reboot\" shows whose turn it is. See dlock-reboot(7).\n";
 
-static int fail(const char *text)
+static int print_failure(const char *text)
 {
         (void)fprintf(stderr, "dlock-reboot: %s\n", text);
         return EXIT_FAILURE;
@@ -38,7 +38,7 @@ static int ask_for_reboot(const struct settings *settings)
         int fd;
 
         if (geteuid() != 0)
-                return fail("only root can reboot this host");
+                return print_failure("only root can reboot this host");
         (void)mkdir(TURNS_DIRECTORY, 0755);
         fd = open(TURNS_NOW, O_WRONLY | O_CREAT | O_CLOEXEC, 0644);
         if (fd < 0) {
@@ -49,7 +49,7 @@ static int ask_for_reboot(const struct settings *settings)
         /* NOLINT(cert-env33-c): a fixed command */
         if (system("systemctl start --no-block dlock-reboot.service") != 0) {
                 (void)unlink(TURNS_NOW);
-                return fail("dlock-reboot.service does not start");
+                return print_failure("dlock-reboot.service does not start");
         }
         if (settings->has_window)
                 (void)printf("This host reboots when it is its turn, between %02u:%02u and %02u:%02u.\n",
@@ -65,7 +65,7 @@ static int ask_for_reboot(const struct settings *settings)
 
 /* systemd would start this program again and again, and log it each time. So it says once what is wrong, and waits
  * until it is repaired. */
-static void serve(void)
+static void serve_reboots(void)
 {
         char error[SETTINGS_ERROR_BYTES], said[SETTINGS_ERROR_BYTES] = "";
         struct settings settings;
@@ -73,7 +73,7 @@ static void serve(void)
         while (reboot_settings_load(SETTINGS_FILE, &settings, error) < 0 || reboot_take_turns(&settings, error) < 0) {
                 (void)sd_notifyf(0, "STATUS=%s", error);
                 if (strcmp(said, error) != 0)
-                        (void)fail(error);
+                        (void)print_failure(error);
                 (void)strcpy(said, error);
                 (void)sleep(REPAIR_S);
         }
@@ -94,12 +94,12 @@ int main(int argc, char **argv)
                 return EXIT_SUCCESS;
         }
         if (strcmp(command, "now") != 0 && strcmp(command, "--check-config") != 0 && strcmp(command, "--service") != 0)
-                return fail("expected now or --check-config; --help explains them");
+                return print_failure("expected now or --check-config; --help explains them");
         if (strcmp(command, "--service") == 0) {
-                serve();
+                serve_reboots();
                 return EXIT_SUCCESS;
         }
         if (reboot_settings_load(SETTINGS_FILE, &settings, error) < 0)
-                return fail(error);
+                return print_failure(error);
         return strcmp(command, "now") == 0 ? ask_for_reboot(&settings) : EXIT_SUCCESS;
 }

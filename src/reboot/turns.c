@@ -88,7 +88,7 @@ static uint64_t find_time_of_need(void)
         return exists(TURNS_NOW) || stat(TURNS_REQUIRED, &status) < 0 ? UINT64_MAX : (uint64_t)status.st_mtime;
 }
 
-static void say(struct turns *turns, const char *reason)
+static void log_status(struct turns *turns, const char *reason)
 {
         (void)sd_notifyf(0, "STATUS=%s", reason);
         if (strcmp(turns->said, reason) != 0)
@@ -108,7 +108,7 @@ static bool has_answer(struct turns *turns, int r, const struct dlock_answer *an
         else
                 (void)snprintf(reason, sizeof(reason), "dlock does not answer: %.200s",
                                r < 0 ? dlock_get_error(turns->dlock) : answer->reason);
-        say(turns, reason);
+        log_status(turns, reason);
         return false;
 }
 
@@ -453,11 +453,11 @@ static uint64_t wait_for_turn(struct turns *turns)
         int64_t id;
 
         describe_need(note);
-        say(turns, "waits for its turn");
+        log_status(turns, "waits for its turn");
         id = dlock_submit(turns->dlock, &request);
         while (id > 0 && !await_answer(turns->dlock, &answer))
                 if (find_holds(turns, &holds))
-                        say(turns, *holds.late ? holds.late : "waits for its turn");
+                        log_status(turns, *holds.late ? holds.late : "waits for its turn");
         if (!has_answer(turns, id < 0 ? (int)id : 0, &answer) || answer.outcome != DLOCK_YES) {
                 if (DLOCK_IS_FORBIDDEN(&answer))
                         wait_for_rule(turns);
@@ -486,15 +486,15 @@ static void reboot_now(struct turns *turns)
         /* Without its record a host could reboot for ever. But a person may want a reboot to repair the disk. */
         if (r < 0 && !exists(TURNS_NOW)) {
                 (void)snprintf(reason, sizeof(reason), "cannot write to its state directory: %s", strerror(-r));
-                say(turns, reason);
+                log_status(turns, reason);
                 return;
         }
-        say(turns, "reboots now");
+        log_status(turns, "reboots now");
         if (system("systemctl reboot") == 0) /* NOLINT(cert-env33-c): a fixed command */
                 for (;;)
                         (void)pause();
         (void)record_save(&turns->record);
-        say(turns, "systemctl cannot reboot this host");
+        log_status(turns, "systemctl cannot reboot this host");
 }
 
 /* token: of the lock, if this host holds it already. */
@@ -515,12 +515,12 @@ static void try_reboot(struct turns *turns, uint64_t token)
                 if (mark_granted() == 0)
                         reboot_now(turns);
                 else
-                        say(turns, "cannot write " GRANTED);
+                        log_status(turns, "cannot write " GRANTED);
         }
         if (token != 0)
                 release(turns, token);
         if (*reason)
-                say(turns, reason);
+                log_status(turns, reason);
         if (is_needed())
                 (void)sleep(PAUSE_S);
 }
@@ -551,7 +551,7 @@ struct complaint {
         atomic_bool is_over;
 };
 
-static void *complain(void *context)
+static void *repeat_complaint(void *context)
 {
         struct complaint *complaint = context;
 
@@ -566,14 +566,14 @@ static bool is_well_again(struct turns *turns, char problem[HEALTH_TEXT_BYTES])
 {
         struct complaint complaint = { .turns = turns };
         pthread_t thread;
-        bool has_thread = pthread_create(&thread, NULL, complain, &complaint) == 0;
+        bool has_thread = pthread_create(&thread, NULL, repeat_complaint, &complaint) == 0;
         bool is_good = is_well(turns, problem);
 
         atomic_store(&complaint.is_over, true);
         if (has_thread)
                 (void)pthread_join(thread, NULL);
         else
-                (void)complain(&complaint);
+                (void)repeat_complaint(&complaint);
         return is_good;
 }
 
@@ -583,10 +583,10 @@ static void end_turn(struct turns *turns, uint64_t token)
 
         if (*turns->problem ? is_well_again(turns, problem) : is_well(turns, problem)) {
                 release(turns, token);
-                say(turns, "is back: the next host may reboot");
+                log_status(turns, "is back: the next host may reboot");
         } else {
                 sanitize_text(problem);
-                say(turns, problem);
+                log_status(turns, problem);
         }
         (void)strcpy(turns->problem, problem);
 }
@@ -650,7 +650,7 @@ static const char *find_client(const struct turns *turns, const struct holds *ho
 
 static void wait_for_change(struct turns *turns, const char *reason)
 {
-        say(turns, reason);
+        log_status(turns, reason);
         (void)sleep(PAUSE_S);
 }
 

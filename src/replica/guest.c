@@ -7,7 +7,7 @@
 
 #include "replica/internal.h"
 
-static struct guest *find(const struct replica *replica, uint64_t node)
+static struct guest *find_guest(const struct replica *replica, uint64_t node)
 {
         for (size_t i = 0; i < replica->guest_count; i++)
                 if (replica->guests[i].node == node)
@@ -19,7 +19,7 @@ static bool is_guest(const struct replica *replica, uint64_t node)
 {
         const struct raft_member *member = replica_find_member(replica, node);
 
-        return member ? member->guest : find(replica, node) != NULL;
+        return member ? member->guest : find_guest(replica, node) != NULL;
 }
 
 bool replica_believes(const struct replica *replica, uint64_t node)
@@ -31,7 +31,7 @@ bool replica_believes(const struct replica *replica, uint64_t node)
 
 void replica_count_guest(struct replica *replica, uint64_t node, int questions)
 {
-        struct guest *guest = find(replica, node);
+        struct guest *guest = find_guest(replica, node);
 
         if (!guest && is_guest(replica, node) && replica->guest_count < LIMIT_MEMBERS) {
                 guest = &replica->guests[replica->guest_count++];
@@ -114,7 +114,7 @@ static bool takes_admin(struct replica *replica, uint64_t node, const struct nod
 /* However much a guest asks, the leader has memory for the others. */
 static bool has_room(struct replica *replica, uint64_t node, const struct node_message *message)
 {
-        const struct guest *guest = find(replica, node);
+        const struct guest *guest = find_guest(replica, node);
 
         if (!guest || guest->questions < LIMIT_GUEST_QUESTIONS)
                 return true;

@@ -333,7 +333,7 @@ void replica_enter(struct replica *replica, const struct replica_origin *origin,
 
 /* --- when the entry is committed --- */
 
-static void answer(struct replica *replica, struct question *question, const struct node_message *reply)
+static void answer_question(struct replica *replica, struct question *question, const struct node_message *reply)
 {
         answer_join(replica, &question->origin, ((struct join *)question)->reply, reply);
         question_drop(replica, question);
@@ -355,13 +355,13 @@ static void welcome(struct replica *replica, struct question *question)
                 reply.configuration = replica->join_configuration.data;
                 reply.configuration_size = replica->join_configuration.size;
         }
-        answer(replica, question, &reply);
+        answer_question(replica, question, &reply);
 }
 
 /* The leader that admitted it leads no more, or can't commit that. */
 static void put_off(struct replica *replica, struct question *question)
 {
-        answer(replica, question, &(struct node_message){ .join = JOIN_LATER });
+        answer_question(replica, question, &(struct node_message){ .join = JOIN_LATER });
 }
 
 static const struct question_kind join_kind = {

@@ -15,7 +15,7 @@
 
 /* There are as many places as members. One that was never used is taken first, because the link of a member may not be
  * up yet. */
-static struct member_process *find(struct replica *replica, uint64_t node)
+static struct member_process *find_process(struct replica *replica, uint64_t node)
 {
         struct member_process *place = NULL;
 
@@ -36,7 +36,7 @@ static struct member_process *find(struct replica *replica, uint64_t node)
 
 void replica_process_gone(struct replica *replica, uint64_t node)
 {
-        struct member_process *process = find(replica, node);
+        struct member_process *process = find_process(replica, node);
 
         if (process)
                 process->seen_ms = replica->now;
@@ -81,7 +81,7 @@ static bool is_next(const struct replica *replica, struct member_process *proces
 enum replica_meeting replica_meet(struct replica *replica, uint64_t node, struct id128 run, bool at_home,
                                   bool linked_at_home)
 {
-        struct member_process *process = find(replica, node);
+        struct member_process *process = find_process(replica, node);
         uint64_t waited;
         bool next;
 

@@ -8,7 +8,7 @@
 /* Nodes dial each other every second. */
 #define GRACE_MS 3000
 
-static bool has(const struct reach_report *report, uint64_t node)
+static bool has_link(const struct reach_report *report, uint64_t node)
 {
         for (size_t i = 0; i < LIMIT_VOTERS; i++)
                 if (report->linked[i] == node)
@@ -28,16 +28,16 @@ static struct reach_report *report_of(struct reach *reach, uint64_t node)
 static bool runs(const struct reach *reach, uint64_t node)
 {
         for (size_t i = 0; i < ARRAY_SIZE(reach->others); i++)
-                if (has(&reach->others[i], node))
+                if (has_link(&reach->others[i], node))
                         return true;
-        return reach->own.node == node || has(&reach->own, node);
+        return reach->own.node == node || has_link(&reach->own, node);
 }
 
 static bool misses(struct reach *reach, uint64_t node, uint64_t other)
 {
         const struct reach_report *report = report_of(reach, node);
 
-        return report && !has(report, other) && runs(reach, other);
+        return report && !has_link(report, other) && runs(reach, other);
 }
 
 static struct reach_gap gap_of(const struct replica *replica, uint64_t one, uint64_t other)
@@ -62,7 +62,7 @@ static void find_gaps(struct replica *replica, const uint64_t *voters, size_t co
         reach->gap_count = found;
 }
 
-static void tell(struct replica *replica, uint64_t node)
+static void send_report(struct replica *replica, uint64_t node)
 {
         struct node_message message = { .kind = NODE_REACH };
 
@@ -72,7 +72,7 @@ static void tell(struct replica *replica, uint64_t node)
 }
 
 /* True: all members were told something new. */
-static bool look(struct replica *replica)
+static bool update_report(struct replica *replica)
 {
         const struct raft_configuration *configuration = raft_configuration(replica->raft);
         uint64_t voters[LIMIT_VOTERS], self = raft_id(replica->raft);
@@ -91,7 +91,7 @@ static bool look(struct replica *replica)
         replica->reach.own = own;
         replica->reach.configuration_index = configuration->index;
         for (size_t i = 0; is_new && i < configuration->count; i++)
-                tell(replica, configuration->members[i].id);
+                send_report(replica, configuration->members[i].id);
         find_gaps(replica, voters, count);
         return is_new;
 }
@@ -99,7 +99,7 @@ static bool look(struct replica *replica)
 void reach_tick(struct replica *replica)
 {
         if (replica->reach.configuration_index != raft_configuration(replica->raft)->index)
-                (void)look(replica);
+                (void)update_report(replica);
 }
 
 void reach_link(struct replica *replica, uint64_t node)
@@ -108,8 +108,8 @@ void reach_link(struct replica *replica, uint64_t node)
 
         if (report && !raft_is_linked(replica->raft, node))
                 *report = (struct reach_report){ 0 };
-        if (!look(replica) || !raft_configuration_find(raft_configuration(replica->raft), node))
-                tell(replica, node);
+        if (!update_report(replica) || !raft_configuration_find(raft_configuration(replica->raft), node))
+                send_report(replica, node);
 }
 
 /* This node may not know yet that the sender votes. So a former voter gives up its place only if there is no other. */
@@ -135,7 +135,7 @@ void reach_message(struct replica *replica, uint64_t node, const struct node_mes
                 return;
         report->node = node;
         memcpy(report->linked, message->linked, sizeof(report->linked));
-        (void)look(replica);
+        (void)update_report(replica);
 }
 
 size_t reach_gaps(const struct replica *replica, struct reach_gap ret_gaps[REACH_GAPS])

@@ -195,7 +195,7 @@ static int prepare(struct program *program, const char *addresses)
         return r;
 }
 
-static void finish(struct program *program)
+static void finish_program(struct program *program)
 {
         (void)server_free(program->server);
         (void)cluster_free(program->cluster);
@@ -234,6 +234,6 @@ int main(int argc, char **argv)
         }
         if (r < 0)
                 diag_error("dlock-web ends: %s", strerror(-r));
-        finish(&program);
+        finish_program(&program);
         return r < 0 ? 1 : 0;
 }

@@ -137,7 +137,7 @@ static void watch(const struct leader *leader, int fd)
         must(epoll_ctl(leader->epoll, EPOLL_CTL_ADD, fd, &event) == 0, "epoll");
 }
 
-static void tell(int client, const char *answer)
+static void send_answer(int client, const char *answer)
 {
         must(send(client, answer, strlen(answer), MSG_NOSIGNAL) > 0, "client");
 }
@@ -156,7 +156,7 @@ static void take_request(struct leader *leader, int client)
 
         if (n <= FIRST_WORD) {
                 if (n > 0)
-                        tell(client, "+PONG\r\n");
+                        send_answer(client, "+PONG\r\n");
                 else
                         (void)close(client);
                 return;
@@ -209,11 +209,11 @@ static void answer(struct leader *leader)
                 char word = leader->asked.items[leader->asked.first % CLIENTS].word;
 
                 leader->elements = word == 'L' ? 0 : leader->elements + (word == 'R');
-                tell(leader->asked.items[leader->asked.first % CLIENTS].client,
-                     word == 'R' || word == 'D' ? ":1\r\n" : "+OK\r\n");
+                send_answer(leader->asked.items[leader->asked.first % CLIENTS].client,
+                            word == 'R' || word == 'D' ? ":1\r\n" : "+OK\r\n");
         }
         for (; leader->elements > 0 && leader->poppers.first != leader->poppers.end; leader->elements--)
-                tell(leader->poppers.items[leader->poppers.first++ % CLIENTS].client, POPPED);
+                send_answer(leader->poppers.items[leader->poppers.first++ % CLIENTS].client, POPPED);
 }
 
 static void lead(struct leader *leader, sqlite3_stmt *insert)

@@ -94,7 +94,7 @@ static void add_time(struct load *load, uint64_t time_ns)
         load->times[load->operations++] = time_ns;
 }
 
-static void ask(struct load *load, struct runner *runner, uint64_t now)
+static void send_next_request(struct load *load, struct runner *runner, uint64_t now)
 {
         load->busy++;
         runner->asked = now;
@@ -120,7 +120,7 @@ static void receive(struct load *load, struct runner *runner)
         else if (now < load->until && runner->holds && load->released)
                 add_time(load, now - load->released);
         if (now < load->until || runner->holds)
-                ask(load, runner, now);
+                send_next_request(load, runner, now);
 }
 
 static void run(struct load *load, int epoll, uint64_t seconds)
@@ -130,7 +130,7 @@ static void run(struct load *load, int epoll, uint64_t seconds)
 
         load->until = now + seconds * SECOND_NS;
         for (unsigned i = 0; i < load->count; i++)
-                ask(load, &load->runners[i], now);
+                send_next_request(load, &load->runners[i], now);
         while (load->busy > 0) {
                 int count = epoll_wait(epoll, ready, EVENTS, LOOK_MS);
 

@@ -48,7 +48,7 @@ int client_get_fd(const struct client *client)
         return dlock_get_fd(client->dlock);
 }
 
-static void ask(struct client *client, struct dlock_request request)
+static void send_request(struct client *client, struct dlock_request request)
 {
         request.lock = client->lock;
         if (dlock_submit(client->dlock, &request) < 0 || dlock_process(client->dlock) < 0)
@@ -63,12 +63,12 @@ void client_acquire(struct client *client)
                 request.wait_ms = DLOCK_WAIT_FOREVER;
                 request.ttl_ms = LEASE_MS;
         }
-        ask(client, request);
+        send_request(client, request);
 }
 
 void client_release(struct client *client)
 {
-        ask(client, (struct dlock_request){ .operation = DLOCK_OP_RELEASE, .token = client->token });
+        send_request(client, (struct dlock_request){ .operation = DLOCK_OP_RELEASE, .token = client->token });
 }
 
 bool client_receive(struct client *client)

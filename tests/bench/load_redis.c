@@ -23,7 +23,7 @@ struct client {
         size_t size;
 };
 
-static void ask(struct client *client, const struct exchange *exchange)
+static void send_command(struct client *client, const struct exchange *exchange)
 {
         size_t size = strlen(exchange->question);
 
@@ -68,10 +68,10 @@ static void make_list(struct client *client, const char *lock)
         struct exchange empty;
 
         set_exchange(&empty, (const char *const[]){ "LTRIM", lock, "1", "0", NULL }, "+OK");
-        ask(client, &empty);
+        send_command(client, &empty);
         while (!receive(client, 0))
                 ;
-        ask(client, &client->release);
+        send_command(client, &client->release);
         while (!receive(client, 0))
                 ;
 }
@@ -111,12 +111,12 @@ int client_get_fd(const struct client *client)
 
 void client_acquire(struct client *client)
 {
-        ask(client, &client->acquire);
+        send_command(client, &client->acquire);
 }
 
 void client_release(struct client *client)
 {
-        ask(client, &client->release);
+        send_command(client, &client->release);
 }
 
 bool client_receive(struct client *client)

@@ -99,7 +99,7 @@ static void ask_change(const struct pending *pending, const struct replica_origi
         replica_request(pending->socket->node->replica, origin, &request, pending->deadline);
 }
 
-static void ask(struct sim *sim, struct sim_socket *socket, const struct wire_request *request)
+static void handle_request(struct sim *sim, struct sim_socket *socket, const struct wire_request *request)
 {
         static const enum lock_change_kind kinds[WIRE_WELCOME] = {
                 [WIRE_PREEMPT] = LOCK_CHANGE_PREEMPT,
@@ -148,7 +148,7 @@ static void take_frame(struct sim *sim, struct sim_socket *socket, const struct 
         if (socket->is_greeted ? !wire_read_request(frame, &request) : !wire_read_hello(frame, &hello))
                 sim_fail(sim, "program %u sends a malformed frame", socket->program->number);
         if (socket->is_greeted) {
-                ask(sim, socket, &request);
+                handle_request(sim, socket, &request);
                 return;
         }
         socket->is_greeted = true;

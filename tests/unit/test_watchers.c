@@ -69,7 +69,7 @@ static void is_answered(struct watcher *watcher)
         ((struct asked *)(void *)watcher)->answered = true;
 }
 
-static void ask(struct asked *who, const char *name, bool exact, uint64_t after, uint16_t limit)
+static void start_watch(struct asked *who, const char *name, bool exact, uint64_t after, uint16_t limit)
 {
         bytes_clear(&who->out);
         who->answered = false;
@@ -101,7 +101,7 @@ static void read_answer(const struct asked *who)
 /* Asks, and gets the answer in the same turn. */
 static void look_at(const char *name, bool exact, uint64_t after, uint16_t limit)
 {
-        ask(&asked, name, exact, after, limit);
+        start_watch(&asked, name, exact, after, limit);
         (void)watch_turn(watch);
         read_answer(&asked);
 }
@@ -177,7 +177,7 @@ TEST(changes_are_told_in_order_with_their_cause)
         expect(0, LOCK_EVENT_RELEASED, "w/a", "me", a);
         look_at("w/b", true, 0, 100);
         ck_assert_uint_eq(page.count, 2);
-        ask(&asked, "w/", true, 0, 100);
+        start_watch(&asked, "w/", true, 0, 100);
         (void)watch_turn(watch);
         ck_assert(!asked.answered); /* a prefix of names, and no name */
         watch_remove(watch, &asked.watcher);
@@ -239,7 +239,7 @@ TEST(watcher_waits_for_an_event_of_its_name)
 {
         uint64_t token;
 
-        ask(&asked, "w/", false, 0, 100);
+        start_watch(&asked, "w/", false, 0, 100);
         (void)watch_turn(watch);
         ck_assert(!asked.answered);
         hold("me", "other");
@@ -256,7 +256,7 @@ TEST(watcher_is_told_at_its_deadline_how_far_the_node_saw)
 {
         uint64_t other;
 
-        ask(&asked, "w/", false, 0, 100);
+        start_watch(&asked, "w/", false, 0, 100);
         (void)watch_turn(watch);
         other = hold("me", "other");
         node.now += 999;
@@ -276,7 +276,7 @@ TEST(client_is_told_that_the_node_does_not_remember)
 {
         uint64_t grant = hold("me", "w/a"), floor, released;
 
-        ask(&many[0], "w/", false, grant, 100);
+        start_watch(&many[0], "w/", false, grant, 100);
         (void)watch_turn(watch);
         ck_assert(!many[0].answered);
         floor = hold("me", "w/missed");
@@ -329,7 +329,7 @@ TEST(many_watchers_are_answered_over_some_turns)
 
         for (unsigned i = 0; i < MANY; i++) {
                 (void)snprintf(name, sizeof(name), "own/%u", i);
-                ask(&many[i], i % 2 ? "all/" : name, false, 0, 100);
+                start_watch(&many[i], i % 2 ? "all/" : name, false, 0, 100);
         }
         while (watch_turn(watch))
                 ;
@@ -362,9 +362,9 @@ TEST(watcher_does_not_wait_for_all_watchers_of_another_user)
         uint64_t token;
 
         for (unsigned i = 0; i < MANY; i++)
-                ask(&many[i], "w/", false, 0, 100);
+                start_watch(&many[i], "w/", false, 0, 100);
         asked.user = 1;
-        ask(&asked, "w/", false, 0, 100);
+        start_watch(&asked, "w/", false, 0, 100);
         while (watch_turn(watch))
                 ;
         token = hold("me", "w/a");

@@ -61,18 +61,18 @@ static int look_up(const char *host, uint16_t port, int flags, struct resolved *
         return ret_found->count > 0 ? 0 : EAI_NONAME;
 }
 
-static void leave(struct lookup *lookup)
+static void release_lookup(struct lookup *lookup)
 {
         if (atomic_exchange(&lookup->left, true))
                 free(lookup);
 }
 
-static void *run(void *context)
+static void *run_lookup(void *context)
 {
         struct lookup *lookup = context;
 
         lookup->error = look_up(lookup->host, lookup->port, 0, &lookup->found);
-        leave(lookup);
+        release_lookup(lookup);
         return NULL;
 }
 
@@ -89,13 +89,13 @@ static int start_thread(struct lookup *lookup)
         (void)pthread_attr_setdetachstate(&attributes, PTHREAD_CREATE_DETACHED);
         (void)sigfillset(&all);
         (void)pthread_sigmask(SIG_SETMASK, &all, &before);
-        r = pthread_create(&thread, &attributes, run, lookup);
+        r = pthread_create(&thread, &attributes, run_lookup, lookup);
         (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
         (void)pthread_attr_destroy(&attributes);
         return r;
 }
 
-static void begin(struct resolver_name *name, uint64_t now)
+static void begin_lookup(struct resolver_name *name, uint64_t now)
 {
         struct lookup *lookup = calloc(1, sizeof(*lookup));
 
@@ -120,15 +120,15 @@ static void take_result(struct resolver_name *name, uint64_t now)
         name->ended_ms = now;
         if (name->error == 0)
                 name->known = name->lookup->found;
-        leave(TAKE_POINTER(name->lookup));
+        release_lookup(TAKE_POINTER(name->lookup));
 }
 
-static void forget(struct resolver *resolver, struct resolver_name *name)
+static void forget_name(struct resolver *resolver, struct resolver_name *name)
 {
         TAILQ_REMOVE(&resolver->names, name, link);
         resolver->count--;
         if (name->lookup)
-                leave(name->lookup);
+                release_lookup(name->lookup);
         free(name);
 }
 
@@ -145,7 +145,7 @@ static struct resolver_name *find_name(struct resolver *resolver, const struct a
                 TAILQ_REMOVE(&resolver->names, name, link);
         } else {
                 if (resolver->count == NAMES_MAX)
-                        forget(resolver, TAILQ_LAST(&resolver->names, resolver_names));
+                        forget_name(resolver, TAILQ_LAST(&resolver->names, resolver_names));
                 name = calloc(1, sizeof(*name));
                 if (!name)
                         return NULL;
@@ -171,7 +171,7 @@ int resolver_find(struct resolver *resolver, const struct address *address, stru
         }
         take_result(name, now);
         if (!name->lookup && (name->ended_ms == 0 || now - name->ended_ms >= NEW_MS))
-                begin(name, now);
+                begin_lookup(name, now);
         if (name->known.count > 0) {
                 *ret_found = name->known;
                 return 0;
@@ -191,12 +191,12 @@ void resolver_prepare(struct resolver *resolver, const struct address *address)
                 return;
         take_result(name, now);
         if (name->known.count == 0 && !name->lookup)
-                begin(name, now);
+                begin_lookup(name, now);
 }
 
 void resolver_done(struct resolver *resolver)
 {
         while (resolver->count > 0)
                 /* NOLINT(clang-analyzer-unix.Malloc): it loses track of queue(3) */
-                forget(resolver, TAILQ_FIRST(&resolver->names));
+                forget_name(resolver, TAILQ_FIRST(&resolver->names));
 }

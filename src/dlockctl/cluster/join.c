@@ -157,7 +157,7 @@ int join_take_node(struct join *join, const char *text)
         return EXIT_YES;
 }
 
-static int enter(struct join *join)
+static int enter_cluster(struct join *join)
 {
         char text[4096], here[8];
         int r = join_make_room(join);
@@ -258,7 +258,7 @@ static int join_cluster(struct join *join)
         if (r == EXIT_YES && (!join->was_here || join->was_stopped))
                 r = refuse_other_cluster(join);
         if (r == EXIT_YES && !join->was_here)
-                r = enter(join);
+                r = enter_cluster(join);
         if (r == EXIT_YES)
                 r = run_node(join);
         if (r == EXIT_YES)

@@ -25,7 +25,7 @@ struct former {
         bool has_turn;
 };
 
-static bool ask(const struct tool *tool, const struct dlock_request *request, struct dlock_answer *ret_answer)
+static bool send_request(const struct tool *tool, const struct dlock_request *request, struct dlock_answer *ret_answer)
 {
         return dlock_ask(tool->dlock, request, ret_answer) == 0 && ret_answer->outcome == DLOCK_YES;
 }
@@ -53,7 +53,7 @@ static void find_turn(const struct tool *tool, char key[REBOOT_DIGITS + 1])
         key[0] = 0;
         find_reboot_lock(lock);
         (void)gethostname(host, sizeof(host) - 1);
-        if (!ask(tool, &(struct dlock_request){ .operation = DLOCK_OP_SHOW, .lock = lock }, &answer))
+        if (!send_request(tool, &(struct dlock_request){ .operation = DLOCK_OP_SHOW, .lock = lock }, &answer))
                 return;
         for (size_t i = 0; i < answer.count; i++) {
                 const struct dlock_row *row = &answer.rows[i];
@@ -80,7 +80,7 @@ static size_t find_former(const struct join *join, const struct tool *tool, stru
         size_t count = 0;
 
         find_turn(tool, turn);
-        if (!ask(tool, &members, &answer))
+        if (!send_request(tool, &members, &answer))
                 return 0;
         kept = dlock_answer_keep(tool->dlock);
         links = turn[0] ? links_ask(tool->dlock) : NULL;

@@ -94,7 +94,7 @@ static enum join_here find_members(struct join *join, const struct invite_code *
         return takes_part && join->member[0] ? JOIN_HERE_MEMBER : is_trial ? JOIN_HERE_TRIAL : JOIN_HERE_UNKNOWN;
 }
 
-static enum join_here look(struct join *join, const struct tool *here, const struct invite_code *code)
+static enum join_here query_local_cluster(struct join *join, const struct tool *here, const struct invite_code *code)
 {
         const struct dlock_request request = { .operation = DLOCK_OP_MEMBERS, .timeout_ms = ANSWER_MS };
         _cleanup_members_ struct members *members = NULL;
@@ -121,7 +121,7 @@ enum join_here join_look_here(struct join *join, const struct invite_code *code)
 
         if (tool_new_handle(&here, here.servers ? here.servers : "local", &here.dlock) != 0)
                 return JOIN_HERE_UNKNOWN;
-        found = look(join, &here, code);
+        found = query_local_cluster(join, &here, code);
         (void)dlock_free(here.dlock);
         return found;
 }

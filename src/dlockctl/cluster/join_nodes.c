@@ -19,7 +19,7 @@ struct known {
         bool runs;
 };
 
-static bool is(const struct known *known, const char *standing)
+static bool has_standing(const struct known *known, const char *standing)
 {
         return strcmp(known->standing, standing) == 0;
 }
@@ -80,37 +80,37 @@ static int refuse_credential(unsigned number)
 }
 
 /* One that runs is better than one that has to be started. */
-static int keep(struct join *join, const struct known *known)
+static int keep_node(struct join *join, const struct known *known)
 {
         if (join->was_here && (!join->was_stopped || !known->runs))
                 return EXIT_YES;
         join->was_here = true;
         join->was_stopped = !known->runs;
-        join->has_moved = is(known, "moved");
+        join->has_moved = has_standing(known, "moved");
         (void)snprintf(join->number, sizeof(join->number), "%u", known->number);
         return join_take_node(join, known->text);
 }
 
-static int decide(struct join *join, const struct known *known)
+static int decide_about_node(struct join *join, const struct known *known)
 {
         struct join_node *node = &join->nodes[known->number];
         bool idle = known->runs && is_idle(join, known);
 
-        if (is(known, "joined")) {
+        if (has_standing(known, "joined")) {
                 join->has_begun = true;
                 return EXIT_YES;
         }
-        if ((is(known, "member") || is(known, "moved")) && !idle)
-                return keep(join, known);
-        if (!is(known, "none"))
+        if ((has_standing(known, "member") || has_standing(known, "moved")) && !idle)
+                return keep_node(join, known);
+        if (!has_standing(known, "none"))
                 (void)fields_get(known->text, "directory", node->directory, sizeof(node->directory));
-        if (is(known, "removed") || is(known, "copy"))
+        if (has_standing(known, "removed") || has_standing(known, "copy"))
                 node->fate = JOIN_END_FIRST;
-        else if (idle || is(known, "replaced"))
+        else if (idle || has_standing(known, "replaced"))
                 node->fate = JOIN_STOP_FIRST;
         else if (!known->runs)
                 node->fate = JOIN_END;
-        return is(known, "keyless") && !known->runs ? refuse_credential(known->number) : EXIT_YES;
+        return has_standing(known, "keyless") && !known->runs ? refuse_credential(known->number) : EXIT_YES;
 }
 
 int join_find_nodes(struct join *join)
@@ -123,7 +123,7 @@ int join_find_nodes(struct join *join)
                         continue;
                 code = ask_cluster(join, number, &known);
                 if (code == EXIT_YES)
-                        code = decide(join, &known);
+                        code = decide_about_node(join, &known);
         }
         if (join->has_begun)
                 join->was_here = join->was_stopped = join->has_moved = false;

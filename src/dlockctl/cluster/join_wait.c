@@ -76,7 +76,7 @@ static void look_at_node(struct dlock *dlock, struct look *ret_look)
         ret_look->caught_up = strcmp(role, "learner") == 0 && join_has_caught_up(dlock);
 }
 
-static void tell(const struct join *join, const char *why, char told[512])
+static void print_wait_reason(const struct join *join, const char *why, char told[512])
 {
         if (!*why || strcmp(why, told) == 0 || !waiting_is_watched(join->tool))
                 return;
@@ -116,7 +116,8 @@ static int wait_with(struct join *join, struct dlock *dlock)
                                 "%s has joined, but does not take part yet%s%s; \"journalctl -u %s\" may say why",
                                 join->name, *look.why ? ": " : "", look.why, join->unit);
                 if (now_ms - begin_ms >= ANSWER_MS)
-                        tell(join, look.caught_up ? "it has all locks, and waits for its vote" : look.why, told);
+                        print_wait_reason(join, look.caught_up ? "it has all locks, and waits for its vote" : look.why,
+                                          told);
                 (void)poll(NULL, 0, LOOK_MS);
         }
 }

@@ -86,7 +86,7 @@ static void tell_commands(const struct trial *trial, bool is_here)
                 (void)fprintf(stderr, "  %s\n", command);
 }
 
-static int end(const struct tool *tool, const char *name, unsigned number)
+static int remove_node(const struct tool *tool, const char *name, unsigned number)
 {
         char directory[UNITS_PATH_BYTES];
         struct dlock_answer answer;
@@ -112,6 +112,6 @@ void trial_offer_end(const struct tool *tool, const struct dlock_answer *members
                 return;
         }
         for (size_t i = 0; i < trial.count; i++)
-                if (end(tool, trial.nodes[i].name, trial.nodes[i].number) != EXIT_YES)
+                if (remove_node(tool, trial.nodes[i].name, trial.nodes[i].number) != EXIT_YES)
                         return;
 }

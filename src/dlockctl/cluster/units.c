@@ -96,7 +96,7 @@ const char *units_add_to_command(unsigned number, char command[UNITS_COMMAND_BYT
 }
 
 /* The sockets come first, because a connection would start the service again. */
-static int run(unsigned number, bool disables)
+static int run_systemctl(unsigned number, bool disables)
 {
         struct units units = units_of(number);
         char *systemctl = (char *)join_systemctl();
@@ -112,7 +112,7 @@ static int run(unsigned number, bool disables)
 
 int units_stop(unsigned number)
 {
-        return run(number, false);
+        return run_systemctl(number, false);
 }
 
 static int run_to_start(char *const argv[], const char *unit, const char *done)
@@ -161,7 +161,7 @@ static void move_away(unsigned number, const char *directory, const char *spared
 
 int units_end(unsigned number, const char *directory, const char *spared)
 {
-        int code = run(number, true);
+        int code = run_systemctl(number, true);
 
         if (code == EXIT_YES && directory)
                 move_away(number, directory, spared);

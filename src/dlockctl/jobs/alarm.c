@@ -207,7 +207,7 @@ static bool can_run(const char *path)
         return r == 0;
 }
 
-static int tell(const struct tool *tool, const struct news *news, const char *path)
+static int run_alarm_program(const struct tool *tool, const struct news *news, const char *path)
 {
         _cleanup_free_ char *found = realpath("/proc/self/exe", NULL);
         const char *self = found ? found : "/proc/self/exe";
@@ -234,7 +234,7 @@ static int tell(const struct tool *tool, const struct news *news, const char *pa
 }
 
 /* Reads the jobs anew for each program, because the one before may have taken minutes. */
-static int serve(const struct tool *tool, const char *path, const char *program)
+static int serve_program(const struct tool *tool, const char *path, const char *program)
 {
         static struct news news;
         int code;
@@ -242,7 +242,7 @@ static int serve(const struct tool *tool, const char *path, const char *program)
         news = (struct news){ .lock = "dlock/alarm/" };
         text_add(news.lock, sizeof(news.lock), "%s", program);
         code = jobs_read(tool, NULL, true, on_job, &news);
-        return code || !is_due(&news) ? code : tell(tool, &news, path);
+        return code || !is_due(&news) ? code : run_alarm_program(tool, &news, path);
 }
 
 /* Leaves out hidden files, and the copies that editors and package tools make. */
@@ -271,7 +271,7 @@ int jobs_alarm(const struct tool *tool)
                 char path[PATH_MAX] = "";
 
                 if (can_run(text_add(path, sizeof(path), "%s/%s", directory, entries[i]->d_name))) {
-                        int code = serve(tool, path, entries[i]->d_name);
+                        int code = serve_program(tool, path, entries[i]->d_name);
 
                         worst = MAX(worst, code);
                         served++;

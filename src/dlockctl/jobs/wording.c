@@ -50,7 +50,7 @@ const char *jobs_when(uint64_t wall_ms, char buffer[JOBS_WORDS_SIZE])
         return buffer;
 }
 
-static const char *count(uint64_t ms, const struct unit *unit, char buffer[JOBS_WORDS_SIZE])
+static const char *format_count(uint64_t ms, const struct unit *unit, char buffer[JOBS_WORDS_SIZE])
 {
         (void)snprintf(buffer, JOBS_WORDS_SIZE, "%" PRIu64 " %s", ms / unit->ms, unit->several);
         return buffer;
@@ -62,7 +62,7 @@ const char *jobs_span(uint64_t ms, char buffer[JOBS_WORDS_SIZE])
 
         while (i + 1 < ARRAY_SIZE(units) && ms < 2 * units[i].ms)
                 i++;
-        return count(ms, &units[i], buffer);
+        return format_count(ms, &units[i], buffer);
 }
 
 const char *jobs_took(int64_t ms, char buffer[JOBS_WORDS_SIZE])
@@ -84,7 +84,7 @@ const char *jobs_interval(uint64_t ms, char buffer[JOBS_WORDS_SIZE])
                         return buffer;
                 }
                 if (ms % units[i].ms == 0)
-                        return count(ms, &units[i], buffer);
+                        return format_count(ms, &units[i], buffer);
         }
         return tool_duration(ms, buffer);
 }

@@ -62,7 +62,7 @@ static bool is_released(struct keeping *keeping, uint32_t patience_ms)
 }
 
 /* Until the process has ended or has released all locks. False: the lease is lost first. */
-static bool keep(struct keeping *keeping)
+static bool keep_lease(struct keeping *keeping)
 {
         for (;;) {
                 struct pollfd ready[] = { { .fd = dlock_get_fd(keeping->dlock),
@@ -119,7 +119,7 @@ static bool wait_for_end(uint64_t until_ms)
 }
 
 /* A handle does not survive a fork, so it has its own, of the same client. */
-static bool begin(struct keeping *keeping, const char *client, const struct dlock_answer *granted)
+static bool begin_keeping(struct keeping *keeping, const char *client, const struct dlock_answer *granted)
 {
         const struct keeper *keeper = keeping->keeper;
         const char *lock;
@@ -133,7 +133,7 @@ static bool begin(struct keeping *keeping, const char *client, const struct dloc
 }
 
 /* A program that reads the output of the script must not wait for this process. */
-static void leave(const struct keeper *keeper)
+static void detach_process(const struct keeper *keeper)
 {
         sigset_t all;
 
@@ -149,7 +149,7 @@ static void leave(const struct keeper *keeper)
 /* The life of the process that renews. */
 static void renew(struct keeping *keeping, const char *client, const struct dlock_answer *granted)
 {
-        if ((!begin(keeping, client, granted) || !keep(keeping)) && !wait_for_end(0)) {
+        if ((!begin_keeping(keeping, client, granted) || !keep_lease(keeping)) && !wait_for_end(0)) {
                 stop_process(keeping);
                 /* That may be long before the end of a lease that an operator has broken. */
                 (void)wait_for_end(keeping->hold ? dlock_hold_get_deadline(keeping->hold) : granted->deadline_ms);
@@ -171,7 +171,7 @@ int keeper_start(const struct keeper *keeper, const char *client, const struct d
 
         if (pid != 0)
                 return pid < 0 ? -errno : 0;
-        leave(keeper);
+        detach_process(keeper);
         pid = fork();
         if (pid <= 0)
                 renew(&keeping, client, granted);

@@ -138,8 +138,8 @@ bool lease_reset_period(struct lease *lease, uint64_t token, const char **ret_re
 
 /* --- acquiring --- */
 
-static void conclude(struct lease *lease, int code, const char *format, ...) TOOL_PRINTF(3, 4);
-static void conclude(struct lease *lease, int code, const char *format, ...)
+static void set_result(struct lease *lease, int code, const char *format, ...) TOOL_PRINTF(3, 4);
+static void set_result(struct lease *lease, int code, const char *format, ...)
 {
         va_list values;
 
@@ -176,16 +176,16 @@ static void tell_skip(struct lease *lease)
         struct dlock_answer answer;
         char age[48], left[48];
 
-        conclude(lease, EXIT_SUCCESS, "%s: skipped: the last run began less than %s ago", lease->label,
-                 tool_duration(period_ms, age));
+        set_result(lease, EXIT_SUCCESS, "%s: skipped: the last run began less than %s ago", lease->label,
+                   tool_duration(period_ms, age));
         if (lease_ask(lease, &request, &answer) < 0 || !is_answered(&answer) || answer.count == 0 ||
             answer.rows->held_ms >= period_ms)
                 return;
         age_ms = answer.rows->held_ms;
         left_ms = period_ms - age_ms < (uint64_t)answer.rows->expires_ms ? period_ms - age_ms
                                                                          : (uint64_t)answer.rows->expires_ms;
-        conclude(lease, EXIT_SUCCESS, "%s: skipped: the last run began %s ago; the next one can begin in %s",
-                 lease->label, tool_duration(age_ms, age), tool_duration(left_ms, left));
+        set_result(lease, EXIT_SUCCESS, "%s: skipped: the last run began %s ago; the next one can begin in %s",
+                   lease->label, tool_duration(age_ms, age), tool_duration(left_ms, left));
 }
 
 /* Names the holder of each lock that is held. reason: if none is any more. */
@@ -201,7 +201,7 @@ static void tell_holders(struct lease *lease, int code, const char *reason)
                         text_add(all, sizeof(all), "%s%s", *all ? "; " : "", one);
         if (!*all)
                 text_add(all, sizeof(all), "%s: %s", lease->label, *reason ? reason : "another client held it");
-        conclude(lease, code, "%s", all);
+        set_result(lease, code, "%s", all);
 }
 
 static void tell_why_not(struct lease *lease, const struct dlock_answer *answer)
@@ -213,23 +213,23 @@ static void tell_why_not(struct lease *lease, const struct dlock_answer *answer)
         lease->was_refused_by_job = lease_is_of_job(answer->owner);
         if (answer->owner && client && strcmp(answer->owner, client) == 0) {
                 /* An earlier request was granted, but its answer was lost. */
-                conclude(lease, LEASE_EXIT_HELD, "%s", "");
+                set_result(lease, LEASE_EXIT_HELD, "%s", "");
                 (void)release_all(lease);
         } else if (answer->free_in_ms > 0 && !several) {
-                conclude(lease, LEASE_EXIT_HELD, "%s %s%s", lease->lock,
-                         lease->runs ? "is " : "cannot be acquired yet, ",
-                         *answer->reason ? answer->reason : tool_free(answer, words));
+                set_result(lease, LEASE_EXIT_HELD, "%s %s%s", lease->lock,
+                           lease->runs ? "is " : "cannot be acquired yet, ",
+                           *answer->reason ? answer->reason : tool_free(answer, words));
         } else if (is_too_soon(answer)) {
                 tell_skip(lease);
         } else if (answer->free_in_ms > 0 || answer->owner || answer->timed_out) {
                 tell_holders(lease, answer->timed_out ? LEASE_EXIT_TIMED_OUT : LEASE_EXIT_HELD, answer->reason);
         } else if (lease->tool->wait_ms == 0) {
                 /* The lock is free, but reserved for a waiter that also waits for others. */
-                conclude(lease, LEASE_EXIT_HELD, "%s: %s%s", lease->label, several ? "one of them: " : "",
-                         answer->reason);
+                set_result(lease, LEASE_EXIT_HELD, "%s: %s%s", lease->label, several ? "one of them: " : "",
+                           answer->reason);
         } else {
-                conclude(lease, LEASE_EXIT_UNKNOWN, "%s: %s%s", lease->label, lease->runs ? "nothing was run: " : "",
-                         answer->reason);
+                set_result(lease, LEASE_EXIT_UNKNOWN, "%s: %s%s", lease->label, lease->runs ? "nothing was run: " : "",
+                           answer->reason);
         }
 }
 
@@ -243,10 +243,10 @@ static void be_unsure(struct lease *lease, uint64_t begin_ms)
 
         released = lease->unwanted ? release_all(lease)
                                    : lease_release(lease, 0, 0, tool_time_left(lease->tool, begin_ms), &ignored);
-        conclude(lease, LEASE_EXIT_UNKNOWN, "%s: outcome unknown%s: %s%s%s", lease->label,
-                 lease->runs ? ", nothing was run" : "", answer->reason,
-                 released ? "" : "; if a lease was granted, it expires within ",
-                 released ? "" : tool_duration(lease->times->ttl_ms, duration));
+        set_result(lease, LEASE_EXIT_UNKNOWN, "%s: outcome unknown%s: %s%s%s", lease->label,
+                   lease->runs ? ", nothing was run" : "", answer->reason,
+                   released ? "" : "; if a lease was granted, it expires within ",
+                   released ? "" : tool_duration(lease->times->ttl_ms, duration));
 }
 
 bool lease_begin(struct lease *lease, uint64_t token, const struct run_rhythm *rhythm)
@@ -260,10 +260,10 @@ bool lease_begin(struct lease *lease, uint64_t token, const struct run_rhythm *r
         if (r == 0 && is_too_soon(&answer))
                 tell_skip(lease);
         else
-                conclude(lease, r == 0 && answer.outcome == DLOCK_REJECTED ? LEASE_EXIT_FAILED : LEASE_EXIT_UNKNOWN,
-                         "%s: nothing was run: %s", lease->label,
-                         r == 0 && answer.outcome == DLOCK_NO ? "the lock was lost before that"
-                                                              : why_no_answer(lease, r, &answer));
+                set_result(lease, r == 0 && answer.outcome == DLOCK_REJECTED ? LEASE_EXIT_FAILED : LEASE_EXIT_UNKNOWN,
+                           "%s: nothing was run: %s", lease->label,
+                           r == 0 && answer.outcome == DLOCK_NO ? "the lock was lost before that"
+                                                                : why_no_answer(lease, r, &answer));
         return false;
 }
 
@@ -286,7 +286,7 @@ static int get_once(struct lease *lease, uint64_t wait_ms, struct dlock_answer *
         int r;
 
         if (callers_block(tool, lease->dlock, lease->lock, wait_ms)) {
-                conclude(lease, LEASE_EXIT_HELD, "%s", "");
+                set_result(lease, LEASE_EXIT_HELD, "%s", "");
                 return -EDEADLK;
         }
         lease->unwanted = false;
@@ -302,7 +302,7 @@ static int get_once(struct lease *lease, uint64_t wait_ms, struct dlock_answer *
                 request.period_ms = tool->period_ms;
                 r = lease_ask(lease, &request, ret_answer);
         }
-        conclude(lease, LEASE_EXIT_FAILED, "%s", r < 0 && r != -ECANCELED ? dlock_get_error(lease->dlock) : "");
+        set_result(lease, LEASE_EXIT_FAILED, "%s", r < 0 && r != -ECANCELED ? dlock_get_error(lease->dlock) : "");
         if (r == -ECANCELED)
                 (void)release_all(lease);
         if (r < 0)
@@ -317,11 +317,11 @@ static int get_once(struct lease *lease, uint64_t wait_ms, struct dlock_answer *
                 be_unsure(lease, begin_ms);
                 return 0;
         case DLOCK_UNREACHABLE:
-                conclude(lease, LEASE_EXIT_UNREACHABLE, "%s", ret_answer->reason);
+                set_result(lease, LEASE_EXIT_UNREACHABLE, "%s", ret_answer->reason);
                 return 0;
         case DLOCK_REJECTED:
         case DLOCK_REENTERED: /* never for a lease */
-                conclude(lease, LEASE_EXIT_FAILED, "%s: refused: %s", lease->label, ret_answer->reason);
+                set_result(lease, LEASE_EXIT_FAILED, "%s: refused: %s", lease->label, ret_answer->reason);
                 return 0;
         }
         return 0;
@@ -365,7 +365,7 @@ int lease_get(struct lease *lease, uint64_t wait_ms, struct dlock_answer *ret_an
                 if (strcmp(lease->waiting.told, lease->text) != 0)
                         (void)tool_fail(0, "%s", lease->text);
                 (void)waiting_is_news(&lease->waiting, lease->text);
-                conclude(lease, LEASE_EXIT_FAILED, "%s", "");
+                set_result(lease, LEASE_EXIT_FAILED, "%s", "");
                 if (!wait_for_rule(lease, end_ms))
                         break;
                 now_ms = clock_boottime_ms();

@@ -74,7 +74,7 @@ static bool may_begin(int socket)
         return size == 1;
 }
 
-_Noreturn static void begin(const struct spawn *spawn, int socket)
+_Noreturn static void begin_child(const struct spawn *spawn, int socket)
 {
         int problem;
 
@@ -109,7 +109,7 @@ int spawn_prepare(const struct spawn *spawn, struct spawned *ret_spawned)
         pid = *spawn->cgroup ? cgroup_fork(spawn->cgroup) : fork();
         if (pid == 0) {
                 (void)close(ends[0]);
-                begin(spawn, ends[1]);
+                begin_child(spawn, ends[1]);
         }
         problem = errno;
         (void)close(ends[1]);

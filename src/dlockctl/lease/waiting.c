@@ -50,7 +50,7 @@ bool waiting_is_news(struct waiting *waiting, const char *text)
         return is_news;
 }
 
-static void tell(struct waiting *waiting, const char *text)
+static void print_reason(struct waiting *waiting, const char *text)
 {
         if (waiting_is_news(waiting, text) && !waiting->tool->quiet && !lease_is_silent(waiting->tool))
                 (void)tool_fail(0, "waiting: %s", text);
@@ -79,24 +79,24 @@ static void look_at(struct waiting *waiting, size_t number)
                 (void)dlock_process(waiting->dlock);
 }
 
-static void hear(struct waiting *waiting, const struct dlock_answer *answer)
+static void handle_answer(struct waiting *waiting, const struct dlock_answer *answer)
 {
         const char *trouble = waiting_is_watched(waiting->tool) ? waiting_find_trouble(answer) : NULL;
         char text[1024], words[80];
 
         if (trouble) {
-                tell(waiting, trouble);
+                print_reason(waiting, trouble);
         } else if (!waiting->queues) {
                 return;
         } else if (answer->count > 0 && waiting->tool->until_success && lease_is_of_job(answer->owner)) {
                 tell_run(waiting, answer->rows);
         } else if (answer->count > 0) {
                 lease_tell_holder(answer->lock, answer->rows, text, sizeof(text));
-                tell(waiting, text);
+                print_reason(waiting, text);
         } else if (answer->free_in_ms > 0) {
                 (void)snprintf(text, sizeof(text), "%s cannot be acquired yet, %s", answer->lock,
                                tool_free(answer, words));
-                tell(waiting, text);
+                print_reason(waiting, text);
         } else {
                 look_at(waiting, waiting->looked_at + 1);
         }
@@ -110,7 +110,7 @@ static int go_on(struct waiting *waiting)
         int timeout;
 
         if (*reason)
-                tell(waiting, reason);
+                print_reason(waiting, reason);
         if (now_ms >= waiting->look_ms) {
                 waiting->look_ms = now_ms + (waiting_is_watched(waiting->tool) ? LOOK_MS : LOOK_MS_UNWATCHED);
                 if (!*reason)
@@ -139,7 +139,7 @@ int waiting_for(struct waiting *waiting, const struct dlock_request *request, st
                         if (ret_answer->id == waiting->id)
                                 return 0;
                         if (waiting->look_ms != UINT64_MAX && ret_answer->operation == DLOCK_OP_SHOW)
-                                hear(waiting, ret_answer);
+                                handle_answer(waiting, ret_answer);
                 }
                 if (waiting->pause)
                         r = waiting->pause(waiting, go_on(waiting));

@@ -158,7 +158,7 @@ static void put_answer(const struct tool *tool, const struct dlock_answer *answe
         tool_put_json(object);
 }
 
-static int ask(const struct tool *tool, const char *lock, struct dlock_answer *ret_answer)
+static int send_break(const struct tool *tool, const char *lock, struct dlock_answer *ret_answer)
 {
         const struct dlock_request request =
                 request_break(lock, tool->token, tool->now, tool->reason, (uint32_t)getppid());
@@ -201,5 +201,5 @@ int command_break(struct tool *tool, char **operands)
         if (code >= 0)
                 return code;
         return tool_ask(tool, operands[0],
-                        &(struct tool_question){ .call = ask, .print = print_answer, .put_json = put_answer });
+                        &(struct tool_question){ .call = send_break, .print = print_answer, .put_json = put_answer });
 }

@@ -28,7 +28,7 @@ static void put_json(const char *lock, const char *owner, uint64_t token)
         tool_put_json(object);
 }
 
-static int tell(const struct tool *tool, const char *lock, const char *owner, uint64_t token)
+static int print_result(const struct tool *tool, const char *lock, const char *owner, uint64_t token)
 {
         if (tool->json) {
                 put_json(lock, owner, token);
@@ -71,8 +71,8 @@ int command_reset_period(struct tool *tool, char **operands)
                 return tool_outcome(&answer);
         }
         if (token == 0)
-                return tell(tool, operands[0], "", 0);
+                return print_result(tool, operands[0], "", 0);
         request = request_reset_period(operands[0], token, tool->reason, (uint32_t)getppid());
         code = tool_request(tool, &request, &answer);
-        return code ? code : tell(tool, operands[0], owner, request.token);
+        return code ? code : print_result(tool, operands[0], owner, request.token);
 }

@@ -183,7 +183,7 @@ static void excuse_holder(struct lease *lease)
 
 /* --- the steps --- */
 
-static void warn(const struct lease *lease, const char *text)
+static void log_warning(const struct lease *lease, const char *text)
 {
         if (lease_is_silent(lease->tool))
                 syslog(LOG_USER | LOG_WARNING, "%s: %s", lease->label, text);
@@ -201,7 +201,7 @@ static bool prepare_stand_in(struct run_job *run, uint64_t *wait_ms)
         enum dlock_outcome outcome = read_first(lease, wait_ms, &job);
 
         if (outcome == DLOCK_REJECTED && !tool->once_for) {
-                warn(lease, "--until-success has no effect while a node runs an older version");
+                log_warning(lease, "--until-success has no effect while a node runs an older version");
                 *wait_ms = tool->waits_for_job ? 0 : *wait_ms;
                 return true;
         }

@@ -122,7 +122,7 @@ static bool is_hidden(pid_t pid)
 }
 
 /* Until the sender has signalled all that it wants to, and the signal probe knows: neither has anything left to do. */
-static void settle(const struct run_plan *plan, pid_t sender, uint64_t end_ms)
+static void wait_for_sender(const struct run_plan *plan, pid_t sender, uint64_t end_ms)
 {
         if (is_hidden(sender))
                 (void)poll(NULL, 0, SETTLE_HIDDEN_MS);
@@ -156,7 +156,7 @@ static bool ends_by_default(int number)
 }
 
 /* 0: it is for the command; else what to exit with. */
-static int take(struct signals *signals, const struct signalfd_siginfo *info)
+static int handle_signal(struct signals *signals, const struct signalfd_siginfo *info)
 {
         enum run_phase asking = RUN_ASKING;
         int number = (int)info->ssi_signo;
@@ -182,7 +182,7 @@ int signals_take(struct signals *signals)
 
                 if (is_ignored((int)info.ssi_signo))
                         continue;
-                code = take(signals, &info);
+                code = handle_signal(signals, &info);
                 if (code)
                         return code;
                 if (info.ssi_signo == SIGCHLD || signals->guardian < 0 || atomic_load(&shared->phase) < RUN_HELD)
@@ -191,7 +191,7 @@ int signals_take(struct signals *signals)
                 passes_on = true;
                 counts[info.ssi_signo]++;
                 if (clock_boottime_ms() < end_ms)
-                        settle(signals->plan, (pid_t)info.ssi_pid, end_ms);
+                        wait_for_sender(signals->plan, (pid_t)info.ssi_pid, end_ms);
         }
         for (int number = 1; passes_on && number < SIGNALS_COUNT; number++)
                 if (counts[number] > 0)

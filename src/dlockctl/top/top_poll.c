@@ -32,7 +32,7 @@ static uint32_t patience_for(const struct top *top, const struct top_server *ser
 }
 
 /* Returns the id of the request; 0: it was not sent. */
-static uint64_t send(const struct top *top, struct top_server *server, struct dlock_request request)
+static uint64_t send_request(const struct top *top, struct top_server *server, struct dlock_request request)
 {
         int64_t id;
 
@@ -44,7 +44,7 @@ static uint64_t send(const struct top *top, struct top_server *server, struct dl
 
 static uint64_t submit(struct top *top, struct dlock_request request)
 {
-        uint64_t id = send(top, &top->servers[0], request);
+        uint64_t id = send_request(top, &top->servers[0], request);
 
         top->pending += id != 0;
         return id;
@@ -52,7 +52,7 @@ static uint64_t submit(struct top *top, struct dlock_request request)
 
 static void ask_status(const struct top *top, struct top_server *server)
 {
-        if (!send(top, server, (struct dlock_request){ .operation = DLOCK_OP_STATUS }))
+        if (!send_request(top, server, (struct dlock_request){ .operation = DLOCK_OP_STATUS }))
                 return;
         server->asked_ns = clock_monotonic_ns();
         (void)dlock_process(server->dlock);
@@ -69,7 +69,7 @@ static void ask_counts(const struct top *top, struct top_server *server)
         bool is_too_old = server->too_old != 0 && top->round - server->too_old < OLD_ROUNDS;
 
         if (!is_too_old && !is_second(top, server) && server->counted == 0 &&
-            send(top, server, (struct dlock_request){ .operation = DLOCK_OP_METRICS }))
+            send_request(top, server, (struct dlock_request){ .operation = DLOCK_OP_METRICS }))
                 server->counted = server->requests;
 }
 
@@ -81,7 +81,7 @@ static void ask_page(struct top *top)
                                     .operation = DLOCK_OP_LIST, .after = top->after, .after_token = top->after_token });
 }
 
-static bool has(const struct top_ranking *ranking, const char *lock)
+static bool has_lock(const struct top_ranking *ranking, const char *lock)
 {
         size_t i = 0;
 
@@ -97,13 +97,13 @@ static void ask_again(struct top *top)
                 submit(top,
                        (struct dlock_request){ .operation = DLOCK_OP_SHOW, .lock = top->waited.holds[i]->row.lock });
         for (size_t i = 0; i < top->oldest.count; i++)
-                if (!has(&top->waited, top->oldest.holds[i]->row.lock))
+                if (!has_lock(&top->waited, top->oldest.holds[i]->row.lock))
                         submit(top, (struct dlock_request){ .operation = DLOCK_OP_SHOW,
                                                             .lock = top->oldest.holds[i]->row.lock });
 }
 
 /* After the status, which this would delay. */
-static void ask_rest(struct top *top)
+static void ask_others(struct top *top)
 {
         submit(top, (struct dlock_request){ .operation = DLOCK_OP_MEMBERS });
         if (top->tool->once && top->round < TOP_ROUNDS_ONCE)
@@ -122,7 +122,7 @@ static void ask_rest(struct top *top)
 
 /* --- answers --- */
 
-static void keep(char *place, size_t size, const char *text)
+static void copy_text(char *place, size_t size, const char *text)
 {
         (void)snprintf(place, size, "%s", text);
 }
@@ -132,7 +132,7 @@ static void take_status(struct top *top, const struct dlock_answer *answer)
         const struct dlock_status *status = answer->status;
         uint64_t before = top->commit, since_ns = top->commit_ns;
 
-        keep(top->leader, sizeof(top->leader), status->leader);
+        copy_text(top->leader, sizeof(top->leader), status->leader);
         top->term = status->term;
         top->locks = status->locks;
         top->commit = status->commit;
@@ -140,7 +140,7 @@ static void take_status(struct top *top, const struct dlock_answer *answer)
         /* Another node may be behind the one that answered before. */
         if (before != 0 && status->commit >= before && top->commit_ns > since_ns)
                 top->changes = (double)(status->commit - before) * 1e9 / (double)(top->commit_ns - since_ns);
-        ask_rest(top);
+        ask_others(top);
 }
 
 static struct top_node *find_node(const struct top *top, const char *name)
@@ -169,8 +169,8 @@ static void take_members(struct top *top)
 
                 if (before)
                         *node = *before;
-                keep(node->name, sizeof(node->name), member->name);
-                keep(node->host, sizeof(node->host), member->host);
+                copy_text(node->name, sizeof(node->name), member->name);
+                copy_text(node->host, sizeof(node->host), member->host);
                 node->linked = member->linked;
                 node->away = member->away;
                 node->state = member->linked ? member->duty : member->state;
@@ -194,7 +194,7 @@ static void take_list(struct top *top, const struct dlock_answer *answer)
                 top_rank_forget(&top->waited, NULL, top->pass);
                 top_rank_forget(&top->oldest, NULL, top->pass);
         }
-        keep(top->after, sizeof(top->after), last ? last->lock : "");
+        copy_text(top->after, sizeof(top->after), last ? last->lock : "");
         top->after_token = last ? last->token : 0;
         if (*top->after && top->pages > 0)
                 ask_page(top);
@@ -206,12 +206,12 @@ static void take_lock(struct top *top, const struct dlock_answer *answer)
         top_rank_forget(&top->oldest, answer->lock, top->round);
 }
 
-static void take(struct top *top, const struct dlock_answer *answer)
+static void handle_answer(struct top *top, const struct dlock_answer *answer)
 {
         bool is_known = answer->outcome == DLOCK_YES || answer->outcome == DLOCK_NO;
 
         top->pending--;
-        keep(top->trouble, sizeof(top->trouble), is_known ? "" : answer->reason);
+        copy_text(top->trouble, sizeof(top->trouble), is_known ? "" : answer->reason);
         if (!is_known)
                 return;
         if (answer->operation == DLOCK_OP_MEMBERS)
@@ -236,11 +236,11 @@ static void take_state(struct top *top, struct top_server *server, const struct 
                 server->load.answer_ms = (double)(clock_monotonic_ns() - server->asked_ns) / 1e6;
         server->asked_ns = 0;
         if (is_known && strcmp(server->node, answer->status->node) != 0) {
-                keep(server->node, sizeof(server->node), answer->status->node);
+                copy_text(server->node, sizeof(server->node), answer->status->node);
                 server->too_old = 0;
         }
         if (server == top->servers) {
-                keep(top->trouble, sizeof(top->trouble), is_known ? "" : answer->reason);
+                copy_text(top->trouble, sizeof(top->trouble), is_known ? "" : answer->reason);
                 if (is_known)
                         take_status(top, answer);
         }
@@ -275,7 +275,7 @@ static void take_counts(const struct top *top, struct top_server *server, const 
         server->too_old = answer->outcome == DLOCK_REJECTED ? top->round : 0;
 }
 
-static void hear(struct top *top, struct top_server *server)
+static void read_answers(struct top *top, struct top_server *server)
 {
         struct dlock_answer answer;
 
@@ -286,7 +286,7 @@ static void hear(struct top *top, struct top_server *server)
                 else if (answer.operation == DLOCK_OP_METRICS)
                         take_counts(top, server, &answer);
                 else
-                        take(top, &answer);
+                        handle_answer(top, &answer);
         /* Sends what was asked meanwhile. */
         (void)dlock_process(server->dlock);
 }
@@ -302,7 +302,7 @@ static const struct top_load *load_of(const struct top *top, const struct top_no
 void top_hear(struct top *top)
 {
         for (size_t i = 0; i < top->server_count; i++)
-                hear(top, &top->servers[i]);
+                read_answers(top, &top->servers[i]);
         for (size_t i = 0; i < top->node_count; i++) {
                 struct top_node *node = &top->nodes[i];
 
@@ -378,7 +378,7 @@ static void add_local(struct top *top)
                 (void)snprintf(path, sizeof(path), "/run/dlock/%s.sock", node->name);
                 if (node->linked && !strchr(node->name, '/') && !is_asked(top, node->name) && access(path, W_OK) == 0 &&
                     add_server(top, path) == 0)
-                        keep(top->servers[top->server_count - 1].node, TOP_TEXT_BYTES, node->name);
+                        copy_text(top->servers[top->server_count - 1].node, TOP_TEXT_BYTES, node->name);
         }
 }
 

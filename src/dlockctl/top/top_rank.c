@@ -11,7 +11,7 @@ static bool precedes(const struct top_ranking *ranking, const struct dlock_row *
         return row->token != other->token ? row->token < other->token : strcmp(row->lock, other->lock) < 0;
 }
 
-static void drop(struct top_ranking *ranking, size_t at)
+static void drop_hold(struct top_ranking *ranking, size_t at)
 {
         free(ranking->holds[at]);
         ranking->count--;
@@ -25,7 +25,7 @@ static void drop_known(struct top_ranking *ranking, const struct dlock_row *row)
                 const struct dlock_row *known = &ranking->holds[i]->row;
 
                 if ((ranking->by_waiters || known->token == row->token) && strcmp(known->lock, row->lock) == 0)
-                        drop(ranking, i);
+                        drop_hold(ranking, i);
         }
 }
 
@@ -58,7 +58,7 @@ void top_rank(struct top_ranking *ranking, const struct dlock_row *row, unsigned
         if (at == TOP_HOLDS_MAX)
                 return;
         if (ranking->count == TOP_HOLDS_MAX)
-                drop(ranking, TOP_HOLDS_MAX - 1);
+                drop_hold(ranking, TOP_HOLDS_MAX - 1);
         for (size_t i = ranking->count; i > at; i--)
                 ranking->holds[i] = ranking->holds[i - 1];
         ranking->holds[at] = copy(row, round);
@@ -69,11 +69,11 @@ void top_rank_forget(struct top_ranking *ranking, const char *lock, unsigned rou
 {
         for (size_t i = ranking->count; i-- > 0;)
                 if (ranking->holds[i]->round < round && (!lock || strcmp(ranking->holds[i]->row.lock, lock) == 0))
-                        drop(ranking, i);
+                        drop_hold(ranking, i);
 }
 
 void top_rank_free(struct top_ranking *ranking)
 {
         while (ranking->count > 0)
-                drop(ranking, ranking->count - 1);
+                drop_hold(ranking, ranking->count - 1);
 }

@@ -45,7 +45,7 @@ static void print_change(const struct dlock_change *change)
         (void)printf("\n");
 }
 
-static bool tell(const struct tool *tool, const struct dlock_change *change, void *state)
+static bool report_change(const struct tool *tool, const struct dlock_change *change, void *state)
 {
         (void)state;
         if (tool->json)
@@ -65,5 +65,5 @@ int command_watch(struct tool *tool, char **operands)
                 return watch_exec(tool, operands[0]);
         if (tool->state)
                 return tool_fail(EXIT_USAGE, "--state works only with --exec");
-        return follow(tool, &(struct follow){ .lock = operands[0], .tell = tell });
+        return follow(tool, &(struct follow){ .lock = operands[0], .tell = report_change });
 }

@@ -102,7 +102,7 @@ static bool run_at_last(const struct hook *hook, int *ret_status)
 
 /* False: the change is not done. A signal can end both the command and this program, and then the command may also exit
  * by itself. */
-static bool run(struct hook *hook, const struct dlock_change *change)
+static bool run_hook(struct hook *hook, const struct dlock_change *change)
 {
         char end[64];
         int status = 0;
@@ -122,14 +122,14 @@ static bool run(struct hook *hook, const struct dlock_change *change)
         return !follow_must_end();
 }
 
-static bool tell(const struct tool *tool, const struct dlock_change *change, void *data)
+static bool handle_change(const struct tool *tool, const struct dlock_change *change, void *data)
 {
         struct hook *hook = data;
 
         if (hook->anew && change->kind != DLOCK_CHANGE_ANEW &&
-            !run(hook,
-                 &(struct dlock_change){
-                         .kind = DLOCK_CHANGE_ANEW, .lock = "", .owner = "", .host = "", .unit = "", .note = "" }))
+            !run_hook(hook,
+                      &(struct dlock_change){
+                              .kind = DLOCK_CHANGE_ANEW, .lock = "", .owner = "", .host = "", .unit = "", .note = "" }))
                 return false;
         hook->anew = false;
         if (hook->skipped > 0 && change->kind < DLOCK_CHANGE_LISTED) {
@@ -139,7 +139,7 @@ static bool tell(const struct tool *tool, const struct dlock_change *change, voi
                 return false;
         }
         hook->skipped = 0;
-        if (run(hook, change) && tool->state)
+        if (run_hook(hook, change) && tool->state)
                 watch_state_done(&hook->state, change);
         return change->kind < DLOCK_CHANGE_LISTED;
 }
@@ -186,7 +186,7 @@ int watch_exec(struct tool *tool, const char *prefix)
         code = follow(tool, &(struct follow){ .lock = prefix,
                                               .silent = true,
                                               .ready = ready,
-                                              .tell = tell,
+                                              .tell = handle_change,
                                               .passed = passed,
                                               .state = &hook });
         return code == EXIT_YES && hook.failed ? EXIT_NO : code;

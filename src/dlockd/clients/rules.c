@@ -143,7 +143,7 @@ void rules_write(const struct daemon *daemon, const struct wire_request *request
 }
 
 /* False: the name of the user is needed first. */
-static bool judge(const struct waiting *waiting, struct lock_answer *ret_answer)
+static bool judge_request(const struct waiting *waiting, struct lock_answer *ret_answer)
 {
         const struct connection *connection = waiting->connection;
         struct replica *replica = connection->table->daemon->replica;
@@ -164,7 +164,7 @@ void rules_test(struct waiting *waiting)
         struct replica_answer answer;
         struct wire_result result;
 
-        if (!judge(waiting, &answer.told)) {
+        if (!judge_request(waiting, &answer.told)) {
                 if (clock_monotonic_ms() < waiting->deadline) {
                         park(waiting);
                         return;

@@ -60,7 +60,7 @@ static void *look_up(void *context)
         return NULL;
 }
 
-static struct known *find(const struct uid_lookup *names, uid_t uid)
+static struct known *find_user(const struct uid_lookup *names, uid_t uid)
 {
         for (size_t i = 0; i < names->count; i++)
                 if (names->users[i].uid == uid)
@@ -75,7 +75,7 @@ static void on_found(void *context, uint32_t events)
 
         (void)events;
         while (recv(names->fds[0], &lookup, sizeof(lookup), MSG_DONTWAIT) == sizeof(lookup)) {
-                struct known *known = find(names, lookup.uid);
+                struct known *known = find_user(names, lookup.uid);
 
                 known->name = lookup.name;
                 known->found_ms = clock_monotonic_ms();
@@ -108,7 +108,7 @@ struct uid_lookup *uid_lookup_free(struct uid_lookup *names)
 }
 
 /* If the list is full, the new user replaces the one whose name is oldest. */
-static struct known *add(struct uid_lookup *names, uid_t uid)
+static struct known *add_user(struct uid_lookup *names, uid_t uid)
 {
         struct known *place = names->count < USERS_MAX ? &names->users[names->count++] : NULL;
         bool is_full = !place;
@@ -123,7 +123,7 @@ static struct known *add(struct uid_lookup *names, uid_t uid)
 }
 
 /* After a failure, the caller asks again. */
-static void begin(struct uid_lookup *names, struct known *known)
+static void begin_lookup(struct uid_lookup *names, struct known *known)
 {
         struct lookup *lookup = alloc_zeroed(1, sizeof(*lookup));
         pthread_t thread;
@@ -143,7 +143,7 @@ static void begin(struct uid_lookup *names, struct known *known)
 
 bool uid_lookup_recall(const struct uid_lookup *names, uid_t uid, uint64_t now, struct client_id *ret_name)
 {
-        const struct known *known = find(names, uid);
+        const struct known *known = find_user(names, uid);
 
         if (!known || known->name.size == 0 || now >= known->found_ms + FRESH_MS)
                 return false;
@@ -157,8 +157,8 @@ bool uid_lookup_find(struct uid_lookup *names, uid_t uid, uint64_t now, struct c
 
         if (uid_lookup_recall(names, uid, now, ret_name))
                 return true;
-        known = find(names, uid);
+        known = find_user(names, uid);
         if (names->threads < THREADS_MAX && (!known || !known->is_running))
-                begin(names, known ? known : add(names, uid));
+                begin_lookup(names, known ? known : add_user(names, uid));
         return false;
 }

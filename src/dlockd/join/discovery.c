@@ -21,7 +21,7 @@ static_assert(LISTEN_MS > 2 * PEER_REDIAL_MS_MAX, "a cluster that is alive must 
 
 /* The status always names the last address. The log names each address and reason once, although all addresses are
  * asked again and again. */
-static void complain(void *context, const char *reason, _unused_ bool lasts)
+static void log_complaint(void *context, const char *reason, _unused_ bool lasts)
 {
         struct daemon *daemon = context;
         struct discovery *discovery = &daemon->discovery;
@@ -149,7 +149,7 @@ void daemon_on_met_cluster(void *context, const struct peer_hello *hello, const 
 }
 
 /* Nodes of version 1.0.0 know only NODE_JOIN. */
-static void ask(struct daemon *daemon, unsigned level)
+static void send_join(struct daemon *daemon, unsigned level)
 {
         struct node_message join = { .kind = level >= LEVEL_KEYS ? NODE_ENTER : NODE_JOIN,
                                      .incarnation = daemon->identity.incarnation };
@@ -177,7 +177,7 @@ void daemon_on_join_up(void *context, const struct peer_hello *welcome, const ch
                 return;
         }
         daemon_on_reached(daemon, local_host);
-        ask(daemon, welcome->level);
+        send_join(daemon, welcome->level);
 }
 
 /* The only time that the loop waits for the disk: nobody needs this node yet. */
@@ -340,7 +340,7 @@ static void recall_welcome(struct daemon *daemon)
 
 void daemon_discovery_start(struct daemon *daemon)
 {
-        daemon->joining = (struct joining){ .context = daemon, .choose = choose_address, .failed = complain };
+        daemon->joining = (struct joining){ .context = daemon, .choose = choose_address, .failed = log_complaint };
         if (daemon->config.role == CONFIG_LEADER)
                 saved_peers_load(&daemon->saved_peers, daemon->config_directory);
         if (daemon->identity.node != 0) {

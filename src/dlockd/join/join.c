@@ -187,7 +187,7 @@ static bool accept_offer(const struct join *join, const struct with_code_answer 
         return check_node(join, offer, &place, name[0] ? name : offer->reply.name) == EXIT_SUCCESS;
 }
 
-static int enter(struct work *work, const struct tls_key *former, struct with_code_answer *entered)
+static int enter_cluster(struct work *work, const struct tls_key *former, struct with_code_answer *entered)
 {
         struct with_code wish = { .code = work->code, .join = work->join, .former = former, .accepts = accept_offer };
         enum with_code_outcome outcome = WITH_CODE_NEW_KEY;
@@ -238,7 +238,7 @@ static int join_cluster(struct work *work)
 {
         struct tls_key *former = neighbour_former_key(work->join);
         struct with_code_answer entered = { .address = "" };
-        int r = enter(work, former, &entered);
+        int r = enter_cluster(work, former, &entered);
 
         if (r == EXIT_SUCCESS)
                 r = state_dir_find(work->join, number_of(work->join, &entered.reply), &work->place);
@@ -376,7 +376,7 @@ static int write_joined_settings(const struct work *work, const char *directory)
 }
 
 /* The settings come first, so a node that is in its place can run. */
-static int finish(struct work *work)
+static int finish_join(struct work *work)
 {
         unsigned number;
 
@@ -398,7 +398,7 @@ static int join_once(struct work *work)
         if (find_joined(work))
                 return write_joined_settings(work, work->place.config.directory);
         r = as_owner(work, join_cluster);
-        return r == EXIT_SUCCESS ? finish(work) : r;
+        return r == EXIT_SUCCESS ? finish_join(work) : r;
 }
 
 int join_run(const struct join *join)

@@ -111,7 +111,7 @@ static int read_files(struct node *node)
 
 /* --- what the cluster says --- */
 
-static int ask(const struct join *join, struct node *node)
+static int query_cluster(const struct join *join, struct node *node)
 {
         node->question = (struct with_code){
                 .key = node->key,
@@ -205,7 +205,7 @@ static const char *judge_member(struct node *node)
         return "moved";
 }
 
-static const char *judge(struct node *node)
+static const char *judge_standing(struct node *node)
 {
         if (!node->key)
                 return node->has_database ? "keyless" : "none";
@@ -216,14 +216,14 @@ static const char *judge(struct node *node)
         return "unknown";
 }
 
-static void print(struct node *node)
+static void print_node(struct node *node)
 {
         const struct config *config = &node->config;
         struct node_message *reply = &node->answer.reply;
         char address[LIMIT_ADDRESS_BYTES + 16], cluster[ID128_TEXT_BYTES];
 
         node->peers = config->peers;
-        (void)printf("standing=%s\n", judge(node));
+        (void)printf("standing=%s\n", judge_standing(node));
         (void)printf("name=%s\ndirectory=%s\nruns=%s\n", reply->name[0] ? reply->name : config->name, config->directory,
                      node->runs ? "yes" : "no");
         if (config->clients.count > 0 && config->clients.items[0].kind == ADDRESS_UNIX)
@@ -258,9 +258,9 @@ int member_query_run(const struct join *join, unsigned number)
         if (r == EXIT_SUCCESS)
                 r = read_files(&node);
         if (r == EXIT_SUCCESS && node.key)
-                r = ask(join, &node);
+                r = query_cluster(join, &node);
         if (r == EXIT_SUCCESS)
-                print(&node);
+                print_node(&node);
         bytes_done(&node.answer.members);
         (void)tls_key_free(node.key);
         if (r == EXIT_SUCCESS && fflush(stdout) != 0)

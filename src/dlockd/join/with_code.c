@@ -36,13 +36,13 @@ struct attempt {
         enum with_code_outcome outcome;
 };
 
-static void end(struct attempt *attempt, enum with_code_outcome outcome)
+static void end_attempt(struct attempt *attempt, enum with_code_outcome outcome)
 {
         attempt->outcome = outcome;
         loop_exit(attempt->loop, 0);
 }
 
-#define fail(attempt, ...) (warnx(__VA_ARGS__), end(attempt, WITH_CODE_FAILED))
+#define fail(attempt, ...) (warnx(__VA_ARGS__), end_attempt(attempt, WITH_CODE_FAILED))
 
 /* --- one node after the other --- */
 
@@ -117,7 +117,7 @@ static void on_timer(void *context, _unused_ uint32_t events)
 
 /* --- what comes back --- */
 
-static const char *judge(void *context, const struct peer_hello *hello, const struct link_proof *proof)
+static const char *accept_hello(void *context, const struct peer_hello *hello, const struct link_proof *proof)
 {
         (void)context;
         (void)hello;
@@ -139,7 +139,7 @@ static bool choose_address(struct attempt *attempt, const char *local_host, cons
                 return true;
         if (neighbour_is_there(attempt->enter->join->config_directory, &address, &entered->neighbour,
                                entered->problem)) {
-                end(attempt, WITH_CODE_NO_ADDRESS);
+                end_attempt(attempt, WITH_CODE_NO_ADDRESS);
                 return false;
         }
         (void)address_format(&address, entered->address);
@@ -230,7 +230,7 @@ static void take_offer(struct attempt *attempt)
         if (!request->wants_offer) {
                 joining_fail(&attempt->joining, "it has made an offer that was not asked for", false);
         } else if (!attempt->enter->accepts(attempt->enter->join, attempt->entered, request->name)) {
-                end(attempt, WITH_CODE_FAILED);
+                end_attempt(attempt, WITH_CODE_FAILED);
         } else {
                 request->wants_offer = false;
                 request->wants_name = request->name[0];
@@ -249,14 +249,14 @@ static void on_join_message(void *context, const void *data, size_t size)
                         check_leader(attempt, &member);
         } else if (reply.join == JOIN_WELCOME || attempt->enter->only_asks) {
                 take_answer(attempt, &reply);
-                end(attempt, WITH_CODE_DONE);
+                end_attempt(attempt, WITH_CODE_DONE);
         } else if (reply.join == JOIN_OFFER) {
                 take_answer(attempt, &reply);
                 take_offer(attempt);
         } else if (reply.join == JOIN_NAME_TAKEN && attempt->request.name[0]) {
                 fail(attempt, "a member is called %s already; set another [node] name", attempt->request.name);
         } else if (reply.join == JOIN_REVOKED || reply.join == JOIN_COPY) {
-                end(attempt, WITH_CODE_NEW_KEY);
+                end_attempt(attempt, WITH_CODE_NEW_KEY);
         } else {
                 joining_refused(&attempt->joining, &reply, true);
         }
@@ -282,10 +282,10 @@ static struct id128 incarnation_of(const struct tls_key *key)
         return incarnation;
 }
 
-static int start(struct attempt *attempt)
+static int start_attempt(struct attempt *attempt)
 {
         const struct peer_handler handler = { .context = attempt,
-                                              .judge = judge,
+                                              .judge = accept_hello,
                                               .join_up = on_join_up,
                                               .join_message = on_join_message,
                                               .join_down = on_join_down };
@@ -311,7 +311,7 @@ enum with_code_outcome with_code_join(const struct with_code *enter, struct with
 
         ret_entered->incarnation = enter->incarnation ? *enter->incarnation : incarnation_of(enter->key);
         attempt.joining = (struct joining){ .context = &attempt, .choose = choose_code_node, .failed = on_failed };
-        r = start(&attempt);
+        r = start_attempt(&attempt);
         if (r >= 0) {
                 on_timer(&attempt, 0);
                 r = loop_run(attempt.loop);

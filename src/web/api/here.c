@@ -22,7 +22,7 @@ struct question {
 };
 
 /* reason NULL: yes. Other hosts may read this answer, so it does not name the holder. */
-static void tell(struct question *question, const char *reason)
+static void send_answer(struct question *question, const char *reason)
 {
         struct json_object *object = json_object_new_object();
 
@@ -66,7 +66,7 @@ static const char *why_not_here(const struct dlock_answer *answer, const char *h
         return services_is_stale(answer) ? UNKNOWN : "another host holds the lock, or gets it next";
 }
 
-static void show(struct question *question, const char *lock, cluster_handler handler)
+static void query_lock(struct question *question, const char *lock, cluster_handler handler)
 {
         const struct dlock_request request = { .operation = DLOCK_OP_SHOW, .lock = lock, .timeout_ms = TIMEOUT_MS };
         int r = cluster_ask(question->request->cluster, NULL, &request, handler, question, &question->call);
@@ -83,9 +83,9 @@ static void on_holders(const struct dlock_answer *answer, void *context)
         struct question *question = context;
 
         if (answer->outcome == DLOCK_NO && strcmp(answer->lock, question->request->name) != 0)
-                show(question, question->request->name, on_holders);
+                query_lock(question, question->request->name, on_holders);
         else
-                tell(question, why_not_here(answer, question->host));
+                send_answer(question, why_not_here(answer, question->host));
 }
 
 /* A guest gives its own name as the host of its users (K4). Every other host has its host name. */
@@ -99,14 +99,14 @@ static void on_view(const struct cluster_view *view, void *context)
         struct address server;
 
         if (!status) {
-                tell(question, view->status->reason);
+                send_answer(question, view->status->reason);
                 return;
         }
         if (node && node->link.guest && address_parse(view->status->server, 0, &server) && address_is_local(&server))
                 (void)snprintf(question->host, sizeof(question->host), "%s", status->node);
         else
                 (void)gethostname(question->host, sizeof(question->host) - 1);
-        show(question, services_lock_of(name, lock) ? lock : name, on_holders);
+        query_lock(question, services_lock_of(name, lock) ? lock : name, on_holders);
 }
 
 static void on_gone(_unused_ struct server_request *request, void *context)

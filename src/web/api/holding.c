@@ -60,7 +60,7 @@ void holding_fail(struct holding *holding, const struct dlock_answer *answer)
 }
 
 /* Nobody waits for the answer any more. */
-static void drop(_unused_ struct server_request *request, void *context)
+static void drop_request(_unused_ struct server_request *request, void *context)
 {
         struct holding *holding = context;
 
@@ -82,7 +82,7 @@ struct holding *holding_new(struct server_request *request, const char *prefix)
         holding->uid = request->uid;
         holding->lock = holding->locks[holding->lock_count++];
         (void)snprintf(holding->lock, sizeof(holding->locks[0]), "%s%s", prefix, request->name);
-        request->gone = drop;
+        request->gone = drop_request;
         request->context = holding;
         LIST_INSERT_HEAD(&holdings, holding, link);
         return holding;
@@ -107,7 +107,7 @@ void holding_take_turn(struct holding *holding, void (*start)(struct holding *ho
         /* The client of an earlier request may be gone without a word. */
         while ((earlier = find_same(holding, true))) {
                 outcome_answer_later(earlier->request, "busy", "The same request has come again.");
-                drop(NULL, earlier);
+                drop_request(NULL, earlier);
         }
         if (find_same(holding, false))
                 holding->start = start;

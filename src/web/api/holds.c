@@ -242,7 +242,7 @@ static void on_checked(const struct dlock_answer *answer, void *context)
                 holding_acquire(holding);
 }
 
-static void check(struct holding *holding)
+static void check_locks(struct holding *holding)
 {
         check_next(holding, on_checked);
 }
@@ -315,5 +315,5 @@ void holds_acquire(struct server_request *request)
         else if (holding->lock_count > 1 && holding->slots > 1)
                 holding_refuse(holding, 400, "bad-field", "slots is for a single lock: leave out slots or also.");
         else
-                holding_take_turn(holding, *holding->holder ? check : holding_acquire);
+                holding_take_turn(holding, *holding->holder ? check_locks : holding_acquire);
 }

@@ -97,7 +97,7 @@ static const char *read_query(struct listing *listing)
 
 /* --- pages --- */
 
-static void finish(struct listing *listing, const struct dlock_answer *answer, bool has_more)
+static void finish_listing(struct listing *listing, const struct dlock_answer *answer, bool has_more)
 {
         struct json_object *object = json_object_new_object();
         char next[DLOCK_NAME_MAX + 24];
@@ -151,7 +151,7 @@ static void on_page(const struct dlock_answer *answer, void *context)
         if (took_all && answer->more && !is_full)
                 ask_for_page(listing);
         else
-                finish(listing, answer, !took_all || answer->more);
+                finish_listing(listing, answer, !took_all || answer->more);
 }
 
 static void ask_for_page(struct listing *listing)

@@ -12,7 +12,7 @@ static void on_gone(struct server_request *request, void *context)
         (void)cluster_forget(context);
 }
 
-static void look(struct server_request *request, cluster_view_handler handler)
+static void query_view(struct server_request *request, cluster_view_handler handler)
 {
         struct cluster_call *call;
         int r = cluster_look(request->cluster, handler, request, &call);
@@ -44,7 +44,7 @@ static void show_health(const struct cluster_view *view, void *context)
 
 void health_answer(struct server_request *request)
 {
-        look(request, show_health);
+        query_view(request, show_health);
 }
 
 /* --- /v1/nodes --- */
@@ -79,5 +79,5 @@ static void show_nodes(const struct cluster_view *view, void *context)
 
 void nodes_answer(struct server_request *request)
 {
-        look(request, show_nodes);
+        query_view(request, show_nodes);
 }

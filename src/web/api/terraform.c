@@ -19,7 +19,7 @@
 #define TTL_MS 30000
 
 /* NULL: the body is no lock info, and the request is answered. */
-static struct holding *begin(struct server_request *request, bool has_info)
+static struct holding *begin_holding(struct server_request *request, bool has_info)
 {
         struct holding *holding = holding_new(request, PREFIX);
 
@@ -32,7 +32,7 @@ static struct holding *begin(struct server_request *request, bool has_info)
 }
 
 /* row: the hold whose lock info is the body. NULL: the body is empty. */
-static void answer(struct holding *holding, unsigned status, const struct dlock_row *row)
+static void send_answer(struct holding *holding, unsigned status, const struct dlock_row *row)
 {
         server_json(holding->request, status,
                     row ? lock_info_read(row, holding->lock + strlen(PREFIX)) : json_object_new_object());
@@ -51,7 +51,7 @@ static void find_holder(struct holding *holding, cluster_handler handler)
 static void on_unlocked(const struct dlock_answer *unlocked, void *context)
 {
         if (unlocked->outcome == DLOCK_YES || unlocked->outcome == DLOCK_NO)
-                answer(context, 200, NULL);
+                send_answer(context, 200, NULL);
         else
                 holding_fail(context, unlocked);
 }
@@ -64,7 +64,7 @@ static void unlock(struct holding *holding, const struct dlock_row *row)
                                                .token = row->token };
 
         if (*holding->note && !lock_info_is_same(holding->note, row->note))
-                answer(holding, 409, row);
+                send_answer(holding, 409, row);
         else if (!client_id_is_of_user(holding->uid, row->owner))
                 holding_refuse(holding, 403, "not-yours",
                                "Another user, or a user of another host, has locked this state.");
@@ -80,7 +80,7 @@ static void on_found_without_query(const struct dlock_answer *found, void *conte
         if (found->outcome == DLOCK_YES && found->count > 0 && lock_info_is_same(holding->note, found->rows->note))
                 unlock(holding, found->rows);
         else
-                answer(holding, 200, NULL);
+                send_answer(holding, 200, NULL);
 }
 
 static void on_found(const struct dlock_answer *found, void *context)
@@ -94,7 +94,7 @@ static void on_found(const struct dlock_answer *found, void *context)
                 holding->lock[path_size] = 0;
                 find_holder(holding, on_found_without_query);
         } else if (found->outcome == DLOCK_NO) {
-                answer(holding, 200, NULL);
+                send_answer(holding, 200, NULL);
         } else {
                 holding_fail(holding, found);
         }
@@ -102,7 +102,7 @@ static void on_found(const struct dlock_answer *found, void *context)
 
 void terraform_unlock(struct server_request *request)
 {
-        struct holding *holding = begin(request, request->body_size > 0);
+        struct holding *holding = begin_holding(request, request->body_size > 0);
 
         if (holding)
                 find_holder(holding, on_found);
@@ -117,7 +117,7 @@ static void on_kept(const struct dlock_answer *kept, void *context)
         if (holding_has_left(holding)) {
                 holding_undo(holding, holding->token);
         } else if (kept->outcome == DLOCK_YES) {
-                answer(holding, 200, NULL);
+                send_answer(holding, 200, NULL);
         } else {
                 outcome_answer_later(holding->request, "unknown",
                                      *kept->reason ? kept->reason : "The lock was lost again.");
@@ -126,7 +126,7 @@ static void on_kept(const struct dlock_answer *kept, void *context)
 }
 
 /* Makes the lease a lock that lasts until it is released. */
-static void keep(struct holding *holding, uint64_t token)
+static void keep_lock(struct holding *holding, uint64_t token)
 {
         const struct dlock_request question = { .operation = DLOCK_OP_KEEP, .lock = holding->lock, .token = token };
 
@@ -145,11 +145,11 @@ static void on_holder(const struct dlock_answer *holder, void *context)
                 if (holding_has_left(holding))
                         holding_undo(holding, row->token);
                 else
-                        keep(holding, row->token);
+                        keep_lock(holding, row->token);
         } else if (holding_has_left(holding)) {
                 holding_free(holding);
         } else if (row) {
-                answer(holding, 423, row);
+                send_answer(holding, 423, row);
         } else if (holder->outcome == DLOCK_NO) {
                 outcome_answer_later(holding->request, "busy",
                                      "The lock has just changed hands. Send the request again.");
@@ -162,7 +162,7 @@ static void on_holder(const struct dlock_answer *holder, void *context)
 static void on_decided(const struct dlock_answer *locked, void *context)
 {
         if (locked->outcome == DLOCK_YES)
-                keep(context, locked->token);
+                keep_lock(context, locked->token);
         else
                 find_holder(context, on_holder);
 }
@@ -174,7 +174,7 @@ static bool is_same(const struct holding *a, const struct holding *b)
 
 void terraform_lock(struct server_request *request)
 {
-        struct holding *holding = begin(request, true);
+        struct holding *holding = begin_holding(request, true);
 
         if (!holding)
                 return;

@@ -134,7 +134,7 @@ static void begin_subscription(struct changes *changes, struct cluster_subscript
                         subscription->handler(changes->kept[i % WEB_CHANGES_KEPT], subscription->context);
 }
 
-static bool may_rest(const struct changes *changes)
+static bool may_throttle(const struct changes *changes)
 {
         const struct cluster_subscription *subscription;
 
@@ -146,7 +146,7 @@ static bool may_rest(const struct changes *changes)
         return true;
 }
 
-static void rest(struct changes *changes)
+static void throttle_watch(struct changes *changes)
 {
         uint64_t index = dlock_watch_get_index(changes->watch);
 
@@ -155,7 +155,7 @@ static void rest(struct changes *changes)
 }
 
 /* now: the present, as an index. */
-static void end_rest(struct changes *changes, uint64_t now)
+static void end_throttle(struct changes *changes, uint64_t now)
 {
         struct cluster_subscription *subscription;
 
@@ -178,14 +178,14 @@ static void on_status(const struct dlock_answer *answer, void *context)
         if (!subscription || now == 0)
                 return; /* the next turn asks again, if somebody still wants to know */
         if (changes->left != 0)
-                end_rest(changes, now);
+                end_throttle(changes, now);
         else
                 changes->begin = subscription->after != 0 && subscription->after < now ? subscription->after : now;
         if (dlock_watch_new(&changes->watch, cluster->reader->dlock, NULL, 0, changes->begin) < 0)
                 changes->watch = NULL;
 }
 
-static void start(struct cluster *cluster)
+static void start_watch(struct cluster *cluster)
 {
         const struct dlock_request request = { .operation = DLOCK_OP_STATUS };
 
@@ -211,15 +211,15 @@ void changes_take(struct cluster *cluster)
                 changes->second_ms = now;
                 changes->taken = 0;
         }
-        while (changes->watch && !may_rest(changes) && dlock_watch_next(changes->watch, &change) > 0)
+        while (changes->watch && !may_throttle(changes) && dlock_watch_next(changes->watch, &change) > 0)
                 take_change(changes, &change);
         if (!changes->watch) {
                 if (!changes->starting && !LIST_EMPTY(&changes->subscriptions) && (changes->left == 0 || is_over))
-                        start(cluster);
+                        start_watch(cluster);
                 return;
         }
-        if (may_rest(changes)) {
-                rest(changes);
+        if (may_throttle(changes)) {
+                throttle_watch(changes);
                 return;
         }
         LIST_FOREACH(subscription, &changes->subscriptions, link)

@@ -31,7 +31,7 @@ static void end_reading(void)
         bytes_done(&reading.text);
 }
 
-static void finish(const struct dlock_answer *answer)
+static void finish_reading(const struct dlock_answer *answer)
 {
         struct job_list_wish *wish;
 
@@ -69,9 +69,9 @@ static void on_page(const struct dlock_answer *answer, void *context)
                 job = next;
         bytes_put(&reading.text, text, (size_t)(end - text));
         if (!*job.name || !answer->more)
-                finish(answer);
+                finish_reading(answer);
         else if (ask_for_page(job.name) < 0)
-                finish(&busy);
+                finish_reading(&busy);
 }
 
 int job_list_ask(struct cluster *cluster, job_list_handler handler, void *context, struct job_list_wish **ret_wish)

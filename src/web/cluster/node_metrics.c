@@ -94,7 +94,7 @@ static void on_time(void *context, uint32_t events)
         go_on(reports);
 }
 
-static void ask(struct node_metrics *reports, const char *server)
+static void query_node(struct node_metrics *reports, const char *server)
 {
         const struct dlock_request request = { .operation = DLOCK_OP_METRICS, .timeout_ms = PATIENCE_MS };
         struct node *node = &reports->items[reports->count];
@@ -118,7 +118,7 @@ static void ask_named(struct node_metrics *reports, const char *servers)
 
         while ((server = strsep(&rest, ", ")))
                 if (*server == '/')
-                        ask(reports, server);
+                        query_node(reports, server);
 }
 
 static void ask_all(struct node_metrics *reports)
@@ -127,7 +127,7 @@ static void ask_all(struct node_metrics *reports)
 
         if (glob(SOCKETS, 0, NULL, &found) == 0)
                 for (size_t i = 0; i < found.gl_pathc; i++)
-                        ask(reports, found.gl_pathv[i]);
+                        query_node(reports, found.gl_pathv[i]);
         globfree(&found);
 }
 

@@ -37,7 +37,7 @@ static void undo_free(struct undo *undo)
 
 static void attempt(void *context, uint32_t events);
 
-static void end(struct undo *undo)
+static void end_undo(struct undo *undo)
 {
         cluster_undo_handler handler = undo->handler;
         void *context = undo->context;
@@ -58,7 +58,7 @@ static void on_answer(const struct dlock_answer *answer, void *context)
                 undo->left--;
                 attempt(undo, 0);
         } else if (is_certain || clock_monotonic_ms() >= undo->until_ms) {
-                end(undo);
+                end_undo(undo);
         } else {
                 loop_timer_set(undo->timer, clock_monotonic_ms() + AGAIN_MS);
                 undo->handler(false, undo->context);
@@ -102,7 +102,7 @@ void cluster_undo(struct cluster *cluster, const char *client, const char *const
             loop_add_timer(cluster->loop, attempt, undo, &undo->timer) == 0)
                 attempt(undo, 0);
         else
-                end(undo);
+                end_undo(undo);
 }
 
 bool undos_are_too_many(const struct cluster *cluster, const char *client)

@@ -9,13 +9,13 @@
 /* Nobody waits longer for a node that is silent. */
 #define TIMEOUT_MS 3000
 
-static void forget(struct view *view)
+static void forget_view(struct view *view)
 {
         view->status = dlock_answer_free(view->status);
         members_free(&view->members);
 }
 
-static void show(struct view *view)
+static void show_view(struct view *view)
 {
         const struct cluster_view shown = { view->status, view->members ? view->members : &members_none };
         struct cluster_call *call;
@@ -27,11 +27,11 @@ static void show(struct view *view)
         }
 }
 
-static void take(struct view *view)
+static void finish_view(struct view *view)
 {
         view->asking = false;
         view->taken_ms = clock_monotonic_ms();
-        show(view);
+        show_view(view);
 }
 
 static void on_links(const struct dlock_answer *answer, void *context)
@@ -39,7 +39,7 @@ static void on_links(const struct dlock_answer *answer, void *context)
         struct cluster *cluster = context;
 
         members_add_links(cluster->view.members, answer->outcome == DLOCK_YES ? answer->data : NULL);
-        take(&cluster->view);
+        finish_view(&cluster->view);
 }
 
 static void on_members(const struct dlock_answer *answer, void *context)
@@ -50,7 +50,7 @@ static void on_members(const struct dlock_answer *answer, void *context)
         (void)answer;
         cluster->view.members = members_take(cluster->reader->dlock);
         if (!cluster->view.members->knows_links || cluster_ask(cluster, NULL, &request, on_links, cluster, NULL) < 0)
-                take(&cluster->view);
+                finish_view(&cluster->view);
 }
 
 static void on_status(const struct dlock_answer *answer, void *context)
@@ -58,10 +58,10 @@ static void on_status(const struct dlock_answer *answer, void *context)
         struct cluster *cluster = context;
         const struct dlock_request request = { .operation = DLOCK_OP_MEMBERS, .timeout_ms = TIMEOUT_MS };
 
-        forget(&cluster->view);
+        forget_view(&cluster->view);
         cluster->view.status = dlock_answer_keep(cluster->reader->dlock);
         if (answer->outcome != DLOCK_YES || cluster_ask(cluster, NULL, &request, on_members, cluster, NULL) < 0)
-                take(&cluster->view);
+                finish_view(&cluster->view);
 }
 
 void view_turn(struct cluster *cluster)
@@ -69,7 +69,7 @@ void view_turn(struct cluster *cluster)
         struct view *view = &cluster->view;
 
         if (!view->asking && !LIST_EMPTY(&view->looking))
-                show(view);
+                show_view(view);
 }
 
 static bool is_fresh(const struct view *view)
@@ -107,5 +107,5 @@ void view_done(struct view *view)
                 LIST_REMOVE(call, link);
                 free(call);
         }
-        forget(view);
+        forget_view(view);
 }

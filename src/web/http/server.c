@@ -30,7 +30,7 @@ static const char *const usual_headers[][2] = {
 /* --- the event loop --- */
 
 /* libmicrohttpd reads, calls on_request, and writes. */
-static void run(void *context, uint32_t events)
+static void run_daemon(void *context, uint32_t events)
 {
         struct server *server = context;
         unsigned long long timeout_ms;
@@ -98,8 +98,8 @@ void server_set_header(struct server_request *request, const char *name, const c
         exchange->headers[exchange->header_count++].value = alloc_text(value, strlen(value));
 }
 
-static void answer(struct server_request *request, unsigned status, const char *type, const void *body, size_t size,
-                   enum MHD_ResponseMemoryMode mode)
+static void send_answer(struct server_request *request, unsigned status, const char *type, const void *body,
+                        size_t size, enum MHD_ResponseMemoryMode mode)
 {
         struct MHD_Response *response = MHD_create_response_from_buffer(size, (void *)body, mode);
 
@@ -120,13 +120,13 @@ void server_answer(struct server_request *request, unsigned status, const char *
                                "Clients have not read earlier answers. Read them, and send the request again.");
                 return;
         }
-        answer(request, status, type, body, size, MHD_RESPMEM_MUST_COPY);
+        send_answer(request, status, type, body, size, MHD_RESPMEM_MUST_COPY);
 }
 
 void server_answer_static(struct server_request *request, unsigned status, const char *type, const void *body,
                           size_t size)
 {
-        answer(request, status, type, body, size, MHD_RESPMEM_PERSISTENT);
+        send_answer(request, status, type, body, size, MHD_RESPMEM_PERSISTENT);
 }
 
 static void answer_object(struct server_request *request, unsigned status, const char *type, struct json_object *object)
@@ -280,7 +280,7 @@ static bool is_for_other_hosts(const struct server_request *request)
 }
 
 /* Everything that a route needs not look at. Answers if the request is refused. */
-static void check(struct exchange *exchange)
+static void check_exchange(struct exchange *exchange)
 {
         struct server_request *request = &exchange->request;
         const struct guard_headers headers = {
@@ -329,7 +329,7 @@ static void answer_stopping(struct exchange *exchange)
         server_problem(&exchange->request, 503, "stopping", "dlock-web stops. Send the request again.");
 }
 
-static void handle(struct exchange *exchange)
+static void handle_exchange(struct exchange *exchange)
 {
         struct server_request *request = &exchange->request;
         const struct server_route *route;
@@ -339,7 +339,7 @@ static void handle(struct exchange *exchange)
         if (exchange->server->stops)
                 answer_stopping(exchange);
         else
-                check(exchange);
+                check_exchange(exchange);
         if (exchange->response)
                 return;
         route = find_route(exchange, allowed);
@@ -424,7 +424,7 @@ static enum MHD_Result on_request(void *context, struct MHD_Connection *connecti
         }
         if (!exchange->is_handled) {
                 exchange->is_handled = true;
-                handle(exchange);
+                handle_exchange(exchange);
         }
         if (exchange->response)
                 return queue_answer(exchange);
@@ -455,11 +455,11 @@ int server_new(struct server **ret_server, struct loop *loop, struct cluster *cl
                 MHD_OPTION_CONNECTION_MEMORY_LIMIT, (size_t)WEB_HEADERS_BYTES_MAX, MHD_OPTION_END);
         if (server->daemon)
                 r = loop_add_io(loop, MHD_get_daemon_info(server->daemon, MHD_DAEMON_INFO_EPOLL_FD)->epoll_fd, EPOLLIN,
-                                run, server, &server->ready);
+                                run_daemon, server, &server->ready);
         if (r == 0)
-                r = loop_add_turn(loop, run, server, &server->turn);
+                r = loop_add_turn(loop, run_daemon, server, &server->turn);
         if (r == 0)
-                r = loop_add_timer(loop, run, server, &server->timer);
+                r = loop_add_timer(loop, run_daemon, server, &server->timer);
         if (r == 0)
                 r = loop_add_timer(loop, on_beat, server, &server->beat);
         if (r == 0)

@@ -99,7 +99,7 @@ struct server_stream *server_stream_open(struct server_request *request, void (*
         return stream;
 }
 
-static void put(struct server_stream *stream, const char *text)
+static void append_text(struct server_stream *stream, const char *text)
 {
         bytes_put(&stream->unsent, text, strlen(text));
 }
@@ -110,9 +110,9 @@ static void put_field(struct server_stream *stream, const char *name, const char
         do {
                 size_t size = strcspn(text, "\r\n");
 
-                put(stream, name);
+                append_text(stream, name);
                 bytes_put(&stream->unsent, text, size);
-                put(stream, "\n");
+                append_text(stream, "\n");
                 text += size + (text[size] != 0);
         } while (*text);
 }
@@ -138,7 +138,7 @@ void server_stream_send(struct server_stream *stream, const char *event, const c
         if (id)
                 put_field(stream, "id: ", id);
         put_field(stream, "data: ", data);
-        put(stream, "\n");
+        append_text(stream, "\n");
         if (lags(stream))
                 cut(stream);
         else
@@ -161,7 +161,7 @@ void streams_beat(struct server *server)
 
         LIST_FOREACH(stream, &server->streams, link)
                 if (stream->sleeps) {
-                        put(stream, ":\n\n");
+                        append_text(stream, ":\n\n");
                         wake(stream);
                 }
 }
