@@ -40,14 +40,14 @@ enum {
         RUN_EVERY = 1,         /* period_ms is the time in which a success is expected */
         RUN_UNTIL_SUCCESS = 2, /* it may begin within the period if no run has succeeded */
         RUN_ONCE_FOR = 4,      /* the period counts only for runs with the same note */
-        RUN_UNRECORDED = 8,    /* set by the leader: there is no room for another job */
+        RUN_UNRECORDED = 8,    /* set by the leader: there is no capacity for another job */
 };
 
 /* The values of run in a RELEASE. 0 says nothing, and others are ignored. */
 enum {
-        RUN_EXITED = 256,         /* plus the exit status of the command */
-        RUN_STOPPED = 512,        /* the holder stopped the command */
-        RUN_IN_VAIN = UINT16_MAX, /* the holder began nothing, so its BEGIN does not count */
+        RUN_EXITED = 256,        /* plus the exit status of the command */
+        RUN_STOPPED = 512,       /* the holder stopped the command */
+        RUN_UNUSED = UINT16_MAX, /* the holder began nothing, so its BEGIN does not count */
 };
 
 static inline bool run_is_end(uint64_t run)

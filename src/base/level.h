@@ -14,14 +14,14 @@ enum {
 
         /* Version 1.1.0. */
         LEVEL_1_1 = 4,
-        LEVEL_AGE = LEVEL_1_1,      /* the age of the cluster (T8) */
-        LEVEL_ENTRANCE = LEVEL_1_1, /* how a member joined, whose users it has, and stems of names (K3, K5) */
-        LEVEL_HOSTS = LEVEL_1_1,    /* nodes verify the hosts of holders */
-        LEVEL_JOBS = LEVEL_1_1,     /* runs begin and end (L3, L4) */
-        LEVEL_NEWS = LEVEL_1_1,     /* members tell of leaders, links and moves; learners rest (D1, D2, C7) */
-        LEVEL_NOTES = LEVEL_1_1,    /* a holder changes its note */
-        LEVEL_PROMISES = LEVEL_1_1, /* a leader remembers what voters have acknowledged (P10) */
-        LEVEL_RULES = LEVEL_1_1,    /* who may take which locks (G1) */
+        LEVEL_AGE = LEVEL_1_1,         /* the age of the cluster (T8) */
+        LEVEL_ENTRANCE = LEVEL_1_1,    /* how a member joined, whose users it has, and stems of names (K3, K5) */
+        LEVEL_HOSTS = LEVEL_1_1,       /* nodes verify the hosts of holders */
+        LEVEL_JOBS = LEVEL_1_1,        /* runs begin and end (L3, L4) */
+        LEVEL_NEWS = LEVEL_1_1,        /* members tell of leaders, links and moves; learners are idle (D1, D2, C7) */
+        LEVEL_NOTES = LEVEL_1_1,       /* a holder changes its note */
+        LEVEL_ACKED_INDEX = LEVEL_1_1, /* a leader remembers what voters have acknowledged (P10) */
+        LEVEL_RULES = LEVEL_1_1,       /* who may take which locks (G1) */
 
         /* Version 1.2.0. */
         LEVEL_1_2 = 5,

@@ -27,6 +27,6 @@ bool rule_take_word(const char **who, struct rule_word *ret_word);
 bool rule_word_has_host(const struct rule_word *word, const char *host, bool is_guest);
 /* The empty list is valid. It stands for no rule. */
 bool rule_who_is_valid(const char *who);
-/* Writes "deploy, @web*", and ends with "..." if there is no room for all words. size is at least 8. Returns text. */
+/* Writes "deploy, @web*", and ends with "..." if there is no space for all words. size is at least 8. Returns text. */
 #define RULE_WORDS_BYTES (2 * LIMIT_RULE_BYTES)
 const char *rule_who_for_people(const char *who, char *text, size_t size);

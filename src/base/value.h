@@ -16,7 +16,7 @@ enum value_kind {
         VALUE_NUMBER,   /* from min to max */
         VALUE_DURATION, /* from min to max milliseconds */
         VALUE_WORD,     /* one of words, in any case. The member gets min plus its index */
-        VALUE_TEXT,     /* from min to max bytes, copied into an array with room for the zero */
+        VALUE_TEXT,     /* from min to max bytes, copied into an array with space for the zero */
         VALUE_POINTER,  /* a const char *, which points to the text itself */
 };
 

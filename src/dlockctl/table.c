@@ -90,7 +90,7 @@ void table_add(struct table *table, const char *const texts[])
 }
 
 /* The widest gives way first, so short columns stay whole. */
-static void narrow(int widths[], size_t count, int room, int whole)
+static void narrow(int widths[], size_t count, int capacity, int whole)
 {
         for (;;) {
                 int *widest = NULL, sum = 0;
@@ -100,7 +100,7 @@ static void narrow(int widths[], size_t count, int room, int whole)
                         if ((int)i + 1 != whole && (!widest || widths[i] > *widest))
                                 widest = &widths[i];
                 }
-                if (sum <= room || !widest || *widest <= NARROWEST)
+                if (sum <= capacity || !widest || *widest <= NARROWEST)
                         return;
                 (*widest)--;
         }
@@ -121,7 +121,7 @@ static void print_row(const char *const texts[], const int widths[], size_t coun
 void table_print(struct table *table, int columns)
 {
         size_t count = column_count(table);
-        int widths[TABLE_COLUMNS_MAX], gap = GAP + table->extra_gap, room = columns - gap * (int)(count - 1);
+        int widths[TABLE_COLUMNS_MAX], gap = GAP + table->extra_gap, capacity = columns - gap * (int)(count - 1);
 
         assert(count > 0 && count <= TABLE_COLUMNS_MAX);
         for (size_t i = 0; i < count; i++)
@@ -133,7 +133,7 @@ void table_print(struct table *table, int columns)
                         widths[i % count] = width;
         }
         if (columns > 0)
-                narrow(widths, count, room, table->whole);
+                narrow(widths, count, capacity, table->whole);
         if (table->count > 0)
                 print_row(table->titles, widths, count, gap);
         for (size_t i = 0; i < table->count; i += count)

@@ -158,11 +158,11 @@ static void apply(struct daemon *daemon)
         replica_apply(daemon->replica);
         carry_out(daemon);
         journal_turn(daemon);
-        copy_check_turn(daemon);
+        copy_check_iterate(daemon);
         hold_clients(daemon);
         connection_flush(daemon->connections);
         peer_hub_flush(daemon->hub);
-        metrics_end_turn(daemon);
+        metrics_end_iteration(daemon);
 }
 
 static void on_timer(void *context, uint32_t events);

@@ -200,7 +200,7 @@ void daemon_on_reached(void *context, const char *local_host);
 /* discovery.c */
 void daemon_discovery_start(struct daemon *daemon);
 void daemon_discovery_tick(struct daemon *daemon);
-void daemon_discovery_turn(struct daemon *daemon);
+void daemon_discovery_iterate(struct daemon *daemon);
 /* It is an empty leader, and makes a cluster unless it hears of one. */
 bool daemon_may_bootstrap(const struct daemon *daemon);
 /* A caller says that there is a cluster, and this node has none yet. */

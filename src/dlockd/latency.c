@@ -2,31 +2,31 @@
 
 #include "base/cleanup.h"
 
-static struct latency_turn *turn_at(struct latency *latency, size_t number)
+static struct latency_iteration *iteration_at(struct latency *latency, size_t number)
 {
-        return &latency->turns[(latency->head + number) % LATENCY_TURNS];
+        return &latency->iterations[(latency->head + number) % LATENCY_ITERATIONS];
 }
 
 void latency_begin(struct latency *latency, uint64_t first, uint64_t last, uint64_t now_ns)
 {
-        if (latency->count == LATENCY_TURNS)
-                turn_at(latency, LATENCY_TURNS - 1)->last = last;
+        if (latency->count == LATENCY_ITERATIONS)
+                iteration_at(latency, LATENCY_ITERATIONS - 1)->last = last;
         else
-                *turn_at(latency, latency->count++) =
-                        (struct latency_turn){ .first = first, .last = last, .ns = now_ns };
+                *iteration_at(latency, latency->count++) =
+                        (struct latency_iteration){ .first = first, .last = last, .ns = now_ns };
 }
 
 void latency_end(struct latency *latency, uint64_t last, uint64_t now_ns)
 {
-        while (latency->count > 0 && turn_at(latency, 0)->first <= last) {
-                struct latency_turn *turn = turn_at(latency, 0);
-                uint64_t end = MIN(turn->last, last);
+        while (latency->count > 0 && iteration_at(latency, 0)->first <= last) {
+                struct latency_iteration *iteration = iteration_at(latency, 0);
+                uint64_t end = MIN(iteration->last, last);
 
-                histogram_add(&latency->histogram, now_ns - turn->ns, end - turn->first + 1);
-                turn->first = end + 1;
-                if (turn->first <= turn->last)
+                histogram_add(&latency->histogram, now_ns - iteration->ns, end - iteration->first + 1);
+                iteration->first = end + 1;
+                if (iteration->first <= iteration->last)
                         return;
-                latency->head = (latency->head + 1) % LATENCY_TURNS;
+                latency->head = (latency->head + 1) % LATENCY_ITERATIONS;
                 latency->count--;
         }
 }

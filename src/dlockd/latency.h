@@ -1,6 +1,7 @@
 /* latency.h - how long the entries of a leader take until they are answered.
  *
- * Entries are appended turn by turn, and answered in order. So one time for each turn is enough. */
+ * Entries are appended in batches, one in each iteration, and answered in order. So one time for each iteration is
+ * enough. */
 #pragma once
 
 #include <stddef.h>
@@ -8,15 +9,16 @@
 
 #include "dlockd/exposition.h"
 
-/* Turns whose entries are not answered yet. If a disk is so slow that there are more, the last ones count as one. */
-#define LATENCY_TURNS 64
+/* Iterations whose entries are not answered yet. If a disk is so slow that there are more, the last ones count as one.
+ */
+#define LATENCY_ITERATIONS 64
 
 struct latency {
         struct histogram histogram;
-        struct latency_turn {
-                uint64_t first, last; /* entries */
-                uint64_t ns;          /* when they were appended */
-        } turns[LATENCY_TURNS];       /* a ring */
+        struct latency_iteration {
+                uint64_t first, last;     /* entries */
+                uint64_t ns;              /* when they were appended */
+        } iterations[LATENCY_ITERATIONS]; /* a ring */
         size_t head, count;
 };
 

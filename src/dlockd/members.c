@@ -369,7 +369,7 @@ void daemon_members_tick(struct daemon *daemon)
 
 void daemon_members_turn(struct daemon *daemon)
 {
-        daemon_discovery_turn(daemon);
+        daemon_discovery_iterate(daemon);
         daemon->removed = daemon->removed && raft_leader(replica_raft(daemon->replica)) == 0;
 }
 

@@ -1,6 +1,6 @@
 /* messages.c - what the other members say to this node, and what it says to them.
  *
- * The replica takes each message at once. The next turn writes what follows from it to the disk, and sends the
+ * The replica takes each message at once. The next iteration writes what follows from it to the disk, and sends the
  * answers. */
 #include "base/diag.h"
 #include "base/message.h"

@@ -36,7 +36,7 @@ static void count_entries(struct daemon *daemon, uint64_t applied)
         metrics->applied = applied;
 }
 
-void metrics_end_turn(struct daemon *daemon)
+void metrics_end_iteration(struct daemon *daemon)
 {
         uint64_t applied = replica_applied(daemon->replica);
 

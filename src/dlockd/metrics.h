@@ -26,8 +26,8 @@ struct metrics {
 void metrics_start(struct daemon *daemon);
 /* These entries go to the disk. */
 void metrics_append(struct daemon *daemon, uint64_t first, uint64_t last);
-/* The answers of a turn were sent. */
-void metrics_end_turn(struct daemon *daemon);
+/* The answers of an iteration were sent. */
+void metrics_end_iteration(struct daemon *daemon);
 
 /* The text of WIRE_METRICS. */
 void metrics_write(const struct daemon *daemon, const struct wire_request *request, struct bytes *out);

@@ -17,7 +17,7 @@ static uint16_t end_of(uint64_t value)
 {
         if (value >= DLOCK_RUN_EXITED && value <= DLOCK_RUN_STOPPED)
                 return (uint16_t)(RUN_EXITED + (value - DLOCK_RUN_EXITED));
-        return value == DLOCK_PERIOD_UNUSED ? RUN_IN_VAIN : 0;
+        return value == DLOCK_PERIOD_UNUSED ? RUN_UNUSED : 0;
 }
 
 int request_set_period(struct dlock *dlock, const struct dlock_request *asked, struct request *request)

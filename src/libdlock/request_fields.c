@@ -144,7 +144,7 @@ static int compare_names(const void *a, const void *b)
 }
 
 /* All or nothing: in order, so that the first of them is not always the one that was named first. */
-static int set_further(struct dlock *dlock, const struct dlock_request *asked, struct request *request)
+static int set_extra_locks(struct dlock *dlock, const struct dlock_request *asked, struct request *request)
 {
         struct lock_name names[DLOCK_LOCKS_MAX] = { request->name };
         size_t count = asked->operation == DLOCK_OP_PREEMPT ? asked->further_count + 1 : 1;
@@ -209,7 +209,7 @@ int request_set_fields(struct dlock *dlock, const struct dlock_request *asked, s
         if (r == 0)
                 r = request_set_period(dlock, asked, request);
         if (r == 0)
-                r = set_further(dlock, asked, request);
+                r = set_extra_locks(dlock, asked, request);
         if (r < 0)
                 return r;
         if (limit > DLOCK_PAGE_MAX)

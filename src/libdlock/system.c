@@ -69,7 +69,7 @@ static ssize_t send_with_descriptor(int socket, const void *data, size_t size)
 {
         union {
                 struct cmsghdr header;
-                char room[CMSG_SPACE(sizeof(int))];
+                char capacity[CMSG_SPACE(sizeof(int))];
         } control = { .header = {
                               .cmsg_len = CMSG_LEN(sizeof(int)), .cmsg_level = SOL_SOCKET, .cmsg_type = SCM_RIGHTS } };
         struct iovec part = { .iov_base = (void *)data, .iov_len = size };

@@ -206,7 +206,7 @@ void lock_flight_add(struct lock_flight *flight, const struct lock_table *table,
         while (names_view_take(&further, &name))
                 add_lock(flight, &name, change);
         if (change->kind == LOCK_CHANGE_RESET_PERIOD || change->kind == LOCK_CHANGE_EVICT ||
-            (change->kind == LOCK_CHANGE_RELEASE && change->run == RUN_IN_VAIN))
+            (change->kind == LOCK_CHANGE_RELEASE && change->run == RUN_UNUSED))
                 (void)add_mark(flight, PERIOD, change->token, NULL, 0);
         if (change->token != 0 && change->kind != LOCK_CHANGE_RESET_PERIOD)
                 (void)add_mark(flight, HOLD, change->token, NULL, 0);

@@ -14,7 +14,7 @@
 /* How often it looks whether the main thread is still at the same work. */
 #define LOOK_MS 10
 /* After so many looks without any new work it sleeps until there is some. */
-#define LOOKS_IN_VAIN 100
+#define IDLE_LOOKS_MAX 100
 
 struct standby_thread {
         void (*step)(void *context);
@@ -39,16 +39,16 @@ static void wait_for_look(struct standby_thread *standby)
 static void *run_thread(void *argument)
 {
         struct standby_thread *standby = argument;
-        unsigned in_vain = 0;
+        unsigned idle_looks = 0;
         uint64_t seen = 0;
 
         (void)pthread_mutex_lock(&standby->mutex);
         while (!standby->ends) {
                 while (standby->busy && standby->begun == seen && !standby->is_done)
                         standby->step(standby->context);
-                in_vain = standby->begun == seen ? in_vain + 1 : 0;
+                idle_looks = standby->begun == seen ? idle_looks + 1 : 0;
                 seen = standby->begun;
-                standby->sleeps = in_vain > LOOKS_IN_VAIN;
+                standby->sleeps = idle_looks > IDLE_LOOKS_MAX;
                 if (standby->sleeps)
                         (void)pthread_cond_wait(&standby->wake, &standby->mutex);
                 else

@@ -81,7 +81,7 @@ int peer_hub_new(struct loop *loop, const struct peer_handler *handler, const st
                 peer_hub_free(hub);
                 return r;
         }
-        hub_begin_turn(hub);
+        hub_begin_iteration(hub);
         *ret_hub = hub;
         return 0;
 }

@@ -1,4 +1,4 @@
-/* internal.h - the links between nodes. For the files of this room only. */
+/* internal.h - the links between nodes. For the files of this module only. */
 #pragma once
 
 #include <netinet/in.h>
@@ -55,7 +55,7 @@ struct peer_link {
         const char *unwelcome; /* why its user may not speak for a node; NULL: it may */
         size_t early_bytes;    /* received before the hello */
         bool asked;            /* NEWCOMER: it has no answer yet, and may not ask again before */
-        bool waits;            /* its TLS handshake begins in a later turn */
+        bool waits;            /* its TLS handshake begins in a later iteration */
 };
 
 struct member {
@@ -101,8 +101,8 @@ struct peer_hub {
         TAILQ_HEAD(link_list, peer_link) links;
         struct member members[LIMIT_MEMBERS];
         size_t member_count, found_at;
-        unsigned accepts;    /* connections that may still be accepted in this turn */
-        unsigned handshakes; /* TLS handshakes of strangers that may still begin in this turn */
+        unsigned accepts;    /* connections that may still be accepted in this iteration */
+        unsigned handshakes; /* TLS handshakes of strangers that may still begin in this iteration */
         uint64_t now, cookie_next;
         uint64_t accept_again;  /* 0: listening */
         uint64_t crowded_again; /* when to log again that there are too many strangers */
@@ -136,7 +136,7 @@ struct peer_link *hub_find_link(struct peer_hub *hub, uint64_t cookie);
 /* The link to a member that carries what is sent now: the newest of the best. NULL: none is up. */
 struct peer_link *hub_link_to(struct peer_hub *hub, uint64_t node);
 void hub_link_is_up(struct peer_link *link);
-/* Waits for what the link needs next: bytes to read, or room to write. */
+/* Waits for what the link needs next: bytes to read, or space to write. */
 void hub_update_events(struct peer_link *link);
 /* Frees the link. reason: for people, or NULL when it was expected. */
 void hub_close_link(struct peer_link *link, const char *reason);
@@ -173,8 +173,8 @@ void hub_listen_again(struct peer_hub *hub);
 /* As stream_receive, of a link that was accepted and has not said hello. -EAGAIN, too, if its TLS handshake has to
  * wait. */
 int hub_receive_early(struct peer_link *link);
-/* Begins the TLS handshakes that had to wait for this turn. */
-void hub_begin_turn(struct peer_hub *hub);
+/* Begins the TLS handshakes that had to wait for this iteration. */
+void hub_begin_iteration(struct peer_hub *hub);
 
 /* --- tls_policy.c --- */
 

@@ -1,4 +1,4 @@
-/* send.c - what this node says to the others: the messages of a turn, together at its end. */
+/* send.c - what this node says to the others: the messages of an iteration, together at its end. */
 #include "peer/internal.h"
 
 void peer_hub_send_raft(struct peer_hub *hub, const struct raft_message *message)
@@ -54,7 +54,7 @@ void peer_hub_send(struct peer_hub *hub)
 
 void peer_hub_flush(struct peer_hub *hub)
 {
-        hub_begin_turn(hub);
+        hub_begin_iteration(hub);
         peer_hub_send(hub);
 }
 

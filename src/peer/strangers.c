@@ -23,12 +23,12 @@
 /* A healthy node greets in less time, also over a slow network. A stranger that takes longer gives way to a new one. */
 #define PATIENCE_MS 1000
 /* A TLS handshake takes 0.5 ms. */
-#define HANDSHAKES_PER_TURN 8
+#define HANDSHAKES_PER_ITERATION 8
 /* The handshake and the hello take less than 3 KiB. */
 #define EARLY_BYTES_MAX 16384
-/* The loop ends a turn only when no socket is ready, so in a flood it would never answer clients. These take some 3 ms,
- * and an answer takes about four turns. */
-#define ACCEPTS_PER_TURN 32
+/* The loop ends an iteration only when no socket is ready, so in a flood it would never answer clients. These take some
+ * 3 ms, and an answer takes about four iterations. */
+#define ACCEPTS_PER_ITERATION 32
 /* No descriptor for another link: until the next attempt. */
 #define STARVED_MS 1000
 /* It is logged so often that there are too many connections: such a flood must not hide other lines. */
@@ -276,14 +276,14 @@ int hub_receive_early(struct peer_link *link)
         return r > 0 && link->waits ? -EAGAIN : r;
 }
 
-void hub_begin_turn(struct peer_hub *hub)
+void hub_begin_iteration(struct peer_hub *hub)
 {
         struct peer_link *link;
 
         if (hub->accepts == 0 && hub->accept_again == 0)
                 listen_for(hub, EPOLLIN);
-        hub->accepts = ACCEPTS_PER_TURN;
-        hub->handshakes = HANDSHAKES_PER_TURN;
+        hub->accepts = ACCEPTS_PER_ITERATION;
+        hub->handshakes = HANDSHAKES_PER_ITERATION;
         TAILQ_FOREACH(link, &hub->links, link) {
                 if (!link->waits)
                         continue;

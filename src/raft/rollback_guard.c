@@ -5,7 +5,7 @@
 
 /* --- what a leader remembers of the others --- */
 
-/* NULL: the node has none yet, and there is no room. */
+/* NULL: the node has none yet, and there is no capacity. */
 static struct voter_memory *memory_of(struct raft *raft, uint64_t node)
 {
         struct voter_memory *all = raft->memories, *place = NULL;
@@ -42,44 +42,44 @@ const struct raft_acked *raft_acked_of(const struct raft *raft, uint64_t node)
         return NULL;
 }
 
-void raft_all_acked(struct raft *raft, uint64_t ret_nodes[LIMIT_VOTERS], struct raft_acked ret_promises[LIMIT_VOTERS])
+void raft_all_acked(struct raft *raft, uint64_t ret_nodes[LIMIT_VOTERS], struct raft_acked ret_all_acked[LIMIT_VOTERS])
 {
         for (size_t i = 0; i < raft->progress_count; i++)
                 if (raft->progress[i]->votes)
                         raft_remember(raft, raft->progress[i]);
         for (size_t i = 0; i < LIMIT_VOTERS; i++) {
                 ret_nodes[i] = raft->memories[i].promise.index != 0 ? raft->memories[i].node : 0;
-                ret_promises[i] = raft->memories[i].promise;
+                ret_all_acked[i] = raft->memories[i].promise;
         }
 }
 
-void raft_restore_acked(struct raft *raft, size_t place, uint64_t node, const struct raft_acked *promise)
+void raft_restore_acked(struct raft *raft, size_t place, uint64_t node, const struct raft_acked *acked)
 {
-        raft->memories[place] = (struct voter_memory){ .node = node, .promise = *promise };
+        raft->memories[place] = (struct voter_memory){ .node = node, .promise = *acked };
 }
 
-/* --- P10: what this node has promised --- */
+/* --- P10: what this node has acknowledged --- */
 
-static bool keeps(const struct raft_acked *promise, uint64_t log_term, uint64_t index)
+static bool keeps(const struct raft_acked *acked, uint64_t log_term, uint64_t index)
 {
-        return log_term >= promise->log_term && index >= promise->index;
+        return log_term >= acked->log_term && index >= acked->index;
 }
 
-void raft_recall(struct raft *raft, uint64_t node, const struct raft_acked *promise)
+void raft_recall(struct raft *raft, uint64_t node, const struct raft_acked *acked)
 {
-        if (keeps(promise, raft_log_last_term(&raft->log), raft->log.last) || promise->index < raft->promised.index)
+        if (keeps(acked, raft_log_last_term(&raft->log), raft->log.last) || acked->index < raft->promised.index)
                 return;
-        raft->promised = *promise;
+        raft->promised = *acked;
         raft->promised_to = node;
 }
 
-uint64_t raft_set_back(const struct raft *raft, struct raft_acked *ret_promise)
+uint64_t raft_set_back(const struct raft *raft, struct raft_acked *ret_acked)
 {
-        *ret_promise = raft->promised;
+        *ret_acked = raft->promised;
         return raft->promised_to;
 }
 
-/* --- P11: a copy may have promised what any other voter has --- */
+/* --- P11: a copy may have acknowledged what any other voter has --- */
 
 void raft_doubt_log(struct raft *raft)
 {

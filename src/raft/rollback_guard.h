@@ -21,13 +21,13 @@ struct raft_acked {
 /* The newest committed entry that the voter has acknowledged to this node. NULL: none is known. */
 const struct raft_acked *raft_acked_of(const struct raft *raft, uint64_t node);
 /* All of them, of the node in the same place of ret_nodes, or of none if that is 0. */
-void raft_all_acked(struct raft *raft, uint64_t ret_nodes[LIMIT_VOTERS], struct raft_acked ret_promises[LIMIT_VOTERS]);
+void raft_all_acked(struct raft *raft, uint64_t ret_nodes[LIMIT_VOTERS], struct raft_acked ret_all_acked[LIMIT_VOTERS]);
 /* Before the first event: what an earlier process had in that place. */
-void raft_restore_acked(struct raft *raft, size_t place, uint64_t node, const struct raft_acked *promise);
+void raft_restore_acked(struct raft *raft, size_t place, uint64_t node, const struct raft_acked *acked);
 /* Another node remembers this of this one. */
-void raft_recall(struct raft *raft, uint64_t node, const struct raft_acked *promise);
+void raft_recall(struct raft *raft, uint64_t node, const struct raft_acked *acked);
 /* The node that has shown last that this one was set back, and what it remembers. 0: none has. */
-uint64_t raft_set_back(const struct raft *raft, struct raft_acked *ret_promise);
+uint64_t raft_set_back(const struct raft *raft, struct raft_acked *ret_acked);
 
 /* Before the first event: the database is a copy, which may be an older one. */
 void raft_doubt_log(struct raft *raft);

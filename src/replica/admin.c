@@ -212,7 +212,7 @@ static enum admin_outcome evict(struct replica *replica, struct waiting_admin *a
                 replica_evict(replica, &admin->request, admin->eviction);
         question->goes_on = true;
         admin->in_vain = ADMIN_GOES_ON;
-        return replica_eviction_turn(replica, admin->eviction);
+        return replica_eviction_iterate(replica, admin->eviction);
 }
 
 static uint64_t propose_reset(struct replica *replica, const struct admin_request *request, const struct lock_period_view *period)

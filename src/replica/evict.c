@@ -1,8 +1,8 @@
 /* evict.c - a leader ends all that one user has, since an operator wants it.
  *
- * It goes through sessions, waiters, locks and periods, a part of them in each turn, and proposes an entry for each
- * that is the user's. What the user takes after the beginning stays. The next leader knows nothing of it, so that it
- * has to be asked again.
+ * It goes through sessions, waiters, locks and periods, a part of them in each iteration, and proposes an entry for
+ * each that is the user's. What the user takes after the beginning stays. The next leader knows nothing of it, so that
+ * it has to be asked again.
  *
  * Each stage begins when every entry appended before it is applied. So it sees what the previous stage did not end: a
  * lock that its holder has just kept without a session, or a lock that another client of the user was granted
@@ -13,9 +13,9 @@
 #include "base/cleanup.h"
 #include "replica/internal.h"
 
-/* Records looked at in one turn: about 1 ms; and entries proposed. */
-#define LOOKS_PER_TURN 4096
-#define ENTRIES_PER_TURN 256
+/* Records looked at in one iteration: about 1 ms; and entries proposed. */
+#define LOOKS_PER_ITERATION 4096
+#define ENTRIES_PER_ITERATION 256
 
 void replica_evict(const struct replica *replica, const struct admin_request *request, struct eviction *eviction)
 {
@@ -141,7 +141,7 @@ static void begin_stage(const struct replica *replica, struct eviction *eviction
                 eviction->until = eviction->from;
 }
 
-enum admin_outcome replica_eviction_turn(struct replica *replica, struct eviction *eviction)
+enum admin_outcome replica_eviction_iterate(struct replica *replica, struct eviction *eviction)
 {
         static bool (*const looks[])(struct replica * replica,
                                      struct eviction * eviction) = { [SESSIONS] = look_at_session,
@@ -152,8 +152,8 @@ enum admin_outcome replica_eviction_turn(struct replica *replica, struct evictio
         if (!replica_may_decide(replica))
                 return 0;
         eviction->proposed = 0;
-        for (unsigned i = 0; i < LOOKS_PER_TURN && eviction->proposed < ENTRIES_PER_TURN && eviction->stage != COMMIT &&
-                             replica->applied >= eviction->from;
+        for (unsigned i = 0; i < LOOKS_PER_ITERATION && eviction->proposed < ENTRIES_PER_ITERATION &&
+                             eviction->stage != COMMIT && replica->applied >= eviction->from;
              i++)
                 if (!looks[eviction->stage](replica, eviction))
                         begin_stage(replica, eviction, eviction->stage + 1);

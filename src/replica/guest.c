@@ -112,7 +112,7 @@ static bool takes_admin(struct replica *replica, uint64_t node, const struct nod
 }
 
 /* However much a guest asks, the leader has memory for the others. */
-static bool has_room(struct replica *replica, uint64_t node, const struct node_message *message)
+static bool has_capacity(struct replica *replica, uint64_t node, const struct node_message *message)
 {
         const struct guest *guest = find_guest(replica, node);
 
@@ -128,11 +128,11 @@ bool replica_takes(struct replica *replica, uint64_t node, const struct node_mes
                 return true;
         switch (message->kind) {
         case NODE_FORWARD:
-                return takes_request(replica, node, message) && has_room(replica, node, message);
+                return takes_request(replica, node, message) && has_capacity(replica, node, message);
         case NODE_ADMIN:
-                return takes_admin(replica, node, message) && has_room(replica, node, message);
+                return takes_admin(replica, node, message) && has_capacity(replica, node, message);
         case NODE_READ:
-                return has_room(replica, node, message);
+                return has_capacity(replica, node, message);
         case NODE_LEAVE:
         case NODE_ANNOUNCE:
                 return true;

@@ -254,7 +254,7 @@ struct eviction {
 /* The leader begins to end all that the user has now. */
 void replica_evict(const struct replica *replica, const struct admin_request *request, struct eviction *eviction);
 /* Goes on with it. 0: it is not at its end yet. */
-enum admin_outcome replica_eviction_turn(struct replica *replica, struct eviction *eviction);
+enum admin_outcome replica_eviction_iterate(struct replica *replica, struct eviction *eviction);
 /* Another turn would go on with it at once. */
 bool replica_eviction_has_more(const struct replica *replica, const struct eviction *eviction);
 
@@ -282,7 +282,7 @@ void replica_process_gone(struct replica *replica, uint64_t node);
 /* The link to a member is new, or has ended. */
 void replica_remind(struct replica *replica, uint64_t node);
 /* Like the record of clock.c, it is no part of the replicated state. */
-bool replica_is_promises(const struct raft_record *record);
-void replica_load_promises(struct replica *replica, const struct raft_record *record);
+bool replica_is_acked_row(const struct raft_record *record);
+void replica_load_acked(struct replica *replica, const struct raft_record *record);
 /* False: the database has it already. */
-bool replica_write_promises(struct replica *replica, struct raft_record *ret_record);
+bool replica_write_acked(struct replica *replica, struct raft_record *ret_record);

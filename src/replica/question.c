@@ -122,8 +122,8 @@ void question_answer(struct replica *replica, struct question *question, const s
         } else {
                 struct replica_answer *answer = replica_add_answer(replica);
 
-                /* Field by field: a turn has many of them, and the reply to a join, which is most of an answer, is in
-                 * none. */
+                /* Field by field: an iteration has many of them, and the reply to a join, which is most of an answer,
+                 * is in none. */
                 answer->kind = question->kind->answer;
                 answer->origin = question->origin;
                 answer->told = *told;
@@ -192,7 +192,7 @@ void questions_done(struct replica *replica)
 }
 
 /* F7: whatever is asked next waits until the entries in flight are committed. A user has one of them in each lap. */
-static bool has_room(struct replica *replica, const struct question *question)
+static bool has_capacity(struct replica *replica, const struct question *question)
 {
         uint64_t commit = raft_commit(replica->raft), ahead = raft_last(replica->raft) - commit;
         uint64_t share = replica->now < replica->company_until ? LIMIT_USER_AHEAD_IN_COMPANY : LIMIT_USER_AHEAD;
@@ -210,7 +210,7 @@ void questions_ask(struct replica *replica)
 
         replica->read_batch = 0;
         for (question = question_first(replica, FOR_LEADER, 0); question && (leads || may_forward); question = next) {
-                if (leads && question->user != 0 && !has_room(replica, question))
+                if (leads && question->user != 0 && !has_capacity(replica, question))
                         return;
                 next = question_next(question);
                 replica->lap = MAX(replica->lap, question->number);

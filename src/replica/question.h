@@ -21,7 +21,7 @@ enum waits_for {
         FOR_COMMIT, /* leader: this index, which the answer is based on, is applied */
         /* These do not. */
         FOR_INDEX, /* this node has applied this index */
-        FOR_START, /* this node has heard the leader since its start or its rest, or it is this late */
+        FOR_START, /* this node has heard the leader since it started or was idle, or it is this late */
         FOR_NEWS,  /* something happens to this waiter or session */
         FOR_NAME,  /* this node has looked up the user of this connection */
         FOR_END
@@ -31,7 +31,7 @@ struct question_kind {
         /* How a client is told, and another node. */
         enum replica_answer_kind answer;
         enum node_message_kind reply;
-        /* This node leads. Called in each turn while the question waits FOR_LEADER. */
+        /* This node leads. Called in each iteration while the question waits FOR_LEADER. */
         void (*decide)(struct replica *replica, struct question *question);
         /* Another node leads, and is linked. */
         void (*forward)(struct replica *replica, struct question *question);
@@ -65,7 +65,7 @@ RB_HEAD(number_tree, question);
 void *question_add(struct replica *replica, const struct question_kind *kind, size_t size, uint64_t node,
                    const struct replica_origin *origin, uint64_t deadline);
 /* A question FOR_LEADER that changes the log. The leader has a limited number of such entries in flight, and takes
- * these questions from each user in turn. */
+ * these questions from each user round-robin. */
 void question_share_leader(struct replica *replica, struct question *question, const struct principal *principal);
 /* This user has as many such questions here as a leader keeps. */
 bool question_share_is_full(const struct replica *replica, const struct principal *principal);

@@ -10,27 +10,27 @@
 
 static bool all_know_it(const struct replica *replica)
 {
-        return raft_configuration_at(replica->raft, replica->applied)->level >= LEVEL_PROMISES;
+        return raft_configuration_at(replica->raft, replica->applied)->level >= LEVEL_ACKED_INDEX;
 }
 
 void replica_remind(struct replica *replica, uint64_t node)
 {
-        const struct raft_acked *promise = raft_acked_of(replica->raft, node);
+        const struct raft_acked *acked = raft_acked_of(replica->raft, node);
 
-        if (!promise)
+        if (!acked)
                 return;
-        if (raft_level_of(replica->raft, node) >= LEVEL_PROMISES)
-                replica_send(replica, node, &(struct node_message){ .kind = NODE_PROMISED, .promise = *promise });
+        if (raft_level_of(replica->raft, node) >= LEVEL_ACKED_INDEX)
+                replica_send(replica, node, &(struct node_message){ .kind = NODE_PROMISED, .promise = *acked });
         else if (!raft_is_linked(replica->raft, node))
                 replica->promises.is_due = all_know_it(replica); /* its machine may be set back now */
 }
 
-bool replica_is_promises(const struct raft_record *record)
+bool replica_is_acked_row(const struct raft_record *record)
 {
         return record->table == RAFT_TABLE_PROMISE && strcmp(record->key, KEY) == 0;
 }
 
-void replica_load_promises(struct replica *replica, const struct raft_record *record)
+void replica_load_acked(struct replica *replica, const struct raft_record *record)
 {
         struct bytes_reader reader = bytes_reader_of(record->body, record->body_size);
 
@@ -47,21 +47,21 @@ void replica_load_promises(struct replica *replica, const struct raft_record *re
         bytes_put(&replica->promises.body, record->body, record->body_size);
 }
 
-bool replica_write_promises(struct replica *replica, struct raft_record *ret_record)
+bool replica_write_acked(struct replica *replica, struct raft_record *ret_record)
 {
         struct bytes body = { 0 }, *written = &replica->promises.body;
-        struct raft_acked promises[LIMIT_VOTERS];
+        struct raft_acked all_acked[LIMIT_VOTERS];
         uint64_t nodes[LIMIT_VOTERS];
 
         replica->promises.is_due = false;
-        raft_all_acked(replica->raft, nodes, promises);
+        raft_all_acked(replica->raft, nodes, all_acked);
         bytes_put_u8(&body, FORMAT);
         for (size_t i = 0; i < LIMIT_VOTERS; i++) {
                 if (nodes[i] == 0)
                         continue;
                 bytes_put_u64(&body, nodes[i]);
-                bytes_put_u64(&body, promises[i].log_term);
-                bytes_put_u64(&body, promises[i].index);
+                bytes_put_u64(&body, all_acked[i].log_term);
+                bytes_put_u64(&body, all_acked[i].index);
         }
         if (body.size == 1 || !all_know_it(replica) ||
             (body.size == written->size && memcmp(body.data, written->data, body.size) == 0)) {

@@ -48,7 +48,7 @@ static uint64_t propose(struct replica *replica, uint64_t node, const struct adm
         return raft_propose(replica->raft, RAFT_ENTRY_RULE, body->data, body->size);
 }
 
-/* One rule is in flight at a time, so the table tells whether there is room. */
+/* One rule is in flight at a time, so the table tells whether there is capacity. */
 enum admin_outcome replica_set_rule(struct replica *replica, uint64_t node, const struct admin_request *request,
                                     uint64_t *index)
 {

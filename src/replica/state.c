@@ -228,7 +228,7 @@ static size_t take_images(struct replica *replica)
                         count++;
                 }
         count += replica_write_born(replica, &replica->records[count]);
-        count += replica_write_promises(replica, &replica->records[count]);
+        count += replica_write_acked(replica, &replica->records[count]);
         while (count < replica->image_capacity && lock_table_take_image(replica->table, &replica->images[count])) {
                 image_record(&replica->images[count], &replica->records[count]);
                 count++;
@@ -371,8 +371,8 @@ bool replica_load_record(struct replica *replica, const struct raft_record *reco
 {
         if (replica_is_born(record))
                 replica_load_born(replica, record);
-        else if (replica_is_promises(record))
-                replica_load_promises(replica, record);
+        else if (replica_is_acked_row(record))
+                replica_load_acked(replica, record);
         else
                 return load_record(replica->table, &replica->directory, record);
         return true;
@@ -397,7 +397,7 @@ bool replica_staged_record(struct replica *replica, const struct raft_record *re
 {
         if (!replica->staged_table)
                 return false;
-        return replica_is_born(record) || replica_is_promises(record) ||
+        return replica_is_born(record) || replica_is_acked_row(record) ||
                load_record(replica->staged_table, &replica->staged_directory, record);
 }
 

@@ -5,7 +5,7 @@
  *   requests  makes the requests in which a field has a second meaning
  *   json      turns holds, changes, members and the status of a node into JSON; only it needs json-c
  *
- * This room uses only dlock.h and base, and prints nothing. */
+ * This module uses only dlock.h and base, and prints nothing. */
 #pragma once
 
 #include "base/cleanup.h"

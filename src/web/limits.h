@@ -4,7 +4,7 @@
 /* Connections of HTTP clients: each takes up to 32 KiB for its headers, so this is 16 MiB. */
 #define WEB_CONNECTIONS_MAX 512
 /* The first limit is for each user of this host and for each other host. The second is for all other hosts together, so
- * that users of this host always find room. */
+ * that users of this host always find capacity. */
 #define WEB_CONNECTIONS_OF_ONE_MAX 128
 #define WEB_CONNECTIONS_OF_OTHERS_MAX 256
 /* Request line and headers of a request, and headers of its answer. */

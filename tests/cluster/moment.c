@@ -1,12 +1,12 @@
 /* moment.c - a signal at a moment of dlockctl run that a test cannot hit from outside, with LD_PRELOAD=this.
  *
  * MOMENT in its environment:
- *   leave   the guardian leaves the process group of the front, while SIGTSTP is on its way to it
+ *   leave   the guardian leaves the process group of the parent, while SIGTSTP is on its way to it
  *   join    the command's process is about to join that group, which gets SIGTERM
  *   begin   the command's process is about to execute the command, and is stopped
- *   look    the command has ended, and the guardian is about to look whether the front is busy; the front gets
+ *   look    the command has ended, and the guardian is about to look whether the parent is busy; the parent gets
  *           SIGTERM, and waits for its sender
- *   report  the guardian has read its last order, and has not sent its final report; the front gets SIGUSR1,
+ *   report  the guardian has read its last order, and has not sent its final report; the parent gets SIGUSR1,
  *           and passes it on
  *   thread  in dlockd: a thread has the number of each process that the node asks the kernel about */
 #include <errno.h>
@@ -25,11 +25,11 @@
 #include "dlockctl/run/run.h"
 #include "preloaded.h"
 
-static pid_t front;
+static pid_t parent;
 
-__attribute__((constructor)) static void note_front(void)
+__attribute__((constructor)) static void note_parent(void)
 {
-        front = getpid();
+        parent = getpid();
 }
 
 static bool is_moment(const char *name)
@@ -39,7 +39,7 @@ static bool is_moment(const char *name)
         return moment && strcmp(moment, name) == 0;
 }
 
-/* The guardian waits until the order is there, and the front until the guardian has ended. */
+/* The guardian waits until the order is there, and the parent until the guardian has ended. */
 __attribute__((visibility("default"))) ssize_t send(int fd, const void *data, size_t size, int flags);
 ssize_t send(int fd, const void *data, size_t size, int flags)
 {
@@ -75,7 +75,7 @@ int open(const char *path, int flags, ...)
 {
         int (*next)(const char *, int, ...);
         static bool has_looked;
-        char front_stat[32];
+        char parent_stat[32];
         va_list more;
         mode_t mode;
 
@@ -83,11 +83,11 @@ int open(const char *path, int flags, ...)
         va_start(more, flags);
         mode = flags & O_CREAT ? va_arg(more, mode_t) : 0;
         va_end(more);
-        (void)snprintf(front_stat, sizeof(front_stat), "/proc/%d/stat", front);
-        if (is_moment("look") && getppid() == front && !has_looked && strcmp(path, front_stat) == 0) {
+        (void)snprintf(parent_stat, sizeof(parent_stat), "/proc/%d/stat", parent);
+        if (is_moment("look") && getppid() == parent && !has_looked && strcmp(path, parent_stat) == 0) {
                 has_looked = true;
-                (void)kill(front, SIGTERM);
-                while (!is_asleep(front_stat)) {
+                (void)kill(parent, SIGTERM);
+                while (!is_asleep(parent_stat)) {
                 }
         }
         return next(path, flags, mode);

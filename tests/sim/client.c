@@ -156,14 +156,14 @@ static void set_read(struct sim_client *client, unsigned lock)
  * that is of another hold. */
 static void set_release(struct sim *sim, struct sim_client *client, unsigned lock)
 {
-        static const uint16_t ends[] = { RUN_EXITED, RUN_EXITED, RUN_EXITED + 1, RUN_STOPPED, RUN_IN_VAIN };
+        static const uint16_t ends[] = { RUN_EXITED, RUN_EXITED, RUN_EXITED + 1, RUN_STOPPED, RUN_UNUSED };
 
         if (client->unsure[lock] && sim_chance(sim, 400)) {
                 set_read(client, lock);
                 client->consistent = true;
         } else {
                 set_request(sim, client, LOCK_CHANGE_RELEASE, lock, client->number);
-                client->request.run = client->periods[lock] != 0 && sim_chance(sim, 200) ? RUN_IN_VAIN : 0;
+                client->request.run = client->periods[lock] != 0 && sim_chance(sim, 200) ? RUN_UNUSED : 0;
                 if (client->tokens[lock] == client->begun && sim_chance(sim, 800))
                         client->request.run = ends[sim_random(sim, ARRAY_SIZE(ends))];
                 lease_let_go(client, lock);

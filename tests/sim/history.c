@@ -475,7 +475,7 @@ static void commit_end_of_run(struct sim *sim, const struct raft_entry *entry, c
         if (sim->history->once[lock].token != change->token)
                 return;
         sim->history->once[lock].succeeded = change->run == RUN_EXITED;
-        if (change->run != RUN_IN_VAIN)
+        if (change->run != RUN_UNUSED)
                 return;
         if (before.token != change->token)
                 commit_reset(sim, entry, change);

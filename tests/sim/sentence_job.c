@@ -38,7 +38,7 @@ static bool ends(struct sim *sim, const struct words *words, uint16_t end)
 
 static bool ends_in_vain(struct sim *sim, const struct words *words)
 {
-        return ends(sim, words, RUN_IN_VAIN);
+        return ends(sim, words, RUN_UNUSED);
 }
 
 static bool ends_with_status(struct sim *sim, const struct words *words)

@@ -112,10 +112,10 @@ TEST(begin_and_release_tell_of_the_run_and_older_versions_say_nothing)
         lock_change_put(&bytes, &change);
         size = bytes.size;
         bytes_clear(&bytes);
-        change.run = RUN_IN_VAIN;
+        change.run = RUN_UNUSED;
         lock_change_put(&bytes, &change);
         ck_assert_uint_eq(bytes.size, size + 2);
-        ck_assert(lock_change_get(change.kind, bytes.data, bytes.size, &back) && back.run == RUN_IN_VAIN);
+        ck_assert(lock_change_get(change.kind, bytes.data, bytes.size, &back) && back.run == RUN_UNUSED);
         ck_assert(lock_change_get(change.kind, bytes.data, size, &back) && back.run == 0);
         memset(bytes.data + size, 0, 2); /* nothing, said in so many words */
         ck_assert(!lock_change_get(change.kind, bytes.data, bytes.size, &back));

@@ -81,17 +81,17 @@ TEST(every_entry_of_a_slow_disk_counts)
 {
         struct latency latency = { .count = 0 };
 
-        for (uint64_t i = 0; i < 3 * LATENCY_TURNS; i++)
+        for (uint64_t i = 0; i < 3 * LATENCY_ITERATIONS; i++)
                 latency_begin(&latency, i + 1, i + 1, i);
-        latency_end(&latency, 3 * LATENCY_TURNS, 1000);
-        ck_assert_uint_eq(count_of(&latency.histogram), 3 * LATENCY_TURNS);
+        latency_end(&latency, 3 * LATENCY_ITERATIONS, 1000);
+        ck_assert_uint_eq(count_of(&latency.histogram), 3 * LATENCY_ITERATIONS);
         ck_assert_uint_eq(latency.count, 0);
         /* The ring goes round. */
-        for (uint64_t i = 0; i < 3 * LATENCY_TURNS; i++) {
+        for (uint64_t i = 0; i < 3 * LATENCY_ITERATIONS; i++) {
                 latency_begin(&latency, 1000 + i, 1000 + i, i);
                 latency_end(&latency, 1000 + i, i);
         }
-        ck_assert_uint_eq(count_of(&latency.histogram), 6 * LATENCY_TURNS);
+        ck_assert_uint_eq(count_of(&latency.histogram), 6 * LATENCY_ITERATIONS);
 }
 
 /* --- text --- */

@@ -464,7 +464,7 @@ static struct lock_request any_request(struct handle *handle)
         if (kind == LOCK_CHANGE_BEGIN)
                 request.period_ms = 200;
         if (kind == LOCK_CHANGE_RELEASE && dice(4) == 0)
-                request.run = RUN_IN_VAIN;
+                request.run = RUN_UNUSED;
         if (kind != LOCK_CHANGE_PREEMPT)
                 return request;
         if (dice(3) == 0)

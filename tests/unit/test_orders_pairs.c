@@ -73,7 +73,7 @@ static struct lock_request of_a_kind(unsigned kind)
                 return request;
         case 25:
                 request = release_of("alice", "c", 5);
-                request.run = RUN_IN_VAIN;
+                request.run = RUN_UNUSED;
                 return request;
         }
         request = wait_of("bob", "a", 5000);

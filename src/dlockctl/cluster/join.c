@@ -160,7 +160,7 @@ int join_take_node(struct join *join, const char *text)
 static int enter_cluster(struct join *join)
 {
         char text[4096], here[8];
-        int r = join_make_room(join);
+        int r = join_free_number(join);
 
         if (r == EXIT_YES)
                 r = join_run_dlockd(join, (char *[]){ NULL }, text, sizeof(text));

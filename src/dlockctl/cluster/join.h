@@ -81,7 +81,7 @@ int join_take_node(struct join *join, const char *text);
 /* Asks the cluster about each node of this host, and changes nothing. Sets was_here and the node if one is a member. */
 int join_find_nodes(struct join *join);
 /* Stops or ends the nodes that are in the way of a new one. */
-int join_make_room(struct join *join);
+int join_free_number(struct join *join);
 /* The unit, file and socket of a new node. One that has moved gets its new address. */
 int join_set_up(struct join *join);
 /* The unit and the socket of a node that was here. */

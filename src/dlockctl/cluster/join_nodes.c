@@ -130,7 +130,7 @@ int join_find_nodes(struct join *join)
         return code;
 }
 
-int join_make_room(struct join *join)
+int join_free_number(struct join *join)
 {
         int code = EXIT_YES;
 

@@ -87,7 +87,7 @@ static struct held find_held(struct dlock *dlock, const char *lock)
                 if (token != 0 && *name == ' ' && (size_t)(end - name) == size + 1 && memcmp(name + 1, lock, size) == 0)
                         count_hold(dlock, lock, token, &held);
         }
-        /* The search skips the parent: in a run, that is its own front. */
+        /* The search skips the direct parent: in a run, that belongs to the same run. */
         if (!*lines && tree_find_dlockctl(getppid()) != 0)
                 count_holds_above(dlock, lock, &held);
         return held;

@@ -56,7 +56,7 @@ static bool is_trusted(const struct cmsghdr *part)
         return sender.uid == 0 || sender.uid == getuid() || tree_is_below(sender.pid, getpid());
 }
 
-/* The front stays the main process. Returns the size of the other lines. */
+/* The parent stays the main process. Returns the size of the other lines. */
 static size_t drop_main_pid(char *text, size_t size)
 {
         size_t kept = 0, length;
@@ -87,7 +87,7 @@ bool relay_pass_on(const struct relay *relay)
 {
         union {
                 struct cmsghdr header;
-                char room[CMSG_SPACE(sizeof(struct ucred)) + CMSG_SPACE(FILES_MAX * sizeof(int))];
+                char capacity[CMSG_SPACE(sizeof(struct ucred)) + CMSG_SPACE(FILES_MAX * sizeof(int))];
         } control;
         char text[TEXT_BYTES];
         struct iovec data = { .iov_base = text, .iov_len = sizeof(text) };

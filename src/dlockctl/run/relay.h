@@ -1,6 +1,6 @@
 /* relay.h - passes the messages of sd_notify(3) from the command of a run on to systemd.
  *
- * By default systemd accepts them only from the main process of a service, which is the front. The command cannot
+ * By default systemd accepts them only from the main process of a service, which is the parent. The command cannot
  * become the main process: systemd would take its end for that of the service, before the lock is released. */
 #pragma once
 

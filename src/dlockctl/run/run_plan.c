@@ -121,7 +121,7 @@ int run_make_plan(struct run_plan *plan, struct tool *tool, char **operands)
                                    .command = operands + 1,
                                    .program = program,
                                    .on_lost = plan_on_lost(tool->on_lost),
-                                   .front = getpid(),
+                                   .parent = getpid(),
                                    .group = getpgrp() };
         if (tool->json)
                 return tool_fail(LEASE_EXIT_FAILED,

@@ -1,8 +1,8 @@
 /* signals.c - signals from outside: one that is sent once reaches the command once.
  *
  * timeout(1) and shells signal a process group, systemd all processes of a service. Then the command has the signal
- * already, and must not get it from the front, too: terraform, say, cleans up at the first SIGTERM and abandons
- * everything at the second. The kernel does not tell the front who else got a signal. So there is a signal probe, a
+ * already, and must not get it from the parent, too: terraform, say, cleans up at the first SIGTERM and abandons
+ * everything at the second. The kernel does not tell the parent who else got a signal. So there is a signal probe, a
  * process that does nothing else, in the command's group and in its scope or service: what has reached the signal probe
  * has reached the command. */
 #include <errno.h>
@@ -81,7 +81,7 @@ _Noreturn static void be_signal_probe(const struct run_plan *plan)
         (void)sigfillset(&all);
         (void)sigprocmask(SIG_SETMASK, &all, NULL);
         (void)prctl(PR_SET_PDEATHSIG, SIGKILL, 0, 0, 0);
-        if (getppid() != plan->front)
+        if (getppid() != plan->parent)
                 _exit(0);
         change_name(plan);
         (void)close_range(0, ~0U, 0);
@@ -200,12 +200,12 @@ int signals_take(struct signals *signals)
         return 0;
 }
 
-void signals_wait_for_front(const struct run_plan *plan, uint64_t end_ms)
+void signals_wait_for_parent(const struct run_plan *plan, uint64_t end_ms)
 {
         uint64_t settled_ms = clock_boottime_ms() + SETTLE_MS_MAX;
 
         end_ms = end_ms < settled_ms ? end_ms : settled_ms;
-        /* In this order: the front sets passing_on while it is busy, and sleeps afterwards. */
-        while ((tree_is_busy(plan->front) || atomic_load(&plan->shared->passing_on)) && clock_boottime_ms() < end_ms)
+        /* In this order: the parent sets passing_on while it is busy, and sleeps afterwards. */
+        while ((tree_is_busy(plan->parent) || atomic_load(&plan->shared->passing_on)) && clock_boottime_ms() < end_ms)
                 (void)poll(NULL, 0, 1);
 }

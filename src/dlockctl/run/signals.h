@@ -16,13 +16,13 @@ void signals_block(struct run_plan *plan);
  * not. */
 int signals_open(const struct run_plan *plan);
 
-/* A child of the front; plan has it from then on. Before there is a watcher. */
+/* A child of the parent; plan has it from then on. Before there is a watcher. */
 void signals_start_probe(struct run_plan *plan);
-/* For a front that lives on. Else the signal probe ends with it. */
+/* For a parent that lives on. Else the signal probe ends with it. */
 void signals_end_probe(struct run_plan *plan);
 
 /* Passes on what has come, once it is clear who else got it. 0, or what to exit with: nothing was run yet, and nothing
  * will be. */
 int signals_take(struct signals *signals);
-/* For the guardian: until the front has passed on what it got, or end_ms. */
-void signals_wait_for_front(const struct run_plan *plan, uint64_t end_ms);
+/* For the guardian: until the parent has passed on what it got, or end_ms. */
+void signals_wait_for_parent(const struct run_plan *plan, uint64_t end_ms);

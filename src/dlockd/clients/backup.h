@@ -8,7 +8,7 @@
 #include "dlockd/daemon.h"
 #include "wire/wire.h"
 
-/* Room for another backup is taken for the connection, until backup_forget. False: there is none. */
+/* Capacity for another backup is taken for the connection, until backup_forget. False: there is none. */
 bool backup_begin(struct daemon *daemon, uint64_t connection);
 /* Has it made, as of now or later: connection_backup is called then. tag: the connection's. */
 void backup_make(struct daemon *daemon, uint64_t connection, uint64_t tag);

@@ -1,9 +1,9 @@
 /* clients.h - the connections of clients, their requests and their answers.
  *
  * connection.c accepts clients, whose sockets are all behind one epoll descriptor. host.c names their users and hosts.
- * flow.c reads the users in turn (fair.c), each within its share (share.c). dispatch.c gives each request to the
- * replica or the store, and keeps it until the answer. dispatch_pages.c lets long answers take turns. These files write
- * the answers:
+ * flow.c reads the users round-robin (fair.c), each within its share (share.c). dispatch.c gives each request to the
+ * replica or the store, and keeps it until the answer. dispatch_pages.c writes long answers round-robin. These files
+ * write the answers:
  *
  *   outcome.c   to changes                 watch.c    to watches
  *   page.c      to checks and lists        status.c    about the node and its cluster
@@ -30,7 +30,7 @@ void connection_history(struct connection_table *table, const struct read_reques
                         const struct store_event *event);
 /* Another node asks for the name of a user, or tells it. */
 void connection_user_message(struct connection_table *table, uint64_t from, const struct node_message *message);
-/* Sends what is queued, and takes requests that had to wait. Once per turn. */
+/* Sends what is queued, and takes requests that had to wait. Once per iteration. */
 void connection_flush(struct connection_table *table);
 /* Closes connections that send no hello in time, or do not read. */
 void connection_tick(struct connection_table *table, uint64_t now);

@@ -138,7 +138,7 @@ void connection_close(struct connection *connection)
 }
 
 /* Clients that have not said hello give way, of this user or (NULL) of any but root. False: there is none. */
-static bool make_room(const struct connection *newcomer, const struct user *user)
+static bool free_capacity(const struct connection *newcomer, const struct user *user)
 {
         struct connection *stranger;
 
@@ -190,11 +190,11 @@ static void add_connection(struct connection_table *table, int fd)
         if (table->stopped)
                 connection_refuse(connection, WIRE_REFUSAL_STOPPING, "this node is stopping; try another");
         else if (share_passes_half(connection, connection->user->count, table->count_max) &&
-                 !make_room(connection, connection->user))
+                 !free_capacity(connection, connection->user))
                 connection_refuse(
                         connection, WIRE_REFUSAL_BUSY,
                         "this user has half of the connections to this node, the maximum for one user; try another node");
-        else if (table->count > table->count_max && !make_room(connection, NULL))
+        else if (table->count > table->count_max && !free_capacity(connection, NULL))
                 connection_refuse(connection, WIRE_REFUSAL_BUSY, too_many);
 }
 
@@ -294,7 +294,8 @@ static void pause_accepting(struct connection_table *table, int reason)
                        "cannot accept another client: %s: raise LimitNOFILE, or the system's limits", strerror(reason));
 }
 
-/* Each listening socket has its part of a turn's connections. After the last one, the sockets rest until the turn. */
+/* Each listening socket has its part of an iteration's connections. After the last one, the sockets pause until the
+ * next iteration. */
 static void on_accept(void *context, _unused_ uint32_t events)
 {
         const struct listener *listener = context;
@@ -319,7 +320,7 @@ static void on_accept(void *context, _unused_ uint32_t events)
         }
 }
 
-/* --- once per turn, once per tick --- */
+/* --- once per iteration, once per tick --- */
 
 void connection_flush(struct connection_table *table)
 {
@@ -331,7 +332,7 @@ void connection_flush(struct connection_table *table)
         table->accepted = 0;
         dispatch_write_pages(table);
         has_more = watch_turn(table->watch);
-        has_more = flow_turn(table) || has_more;
+        has_more = flow_iterate(table) || has_more;
         if (has_more || !TAILQ_EMPTY(&table->pages) || (!TAILQ_EMPTY(&table->histories) && !table->reads_history))
                 daemon_want_turn(table->daemon);
 }

@@ -72,7 +72,7 @@ struct connection {
         struct fair_item reader, pager; /* in table->readers; in table->pages or table->histories */
         size_t unread_bytes;            /* the memory for its unsent answers */
         uint64_t sent_ms;               /* since when nothing could be sent */
-        uint64_t read_ms;               /* when the client last made room for unsent answers; 0: never */
+        uint64_t read_ms;               /* when the client last made space for unsent answers; 0: never */
         TAILQ_ENTRY(connection) dirty_link, strange_link, unread_link;
 };
 
@@ -103,9 +103,9 @@ struct connection_table {
         struct rule_desk *rule_desk;          /* NULL: no rule has needed a name yet */
         size_t watches, awaits, unread_bytes; /* of all connections */
         struct fair_queue readers;            /* connections with a backlog that may be taken */
-        struct fair_queue pages, histories;   /* connections with room for their next page */
+        struct fair_queue pages, histories;   /* connections with capacity for their next page */
         bool reads_history;                   /* the store reads a page */
-        size_t work, accepted;                /* in this turn */
+        size_t work, accepted;                /* in this iteration */
         TAILQ_HEAD(, connection) dirty, strange;
         uint64_t now, next_look, unread_say;
         uint64_t accept_again, starved_say; /* 0: listening */
@@ -121,7 +121,7 @@ struct connection_table {
 
 /* NULL: it is closed. */
 struct connection *connection_find(const struct connection_table *table, uint64_t id);
-/* Where its next frame goes; it is sent at the end of the turn. */
+/* Where its next frame goes; it is sent at the end of the iteration. */
 struct bytes *connection_out(struct connection *connection);
 /* The last that is said on it. */
 void connection_refuse(struct connection *connection, enum wire_refusal_code code, const char *reason);
@@ -145,9 +145,9 @@ bool share_passes_half(const struct connection *connection, size_t count, size_t
 /* Handles the events of epoll. It may close the connection. */
 void flow_ready(struct connection *connection, uint32_t events);
 /* The client has read enough of its answers to get more. */
-bool flow_has_room(const struct connection *connection);
-/* Sends answers, and takes requests that had to wait. True: another turn is needed. */
-bool flow_turn(struct connection_table *table);
+bool flow_has_capacity(const struct connection *connection);
+/* Sends answers, and takes requests that had to wait. True: another iteration is needed. */
+bool flow_iterate(struct connection_table *table);
 void flow_tick(struct connection_table *table);
 /* The connection is about to be freed. */
 void flow_forget(struct connection *connection);
@@ -192,7 +192,7 @@ enum dispatch_access {
 enum dispatch_access dispatch_find_access(enum wire_type type);
 /* False: the connection is to be closed. */
 bool dispatch_request(struct connection *connection, const struct wire_frame *frame);
-/* Writes the answer to a request that waited for its turn among the pages. */
+/* Writes the answer to a request that waited among the pages. */
 void dispatch_write_page(const struct waiting *waiting, struct bytes *out);
 
 /* --- dispatch_waiting.c --- */
@@ -217,7 +217,7 @@ extern const struct watch_owner dispatch_watch_owner;
 
 void dispatch_queue_page(struct waiting *waiting);
 void dispatch_leave_pages(struct connection *connection, struct waiting *waiting);
-/* Queues the connection for its next page, if one is due and the client has room for it. */
+/* Queues the connection for its next page, if one is due and the client has capacity for it. */
 void dispatch_offer_page(struct connection *connection);
-/* Writes some pages, of each user in turn. Once per turn. */
+/* Writes some pages, of each user round-robin. Once per iteration. */
 void dispatch_write_pages(struct connection_table *table);

@@ -32,7 +32,8 @@ struct handler {
         bool names_host; /* the node writes the host of a local client into the request's holder */
         /* For answer_text and finish_text. The text must fit into LIMIT_BACKUP_PIECE_BYTES. */
         void (*write_text)(const struct daemon *daemon, const struct wire_request *request, struct bytes *text);
-        /* For finish_page, which suits long answers: users take turns, and the client must have room. */
+        /* For finish_page, which suits long answers: users are served round-robin, and the client must have capacity.
+         */
         void (*write_page)(const struct daemon *daemon, struct bytes *out, const struct wire_request *request,
                            bool fresh);
 };
@@ -86,7 +87,7 @@ static void reject(struct connection *connection, const struct wire_request *req
 }
 
 /* Another node, or a later attempt, may succeed. */
-static void turn_away(struct connection *connection, const struct wire_request *request, const char *reason)
+static void refuse_client(struct connection *connection, const struct wire_request *request, const char *reason)
 {
         write_failure(connection, request->type, request->tag, WIRE_UNKNOWN, reason);
 }
@@ -289,12 +290,13 @@ static void start_watch(struct connection *connection, const struct wire_request
                 return;
         }
         if (table->watches == LIMIT_WATCHES) {
-                turn_away(connection, request, "too many clients watch this node; try another");
+                refuse_client(connection, request, "too many clients watch this node; try another");
                 return;
         }
         if (share_passes_half(connection, connection->user->watches + 1, LIMIT_WATCHES)) {
-                turn_away(connection, request,
-                          "this user has half of the watches of this node, the maximum for one user; try another node");
+                refuse_client(
+                        connection, request,
+                        "this user has half of the watches of this node, the maximum for one user; try another node");
                 return;
         }
         waiting = add_read(connection, request);
@@ -331,8 +333,8 @@ static void start_backup(struct connection *connection, const struct wire_reques
                 connection->backup = true;
                 start_read(connection, request);
         } else {
-                turn_away(connection, request,
-                          "this node is busy with other backups: try again later, or use another node");
+                refuse_client(connection, request,
+                              "this node is busy with other backups: try again later, or use another node");
         }
 }
 

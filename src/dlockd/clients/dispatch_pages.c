@@ -1,10 +1,11 @@
-/* dispatch_pages.c - pages of lists and of the history wait for their turn, and for room at their client. */
+/* dispatch_pages.c - pages of lists and of the history wait in a round-robin queue, and for capacity at their client.
+ */
 #include "base/cleanup.h"
 #include "dlockd/clients/connection_internal.h"
 #include "dlockd/clients/page.h"
 #include "store/history.h"
 
-/* A small page counts as so much of a turn. */
+/* A small page counts as so much of an iteration. */
 #define PAGE_BYTES_MIN 1024
 
 void dispatch_queue_page(struct waiting *waiting)
@@ -25,7 +26,7 @@ void dispatch_offer_page(struct connection *connection)
 {
         const struct waiting *waiting = TAILQ_FIRST(&connection->pages);
 
-        if (!waiting || !flow_has_room(connection))
+        if (!waiting || !flow_has_capacity(connection))
                 return;
         if (waiting->type == WIRE_HISTORY && waiting->fresh)
                 fair_add(&connection->table->histories, &connection->user->histories, &connection->pager);
@@ -33,7 +34,7 @@ void dispatch_offer_page(struct connection *connection)
                 fair_add(&connection->table->pages, &connection->user->pages, &connection->pager);
 }
 
-/* The page whose turn it is; NULL: there is none. A connection without room is offered again when its client reads. */
+/* The next page; NULL: there is none. A connection without capacity is offered again when its client reads. */
 static struct waiting *take_page(struct fair_queue *queue)
 {
         struct fair_item *item;
@@ -42,7 +43,7 @@ static struct waiting *take_page(struct fair_queue *queue)
                 struct connection *connection = FAIR_OWNER(item, struct connection, pager);
                 struct waiting *waiting = TAILQ_FIRST(&connection->pages);
 
-                if (!flow_has_room(connection))
+                if (!flow_has_capacity(connection))
                         continue;
                 dispatch_leave_pages(connection, waiting);
                 dispatch_offer_page(connection);
@@ -67,8 +68,8 @@ static void read_history(const struct connection *connection, const struct waiti
                 store_read_history(daemon->store, cookie, lock, request->after_index, request->limit);
 }
 
-/* A page may have a thousand rows, so a turn writes only a few. The store gets one page of history at a time, because
- * it would read them in the order of their arrival. */
+/* A page may have a thousand rows, so an iteration writes only a few. The store gets one page of history at a time,
+ * because it would read them in the order of their arrival. */
 void dispatch_write_pages(struct connection_table *table)
 {
         struct waiting *waiting;

@@ -108,12 +108,12 @@ static struct waiting *waiting_of(struct watcher *watcher)
         return (struct waiting *)(void *)((char *)watcher - offsetof(struct waiting, watcher));
 }
 
-/* Without room, the watch waits like a page of a list, until the client has read more. */
+/* Without capacity, the watch waits like a page of a list, until the client has read more. */
 static bool watch_has_room(struct watcher *watcher)
 {
         struct waiting *waiting = waiting_of(watcher);
 
-        if (flow_has_room(waiting->connection))
+        if (flow_has_capacity(waiting->connection))
                 return true;
         dispatch_queue_page(waiting);
         return false;

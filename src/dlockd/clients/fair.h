@@ -1,4 +1,4 @@
-/* fair.h - a queue that serves users in turn.
+/* fair.h - a queue that serves users round-robin.
  *
  * Each user has a lane. Items of a lane leave in order, and a lane goes to the end of the queue after each item. So an
  * item waits for one item of every other user. Nothing is allocated here, and a zeroed lane or item is valid. */
@@ -30,5 +30,5 @@ struct fair_lane {
 void fair_add(struct fair_queue *queue, struct fair_lane *lane, struct fair_item *item);
 /* Accepts an item that is not queued. */
 void fair_remove(struct fair_item *item);
-/* Removes the item whose turn it is. NULL: the queue is empty. */
+/* Removes the next item. NULL: the queue is empty. */
 struct fair_item *fair_take(struct fair_queue *queue);

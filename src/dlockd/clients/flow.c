@@ -1,7 +1,8 @@
 /* flow.c - how much the node reads from its clients, and how many answers it keeps for them.
  *
- * A turn has a limited amount of work for clients. A connection is read at once while some is left. Otherwise epoll
- * stops reporting it, and it waits in its user's lane. Requests that the node cannot take yet stay in the kernel. */
+ * An iteration has a limited amount of work for clients. A connection is read at once while some is left. Otherwise
+ * epoll stops reporting it, and it waits in its user's lane. Requests that the node cannot take yet stay in the kernel.
+ */
 #include <assert.h>
 #include <errno.h>
 #include <sys/epoll.h>
@@ -25,7 +26,7 @@
 
 static_assert(LIMIT_USER_UNREAD_BYTES >= 4 * LIMIT_CONNECTION_UNSENT_BYTES, "a user keeps its last connection");
 
-bool flow_has_room(const struct connection *connection)
+bool flow_has_capacity(const struct connection *connection)
 {
         bool is_tight = connection->user->unread_bytes > LIMIT_USER_UNREAD_BYTES / 4;
 
@@ -57,10 +58,10 @@ static bool may_take(const struct connection *connection)
 
         return !connection->closing && !connection->assigning && !table->held &&
                (has_share || connection->waiting_count == 0 || !next_needs_share(connection)) &&
-               connection->waiting_rows < LIMIT_PAGE_ROWS && flow_has_room(connection);
+               connection->waiting_rows < LIMIT_PAGE_ROWS && flow_has_capacity(connection);
 }
 
-/* A dirty connection is written at the end of the turn, and its socket would be ready until then. */
+/* A dirty connection is written at the end of the iteration, and its socket would be ready until then. */
 static void set_events(struct connection *connection)
 {
         uint32_t events = 0;
@@ -218,9 +219,9 @@ static void send_all(struct connection_table *table)
         }
 }
 
-/* --- turns and ticks --- */
+/* --- iterations and ticks --- */
 
-bool flow_turn(struct connection_table *table)
+bool flow_iterate(struct connection_table *table)
 {
         struct fair_item *item;
 
@@ -241,7 +242,7 @@ static bool has_stalled(const struct connection *connection)
                connection->table->now - connection->sent_ms >= LIMIT_STALL_MS;
 }
 
-/* Other connections may have left room in a share, and nothing else tells a connection that waits for it. */
+/* Other connections may have left capacity in a share, and nothing else tells a connection that waits for it. */
 void flow_tick(struct connection_table *table)
 {
         if (table->now < table->next_look)

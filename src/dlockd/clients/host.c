@@ -75,7 +75,7 @@ void host_find_user(struct connection *connection)
                 connection->uid = uid;
                 connection->asker.over_tcp = !is_unix_socket(connection->stream.fd);
                 connection->asker.runs_node = uid == geteuid();
-                /* The longest number leaves room for 39 bytes of the name. */
+                /* The longest number leaves space for 39 bytes of the name. */
                 if (*tag)
                         (void)snprintf(text, sizeof(text), "uid:%u@%.39s.%s", (unsigned)uid,
                                        find_name(connection->table), tag);

@@ -13,7 +13,7 @@
 
 /* The newest entries that are read: as many as a node keeps by default. */
 #define ENTRIES_MAX 100000
-/* Records of the table that are read, all in one turn. */
+/* Records of the table that are read, all in one iteration. */
 #define RECORDS_MAX 50000
 #define TAKERS_MAX 1024
 

@@ -60,7 +60,8 @@ void copy_check_start(struct daemon *daemon)
 
         if (!find_birth(daemon, birth) || (is_known && strcmp(birth, known) == 0))
                 return;
-        /* A node that has just joined has promised nothing. A learner may have had a vote since the copy was made. */
+        /* A node that has just joined has acknowledged nothing. A learner may have had a vote since the copy was made.
+         */
         daemon->is_copy = is_known && configuration->count > 1;
         if (!daemon->is_copy) {
                 write_birth(daemon);
@@ -76,18 +77,18 @@ void copy_check_start(struct daemon *daemon)
                         daemon->config.directory);
 }
 
-void copy_check_turn(struct daemon *daemon)
+void copy_check_iterate(struct daemon *daemon)
 {
         const struct raft *raft = replica_raft(daemon->replica);
-        struct raft_acked promise;
-        uint64_t witness = raft_set_back(raft, &promise);
+        struct raft_acked acked;
+        uint64_t witness = raft_set_back(raft, &acked);
 
         if (witness != 0 && !daemon->is_set_back)
                 diag_explained(
                         DIAG_WARNING, MESSAGE_SET_BACK,
                         "this node was set back to a snapshot or an older copy: %s remembers that it had entry %" PRIu64
                         ", which it has lost; it votes only for nodes that have this entry",
-                        daemon_node_name(daemon, witness), promise.index);
+                        daemon_node_name(daemon, witness), acked.index);
         daemon->is_set_back = witness != 0;
         if (daemon->is_copy && !raft_doubts_log(raft)) {
                 daemon->is_copy = false;

@@ -6,4 +6,4 @@ struct daemon;
 /* After the database is loaded. */
 void copy_check_start(struct daemon *daemon);
 /* Tells the journal what has become known. */
-void copy_check_turn(struct daemon *daemon);
+void copy_check_iterate(struct daemon *daemon);

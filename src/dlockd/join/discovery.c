@@ -231,7 +231,7 @@ void daemon_on_join_down(void *context, const char *reason)
         joining_is_down(&daemon->joining, reason);
 }
 
-/* In turn: the addresses of the settings, the members that an empty leader knew, and the one that has called it. */
+/* Round-robin: the addresses of the settings, the members that an empty leader knew, and the one that has called it. */
 static bool choose_address(void *context)
 {
         struct daemon *daemon = context;
@@ -369,7 +369,7 @@ void daemon_discovery_tick(struct daemon *daemon)
         daemon_dial_join(daemon);
 }
 
-void daemon_discovery_turn(struct daemon *daemon)
+void daemon_discovery_iterate(struct daemon *daemon)
 {
         if (daemon_may_bootstrap(daemon) && daemon->discovery.listened_ms >= LISTEN_MS && has_asked_all(daemon))
                 bootstrap(daemon);

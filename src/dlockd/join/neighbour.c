@@ -75,16 +75,16 @@ static bool is_used(const struct join *join, struct id128 cluster, unsigned numb
 void neighbour_followers(const struct join *join, struct id128 cluster, uint8_t ret_followers[FOLLOWERS_BYTES])
 {
         struct config config;
-        bool has_room = false;
+        bool has_capacity = false;
 
         memset(ret_followers, 0, FOLLOWERS_BYTES);
         for (unsigned number = 1; number <= 8 * FOLLOWERS_BYTES; number++)
                 if (number > CONFIG_INSTANCE_MAX || is_used(join, cluster, number, &config))
                         ret_followers[(number - 1) / 8] |= (uint8_t)(1u << (number - 1) % 8);
                 else
-                        has_room = true;
+                        has_capacity = true;
         /* The settings give all of them one directory. The check of the offer says what is wrong with it. */
-        if (!has_room)
+        if (!has_capacity)
                 memset(ret_followers, 0, FOLLOWERS_BYTES);
 }
 

@@ -61,7 +61,7 @@ static void tell_skipped(void *context, uint32_t events)
 }
 
 /* False: enough was sent in this second. */
-static bool has_room(struct listener *listener)
+static bool has_capacity(struct listener *listener)
 {
         uint64_t now = clock_monotonic_ms();
 
@@ -84,7 +84,7 @@ static void on_change(const struct dlock_change *change, void *context)
 
         if (change->kind == DLOCK_CHANGE_ANEW)
                 send_object(listener, "anew", change->after, tool_json_change(change));
-        else if (strncmp(change->lock, listener->prefix, strlen(listener->prefix)) == 0 && has_room(listener))
+        else if (strncmp(change->lock, listener->prefix, strlen(listener->prefix)) == 0 && has_capacity(listener))
                 send_object(listener, "change", change->after, tool_json_change(change));
 }
 

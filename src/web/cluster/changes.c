@@ -3,8 +3,8 @@
  * It begins where the first subscription wants to continue, or at the present, and ends with the last subscription. It
  * never lists the held locks: there may be millions.
  *
- * When more happens than anybody wants to read, the watch rests for a part of each second, and then begins at the
- * present. Otherwise a page that shows ten changes a second would cost the nodes some thousand. */
+ * When more happens than anybody wants to read, the watch is throttled for a part of each second, and then begins at
+ * the present. Otherwise a page that shows ten changes a second would cost the nodes some thousand. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -176,7 +176,7 @@ static void on_status(const struct dlock_answer *answer, void *context)
 
         changes->starting = false;
         if (!subscription || now == 0)
-                return; /* the next turn asks again, if somebody still wants to know */
+                return; /* the next iteration asks again, if somebody still wants to know */
         if (changes->left != 0)
                 end_throttle(changes, now);
         else
@@ -241,7 +241,7 @@ struct cluster_subscription *cluster_subscribe(struct cluster *cluster, uint64_t
                                                        .is_new = true,
                                                        .after = after };
         LIST_INSERT_HEAD(&changes->subscriptions, subscription, link);
-        loop_want_turn(cluster->turn);
+        loop_want_turn(cluster->iteration);
         return subscription;
 }
 

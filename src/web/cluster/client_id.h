@@ -25,7 +25,7 @@ bool client_id_is_of_user(uid_t uid, const char *client);
 /* Two client ids of holders on this host are of the same user. */
 bool client_id_same_user(const char *client, const char *other);
 /* Gives a client id of client_id_of_holder random letters, which nobody could know before. False: it has them already,
- * or no room for them. */
+ * or no space for them. */
 bool client_id_randomize(char client[DLOCK_CLIENT_MAX + 1]);
 /* The owner of a lock is the holder with this client id of client_id_of_holder, renamed or not. */
 bool client_id_matches(const char *owner, const char *client);

@@ -81,13 +81,13 @@ static void on_ready(void *context, uint32_t events)
         set_timer(cluster);
 }
 
-static void on_turn(void *context, uint32_t events)
+static void on_iteration(void *context, uint32_t events)
 {
         struct cluster *cluster = context;
         struct agent *agent, *next;
 
         (void)events;
-        view_turn(cluster);
+        view_iterate(cluster);
         /* A handler may add an agent, at the front, or free one that has nothing to do. */
         for (agent = LIST_FIRST(&cluster->agents); agent; agent = next) {
                 process(agent);
@@ -128,7 +128,7 @@ static int new_agent(struct cluster *cluster, const char *client, struct agent *
 }
 
 /* Frees the agent without calls that was used longest ago. False: all have calls. */
-static bool make_room(struct cluster *cluster)
+static bool free_capacity(struct cluster *cluster)
 {
         struct agent *agent, *oldest = NULL;
 
@@ -162,7 +162,7 @@ static int get_agent(struct cluster *cluster, const char *client, struct agent *
                         *ret_agent = agent;
                         return 0;
                 }
-        if (has_too_many(cluster, client) || (cluster->agent_count > WEB_CLIENTS_MAX && !make_room(cluster)))
+        if (has_too_many(cluster, client) || (cluster->agent_count > WEB_CLIENTS_MAX && !free_capacity(cluster)))
                 return -EAGAIN;
         return new_agent(cluster, client, ret_agent, error, sizeof(error));
 }
@@ -181,7 +181,7 @@ static int begin_call(struct cluster *cluster, struct agent *agent, int64_t id, 
         *call = (struct cluster_call){ .agent = agent, .id = (uint64_t)id, .handler = handler, .context = context };
         LIST_INSERT_HEAD(&agent->calls, call, link);
         cluster->call_count++;
-        loop_want_turn(cluster->turn);
+        loop_want_turn(cluster->iteration);
         if (ret_call)
                 *ret_call = call;
         return 0;
@@ -219,7 +219,7 @@ bool cluster_get_doubt(struct cluster *cluster, const char *client, struct dlock
 void cluster_end_wait(struct cluster_call *call)
 {
         (void)dlock_give_up(call->agent->dlock, call->id);
-        loop_want_turn(call->agent->cluster->turn);
+        loop_want_turn(call->agent->cluster->iteration);
 }
 
 struct cluster_call *cluster_forget(struct cluster_call *call)
@@ -245,9 +245,9 @@ int cluster_new(struct cluster **ret_cluster, struct loop *loop, const char *cli
         (void)snprintf(cluster->client, sizeof(cluster->client), "%s", client);
         r = new_agent(cluster, client, &cluster->reader, error, error_size);
         if (r == 0)
-                r = loop_add_turn(loop, on_turn, cluster, &cluster->turn);
+                r = loop_add_turn(loop, on_iteration, cluster, &cluster->iteration);
         if (r == 0)
-                r = loop_add_timer(loop, on_turn, cluster, &cluster->timer);
+                r = loop_add_timer(loop, on_iteration, cluster, &cluster->timer);
         if (r < 0) {
                 (void)cluster_free(cluster);
                 return r;
@@ -274,7 +274,7 @@ struct cluster *cluster_free(struct cluster *cluster)
                 next = LIST_NEXT(agent, link);
                 free_agent(agent);
         }
-        loop_source_free(cluster->turn);
+        loop_source_free(cluster->iteration);
         loop_source_free(cluster->timer);
         free(cluster);
         return NULL;

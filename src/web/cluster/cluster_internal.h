@@ -47,13 +47,13 @@ struct changes {
         struct dlock_change *kept[WEB_CHANGES_KEPT];
         uint64_t count;            /* ever kept: the next one goes to kept[count % WEB_CHANGES_KEPT] */
         uint64_t second_ms, taken; /* changes in the second that began then */
-        uint64_t left;             /* the watch rests, and has seen everything up to this index; 0: it does not */
+        uint64_t left;             /* the watch is throttled, and has seen everything up to this index; 0: it is not */
         LIST_HEAD(, cluster_subscription) subscriptions;
 };
 
 struct cluster {
         struct loop *loop;
-        struct loop_source *turn, *timer;
+        struct loop_source *iteration, *timer;
         LIST_HEAD(, agent) agents;
         LIST_HEAD(, undo) undos;
         size_t agent_count, call_count;
@@ -75,7 +75,7 @@ bool undos_are_too_many(const struct cluster *cluster, const char *client);
 void undos_done(struct cluster *cluster);
 
 /* view.c: answers those who look, and asks the nodes if that is needed. */
-void view_turn(struct cluster *cluster);
+void view_iterate(struct cluster *cluster);
 void view_done(struct view *view);
 
 /* changes.c: takes what the watch reports. Call it after each dlock_process of the reader. */

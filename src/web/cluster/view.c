@@ -64,7 +64,7 @@ static void on_status(const struct dlock_answer *answer, void *context)
                 finish_view(&cluster->view);
 }
 
-void view_turn(struct cluster *cluster)
+void view_iterate(struct cluster *cluster)
 {
         struct view *view = &cluster->view;
 
@@ -93,7 +93,7 @@ int cluster_look(struct cluster *cluster, cluster_view_handler handler, void *co
         call = alloc_zeroed(1, sizeof(*call));
         *call = (struct cluster_call){ .look = handler, .context = context };
         LIST_INSERT_HEAD(&view->looking, call, link);
-        loop_want_turn(cluster->turn);
+        loop_want_turn(cluster->iteration);
         if (ret_call)
                 *ret_call = call;
         return 0;

@@ -94,7 +94,7 @@ static void on_connection(void *context, uint32_t events)
         if (MHD_add_connection(server->daemon, fd, (const struct sockaddr *)&peer->address, size) != MHD_YES &&
             find_peer(server, fd) == peer)
                 remove_peer(server, peer);
-        loop_want_turn(server->turn);
+        loop_want_turn(server->iteration);
 }
 
 void connections_notify(void *context, struct MHD_Connection *connection, void **peer,

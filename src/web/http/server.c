@@ -40,7 +40,7 @@ static void run_daemon(void *context, uint32_t events)
         if (MHD_get_timeout(server->daemon, &timeout_ms) != MHD_YES)
                 return;
         if (timeout_ms == 0)
-                loop_want_turn(server->turn);
+                loop_want_turn(server->iteration);
         else
                 loop_timer_set(server->timer, clock_monotonic_ms() + timeout_ms);
 }
@@ -68,7 +68,7 @@ void server_wake(struct server *server, struct MHD_Connection *connection, struc
 {
         *hangup = loop_source_free(*hangup);
         MHD_resume_connection(connection);
-        loop_want_turn(server->turn);
+        loop_want_turn(server->iteration);
 }
 
 /* --- answers --- */
@@ -457,7 +457,7 @@ int server_new(struct server **ret_server, struct loop *loop, struct cluster *cl
                 r = loop_add_io(loop, MHD_get_daemon_info(server->daemon, MHD_DAEMON_INFO_EPOLL_FD)->epoll_fd, EPOLLIN,
                                 run_daemon, server, &server->ready);
         if (r == 0)
-                r = loop_add_turn(loop, run_daemon, server, &server->turn);
+                r = loop_add_turn(loop, run_daemon, server, &server->iteration);
         if (r == 0)
                 r = loop_add_timer(loop, run_daemon, server, &server->timer);
         if (r == 0)
@@ -487,7 +487,7 @@ static void end_requests(struct server *server)
                 answer_stopping(exchange);
         }
         streams_end(server);
-        /* The first turn resumes them, the second one writes. */
+        /* The first iteration resumes them, the second one writes. */
         (void)MHD_run(server->daemon);
         (void)MHD_run(server->daemon);
 }
@@ -497,12 +497,12 @@ struct server *server_free(struct server *server)
         if (!server)
                 return NULL;
         connections_stop(server);
-        if (server->daemon && server->turn) {
+        if (server->daemon && server->iteration) {
                 end_requests(server);
                 MHD_stop_daemon(server->daemon);
         }
         loop_source_free(server->ready);
-        loop_source_free(server->turn);
+        loop_source_free(server->iteration);
         loop_source_free(server->timer);
         loop_source_free(server->beat);
         free(server);

@@ -63,7 +63,7 @@ struct server {
         struct cluster *cluster;
         const struct web_settings *settings;
         const struct server_route *routes;
-        struct loop_source *ready, *turn, *timer, *beat;
+        struct loop_source *ready, *iteration, *timer, *beat;
         struct listener listeners[LISTEN_FDS_MAX];
         size_t listener_count;
         LIST_HEAD(, peer) peers;
