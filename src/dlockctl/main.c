@@ -145,7 +145,7 @@ static bool open_missing(void)
 
 static bool changes(const struct tool *tool)
 {
-        return tool->command && tool->command->changes && !tool->lists && !tool->print;
+        return tool->command && tool->command->changes && !tool->invite.lists && !tool->print;
 }
 
 /* As in "dlockctl list | head". */
@@ -177,7 +177,7 @@ static int flush(const struct tool *tool, int code)
 
 int main(int argc, char **argv)
 {
-        struct tool tool = { .max_age_ms = -1, .lock_delay_ms = -1, .kill_after_ms = -1, .conflict_code = -1, .for_ms = -1, .clients = "1,16,64,256", .seconds_ms = 5000 };
+        struct tool tool = { .max_age_ms = -1, .lock_delay_ms = -1, .kill_after_ms = -1, .run.conflict_code = -1, .for_ms = -1, .bench = { .clients = "1,16,64,256", .seconds_ms = 5000 } };
         char **operands;
         bool complete;
         int code;

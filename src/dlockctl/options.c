@@ -67,17 +67,17 @@ static const struct known_option {
                  "a duration from 1s to 24h") },
         { OPTION(COMMAND_LOCK | COMMAND_RUN, "once-per", VALUE_DURATION, IN(period_ms), DLOCK_PERIOD_MIN, DLOCK_PERIOD_MAX,
                  "a duration from 1s to 366d, such as 50min or 23h") },
-        { OPTION(COMMAND_RUN, "every", VALUE_DURATION, IN(every_ms), DLOCK_PERIOD_MIN, DLOCK_PERIOD_MAX,
+        { OPTION(COMMAND_RUN, "every", VALUE_DURATION, IN(run.every_ms), DLOCK_PERIOD_MIN, DLOCK_PERIOD_MAX,
                  "a duration from 1s to 366d, such as 1h or 1d") },
-        { OPTION(COMMAND_RUN, "until-success", VALUE_FLAG, IN(until_success)) },
-        { OPTION(COMMAND_RUN, "once-for", VALUE_POINTER, IN(once_for), .expected = "a word, such as a version") },
+        { OPTION(COMMAND_RUN, "until-success", VALUE_FLAG, IN(run.until_success)) },
+        { OPTION(COMMAND_RUN, "once-for", VALUE_POINTER, IN(run.once_for), .expected = "a word, such as a version") },
         { OPTION(COMMAND_RUN | COMMAND_HOLD, "also", VALUE_OWN, .parse = parse_lock) },
         { OPTION(COMMAND_RUN | COMMAND_HOLD, "kill-after", VALUE_DURATION, IN(kill_after_ms), 0, DLOCK_TTL_MAX,
                  "a duration such as 500ms, 5s or 1min") },
-        { OPTION(COMMAND_RUN, "hold-at-least", VALUE_DURATION, IN(hold_at_least_ms), 0, DLOCK_TTL_MAX,
+        { OPTION(COMMAND_RUN, "hold-at-least", VALUE_DURATION, IN(run.hold_at_least_ms), 0, DLOCK_TTL_MAX,
                  "a duration such as 30s or 5min, up to 24h") },
-        { OPTION(COMMAND_RUN, "on-lost", VALUE_POINTER, IN(on_lost), .expected = "term, kill, or a shell command") },
-        { OPTION(COMMAND_RUN, "conflict-exit-code", VALUE_NUMBER, IN(conflict_code), 0, 255), .letter = 'E' },
+        { OPTION(COMMAND_RUN, "on-lost", VALUE_POINTER, IN(run.on_lost), .expected = "term, kill, or a shell command") },
+        { OPTION(COMMAND_RUN, "conflict-exit-code", VALUE_NUMBER, IN(run.conflict_code), 0, 255), .letter = 'E' },
         { OPTION(COMMAND_HOLD, "unit", VALUE_OWN, .parse = parse_unit,
                  .expected = "the name of a systemd service, such as app.service") },
         { OPTION(COMMAND_HOLD, "finish", VALUE_FLAG, IN(finish)) },
@@ -97,14 +97,14 @@ static const struct known_option {
                  "a duration such as 500ms, 10s or 1h, up to 366d") },
         { OPTION(INVITES, "for", VALUE_DURATION, IN(for_ms), 1000, LIMIT_INVITE_MS,
                  "a duration from 1s to 30d, such as 2h") },
-        { OPTION(COMMAND_WATCH, "exec", VALUE_POINTER, IN(exec), .expected = "a shell command") },
-        { OPTION(COMMAND_WATCH, "state", VALUE_POINTER, IN(state), .expected = "the path of a file") },
-        { OPTION(INVITES, "uses", VALUE_NUMBER, IN(uses), 1, LIMIT_MEMBERS) },
+        { OPTION(COMMAND_WATCH, "exec", VALUE_POINTER, IN(watch.exec), .expected = "a shell command") },
+        { OPTION(COMMAND_WATCH, "state", VALUE_POINTER, IN(watch.state), .expected = "the path of a file") },
+        { OPTION(INVITES, "uses", VALUE_NUMBER, IN(invite.uses), 1, LIMIT_MEMBERS) },
         { OPTION(COMMAND_INVITE, "witness", VALUE_FLAG), .take = take_role },
         { OPTION(COMMAND_INVITE, "guest", VALUE_FLAG), .take = take_role },
-        { OPTION(COMMAND_INVITE, "name", VALUE_POINTER, IN(stem), .expected = "what the names of the new nodes begin with") },
-        { OPTION(COMMAND_INVITE, "list", VALUE_FLAG, IN(lists)) },
-        { OPTION(COMMAND_INVITE, "cancel", VALUE_POINTER, IN(cancelled),
+        { OPTION(COMMAND_INVITE, "name", VALUE_POINTER, IN(invite.stem), .expected = "what the names of the new nodes begin with") },
+        { OPTION(COMMAND_INVITE, "list", VALUE_FLAG, IN(invite.lists)) },
+        { OPTION(COMMAND_INVITE, "cancel", VALUE_POINTER, IN(invite.cancelled),
                  .expected = "the id of a code, as --list shows it, or all") },
         { OPTION(COMMAND_JOIN | COMMAND_SERVICE, "print", VALUE_FLAG, IN(print)) },
         { OPTION(COMMAND_SERVICE, "again", VALUE_FLAG, IN(again)) },
@@ -119,16 +119,16 @@ static const struct known_option {
         { OPTION(COMMAND_FENCE, "into", VALUE_POINTER, IN(into)) },
         { OPTION(COMMAND_BREAK | COMMAND_EVICT | COMMAND_RESET_PERIOD, "reason", VALUE_POINTER, IN(reason),
                  .expected = "why you take the lock away") },
-        { OPTION(COMMAND_ALLOW, "yes", VALUE_FLAG, IN(yes)) },
-        { OPTION(COMMAND_ALLOW, "remove", VALUE_FLAG, IN(removes)) },
-        { OPTION(COMMAND_ALLOW, "test", VALUE_FLAG, IN(tests)) },
+        { OPTION(COMMAND_ALLOW, "yes", VALUE_FLAG, IN(allow.yes)) },
+        { OPTION(COMMAND_ALLOW, "remove", VALUE_FLAG, IN(allow.removes)) },
+        { OPTION(COMMAND_ALLOW, "test", VALUE_FLAG, IN(allow.tests)) },
         { OPTION(COMMAND_BREAK, "now", VALUE_FLAG, IN(now)) },
         { OPTION(COMMAND_BACKUP, "force", VALUE_FLAG, IN(force)) },
-        { OPTION(COMMAND_BENCH, "clients", VALUE_POINTER, IN(clients)) },
-        { OPTION(COMMAND_BENCH, "seconds", VALUE_DURATION, IN(seconds_ms), 100, HOUR_MS,
+        { OPTION(COMMAND_BENCH, "clients", VALUE_POINTER, IN(bench.clients)) },
+        { OPTION(COMMAND_BENCH, "seconds", VALUE_DURATION, IN(bench.seconds_ms), 100, HOUR_MS,
                  "a duration from 100ms to 1h") },
-        { OPTION(COMMAND_BENCH, "prefix", VALUE_POINTER, IN(prefix)) },
-        { OPTION(COMMAND_BENCH, "spread", VALUE_FLAG, IN(spread)) },
+        { OPTION(COMMAND_BENCH, "prefix", VALUE_POINTER, IN(bench.prefix)) },
+        { OPTION(COMMAND_BENCH, "spread", VALUE_FLAG, IN(bench.spread)) },
         { OPTION(COMMAND_HELP, "all", VALUE_FLAG, IN(all)) },
 };
 
@@ -406,9 +406,9 @@ static int take_sharing(const struct reader *reader, const struct known_option *
 
 static int take_role(const struct reader *reader, const struct known_option *known)
 {
-        if (reader->tool->role && strcmp(reader->tool->role, known->value.name) != 0)
+        if (reader->tool->invite.role && strcmp(reader->tool->invite.role, known->value.name) != 0)
                 return tool_fail(EXIT_USAGE, "contradictory options: expected one of --witness and --guest");
-        reader->tool->role = known->value.name;
+        reader->tool->invite.role = known->value.name;
         return -1;
 }
 
@@ -542,7 +542,7 @@ static int check_operands(const struct tool *tool, int count)
                 return tool_fail(EXIT_USAGE, "run does not accept --client: each run has a client id of its own; expected sh -c for a shell command");
         if (count >= command->operands_min && count <= command->operands_max)
                 return -1;
-        if (tool->exec)
+        if (tool->watch.exec)
                 return tool_fail(EXIT_USAGE, "too many arguments for watch: expected quotes around the command of --exec and its arguments");
         return tool_fail(EXIT_USAGE, "%s for %s: expected dlockctl %s [OPTIONS]%s%s", count < command->operands_min ? "missing argument" : "too many arguments", command->name,
                          command->name, *command->operands ? " " : "", command->operands);

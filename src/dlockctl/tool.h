@@ -54,23 +54,12 @@ struct tool {
         int64_t max_age_ms;                  /* check; -1: not given */
         uint64_t token;                      /* release, check, fence, break; 0: not given */
         const char *into;                    /* fence; NULL: not given */
-
-        /* run */
-        int64_t kill_after_ms;               /* also hold; -1: not given */
-        uint64_t hold_at_least_ms;           /* 0: no longer than the command */
-        uint64_t every_ms;                   /* 0: not given */
-        const char *once_for;                /* NULL: not given */
-        bool until_success;
-        bool waits_for_job;                  /* wait_ms follows from these two, and not from --wait */
-        const char *on_lost;                 /* NULL: not given */
-        int conflict_code;                   /* -1: not given */
+        int64_t kill_after_ms;               /* run, hold; -1: not given */
 
         /* watch, observe */
         uint64_t after_index;                /* 0: not given */
         uint64_t count;                      /* 0: not given */
         int64_t for_ms;                      /* also invite; -1: not given */
-        const char *exec;                    /* watch: a shell command for each change; NULL: not given */
-        const char *state;                   /* watch: the file of --state; NULL: not given */
         bool once, note_only;
         const char *observed;
         bool reader_gone;                    /* nobody reads what is written, which is no failure */
@@ -87,23 +76,43 @@ struct tool {
 
         struct dlock *dlock;
 
-        /* invite */
-        const char *role;                    /* "witness" or "guest"; NULL: not given */
-        const char *stem;                    /* what the names of the new nodes begin with; NULL: not given */
-        uint32_t uses;                       /* 0: not given */
-        bool lists;                          /* shows the open codes instead */
-        const char *cancelled;               /* cancels this one instead; NULL: not given */
-
         bool print;                          /* join, service add: changes nothing */
         bool dry_run;                        /* remove: changes nothing */
-        bool yes, removes, tests;            /* allow */
         bool keys;                           /* members */
         bool all;                            /* help */
 
-        /* bench */
-        const char *clients, *prefix;
-        uint64_t seconds_ms;
-        bool spread;
+        struct {
+                uint64_t hold_at_least_ms;   /* 0: no longer than the command */
+                uint64_t every_ms;           /* 0: not given */
+                const char *once_for;        /* NULL: not given */
+                bool until_success;
+                bool waits_for_job;          /* wait_ms follows from these two, and not from --wait */
+                const char *on_lost;         /* NULL: not given */
+                int conflict_code;           /* -1: not given */
+        } run;
+
+        struct {
+                const char *exec;            /* a shell command for each change; NULL: not given */
+                const char *state;           /* the file of --state; NULL: not given */
+        } watch;
+
+        struct {
+                const char *role;            /* "witness" or "guest"; NULL: not given */
+                const char *stem;            /* what the names of the new nodes begin with; NULL: not given */
+                uint32_t uses;               /* 0: not given */
+                bool lists;                  /* shows the open codes instead */
+                const char *cancelled;       /* cancels this one instead; NULL: not given */
+        } invite;
+
+        struct {
+                bool yes, removes, tests;
+        } allow;
+
+        struct {
+                const char *clients, *prefix;
+                uint64_t seconds_ms;
+                bool spread;
+        } bench;
 };
 
 /* Commands that have options of their own, a bit each: options.c says which. */

@@ -321,6 +321,6 @@ int command_create(struct tool *tool, char **operands)
                              leader.has_database ? "This host has a cluster already" : "Created a cluster",
                              address_format(&address, text));
         tool->servers = leader.socket;
-        tool->uses = tool->uses ? tool->uses : 2;
+        tool->invite.uses = tool->invite.uses ? tool->invite.uses : 2;
         return command_invite(tool, (char *[]){ NULL });
 }

@@ -200,24 +200,25 @@ static int cancel_code(struct tool *tool)
         struct dlock_answer answer;
         int r;
 
-        r = tool_request(tool, &(struct dlock_request){ .operation = DLOCK_OP_CANCEL_INVITE, .node = tool->cancelled },
+        r = tool_request(tool,
+                         &(struct dlock_request){ .operation = DLOCK_OP_CANCEL_INVITE, .node = tool->invite.cancelled },
                          &answer);
         if (r)
                 return r;
         if (tool->json) {
                 object = json_object_new_object();
-                json_object_object_add(object, "cancelled", json_object_new_string(tool->cancelled));
+                json_object_object_add(object, "cancelled", json_object_new_string(tool->invite.cancelled));
                 tool_put_json(object);
         } else if (!tool->quiet) {
-                (void)printf("%s\n",
-                             strcmp(tool->cancelled, "all") == 0 ? "all codes are cancelled" : "the code is cancelled");
+                (void)printf("%s\n", strcmp(tool->invite.cancelled, "all") == 0 ? "all codes are cancelled"
+                                                                                : "the code is cancelled");
         }
         return EXIT_YES;
 }
 
 static bool has_wishes(const struct tool *tool, char **operands)
 {
-        return operands[0] || tool->stem || tool->role || tool->uses || tool->for_ms >= 0;
+        return operands[0] || tool->invite.stem || tool->invite.role || tool->invite.uses || tool->for_ms >= 0;
 }
 
 /* --- a new code --- */
@@ -241,9 +242,9 @@ int command_invite(struct tool *tool, char **operands)
         int64_t for_ms = tool->for_ms >= 0 ? tool->for_ms : HOUR_MS;
         const struct invite_terms terms = {
                 .replaces = operands[0],
-                .stem = tool->stem,
-                .role = tool->role,
-                .uses = tool->uses ? tool->uses : 1,
+                .stem = tool->invite.stem,
+                .role = tool->invite.role,
+                .uses = tool->invite.uses ? tool->invite.uses : 1,
                 .valid_ms = (uint64_t)for_ms,
         };
         const struct dlock_request request = request_invite(&terms);
@@ -252,19 +253,20 @@ int command_invite(struct tool *tool, char **operands)
         struct dlock_answer answer;
         int r;
 
-        if ((tool->lists || tool->cancelled) && (has_wishes(tool, operands) || (tool->lists && tool->cancelled)))
+        if ((tool->invite.lists || tool->invite.cancelled) &&
+            (has_wishes(tool, operands) || (tool->invite.lists && tool->invite.cancelled)))
                 return tool_fail(EXIT_USAGE, "contradictory options: expected %s alone",
-                                 tool->lists ? "--list" : "--cancel");
-        if (tool->stem && operands[0])
+                                 tool->invite.lists ? "--list" : "--cancel");
+        if (tool->invite.stem && operands[0])
                 return tool_fail(EXIT_USAGE, "contradictory options: expected --name or NODE");
         r = tool_open(tool);
         if (r)
                 return r;
         if (tool_refuse_old_member(tool, LEVEL_KEYS))
                 return EXIT_USAGE;
-        if (tool->lists)
+        if (tool->invite.lists)
                 return list_codes(tool);
-        if (tool->cancelled)
+        if (tool->invite.cancelled)
                 return cancel_code(tool);
         if (ask_for_code(tool, &request, &answer) < 0)
                 return tool_call_failed(tool);

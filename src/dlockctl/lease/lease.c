@@ -94,7 +94,7 @@ bool lease_is_heard(void)
 
 bool lease_is_silent(const struct tool *tool)
 {
-        return tool->every_ms != 0 && !lease_is_heard();
+        return tool->run.every_ms != 0 && !lease_is_heard();
 }
 
 /* --- who holds it --- */

@@ -361,7 +361,7 @@ int lease_get(struct lease *lease, uint64_t wait_ms, struct dlock_answer *ret_an
         uint64_t end_ms = wait_ms == DLOCK_WAIT_FOREVER ? UINT64_MAX : clock_boottime_ms() + wait_ms, now_ms;
         int r = get_once(lease, wait_ms, ret_answer);
 
-        while (r == 0 && wait_ms > 0 && !lease->tool->waits_for_job && DLOCK_IS_FORBIDDEN(ret_answer)) {
+        while (r == 0 && wait_ms > 0 && !lease->tool->run.waits_for_job && DLOCK_IS_FORBIDDEN(ret_answer)) {
                 if (strcmp(lease->waiting.told, lease->text) != 0)
                         (void)tool_fail(0, "%s", lease->text);
                 (void)waiting_is_news(&lease->waiting, lease->text);

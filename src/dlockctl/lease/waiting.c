@@ -88,7 +88,7 @@ static void handle_answer(struct waiting *waiting, const struct dlock_answer *an
                 print_reason(waiting, trouble);
         } else if (!waiting->queues) {
                 return;
-        } else if (answer->count > 0 && waiting->tool->until_success && lease_is_of_job(answer->owner)) {
+        } else if (answer->count > 0 && waiting->tool->run.until_success && lease_is_of_job(answer->owner)) {
                 tell_run(waiting, answer->rows);
         } else if (answer->count > 0) {
                 lease_tell_holder(answer->lock, answer->rows, text, sizeof(text));

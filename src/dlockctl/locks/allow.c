@@ -264,7 +264,7 @@ static int change_rule(struct tool *tool, struct change *change)
         preview = dlock_answer_keep(tool->dlock);
         change->takers = preview->data;
         count_takers(change);
-        if (change->refused > 0 && !tool->yes) {
+        if (change->refused > 0 && !tool->allow.yes) {
                 if (tool->json)
                         put_change(change, false);
                 else
@@ -314,15 +314,15 @@ static int test(struct tool *tool, const char *lock)
 int command_allow(struct tool *tool, char **operands)
 {
         struct change change = { .name = operands[0] };
-        bool sets = change.name && !tool->tests && !tool->removes;
+        bool sets = change.name && !tool->allow.tests && !tool->allow.removes;
         int code = sets ? read_who(operands + 1, change.who) : 0;
 
         if (code)
                 return code;
-        if (tool->tests && tool->removes)
+        if (tool->allow.tests && tool->allow.removes)
                 return tool_fail(EXIT_USAGE, "contradictory options: expected --test or --remove");
-        if ((tool->tests || tool->removes) && (!change.name || operands[1]))
-                return tool_fail(EXIT_USAGE, "expected one NAME with %s", tool->tests ? "--test" : "--remove");
+        if ((tool->allow.tests || tool->allow.removes) && (!change.name || operands[1]))
+                return tool_fail(EXIT_USAGE, "expected one NAME with %s", tool->allow.tests ? "--test" : "--remove");
         if (sets && !*change.who)
                 return tool_fail(EXIT_USAGE, "missing users or hosts: expected dlockctl allow NAME WHO...");
         if (sets && strchr(change.name, '*'))
@@ -333,5 +333,7 @@ int command_allow(struct tool *tool, char **operands)
         code = tool_open(tool);
         if (code)
                 return code;
-        return !change.name ? allow_list(tool) : tool->tests ? test(tool, change.name) : change_rule(tool, &change);
+        return !change.name        ? allow_list(tool)
+               : tool->allow.tests ? test(tool, change.name)
+                                   : change_rule(tool, &change);
 }

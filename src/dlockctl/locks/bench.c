@@ -195,7 +195,7 @@ static void stop(struct bench *bench)
 static int start_runner(struct bench *bench, unsigned i)
 {
         const char *servers = named_servers(bench->tool);
-        char *rotated = bench->tool->spread && servers ? rotate(servers, i) : NULL;
+        char *rotated = bench->tool->bench.spread && servers ? rotate(servers, i) : NULL;
         struct runner *runner = &bench->runners[i];
         struct epoll_event event = { .events = EPOLLIN, .data.u32 = i };
         int code = tool_new_handle(bench->tool, rotated ? rotated : servers, &runner->dlock), size;
@@ -203,10 +203,10 @@ static int start_runner(struct bench *bench, unsigned i)
         free(rotated);
         if (code)
                 return code;
-        if (bench->tool->prefix) {
-                size = snprintf(runner->lock, sizeof(runner->lock), "%s/%u", bench->tool->prefix, i);
+        if (bench->tool->bench.prefix) {
+                size = snprintf(runner->lock, sizeof(runner->lock), "%s/%u", bench->tool->bench.prefix, i);
                 if (size >= (int)sizeof(runner->lock))
-                        return tool_fail(EXIT_USAGE, "invalid --prefix of %zu bytes: expected at most %d with /%u behind it", strlen(bench->tool->prefix), DLOCK_NAME_MAX, i);
+                        return tool_fail(EXIT_USAGE, "invalid --prefix of %zu bytes: expected at most %d with /%u behind it", strlen(bench->tool->bench.prefix), DLOCK_NAME_MAX, i);
         } else {
                 (void)snprintf(runner->lock, sizeof(runner->lock), "bench-%d-%" PRIx64 "/%u", (int)getpid(), clock_monotonic_ns() & 0xffffffff, i);
         }
@@ -334,11 +334,11 @@ static int measure(const struct tool *tool, unsigned clients, bool first)
                 code = warm_up(&bench);
         if (code == 0) {
                 began = clock_monotonic_ns();
-                bench.until = began + tool->seconds_ms * 1000000;
+                bench.until = began + tool->bench.seconds_ms * 1000000;
                 run_and_release(&bench);
                 code = bench.code;
                 if (bench.until)
-                        show(&bench, (double)tool->seconds_ms / 1000, first);
+                        show(&bench, (double)tool->bench.seconds_ms / 1000, first);
         }
         stop(&bench);
         return code;
@@ -373,12 +373,12 @@ int command_bench(struct tool *tool, char **operands)
         int code = EXIT_YES;
 
         (void)operands;
-        if (!numbers_are_right(tool->clients))
-                return tool_fail(EXIT_USAGE, "invalid --clients %s: expected numbers from 1 to %d, separated by commas", tool->clients, CLIENTS_MAX);
-        if (tool->spread && !named_servers(tool))
+        if (!numbers_are_right(tool->bench.clients))
+                return tool_fail(EXIT_USAGE, "invalid --clients %s: expected numbers from 1 to %d, separated by commas", tool->bench.clients, CLIENTS_MAX);
+        if (tool->bench.spread && !named_servers(tool))
                 return tool_fail(EXIT_USAGE, "missing servers for --spread: expected --server ADDRESS,ADDRESS...");
-        for (const char *cursor = tool->clients; code == EXIT_YES && *cursor;) {
-                bool first = cursor == tool->clients;
+        for (const char *cursor = tool->bench.clients; code == EXIT_YES && *cursor;) {
+                bool first = cursor == tool->bench.clients;
 
                 code = measure(tool, next_number(&cursor), first);
         }

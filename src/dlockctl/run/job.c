@@ -20,17 +20,17 @@
 
 static const char *find_problem(const struct tool *tool)
 {
-        const char *word = tool->once_for;
+        const char *word = tool->run.once_for;
 
-        if ((tool->period_ms != 0) + (tool->every_ms != 0) + (word != NULL) > 1)
+        if ((tool->period_ms != 0) + (tool->run.every_ms != 0) + (word != NULL) > 1)
                 return "contradictory options: expected one of --every, --once-per and --once-for";
         if (word && tool->note)
                 return "contradictory options: expected one of --once-for and --note, because the word is the note";
         if (word && (strlen(word) > DLOCK_NOTE_MAX || !name_is_clean_utf8(word, strlen(word))))
                 return "invalid --once-for: expected up to 255 bytes of UTF-8 without control characters";
-        if (tool->until_success && tool->period_ms == 0 && tool->every_ms == 0 && !word)
+        if (tool->run.until_success && tool->period_ms == 0 && tool->run.every_ms == 0 && !word)
                 return "--until-success without a period: expected --every or --once-per";
-        if ((tool->until_success || word) && (tool->slots > 1 || tool->further_count > 0))
+        if ((tool->run.until_success || word) && (tool->slots > 1 || tool->further_count > 0))
                 return "--until-success and --once-for need one exclusive lock: expected no --shared, --slots, --also";
         return NULL;
 }
@@ -41,15 +41,15 @@ int run_job_plan(struct tool *tool)
 
         if (problem)
                 return tool_fail(LEASE_EXIT_FAILED, "%s", problem);
-        if (tool->every_ms != 0)
-                tool->period_ms = run_period_ms(RUN_EVERY, tool->every_ms);
-        if (tool->once_for) {
-                tool->note = tool->once_for;
+        if (tool->run.every_ms != 0)
+                tool->period_ms = run_period_ms(RUN_EVERY, tool->run.every_ms);
+        if (tool->run.once_for) {
+                tool->note = tool->run.once_for;
                 tool->period_ms = DLOCK_PERIOD_MAX;
-                tool->until_success = true;
+                tool->run.until_success = true;
         }
-        tool->waits_for_job = tool->until_success && tool->wait_ms == 0 && !tool->tries;
-        if (tool->waits_for_job)
+        tool->run.waits_for_job = tool->run.until_success && tool->wait_ms == 0 && !tool->tries;
+        if (tool->run.waits_for_job)
                 tool->wait_ms = DLOCK_WAIT_FOREVER;
         return 0;
 }
@@ -92,7 +92,7 @@ static enum dlock_outcome read_first(struct lease *lease, uint64_t *wait_ms, str
                 outcome = read_job(lease, true, 0, ret_job);
                 passed_ms = clock_boottime_ms() - begin_ms;
                 if ((outcome != DLOCK_UNKNOWN && outcome != DLOCK_UNREACHABLE) || lease->unwanted ||
-                    lease->tool->waits_for_job || passed_ms >= *wait_ms)
+                    lease->tool->run.waits_for_job || passed_ms >= *wait_ms)
                         break;
                 lease->pause(lease, AGAIN_MS);
         }
@@ -112,7 +112,7 @@ static const struct job_run *find_success(const struct job *job)
 
 static void conclude_done(struct lease *lease, const struct job_run *run)
 {
-        const char *word = lease->tool->once_for;
+        const char *word = lease->tool->run.once_for;
         char took[48];
 
         conclude(lease, EXIT_SUCCESS, "%s: %s did it%s%s, in %s", lease->label, run->host, word ? " for " : "",
@@ -125,14 +125,14 @@ static bool is_wanted(struct run_job *run, const struct job *job)
         struct lease *lease = run->lease;
         const struct tool *tool = lease->tool;
         const struct job_run *success = find_success(job);
-        bool is_same = tool->once_for ? job->once_for && strcmp(job->note, tool->once_for) == 0
-                                      : job->period_passed_ms < tool->period_ms;
+        bool is_same = tool->run.once_for ? job->once_for && strcmp(job->note, tool->run.once_for) == 0
+                                          : job->period_passed_ms < tool->period_ms;
         bool counts = is_same && job->period_left_ms > 0 && job->period_token == job->runs->token;
         char left[48];
 
         run->has_failed = counts && job->runs->result != JOB_OK;
         /* A run may outlast its period. Its success still counts for the hosts that waited for it. */
-        if (success && ((counts && success == job->runs) || (!tool->once_for && success->token > run->succeeded))) {
+        if (success && ((counts && success == job->runs) || (!tool->run.once_for && success->token > run->succeeded))) {
                 conclude_done(lease, success);
                 return false;
         }
@@ -200,9 +200,9 @@ static bool prepare_stand_in(struct run_job *run, uint64_t *wait_ms)
         struct job job;
         enum dlock_outcome outcome = read_first(lease, wait_ms, &job);
 
-        if (outcome == DLOCK_REJECTED && !tool->once_for) {
+        if (outcome == DLOCK_REJECTED && !tool->run.once_for) {
                 log_warning(lease, "--until-success has no effect while a node runs an older version");
-                *wait_ms = tool->waits_for_job ? 0 : *wait_ms;
+                *wait_ms = tool->run.waits_for_job ? 0 : *wait_ms;
                 return true;
         }
         if (outcome != DLOCK_YES || lease->unwanted)
@@ -212,7 +212,8 @@ static bool prepare_stand_in(struct run_job *run, uint64_t *wait_ms)
         if (!is_wanted(run, &job))
                 return false;
         /* Do not wait for a holder that is no run. It may be a forgotten lock, and cron should mail that. */
-        if (tool->every_ms != 0 && tool->waits_for_job && find_keeper(lease, ignored, sizeof(ignored)) == KEEPER_OTHER)
+        if (tool->run.every_ms != 0 && tool->run.waits_for_job &&
+            find_keeper(lease, ignored, sizeof(ignored)) == KEEPER_OTHER)
                 *wait_ms = 0;
         return true;
 }
@@ -223,10 +224,10 @@ bool run_job_acquire(struct run_job *run, struct dlock_answer *ret_answer)
         uint64_t wait_ms = lease->tool->wait_ms;
         int r;
 
-        if (lease->tool->until_success && !prepare_stand_in(run, &wait_ms))
+        if (lease->tool->run.until_success && !prepare_stand_in(run, &wait_ms))
                 return false;
         r = lease_get(lease, wait_ms, ret_answer);
-        if (r == 0 && lease->tool->every_ms != 0 && lease->at_begin && !lease->unwanted &&
+        if (r == 0 && lease->tool->run.every_ms != 0 && lease->at_begin && !lease->unwanted &&
             (lease->code == LEASE_EXIT_HELD || lease->code == LEASE_EXIT_TIMED_OUT))
                 excuse_holder(lease);
         return r > 0;
@@ -247,10 +248,10 @@ bool run_job_begin(struct run_job *run, uint64_t token)
         struct lease *lease = run->lease;
         const struct tool *tool = lease->tool;
         const struct run_rhythm rhythm = {
-                .period_ms = tool->every_ms != 0 ? tool->every_ms : tool->period_ms,
-                .every = tool->every_ms != 0,
-                .until_success = lease->stands_in && !tool->once_for,
-                .once_for = lease->stands_in && tool->once_for,
+                .period_ms = tool->run.every_ms != 0 ? tool->run.every_ms : tool->period_ms,
+                .every = tool->run.every_ms != 0,
+                .until_success = lease->stands_in && !tool->run.once_for,
+                .once_for = lease->stands_in && tool->run.once_for,
         };
         struct job job;
 
@@ -264,7 +265,7 @@ bool run_job_begin(struct run_job *run, uint64_t token)
                         conclude(lease, LEASE_EXIT_HELD, "%s: not run: too many runs in a row failed", lease->label);
                 return false;
         }
-        if (tool->every_ms != 0 || (lease->stands_in && !tool->once_for))
+        if (tool->run.every_ms != 0 || (lease->stands_in && !tool->run.once_for))
                 look_for_record(lease);
         return true;
 }

@@ -120,13 +120,13 @@ int run_make_plan(struct run_plan *plan, struct tool *tool, char **operands)
                                    .label = tool_label(tool, operands[0], label),
                                    .command = operands + 1,
                                    .program = program,
-                                   .on_lost = plan_on_lost(tool->on_lost),
+                                   .on_lost = plan_on_lost(tool->run.on_lost),
                                    .parent = getpid(),
                                    .group = getpgrp() };
         if (tool->json)
                 return tool_fail(LEASE_EXIT_FAILED,
                                  "run does not accept --json: standard output is that of the command");
-        if (tool->on_lost && plan->on_lost == tool->on_lost && names_signal(plan->on_lost))
+        if (tool->run.on_lost && plan->on_lost == tool->run.on_lost && names_signal(plan->on_lost))
                 return tool_fail(
                         LEASE_EXIT_FAILED,
                         "invalid --on-lost %s: expected TERM, KILL or a shell command, such as 'kill -HUP $DLOCK_PID'",

@@ -61,9 +61,9 @@ static bool report_change(const struct tool *tool, const struct dlock_change *ch
 
 int command_watch(struct tool *tool, char **operands)
 {
-        if (tool->exec)
+        if (tool->watch.exec)
                 return watch_exec(tool, operands[0]);
-        if (tool->state)
+        if (tool->watch.state)
                 return tool_fail(EXIT_USAGE, "--state works only with --exec");
         return follow(tool, &(struct follow){ .lock = operands[0], .tell = report_change });
 }

@@ -68,7 +68,7 @@ static void set_environment(const struct dlock_change *change)
 
 static int run_shell(const struct hook *hook, int *ret_status)
 {
-        char shell[] = "/bin/sh", option[] = "-c", *line = strdup(hook->tool->exec);
+        char shell[] = "/bin/sh", option[] = "-c", *line = strdup(hook->tool->watch.exec);
         char *argv[] = { shell, option, line, NULL };
         pid_t pid;
         int r = line ? spawn(&(struct spawn){ .argv = argv,
@@ -139,7 +139,7 @@ static bool handle_change(const struct tool *tool, const struct dlock_change *ch
                 return false;
         }
         hook->skipped = 0;
-        if (run_hook(hook, change) && tool->state)
+        if (run_hook(hook, change) && tool->watch.state)
                 watch_state_done(&hook->state, change);
         return change->kind < DLOCK_CHANGE_LISTED;
 }
@@ -148,14 +148,14 @@ static bool ready(void *data)
 {
         struct hook *hook = data;
 
-        return !hook->tool->state || watch_state_is_written(&hook->state);
+        return !hook->tool->watch.state || watch_state_is_written(&hook->state);
 }
 
 static void passed(uint64_t index, void *data)
 {
         struct hook *hook = data;
 
-        if (hook->tool->state && hook->skipped == 0)
+        if (hook->tool->watch.state && hook->skipped == 0)
                 watch_state_passed(&hook->state, index);
 }
 
@@ -167,17 +167,17 @@ int watch_exec(struct tool *tool, const char *prefix)
         if (tool->json)
                 return tool_fail(EXIT_USAGE,
                                  "contradictory options: with --exec, watch prints nothing; expected no --json");
-        if (tool->state && tool->after_index > 0)
+        if (tool->watch.state && tool->after_index > 0)
                 return tool_fail(EXIT_USAGE, "contradictory options: expected one of --after and --state");
         code = tool_open(tool);
-        if (code == 0 && tool->state) {
-                hook.state = (struct watch_state){ .path = tool->state, .prefix = prefix, .dlock = tool->dlock };
+        if (code == 0 && tool->watch.state) {
+                hook.state = (struct watch_state){ .path = tool->watch.state, .prefix = prefix, .dlock = tool->dlock };
                 code = watch_state_begin(&hook.state, &hook.anew);
         }
         if (code)
                 return code;
         hook.skipped = hook.state.after > 0 ? hook.state.done : 0;
-        if (tool->state)
+        if (tool->watch.state)
                 tool->after_index = hook.state.after;
         /* If the parent of this program ignores SIGCHLD, so does this program, and the exit status of a command would
          * be lost. */
