@@ -37,7 +37,7 @@ static bool parse_address(const char *text, void *tool);
 
 /* A flag takes no value. A pointer that says what is expected must not be empty. */
 static const struct known_option {
-        unsigned commands;                   /* that have it; 0: all, and it may stand before the command */
+        uint64_t commands;                   /* that have it; 0: all, and it may stand before the command */
         struct value value;                  /* without a name, it has only its letter */
         char letter;
         take_option *take;                   /* NULL: take_value */
@@ -265,7 +265,7 @@ static const char *where_help_is(const struct tool *tool)
 static int misplaced_option(const struct reader *reader, const struct known_option *known, const char *typed)
 {
         char text[256] = "";
-        unsigned left = 0;
+        uint64_t left = 0;
 
         /* One name may be an option of its own for another command. */
         for (size_t i = 0; i < KNOWN_COUNT; i++)

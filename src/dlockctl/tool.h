@@ -115,36 +115,36 @@ struct tool {
         } bench;
 };
 
-/* Commands that have options of their own, a bit each: options.c says which. */
+/* Commands that have options of their own, a bit each of 64: options.c says which. */
 enum command_kind {
-        COMMAND_LOCK = 1 << 0,
-        COMMAND_UNLOCK = 1 << 1,
-        COMMAND_RENEW = 1 << 2,
-        COMMAND_CHECK = 1 << 3,
-        COMMAND_SHOW = 1 << 4,
-        COMMAND_WATCH = 1 << 5,
-        COMMAND_OBSERVE = 1 << 6,
-        COMMAND_RUN = 1 << 7,
-        COMMAND_HOLD = 1 << 8,
-        COMMAND_FENCE = 1 << 9,
-        COMMAND_BREAK = 1 << 10,
-        COMMAND_EVICT = 1 << 11,
-        COMMAND_BACKUP = 1 << 12,
-        COMMAND_BENCH = 1 << 13,
-        COMMAND_HELP = 1 << 14,
-        COMMAND_LIST = 1 << 15,              /* also history */
-        COMMAND_STATUS = 1 << 16,
-        COMMAND_RESET_PERIOD = 1 << 17,
-        COMMAND_MEMBERS = 1 << 18,
-        COMMAND_INVITE = 1 << 19,
-        COMMAND_JOIN = 1 << 20,
-        COMMAND_TOP = 1 << 21,
-        COMMAND_REMOVE = 1 << 22,
-        COMMAND_CREATE = 1 << 23,
-        COMMAND_SERVICE = 1 << 24,
-        COMMAND_DRAIN = 1 << 25,
-        COMMAND_JOBS = 1 << 26,
-        COMMAND_ALLOW = 1 << 27,
+        COMMAND_LOCK = UINT64_C(1) << 0,
+        COMMAND_UNLOCK = UINT64_C(1) << 1,
+        COMMAND_RENEW = UINT64_C(1) << 2,
+        COMMAND_CHECK = UINT64_C(1) << 3,
+        COMMAND_SHOW = UINT64_C(1) << 4,
+        COMMAND_WATCH = UINT64_C(1) << 5,
+        COMMAND_OBSERVE = UINT64_C(1) << 6,
+        COMMAND_RUN = UINT64_C(1) << 7,
+        COMMAND_HOLD = UINT64_C(1) << 8,
+        COMMAND_FENCE = UINT64_C(1) << 9,
+        COMMAND_BREAK = UINT64_C(1) << 10,
+        COMMAND_EVICT = UINT64_C(1) << 11,
+        COMMAND_BACKUP = UINT64_C(1) << 12,
+        COMMAND_BENCH = UINT64_C(1) << 13,
+        COMMAND_HELP = UINT64_C(1) << 14,
+        COMMAND_LIST = UINT64_C(1) << 15,    /* also history */
+        COMMAND_STATUS = UINT64_C(1) << 16,
+        COMMAND_RESET_PERIOD = UINT64_C(1) << 17,
+        COMMAND_MEMBERS = UINT64_C(1) << 18,
+        COMMAND_INVITE = UINT64_C(1) << 19,
+        COMMAND_JOIN = UINT64_C(1) << 20,
+        COMMAND_TOP = UINT64_C(1) << 21,
+        COMMAND_REMOVE = UINT64_C(1) << 22,
+        COMMAND_CREATE = UINT64_C(1) << 23,
+        COMMAND_SERVICE = UINT64_C(1) << 24,
+        COMMAND_DRAIN = UINT64_C(1) << 25,
+        COMMAND_JOBS = UINT64_C(1) << 26,
+        COMMAND_ALLOW = UINT64_C(1) << 27,
 };
 
 struct command {
@@ -153,7 +153,7 @@ struct command {
         const char *summary;
         const char *details;                 /* of --help; ends with a newline, or is empty */
         int (*run)(struct tool *tool, char **operands);
-        unsigned kind;                       /* 0: it has only the options of all commands */
+        uint64_t kind;                       /* 0: it has only the options of all commands */
         bool changes;                        /* something: its outcome matters even when it cannot be shown */
         const char *other_name;              /* NULL: none */
         const char *group;                   /* the title above it in the list of commands; NULL: that of the one before */
