@@ -10,8 +10,8 @@ import sys
 import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "cluster"))
+from commands import variables_of
 from nodes import BUILD, DLOCKCTL, Cluster
-from test_tool import variables_of
 
 ROUNDS = 300
 # In which processes of the run before can end.

@@ -15,10 +15,10 @@ import threading
 from collections.abc import Iterator
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "cluster"))
+from commands import variables_of
+from hostile import Flood
 from hosts import Encrypted
 from nodes import DLOCKCTL
-from test_hostile import Flood
-from test_tool import variables_of
 
 ROUNDS = 8
 CLIENTS = (1, 64)

@@ -10,9 +10,9 @@ import subprocess
 import sys
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "cluster"))
+from commands import variables_of
 from hosts import Encrypted
 from nodes import DLOCKCTL, Cluster
-from test_tool import variables_of
 
 ROUNDS = 60
 CLIENTS = (1, 64)

@@ -15,9 +15,9 @@ import threading
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "cluster"))
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "web"))
+from commands import variables_of
 from nodes import DLOCKCTL, Cluster
 from serving import Events, Web
-from test_tool import variables_of
 from usage import processor_seconds
 
 CLIENTS = 64

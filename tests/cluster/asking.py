@@ -7,9 +7,9 @@ import subprocess
 import threading
 
 import wire
+from commands import tool
 from nodes import DLOCKCTL, PATIENCE, wait_until
-from test_run import environment_of
-from test_tool import tool
+from runs import environment_of
 
 
 class Waiter:
@@ -104,3 +104,39 @@ def pipelined(client, frames):
         assert kind == wire.RESULT, kind
         answers[tag] = wire.Result(wire.Reader(data))
     return [answers[at] for at in range(len(frames))]
+
+# Leadership goes back after so long.
+RETURN_S = 10
+
+
+def running(cluster):
+    return [node for node in cluster.nodes if node.process and node.process.poll() is None]
+
+
+def leader_of(cluster):
+    """The node that leads in the highest term, by its own account."""
+    leaders = [(status["term"], node.name) for node in running(cluster) if (status := node.status()) and status["role"] == "leader"]
+    return next(node for node in cluster.nodes if node.name == max(leaders)[1]) if leaders else None
+
+
+def wait_for_leader(cluster, name=None, bound=PATIENCE):
+    def leads():
+        leader = leader_of(cluster)
+        return leader if leader and (not name or leader.name == name) else None
+    return wait_until(leads, lambda: f"{name or 'somebody'} leads:\n" + "\n".join(node.log()[-600:] for node in cluster.nodes), bound)
+
+
+def servers_of(nodes):
+    return ",".join(node.address for node in nodes)
+
+
+def members(cluster, node):
+    status, out, error = tool(cluster, "--json", "members", server=node.address)
+    assert status == 0, (status, error)
+    return {member["name"]: member for member in map(json.loads, out.splitlines())}
+
+
+def metrics(cluster, node):
+    status, out, error = tool(cluster, "--json", "metrics", server=node.address)
+    assert status == 0, error
+    return json.loads(out)

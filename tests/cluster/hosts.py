@@ -5,9 +5,9 @@ import subprocess
 import sys
 import threading
 
+from commands import tool
 from network import CLIENTS, Network, address
 from nodes import DLOCKD, NETWORK, PATIENCE, ROOT, Cluster, Node, wait_until
-from test_tool import tool
 
 sys.path.append(str(ROOT / "tests"))
 from capture import Capture, packets

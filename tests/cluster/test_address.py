@@ -7,9 +7,10 @@ import subprocess
 import sys
 import time
 
+from holds import Hold
 from kinds import needs_root
 from nodes import BUILD, PATIENCE, Cluster, for_seconds, wait_until
-from test_hold_command import Hold, environment_of
+from runs import environment_of
 
 FLOATING = ("192.0.2.100", "2001:db8::100")
 

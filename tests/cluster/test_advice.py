@@ -4,9 +4,9 @@ import re
 import subprocess
 
 from asking import shown, take
+from commands import tool, variables_of
 from nodes import BUILD, DLOCKCTL, PATIENCE, Cluster
-from test_rescue import dlockd
-from test_tool import tool, variables_of
+from rescues import dlockd
 
 
 def test_a_broken_lease_tells_when_its_lock_is_free_and_which_command_frees_it_now():

@@ -2,11 +2,11 @@
 import re
 import subprocess
 
+from commands import tool
+from job_runs import HOST, jobs, make_late
 from kinds import needs_root
 from nodes import DLOCKCTL, PATIENCE, STEADY, Cluster, wait_until
-from test_jobs_shown import HOST, jobs, make_late
-from test_run import environment_of, run
-from test_tool import tool
+from runs import environment_of, run
 
 SEND = 'printf "%s\\n%s\\n%s\\0" "$(id -u)" "$DLOCK_SUBJECT" "$DLOCK_TEXT" >>"$D/sent"'
 

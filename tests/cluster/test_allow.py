@@ -8,15 +8,15 @@ import subprocess
 
 import programs
 from asking import Waiter, history
+from commands import tool
+from exchanges import info
 from hosts import Hosts
 from kinds import needs_root
 from network import address
-from nodes import DLOCKCTL, PATIENCE, STEADY, Cluster, lasting, wait_until
+from nodes import DLOCKCTL, PATIENCE, STEADY, Cluster, empty, lasting, wait_until
+from reboot_host import Host
+from rescues import backup, recover, restore
 from serving import Web
-from test_reboot import Host
-from test_rescue import backup, empty, recover, restore
-from test_terraform import info
-from test_tool import tool
 
 IS_ROOT = os.geteuid() == 0
 # No rule refuses root. So root tests as nobody, and any other user as itself.

@@ -8,8 +8,8 @@ import time
 
 import wire
 from asking import Waiter, give_back, history, pipelined, take, wait_for_queue
+from commands import tool
 from nodes import Cluster, ms, wait_until
-from test_tool import tool
 
 SHORT_LOG = "[log]\nkeep_entries = 1000\n"
 SINCE = re.compile(r"^\(this node has what operators did since (.*)\)$", re.M)

@@ -3,9 +3,9 @@ import gzip
 import os
 import subprocess
 
+from commands import tool, variables_of
 from nodes import DLOCKCTL, PATIENCE, Cluster
-from test_rescue import sql
-from test_tool import tool, variables_of
+from rescues import sql
 
 
 def back_up(cluster, output, *options, server=None):

@@ -6,7 +6,7 @@ import wire
 from asking import pipelined
 from kinds import needs_root
 from nodes import Cluster
-from test_users import acting_as
+from users import acting_as
 
 HOLDER = b"\1" + wire.text8("n" * 255) + wire.text8("") + wire.text8("u" * 255) + struct.pack("<I", 0)
 

@@ -10,43 +10,15 @@ import threading
 import time
 
 import wire
+from asking import RETURN_S, members, running, servers_of, wait_for_leader
+from commands import tool, variables_of
 from kinds import needs_root, takes_long
 from nodes import DLOCKCTL, PATIENCE, STEADY, Cluster, empty, go_on, lasting, ms, pause, wait_until
-from test_tool import tool, variables_of
 
-# Leadership goes back after so long.
-RETURN_S = 10
 KILLS = 4
 # The longest pause between two attempts to dial a member.
 REDIAL_S = 1
 GONE = 'was removed from the cluster. Run "systemctl disable --now" for it and its sockets. To join again, run "dlockctl invite" on a member, and "dlockctl join" on its host'
-
-
-def running(cluster):
-    return [node for node in cluster.nodes if node.process and node.process.poll() is None]
-
-
-def leader_of(cluster):
-    """The node that leads in the highest term, by its own account."""
-    leaders = [(status["term"], node.name) for node in running(cluster) if (status := node.status()) and status["role"] == "leader"]
-    return next(node for node in cluster.nodes if node.name == max(leaders)[1]) if leaders else None
-
-
-def wait_for_leader(cluster, name=None, bound=PATIENCE):
-    def leads():
-        leader = leader_of(cluster)
-        return leader if leader and (not name or leader.name == name) else None
-    return wait_until(leads, lambda: f"{name or 'somebody'} leads:\n" + "\n".join(node.log()[-600:] for node in cluster.nodes), bound)
-
-
-def servers_of(nodes):
-    return ",".join(node.address for node in nodes)
-
-
-def members(cluster, node):
-    status, out, error = tool(cluster, "--json", "members", server=node.address)
-    assert status == 0, (status, error)
-    return {member["name"]: member for member in map(json.loads, out.splitlines())}
 
 
 def said(done, status, *words):
@@ -177,7 +149,6 @@ def test_without_a_majority_dlockctl_says_unknown_and_with_nobody_unreachable():
         all_are_told(*((command, 4) for command in ("preempt x", "check --consistent x", "transfer leader", "remove leader", "members")))
 
 
-
 def test_a_leader_that_loses_its_majority_says_so_of_what_it_has_begun():
     # Asked before it knows, it knows before it has to answer.
     with Cluster(settings=f"[election]\ntimeout = {lasting(4)}\n") as cluster, cluster.leader.client("alice", timeout=2 * PATIENCE) as alice:
@@ -303,7 +274,6 @@ def test_live_dead_and_leading_nodes_are_removed_and_join_again():
         assert tool(cluster, "preempt", "alone", server=leader.address)[0] == 0
 
 
-
 @takes_long
 def test_a_removed_node_that_runs_on_or_is_started_again_does_not_wake_who_is_stopped():
     with Cluster() as cluster:
@@ -329,7 +299,6 @@ def test_a_removed_node_that_runs_on_or_is_started_again_does_not_wake_who_is_st
             assert not peer, f"somebody dials who was stopped\n{first.log()[-600:]}\n{second.log()[-600:]}"
             wait_until(lambda: is_removed(second), lambda: f"it is removed: {second.status()}")
             leader.bring_up()
-
 
 
 def test_an_old_answer_says_how_old_it_is_and_who_wants_none_gets_none():
@@ -404,7 +373,6 @@ def test_a_restart_of_the_leader_under_load_is_a_short_pause():
             kept = json.loads(tool(cluster, "--json", "check", "--consistent", "kept", server=node.address)[1])
             assert (kept["owner"], kept["token"]) == ("keeper", token), kept
             assert wire.Connection(node.address, "load").list("bench") == []
-
 
 
 def test_who_is_away_to_the_leader_and_had_its_bye_is_linked_with_it_again():

@@ -1,17 +1,9 @@
 """What nodes count, as dlockctl tells it."""
-import json
-
-from asking import Waiter, give_back, take, wait_for_queue
+from asking import Waiter, give_back, metrics, take, wait_for_queue
+from builds import released
+from commands import tool
 from kinds import takes_long
 from nodes import Cluster, wait_until
-from test_tool import tool
-from test_upgrade import released
-
-
-def metrics(cluster, node):
-    status, out, error = tool(cluster, "--json", "metrics", server=node.address)
-    assert status == 0, error
-    return json.loads(out)
 
 
 def test_every_node_counts_what_happens_to_the_cluster():

@@ -1,5 +1,4 @@
 """Databases that are foreign, damaged or too new, full disks, and followers that were away for long."""
-import concurrent.futures
 import contextlib
 import os
 import resource
@@ -11,6 +10,7 @@ import threading
 import time
 
 import wire
+from full_disk import small_disk, write_entries
 from kinds import needs_root, takes_long
 from nodes import DLOCKD, PATIENCE, STEADY, Cluster, edit, picture, wait_until
 
@@ -173,42 +173,6 @@ def test_a_second_daemon_on_the_same_directory_is_refused():
             assert alice.preempt("x").outcome == wire.YES
 
 
-class Burst:
-    """Pipelined preempts and releases of one client: the quickest way to many entries."""
-
-    def __init__(self, node, name):
-        self.connection = node.client(name, timeout=2 * PATIENCE)
-        self.name, self.handles = name, [os.urandom(16) for _ in range(200)]
-        self.seq, self.tokens = 0, [0] * 200
-
-    def run(self, entries):
-        """Returns how many were accepted; stops early when the node is gone."""
-        done = 0
-        while done < entries:
-            self.seq += 1
-            kind = wire.PREEMPT if self.seq % 2 else wire.RELEASE
-            data = b"".join(
-                wire.frame(kind, tag, wire.request_body(kind, int(1000 * PATIENCE), f"{self.name}/{tag}", handle, self.seq, token=token))
-                for tag, (handle, token) in enumerate(zip(self.handles, self.tokens))
-            )
-            self.connection.socket.sendall(data)
-            for _ in self.handles:
-                answer, tag, body = self.connection.receive()
-                assert answer == wire.RESULT
-                result = wire.Result(wire.Reader(body))
-                assert result.outcome == wire.YES, result
-                self.tokens[tag] = result.token
-            done += len(self.handles)
-        return done
-
-
-def write_entries(node, entries, writers=3):
-    with concurrent.futures.ThreadPoolExecutor(writers) as pool:
-        bursts = [Burst(node, f"writer-{os.urandom(4).hex()}") for _ in range(writers)]
-        for done in [pool.submit(burst.run, entries // writers) for burst in bursts]:
-            done.result(4 * PATIENCE)
-
-
 def catches_up(settings, expect_snapshot):
     with Cluster(settings=settings) as cluster:
         follower = cluster.followers[0]
@@ -279,25 +243,6 @@ def test_a_leader_whose_file_may_not_grow_stops_says_what_to_do_and_comes_back()
         def make_room():
             leader.preexec = None
         full_disk(cluster, leader, make_room)
-
-
-@contextlib.contextmanager
-def small_disk(cluster, size):
-    """The leader has its data on a small file system while this lasts. Yields what gives that another size."""
-    assert os.geteuid() == 0, "run as root: it mounts a small file system"
-    leader, kept = cluster.leader, cluster.directory / "kept"
-    leader.stop()
-    shutil.copytree(leader.data, kept)
-    subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={size}", "tmpfs", leader.data], check=True)
-    try:
-        for file in kept.iterdir():
-            shutil.copy(file, leader.data)
-        leader.bring_up()
-        yield lambda new_size: subprocess.run(["mount", "-o", f"remount,size={new_size}", leader.data], check=True)
-        leader.stop()
-    finally:
-        leader.kill()
-        subprocess.run(["umount", leader.data], check=True)
 
 
 @needs_root

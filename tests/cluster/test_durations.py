@@ -3,9 +3,9 @@ import json
 import re
 
 from asking import Waiter, give_back, shown, take, wait_for_queue
+from commands import tool
 from nodes import BUILD, Cluster, wait_until
-from test_rescue import restore
-from test_tool import tool
+from rescues import restore
 
 HOUR = 3600000
 

@@ -7,8 +7,8 @@ import subprocess
 import sys
 
 from asking import give_back, shown, take, wait_for_queue
+from commands import tool, variables_of
 from nodes import BUILD, DLOCKCTL, PATIENCE, ROOT, Cluster, wait_until
-from test_tool import tool, variables_of
 
 sys.path.append(str(ROOT / "tests"))
 from guides import HERE, examples, prints

@@ -8,9 +8,9 @@ import sqlite3
 import subprocess
 import tempfile
 
+from commands import tool
 from kinds import needs_root
 from nodes import DLOCKCTL, FILTERED, PATIENCE, ROOT, Cluster
-from test_tool import tool
 
 
 def test_a_paused_holder_that_wakes_up_too_late_changes_no_row():

@@ -7,10 +7,10 @@ import subprocess
 import tarfile
 
 import wire
-from nodes import BUILD, PATIENCE, ROOT, Cluster, wait_until
+from commands import tool
+from nodes import BUILD, PATIENCE, ROOT, Cluster, empty, wait_until
+from rescues import RAISE, restore, take_locks
 from stranger import openssl
-from test_rescue import RAISE, empty, restore, take_locks
-from test_tool import tool
 
 FORMATS = sorted(path for path in (ROOT / "tests/formats").iterdir() if path.is_dir())
 # What changes with time, or with the node that answers.

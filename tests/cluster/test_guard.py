@@ -12,33 +12,7 @@ from kinds import needs_root
 from network import Network, address
 from nodes import NETWORK, PATIENCE, Cluster
 from stranger import HELLO, REFUSAL, UNKNOWN_NODE, WELCOME, hello, identity_of
-
-NOBODY = 65534
-
-
-def become(uid):
-    os.setgroups([])
-    os.setresgid(uid, uid, uid)
-    os.setresuid(uid, uid, uid)
-
-
-def as_user(uid, action):
-    """What action() returns as this user, as text."""
-    read, write = os.pipe()
-    child = os.fork()
-    if child == 0:
-        os.close(read)
-        try:
-            become(uid)
-            os.write(write, str(action()).encode())
-            os._exit(0)
-        finally:
-            os._exit(1)
-    os.close(write)
-    with os.fdopen(read) as answer:
-        text = answer.read()
-    assert os.waitpid(child, 0)[1] == 0, "the other user's part failed"
-    return text
+from users import NOBODY, as_user, become
 
 
 @contextlib.contextmanager

@@ -1,24 +1,14 @@
 """Users keep their client ids and locks when their host gets another node. No other host gets them."""
 import json
-import shutil
 import subprocess
 
+from commands import tool
 from hosts import Hosts, on_host
 from kinds import needs_root
-from network import address
 from nodes import DLOCKD, PATIENCE, wait_until
-from test_tool import tool
+from sites import join
 
 USER = 12345
-
-
-def join(cluster, number, *options):
-    """A new node on that host, which has forgotten its earlier one."""
-    shutil.rmtree(cluster.directory / f"host-{number}", ignore_errors=True)
-    node, error = cluster.joined(number, address(cluster.leader.number), cluster.invite(*options))
-    assert node, error
-    cluster.nodes.append(node)
-    return node.bring_up()
 
 
 def lose(cluster, node):

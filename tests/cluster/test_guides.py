@@ -7,10 +7,10 @@ import subprocess
 import sys
 import tempfile
 
+from builds import make
 from nodes import DLOCKCTL, PATIENCE, ROOT, Cluster, wait_until
 from programs import FOR_PYTHON
-from test_install import make
-from test_run import environment_of
+from runs import environment_of
 
 sys.path.append(str(ROOT / "tests"))
 from guides import BACKGROUND, BLOCK, HERE, examples, names, prints, text_of

@@ -1,19 +1,17 @@
 """Strangers, vandals and slow readers: the node goes on serving others."""
-import collections
 import concurrent.futures
 import contextlib
-import math
 import os
 import pathlib
 import random
 import resource
 import socket
-import ssl
 import struct
 import threading
 import time
 
 import wire
+from hostile import Flood, fill_a_page, memory_mib
 from kinds import needs_root, takes_long
 from lab import Lab
 from nodes import PATIENCE, STEADY, Cluster, wait_until
@@ -128,24 +126,9 @@ def test_half_a_frame_and_then_silence_is_ended_before_the_hello_and_harmless_af
 PAGE = wire.frame(wire.LIST, 1, struct.pack("<IQ", 10000, 0) + b"\0\0" + struct.pack("<QH", 0, 1000))
 
 
-def fill_a_page(node):
-    with node.client("alice") as alice:
-        handles = [os.urandom(16) for _ in range(1000)]
-        alice.socket.sendall(b"".join(
-            wire.frame(wire.PREEMPT, tag, wire.request_body(wire.PREEMPT, 60000, f"{tag:03}/{'x' * 200}", handle, 1))
-            for tag, handle in enumerate(handles)))
-        for _ in handles:
-            assert alice.receive()[2][0] == wire.YES
-
-
 def cpu_seconds(node):
     fields = pathlib.Path(f"/proc/{node.process.pid}/stat").read_text().rsplit(")", 1)[1].split()
     return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
-
-
-def memory_mib(node):
-    status = pathlib.Path(f"/proc/{node.process.pid}/status").read_text()
-    return int(status.split("VmRSS:")[1].split()[0]) / 1024
 
 
 def is_over(connection):
@@ -320,53 +303,6 @@ def test_strangers_that_come_again_and_again_do_not_fill_the_journal():
                 assert b"foreign cluster" in foreign.recv(65536)
         lines = leader.log()[said:].strip().splitlines()
         assert "refused the node follower-9" in lines[0] and len(lines) <= 12 * (1 + (time.monotonic() - begin) // 60), lines[:20]
-
-
-def client_hello():
-    """How a handshake of TLS begins."""
-    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
-    context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
-    written = ssl.MemoryBIO()
-    with contextlib.suppress(ssl.SSLWantReadError):
-        context.wrap_bio(ssl.MemoryBIO(), written).do_handshake()
-    return written.read()
-
-
-class Flood(threading.Thread):
-    """Begins one handshake after the other, each from another address, and never goes on. Some send one byte at a time."""
-
-    def __init__(self, address, per_second=math.inf):
-        super().__init__(daemon=True)
-        host, port = address.split(":")
-        self.pause = 1 / per_second
-        self.address, self.hello, self.count, self.done = (host, int(port)), client_hello(), 0, False
-        self.open = collections.deque()
-
-    def run(self):
-        begin = time.monotonic()
-        while not self.done:
-            time.sleep(max(0, begin + self.count * self.pause - time.monotonic()))
-            self.open.append(socket.socket())
-            self.open[-1].setblocking(False)
-            self.open[-1].bind((f"127.9.{self.count // 250 % 250}.{1 + self.count % 250}", 0))
-            with contextlib.suppress(BlockingIOError, ConnectionError):
-                self.open[-1].connect(self.address)
-            if len(self.open) > 20:
-                with contextlib.suppress(OSError):
-                    self.open[-20].send(self.hello if self.count % 4 else self.hello[:1])
-            if len(self.open) > 400:
-                self.open.popleft().close()
-            self.count += 1
-
-    def __enter__(self):
-        self.start()
-        return self
-
-    def __exit__(self, *_):
-        self.done = True
-        self.join()
-        for connection in self.open:
-            connection.close()
 
 
 def test_a_flood_of_half_open_handshakes_from_many_addresses_unseats_no_leader_and_keeps_no_member_out():

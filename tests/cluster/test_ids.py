@@ -5,10 +5,11 @@ import signal
 import time
 
 import wire
+from asking import RETURN_S
 from kinds import needs_root, takes_long
 from lab import Lab
-from nodes import PATIENCE, Cluster, Node, wait_until
-from test_care import RETURN_S, empty
+from nodes import PATIENCE, Cluster, Node, empty, wait_until
+from sites import let_it_listen
 
 # An empty leader listens for so long for a cluster that is there already.
 LISTEN_S = 3
@@ -16,12 +17,6 @@ LISTEN_S = 3
 
 def node_ids(cluster):
     return [node.sql("SELECT cluster, node, incarnation FROM meta")[0] for node in cluster.nodes]
-
-
-def let_it_listen(leader):
-    """Makes it one that looks who is there before it makes a cluster, at no address in particular."""
-    text = (leader.config / "leader.ini").read_text()
-    (leader.config / "leader.ini").write_text(text.replace("bootstrap = now\n", ""))
 
 
 def wait_until_it_leads(leader):
@@ -189,7 +184,6 @@ def test_an_emptied_leader_asks_at_every_address_to_join_at():
         assert node_ids(cluster)[0][0] == cluster_id
 
 
-
 def test_an_emptied_leader_waits_for_members_that_its_settings_name_and_makes_no_cluster():
     with Cluster() as cluster, wire.socket.socket() as late:
         cluster_id = node_ids(cluster)[0][0]
@@ -246,7 +240,6 @@ def test_two_nodes_that_each_know_the_other_to_have_stopped_meet_again():
         wait_until_it_leads(leader)
         second.start()
         wait_until(second.is_ready, lambda: "it finds the leader\n" + "\n".join(node.log()[-800:] for node in cluster.nodes))
-
 
 
 def test_a_copy_of_a_node_that_runs_beside_it_acts_for_nobody():

@@ -4,18 +4,11 @@ import subprocess
 import sys
 import tempfile
 
+from builds import make
 from kinds import needs_root, takes_long
-from nodes import BUILD, PATIENCE, ROOT
+from nodes import PATIENCE, ROOT
 
 COMMANDS = ("ldconfig", "systemd-sysusers", "systemd-tmpfiles", "systemctl", "journalctl")
-
-
-def make(*words, shell="exec make \"$@\"", **variables):
-    environment = {**os.environ, "BUILD": str(BUILD), **variables}
-    done = subprocess.run(["sh", "-ec", shell, "sh", "--no-print-directory", *words], cwd=ROOT, env=environment, stdin=subprocess.DEVNULL,
-                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=10 * PATIENCE, check=False)
-    assert done.returncode == 0, done.stdout
-    return done.stdout
 
 
 def test_make_shows_one_short_line_for_each_file_and_with_v_the_commands():

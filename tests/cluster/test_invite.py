@@ -4,12 +4,12 @@ import json
 import os
 import time
 
+from commands import tool
 from hosts import Hosts
 from kinds import needs_root, takes_long
 from network import CLIENTS, address
 from nodes import BUILD, PATIENCE, wait_until
 from stranger import COPY, UNKNOWN_CODE, USED, Impostor, Key, Link, enter, identity_of, secret_of
-from test_tool import tool
 
 
 def closed(**options):

@@ -13,22 +13,19 @@ import threading
 import time
 
 import wire
+from builds import make
+from commands import tool
+from job_runs import DONE, EVERY, SKIPPED, journal_of, running
 from kinds import takes_long
 from nodes import BUILD, DLOCKCTL, DLOCKD, PATIENCE, Cluster, wait_until
-from test_install import make
-from test_rescue import restore
-from test_run import HELD, LOST, NOT_FOUND, UNKNOWN, UNREACHABLE, USAGE, Run, environment_of, one_line, run, waiters
-from test_tool import tool
+from rescues import restore
+from runs import HELD, LOST, NOT_FOUND, UNKNOWN, UNREACHABLE, USAGE, Run, environment_of, one_line, run, waiters
 
 PLAIN = ("--once-per", "20h")
 STANDS_IN = ("--once-per", "20h", "--until-success")
-EVERY = ("--every", "1d")
 FOR_WORD = ("--once-for", "v4.2.0")
-# It prints its process, and exits with the status that it reads.
-ASKS = ("sh", "-c", "echo $$; read status; exit $status")
 WIRE_BEGIN = 29
 ECHO = ("echo", "done")
-DONE, SKIPPED = (0, "done\n", ""), (0, "", "")
 
 
 def job_of(cluster, name="job"):
@@ -43,13 +40,6 @@ def expect_runs(cluster, *expected, name="job"):
         return [(each["result"], each["status"]) for each in (job_of(cluster, name) or {"runs": []})["runs"]]
 
     wait_until(lambda: runs() == list(expected), lambda: f"{name} has the runs {expected}, not {runs()}")
-
-
-@contextlib.contextmanager
-def running(cluster, *options, name="job"):
-    with Run(cluster, *options, name, *ASKS, stdin=subprocess.PIPE) as job:
-        job.pids = [int(job.process.stdout.readline())]
-        yield job
 
 
 @contextlib.contextmanager
@@ -78,13 +68,6 @@ def exits_with(status):
     def end_run(job, _):
         assert job.finish_with(f"{status}\n") == (status, "", "")
     return end_run
-
-
-def journal_of(cluster, name):
-    """Options for Run, whose standard error then counts as the journal."""
-    file = open(cluster.directory / name, "w")
-    status = os.fstat(file.fileno())
-    return {"stderr": file, "environment": environment_of(cluster, JOURNAL_STREAM=f"{status.st_dev}:{status.st_ino}")}
 
 
 def stop_majority(cluster):

@@ -1,30 +1,15 @@
 """dlockctl jobs: what people and scripts see of real runs."""
-import json
 import re
-import socket
 import subprocess
 
+from commands import tool
+from job_runs import HOST, jobs, make_late
 from kinds import needs_root
 from nodes import STEADY, Cluster, wait_until
-from test_run import Run, run
-from test_tool import tool
+from runs import Run, run
 
-HOST = socket.gethostname()
 RUN_FIELDS = {"token", "host", "since_wall_ms", "took_ms", "result", "status"}
 FIELDS = RUN_FIELDS | {"job", "unit", "late", "expect_ms", "succeeded_wall_ms", "runs"}
-
-
-def jobs(cluster):
-    """Their JSON, by name."""
-    status, out, error = tool(cluster, "jobs", "--json")
-    assert (status, error) == (0, ""), (status, out, error)
-    return {job["job"]: job for job in map(json.loads, out.splitlines())}
-
-
-def make_late(cluster, *names, command="true"):
-    for name in names:
-        run(cluster, "--every", "2s", "--", name, command)
-    wait_until(lambda: set(names) <= {name for name, job in jobs(cluster).items() if job["late"]}, f"{names} are late")
 
 
 def cells(text):

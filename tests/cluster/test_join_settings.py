@@ -1,19 +1,11 @@
 """dlockctl join follows the settings of its host, or says what is wrong with them before it uses the code."""
 import json
 import os
-import pwd
-import shutil
 
 from kinds import needs_root
 from machines import Machines, make_cluster
 from network import address
-
-
-def make_directory(path):
-    path.mkdir(parents=True)
-    if any(user.pw_name == "dlock" for user in pwd.getpwall()):
-        shutil.chown(path, "dlock")
-    return path
+from sites import make_directory
 
 
 def uses_left(member):

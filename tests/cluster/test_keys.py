@@ -7,13 +7,13 @@ import re
 import shutil
 
 import wire
+from commands import tool
 from hosts import Encrypted, Hosts, on_host
 from kinds import needs_root
 from network import address
 from nodes import empty, wait_until
+from sites import let_it_listen
 from stranger import GONE, OUTDATED, REVOKED, UNKNOWN_NODE, WELCOME, Impostor, Key, Link, enter, greet, hello, identity_of
-from test_ids import let_it_listen
-from test_tool import tool
 
 
 @needs_root

@@ -1,28 +1,11 @@
 """The memory that a node needs when a load is over."""
 import os
-import pathlib
 import struct
 
 import wire
 from asking import pipelined
+from memory import is_sanitized, most_mib, own_mib
 from nodes import Cluster, wait_until
-
-
-def own_mib(node):
-    """Without the pages of its libraries, which other processes share."""
-    status = pathlib.Path(f"/proc/{node.process.pid}/status").read_text()
-    return int(status.split("RssAnon:")[1].split()[0]) / 1024
-
-
-def most_mib(node):
-    """The most it has had, with its libraries."""
-    status = pathlib.Path(f"/proc/{node.process.pid}/status").read_text()
-    return int(status.split("VmHWM:")[1].split()[0]) / 1024
-
-
-def is_sanitized(node):
-    """Then it keeps all that was freed, to find out who uses it."""
-    return "san.so" in pathlib.Path(f"/proc/{node.process.pid}/maps").read_text()
 
 
 def change_all(client, kind, seq, handles, tokens):

@@ -5,10 +5,9 @@ import pathlib
 import subprocess
 
 import wire
-from asking import Waiter, give_back, pipelined, shown, take, tokens_of, wait_for_queue
+from asking import Waiter, give_back, pipelined, servers_of, shown, take, tokens_of, wait_for_queue
 from nodes import DLOCKCTL, PATIENCE, Cluster, lasting, wait_until
-from test_care import servers_of
-from test_run import environment_of
+from runs import environment_of
 
 SHARED, SLOTS_MAX, PAGE = 65535, 4096, 1000
 GUIDE = pathlib.Path(__file__).parents[2] / "packaging/man/dlock-locks.7.md"

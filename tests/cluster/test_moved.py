@@ -1,9 +1,9 @@
 """A node that is linked with any member finds the leader, wherever that is."""
 from asking import take
+from commands import tool
 from kinds import takes_long
+from many import Many
 from nodes import Cluster, Port, wait_until
-from test_many import Many
-from test_tool import tool
 
 
 def move(node, join, settings=""):

@@ -2,10 +2,10 @@
 import json
 import subprocess
 
+from commands import tool
 from nodes import DLOCKCTL, PATIENCE, Cluster
-from test_outage import started, wait_for_queue
-from test_run import HELD, Run, environment_of, run
-from test_tool import tool
+from runs import HELD, Run, environment_of, run
+from waiters import started, wait_for_queue
 
 OWN = "dlockctl: x: your own caller holds it"
 

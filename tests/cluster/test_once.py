@@ -1,11 +1,11 @@
 """dlockctl run --once-per: in the journal, and with nodes of the released version."""
 import re
 
+from builds import released
+from job_runs import DONE, SKIPPED, journal_of
 from kinds import takes_long
 from nodes import DLOCKD, Cluster, wait_until
-from test_job_runs import DONE, SKIPPED, journal_of
-from test_run import Run, run
-from test_upgrade import released
+from runs import Run, run
 
 JOB = ("--once-per", "20h", "job", "echo", "done")
 

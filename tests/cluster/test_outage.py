@@ -1,35 +1,15 @@
 """A wait lasts while the cluster is away. Without a wait, the timeout is the limit, and what cannot get better fails at once."""
 import contextlib
-import json
 import signal
 import socket
-import subprocess
 import threading
 import time
 
+from commands import tool
 from kinds import takes_long
-from nodes import DLOCKCTL, PATIENCE, Cluster, for_seconds, wait_until
-from test_run import LOST, UNKNOWN, UNREACHABLE, Run, environment_of
-from test_tool import tool
-
-
-@contextlib.contextmanager
-def started(cluster, *arguments):
-    options = {"stdin": subprocess.DEVNULL, "stdout": subprocess.PIPE, "stderr": subprocess.PIPE, "text": True}
-    with subprocess.Popen([DLOCKCTL, *arguments], env=environment_of(cluster), **options) as process:
-        try:
-            yield process
-        finally:
-            process.kill()
-
-
-def queue_of(cluster, lock="x"):
-    status, out, _ = tool(cluster, "--json", "show", "--consistent", lock)
-    return [row["waiter"] for row in json.loads(out)["queue"] or []] if status == 0 else []
-
-
-def wait_for_queue(cluster, count):
-    return wait_until(lambda: len(queue := queue_of(cluster)) == count and queue, f"{count} clients wait")
+from nodes import PATIENCE, Cluster, for_seconds, wait_until
+from runs import LOST, UNKNOWN, UNREACHABLE, Run
+from waiters import queue_of, started, wait_for_queue
 
 
 def expect_line(process, text):

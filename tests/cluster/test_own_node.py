@@ -9,6 +9,7 @@ from kinds import needs_root, takes_long
 from machines import Machines, make_cluster
 from network import address
 from nodes import wait_until
+from sites import keep_status
 
 THREE = "leader", "follower-1", "follower-2"
 FOLLOWER_1 = "dlock-follower@1"
@@ -236,13 +237,6 @@ def test_three_hosts_survive_the_loss_of_the_one_that_still_runs_its_trial():
 
 
 # --- what join says ---
-
-
-def keep_status(host, listener):
-    """As systemd does."""
-    while message := listener.recv(4096).decode():
-        for status in re.findall(r"^STATUS=(.*)", message, re.M):
-            (host.run_directory / "status").write_text(status)
 
 
 @takes_long

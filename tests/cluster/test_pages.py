@@ -1,8 +1,8 @@
 """The pages of the manual as text: their links and their words."""
 import re
 
+from builds import make
 from nodes import ROOT
-from test_install import make
 
 MAN = ROOT / "packaging/man"
 MARKDOWN = sorted(MAN.glob("*.md"))

@@ -6,10 +6,10 @@ import signal
 
 import wire
 from asking import Waiter, give_back, history, shown, take, wait_for_queue
+from commands import tool
 from kinds import needs_root
 from nodes import PATIENCE, Cluster, ms, wait_until
-from test_run import LOST, one_line
-from test_tool import tool
+from runs import LOST, one_line
 
 
 def test_a_client_that_is_killed_while_it_waits_leaves_the_queue_at_once():

@@ -2,7 +2,7 @@
 from kinds import needs_root
 from machines import Machines
 from nodes import Cluster, wait_until
-from test_join import LEADER, Site
+from sites import LEADER, Site
 
 THREE = "leader", "follower-1", "follower-2"
 UNIT = "dlock-follower@1"

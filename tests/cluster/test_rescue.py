@@ -6,58 +6,22 @@ import json
 import os
 import re
 import shutil
-import sqlite3
 import struct
 import subprocess
 import threading
 import time
-from contextlib import closing, contextmanager
 
 import wire
+from commands import tool, variables_of
+from full_disk import small_disk, write_entries
 from kinds import needs_root, takes_long
 from nodes import BUILD, DLOCKCTL, DLOCKD, PATIENCE, Cluster, edit, empty, open_files, picture, wait_until
-from test_disk import small_disk, write_entries
-from test_load import finish, run_load
-from test_tool import tool, variables_of
+from rescues import RAISE, assert_said, backup, dlockd, held_by, only_a_backup, recover, restore, sql, take_locks, wait_for_base
+from workers import finish, run_load
 
-RAISE = 1 << 40
 LAST_CALL = BUILD / "tests/last_call.so"
 # Where everything is slow, not at every moment.
 STRIDE = 1 if PATIENCE <= 30 else 9
-
-
-def dlockd(node, *arguments, **options):
-    """(exit status, stdout, stderr) of dlockd for this node with these options."""
-    done = subprocess.run([node.program, "--config-dir", node.config, *arguments, *node.arguments], capture_output=True, text=True, timeout=60,
-                          stdin=subprocess.DEVNULL, **options)
-    return done.returncode, done.stdout, done.stderr
-
-
-def restore(node, file, *more, **options):
-    return dlockd(node, f"--restore={file}", *more, **options)
-
-
-def recover(node, *more, **options):
-    return dlockd(node, "--recover", *more, **options)
-
-
-def assert_said(done, status, *words):
-    """It ended so, with one line on stderr that has the words."""
-    assert done[0] == status, done
-    assert done[2].startswith("dlockd: ") or "/" in done[2], done
-    assert done[2].count("\n") == 1 and all(word in done[2] for word in words), done
-
-
-def sql(file, statement):
-    with closing(sqlite3.connect(f"file:{file}?mode=ro", uri=True)) as database:
-        return database.execute(statement).fetchall()
-
-
-def backup(cluster, name, node=None, *more, **options):
-    file = cluster.directory / name
-    done = tool(cluster, "backup", *more, str(file), server=(node or cluster.leader).address, **options)
-    assert done[0] == 0, done
-    return file
 
 
 def held_after(log, index):
@@ -79,11 +43,6 @@ def log_of(node):
     return node.sql("SELECT idx, kind, lock, client, token FROM log ORDER BY idx")
 
 
-def held_by(node):
-    with node.client() as connection:
-        return {lock: (client, token) for lock, client, token in connection.list()}
-
-
 def begin_anew(node, file, *options):
     """The node loses its disk, and leads a new cluster that is made of this backup. Returns what dlockd said."""
     node.kill()
@@ -92,27 +51,6 @@ def begin_anew(node, file, *options):
     assert status == 0 and not error, (status, out, error)
     node.bring_up()
     return out
-
-
-@contextmanager
-def only_a_backup(*locks):
-    """(a node that is stopped and emptied, its backup with these locks)"""
-    with Cluster(followers=0) as cluster:
-        take_locks(cluster.leader, *locks)
-        file = backup(cluster, "backup")
-        cluster.leader.stop()
-        empty(cluster.leader)
-        yield cluster.leader, file
-
-
-def wait_for_base(node):
-    """Its tables hold all that its log holds."""
-    wait_until(lambda: node.sql("SELECT base_index = (SELECT max(idx) FROM log) FROM meta") == [(1,)], "the tables are as new as the log")
-
-
-def take_locks(node, *names, client="alice"):
-    with node.client(client) as connection:
-        return {name: connection.preempt(name).token for name in names}
 
 
 def test_backups_under_load_are_of_one_moment_and_a_new_cluster_goes_on_from_it_with_higher_tokens():
@@ -383,7 +321,6 @@ def end_recover_at_every_call(full):
         assert set(held_by(follower)) == {"a", "b"}
 
 
-
 @takes_long
 def test_a_kill_at_any_moment_of_a_restore_leaves_no_database_or_the_whole():
     end_restore_at_every_call(full=False)
@@ -416,7 +353,6 @@ def end_restore_at_every_call(full):
         assert calls > 40 and seen[False] > 2 and seen[True] > 0, (calls, seen)
         leader.bring_up()
         assert set(held_by(leader)) == {"a", "b"}
-
 
 
 def owners(directory):

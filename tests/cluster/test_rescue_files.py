@@ -6,7 +6,7 @@ import shutil
 import subprocess
 
 from nodes import ROOT, Cluster, edit, empty, picture
-from test_rescue import assert_said, backup, held_by, only_a_backup, recover, restore, sql, take_locks
+from rescues import assert_said, backup, held_by, one_host, only_a_backup, recover, restore, sql, take_locks
 
 CHECKSUM_BYTES = 94
 
@@ -62,17 +62,6 @@ def test_the_kept_database_is_refused_beside_the_new_wal_and_comes_back_as_the_m
         survivor.start()
         cluster.wait_for_voters(3)
         assert survivor.status()["cluster"] == leader.status()["cluster"] and set(held_by(survivor)) == set(tokens)
-
-
-def one_host(cluster, status=0):
-    """Gives all nodes one directory of settings. Returns options for dlockd, and the file with calls of systemctl."""
-    settings = cluster.followers[0].config
-    calls, systemctl = cluster.directory / "calls", cluster.directory / "systemctl"
-    shutil.copy(cluster.leader.config / "leader.ini", settings)
-    (settings / "follower.ini").write_text(f"[node]\ndirectory = {cluster.directory}/follower-%i\n")
-    systemctl.write_text(f'#!/bin/sh\necho "$2 $3 $4 $5 $6" >>{calls}\nexit {status}\n')
-    systemctl.chmod(0o755)
-    return {"env": {**os.environ, "DLOCK_SYSTEMCTL": str(systemctl)}}, calls
 
 
 def test_recover_ends_the_other_nodes_of_its_cluster_on_this_host_and_no_others():

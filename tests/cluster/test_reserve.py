@@ -3,13 +3,13 @@ import json
 import socket
 import threading
 
+from commands import tool
 from hosts import Hosts
 from kinds import needs_root, takes_long
 from machines import Machines
 from network import CUT, address
 from nodes import STEADY, Cluster, wait_until
-from test_own_node import keep_status
-from test_tool import tool
+from sites import keep_status
 
 
 def test_status_begins_with_the_majority():

@@ -4,9 +4,8 @@ import shutil
 from kinds import needs_root
 from machines import Machines
 from nodes import Cluster
-from test_join_settings import make_directory
-from test_rescue import recover
-from test_rescue_files import one_host
+from rescues import one_host, recover
+from sites import make_directory
 
 
 def end_own_cluster(host, directory):

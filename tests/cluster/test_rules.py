@@ -4,7 +4,7 @@ import os
 import wire
 from kinds import needs_root
 from nodes import Cluster, wait_until
-from test_users import acting_as
+from users import acting_as
 
 
 def test_a_retry_gets_its_first_answer_through_any_node_and_happens_once():

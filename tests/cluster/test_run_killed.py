@@ -7,10 +7,10 @@ import subprocess
 import sys
 import time
 
+from job_runs import journal_of
 from kinds import needs_root
 from nodes import DLOCKCTL, Cluster, for_seconds, wait_until
-from test_job_runs import journal_of
-from test_run import (
+from runs import (
     CGROUPS,
     GETAWAY,
     LOST,

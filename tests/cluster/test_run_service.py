@@ -8,11 +8,11 @@ import subprocess
 import sys
 import threading
 
+from commands import tool
 from kinds import needs_root
 from nodes import DLOCKCTL, PATIENCE, Cluster, wait_until
-from test_outage import queue_of, started, wait_for_queue
-from test_run import LOST, Run, at_moment, children_of, environment_of, is_alive, run, state_of
-from test_tool import tool
+from runs import LOST, Run, at_moment, children_of, environment_of, is_alive, run, state_of
+from waiters import queue_of, started, wait_for_queue
 
 NOTIFY = """
 import os, socket, sys

@@ -6,7 +6,7 @@ import sys
 import time
 
 from nodes import DLOCKCTL, PATIENCE, Cluster, wait_until
-from test_run import Run, at_moment, below, interrupt_group, owner, run, state_of
+from runs import Run, at_moment, below, interrupt_group, owner, run, state_of
 
 # Tells each signal, in order, and ends with USR1.
 LISTENER = """

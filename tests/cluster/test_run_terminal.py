@@ -4,7 +4,7 @@ import signal
 import sys
 
 from nodes import Cluster, for_seconds, wait_until
-from test_run import Run, Terminal, is_alive, keeps, owner, state_of, waiters
+from runs import Run, Terminal, is_alive, keeps, owner, state_of, waiters
 
 
 def test_on_a_terminal_an_interrupt_reaches_the_command_once():

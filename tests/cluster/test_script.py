@@ -5,9 +5,9 @@ import signal
 import subprocess
 
 from asking import give_back, shown, take, wait_for_queue
+from commands import tool
 from nodes import PATIENCE, Cluster, for_seconds, wait_until
-from test_run import below, environment_of, keeps, now_ns, owner
-from test_tool import tool
+from runs import below, environment_of, keeps, now_ns, owner
 
 
 class Script:

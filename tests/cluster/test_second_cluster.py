@@ -8,9 +8,8 @@ import wire
 from hosts import Hosts
 from kinds import needs_root, takes_long
 from nodes import Cluster, empty, wait_until
+from sites import Site, let_it_listen
 from stranger import Key, Link, greet
-from test_ids import let_it_listen
-from test_join import Site
 
 CREATED = "created a new cluster"
 

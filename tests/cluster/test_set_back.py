@@ -1,8 +1,8 @@
 """A voter comes back with an older database."""
 import shutil
 
+from commands import tool
 from nodes import Cluster, wait_until
-from test_tool import tool
 
 
 def wait_for_words(node, words):

@@ -1,12 +1,8 @@
 """Settings as an administrator meets them: checked before a start, refused with file and line, applied at a start."""
 import subprocess
 
+from commands import dlockd
 from nodes import DLOCKD, Cluster, wait_until
-
-
-def dlockd(node, *arguments):
-    done = subprocess.run([DLOCKD, "--config-dir", node.config, *arguments], capture_output=True, text=True, timeout=30, stdin=subprocess.DEVNULL)
-    return done.returncode, done.stdout, done.stderr
 
 
 def test_check_config_prints_what_would_be_used_and_starts_nothing():

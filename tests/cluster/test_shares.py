@@ -12,11 +12,11 @@ import termios
 import wire
 from asking import Waiter, wait_for_queue
 from flooding import COUNTS, HISTORY, KINDS, LIST, NOBODY, STATUS, Flood, check, count_in, count_of, crowd, user, watch
+from hostile import fill_a_page, memory_mib
 from hosts import Hosts
 from kinds import needs_root, takes_long
+from memory import is_sanitized
 from nodes import STEADY, Cluster, ms, open_files, wait_until
-from test_hostile import fill_a_page, memory_mib
-from test_memory import is_sanitized
 
 SHARE = 1024
 REQUESTS = "dlock_requests_total"

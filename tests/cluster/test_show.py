@@ -3,9 +3,9 @@ import os
 import socket
 
 from asking import give_back, history, shown, take
+from commands import tool
 from nodes import Cluster, wait_until
-from test_run import Terminal
-from test_tool import tool
+from runs import Terminal
 
 
 def test_a_list_is_as_wide_as_its_terminal_and_names_the_host():

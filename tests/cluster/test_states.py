@@ -5,10 +5,10 @@ import json
 import os
 import subprocess
 
+from builds import make
 from kinds import takes_long
 from nodes import BUILD, DLOCKCTL, DLOCKD, PATIENCE, Cluster, empty, wait_until
-from test_install import make
-from test_rescue import backup, restore, wait_for_base
+from rescues import backup, restore, wait_for_base
 
 WITH_STATE = BUILD / "tests/with_state"
 LEVEL_STATE = 5

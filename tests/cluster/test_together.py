@@ -5,12 +5,11 @@ import os
 import signal
 import subprocess
 
-from asking import Waiter, give_back, history, take, wait_for_queue
+from asking import Waiter, give_back, history, take, wait_for_leader, wait_for_queue
+from commands import tool
 from kinds import needs_root
 from nodes import DLOCKCTL, PATIENCE, Cluster, wait_until
-from test_care import wait_for_leader
-from test_run import LOST, Run, cgroups_are_given, environment_of, is_alive, kill_both, one_line, owner
-from test_tool import tool
+from runs import LOST, Run, cgroups_are_given, environment_of, is_alive, kill_both, one_line, owner
 
 JOB = ("sh", "-c", 'echo $$ >>"$PIDS"; echo $$ >>"$PIDS"; exec sleep 1000')
 

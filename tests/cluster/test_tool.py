@@ -3,38 +3,15 @@ import json
 import os
 import pathlib
 import re
-import shutil
 import signal
 import socket
 import subprocess
 import time
 
 import wire
+from commands import tool, variables_of
 from kinds import needs_root
-from nodes import DLOCKCTL, PATIENCE, STEADY, Cluster, for_seconds, wait_until
-
-
-def variables_of(cluster, home, server=None):
-    """Nothing of whoever runs the tests: clusters of tests have no place in a real home."""
-    return {"PATH": os.environ["PATH"], "HOME": str(home), "DLOCK_SERVER": server or cluster.nodes[-1].address}
-
-
-def tool(cluster, *arguments, server=None, user=None, **environment):
-    """(exit status, stdout, stderr) of dlockctl at the last follower, or the node named by server."""
-    program = DLOCKCTL
-    if user:
-        # The tree may be in a home that others may not look into.
-        program = cluster.directory / "dlockctl"
-        if not program.exists():
-            shutil.copy(DLOCKCTL, program)
-    home = cluster.directory / f"home-{user or 0}"
-    home.mkdir(exist_ok=True)
-    if user:
-        os.chown(home, user, user)
-        cluster.directory.chmod(0o755)
-    variables = {**variables_of(cluster, home, server), **environment}
-    done = subprocess.run([program, *arguments], capture_output=True, text=True, timeout=2 * PATIENCE, env=variables, user=user, stdin=subprocess.DEVNULL)
-    return done.returncode, done.stdout, done.stderr
+from nodes import DLOCKCTL, STEADY, Cluster, for_seconds, wait_until
 
 
 def test_exit_statuses_are_yes_no_unknown_unreachable():

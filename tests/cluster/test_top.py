@@ -10,11 +10,11 @@ import termios
 import time
 
 from asking import Waiter, take, wait_for_queue
+from commands import tool
 from kinds import takes_long
 from nodes import PATIENCE, STEADY, Cluster, wait_until
+from runs import Terminal, is_alive
 from serving import hold_all
-from test_run import Terminal, is_alive
-from test_tool import tool
 
 ENTER, LEAVE, CLEAR = "\x1b[?1049h", "\x1b[?1049l", "\x1b[H\x1b[2J"
 

@@ -1,17 +1,16 @@
 """From one feature level to the next, node by node: build/next is the same program one level higher, which adds an entry "next".
 And from the released version, whose links are not encrypted."""
-import fcntl
 import struct
 import threading
 
 import wire
+from asking import members
+from builds import released
 from hosts import Hosts
 from kinds import takes_long
 from nodes import BUILD, DLOCKD, Cluster, empty, picture, wait_until
-from test_care import members
-from test_install import make
-from test_load import check_history, finish, run_load
-from test_rescue import backup, dlockd, only_a_backup, restore
+from rescues import backup, dlockd, only_a_backup, restore
+from workers import check_history, finish, run_load
 
 NEXT = BUILD / "next/dlockd"
 # Feature levels: of this program, and of build/next.
@@ -184,15 +183,6 @@ def test_a_backup_of_an_old_cluster_is_taken_by_a_newer_program():
         assert leader.sql("SELECT substr(configuration, 2, 2) FROM meta") == [(struct.pack("<H", NOW),)]
         leader.start()
         wait_until(lambda: next_rows(leader) and leader.configuration()[0] == THEN, "the level rises when it runs")
-
-
-def released():
-    """The program of version 1.0.0. The first test that asks builds it."""
-    program = BUILD / "released/build/dlockd"
-    with open(BUILD / "released.lock", "w") as lock:
-        fcntl.flock(lock, fcntl.LOCK_EX)
-        make("released-dlockd")
-    return program
 
 
 def upgrade_of_the_released_version(order):

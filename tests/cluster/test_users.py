@@ -1,30 +1,20 @@
 """Users of the real programs: what one may have of the cluster, how an operator ends all of it, and whose a client id is."""
 import contextlib
 import json
-import os
 import shutil
 import sqlite3
 import struct
 
 import wire
+from commands import tool
 from kinds import needs_root
 from nodes import Cluster, wait_until
-from test_rescue import backup, restore
-from test_tool import tool
+from rescues import backup, restore
+from users import acting_as
 
 NOBODY = 65534
 # Above what the log had, and below where it goes on.
 FIRST_ID = 1 << 30
-
-
-@contextlib.contextmanager
-def acting_as(user):
-    """Who connects meanwhile is this user to the node."""
-    os.seteuid(user)
-    try:
-        yield
-    finally:
-        os.seteuid(0)
 
 
 def open_session(node, user):

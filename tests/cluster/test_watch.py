@@ -3,11 +3,10 @@ import resource
 import socket
 
 import wire
-from asking import Waiter, Watcher, shown
+from asking import Waiter, Watcher, servers_of, shown
+from commands import tool
 from kinds import takes_long
 from nodes import PATIENCE, STEADY, Cluster, wait_until
-from test_care import servers_of
-from test_tool import tool
 
 
 def told(events):

@@ -6,9 +6,9 @@ import resource
 import signal
 
 from asking import Waiter, give_back, take, wait_for_queue
+from commands import tool
 from disk import Disk
 from nodes import DISK, Cluster, wait_until
-from test_tool import tool
 
 TELL = 'printf "%s\\n" "$DLOCK_CHANGE|$DLOCK_NAME|$DLOCK_OWNER|$DLOCK_TOKEN|$DLOCK_NOTE" >>"$D/told"'
 

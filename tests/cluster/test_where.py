@@ -6,11 +6,11 @@ import struct
 
 import wire
 from asking import give_back, history, shown, take
+from commands import tool
 from hosts import Hosts
 from kinds import needs_root
 from nodes import Cluster, wait_until
-from test_guard import NOBODY, as_user
-from test_tool import tool
+from users import NOBODY, as_user
 
 
 def take_from(node, name, host, verified=False, unit=""):

@@ -2,10 +2,9 @@
 import subprocess
 
 import wire
+from commands import dlockd, tool
 from nodes import DLOCKD, Cluster, Node, open_files, wait_until
-from test_load import finish, run_load
-from test_settings import dlockd
-from test_tool import tool
+from workers import finish, run_load
 
 
 class Witness(Node):

@@ -9,7 +9,7 @@ import textwrap
 import threading
 
 from nodes import BUILD, PATIENCE, ROOT, STEADY, Cluster
-from test_run import environment_of
+from runs import environment_of
 
 FOR_PYTHON = {"PYTHONPATH": str(ROOT / "src/python"), "LD_LIBRARY_PATH": str(BUILD)}
 if (BUILD / "libdlock.so.0").exists() and b"__asan_init" in (BUILD / "libdlock.so.0").read_bytes():

@@ -4,7 +4,7 @@ import sys
 from asking import shown
 from nodes import DLOCKCTL, STEADY, Cluster
 from programs import Program, run_alone
-from test_outage import started
+from waiters import started
 
 
 def test_a_leader_changes_its_note():

@@ -2,11 +2,10 @@
 import os
 import signal
 
-from asking import give_back, shown, take, wait_for_queue
+from asking import give_back, shown, take, wait_for_leader, wait_for_queue
+from commands import tool
 from nodes import STEADY, Cluster, for_seconds, wait_until
 from programs import Program, run, run_alone
-from test_care import wait_for_leader
-from test_tool import tool
 
 
 def is_free(cluster, lock):

@@ -1,13 +1,12 @@
 """Whose locks over HTTP are: client ids belong to users."""
 import os
 
+from commands import tool
+from exchanges import NOBODY, info, kind
 from kinds import needs_root
 from nodes import Cluster, ms
 from serving import Web
-from test_http import NOBODY, kind
-from test_terraform import info
-from test_tool import tool
-from test_users import acting_as
+from users import acting_as
 
 
 @needs_root

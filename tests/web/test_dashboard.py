@@ -2,10 +2,10 @@
 import json
 
 from browser import Browser
+from dashboard import HOSTILE
 from kinds import needs_browser
 from nodes import STEADY, Cluster
 from serving import Web
-from test_page import HOSTILE
 
 
 @needs_browser

@@ -9,28 +9,13 @@ import tempfile
 
 import wire
 from asking import pipelined, wait_for_queue
-from hosts import on_host
+from exchanges import NOBODY, begin, kind, on_its_own_host, status_of
 from kinds import needs_root
-from network import CLIENTS, Network, address
-from nodes import NETWORK, PATIENCE, ROOT, Cluster, Port, ms, wait_until
+from memory import is_sanitized, most_mib, own_mib
+from nodes import PATIENCE, ROOT, Cluster, ms, wait_until
 from serving import PROGRAM, Web, connections_to, hold_all
 from stand_in import hash_of
-from test_memory import is_sanitized, most_mib, own_mib
-from test_users import acting_as
-
-NOBODY = 65534
-
-
-def kind(answer):
-    return answer.status, answer.json()["type"].removeprefix("urn:dlock:problem:")
-
-
-def status_of(web, request, *headers):
-    """Of a request without a body, whatever its headers say."""
-    with socket.create_connection((web.host, web.port), timeout=PATIENCE) as connection:
-        with contextlib.suppress(ConnectionError):
-            connection.sendall("\r\n".join((f"{request} HTTP/1.1", "Host: localhost", *headers, "", "")).encode())
-        return int(connection.recv(4096).split()[1])
+from users import acting_as
 
 
 def test_unknown_addresses_and_methods_are_problems():
@@ -137,13 +122,6 @@ def test_one_user_has_a_limited_number_of_connections():
         wait_until(has_room, "a place that was given back")
 
 
-def begin(stack, web, method, path, fields=None):
-    """Sends a request, and reads no answer."""
-    connection = stack.enter_context(contextlib.closing(web.connect()))
-    connection.request(method, path, fields and json.dumps(fields), {"Content-Type": "application/json"})
-    return connection
-
-
 def test_answers_that_nobody_reads_take_little_memory():
     path = "/v1/locks?limit=1000"
     with Cluster(followers=0) as cluster, Web(cluster) as web, contextlib.ExitStack() as stack:
@@ -202,17 +180,6 @@ def test_one_user_leaves_clients_and_streams_to_others():
         with acting_as(NOBODY):
             assert web.acquire("other", holder="job-1").status == 201
             assert begin(stack, web, "GET", "/v1/events").getresponse().status == 200
-
-
-@contextlib.contextmanager
-def on_its_own_host(cluster, settings):
-    """(a dlock-web, a function that returns the status of a request from another host)"""
-    with contextlib.closing(Network(NETWORK, [1])) as network:
-        port, path = Port().number, cluster.directory / "remote.sock"
-        web = Web(cluster, settings, network.prefix(1), f"{path}, {address(1)}:{port}")
-        web.socket, web.host, web.port = path, address(1), port
-        with web:
-            yield web, lambda *request: on_host(network, CLIENTS, lambda: web.ask(*request)).status
 
 
 @needs_root

@@ -1,12 +1,12 @@
 """Jobs over HTTP: /v1/jobs and /metrics."""
 from concurrent.futures import ThreadPoolExecutor
 
+from exchanges import read
+from job_runs import jobs, make_late
 from kinds import takes_long
 from nodes import STEADY, Cluster
+from runs import run
 from serving import Web
-from test_jobs_shown import jobs, make_late
-from test_metrics import read
-from test_run import run
 
 
 def by_job(metrics, name):

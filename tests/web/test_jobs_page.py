@@ -1,7 +1,7 @@
 """The card "Jobs" of the dashboard."""
+from dashboard import HOSTILE, opened
 from kinds import needs_browser
 from stand_in import invent_jobs, job
-from test_page import HOSTILE, opened
 
 
 def names(page):

@@ -1,7 +1,7 @@
 """What people stumbled over on the dashboard."""
+from dashboard import opened
 from kinds import needs_browser
 from stand_in import hold, waiter
-from test_page import opened
 
 # For each "user@host" on the page: how many lines it takes.
 LINES = """[...document.querySelectorAll('main bdi')].filter((each) => each.textContent.includes('@')).map((each) => {

@@ -11,12 +11,12 @@ import time
 import urllib.parse
 
 from asking import give_back, shown, take, tokens_of, wait_for_queue
+from commands import tool
+from exchanges import begin, kind
 from kinds import takes_long
+from memory import is_sanitized, own_mib
 from nodes import PATIENCE, ROOT, Cluster, go_on, ms, pause, wait_until
 from serving import Events, Web, hold_all
-from test_http import begin, kind
-from test_memory import is_sanitized, own_mib
-from test_tool import tool
 
 HOSTILE = ("<script>alert(1)</script>", "a/b", "../../etc", "%2e", "?token=1&x", "#", 'quo"te', "back\\slash", "\u202eright", "ä 🔒", "x" * 255)
 

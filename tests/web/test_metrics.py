@@ -13,14 +13,13 @@ import threading
 import urllib.parse
 
 from asking import take
+from commands import tool
+from exchanges import read, text_of
 from kinds import needs_more_packages
 from nodes import PATIENCE, ROOT, Cluster, Port, wait_until
 from serving import Web
-from test_tool import tool
 
 ALERTS, DASHBOARD = ROOT / "packaging/examples/dlock-alerts.yml", ROOT / "packaging/examples/dlock-dashboard.json"
-VALUE = r'"(?:[^"\\\n]|\\["\\n])*"'
-SAMPLE = re.compile(rf"(\w+)(?:{{(\w+={VALUE}(?:,\w+={VALUE})*)}})? (\S+)")
 
 
 def promtool(*words, text=None):
@@ -28,26 +27,6 @@ def promtool(*words, text=None):
     assert program, "promtool is missing: apt-get install prometheus"
     done = subprocess.run([program, *words], input=text, capture_output=True, text=True, timeout=2 * PATIENCE, cwd=ROOT / "tests/web", check=False)
     assert done.returncode == 0 and not done.stderr, (words, done.stdout, done.stderr, text)
-
-
-def text_of(web):
-    answer = web.ask("GET", "/metrics")
-    assert answer.status == 200 and answer.headers["Content-Type"] == "text/plain; version=0.0.4; charset=utf-8", answer
-    return answer.body.decode()
-
-
-def read(web):
-    """{name: {its labels, as a sorted tuple: its value}}"""
-    metrics = {}
-    for line in text_of(web).splitlines():
-        if line.startswith("#"):
-            continue
-        sample = SAMPLE.fullmatch(line)
-        assert sample, line
-        labels = tuple(sorted((name, json.loads(value)) for name, value in re.findall(rf"(\w+)=({VALUE})", sample[2] or "")))
-        assert labels not in metrics.setdefault(sample[1], {}), f"twice: {line}"
-        metrics[sample[1]][labels] = float(sample[3])
-    return metrics
 
 
 def of_nodes(metrics, name):

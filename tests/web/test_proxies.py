@@ -4,12 +4,11 @@ import re
 import subprocess
 
 from browser import Browser
+from exchanges import MANUAL, status_of
 from kinds import needs_browser, needs_more_packages
-from nodes import PATIENCE, ROOT, Cluster, Port, wait_until
+from nodes import PATIENCE, Cluster, Port, wait_until
 from serving import Events, Web
-from test_http import status_of
 
-MANUAL = (ROOT / "packaging/man/dlock-web.8.md").read_text(encoding="utf-8")
 NGINX = """daemon off; master_process off; pid {home}/nginx.pid; error_log stderr;
 events {{}}
 http {{

@@ -5,13 +5,13 @@ import struct
 import subprocess
 
 import wire
+from dashboard import HOSTILE, opened
+from exchanges import on_its_own_host
 from hosts import Hosts
 from kinds import needs_browser, needs_root
 from nodes import BUILD, Cluster, for_seconds, ms, wait_until
 from serving import Web
-from test_guests import join
-from test_http import on_its_own_host
-from test_page import HOSTILE, opened
+from sites import join
 
 
 def ask_as_hold(node, client_id, lock, unit, ttl_ms=3600_000):

@@ -5,10 +5,9 @@ import re
 import subprocess
 
 from asking import give_back, take, wait_for_queue
+from exchanges import MANUAL, begin, kind
 from nodes import PATIENCE, Cluster, go_on, ms, pause, wait_until
 from serving import Web
-from test_http import begin, kind
-from test_proxies import MANUAL
 
 LONG = {"ttl_ms": ms(600)}
 

@@ -3,17 +3,11 @@ import json
 import signal
 
 from asking import history, take
+from exchanges import NOBODY, info, kind
 from kinds import needs_root
 from nodes import Cluster, wait_until
 from serving import Web, connections_to
-from test_http import NOBODY, kind
-from test_users import acting_as
-
-
-def info(number=1, **more):
-    """As Terraform writes it."""
-    return {"ID": f"0c7a5dbf-8a3c-4f0a-9d1e-{number:012}", "Operation": "OperationTypeApply", "Info": "", "Who": "ann@web1", "Version": "1.9.5",
-            "Created": "2026-12-19T18:00:00.123456789Z", "Path": "", **more}
+from users import acting_as
 
 
 def test_a_state_is_locked_once():

@@ -8,10 +8,10 @@ import signal
 import subprocess
 import threading
 
+from exchanges import MANUAL
 from kinds import needs_terraform
 from nodes import BUILD, PATIENCE, Cluster, wait_until
 from serving import Web
-from test_proxies import MANUAL
 
 PROGRAMS = BUILD / "terraform/bin"
 BACKEND = re.search(r"^```hcl\n(.*?)^```$", MANUAL, re.M | re.S)[1]

@@ -2,10 +2,9 @@
 import contextlib
 
 from asking import history, shown, tokens_of
+from exchanges import begin, info
 from nodes import Cluster, go_on, ms, pause, wait_until
 from serving import Web
-from test_http import begin
-from test_terraform import info
 
 
 def test_a_lock_that_was_answered_with_503_is_not_held_later():

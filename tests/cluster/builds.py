@@ -1,0 +1,23 @@
+"""Runs make, and builds released versions."""
+import fcntl
+import os
+import subprocess
+
+from nodes import BUILD, PATIENCE, ROOT
+
+
+def make(*words, shell="exec make \"$@\"", **variables):
+    environment = {**os.environ, "BUILD": str(BUILD), **variables}
+    done = subprocess.run(["sh", "-ec", shell, "sh", "--no-print-directory", *words], cwd=ROOT, env=environment, stdin=subprocess.DEVNULL,
+                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=10 * PATIENCE, check=False)
+    assert done.returncode == 0, done.stdout
+    return done.stdout
+
+
+def released():
+    """The program of version 1.0.0. The first test that asks builds it."""
+    program = BUILD / "released/build/dlockd"
+    with open(BUILD / "released.lock", "w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        make("released-dlockd")
+    return program

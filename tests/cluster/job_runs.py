@@ -1,0 +1,43 @@
+"""Runs of jobs, and what dlockctl jobs says about them."""
+import contextlib
+import json
+import os
+import socket
+import subprocess
+
+from commands import tool
+from nodes import wait_until
+from runs import Run, environment_of, run
+
+EVERY = ("--every", "1d")
+# It prints its process, and exits with the status that it reads.
+ASKS = ("sh", "-c", "echo $$; read status; exit $status")
+DONE, SKIPPED = (0, "done\n", ""), (0, "", "")
+HOST = socket.gethostname()
+
+
+@contextlib.contextmanager
+def running(cluster, *options, name="job"):
+    with Run(cluster, *options, name, *ASKS, stdin=subprocess.PIPE) as job:
+        job.pids = [int(job.process.stdout.readline())]
+        yield job
+
+
+def journal_of(cluster, name):
+    """Options for Run, whose standard error then counts as the journal."""
+    file = open(cluster.directory / name, "w")
+    status = os.fstat(file.fileno())
+    return {"stderr": file, "environment": environment_of(cluster, JOURNAL_STREAM=f"{status.st_dev}:{status.st_ino}")}
+
+
+def jobs(cluster):
+    """Their JSON, by name."""
+    status, out, error = tool(cluster, "jobs", "--json")
+    assert (status, error) == (0, ""), (status, out, error)
+    return {job["job"]: job for job in map(json.loads, out.splitlines())}
+
+
+def make_late(cluster, *names, command="true"):
+    for name in names:
+        run(cluster, "--every", "2s", "--", name, command)
+    wait_until(lambda: set(names) <= {name for name, job in jobs(cluster).items() if job["late"]}, f"{names} are late")
