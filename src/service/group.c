@@ -97,8 +97,8 @@ static bool belongs(struct systemd *systemd, const struct group *group, const ch
         abort();
 }
 
-static void refuse(struct group *group, const char *unit, const char *format, ...) _printf_(3, 4);
-static void refuse(struct group *group, const char *unit, const char *format, ...)
+static void refuse_unit(struct group *group, const char *unit, const char *format, ...) _printf_(3, 4);
+static void refuse_unit(struct group *group, const char *unit, const char *format, ...)
 {
         va_list values;
 
@@ -130,17 +130,17 @@ static void add_member(struct systemd *systemd, struct group *group, const char 
 
         if (follows_other_lock(systemd, unit, service, other) ||
             (is_mount && is_needed_by_other_service(systemd, unit, service, other)))
-                refuse(group, unit,
-                       "%s would be in the groups of both %s and %s: to run them on the same host, run "
-                       "\"dlockctl service remove %s\" first",
-                       unit, service, other, other);
+                refuse_unit(group, unit,
+                            "%s would be in the groups of both %s and %s: to run them on the same host, run "
+                            "\"dlockctl service remove %s\" first",
+                            unit, service, other, other);
         else if (is_mount && unit_has(systemd, unit, "Before", "local-fs.target"))
-                refuse(group, unit,
-                       "%s would block the shutdown, because it comes before local-fs.target: give it the "
-                       "options noauto,nofail, and run \"systemctl daemon-reload\"",
-                       unit);
+                refuse_unit(group, unit,
+                            "%s would block the shutdown, because it comes before local-fs.target: give it the "
+                            "options noauto,nofail, and run \"systemctl daemon-reload\"",
+                            unit);
         else if (group->count == GROUP_MAX)
-                refuse(group, unit, "the group of %s is too large: expected up to %d units", service, GROUP_MAX);
+                refuse_unit(group, unit, "the group of %s is too large: expected up to %d units", service, GROUP_MAX);
         else
                 (void)snprintf(group->members[group->count++], UNIT_NAME_BYTES, "%s", unit);
 }
@@ -153,10 +153,10 @@ void group_find(struct systemd *systemd, const char *service, struct group *ret_
         group->count = 0;
         *group->refused = 0;
         if (find_other_service(systemd, service, "StopPropagatedFrom", service, other)) {
-                refuse(group, service,
-                       "%s is in the group of %s, and moves with it already: to add it by itself, run "
-                       "\"dlockctl service remove %s\" first",
-                       service, other, other);
+                refuse_unit(group, service,
+                            "%s is in the group of %s, and moves with it already: to add it by itself, run "
+                            "\"dlockctl service remove %s\" first",
+                            service, other, other);
                 return;
         }
         (void)snprintf(group->members[group->count++], UNIT_NAME_BYTES, "%s", service);

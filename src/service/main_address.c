@@ -82,7 +82,7 @@ static bool follow_all(const struct addresses *addresses, uint64_t deadline_ms)
 }
 
 /* True: a signal ended it. False: it failed, after a message. */
-static bool keep(const struct addresses *addresses, const char *record)
+static bool keep_addresses(const struct addresses *addresses, const char *record)
 {
         const struct timespec pause = { .tv_nsec = LOOK_MS * 1000000L };
         _cleanup_close_ int watch = interface_watch();
@@ -137,6 +137,6 @@ int main(int argc, char **argv)
                 }
         }
         if (!only_deletes)
-                done = keep(&addresses, argv[1]);
+                done = keep_addresses(&addresses, argv[1]);
         return follow_all(&addresses, 0) && done ? EXIT_SUCCESS : EXIT_FAILURE;
 }

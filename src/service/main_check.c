@@ -181,7 +181,7 @@ static int try_check(struct program *program)
 
 /* --- the loop --- */
 
-static void look(struct program *program, const char *check_result)
+static void collect_facts(struct program *program, const char *check_result)
 {
         struct supervisor *supervisor = &program->supervisor;
         struct supervisor_facts facts = { .check_runs = program->check.pid != 0, .check_result = check_result };
@@ -267,7 +267,7 @@ int main(int argc, char **argv)
         for (bool has_result = false;;) {
                 bool had_gate = has_gate(&program);
 
-                look(&program, has_result ? result : NULL);
+                collect_facts(&program, has_result ? result : NULL);
                 has_result = wait_for_change(&program, had_gate, result);
         }
 }

@@ -158,7 +158,7 @@ void systemd_get_units(struct systemd *systemd, struct unit *units, size_t count
 /* --- actions --- */
 
 /* The next look at the unit shows a refusal, so only a missing answer counts as an error. */
-static void act(struct systemd *systemd, const char *method, const char *unit, const char *mode, uint32_t job)
+static void call_manager(struct systemd *systemd, const char *method, const char *unit, const char *mode, uint32_t job)
 {
         _cleanup_message_ sd_bus_message *call = NULL;
         int r = begin_call(systemd, NULL, method, &call);
@@ -175,20 +175,20 @@ static void act(struct systemd *systemd, const char *method, const char *unit, c
 
 void systemd_start(struct systemd *systemd, const char *unit)
 {
-        act(systemd, "StartUnit", unit, "fail", 0);
+        call_manager(systemd, "StartUnit", unit, "fail", 0);
 }
 
 void systemd_stop(struct systemd *systemd, const char *unit)
 {
-        act(systemd, "StopUnit", unit, "replace", 0);
+        call_manager(systemd, "StopUnit", unit, "replace", 0);
 }
 
 void systemd_reset_failed(struct systemd *systemd, const char *unit)
 {
-        act(systemd, "ResetFailedUnit", unit, NULL, 0);
+        call_manager(systemd, "ResetFailedUnit", unit, NULL, 0);
 }
 
 void systemd_cancel(struct systemd *systemd, uint32_t job)
 {
-        act(systemd, "CancelJob", NULL, NULL, job);
+        call_manager(systemd, "CancelJob", NULL, NULL, job);
 }

@@ -77,7 +77,7 @@ static void tell_why_not(struct hold *hold)
 }
 
 /* -1: from now on the lease is renewed. Else the exit status. */
-static int take(struct hold *hold, const struct dlock_answer *answer)
+static int handle_grant(struct hold *hold, const struct dlock_answer *answer)
 {
         int code = LEASE_EXIT_UNKNOWN;
         const char *ignored;
@@ -133,14 +133,14 @@ static int try_once(struct hold *hold, uint64_t end_ms)
                 (void)snprintf(lease->text, sizeof(lease->text), "%s", hold->bound.problem);
         }
         if (r > 0)
-                return take(hold, &answer);
+                return handle_grant(hold, &answer);
         hold->hopeless = r < 0 && r != -ECANCELED;
         tell_why_not(hold);
         return lease->code;
 }
 
 /* Between two tries. Late answers are dropped, or the handle would always have something to do. */
-static void rest(struct hold *hold, uint64_t end_ms)
+static void wait_between_tries(struct hold *hold, uint64_t end_ms)
 {
         struct dlock_answer answer;
 
@@ -168,7 +168,7 @@ int hold_get(struct hold *hold)
                 if (next_ms >= end_ms)
                         next_ms = end_ms;
                 while (!hold->stopped_by && !hold->requeues && clock_boottime_ms() < next_ms)
-                        rest(hold, next_ms);
+                        wait_between_tries(hold, next_ms);
                 if (hold->stopped_by)
                         return 128 + hold->stopped_by;
                 if (clock_boottime_ms() >= end_ms)

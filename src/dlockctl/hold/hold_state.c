@@ -21,7 +21,7 @@ const char *hold_first_state(const struct hold *hold, char text[SERVICE_STATE_BY
         return hold->is_supervised ? service_state_format(&state, text) : text;
 }
 
-static void tell(struct hold *hold, const struct service_state *state)
+static void send_state(struct hold *hold, const struct service_state *state)
 {
         char text[SERVICE_STATE_BYTES];
         const struct dlock_request request = { .operation = DLOCK_OP_STATE,
@@ -48,7 +48,7 @@ void hold_tell_state(struct hold *hold)
                 state.phase = SERVICE_STOPPED;
                 (void)strcpy(state.reason, "its supervisor does not run");
         }
-        tell(hold, &state);
+        send_state(hold, &state);
 }
 
 void hold_tell_stopping(struct hold *hold, const char *unit)
@@ -58,7 +58,7 @@ void hold_tell_stopping(struct hold *hold, const char *unit)
         state.phase = SERVICE_STOPPING;
         (void)snprintf(state.reason, sizeof(state.reason), "it waits for %.120s", unit);
         if (hold->tool->unit)
-                tell(hold, &state);
+                send_state(hold, &state);
 }
 
 void hold_hear_of_state(struct hold *hold, const struct dlock_answer *answer)

@@ -152,7 +152,7 @@ static bool changes(const struct add *add, enum part part)
         return strcmp(old, add->texts[part]) != 0;
 }
 
-static void tell(const struct add *add, const char *host, const char *line)
+static void print_changes(const struct add *add, const char *host, const char *line)
 {
         struct drop_ins files = add->gated;
 
@@ -167,7 +167,7 @@ static void print_files(const struct add *add)
         char path[PATH_MAX];
 
         if (add->tool->json) {
-                tell(add, NULL, "");
+                print_changes(add, NULL, "");
                 return;
         }
         for (size_t i = 0; i < add->gated.count; i++)
@@ -368,7 +368,7 @@ static void wait_for_cluster(struct add *add, bool holds, const struct service_s
         }
 }
 
-static void warn(const struct add *add)
+static void print_warnings(const struct add *add)
 {
         char text[SERVICES_WARNING_BYTES];
 
@@ -391,7 +391,7 @@ static int conclude_as_holder(const struct add *add, const struct service_state 
         else
                 text_add(line, sizeof(line), "This host has the lock, but %s is %s%s%s.", add->setup->name,
                          service_phase_name(state->phase), *state->reason ? ": " : "", state->reason);
-        tell(add, add->view.here, line);
+        print_changes(add, add->view.here, line);
         return state->phase == SERVICE_RUNNING ? EXIT_YES : EXIT_NO;
 }
 
@@ -419,17 +419,17 @@ static int conclude_as_standby(struct add *add)
         else
                 text_add(line, sizeof(line), ". This host %s.",
                          place && place == service->next.all ? "is next" : "waits in line");
-        tell(add, holder ? holder->name : NULL, line);
+        print_changes(add, holder ? holder->name : NULL, line);
         return left ? EXIT_NO : EXIT_YES;
 }
 
-static int conclude(struct add *add)
+static int conclude_add(struct add *add)
 {
         struct service_state state;
         bool holds = wait_for_supervisor(add, &state);
 
         wait_for_cluster(add, holds, &state);
-        warn(add);
+        print_warnings(add);
         return holds ? conclude_as_holder(add, &state) : conclude_as_standby(add);
 }
 
@@ -443,8 +443,8 @@ static int add_again(struct add *add)
 
         if (code)
                 return code;
-        tell(add, NULL,
-             text_add(line, sizeof(line), "The gate and the supervisor of %s are set up.", add->setup->name));
+        print_changes(add, NULL,
+                      text_add(line, sizeof(line), "The gate and the supervisor of %s are set up.", add->setup->name));
         return *add->group.refused ? EXIT_NO : EXIT_YES;
 }
 
@@ -462,7 +462,7 @@ static int add_anew(struct add *add)
                 code = start_hold(add);
         if (code == EXIT_YES)
                 code = put_in_force(add);
-        return code ? code : conclude(add);
+        return code ? code : conclude_add(add);
 }
 
 static int check_request(struct add *add)

@@ -132,8 +132,8 @@ static void restart_former_holds(const struct view *view)
         }
 }
 
-static void tell(struct drain *drain, const struct service *service, const struct service_host *holder,
-                 const char *problem)
+static void print_arrival(struct drain *drain, const struct service *service, const struct service_host *holder,
+                          const char *problem)
 {
         if (arrival_tell(drain->tool, service->name, holder, drain->begin_ms, problem) != EXIT_YES)
                 drain->code = EXIT_NO;
@@ -164,15 +164,15 @@ static bool judge_held(struct drain *drain, const struct service *service, struc
                 progress->since_ms = clock_boottime_ms();
                 return false;
         }
-        tell(drain, service, view_find_here(&drain->view, &service->holders),
-             can_go             ? "stays here, because its dlock-hold@ unit does not give it up"
-             : service->blocked ? "stays here, because no other host can take it: another client waits first"
-                                : "stays here, because no other host can take it");
+        print_arrival(drain, service, view_find_here(&drain->view, &service->holders),
+                      can_go             ? "stays here, because its dlock-hold@ unit does not give it up"
+                      : service->blocked ? "stays here, because no other host can take it: another client waits first"
+                                         : "stays here, because no other host can take it");
         return true;
 }
 
 /* True: the drain is finished with this service. */
-static bool judge(struct drain *drain, const struct service *service, struct progress *progress)
+static bool judge_service(struct drain *drain, const struct service *service, struct progress *progress)
 {
         const struct service_host *other = view_find_other(&drain->view, &service->holders);
         bool is_late = clock_boottime_ms() - progress->since_ms >= SERVICE_PATIENCE_MS;
@@ -188,15 +188,15 @@ static bool judge(struct drain *drain, const struct service *service, struct pro
                 progress->since_ms = clock_boottime_ms();
                 progress->is_told = arrival_is_over(&progress->arrival, other);
                 if (progress->is_told)
-                        tell(drain, service, other, NULL);
+                        print_arrival(drain, service, other, NULL);
         } else if (is_late || service->next.count == 0) {
-                tell(drain, service, NULL, "was stopped here, but no other host has it yet");
+                print_arrival(drain, service, NULL, "was stopped here, but no other host has it yet");
                 progress->is_told = true;
         }
         return progress->is_told;
 }
 
-static int follow(struct drain *drain)
+static int follow_services(struct drain *drain)
 {
         const struct services *services = drain->view.services;
         _cleanup_free_ struct progress *progress = alloc_zeroed(services->count + 1, sizeof(*progress));
@@ -209,7 +209,7 @@ static int follow(struct drain *drain)
                 int code;
 
                 for (size_t i = 0; i < services->count; i++) {
-                        is_done = judge(drain, &services->all[i], &progress[i]) && is_done;
+                        is_done = judge_service(drain, &services->all[i], &progress[i]) && is_done;
                         had_any = had_any || progress[i].was_here;
                 }
                 if (is_done)
@@ -264,7 +264,7 @@ int command_drain(struct tool *tool, _unused_ char **operands)
                 restart_former_holds(&drain.view);
                 if (announce(tool, &drain.view, mark.reason) != EXIT_YES)
                         (void)tool_fail(0, "other hosts do not show that this one is drained");
-                code = follow(&drain);
+                code = follow_services(&drain);
         }
         view_close(&drain.view);
         if (marked)

@@ -87,7 +87,7 @@ static const struct service_host *find_new_holder(const struct move *move, uint6
                        : NULL;
 }
 
-static int conclude(const struct move *move, const struct service_host *holder, const char *host)
+static int conclude_move(const struct move *move, const struct service_host *holder, const char *host)
 {
         char problem[1024] = "";
 
@@ -106,7 +106,8 @@ static int conclude(const struct move *move, const struct service_host *holder, 
 }
 
 /* lease: ends as soon as the chosen host has the lock, so that the service can leave again if it fails there. */
-static int follow(struct move *move, const char *host, struct dlock_hold **lease, const struct dlock_request *release)
+static int follow_move(struct move *move, const char *host, struct dlock_hold **lease,
+                       const struct dlock_request *release)
 {
         const struct service_hosts *holders = &move->service->holders;
         uint64_t newest_token = holders->all[holders->count - 1].token, since_ms = clock_boottime_ms();
@@ -123,11 +124,11 @@ static int follow(struct move *move, const char *host, struct dlock_hold **lease
                         (void)dlock_ask(move->tool->dlock, release, NULL);
                 }
                 if (holder && !old && arrival_is_over(&arrival, holder))
-                        return conclude(move, holder, host);
+                        return conclude_move(move, holder, host);
                 if (old ? old->state.phase == SERVICE_STOPPING : holder != NULL)
                         since_ms = clock_boottime_ms();
                 if (clock_boottime_ms() - since_ms >= SERVICE_PATIENCE_MS)
-                        return conclude(move, old, host);
+                        return conclude_move(move, old, host);
                 (void)poll(NULL, 0, SERVICE_POLL_MS);
                 code = view_read(move->tool, &move->view);
                 if (code)
@@ -157,7 +158,7 @@ static int ask_holds(struct move *move, const char *host)
         release.token = answer.token;
         if (dlock_hold_new(&lease, dlock, &answer, 0, NULL, NULL) < 0)
                 return tool_call_failed(move->tool);
-        code = follow(move, host, &lease, &release);
+        code = follow_move(move, host, &lease, &release);
         if (lease) {
                 (void)dlock_hold_free(lease);
                 (void)dlock_ask(dlock, &release, NULL);

@@ -58,7 +58,8 @@ static int end_hold(const struct setup *setup)
         return code ? code : SYSTEMCTL("stop", boot, setup->units[PART_HOLD]);
 }
 
-static void conclude(const struct tool *tool, const struct setup *setup, const struct drop_ins *files, bool by_hand)
+static void conclude_removal(const struct tool *tool, const struct setup *setup, const struct drop_ins *files,
+                             bool by_hand)
 {
         const char *unit = setup->units[PART_SERVICE], *name = setup->name;
 
@@ -113,6 +114,6 @@ int service_remove(struct tool *tool, const struct setup *setup)
                 code = SYSTEMCTL("start", "--no-block", setup->units[PART_HOLD]);
         setup_sync();
         if (code == EXIT_YES)
-                conclude(tool, setup, &files, by_hand);
+                conclude_removal(tool, setup, &files, by_hand);
         return code;
 }
