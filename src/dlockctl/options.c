@@ -556,8 +556,8 @@ static int check_names(const struct tool *tool, char **operands)
 
         for (size_t i = 0; acquires && code < 0 && operands[i] && (i == 0 || tool->command->kind == COMMAND_LOCK); i++)
                 code = suggest_check_name(operands[i]);
-        for (size_t i = 0; acquires && code < 0 && i < tool->further_count; i++)
-                code = suggest_check_name(tool->further[i]);
+        for (size_t i = 0; acquires && code < 0 && i < tool->extra_lock_count; i++)
+                code = suggest_check_name(tool->extra_locks[i]);
         return code;
 }
 

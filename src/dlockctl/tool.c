@@ -350,13 +350,13 @@ const char *tool_others(uint32_t holders, char buffer[32])
 
 void tool_add_lock(struct tool *tool, const char *lock)
 {
-        if (tool->further_count < DLOCK_LOCKS_MAX)
-                tool->further[tool->further_count++] = lock;
+        if (tool->extra_lock_count < DLOCK_LOCKS_MAX)
+                tool->extra_locks[tool->extra_lock_count++] = lock;
 }
 
 const char *tool_lock_of(const struct tool *tool, const char *first, size_t number)
 {
-        return number == 0 ? first : number <= tool->further_count ? tool->further[number - 1] : NULL;
+        return number == 0 ? first : number <= tool->extra_lock_count ? tool->extra_locks[number - 1] : NULL;
 }
 
 const char *tool_label(const struct tool *tool, const char *first, char buffer[TOOL_LABEL_SIZE])
@@ -364,16 +364,16 @@ const char *tool_label(const struct tool *tool, const char *first, char buffer[T
         const char *lock;
 
         *buffer = 0;
-        for (size_t i = 0; tool->further_count > 0 && (lock = tool_lock_of(tool, first, i)); i++)
+        for (size_t i = 0; tool->extra_lock_count > 0 && (lock = tool_lock_of(tool, first, i)); i++)
                 text_add(buffer, TOOL_LABEL_SIZE, "%s%s", i > 0 ? ", " : "", lock);
-        return tool->further_count > 0 ? buffer : first;
+        return tool->extra_lock_count > 0 ? buffer : first;
 }
 
 /* --- JSON --- */
 
 void tool_json_locks(struct json_object *object, const struct tool *tool, const char *first)
 {
-        struct json_object *locks = tool->further_count > 0 ? json_object_new_array() : NULL;
+        struct json_object *locks = tool->extra_lock_count > 0 ? json_object_new_array() : NULL;
         const char *lock;
 
         for (size_t i = 0; locks && (lock = tool_lock_of(tool, first, i)); i++)

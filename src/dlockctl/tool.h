@@ -49,8 +49,8 @@ struct tool {
         int sharing;                         /* the option that gave slots; 0: none */
         bool exact_name;                     /* preempt, run, hold: any name will do */
         uint64_t period_ms;                  /* preempt, run: --once-per; 0: none */
-        const char *further[DLOCK_LOCKS_MAX];    /* preempt: operands behind the first; run, hold: --also */
-        size_t further_count;                /* DLOCK_LOCKS_MAX: too many, which the library says */
+        const char *extra_locks[DLOCK_LOCKS_MAX]; /* preempt: operands behind the first; run, hold: --also */
+        size_t extra_lock_count;             /* DLOCK_LOCKS_MAX: too many, which the library says */
         int64_t max_age_ms;                  /* check; -1: not given */
         uint64_t token;                      /* release, check, fence, break; 0: not given */
         const char *into;                    /* fence; NULL: not given */

@@ -3,7 +3,7 @@
 
 #include "dlockd/daemon.h"
 
-/* The news of all linked members whose word counts (K4). Valid until the next event. */
+/* The news of all linked members whose claims count (K4). Valid until the next event. */
 struct gossip {
         const struct peer_news *news[LIMIT_MEMBERS];
         size_t count;

@@ -1,7 +1,7 @@
 /* guest.c - what other nodes take from a guest (K4).
  *
  * A guest is a member whose host only uses locks. Nobody trusts that host, so its root may have changed the program.
- * Its word counts for its own users, for what its own log has, and for nothing else. */
+ * Its claims count for its own users, for what its own log has, and for nothing else. */
 #include <stdlib.h>
 #include <string.h>
 

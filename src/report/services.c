@@ -63,15 +63,15 @@ bool services_looks_like_hold(const struct dlock_row *row)
         return find_instance(row->unit, "dlock-hold@", (char[LIMIT_UNIT_BYTES + 1]){ 0 });
 }
 
-static bool is_ill(const struct dlock_row *row)
+static bool is_unhealthy(const struct dlock_row *row)
 {
-        return strncmp(row->owner, SERVICES_ILL, strlen(SERVICES_ILL)) == 0;
+        return strncmp(row->owner, SERVICES_UNHEALTHY, strlen(SERVICES_UNHEALTHY)) == 0;
 }
 
 bool services_has_successor(const struct dlock_answer *queue, bool healthy)
 {
         for (size_t i = 0; queue->outcome == DLOCK_YES && i < queue->count && services_is_hold(&queue->rows[i]); i++)
-                if (!healthy || !is_ill(&queue->rows[i]))
+                if (!healthy || !is_unhealthy(&queue->rows[i]))
                         return true;
         return false;
 }
@@ -229,7 +229,7 @@ static void add_enabled(struct services *services, const char *template)
         globfree(&found);
 }
 
-static struct service_host *add_host(struct service_hosts *hosts, const struct dlock_row *row, bool ill)
+static struct service_host *add_host(struct service_hosts *hosts, const struct dlock_row *row, bool unhealthy)
 {
         struct service_host *host;
 
@@ -239,7 +239,7 @@ static struct service_host *add_host(struct service_hosts *hosts, const struct d
                                        .token = row->token,
                                        .held_ms = row->held_ms,
                                        .since_wall_ms = row->since_wall_ms,
-                                       .ill = ill };
+                                       .unhealthy = unhealthy };
         COPY(host->name, row->host);
         COPY(host->client, row->owner);
         COPY(host->note, row->note);
@@ -320,15 +320,15 @@ static void take_holders(struct service *service, const struct dlock_answer *ans
                         services_state_of(answer, i, &add_host(&service->holders, &answer->rows[i], false)->state);
 }
 
-/* An ill host passes the lock on, so all others come before it. */
+/* An unhealthy host passes the lock on, so all others come before it. */
 static void take_queue(struct service *service, const struct dlock_answer *answer)
 {
         service->next.count = 0;
-        for (int ill = 0; ill <= 1; ill++)
+        for (int unhealthy = 0; unhealthy <= 1; unhealthy++)
                 for (size_t i = 0; i < answer->count; i++)
-                        if (services_looks_like_hold(&answer->rows[i]) && is_ill(&answer->rows[i]) == ill)
+                        if (services_looks_like_hold(&answer->rows[i]) && is_unhealthy(&answer->rows[i]) == unhealthy)
                                 service_state_parse(dlock_answer_state(answer, i),
-                                                    &add_host(&service->next, &answer->rows[i], ill)->state);
+                                                    &add_host(&service->next, &answer->rows[i], unhealthy)->state);
         service->blocked = answer->count > 0 && !services_looks_like_hold(&answer->rows[0]);
         service->movable = services_has_successor(answer, false);
 }

@@ -16,7 +16,7 @@
 /* "dlockctl service move" holds this lock, with the service's lock at its end. The note is "TOKEN CLIENT". */
 #define SERVICES_MOVE "dlock/move/"
 /* The client id of a waiter begins so if the service was unhealthy on its host. */
-#define SERVICES_ILL "ill-"
+#define SERVICES_UNHEALTHY "ill-"
 #define SERVICES_WARNING_BYTES 1024
 
 /* A holder, a waiter, or a drained host. */
@@ -26,7 +26,7 @@ struct service_host {
         char client[DLOCK_CLIENT_MAX + 1];
         char note[DLOCK_NOTE_MAX + 1];
         uint64_t token, held_ms, since_wall_ms;
-        bool ill;                   /* only of a waiter */
+        bool unhealthy;             /* only of a waiter */
         struct service_state state; /* of a waiter, only the addresses and the unit outside count */
 };
 
@@ -97,7 +97,7 @@ bool services_is_stale(const struct dlock_answer *answer);
  * False: there are no more. */
 bool services_next_warning(const struct service *service, size_t *at, char text[SERVICES_WARNING_BYTES]);
 /* Would a hold get the lock if it were released now? queue: the answer to DLOCK_OP_QUEUE.
- * healthy: only a host that is not ill counts. Ill hosts before it pass the lock on. */
+ * healthy: only a healthy host counts. Unhealthy hosts before it pass the lock on. */
 bool services_has_successor(const struct dlock_answer *queue, bool healthy);
 /* The hold with this client id waits, and only holds are before it. */
 bool services_can_reach(const struct dlock_answer *queue, const char *client);

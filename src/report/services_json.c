@@ -15,7 +15,7 @@ static void add_holder(struct json_object *object, const struct service_host *ho
 static void add_waiter(struct json_object *object, const struct service_host *host)
 {
         tool_json_host(object, host->name, host->verified);
-        json_object_object_add(object, "ill", json_object_new_boolean(host->ill));
+        json_object_object_add(object, "ill", json_object_new_boolean(host->unhealthy));
 }
 
 static void add_drained(struct json_object *object, const struct service_host *host)

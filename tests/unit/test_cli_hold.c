@@ -117,7 +117,7 @@ TEST(a_chosen_host_keeps_the_service_until_it_fails_anew)
 TEST(without_a_supervisor_a_standby_is_unhealthy_but_a_holder_stays)
 {
         write_file("app.state", "not watched\n", 10000);
-        ck_assert(hold_read_marks(&hold) && hold.standing == HOLD_ILL);
+        ck_assert(hold_read_marks(&hold) && hold.standing == HOLD_UNHEALTHY);
         write_file("app.state", "running; address=none\n", 10000);
         ck_assert(!leaves_for("other", 20000));
         write_file("app.state", "not watched\n", 10000);

@@ -11,7 +11,7 @@
 
 #define APP .lock = "my/app", .unit = "dlock-hold@my-app.service"
 
-/* A letter for each waiter: h is a hold, i an ill one, and the others are none. */
+/* A letter for each waiter: h is a hold, i an unhealthy one, and the others are none. */
 static bool has_successor(const char *letters, bool healthy)
 {
         struct dlock_row rows[8];
@@ -43,7 +43,7 @@ TEST(a_service_goes_only_to_a_hold_that_is_next)
 {
         static const struct {
                 const char *queue;
-                bool if_drained, if_ill;
+                bool if_drained, if_unhealthy;
         } cases[] = {
                 { "", false, false },   { "h", true, true },   { "hc", true, true },   { "s", true, true },
                 { "i", true, false },   { "iih", true, true }, { "ich", true, false }, { "ch", false, false },
@@ -52,7 +52,7 @@ TEST(a_service_goes_only_to_a_hold_that_is_next)
 
         for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
                 ck_assert_msg(has_successor(cases[i].queue, false) == cases[i].if_drained, "%s", cases[i].queue);
-                ck_assert_msg(has_successor(cases[i].queue, true) == cases[i].if_ill, "ill: %s", cases[i].queue);
+                ck_assert_msg(has_successor(cases[i].queue, true) == cases[i].if_unhealthy, "ill: %s", cases[i].queue);
         }
 }
 

@@ -15,7 +15,7 @@
 #define HOLD_MARKS_MS 200
 #define HOLD_STANDING_BYTES (DLOCK_NOTE_MAX + 64)
 
-enum hold_standing { HOLD_FIT, HOLD_ILL, HOLD_DRAINED };
+enum hold_standing { HOLD_HEALTHY, HOLD_UNHEALTHY, HOLD_DRAINED };
 
 /* What --finish needs to know if the holding process was killed. It is a file in $RUNTIME_DIRECTORY. */
 struct hold_record {
@@ -47,7 +47,7 @@ struct hold {
         struct mark mark;                  /* of that standing */
         bool requeues;                     /* the standing or the first state has changed while it waited */
         bool leaves;                       /* it gives the lock up, because another host can take it */
-        uint64_t stay_ms;                  /* until then it keeps the lock although it is ill */
+        uint64_t stay_ms;                  /* until then it keeps the lock although it is unhealthy */
         uint64_t granted_ms;               /* 0: it waits */
         char chosen[DLOCK_CLIENT_MAX + 1]; /* the waiter that a move wants in its place; "": none */
         bool was_chosen;                   /* by a move, so an older mark does not count */

@@ -36,8 +36,8 @@ int hold_new_client(struct hold *hold)
         char text[512];
 
         (void)id128_format(id128_random(), hold->record.client);
-        if (hold->standing == HOLD_ILL)
-                (void)memcpy(hold->record.client, SERVICES_ILL, strlen(SERVICES_ILL));
+        if (hold->standing == HOLD_UNHEALTHY)
+                (void)memcpy(hold->record.client, SERVICES_UNHEALTHY, strlen(SERVICES_UNHEALTHY));
         hold->lease.dlock = dlock_free(hold->lease.dlock);
         if (tool_make_handle(hold->tool, hold->record.client, &hold->lease.dlock, text, sizeof(text)) < 0)
                 return tool_fail(LEASE_EXIT_FAILED, "%s", text);
@@ -83,7 +83,7 @@ static int handle_grant(struct hold *hold, const struct dlock_answer *answer)
         const char *ignored;
 
         hold->record.token = answer->token;
-        hold->record.session = hold->tool->further_count > 0 ? answer->session : 0;
+        hold->record.session = hold->tool->extra_lock_count > 0 ? answer->session : 0;
         if (dlock_hold_new(&hold->hold, hold->lease.dlock, answer, hold->times.grace_ms + hold->times.margin_ms, NULL,
                            NULL) < 0) {
                 code = tool_fail(LEASE_EXIT_FAILED, "%s", dlock_get_error(hold->lease.dlock));
@@ -113,14 +113,14 @@ static int try_once(struct hold *hold, uint64_t end_ms)
                                                                               : 0;
         struct lease *lease = &hold->lease;
         struct dlock_answer answer;
-        bool was_ill;
+        bool was_unhealthy;
         int r = 0;
 
         (void)hold_read_marks(hold);
         lease->state = hold_first_state(hold, hold->first_state);
         hold->requeues = false;
-        was_ill = strncmp(hold->record.client, SERVICES_ILL, strlen(SERVICES_ILL)) == 0;
-        hold->hopeless = was_ill != (hold->standing == HOLD_ILL) && hold_new_client(hold) != 0;
+        was_unhealthy = strncmp(hold->record.client, SERVICES_UNHEALTHY, strlen(SERVICES_UNHEALTHY)) == 0;
+        hold->hopeless = was_unhealthy != (hold->standing == HOLD_UNHEALTHY) && hold_new_client(hold) != 0;
         if (hold->hopeless)
                 return LEASE_EXIT_FAILED;
         if (hold->standing == HOLD_DRAINED) {

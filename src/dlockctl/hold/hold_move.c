@@ -18,7 +18,7 @@
 /* If an unhealthy host gets the lock back within this time, it keeps it. Otherwise the service might run nowhere. */
 #define PASS_MS 60000
 /* A service that is down everywhere changes its host at most this often. */
-#define TURN_MS 10000
+#define STAY_DOWN_MS 10000
 /* The supervisor writes the mark at each failure, and tries again within 5 s. */
 #define DOWN_MS 6000
 /* A restart of the supervisor takes less. */
@@ -63,19 +63,20 @@ bool hold_read_marks(struct hold *hold)
         if (mark_is_drained(&hold->mark)) {
                 hold->standing = HOLD_DRAINED;
         } else if (!can_start) {
-                hold->standing = HOLD_ILL;
+                hold->standing = HOLD_UNHEALTHY;
                 hold->mark = (struct mark){ .reason = "its supervisor does not run" };
         } else {
-                bool is_ill = mark_is_ill(hold->tool->unit, &hold->mark) && (!hold->was_chosen || is_mark_new(hold));
+                bool is_unhealthy =
+                        mark_is_unhealthy(hold->tool->unit, &hold->mark) && (!hold->was_chosen || is_mark_new(hold));
 
-                hold->standing = is_ill ? HOLD_ILL : HOLD_FIT;
+                hold->standing = is_unhealthy ? HOLD_UNHEALTHY : HOLD_HEALTHY;
         }
         return hold->standing != before || strcmp(hold_first_state(hold, first), hold->first_state) != 0;
 }
 
 const char *hold_tell_standing(const struct hold *hold, char text[HOLD_STANDING_BYTES])
 {
-        if (hold->standing == HOLD_FIT)
+        if (hold->standing == HOLD_HEALTHY)
                 return strcpy(text, "\"dlockctl service move\" asks for that");
         (void)snprintf(text, HOLD_STANDING_BYTES, "%s%s%s",
                        hold->standing == HOLD_DRAINED ? "this host is drained"
@@ -87,14 +88,14 @@ const char *hold_tell_standing(const struct hold *hold, char text[HOLD_STANDING_
 /* Even a host that is unhealthy too may be able to start it. */
 static bool is_down(const struct hold *hold)
 {
-        return hold->standing == HOLD_ILL && hold->mark.is_down && hold->mark.age_ms < DOWN_MS && is_mark_new(hold) &&
-               clock_boottime_ms() - hold->granted_ms >= TURN_MS;
+        return hold->standing == HOLD_UNHEALTHY && hold->mark.is_down && hold->mark.age_ms < DOWN_MS &&
+               is_mark_new(hold) && clock_boottime_ms() - hold->granted_ms >= STAY_DOWN_MS;
 }
 
 static bool wants_to_leave(const struct hold *hold)
 {
         return hold->standing == HOLD_DRAINED || is_down(hold) ||
-               (hold->standing == HOLD_ILL && clock_boottime_ms() >= hold->stay_ms);
+               (hold->standing == HOLD_UNHEALTHY && clock_boottime_ms() >= hold->stay_ms);
 }
 
 /* --- the other hosts --- */
@@ -119,7 +120,8 @@ static bool has_better_host(const struct hold *hold, const struct dlock_answer *
 {
         if (*hold->chosen && services_can_reach(queue, hold->chosen))
                 return true;
-        return wants_to_leave(hold) && services_has_successor(queue, hold->standing == HOLD_ILL && !is_down(hold));
+        return wants_to_leave(hold) &&
+               services_has_successor(queue, hold->standing == HOLD_UNHEALTHY && !is_down(hold));
 }
 
 /* --- while it holds the lock --- */

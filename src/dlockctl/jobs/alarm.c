@@ -86,7 +86,7 @@ static bool is_due(const struct news *news)
                 return true;
         if (!parse_u64(news->last_word, &told_ms))
                 return news->late > 0;
-        /* No alarm has a word from the future. Such a word must not silence all later alarms. */
+        /* No alarm has a key from the future. Such a key must not silence all later alarms. */
         return news->late == 0 || news->named[0].late_age_ms > told_ms || told_ms > news->age_ms;
 }
 

@@ -207,7 +207,7 @@ static void tell_holders(struct lease *lease, int code, const char *reason)
 static void tell_why_not(struct lease *lease, const struct dlock_answer *answer)
 {
         const char *client = dlock_get_client(lease->dlock);
-        bool several = lease->tool->further_count > 0;
+        bool several = lease->tool->extra_lock_count > 0;
         char words[80];
 
         lease->was_refused_by_job = lease_is_of_job(answer->owner);
@@ -277,8 +277,8 @@ static int get_once(struct lease *lease, uint64_t wait_ms, struct dlock_answer *
                                          .period_ms = tool->period_ms,
                                          .wait_ms = wait_ms,
                                          .slots = tool->slots,
-                                         .further = tool->further,
-                                         .further_count = tool->further_count,
+                                         .further = tool->extra_locks,
+                                         .further_count = tool->extra_lock_count,
                                          .note = tool->note,
                                          .pid = lease->pid,
                                          .state = lease->state };

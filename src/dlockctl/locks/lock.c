@@ -64,7 +64,7 @@ static void print_answer(const struct tool *tool, const struct dlock_answer *ans
 {
         const char *client = dlock_get_client(tool->dlock);
         char life[96], mode[24], others[32], words[80], label[TOOL_LABEL_SIZE];
-        bool of_one = tool->further_count > 0 && answer->outcome == DLOCK_NO && !answer->owner && !answer->timed_out && strncmp(answer->reason, "it is ", 6) == 0;
+        bool of_one = tool->extra_lock_count > 0 && answer->outcome == DLOCK_NO && !answer->owner && !answer->timed_out && strncmp(answer->reason, "it is ", 6) == 0;
 
         if (tool->quiet) {
                 if (answer->outcome == DLOCK_YES)
@@ -120,7 +120,7 @@ static void put_answer(const struct tool *tool, const struct dlock_answer *answe
         json_object_object_add(object, "reason", granted ? NULL : tool_json_text(answer->reason));
         tool_json_life(object, tool, answer);
         tool_json_locks(object, tool, answer->lock);
-        if (tool->further_count > 0 && !granted)
+        if (tool->extra_lock_count > 0 && !granted)
                 put_refusals(object);
         tool_put_json(object);
 }
@@ -251,13 +251,13 @@ static int ask(const struct tool *tool, const char *lock, struct dlock_answer *r
         /* This program ends at once, so the lock belongs to its parent process. */
         const uint32_t lock_delay_ms = tool->ttl_ms ? tool_lock_delay_ms(tool, tool->ttl_ms, 0) : 0;
         const struct dlock_request request = { .operation = DLOCK_OP_PREEMPT, .lock = lock, .ttl_ms = tool->ttl_ms, .lock_delay_ms = lock_delay_ms, .period_ms = tool->period_ms, .wait_ms = tool->wait_ms,
-                                               .slots = tool->slots, .further = tool->further, .further_count = tool->further_count, .note = tool->note, .consistent = 1, .pid = (uint32_t)(tool->hold_for ? tool->hold_for : getppid()) };
+                                               .slots = tool->slots, .further = tool->extra_locks, .further_count = tool->extra_lock_count, .note = tool->note, .consistent = 1, .pid = (uint32_t)(tool->hold_for ? tool->hold_for : getppid()) };
         int r = wait_for(tool, &request, ret_answer);
 
         if (r < 0 || ret_answer->outcome != DLOCK_NO)
                 return r;
         refused = dlock_answer_keep(tool->dlock);
-        if (tool->further_count > 0)
+        if (tool->extra_lock_count > 0)
                 look_at_each(tool, lock);
         else if (refused->timed_out)
                 look_who_has_it(tool, lock, ret_answer);
@@ -319,7 +319,7 @@ int command_preempt(struct tool *tool, char **operands)
         while (refusal_count > 0)
                 (void)dlock_answer_free(refusals[--refusal_count]);
         /* Someone who waited was told already, and several locks can have several holders. */
-        if (code == EXIT_NO && !waits && tool->further_count == 0)
+        if (code == EXIT_NO && !waits && tool->extra_lock_count == 0)
                 waiting_tell_holder(tool, operands[0]);
         return code;
 }

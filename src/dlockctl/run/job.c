@@ -20,17 +20,17 @@
 
 static const char *find_problem(const struct tool *tool)
 {
-        const char *word = tool->run.once_for;
+        const char *key = tool->run.once_for;
 
-        if ((tool->period_ms != 0) + (tool->run.every_ms != 0) + (word != NULL) > 1)
+        if ((tool->period_ms != 0) + (tool->run.every_ms != 0) + (key != NULL) > 1)
                 return "contradictory options: expected one of --every, --once-per and --once-for";
-        if (word && tool->note)
+        if (key && tool->note)
                 return "contradictory options: expected one of --once-for and --note, because the word is the note";
-        if (word && (strlen(word) > DLOCK_NOTE_MAX || !name_is_clean_utf8(word, strlen(word))))
+        if (key && (strlen(key) > DLOCK_NOTE_MAX || !name_is_clean_utf8(key, strlen(key))))
                 return "invalid --once-for: expected up to 255 bytes of UTF-8 without control characters";
-        if (tool->run.until_success && tool->period_ms == 0 && tool->run.every_ms == 0 && !word)
+        if (tool->run.until_success && tool->period_ms == 0 && tool->run.every_ms == 0 && !key)
                 return "--until-success without a period: expected --every or --once-per";
-        if ((tool->run.until_success || word) && (tool->slots > 1 || tool->further_count > 0))
+        if ((tool->run.until_success || key) && (tool->slots > 1 || tool->extra_lock_count > 0))
                 return "--until-success and --once-for need one exclusive lock: expected no --shared, --slots, --also";
         return NULL;
 }
@@ -112,11 +112,11 @@ static const struct job_run *find_success(const struct job *job)
 
 static void conclude_done(struct lease *lease, const struct job_run *run)
 {
-        const char *word = lease->tool->run.once_for;
+        const char *key = lease->tool->run.once_for;
         char took[48];
 
-        conclude(lease, EXIT_SUCCESS, "%s: %s did it%s%s, in %s", lease->label, run->host, word ? " for " : "",
-                 word ? word : "", tool_duration((uint64_t)run->took_ms, took));
+        conclude(lease, EXIT_SUCCESS, "%s: %s did it%s%s, in %s", lease->label, run->host, key ? " for " : "",
+                 key ? key : "", tool_duration((uint64_t)run->took_ms, took));
 }
 
 /* False: the job needs no run now. */

@@ -24,7 +24,7 @@ static const char *name_hosts(const struct service_hosts *hosts, const char *non
         for (size_t i = 0; i < hosts->count; i++)
                 text_add(text, SERVICE_TEXT_BYTES, "%s%s%s", i > 0 ? ", " : "",
                          user_text_host(hosts->all[i].name, hosts->all[i].verified, name),
-                         hosts->all[i].ill ? " (ill)" : "");
+                         hosts->all[i].unhealthy ? " (ill)" : "");
         return hosts->count > 0 ? text : none;
 }
 

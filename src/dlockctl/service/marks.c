@@ -12,7 +12,7 @@
 #include "base/os/clock.h"
 #include "dlockctl/cluster/join.h"
 
-#define ILL_MS 600000
+#define UNHEALTHY_MS 600000
 
 const char *mark_drained_path(char path[PATH_MAX])
 {
@@ -67,9 +67,9 @@ static bool read_for_unit(const char *unit, const char *suffix, struct mark *ret
         return mark_read(mark_path(name, suffix, path), ret_mark);
 }
 
-bool mark_is_ill(const char *unit, struct mark *ret_mark)
+bool mark_is_unhealthy(const char *unit, struct mark *ret_mark)
 {
-        return read_for_unit(unit, "", ret_mark) && ret_mark->age_ms < ILL_MS;
+        return read_for_unit(unit, "", ret_mark) && ret_mark->age_ms < UNHEALTHY_MS;
 }
 
 bool mark_read_state(const char *unit, struct mark *ret_line)

@@ -27,5 +27,5 @@ bool mark_read(const char *path, struct mark *ret_mark);
 
 bool mark_is_drained(struct mark *ret_mark);
 /* unit: the unit of the hold, such as dlock-hold@app.service. */
-bool mark_is_ill(const char *unit, struct mark *ret_mark);
+bool mark_is_unhealthy(const char *unit, struct mark *ret_mark);
 bool mark_read_state(const char *unit, struct mark *ret_line);
