@@ -107,8 +107,8 @@ static const struct known_option {
         { OPTION(COMMAND_INVITE, "cancel", VALUE_POINTER, IN(invite.cancelled),
                  .expected = "the id of a code, as --list shows it, or all") },
         { OPTION(COMMAND_JOIN | COMMAND_SERVICE, "print", VALUE_FLAG, IN(print)) },
-        { OPTION(COMMAND_SERVICE, "again", VALUE_FLAG, IN(again)) },
-        { OPTION(COMMAND_SERVICE, "check", VALUE_POINTER, IN(service_check), .expected = "a shell command") },
+        { OPTION(COMMAND_SERVICE, "again", VALUE_FLAG, IN(service.again)) },
+        { OPTION(COMMAND_SERVICE, "check", VALUE_POINTER, IN(service.check), .expected = "a shell command") },
         { OPTION(COMMAND_SERVICE, "address", VALUE_OWN, .parse = parse_address,
                  .expected = "up to " TEXT_OF(TOOL_ADDRESSES_MAX) " addresses") },
         { OPTION(COMMAND_DRAIN, "reason", VALUE_POINTER, IN(reason)) },
@@ -428,9 +428,9 @@ static bool parse_address(const char *text, void *data)
 {
         struct tool *tool = data;
 
-        if (tool->address_count == TOOL_ADDRESSES_MAX)
+        if (tool->service.address_count == TOOL_ADDRESSES_MAX)
                 return false;
-        tool->addresses[tool->address_count++] = text;
+        tool->service.addresses[tool->service.address_count++] = text;
         return true;
 }
 

@@ -68,12 +68,6 @@ struct tool {
         const char *unit;                    /* NULL: not given */
         bool finish;
 
-        /* service add */
-        const char *service_check;           /* NULL: not given */
-        const char *addresses[TOOL_ADDRESSES_MAX];
-        size_t address_count;
-        bool again;
-
         struct dlock *dlock;
 
         bool print;                          /* join, service add: changes nothing */
@@ -113,6 +107,13 @@ struct tool {
                 uint64_t seconds_ms;
                 bool spread;
         } bench;
+
+        struct {
+                const char *check;           /* NULL: not given */
+                const char *addresses[TOOL_ADDRESSES_MAX];
+                size_t address_count;
+                bool again;
+        } service;
 };
 
 /* Commands that have options of their own, a bit each of 64: options.c says which. */

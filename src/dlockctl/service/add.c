@@ -53,7 +53,7 @@ static int find_group(struct add *add)
                                  add->setup->name, strerror(-add->systemd.error));
         if (!*group->refused)
                 return EXIT_YES;
-        return tool_fail(add->tool->again && group->count > 0 ? EXIT_YES : EXIT_USAGE, "%s", group->problem);
+        return tool_fail(add->tool->service.again && group->count > 0 ? EXIT_YES : EXIT_USAGE, "%s", group->problem);
 }
 
 /* The first member that is not stopped. NULL: there is none. */
@@ -129,19 +129,19 @@ static void compose(struct add *add)
                  setup->units[PART_HOLD]);
         /* This keeps the service loaded while it is stopped, so that the hold and the supervisor find the group. */
         (void)strcpy(add->texts[PART_HOLD], SERVICE_HOLD_ALONE "[Unit]\nPropagatesStopTo=%i.service\n");
-        if (tool->again) {
+        if (tool->service.again) {
                 (void)drop_in_read(setup->units[PART_CHECK], check);
                 (void)drop_in_read(setup->units[PART_ADDRESS], address);
         }
-        if (tool->service_check) {
+        if (tool->service.check) {
                 text_add(check, SERVICE_TEXT_BYTES, SERVICE_HEAD "[Service]\nEnvironment=\"CHECK=");
-                add_escaped(check, tool->service_check);
+                add_escaped(check, tool->service.check);
                 text_add(check, SERVICE_TEXT_BYTES, "\"\n");
         }
-        for (size_t i = 0; i < tool->address_count; i++)
+        for (size_t i = 0; i < tool->service.address_count; i++)
                 text_add(address, SERVICE_TEXT_BYTES, "%s%s%s",
-                         i == 0 ? SERVICE_HEAD "[Service]\nEnvironment=\"ADDRESS=" : " ", tool->addresses[i],
-                         i + 1 == tool->address_count ? "\"\n" : "");
+                         i == 0 ? SERVICE_HEAD "[Service]\nEnvironment=\"ADDRESS=" : " ", tool->service.addresses[i],
+                         i + 1 == tool->service.address_count ? "\"\n" : "");
 }
 
 static bool changes(const struct add *add, enum part part)
@@ -229,7 +229,7 @@ static int write_files(struct add *add)
                 code = drop_in_write(add->gated.units[i], add->texts[PART_SERVICE]);
         for (enum part part = PART_HOLD; code == EXIT_YES && part < PARTS; part++)
                 code = write_part(add, part);
-        return code || add->tool->again ? code : release_former_members(add);
+        return code || add->tool->service.again ? code : release_former_members(add);
 }
 
 /* --- the steps --- */
@@ -300,8 +300,8 @@ static int put_in_force(struct add *add)
         const struct setup *setup = add->setup;
         const char *hold = setup->units[PART_HOLD], *supervisor = setup->units[PART_CHECK];
         bool waits = systemctl_is(hold, "activating"), runs = waits || systemctl_is(hold, "active");
-        bool enables = !add->tool->again || setup_has_link(setup, "dlock-hold-boot@");
-        bool starts = !add->tool->again ||
+        bool enables = !add->tool->service.again || setup_has_link(setup, "dlock-hold-boot@");
+        bool starts = !add->tool->service.again ||
                       (runs ? changes(add, PART_HOLD) : enables || setup_has_link(setup, "dlock-check@"));
         int code = runs ? make_gate(setup) : EXIT_YES;
 
@@ -455,7 +455,7 @@ static int add_anew(struct add *add)
 
         if (code == EXIT_YES)
                 code = service_check_members(tool);
-        if (code == EXIT_YES && tool->service_check && *tool->service_check && changes(add, PART_CHECK) &&
+        if (code == EXIT_YES && tool->service.check && *tool->service.check && changes(add, PART_CHECK) &&
             systemctl_is(add->setup->units[PART_SERVICE], "active"))
                 code = service_try_check(tool, add->setup, add->texts[PART_CHECK]);
         if (code == EXIT_YES)
@@ -470,10 +470,10 @@ static int check_request(struct add *add)
         const struct setup *setup = add->setup;
         int code;
 
-        if (add->tool->again && !drop_in_read(setup->units[PART_HOLD], (char[SERVICE_TEXT_BYTES]){ 0 }))
+        if (add->tool->service.again && !drop_in_read(setup->units[PART_HOLD], (char[SERVICE_TEXT_BYTES]){ 0 }))
                 return tool_fail(EXIT_NO, "%s was not added on this host: run \"dlockctl service add %s\"", setup->name,
                                  setup->name);
-        if (add->tool->again)
+        if (add->tool->service.again)
                 return EXIT_YES;
         code = service_check_arguments(add->tool, setup);
         if (code || !systemd_runs())
@@ -502,7 +502,7 @@ int service_add(struct tool *tool, const struct setup *setup)
         if (code == EXIT_YES && tool->print)
                 print_files(add);
         else if (code == EXIT_YES)
-                code = tool->again ? add_again(add) : add_anew(add);
+                code = tool->service.again ? add_again(add) : add_anew(add);
         view_close(&add->view);
         systemd_done(&add->systemd);
         return code;

@@ -55,7 +55,7 @@ int service_check_options(const struct tool *tool, const struct setup *setup)
         if (options_read(&hold, commands, count, words, &operands) >= 0 || lease_plan_times(&hold, false, &times) != 0)
                 return tool_fail(EXIT_USAGE, "nothing was changed: %s has OPTIONS=%s, which come after " SERVICE_TIMES,
                                  setup->units[PART_HOLD], options);
-        if (tool->address_count > 0 && (hold.slots > 1 || times.ttl_ms < ADDRESS_TTL_MS_MIN))
+        if (tool->service.address_count > 0 && (hold.slots > 1 || times.ttl_ms < ADDRESS_TTL_MS_MIN))
                 return tool_fail(EXIT_USAGE,
                                  "--address does not fit OPTIONS=%s of %s: expected one holder, "
                                  "and a --ttl of 4s or more",

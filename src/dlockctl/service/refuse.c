@@ -67,25 +67,25 @@ static bool host_has(const char *host, const struct floating *floating)
 
 int service_check_members(const struct tool *tool)
 {
-        _cleanup_members_ struct members *members = tool->address_count > 0 ? members_ask(tool->dlock) : NULL;
+        _cleanup_members_ struct members *members = tool->service.address_count > 0 ? members_ask(tool->dlock) : NULL;
         struct floating floating;
 
-        if (tool->address_count > 0 && !members)
+        if (tool->service.address_count > 0 && !members)
                 return tool_fail(EXIT_UNKNOWN, "nothing was changed: no node tells the addresses of the members");
-        for (size_t i = 0; i < tool->address_count; i++)
+        for (size_t i = 0; i < tool->service.address_count; i++)
                 for (size_t at = 0; at < members->count; at++)
-                        if (!floating_parse(tool->addresses[i], &floating) && *members->all[at].host &&
+                        if (!floating_parse(tool->service.addresses[i], &floating) && *members->all[at].host &&
                             host_has(members->all[at].host, &floating))
                                 return tool_fail(EXIT_USAGE,
                                                  "invalid --address %s: it is the address of the member "
                                                  "%s; expected one that no host has",
-                                                 tool->addresses[i], members->all[at].name);
+                                                 tool->service.addresses[i], members->all[at].name);
         return EXIT_YES;
 }
 
 int service_check_arguments(const struct tool *tool, const struct setup *setup)
 {
-        const char *check = tool->service_check;
+        const char *check = tool->service.check;
 
         if (check && strlen(check) > CHECK_BYTES_MAX)
                 return tool_fail(EXIT_USAGE, "invalid --check: expected up to %d bytes", CHECK_BYTES_MAX);
@@ -94,14 +94,14 @@ int service_check_arguments(const struct tool *tool, const struct setup *setup)
                 if (!name_is_clean_utf8(check, size))
                         return tool_fail(EXIT_USAGE, "invalid --check: expected UTF-8 without control characters");
         }
-        for (size_t i = 0; i < tool->address_count; i++) {
+        for (size_t i = 0; i < tool->service.address_count; i++) {
                 struct floating floating;
-                const char *problem = floating_parse(tool->addresses[i], &floating);
+                const char *problem = floating_parse(tool->service.addresses[i], &floating);
 
                 if (!problem && !tool->print)
                         problem = judge_address(setup, &floating);
                 if (problem)
-                        return tool_fail(EXIT_USAGE, "invalid --address %s: %s", tool->addresses[i], problem);
+                        return tool_fail(EXIT_USAGE, "invalid --address %s: %s", tool->service.addresses[i], problem);
         }
         return EXIT_YES;
 }

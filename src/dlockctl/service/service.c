@@ -182,17 +182,17 @@ static int check_usage(const struct tool *tool, char **operands)
 {
         const char *verb = *operands ? *operands : "";
         bool adds = strcmp(verb, "add") == 0, moves = strcmp(verb, "move") == 0;
-        bool has_settings = tool->service_check || tool->address_count > 0;
+        bool has_settings = tool->service.check || tool->service.address_count > 0;
 
         if (*operands && ((!adds && !moves && strcmp(verb, "remove") != 0) || !operands[1] || (operands[2] && !moves)))
                 return tool_fail(EXIT_USAGE,
                                  "expected dlockctl service, service add UNIT, service remove UNIT or "
                                  "service move UNIT [HOST]");
-        if (!adds && (tool->print || tool->again || has_settings))
+        if (!adds && (tool->print || tool->service.again || has_settings))
                 return tool_fail(EXIT_USAGE,
                                  "misplaced option: --check, --address, --again and --print belong to "
                                  "service add");
-        if (tool->again && has_settings)
+        if (tool->service.again && has_settings)
                 return tool_fail(EXIT_USAGE, "contradictory options: --again keeps the check and the addresses");
         if (!*operands || tool->print)
                 return EXIT_YES;

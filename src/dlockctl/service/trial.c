@@ -41,10 +41,10 @@ static bool names_address(const struct tool *tool)
 {
         char address[64];
 
-        for (size_t i = 0; i < tool->address_count; i++) {
-                (void)snprintf(address, sizeof(address), "%.*s", (int)strcspn(tool->addresses[i], "/"),
-                               tool->addresses[i]);
-                if (strstr(tool->service_check, address))
+        for (size_t i = 0; i < tool->service.address_count; i++) {
+                (void)snprintf(address, sizeof(address), "%.*s", (int)strcspn(tool->service.addresses[i], "/"),
+                               tool->service.addresses[i]);
+                if (strstr(tool->service.check, address))
                         return true;
         }
         return false;
@@ -52,7 +52,7 @@ static bool names_address(const struct tool *tool)
 
 int service_try_check(const struct tool *tool, const struct setup *setup, const char *drop_in)
 {
-        bool lacks_address = tool->address_count > 0 && !systemctl_is(setup->units[PART_ADDRESS], "active");
+        bool lacks_address = tool->service.address_count > 0 && !systemctl_is(setup->units[PART_ADDRESS], "active");
         struct mark result = { .reason = "it has no result" };
         char path[PATH_MAX];
         int code;
