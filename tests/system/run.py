@@ -13,6 +13,7 @@ import tempfile
 
 import dlock
 import enclosure
+import layer
 import runner
 
 HERE = pathlib.Path(__file__).resolve().parent
@@ -51,6 +52,9 @@ def share_out():
 def main():
     if SHARDS > 1:
         return abs(share_out())
+    if enclosure.INSIDE not in os.environ:
+        # The namespaces have no network, so the layers are made first.
+        _locks = layer.get_all({test.layer for _, test in tests(sys.argv[1:]) if hasattr(test, "layer")})
     directory, ground = enclosure.enter()
     dlock.debs()
     found, claims = longest_first(tests(sys.argv[1:])), os.environ.get("CLAIMS")

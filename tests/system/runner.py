@@ -3,6 +3,7 @@ import sys
 import time
 import traceback
 
+import layer
 from lab import Lab
 
 
@@ -36,6 +37,7 @@ def run(title, tests, directory, ground, may_be_none=False):
     begin = time.monotonic()
     for name, function in tests:
         start = time.monotonic()
+        labs.ground = layer.above(ground, function.layer) if hasattr(function, "layer") else ground
         try:
             try:
                 function(labs)

@@ -1,0 +1,109 @@
+"""Layers above the base, in which Debian's servers are installed. Each is made once and kept.
+
+A layer also has the servers' package files in LAB, so that a host can install them again offline.
+No server is enabled, so a host pays only for those that its test starts.
+"""
+import fcntl
+import hashlib
+import shutil
+import sys
+
+import base
+import enclosure
+from base import HOME, LAB, SUITE, Unable
+
+POSTGRESQL = {"bookworm": "15", "trixie": "17"}.get(SUITE)
+# Each layer's packages, and the units that they enable.
+LAYERS = {
+    "nginx": ("nginx", "nginx"),
+    "servers": (f"postgresql postgresql-common postgresql-{POSTGRESQL} haproxy nginx mariadb-server postfix dnsmasq "
+                "needrestart libc6 e2fsprogs psmisc",
+                "postgresql haproxy nginx mariadb postfix dnsmasq"),
+}
+
+# This machine's apt does the work, as for the base. The packages are installed without a network.
+MAKE = f"""
+base=$1 packages=$3 units=$4
+cd "$2"
+mkdir files work root
+mount -t overlay overlay -o "lowerdir=$base,upperdir=files,workdir=work" root
+root=$PWD/root
+mount -t proc proc root/proc
+mount --rbind /dev root/dev
+hostname lab.example.org
+apt="apt-get -q -y --no-install-recommends -o Dir=$root -o DPkg::Chroot-Directory=$root -o Acquire::Languages=none"
+$apt update --error-on=any
+env --chdir="root{LAB}" $apt download $packages
+$apt --download-only install $packages
+printf '#!/bin/sh\\nexit 101\\n' >root/usr/sbin/policy-rc.d
+chmod +x root/usr/sbin/policy-rc.d
+NEEDRESTART_SUSPEND=1 unshare --net sh -ec "ip link set lo up; $apt install $packages"
+chroot root systemctl -q disable $units
+# It would slow down each run of apt. Its dependencies stay.
+chroot root dpkg --purge needrestart
+$apt clean
+rm -rf root/usr/sbin/policy-rc.d root/var/lib/apt/lists/*
+"""
+
+
+def directory_of(name):
+    key = hashlib.sha256(repr((base.key_of(SUITE), LAYERS[name], MAKE)).encode()).hexdigest()[:16]
+    return HOME / f"layer-{SUITE}-{name}-{key}"
+
+
+def above(ground, name):
+    """The lower directories of a host's root."""
+    return f"{directory_of(name) / 'files'}:{ground}"
+
+
+def build(name, ground):
+    print(f"system: installing the layer {name} for {base.SUITES[SUITE]}, once", flush=True)
+    for old in HOME.glob(f"layer-{SUITE}-{name}-*"):
+        shutil.rmtree(old)
+    unfinished = directory_of(name).with_suffix(".new")
+    unfinished.mkdir()
+    with open(HOME / f"layer-{SUITE}-{name}.log", "w", encoding="utf-8") as log:
+        base.checked(["unshare", "--mount", "--pid", "--uts", "--ipc", "--fork", "--kill-child",
+                      "sh", "-ec", MAKE, "-", str(ground), str(unfinished), *LAYERS[name]], log)
+    unfinished.rename(directory_of(name))
+
+
+def get(name):
+    """Makes the layer if need be, and returns a lock. While the lock is open, nobody replaces the layer."""
+    lock = open(HOME / f"layer-{SUITE}-{name}.lock", "w", encoding="utf-8")
+    fcntl.flock(lock, fcntl.LOCK_SH)
+    if not directory_of(name).exists():
+        # Two processes may be here. The second one must not wait for the end of the first one's tests.
+        fcntl.flock(lock, fcntl.LOCK_UN)
+        with open(HOME / f"layer-{SUITE}-{name}.turn", "w", encoding="utf-8") as turn:
+            fcntl.flock(turn, fcntl.LOCK_EX)
+            if not directory_of(name).exists():
+                fcntl.flock(lock, fcntl.LOCK_EX)
+                ground, ground_lock = base.get()
+                with ground_lock:
+                    build(name, ground)
+            fcntl.flock(lock, fcntl.LOCK_SH)
+    return lock
+
+
+def get_all(names):
+    """Their locks. Ends the program if this machine cannot make them."""
+    try:
+        if names:
+            enclosure.preflight()
+        return [get(name) for name in sorted(names)]
+    except Unable as error:
+        print(f"system: these tests need {error}", flush=True)
+        sys.exit(1)
+
+
+def needs(name):
+    """Marks a test whose hosts have this layer."""
+    def mark(test):
+        test.layer = name
+        return test
+    return mark
+
+
+if __name__ == "__main__":
+    get_all(sys.argv[1:])
