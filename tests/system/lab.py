@@ -66,6 +66,7 @@ class Host:
         self.directory = lab.directory / name
         self.nspawn = None
         self.leader = 0
+        self.goes_down = False
         for part in ("disk", "root", "seed"):
             (self.directory / part).mkdir(parents=True)
         with open(self.directory / "disk.img", "wb") as image:
@@ -128,8 +129,9 @@ class Host:
         self.wait_booted()
 
     def _wait_off(self, bound=180.0):
+        self.goes_down = True
         self.nspawn.wait(bound)
-        self.leader = 0
+        self.leader, self.goes_down = 0, False
         image = str(self.directory / "disk.img")
         wait_until(lambda: not subprocess.run(["losetup", "-j", image], capture_output=True, check=True).stdout, f"{self.name}'s disk to be free", bound)
 
@@ -240,6 +242,7 @@ class Lab:
         self.cgroup = f"{enclosure.cgroup_name(directory.parent)}/{directory.name}"
         self.addresses = {name: f"10.77.0.{number}" for number, name in enumerate(names, 1)}
         self.hosts = []
+        self.cut_off = frozenset()  # hosts that reach no other host
         directory.mkdir()
         for number, name in enumerate(names, 1):
             self.hosts.append(Host(self, number, name))
@@ -281,11 +284,14 @@ class Lab:
 
     def cut(self, host, *others):
         """No frame between host and the others (all, when none is named) in either direction; what is connected stalls."""
+        if not others:
+            self.cut_off |= {host}
         pairs = [(host, other) for other in others or self.hosts if other is not host]
         elements = ", ".join(f'"{one.port}" . "{two.port}", "{two.port}" . "{one.port}"' for one, two in pairs)
         subprocess.run(["nft", f"add element bridge lab cuts {{ {elements} }}"], check=True, stdin=subprocess.DEVNULL)
 
     def heal(self):
+        self.cut_off = frozenset()
         subprocess.run(["nft", "flush", "set", "bridge", "lab", "cuts"], check=True, stdin=subprocess.DEVNULL)
 
     def report(self):

@@ -1,95 +1,161 @@
-"""Debian's redis-server on three hosts, and a watcher outside of them that sees where it runs."""
+"""Debian's servers on three hosts, and what the tests do with a service there."""
 import contextlib
 import json
 import os
 import pathlib
 import signal
-import threading
 import time
 
-from base import LAB
-from dlock import three_hosts
+from base import LAB, SUITE
+from dlock import PACKAGES, debs, three_hosts
 from lab import wait_until
+from layer import POSTGRESQL
+from watcher import CLAIMS_TO_RUN, SLACK_S, Service, runs, serves
 
-NAME, LOCK = "redis-server", "redis/server"
-HOLD = f"dlock-hold@{NAME}.service"
-PACKAGES = ("adduser", "libatomic1", "libjemalloc2", "liblzf1", "redis-tools", "redis-server")
+UNITS = "/etc/systemd/system"
+WITH_WEB = (*PACKAGES, "dlock-web")
+REDIS_PACKAGES = ("adduser", "libatomic1", "libjemalloc2", "liblzf1", "redis-tools", "redis-server")
+CLUSTER = f"postgresql@{POSTGRESQL}-main.service"
+
+REDIS = Service("redis-server", port=6379)
+NGINX = Service("nginx", port=80)
+POSTGRES = Service("postgresql", f"system-postgresql.slice/{CLUSTER}", 5432)
+HAPROXY = Service("haproxy", port=8080)
+MARIADB = Service("mariadb", port=3306)
+DNSMASQ = Service("dnsmasq", port=53)
+POSTFIX = Service("postfix", "system-postfix.slice/postfix@-.service" if SUITE == "bookworm" else "", 25)
 
 
-def redis_hosts(labs):
-    """(lab, hosts). Each host runs redis-server, as its package leaves it."""
-    lab, hosts = three_hosts(labs)
-    files = " ".join(f"{LAB}/{package}_*.deb" for package in PACKAGES)
-    lab.each(lambda host: host.run(f"dpkg -i {files} && systemctl start {NAME} && sync", bound=300))
+def service_hosts(labs, *services, packages=None):
+    """(lab, hosts) with dlock-web. Each host runs the services of its layer, as their packages leave them."""
+    lab, hosts = three_hosts(labs, packages=packages or debs(names=WITH_WEB))
+    units = ["dlock-web.socket", *(service.name for service in services)]
+    lab.each(lambda host: host.run(f"systemctl -q enable --now {' '.join(units)} && sync", bound=300))
     return lab, hosts
 
 
-def runs_on(host):
-    """Whether the unit has processes. This needs nothing of the host, which may be paused or cut off."""
-    for hierarchy in ("", "unified/", "systemd/"):
-        with contextlib.suppress(OSError):
-            path = f"/proc/{host.leader}/root/sys/fs/cgroup/{hierarchy}system.slice/{NAME}.service/cgroup.procs"
-            return bool(pathlib.Path(path).read_text().strip())
-    return False
+def redis_hosts(labs):
+    lab, hosts = service_hosts(labs)
+    files = " ".join(f"{LAB}/{package}_*.deb" for package in REDIS_PACKAGES)
+    lab.each(lambda host: host.run(f"dpkg -i {files} && systemctl start {REDIS.name} && sync", bound=300))
+    return lab, hosts
 
 
-class Watcher:
-    """A context manager that fails if the service runs on two hosts. starts has each (time, host)."""
-
-    def __init__(self, hosts):
-        self.hosts, self.starts, self.twice = hosts, [], []
-        self.paused = None
-        self.ends = threading.Event()
-        self.thread = threading.Thread(target=self.watch)
-
-    def watch(self):
-        before = []
-        while not self.ends.wait(0.01):
-            now = [host for host in self.hosts if host is not self.paused and runs_on(host)]
-            self.starts += [(time.time(), host) for host in now if host not in before]
-            # The first one may have stopped while the others were read.
-            if len(now) > 1 and runs_on(now[0]) and now[0] is not self.paused:
-                self.twice.append([host.name for host in now])
-            before = now
-
-    def __enter__(self):
-        self.thread.start()
-        return self
-
-    def __exit__(self, kind, *_):
-        self.ends.set()
-        self.thread.join()
-        assert kind or not self.twice, f"it ran on two hosts: {self.twice[0]}"
+def reinstall(host, *packages, options=""):
+    """What apt prints. The packages' scripts do the same as in an upgrade."""
+    files = " ".join(f"{LAB}/{package}_*.deb" for package in packages)
+    return host.out(f"apt-get -q -y --reinstall {options} install {files} 2>&1 && sync", bound=300)
 
 
-def listed(host):
+def need_a_tmpfs(host, service):
+    """The service requires its mount, which is a tmpfs."""
+    host.write(f"{UNITS}/{service.name}.service.d/data.conf", f"[Unit]\nRequiresMountsFor={service.mount}\n")
+    host.run(f"echo 'tmpfs {service.mount} tmpfs noauto,nofail 0 0' >>/etc/fstab && systemctl daemon-reload && sync")
+
+
+def refused(host, command, status, text, **options):
+    """What the command says on standard error."""
+    done = host.run(command, check=False, **options)
+    assert done.returncode == status and text in done.stderr, done
+    return done.stderr
+
+
+def within(what, took, bound):
+    print(f"      {what}: {took:.1f} s", flush=True)
+    assert took < bound + SLACK_S, f"{what} took {took:.1f} s, and {bound} s are promised"
+
+
+def play(watcher, steps, *arguments):
+    """Runs steps that share their hosts. ONLY=WORD,WORD runs those whose name has one of the words."""
+    for step in steps:
+        if any(word in step.__name__ for word in os.environ.get("ONLY", "").split(",")):
+            print(f"    {time.strftime('%T')} {step.__name__.replace('_', ' ')}", flush=True)
+            step(watcher, *arguments)
+            watcher.check()
+
+
+# --- what dlock says -------------------------------------------------------------------------------------------------
+
+
+def listed(host, service):
     """What the host says of the service, and of drained hosts. {} while it cannot tell."""
-    done = host.run("dlockctl --json --timeout 2s service", check=False)
-    whole = json.loads(done.stdout or "{}")
-    found = [service for service in whole.get("services", ()) if service["service"] == NAME]
+    whole = json.loads(host.run("dlockctl --json --timeout 2s service", check=False).stdout or "{}")
+    found = [each for each in whole.get("services", ()) if each["service"] == service.name]
     return {**found[0], "drained": whole["drained"]} if found else {}
 
 
-def settle(hosts, ill=()):
+def wait_for_state(host, service, state, reason=""):
+    """The entry of the list, once it has the state and a reason with this text."""
+    def found():
+        entry = listed(host, service)
+        return entry if entry.get("state") == state and reason in (entry["reason"] or "") else None
+    return wait_until(found, f"{service.name} to be {state} {reason}")
+
+
+def settle(hosts, service, ill=()):
     """Waits until one of the hosts runs the service and the others wait. Returns them in this order."""
     by_name = {host.name: host for host in hosts}
 
     def order():
-        service = listed(hosts[0])
-        names = [service.get("host"), *(each["host"] for each in service.get("next", ()))]
+        entry = listed(hosts[0], service)
+        names = [entry.get("host"), *(each["host"] for each in entry.get("next", ()))]
         if sorted(map(str, names)) != sorted(by_name):
             return None
-        marked = {each["host"] for each in service["next"] if each["ill"]}
-        is_ready = marked == {host.name for host in ill} and by_name[names[0]].is_active(HOLD, NAME)
-        return [by_name[name] for name in names] if is_ready else None
-    return wait_until(order, f"one of {', '.join(by_name)} to run the service, and the others to wait")
+        marked = {each["host"] for each in entry["next"] if each["ill"]}
+        # Version 1.1.0 has no states.
+        is_ready = entry.get("state", "running") in CLAIMS_TO_RUN and serves(by_name[names[0]], service)
+        return [by_name[name] for name in names] if is_ready and marked == {host.name for host in ill} else None
+    return wait_until(order, f"one of {', '.join(by_name)} to run {service.name}, and the others to wait")
 
 
-def moved(watcher, since, away_from):
+def forgive(hosts, service):
+    """The hosts forget the failures of the service, as they do after ten minutes."""
+    command = f"systemctl restart {service.supervisor} && rm -f /run/dlock-check/{service.name}"
+    hosts[0].lab.each(lambda host: host.run(command))
+    return settle(hosts, service)
+
+
+def is_calm(host):
+    """systemd has no job, and no unit has failed."""
+    return host.out("systemctl list-jobs --no-legend; systemctl is-system-running; true") == "running"
+
+
+# --- what happens ----------------------------------------------------------------------------------------------------
+
+
+def started(watcher, service, since):
+    """Each (time, host) at which the service has started since then."""
+    return [(when, host) for when, host, each in watcher.starts if when > since and each.name == service.name]
+
+
+def moved(watcher, service, since, away_from):
     """Waits until the service starts on another host. Returns (that time, that host)."""
     def found():
-        return [start for start in watcher.starts if start[0] > since and start[1] is not away_from]
-    return wait_until(found, f"the service to leave {away_from.name}")[0]
+        return [start for start in started(watcher, service, since) if start[1] is not away_from]
+    return wait_until(found, f"{service.name} to start on another host")[0]
+
+
+def replaced(watcher, service, since, lost):
+    """Waits until another host starts the service. It must get the lock within 15 s of the loss. Returns that host."""
+    start, heir = moved(watcher, service, since, lost)
+    granted = wait_until(lambda: listed(heir, service).get("since_wall_ms"), "the list") / 1000
+    within("from the loss to the grant", granted - since, 15)
+    within("from the grant to the start", start - granted, 2)
+    return heir
+
+
+def stopped(host, service):
+    """Waits until the service has no processes on the host. Returns that time."""
+    wait_until(lambda: not runs(host, service), f"{service.name} to stop on {host.name}")
+    return time.time()
+
+
+def holds_for(seconds, fact, what):
+    """For what must not happen. The time is longer than dlock would take to do it."""
+    end = time.monotonic() + seconds
+    while time.monotonic() < end:
+        assert fact(), what
+        time.sleep(0.1)
 
 
 def signal_all(host, number):

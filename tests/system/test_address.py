@@ -72,12 +72,12 @@ def test_addresses_move_with_a_service_whose_check_fails(labs):
     wait_until(lambda: serves(c, a), "the addresses are back")
 
     # Failures count at once only after a success.
-    a.run("touch -d yesterday /run/old-mark && mv /run/old-mark /run/dlock-check/my-app")
-    wait_until(lambda: not a.ok("test -e /run/dlock-check/my-app"), "a check succeeds")
+    wait_until(lambda: here(a) == 200, "a check succeeds")
     a.run("touch /etc/ill")
     wait_until(lambda: serves(c, b), "b serves both addresses")
     assert reason(a, "my-app").startswith("the check exited with 3: 100% ill"), reason(a, "my-app")
-    assert (floating(a), floating(b), here(a), here(b)) == ([], [FOUR, SIX], 503, 200)
+    wait_until(lambda: here(b) == 200, "the check passes on b")
+    assert (floating(a), floating(b), here(a)) == ([], [FOUR, SIX], 503)
 
     wait_until(lambda: "a (ill)" in c.out("dlockctl service"), "a waits again")
     a.run("rm /etc/ill")
@@ -108,13 +108,15 @@ def test_a_unit_that_fails_or_lacks_its_address_is_ill_without_a_command(labs):
     a.run(["dlockctl", "service", "add", name, "--address", "192.0.2.100"])
     wait_until(lambda: "192.0.2.100/32" in a.out("ip address show dev spare"), "the address is there")
 
-    a.run(["systemctl", "kill", "--signal=KILL", f"{name}.service"])
-    assert wait_until(lambda: reason(a, name), "it is ill") == f"{name}.service has failed\n"
-    a.run(["systemctl", "start", f"{name}.service"])
-    wait_until(lambda: not reason(a, name), "it is well")
+    for _ in range(3):
+        assert not reason(a, name)
+        process = a.unit(f"{name}.service", "MainPID")
+        a.run(["kill", "-KILL", process])
+        wait_until(lambda old=process: a.unit(f"{name}.service", "MainPID") not in ("0", old), "it is back")
+    assert reason(a, name).startswith(f"{name}.service has failed\n")
 
     a.run("ip link delete spare")
-    assert wait_until(lambda: reason(a, name), "it is ill") == f"dlock-address@{name}.service has failed\n"
+    wait_until(lambda: "192.0.2.100" in reason(a, name) or "dlock-address@" in reason(a, name), "it lacks the address")
     assert a.is_active(f"{name}.service"), "with nowhere to go it stays"
 
     a.run("dlockctl drain; apt-get -q -y purge dlockctl")

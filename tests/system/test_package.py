@@ -45,7 +45,7 @@ def test_installing_enables_and_starts_nothing(labs):
         "dlock-address@.service", "dlock-check@.service", "dlock-alarm.service", "dlock-alarm.timer",
     }, units
     others = {"dlock-nodes.target": "static", "dlock-hold@.service": "indirect"}  # that one by its [Install], which names another
-    others |= {"dlock-address@.service": "static", "dlock-check@.service": "static", "dlock-alarm.service": "static"}
+    others |= {"dlock-address@.service": "static", "dlock-alarm.service": "static"}
     assert all(state == others.get(unit, "disabled") for unit, state in units.items()), units
     assert a.out("systemctl list-units --plain --no-legend 'dlock*'") == ""
     assert not a.ok("pidof dlockd")

@@ -8,17 +8,16 @@ import time
 
 from dlock import BUILD, NO, REFUSED, ask, debs, is_led, wait_for_voters
 from lab import wait_until
-from services import HOLD, LOCK, NAME, Watcher, listed, moved, paused, redis_hosts, runs_on, settle
+from services import REDIS, UNITS, listed, moved, paused, redis_hosts, refused, settle, started, within
 from test_guides import section, type_in
+from watcher import SLACK_S, Watcher, runs
 
 TRIALS = int(os.environ.get("TRIALS") or 20)
-SLACK_S = float(os.environ.get("SLACK") or 0)
-UNITS = "/etc/systemd/system"
+NAME, LOCK, HOLD = REDIS.name, "redis/server", REDIS.hold
 
 
-def within(what, took, bound):
-    print(f"      {what}: {took:.1f} s", flush=True)
-    assert took < bound + SLACK_S, f"{what} took {took:.1f} s, and {bound} s are promised"
+def runs_on(host):
+    return runs(host, REDIS)
 
 
 def state_of(host):
@@ -27,17 +26,12 @@ def state_of(host):
                     f"systemctl show -p UnitFileState,BindsTo,DropInPaths {NAME}")
 
 
-def refused(host, command, status, text, **options):
-    done = host.run(command, check=False, **options)
-    assert done.returncode == status and text in done.stderr, done
-
-
 # --- the steps of one test, which share their hosts ---------------------------------------------------------------
 
 
 def refusals_change_nothing(a):
     before = state_of(a)
-    assert f"BindsTo={HOLD}" in a.out(f"dlockctl service add --print {NAME}", user="alice")
+    assert f"StopPropagatedFrom={HOLD}" in a.out(f"dlockctl service add --print {NAME}", user="alice")
     refused(a, f"dlockctl service add {NAME}", REFUSED, "only root", user="alice")
     refused(a, "dlockctl service add nothing", REFUSED, "no unit nothing.service")
     refused(a, "dlockctl service add dbus", REFUSED, "started by dbus.socket")
@@ -63,11 +57,12 @@ def one_command_sets_it_up(a, b, c):
     for host, name in ((a, NAME), (b, f"{NAME}.service"), (c, "redis")):
         before = state_of(host)
         host.run(["dlockctl", "service", "add", name])
-        assert state_of(host) == before and host.unit(NAME, "UnitFileState") == "disabled"
-    assert settle([a, b, c]) == [a, b, c] and a.unit(NAME, "MainPID") == process and not runs_on(b) and not runs_on(c)
+        assert state_of(host) == before and host.unit(NAME, "UnitFileState") == "enabled"
+    assert settle([a, b, c], REDIS) == [a, b, c] and a.unit(NAME, "MainPID") == process
+    assert not runs_on(b) and not runs_on(c)
     title, row = type_in(c, section("dlock-services", "SET UP A SERVICE")[1], user="alice").splitlines()
-    assert title.split() == ["SERVICE", "RUNS", "ON", "SINCE", "NEXT"], title
-    assert row.split()[:2] == [NAME, "a"] and row.endswith("  b, c"), row
+    assert title.split() == ["SERVICE", "HOST", "STATE", "SINCE", "NEXT"], title
+    assert row.split()[:3] == [NAME, "a", "running"] and row.endswith("  b, c"), row
     assert ask(b, "show", LOCK)[1]["ttl_ms"] == 10000
 
 
@@ -76,11 +71,11 @@ def drain_moves_it_and_lasts(watcher, a, b, c):
     b.run(f"systemctl stop {NAME}")  # which does not run there, and must start all the same
     begin = time.time()
     assert type_in(a, drain).startswith(f"{NAME}: b has it after ")
-    within("drain", moved(watcher, begin, a)[0] - begin, 2.5)
+    within("drain", moved(watcher, REDIS, begin, a)[0] - begin, 2.5)
     assert "this host is drained" in a.out("dlockctl status")
     a.reboot()
     wait_until(lambda: "drained: new disk" in a.unit(HOLD, "StatusText"), "the host to stay drained after the boot")
-    assert settle([b, c]) == [b, c] and c.out("dlockctl service").endswith(": new disk")
+    assert settle([b, c], REDIS) == [b, c] and c.out("dlockctl service").endswith(": new disk")
     assert "no service" in c.out("dlockctl drain")
 
     process = b.unit(NAME, "MainPID")
@@ -89,23 +84,23 @@ def drain_moves_it_and_lasts(watcher, a, b, c):
     assert b.unit(NAME, "MainPID") == process
     # It goes as soon as another host can take it.
     type_in(a, undrain)
-    settle([a])
+    settle([a], REDIS)
     for host in (b, c):
         type_in(host, undrain)
-    assert settle([a, b, c])[0] is a and listed(a)["drained"] == []
+    assert settle([a, b, c], REDIS)[0] is a and listed(a, REDIS)["drained"] == []
 
 
 def a_user_cannot_pass_for_a_hold(hosts):
-    one, two, three = settle(hosts)
+    one, two, three = settle(hosts, REDIS)
     for host in (two, three):
         host.run("dlockctl drain")
     two.run("systemctl start user@$(id -u alice)")
     manager = "XDG_RUNTIME_DIR=/run/user/$(id -u)"
     two.run(f"{manager} systemd-run -q --user --unit {HOLD} dlockctl hold {LOCK}", user="alice")
-    wait_until(lambda: listed(one).get("blocked"), "her unit to wait")
+    wait_until(lambda: listed(one, REDIS).get("blocked"), "her unit to wait")
     # She would get the lock, although a real hold waits behind her.
     three.run("dlockctl undrain")
-    assert settle([one, three]) == [one, three]
+    assert settle([one, three], REDIS) == [one, three]
     done = one.run("dlockctl drain", check=False)
     assert done.returncode == NO and "another client waits first" in done.stdout and runs_on(one), done
     one.run("dlockctl undrain")
@@ -114,7 +109,7 @@ def a_user_cannot_pass_for_a_hold(hosts):
 
 
 def drain_restarts_an_older_hold(hosts):
-    one = settle(hosts)[0]
+    one = settle(hosts, REDIS)[0]
     one.push(debs(BUILD / "released-3/build", ["dlockctl"])[0], "/var/tmp/old.deb")
     one.run("set -e; dpkg-deb -x /var/tmp/old.deb /var/tmp/old; cd /usr/bin; mv dlockctl new;"
             f"cp /var/tmp/old/usr/bin/dlockctl .; systemctl restart --no-block {HOLD}")
@@ -124,29 +119,29 @@ def drain_restarts_an_older_hold(hosts):
     for host in hosts:
         if host is not one:
             host.run("dlockctl drain")
-    assert settle([one]) == [one]
+    assert settle([one], REDIS) == [one]
     for host in hosts:
         host.run("dlockctl undrain")
-    settle(hosts)
+    settle(hosts, REDIS)
     assert " has it after " in one.out("dlockctl drain") and not runs_on(one)
     one.run("dlockctl undrain")
 
 
 def faults_never_run_it_twice(lab, watcher, hosts):
-    one = settle(hosts)[0]
+    one = settle(hosts, REDIS)[0]
     begin = time.time()
     one.run(f"kill -KILL {one.unit(HOLD, 'MainPID')}")
-    moved(watcher, begin, one)
+    moved(watcher, REDIS, begin, one)
 
-    one = settle(hosts)[0]
+    one = settle(hosts, REDIS)[0]
     begin = time.time()
     lab.cut(one)
-    moved(watcher, begin, one)
+    moved(watcher, REDIS, begin, one)
     lab.heal()
 
-    one = settle(hosts)[0]
+    one = settle(hosts, REDIS)[0]
     with paused(watcher, one):
-        moved(watcher, time.time(), one)
+        moved(watcher, REDIS, time.time(), one)
         assert runs_on(one)
     begin = time.time()
     wait_until(lambda: not runs_on(one), "the paused host to stop the service")
@@ -154,12 +149,12 @@ def faults_never_run_it_twice(lab, watcher, hosts):
     watcher.paused = None
 
     # The next host dies just before a drain.
-    one, two, three = settle(hosts)
+    one, two, three = settle(hosts, REDIS)
     wait_for_voters(one, None, 3)
     with paused(watcher, two):
         begin = time.time()
         one.run("dlockctl drain", check=False)
-        assert moved(watcher, begin, one)[1] is three
+        assert moved(watcher, REDIS, begin, one)[1] is three
     watcher.paused = None
     one.run("dlockctl undrain")
 
@@ -176,27 +171,28 @@ def a_failing_check_moves_it_once(watcher, hosts):
             wait_until(lambda: host.ok(f"test /run/dlock-check/{NAME} -nt /run/seen"), "a failure")
         assert len(watcher.starts) == starts and runs_on(host)
 
-    one, two, three = settle(hosts)
+    one, two, three = settle(hosts, REDIS)
     process = one.unit(NAME, "MainPID")
     for host in hosts:
         host.write(f"{UNITS}/dlock-check@.service.d/quick.conf", "[Service]\nEnvironment=EVERY=500ms GRACE=3s\n")
         host.run(["dlockctl", "service", "add", NAME, "--check", 'test "$(printf "%s\\n" ok)" = ok -a ! -e /run/ill'])
-    assert one.unit(NAME, "MainPID") == process and settle(hosts) == [one, two, three]
+    assert one.unit(NAME, "MainPID") == process and settle(hosts, REDIS) == [one, two, three]
 
     one.run("touch /run/ill")
-    assert settle(hosts, ill=[one]) == [two, three, one] and f"{one.name} (ill)" in two.out("dlockctl service")
+    assert settle(hosts, REDIS, ill=[one]) == [two, three, one] and f"{one.name} (ill)" in two.out("dlockctl service")
     # The ill host is first in the queue now, and passes the lock on.
     three.run("dlockctl drain && dlockctl undrain")
-    settle(hosts, ill=[one])
-    starts = len(watcher.starts)
+    settle(hosts, REDIS, ill=[one])
+    begin = time.time()
     two.run("touch /run/ill")
-    assert settle(hosts, ill=[one, two])[0] is three and [host for _, host in watcher.starts[starts:]] == [three]
+    assert settle(hosts, REDIS, ill=[one, two])[0] is three
+    assert [host for _, host in started(watcher, REDIS, begin)] == [three]
     three.run("touch /run/ill")
     wait_until(lambda: is_ill(three), "the check to fail on the last host too")
     stays(three)
     # After ten minutes, a host gets another try.
     one.run(f"touch -d '-10 minutes' /run/dlock-check/{NAME}")
-    assert settle(hosts, ill=[two, three])[0] is one
+    assert settle(hosts, REDIS, ill=[two, three])[0] is one
     # An ill host is better than none.
     one.run(f"systemctl stop {HOLD}")
     host = wait_until(lambda: next((host for host in (two, three) if runs_on(host)), None), "an ill host to take it")
@@ -204,17 +200,18 @@ def a_failing_check_moves_it_once(watcher, hosts):
     wait_until(lambda: not is_ill(host), "a success to delete the mark")
     for each in hosts:
         each.run(f"rm -rf /run/ill /run/dlock-check/* {UNITS}/dlock-check@.service.d && dlockctl service add {NAME}")
-    assert settle(hosts)[0] is host
+    assert settle(hosts, REDIS)[0] is host
 
 
 def remove_leaves_the_unit_as_it_was(hosts, before):
-    one, two, three = settle(hosts)
+    one, two, three = settle(hosts, REDIS)
     for host in (three, one):
         assert "is stopped here" in host.out(f"dlockctl service remove {NAME}")
-    settle([two])
+    settle([two], REDIS)
     process = two.unit(NAME, "MainPID")
     assert "goes on running" in two.out(f"dlockctl service remove {NAME}")
-    assert two.unit(NAME, "MainPID") == process and not listed(two) and ask(two, "check", "--consistent", LOCK)[0] == NO
+    assert two.unit(NAME, "MainPID") == process and not listed(two, REDIS)
+    assert ask(two, "check", "--consistent", LOCK)[0] == NO
     assert [state_of(host) for host in hosts] == before
 
 
@@ -242,7 +239,7 @@ def test_a_real_service_from_add_to_remove(labs):
     before = lab.each(state_of)
     refusals_change_nothing(hosts[0])
     one_command_sets_it_up(*hosts)
-    with Watcher(hosts) as watcher:
+    with Watcher(hosts, REDIS) as watcher:
         drain_moves_it_and_lasts(watcher, *hosts)
         a_user_cannot_pass_for_a_hold(hosts)
         drain_restarts_an_older_hold(hosts)
@@ -261,9 +258,9 @@ def test_another_host_has_the_lock_within_15_seconds_of_a_power_cut(labs):
     nodes = dict(zip(hosts, ("leader", "follower-1", "follower-2"), strict=True))
     for host in hosts:
         host.run(["dlockctl", "service", "add", NAME])
-    with Watcher(hosts) as watcher:
+    with Watcher(hosts, REDIS) as watcher:
         for trial in range(TRIALS):
-            one, two, three = settle(hosts)
+            one, two, three = settle(hosts, REDIS)
             leader = (one, two, one, three)[trial % 4]
             let_lead(hosts, nodes[leader])
             # At any moment between two renewals.
@@ -271,8 +268,8 @@ def test_another_host_has_the_lock_within_15_seconds_of_a_power_cut(labs):
             lab.cut(one)
             begin = time.time()
             one.power_cut()
-            start, host = moved(watcher, begin, one)
-            granted = listed(host)["since_wall_ms"] / 1000
+            start, host = moved(watcher, REDIS, begin, one)
+            granted = listed(host, REDIS)["since_wall_ms"] / 1000
             within(f"{trial + 1}: {one.name} is lost while {leader.name} leads", granted - begin, 15)
             assert start - granted < 1 + SLACK_S, f"it started {start - granted:.1f} s after the grant"
             lab.heal()

@@ -1,0 +1,261 @@
+"""A watcher outside of the hosts. It sees where services really run, and compares what dlock says with that.
+
+One thread reads cgroups and mount tables, and needs nothing of a host. It notes a service, a mount or a file system
+check that is on two hosts. One more thread for each host asks "dlockctl service" and /here/NAME there.
+"""
+import contextlib
+import ctypes
+import http.client
+import json
+import os
+import pathlib
+import subprocess
+import threading
+import time
+from typing import NamedTuple
+
+SLACK_S = float(os.environ.get("SLACK") or 0)
+# How long an answer may be wrong: at any time, and after a host or its network was lost or came back.
+WRONG_S, WRONG_AFTER_LOSS_S = 3, 15
+LOOK_S, ASK_S = 0.04, 0.5
+CLONE_NEWNET = 0x40000000
+CLAIMS_TO_RUN = ("running", "not watched")
+
+
+class Service(NamedTuple):
+    name: str
+    cgroup: str = ""             # below system.slice, if it is not NAME.service
+    port: int = 0                # it serves while it listens there
+    mount: str = ""
+    parts: tuple[str, ...] = ()  # other cgroups that must not be on another host, such as the mount's fsck
+
+    @property
+    def hold(self):
+        return f"dlock-hold@{self.name}.service"
+
+    @property
+    def supervisor(self):
+        return f"dlock-check@{self.name}.service"
+
+
+# --- what really happens on a host, which may be paused or cut off ---------------------------------------------------
+
+
+def read_proc(host, path):
+    with contextlib.suppress(OSError):
+        return pathlib.Path(f"/proc/{host.leader}/{path}").read_text()
+    return None
+
+
+def has_processes(host, cgroup):
+    for hierarchy in ("unified/", "", "systemd/"):
+        text = read_proc(host, f"root/sys/fs/cgroup/{hierarchy}system.slice/{cgroup}/cgroup.procs")
+        if text is not None:
+            return bool(text.strip())
+    return False
+
+
+def runs(host, service):
+    return has_processes(host, service.cgroup or f"{service.name}.service")
+
+
+def is_mounted(host, service):
+    return bool(service.mount) and f" {service.mount} " in (read_proc(host, "mountinfo") or "")
+
+
+def uses(host, service):
+    return runs(host, service) or is_mounted(host, service) or any(has_processes(host, part) for part in service.parts)
+
+
+def ports_of(host):
+    rows = [line.split() for line in (read_proc(host, "net/tcp") or "").splitlines()[1:]]
+    return {int(row[1].partition(":")[2], 16) for row in rows if row[3] == "0A"}
+
+
+def serves(host, service, ports=None):
+    if service.port:
+        return service.port in (ports or ports_of(host))
+    return runs(host, service) and all(has_processes(host, part) for part in service.parts)
+
+
+def is_supervised(host, service):
+    return has_processes(host, rf"system-dlock\x2dcheck.slice/{service.supervisor}")
+
+
+class Fact(NamedTuple):
+    """About one service on one host."""
+    runs: bool
+    serves: bool
+    is_supervised: bool
+
+
+# --- the judge -------------------------------------------------------------------------------------------------------
+
+
+def wrong_in_list(states, facts):
+    """What is wrong with the holders' states, if anything. Both are by the name of the host."""
+    for name, fact in facts.items():
+        state = states.get(name)
+        if state == "not watched" and not fact.is_supervised:
+            continue
+        if state in ("not watched", "unknown"):
+            return f"it is {state} on {name}"
+        if state == "running" and not fact.runs:
+            return f"it is said to run on {name}, but does not"
+        if fact.serves and state in (None, "stopped", "starting"):
+            return f"it serves on {name}, but is said to be {state or 'elsewhere'}"
+    return None
+
+
+def wrong_here(status, state, fact):
+    """What is wrong with the status of /here/NAME, if anything. state: of this host in the list."""
+    if status == 200 and not fact.runs and fact.is_supervised:
+        return "/here answers 200, but it does not run"
+    if (status == 200) != (state in CLAIMS_TO_RUN):
+        return f"/here answers {status}, but the list says {state}"
+    return None
+
+
+def wrong_without_majority(exit_status, states, status):
+    if status == 200 or exit_status == 0 or set(states.values()) - {"unknown"}:
+        return f"without a majority, /here answers {status}, and the list has {states} and status {exit_status}"
+    return None
+
+
+# --- what a host says ------------------------------------------------------------------------------------------------
+
+
+def ask_list(host):
+    """(exit status, services by name). The command stays outside the host's processes, so no shutdown waits for it."""
+    command = ["nsenter", "-t", str(host.leader), "--mount", "--net", "--uts", "--setuid=65534", "--setgid=65534",
+               "/usr/bin/dlockctl", "--json", "--timeout", "2s", "--client", "watcher", "service"]
+    done = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, env={}, check=False)
+    return done.returncode, {each["service"]: each for each in json.loads(done.stdout or "{}").get("services", ())}
+
+
+@contextlib.contextmanager
+def network_of(host):
+    """This thread's new sockets are in the host's network."""
+    setns = ctypes.CDLL(None).setns
+    with open("/proc/thread-self/ns/net", "rb") as own, open(f"/proc/{host.leader}/ns/net", "rb") as other:
+        if setns(other.fileno(), CLONE_NEWNET):
+            raise OSError("cannot enter the host's network")
+        try:
+            yield
+        finally:
+            setns(own.fileno(), CLONE_NEWNET)
+
+
+def ask_here(host, service):
+    """The status of /here/NAME, or None."""
+    with contextlib.suppress(OSError, http.client.HTTPException), network_of(host), \
+            contextlib.closing(http.client.HTTPConnection("127.0.0.1", 7480, timeout=4)) as connection:
+        connection.request("GET", f"/here/{service.name}")
+        return connection.getresponse().status
+    return None
+
+
+class Watcher:
+    """A context manager that fails if a service is on two hosts, or if an answer stays wrong for too long.
+
+    starts has each (time, host, service). said has each (service's name, state, reason) that a list had.
+    """
+
+    def __init__(self, hosts, *services, slack_s=SLACK_S):
+        self.hosts, self.services, self.slack_s = hosts, services, slack_s
+        self.lab = hosts[0].lab
+        self.starts, self.said, self.faults = [], set(), {}
+        self.compares = True            # False: the hosts' programs are too old to know states
+        self.paused = None              # a host whose processes stand still
+        self.unwatched = None           # a host whose holds are too old to tell a state
+        self.silent = ()                # hosts that are not asked, because their dlock is removed or hangs
+        self.answers, self.longest_s, self.disturbed = 0, 0.0, 0.0
+        self.ends = threading.Event()
+        jobs = [(self.look,), *((self.ask, host) for host in hosts)]
+        self.threads = [threading.Thread(target=self.guard, args=job) for job in jobs]
+
+    def guard(self, job, *arguments):
+        try:
+            job(*arguments)
+        except Exception as error:
+            self.fault("the watcher broke", repr(error))
+            raise
+
+    def fault(self, what, detail=""):
+        self.faults.setdefault(what, f"{time.strftime('%T')}: {what} {detail}")
+
+    def reachable(self):
+        """The hosts that work and reach each other."""
+        lost = {self.paused, *self.lab.cut_off}
+        return [host for host in self.hosts if host.is_up() and not host.goes_down and host not in lost]
+
+    def look(self):
+        before, shape = [], self.reachable()
+        while not self.ends.wait(LOOK_S):
+            if shape != self.reachable():
+                shape, self.disturbed = self.reachable(), time.monotonic()
+            hosts, now = [host for host in self.hosts if host is not self.paused], []
+            for service in self.services:
+                users = [host for host in hosts if uses(host, service)]
+                # The first one may have stopped while the others were read.
+                if len(users) > 1 and uses(users[0], service) and self.paused not in users:
+                    self.fault(f"{service.name} was on {' and '.join(host.name for host in users)}")
+                now += [(host, service) for host in users if runs(host, service)]
+            self.starts += [(time.time(), *each) for each in now if each not in before]
+            before = now
+
+    def facts(self):
+        ports = {host: ports_of(host) for host in self.hosts}
+        return {service: {host.name: Fact(runs(host, service), serves(host, service, ports[host]),
+                                          host is not self.unwatched and is_supervised(host, service))
+                          for host in self.hosts if host is not self.paused} for service in self.services}
+
+    def differences(self, host):
+        """What is wrong with the host's answers now, by service."""
+        exit_status, listed = ask_list(host)
+        reachable, found = self.reachable(), {}
+        for service, facts in self.facts().items():
+            entry = listed.get(service.name, {})
+            states = {holder["host"]: holder.get("state") for holder in entry.get("holders", ())}
+            status = ask_here(host, service)
+            self.said.add((service.name, entry.get("state"), entry.get("reason")))
+            if host not in reachable or 2 * len(reachable) <= len(self.hosts):
+                found[service] = wrong_without_majority(exit_status, states, status)
+            elif exit_status != 0:
+                found[service] = f"the list has status {exit_status}"
+            else:
+                found[service] = (wrong_in_list(states, facts)
+                                  or wrong_here(status, states.get(host.name), facts[host.name]))
+        self.answers += 1
+        return {service: text for service, text in found.items() if text}
+
+    def ask(self, host):
+        since = {}
+        while not self.ends.wait(ASK_S):
+            now = time.monotonic()
+            is_asked = self.compares and host.is_up() and not host.goes_down and host not in (self.paused, *self.silent)
+            wrong = self.differences(host) if is_asked else {}
+            since = {service: since.get(service, now) for service in wrong}
+            if now - self.disturbed <= WRONG_AFTER_LOSS_S + self.slack_s:
+                continue
+            for service, text in wrong.items():
+                self.longest_s = max(self.longest_s, now - since[service])
+                if now - since[service] > WRONG_S + self.slack_s:
+                    self.fault(f"{host.name} was wrong about {service.name} for too long:", text)
+
+    def check(self):
+        assert not self.faults, "\n".join(self.faults.values())
+
+    def __enter__(self):
+        for thread in self.threads:
+            thread.start()
+        return self
+
+    def __exit__(self, kind, *_):
+        self.ends.set()
+        for thread in self.threads:
+            thread.join()
+        print(f"      the watcher compared {self.answers} answers; apart from losses, one was wrong for "
+              f"{self.longest_s:.1f} s at most", *self.faults.values(), sep="\n      ", flush=True)
+        if not kind:
+            self.check()
