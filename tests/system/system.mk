@@ -1,6 +1,6 @@
 # Tests on booted hosts: root, and what tests/system/enclosure.py asks for. SYSTEM names some of them; SUITE=trixie boots Debian 13.
 .PHONY: system
-system: deb next released-deb released-3-deb
+system: deb next released-deb released-3-deb released-4-deb
 	python3 tests/system/selftest.py
 	BUILD=$(BUILD) python3 tests/system/run.py $(SYSTEM)
 
@@ -14,7 +14,7 @@ smoke:
 $(SMOKES): smoke-%: deb base-%
 	BUILD=$(BUILD) SUITE=$* python3 tests/system/run.py smoke. readme.test_one_host
 $(BASES): base-%:
-	SUITE=$* python3 tests/system/enclosure.py
+	SUITE=$* python3 tests/system/layer.py nginx
 
 .PHONY: soak-timers
 soak-timers: deb

@@ -1,8 +1,13 @@
 """The packages in short, for every suite: they install, work, and leave nothing behind."""
 import json
 
+import layer
 from dlock import BUILD, NODES, PACKAGES, debs, install
+from lab import wait_until
+from services import NGINX, UNITS, WITH_WEB, is_calm, need_a_tmpfs, reinstall, settle
+from test_guides import create, type_in
 from test_package import assert_nothing_left, inventory
+from watcher import Watcher, ask_here, serves, uses
 
 # Each command ends when its work is done. This only ends a hang; a slow machine needs a tenth of it.
 BOUND_S = 600
@@ -47,3 +52,34 @@ def test_packages_install_work_and_leave_nothing(labs):
     assert a.unit("app.service", "ActiveState") == "inactive"
     a.run("rm -r /etc/systemd/system/app.service* && systemctl daemon-reload")
     assert_nothing_left(a, before)
+
+
+@layer.needs("nginx")
+def test_nginx_runs_on_one_of_two_hosts(labs):
+    """A short choice of test_postgresql.py, test_servers.py and test_supervisor.py."""
+    def prepare(host):
+        host.install_debs(debs(names=WITH_WEB))
+        host.write(f"{UNITS}/dlock-hold@.service.d/slow.conf", "[Service]\nEnvironment='OPTIONS=--ttl 10min'\n")
+        need_a_tmpfs(host, web)
+        host.run("systemctl -q enable --now dlock-web.socket nginx", bound=BOUND_S)
+
+    web, slow = NGINX._replace(mount="/srv/data"), f"dlockctl --timeout {BOUND_S}s"
+    lab = labs.boot("a", "b")
+    a, b = hosts = lab.hosts
+    lab.each(prepare)
+    type_in(b, create(a), bound=BOUND_S)
+    for host in hosts:
+        assert "witness" in host.run(f"{slow} service add nginx --check 'pidof nginx'", bound=BOUND_S).stderr
+    assert settle(hosts, web) == [a, b] and not uses(b, web)
+    with Watcher(hosts, web, slack_s=60) as watcher:
+        reinstall(b, "nginx")
+        b.run("systemctl start nginx && systemctl restart nginx")
+        wait_until(lambda: is_calm(b), "the standby to have no job")
+        process = a.unit("nginx", "MainPID")
+        a.run("systemctl stop nginx")
+        wait_until(lambda: serves(a, web), "the supervisor to start it again")
+        assert a.unit("nginx", "MainPID") != process
+        assert b.out(f"{slow} service move nginx b", bound=BOUND_S).startswith("nginx: b has it after ")
+        assert serves(b, web) and not uses(a, web)
+        wait_until(lambda: [ask_here(host, web) for host in hosts] == [503, 200], "/here to follow")
+    assert watcher.answers > 0

@@ -1,0 +1,269 @@
+"""Debian's PostgreSQL on a shared disk, set up as dlock-services(7) says, on standbys and on the holder."""
+import time
+
+import layer
+from dlock import wait_for_voters
+from lab import wait_until
+from layer import POSTGRESQL
+from services import (
+    CLUSTER,
+    POSTGRES,
+    forgive,
+    holds_for,
+    is_calm,
+    listed,
+    moved,
+    play,
+    reinstall,
+    replaced,
+    service_hosts,
+    settle,
+    started,
+    stopped,
+    wait_for_state,
+    within,
+)
+from shared_disk import FSCK, FSCK_CGROUP, lose_writes, shared_disk
+from test_guides import here, section, type_in
+from watcher import Watcher, is_mounted, runs, serves, uses
+
+PG = POSTGRES._replace(mount="/var/lib/postgresql", parts=(FSCK_CGROUP,))
+MOUNT, ADDRESS = "var-lib-postgresql.mount", "10.77.0.100"
+SETTINGS = f"/etc/postgresql/{POSTGRESQL}/main/postgresql.conf"
+PACKAGES = ("postgresql", "postgresql-common", f"postgresql-{POSTGRESQL}")
+# The supervisor starts a stopped service after 5 s.
+LONGER_THAN_A_RESTART_S = 8
+
+
+def sql(host, statement):
+    return host.out(["psql", "-XAtqc", statement], user="postgres")
+
+
+def settle_with_data(hosts, **options):
+    """As settle(). The holder has each row that was committed, answers at the address, and commits one more row."""
+    order = settle(hosts, PG, **options)
+    rows = int(sql(order[0], "INSERT INTO rows DEFAULT VALUES; SELECT count(*) FROM rows"))
+    assert rows == settle_with_data.rows + 1, f"{order[0].name} has {rows} rows"
+    settle_with_data.rows = rows
+    order[-1].run(["pg_isready", "-h", ADDRESS])
+    assert is_mounted(order[0], PG) and not any(uses(host, PG) for host in order[1:])
+    return order
+
+
+def timed(host, command):
+    begin = time.time()
+    return host.run(command, check=False, bound=30), time.time() - begin
+
+
+def follow_the_recipe(hosts):
+    """It moves the data of the first host. Until then, every host runs a server of its own."""
+    copy, add = section("dlock-services", "POSTGRESQL ON A SHARED DISK")
+    wait_until(lambda: all(serves(host, PG) for host in hosts), "a server on each host")
+    sql(hosts[0], "CREATE TABLE rows (id serial)")
+    settle_with_data.rows = 0
+    type_in(hosts[0], copy)
+    for host in hosts:
+        said = type_in(host, here(add))
+        assert all(unit in said for unit in ("postgresql@.service", MOUNT, FSCK)), said
+        assert [each for each in hosts if is_mounted(each, PG)] in ([], [hosts[0]])
+        host.run("sync")
+    assert settle_with_data(hosts) == list(hosts)
+    assert [bool(host.messages(FSCK)) for host in hosts] == [True, False, False]
+
+
+# --- on a standby ----------------------------------------------------------------------------------------------------
+
+
+def a_standby_skips_each_start(_, hosts):
+    standby = settle(hosts, PG)[1]
+    for command in ("systemctl start postgresql", "systemctl restart postgresql", f"systemctl start {CLUSTER}",
+                    f"systemctl restart {CLUSTER}", f"systemctl start {MOUNT}"):
+        done, took = timed(standby, command)
+        assert done.returncode == 0 and not uses(standby, PG), done
+        within(command, took, 1)
+    done, took = timed(standby, "systemctl reload postgresql")
+    assert done.returncode == 1 and "not active, cannot reload" in done.stderr, done
+    # The user postgres would start it past systemd, but finds no data.
+    for user in (None, "postgres"):
+        assert not standby.ok(f"pg_ctlcluster {POSTGRESQL} main start", user=user) and not serves(standby, PG)
+
+
+def a_standby_boots_without_the_disk(_, hosts):
+    standby = settle(hosts, PG)[1]
+    standby.reboot()
+    begin, end = (int(standby.out(f"systemctl show --value -p {name}TimestampMonotonic"))
+                  for name in ("Userspace", "Finish"))
+    within("the boot", (end - begin) / 1e6, 5)
+    settle(hosts, PG)
+    wait_until(lambda: is_calm(standby), "no job to remain")
+    assert not uses(standby, PG) and not standby.messages(FSCK)
+
+
+def a_restart_of_a_waiting_hold_returns(_, hosts):
+    standby = settle(hosts, PG)[1]
+    done, took = timed(standby, f"systemctl restart {PG.hold}")
+    assert done.returncode == 1 and "canceled" in done.stderr, done
+    within("the restart", took, 2)
+    assert settle(hosts, PG)[2] is standby and is_calm(standby)
+
+
+def apt_leaves_it_where_it_is(watcher, hosts):
+    holder, standby, _ = settle(hosts, PG)
+    token, begin = listed(holder, PG)["token"], time.time()
+    reinstall(standby, *PACKAGES)
+    assert not started(watcher, PG, begin) and is_calm(standby)
+    reinstall(holder, *PACKAGES)
+    assert settle_with_data(hosts)[0] is holder and listed(holder, PG)["token"] == token
+
+
+# --- on the holder ---------------------------------------------------------------------------------------------------
+
+
+def back_in_place(hosts, what, command):
+    holder = forgive(hosts, PG)[0]
+    token, begin = listed(holder, PG)["token"], time.time()
+    holder.run(command)
+    stopped(holder, PG)
+    wait_until(lambda: serves(holder, PG), "it to be back")
+    within(f"back after {what}", time.time() - begin, 7)
+    assert settle_with_data(hosts)[0] is holder and listed(holder, PG)["token"] == token
+
+
+def a_stop_or_a_crash_is_mended_in_place(_, hosts):
+    back_in_place(hosts, "a stop", "systemctl stop postgresql")
+    back_in_place(hosts, "a stop of the instance", f"pg_ctlcluster {POSTGRESQL} main stop")
+    back_in_place(hosts, "a stop of the mount", f"systemctl stop {MOUNT}")
+    back_in_place(hosts, "a crash", f"systemctl kill --signal=KILL {CLUSTER}")
+
+
+def the_journal_says_how_to_keep_it_stopped(_, hosts):
+    back_in_place(hosts, "a stop", "systemctl stop postgresql")
+    holder = settle(hosts, PG)[0]
+    token = listed(holder, PG)["token"]
+    advice = [text for text in holder.messages(PG.supervisor) if "maintenance" in text][-1]
+    command = next(part for part in advice.split('"') if part.startswith("systemctl stop "))
+    holder.run(command)
+    holder.run("systemctl stop postgresql")
+    stopped(holder, PG)
+    wait_for_state(hosts[0], PG, "not watched")
+    holds_for(LONGER_THAN_A_RESTART_S, lambda: not any(runs(host, PG) for host in hosts), "it stays stopped")
+    holder.run(["systemctl", "start", PG.supervisor])
+    wait_for_state(hosts[0], PG, "running")
+    assert settle_with_data(hosts)[0] is holder and listed(holder, PG)["token"] == token
+
+
+def a_bad_configuration_moves_it(watcher, hosts):
+    holder = forgive(hosts, PG)[0]
+    begin = time.time()
+    holder.run(f"echo 'nonsense = 1' >>{SETTINGS}; systemctl restart {CLUSTER}", check=False)
+    within("the move", moved(watcher, PG, begin, holder)[0] - begin, 20)
+    settle_with_data(hosts, ill=[holder])
+    wait_until(lambda: is_calm(holder), "the old host not to be degraded")
+    holder.run(f"sed -i /^nonsense/d {SETTINGS}")
+    forgive(hosts, PG)
+
+
+def a_busy_mount_keeps_the_lock(_, hosts):
+    holder = settle(hosts, PG)[0]
+    holder.run(f"systemd-run -q --unit=visitor sh -c 'cd {PG.mount}; exec sleep infinity'")
+    drain = holder.start("dlockctl drain")
+    wait_for_state(hosts[0], PG, "stopping", MOUNT)
+    # Longer than the lease and the lock-delay.
+    holds_for(16, lambda: [host for host in hosts if uses(host, PG)] == [holder], "the disk stays where it is")
+    assert listed(hosts[0], PG)["host"] == holder.name
+    holder.run("systemctl stop visitor")
+    said = drain.communicate()
+    assert drain.returncode == 0 and " has it after " in said[0], said
+    holder.run("dlockctl undrain")
+    assert settle_with_data(hosts)[0] is not holder
+
+
+# --- faults ----------------------------------------------------------------------------------------------------------
+
+
+def a_killed_hold_moves_it(watcher, hosts):
+    holder = forgive(hosts, PG)[0]
+    begin = time.time()
+    holder.run(["kill", "-KILL", holder.unit(PG.hold, "MainPID")])
+    within("the move", moved(watcher, PG, begin, holder)[0] - begin, 5)
+    settle_with_data(hosts)
+
+
+def a_restart_of_the_holding_hold_moves_it(_, hosts):
+    """systemd 252 does not pass this restart on to the group."""
+    holder = settle(hosts, PG)[0]
+    holder.run(["systemctl", "restart", PG.hold], check=False)
+    assert settle_with_data(hosts)[2] is holder
+
+
+def a_hung_hold_moves_it_without_a_supervisor(watcher, hosts):
+    holder = settle(hosts, PG)[0]
+    holder.run(["systemctl", "stop", PG.supervisor])
+    wait_for_state(holder, PG, "not watched")
+    begin = time.time()
+    holder.run(["kill", "-STOP", holder.unit(PG.hold, "MainPID")])
+    within("the stop", stopped(holder, PG) - begin, 10)
+    within("the move", moved(watcher, PG, begin, holder)[0] - begin, 15)
+    holder.run(["systemctl", "start", PG.supervisor])
+    settle_with_data(hosts)
+
+
+def a_network_cut_moves_it(watcher, hosts):
+    holder = settle(hosts, PG)[0]
+    begin = time.time()
+    holder.lab.cut(holder)
+    within("the stop", stopped(holder, PG) - begin, 10)
+    replaced(watcher, PG, begin, holder)
+    wait_until(lambda: holder.run("dlockctl --timeout 2s service", check=False).returncode == 3, "it not to know")
+    holder.lab.heal()
+    settle_with_data(hosts)
+
+
+def a_power_cut_moves_it(watcher, hosts):
+    holder = settle_with_data(hosts)[0]
+    wait_for_voters(holder, None, 3)
+    begin = time.time()
+    holder.lab.cut(holder)
+    lose_writes(holder, PG.mount)
+    holder.power_cut()
+    heir = replaced(watcher, PG, begin, holder)
+    assert any("recovering journal" in text for text in heir.messages(FSCK))
+    holder.lab.heal()
+    holder.boot()
+    settle_with_data(hosts)
+
+
+def a_shutdown_moves_it(watcher, hosts):
+    holder = settle(hosts, PG)[0]
+    begin = time.time()
+    holder.reboot()
+    within("the move", moved(watcher, PG, begin, holder)[0] - begin, 4)
+    assert "ordering cycle" not in holder.out("journalctl -q -o cat")
+    settle_with_data(hosts)
+
+
+@layer.needs("servers")
+def test_postgresql_on_a_shared_disk(labs):
+    lab, hosts = service_hosts(labs, PG)
+    with shared_disk(lab):
+        follow_the_recipe(hosts)
+        with Watcher(hosts, PG) as watcher:
+            play(watcher, [
+                a_standby_skips_each_start,
+                a_standby_boots_without_the_disk,
+                a_restart_of_a_waiting_hold_returns,
+                apt_leaves_it_where_it_is,
+                a_stop_or_a_crash_is_mended_in_place,
+                the_journal_says_how_to_keep_it_stopped,
+                a_bad_configuration_moves_it,
+                a_busy_mount_keeps_the_lock,
+                a_killed_hold_moves_it,
+                a_restart_of_the_holding_hold_moves_it,
+                a_hung_hold_moves_it_without_a_supervisor,
+                a_network_cut_moves_it,
+                a_power_cut_moves_it,
+                a_shutdown_moves_it,
+            ], hosts)
+
+
+test_postgresql_on_a_shared_disk.takes_long = True
