@@ -67,7 +67,9 @@ def test_hosts_of_version_1_1_are_upgraded_one_at_a_time(labs):
         for host in (b, a):
             plant_links(host)
             upgrade(host, nodes[host])
-        wait_until(lambda: not uses(b, POSTGRES) and not uses(b, WEB) and is_calm(b), "the stray units to stop")
+        wait_until(lambda: not uses(b, POSTGRES) and not uses(b, WEB), "the stray units to stop")
+        # Only the unit that is bound by hand has jobs.
+        wait_until(lambda: not b.out("systemctl list-jobs --no-legend '*nginx*' '*postgresql*'"), "the jobs to end")
         assert holders_processes(a) == before and [listed(a, service)["token"] for service in services] == tokens
         assert f" {ADDRESS}/" in a.out("ip address") and is_mounted(a, WEB)
 

@@ -209,14 +209,15 @@ def a_new_bus_and_a_new_systemd_disturb_nothing(_, hosts):
     assert settle(hosts, WEB)[0] is holder and listed(holder, WEB)["token"] == token
 
 
-def a_restart_of_the_hold_in_maintenance_stops_it(watcher, hosts):
-    """Neither systemd 252 nor the supervisor stops the group then."""
+def a_restart_of_the_hold_in_maintenance_runs_it_once(watcher, hosts):
+    """systemd 252 does not stop the group then, so the hold keeps the lock until the supervisor is back."""
     holder = forgive(hosts, WEB)[0]
     begin = time.time()
     holder.run(f"systemctl stop {WEB.supervisor} && systemctl restart --no-block {WEB.hold}")
-    moved(watcher, WEB, begin, holder)
-    assert not uses(holder, WEB)
+    holds_for(3, lambda: not watcher.faults, "it is on one host")
     holder.run(["systemctl", "start", WEB.supervisor])
+    moved(watcher, WEB, begin, holder)
+    assert settle(hosts, WEB)[0] is not holder and not uses(holder, WEB)
 
 
 def a_network_cut_ends_it_while_systemd_hangs(watcher, hosts):
@@ -396,7 +397,7 @@ def test_groups_checks_addresses_and_moves(labs):
             a_standby_without_a_supervisor_is_passed_over,
             a_killed_supervisor_disturbs_nothing,
             a_new_bus_and_a_new_systemd_disturb_nothing,
-            a_restart_of_the_hold_in_maintenance_stops_it,
+            a_restart_of_the_hold_in_maintenance_runs_it_once,
             a_mount_by_hand_is_undone,
             a_later_mount_or_part_is_noticed,
             a_unit_is_in_one_group_only,
