@@ -39,9 +39,10 @@ def settle_all(hosts):
 
 def add_stops_all_parts_on_the_other_hosts(hosts):
     a = hosts[0]
-    a.run("systemctl -q enable mariadb.socket")
-    command = refused(a, "dlockctl service add mariadb", 2, "systemctl disable").split('"')[1]
-    a.run(command)
+    for host in hosts:
+        # Not every version of the package enables it.
+        host.run("systemctl -q enable mariadb.socket")
+        host.run(refused(host, "dlockctl service add mariadb", 2, "systemctl disable").split('"')[1])
     for service in SERVERS:
         wait_until(lambda service=service: all(serves(host, service) for host in hosts), f"{service.name} on all hosts")
         for host in hosts:

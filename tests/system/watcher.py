@@ -68,7 +68,8 @@ def uses(host, service):
 
 
 def ports_of(host):
-    rows = [line.split() for line in (read_proc(host, "net/tcp") or "").splitlines()[1:]]
+    tables = [read_proc(host, f"net/{name}") or "" for name in ("tcp", "tcp6")]
+    rows = [line.split() for table in tables for line in table.splitlines()[1:]]
     return {int(row[1].partition(":")[2], 16) for row in rows if row[3] == "0A"}
 
 
