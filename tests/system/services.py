@@ -125,7 +125,7 @@ def is_calm(host):
 
 def started(watcher, service, since):
     """Each (time, host) at which the service has started since then."""
-    return [(when, host) for when, host, each in watcher.starts if when > since and each.name == service.name]
+    return [(when, host) for when, host, name in watcher.starts if when > since and name == service.name]
 
 
 def moved(watcher, service, since, away_from):

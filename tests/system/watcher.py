@@ -159,7 +159,7 @@ def ask_here(host, service):
 class Watcher:
     """A context manager that fails if a service is on two hosts, or if an answer stays wrong for too long.
 
-    starts has each (time, host, service). said has each (service's name, state, reason) that a list had.
+    starts has each (time, host, service's name). said has each (service's name, state, reason) that a list had.
     """
 
     def __init__(self, hosts, *services, slack_s=SLACK_S):
@@ -191,7 +191,7 @@ class Watcher:
         return [host for host in self.hosts if host.is_up() and not host.goes_down and host not in lost]
 
     def look(self):
-        before, shape = [], self.reachable()
+        before, shape = None, self.reachable()
         while not self.ends.wait(LOOK_S):
             if shape != self.reachable():
                 shape, self.disturbed = self.reachable(), time.monotonic()
@@ -201,8 +201,8 @@ class Watcher:
                 # The first one may have stopped while the others were read.
                 if len(users) > 1 and uses(users[0], service) and self.paused not in users:
                     self.fault(f"{service.name} was on {' and '.join(host.name for host in users)}")
-                now += [(host, service) for host in users if runs(host, service)]
-            self.starts += [(time.time(), *each) for each in now if each not in before]
+                now += [(host, service.name) for host in users if runs(host, service)]
+            self.starts += [(time.time(), *each) for each in now if before is not None and each not in before]
             before = now
 
     def facts(self):
