@@ -9,6 +9,8 @@ import http.client
 import json
 import os
 import pathlib
+import socket
+import struct
 import subprocess
 import threading
 import time
@@ -19,6 +21,7 @@ SLACK_S = float(os.environ.get("SLACK") or 0)
 WRONG_S, WRONG_AFTER_LOSS_S = 3, 15
 LOOK_S, ASK_S = 0.04, 0.5
 CLONE_NEWNET = 0x40000000
+NETLINK_SOCK_DIAG, SOCK_DIAG_BY_FAMILY, DUMP, TCP_LISTEN = 4, 20, 0x301, 10
 CLAIMS_TO_RUN = ("running", "not watched")
 
 
@@ -67,10 +70,37 @@ def uses(host, service):
     return runs(host, service) or is_mounted(host, service) or any(has_processes(host, part) for part in service.parts)
 
 
+@contextlib.contextmanager
+def network_of(host):
+    """This thread's new sockets are in the host's network."""
+    setns = ctypes.CDLL(None).setns
+    with open("/proc/thread-self/ns/net", "rb") as own, open(f"/proc/{host.leader}/ns/net", "rb") as other:
+        if setns(other.fileno(), CLONE_NEWNET):
+            raise OSError("cannot enter the host's network")
+        try:
+            yield
+        finally:
+            setns(own.fileno(), CLONE_NEWNET)
+
+
+def listening(diag, family):
+    """The TCP ports. /proc/net/tcp would be slow, because it walks the table of all connections."""
+    diag.send(struct.pack("IHH8xBB2xI48x", 72, SOCK_DIAG_BY_FAMILY, DUMP, family, socket.IPPROTO_TCP, 1 << TCP_LISTEN))
+    while True:
+        data = diag.recv(65536)
+        while data:
+            size, kind = struct.unpack_from("IH", data)
+            if kind != SOCK_DIAG_BY_FAMILY:
+                return
+            yield int.from_bytes(data[20:22], "big")
+            data = data[size:]
+
+
 def ports_of(host):
-    tables = [read_proc(host, f"net/{name}") or "" for name in ("tcp", "tcp6")]
-    rows = [line.split() for table in tables for line in table.splitlines()[1:]]
-    return {int(row[1].partition(":")[2], 16) for row in rows if row[3] == "0A"}
+    with contextlib.suppress(OSError), network_of(host), \
+            socket.socket(socket.AF_NETLINK, socket.SOCK_RAW, NETLINK_SOCK_DIAG) as diag:
+        return {*listening(diag, socket.AF_INET), *listening(diag, socket.AF_INET6)}
+    return set()
 
 
 def serves(host, service, ports=None):
@@ -132,19 +162,6 @@ def ask_list(host):
                "/usr/bin/dlockctl", "--json", "--timeout", "2s", "--client", "watcher", "service"]
     done = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, env={}, check=False)
     return done.returncode, {each["service"]: each for each in json.loads(done.stdout or "{}").get("services", ())}
-
-
-@contextlib.contextmanager
-def network_of(host):
-    """This thread's new sockets are in the host's network."""
-    setns = ctypes.CDLL(None).setns
-    with open("/proc/thread-self/ns/net", "rb") as own, open(f"/proc/{host.leader}/ns/net", "rb") as other:
-        if setns(other.fileno(), CLONE_NEWNET):
-            raise OSError("cannot enter the host's network")
-        try:
-            yield
-        finally:
-            setns(own.fileno(), CLONE_NEWNET)
 
 
 def ask_here(host, service):
