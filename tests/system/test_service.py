@@ -108,8 +108,8 @@ def a_user_cannot_pass_for_a_hold(hosts):
     two.run("dlockctl undrain")
 
 
-def drain_restarts_an_older_hold(hosts):
-    one = settle(hosts, REDIS)[0]
+def drain_restarts_an_older_hold(watcher, hosts):
+    one = watcher.unwatched = settle(hosts, REDIS)[0]
     one.push(debs(BUILD / "released-3/build", ["dlockctl"])[0], "/var/tmp/old.deb")
     one.run("set -e; dpkg-deb -x /var/tmp/old.deb /var/tmp/old; cd /usr/bin; mv dlockctl new;"
             f"cp /var/tmp/old/usr/bin/dlockctl .; systemctl restart --no-block {HOLD}")
@@ -119,12 +119,16 @@ def drain_restarts_an_older_hold(hosts):
     for host in hosts:
         if host is not one:
             host.run("dlockctl drain")
+    # As the package does after an upgrade. That program makes no gate.
+    wait_until(lambda: one.is_active(HOLD), "the older program to get the lock")
+    one.run(f"dlockctl service add --again {NAME}")
     assert settle([one], REDIS) == [one]
     for host in hosts:
         host.run("dlockctl undrain")
     settle(hosts, REDIS)
     assert " has it after " in one.out("dlockctl drain") and not runs_on(one)
     one.run("dlockctl undrain")
+    watcher.unwatched = None
 
 
 def faults_never_run_it_twice(lab, watcher, hosts):
@@ -242,7 +246,7 @@ def test_a_real_service_from_add_to_remove(labs):
     with Watcher(hosts, REDIS) as watcher:
         drain_moves_it_and_lasts(watcher, *hosts)
         a_user_cannot_pass_for_a_hold(hosts)
-        drain_restarts_an_older_hold(hosts)
+        drain_restarts_an_older_hold(watcher, hosts)
         faults_never_run_it_twice(lab, watcher, hosts)
         a_failing_check_moves_it_once(watcher, hosts)
         remove_leaves_the_unit_as_it_was(hosts, before)

@@ -187,7 +187,7 @@ class Watcher:
         self.paused = None              # a host whose processes stand still
         self.unwatched = None           # a host whose holds are too old to tell a state
         self.silent = ()                # hosts that are not asked, because their dlock is removed or hangs
-        self.answers, self.longest_s, self.disturbed = 0, 0.0, 0.0
+        self.answers, self.longest, self.disturbed = 0, (0.0, "none"), 0.0
         self.ends = threading.Event()
         jobs = [(self.look,), *((self.ask, host) for host in hosts)]
         self.threads = [threading.Thread(target=self.guard, args=job) for job in jobs]
@@ -257,7 +257,7 @@ class Watcher:
             if now - self.disturbed <= WRONG_AFTER_LOSS_S + self.slack_s:
                 continue
             for service, text in wrong.items():
-                self.longest_s = max(self.longest_s, now - since[service])
+                self.longest = max(self.longest, (now - since[service], f"{time.strftime('%T')} {text}"))
                 if now - since[service] > WRONG_S + self.slack_s:
                     self.fault(f"{host.name} was wrong about {service.name} for too long:", text)
 
@@ -273,7 +273,7 @@ class Watcher:
         self.ends.set()
         for thread in self.threads:
             thread.join()
-        print(f"      the watcher compared {self.answers} answers; apart from losses, one was wrong for "
-              f"{self.longest_s:.1f} s at most", *self.faults.values(), sep="\n      ", flush=True)
+        print(f"      the watcher compared {self.answers} answers; the longest difference apart from losses: "
+              f"{self.longest[0]:.1f} s ({self.longest[1]})", *self.faults.values(), sep="\n      ", flush=True)
         if not kind:
             self.check()
