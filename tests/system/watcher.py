@@ -249,7 +249,7 @@ class Watcher:
 
     def ask(self, host):
         since = {}
-        while not self.ends.wait(ASK_S):
+        while not self.ends.wait(ASK_S if len(self.services) < 3 else 2 * ASK_S):
             now = time.monotonic()
             is_asked = self.compares and host.is_up() and not host.goes_down and host not in (self.paused, *self.silent)
             wrong = self.differences(host) if is_asked else {}
