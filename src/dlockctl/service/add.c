@@ -189,6 +189,9 @@ static int write_part(const struct add *add, enum part part)
                 return EXIT_YES;
         if (part == PART_ADDRESS)
                 code = SYSTEMCTL("stop", unit);
+        /* Otherwise the supervisor would take a late stop for a failure of the new address. */
+        if (code == EXIT_YES && part == PART_ADDRESS && systemctl_is(unit, "failed"))
+                code = SYSTEMCTL("reset-failed", unit);
         if (part != PART_HOLD)
                 (void)unlink(mark_path(add->setup->name, "", path));
         if (code == EXIT_YES)
