@@ -178,7 +178,7 @@ static void print_files(const struct add *add)
                         (void)printf("\n%s\n%s", drop_in_path(add->setup->units[part], path), add->texts[part]);
 }
 
-/* An address that changes stops first, while systemd still has its old settings. */
+/* An address that changes stops first, while systemd still has its old settings. The supervisor would restart it. */
 static int write_part(const struct add *add, enum part part)
 {
         const char *unit = add->setup->units[part];
@@ -188,7 +188,7 @@ static int write_part(const struct add *add, enum part part)
         if (!changes(add, part))
                 return EXIT_YES;
         if (part == PART_ADDRESS)
-                code = SYSTEMCTL("stop", unit);
+                code = SYSTEMCTL("stop", add->setup->units[PART_CHECK], unit);
         /* Otherwise the supervisor would take a late stop for a failure of the new address. */
         if (code == EXIT_YES && part == PART_ADDRESS && systemctl_is(unit, "failed"))
                 code = SYSTEMCTL("reset-failed", unit);
