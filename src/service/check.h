@@ -1,4 +1,4 @@
-/* check.h - runs the check of a service in the background, without the rights of the supervisor. */
+/* check.h - runs the check of a service in the background, without the rights of the supervisor (V7). */
 #pragma once
 
 #include <stdbool.h>

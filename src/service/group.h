@@ -1,4 +1,4 @@
-/* group.h - the units that must run only where a service runs.
+/* group.h - the units that must run only where a service runs (V2).
  *
  * A unit that its gate skips still pulls in its dependencies. So the group begins with the service, and takes in
  * these units until nothing is new:

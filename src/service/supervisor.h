@@ -1,4 +1,4 @@
-/* supervisor.h - starts, watches and restarts a service on the host that holds its lock.
+/* supervisor.h - starts, watches and restarts a service on the host that holds its lock (V3 to V5).
  *
  * The hold decides where the service may run: it opens the gate, and it stops the group before the lease ends.
  * The supervisor only makes the service run there, and says what it sees. So its failure never runs a service twice.

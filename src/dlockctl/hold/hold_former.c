@@ -1,4 +1,4 @@
-/* hold_former.c - releases the lock of the unit's former process, which could not reach a majority.
+/* hold_former.c - releases the lock of the unit's former process, which could not reach a majority (V8).
  *
  * A new leader gives each lease its whole time again. Without this release, the cluster would say for that time that
  * the service runs here, and no host could start it. The former process has stopped all its units, so this is safe. */

@@ -1,4 +1,4 @@
-/* hold_move.c - decides when the hold of a unit gives its service up to another host.
+/* hold_move.c - decides when the hold of a unit gives its service up to another host (V6).
  *
  *   the host is    while it waits                  while it holds the lock, it gives it up if
  *   drained        it stays out of the queue       another hold is next, or shares the lock

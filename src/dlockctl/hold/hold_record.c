@@ -170,7 +170,7 @@ void hold_remove_former(const struct hold *hold)
                 (void)unlink(path);
 }
 
-/* The gate is a link to the record, so it is also closed when the record is gone. */
+/* The gate is a link to the record, so it is also closed when the record is gone (V1). */
 bool hold_open_gate(const struct hold *hold)
 {
         char gate[RECORD_PATH_BYTES], record[RECORD_PATH_BYTES];
