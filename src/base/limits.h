@@ -85,9 +85,19 @@ static inline uint16_t slots_capacity(uint16_t slots)
 /* A job is forgotten 40 days after its last run, or after 400 days if it can be late or ran for a word. */
 #define LIMIT_JOB_KEPT_MS UINT64_C(3456000000)
 #define LIMIT_JOB_WATCHED_MS UINT64_C(34560000000)
+/* A name that ran only once stays for two periods, but at least 36 hours: somebody looks at it on the next morning. */
+#define LIMIT_JOB_ONCE_KEPT_MS UINT64_C(129600000)
 /* After so many failures in a row, the next retry waits an hour: a broken command must not run on 100 hosts. */
 #define LIMIT_JOB_FAILURES 3
 #define LIMIT_JOB_PAUSE_MS 3600000
+/* A host whose due time does not fit the record waits so long after the record's next one. */
+#define LIMIT_DUE_HEAD_START_MS 30000
+/* Two hosts whose clocks differ by more than 30 days do not count missed due times from each other's times. */
+#define LIMIT_DUE_SKEW_MS UINT64_C(2592000000)
+/* A run counts as hung after a day and its grace, even if the next due time is later. */
+#define LIMIT_DUE_RUN_MS UINT64_C(86400000)
+/* Wall times of clients end in the year 37,648, so that no sum of them overflows. */
+#define LIMIT_DUE_WALL_MS (UINT64_C(1) << 50)
 /* A page of jobs ends with the job that reaches this. */
 #define LIMIT_JOBS_PAGE_BYTES 131072
 /* Clients that own nothing are forgotten, longest unused first, above this; those of one user above a quarter of it. */
