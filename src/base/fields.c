@@ -25,6 +25,37 @@ void lock_fields_code_end(struct codec codec, struct lock_fields *fields)
         codec_check(codec, fields->run != 0);
 }
 
+bool lock_fields_due_is_valid(const struct lock_fields *fields)
+{
+        const struct lock_due *due = &fields->due;
+        const struct due_start *start = &due->start;
+        struct holder holder;
+
+        if (due->kind < LOCK_DUE_RUN || due->kind > LOCK_DUE_REVIVE || !limit_period_is_valid(due->grace_ms))
+                return false;
+        if ((due->kind == LOCK_DUE_RUN) != (fields->token != 0) || !holder_get(fields->holder, &holder) ||
+            !*holder.note)
+                return false;
+        return start->before_wall_ms < start->due_wall_ms && start->due_wall_ms <= start->now_wall_ms &&
+               start->now_wall_ms <= start->next_wall_ms && start->next_wall_ms < LIMIT_DUE_WALL_MS;
+}
+
+void lock_fields_code_due(struct codec codec, struct lock_fields *fields)
+{
+        struct lock_due *due = &fields->due;
+
+        codec_enum(codec, LOCK_DUE_RUN, LOCK_DUE_REVIVE, due->kind);
+        codec_u64(codec, &due->start.before_wall_ms);
+        codec_u64(codec, &due->start.due_wall_ms);
+        codec_u64(codec, &due->start.now_wall_ms);
+        codec_u64(codec, &due->start.next_wall_ms);
+        codec_bool(codec, &due->start.until_success);
+        codec_u64(codec, &due->grace_ms);
+        codec_u32(codec, &due->missed);
+        codec_u32(codec, &due->uid);
+        codec_check(codec, lock_fields_due_is_valid(fields));
+}
+
 bool lock_fields_agree(const struct lock_fields *fields)
 {
         /* Nobody who died stands in a queue. */

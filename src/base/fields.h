@@ -6,9 +6,21 @@
 #pragma once
 
 #include "base/codec.h"
+#include "base/due.h"
 
 /* A bit of the period of a request for a lock: the grant does not use the period up, but the holder's BEGIN does. */
 #define PERIOD_AT_BEGIN (UINT64_C(1) << 63)
+
+/* The numbers are those of enum dlock_due_kind. */
+enum lock_due_kind { LOCK_DUE_RUN = 1, LOCK_DUE_ADD = 2, LOCK_DUE_REVIVE = 3 };
+
+/* The fields of a DUE, which dlock.h explains. Its schedule is the note of the holder. */
+struct lock_due {
+        struct due_start start;
+        uint64_t grace_ms;
+        uint32_t missed, uid;
+        enum lock_due_kind kind;
+};
 
 /* The fields of a request. wire/wire.h says which kind of request uses which fields. The others are zero. */
 struct lock_fields {
@@ -33,6 +45,7 @@ struct lock_fields {
         bool wait;                 /* in the queue, if need be. Only in a session or with a ttl */
         bool now;                  /* a lease is broken at once, although its holder may rely on it */
         struct holder_view holder; /* who wants it, or who breaks it and why. Borrowed */
+        struct lock_due due;
 };
 
 /* The bits of run in a BEGIN. Others are ignored. */
@@ -55,6 +68,12 @@ static inline bool run_is_end(uint64_t run)
         return run >= RUN_EXITED && run <= RUN_STOPPED;
 }
 
+/* How long a job with --every may go without a success. */
+static inline uint64_t run_late_ms(uint64_t expect_ms)
+{
+        return expect_ms + expect_ms / 8;
+}
+
 /* The period of a BEGIN. That of a daily job is 20 hours, so that a run may begin earlier than on the day before. */
 static inline uint64_t run_period_ms(uint16_t run, uint64_t period_ms)
 {
@@ -71,5 +90,8 @@ void lock_fields_code(struct codec codec, struct lock_fields *fields);
 /* Those of BEGIN, and that of RELEASE, which is left out if it says nothing. */
 void lock_fields_code_begin(struct codec codec, struct lock_fields *fields);
 void lock_fields_code_end(struct codec codec, struct lock_fields *fields);
+/* The field due. It must fit the token and the holder, so these come first. */
+void lock_fields_code_due(struct codec codec, struct lock_fields *fields);
+bool lock_fields_due_is_valid(const struct lock_fields *fields);
 /* Can a lock be wanted like this? */
 bool lock_fields_agree(const struct lock_fields *fields);

@@ -333,6 +333,7 @@ int request_set_fields(struct dlock *dlock, const struct dlock_request *asked, s
 int request_set_name(struct dlock *dlock, struct lock_name *name, const char *text, const char *what, bool may_be_empty);
 /* period.c. 0, or -EINVAL with the error in the handle. */
 int request_set_period(struct dlock *dlock, const struct dlock_request *asked, struct request *request);
+int request_set_due(struct dlock *dlock, const struct dlock_request *asked, struct request *request);
 /* It is a preempt with DLOCK_PERIOD_AT_BEGIN. */
 bool request_period_is_at_begin(const struct request *request);
 

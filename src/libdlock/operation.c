@@ -26,6 +26,10 @@ static const struct operation operations[] = {
                                        .lack = "cannot change notes"),
         [DLOCK_OP_STATE]         = ROW(WIRE_SET_STATE,     LOCK,           HOLD_CHANGE | OPERATION_HAS_STATE,
                                        .lack = "has no states", .protocol = WIRE_VERSION_STATE),
+        [DLOCK_OP_DUE]           = ROW(WIRE_DUE,           LOCK,           LOCK_CHANGE | OPERATION_NAMES_HOLDER,
+                                       .lack = "has no schedules", .protocol = WIRE_VERSION_DUE),
+        [DLOCK_OP_REMOVE_JOB]    = ROW(WIRE_REMOVE_JOB,    LOCK,           LOCK_CHANGE | OPERATION_NAMES_HOLDER,
+                                       .lack = "cannot remove jobs", .protocol = WIRE_VERSION_DUE),
 
         [DLOCK_OP_OPEN]          = ROW(WIRE_OPEN,          NONE,           SESSION_CHANGE | OPERATION_NAMES_HOLDER),
         [DLOCK_OP_CLOSE]         = ROW(WIRE_CLOSE,         NONE,           SESSION_CHANGE),

@@ -1,4 +1,4 @@
-/* period.c - what period_ms of a request says: the period, the kind of a run, and how a run ended. */
+/* period.c - what period_ms of a request says: the period, the kind of a run, and how a run ended. Also due times. */
 #include <errno.h>
 
 #include "libdlock/internal.h"
@@ -40,4 +40,34 @@ int request_set_period(struct dlock *dlock, const struct dlock_request *asked, s
 bool request_period_is_at_begin(const struct request *request)
 {
         return request->operation == DLOCK_OP_PREEMPT && (request->period_ms & PERIOD_AT_BEGIN);
+}
+
+int request_set_due(struct dlock *dlock, const struct dlock_request *asked, struct request *request)
+{
+        const struct dlock_due *due = asked->due;
+        struct dlock_request described = *asked;
+        int r;
+
+        if (!due)
+                return set_error(dlock, -EINVAL, "missing due time: expected a struct dlock_due");
+        described.note = due->schedule;
+        r = holder_describe(dlock, &described, request);
+        if (r < 0)
+                return r;
+        request->token = asked->token;
+        request->due = (struct lock_due){
+                .start = { .before_wall_ms = due->kind == DLOCK_DUE_RUN ? due->before_wall_ms : 0,
+                           .due_wall_ms = due->due_wall_ms,
+                           .next_wall_ms = due->next_wall_ms,
+                           .now_wall_ms = due->now_wall_ms,
+                           .until_success = due->until_success != 0 },
+                .grace_ms = due->grace_ms,
+                .missed = due->missed,
+                .uid = due->uid,
+                .kind = (enum lock_due_kind)due->kind,
+        };
+        if (lock_fields_due_is_valid(&request->fields))
+                return 0;
+        return set_error(dlock, -EINVAL,
+                         "invalid due time: expected a schedule, a grace, times in order, and a token only for a run");
 }

@@ -261,6 +261,8 @@ void request_send(struct dlock *dlock, struct request *request, uint64_t now)
         request->client = dlock->client;
         if ((request->type == WIRE_HISTORY || request->type == WIRE_LIST) && dlock->link.version < WIRE_VERSION_HOSTS)
                 request->exact = false;
+        if (request->type == WIRE_JOBS && dlock->link.version < WIRE_VERSION_DUE)
+                request->exact = false;
         if (dlock->link.version < WIRE_VERSION_STATE)
                 request->holder = holder_view_without_state(holder);
         wire_write_request(&dlock->link.out, &request->frame);

@@ -234,7 +234,11 @@ int request_set_fields(struct dlock *dlock, const struct dlock_request *asked, s
         request->timeout_ms = asked->timeout_ms ? asked->timeout_ms : dlock->timeout_ms;
         if (asked->operation == DLOCK_OP_INVITE && set_invite(dlock, asked, request) < 0)
                 return -EINVAL;
-        if (operation_has(asked->operation, OPERATION_NAMES_HOLDER | OPERATION_HAS_STATE))
+        if (asked->operation == DLOCK_OP_JOBS)
+                request->exact = asked->with_schedules != 0;
+        if (asked->operation == DLOCK_OP_DUE)
+                r = request_set_due(dlock, asked, request);
+        else if (operation_has(asked->operation, OPERATION_NAMES_HOLDER | OPERATION_HAS_STATE))
                 r = holder_describe(dlock, asked, request);
         if (r == 0)
                 r = identity_load_cluster(dlock);

@@ -69,7 +69,7 @@ static bool has_too_many_idle(const struct lock_table *table, const struct clien
 {
         const char *user;
 
-        if (!table->names_users || !client || !client->is_idle)
+        if (table->level < LEVEL_USERS || !client || !client->is_idle)
                 return false;
         user = client->account->principal.text;
         return lock_account_payer(client->account)->idle_count > LIMIT_CLIENTS_IDLE / LIMIT_USERS && (!principal_is_root(user) || principal_is_guest(user));
@@ -110,9 +110,9 @@ static void forget_old(struct lock_table *table, const struct lock_moment *momen
 
 /* --- events --- */
 
-void lock_table_name_users(struct lock_table *table, bool yes)
+void lock_table_set_level(struct lock_table *table, unsigned level)
 {
-        table->names_users = yes;
+        table->level = level;
 }
 
 void lock_table_set_events(struct lock_table *table, struct lock_events *events)
@@ -229,6 +229,7 @@ static void remove_lock(struct lock_table *table, struct lock_record *lock)
 {
         struct client_record *owner = lock->owner;
 
+        lock_job_lose(table, lock);
         tell(table, lock, table->cause, lock_table_age_ms(table, table->last_cluster_ms) - lock->age_ms);
         lock_table_drop_lock(table, lock);
         leave_session(table, lock);
@@ -556,10 +557,17 @@ static void apply_break(struct lock_table *table, const struct lock_moment *mome
         lock_table_mark_dirty(table, &lock->session->record);
 }
 
-/* A waiter that came too soon may now be next. */
-static void apply_reset_period(struct lock_table *table, const struct lock_change *change)
+/* L3: when a period begins or ends, another waiter may be next. */
+static void apply_to_job(struct lock_table *table, const struct lock_change *change)
 {
-        lock_period_reset(table, &change->name, change->token, &change->principal);
+        if (change->kind == LOCK_CHANGE_RESET_PERIOD)
+                lock_period_reset(table, &change->name, change->token, &change->principal);
+        else if (change->kind == LOCK_CHANGE_BEGIN)
+                lock_job_begin(table, &change->fields);
+        else if (change->kind == LOCK_CHANGE_DUE)
+                lock_job_apply_due(table, change);
+        else
+                lock_job_remove(table, &change->name);
         if (table->waiter_count > 0)
                 look_after(table, &change->name);
 }
@@ -651,14 +659,6 @@ static void apply_preempt(struct lock_table *table, const struct lock_moment *mo
         while (names_view_take(&further, &name))
                 take(table, moment, change, &name, client, session);
         lock_table_set_idle(table, client, false);
-}
-
-/* L3: clients that wait for the lock once in a period now wait in vain. */
-static void apply_begin(struct lock_table *table, const struct lock_change *change)
-{
-        lock_job_begin(table, &change->fields);
-        if (table->waiter_count > 0)
-                look_after(table, &change->name);
 }
 
 /* The hold gets the state of stated, and all else of described. Either may be its own holder. */
@@ -761,9 +761,6 @@ void lock_table_apply(struct lock_table *table, const struct lock_moment *moment
         case LOCK_CHANGE_KEEP:
                 apply_keep(table, change, client);
                 break;
-        case LOCK_CHANGE_BEGIN:
-                apply_begin(table, change);
-                break;
         case LOCK_CHANGE_NOTE:
                 apply_note(table, change);
                 break;
@@ -787,7 +784,10 @@ void lock_table_apply(struct lock_table *table, const struct lock_moment *moment
                 apply_evict(table, moment, change);
                 break;
         case LOCK_CHANGE_RESET_PERIOD:
-                apply_reset_period(table, change);
+        case LOCK_CHANGE_BEGIN:
+        case LOCK_CHANGE_DUE:
+        case LOCK_CHANGE_REMOVE_JOB:
+                apply_to_job(table, change);
                 break;
         }
         if (client && client->held == 0)

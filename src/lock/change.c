@@ -10,6 +10,7 @@ uint64_t lock_change_token(const struct lock_change *change, uint64_t index)
         switch (change->kind) {
         case LOCK_CHANGE_PREEMPT:
         case LOCK_CHANGE_OPEN:
+        case LOCK_CHANGE_REMOVE_JOB: /* the token 0 would tell a CANCEL that nothing has happened */
                 return index;
         case LOCK_CHANGE_RELEASE:
         case LOCK_CHANGE_LEAVE:
@@ -20,6 +21,8 @@ uint64_t lock_change_token(const struct lock_change *change, uint64_t index)
         case LOCK_CHANGE_NOTE:
         case LOCK_CHANGE_STATE:
                 return change->token;
+        case LOCK_CHANGE_DUE:
+                return change->token != 0 ? change->token : index;
         case LOCK_CHANGE_CLOSE:
         case LOCK_CHANGE_EXPIRE:
                 return change->session;
@@ -57,7 +60,7 @@ size_t lock_change_adds(const struct lock_change *change, enum lock_limit limit)
         case LOCK_LIMIT_WAITERS:
                 return change->kind == LOCK_CHANGE_WAIT;
         case LOCK_LIMIT_PERIODS:
-                return change->period_ms != 0;
+                return change->period_ms != 0 || change->kind == LOCK_CHANGE_DUE;
         case LOCK_LIMIT_RESULTS:
                 return !lock_change_is_leaders(change->kind);
         }
@@ -156,6 +159,18 @@ static void code_change(struct codec codec, struct lock_change *change)
                 codec_u64(codec, &change->token);
                 codec_holder_with_state(codec, &change->holder);
                 codec_check(codec, change->token != 0);
+                return;
+        case LOCK_CHANGE_DUE:
+                codec_lock_name(codec, false, &change->name);
+                codec_u64(codec, &change->token);
+                codec_holder(codec, &change->holder);
+                lock_fields_code_due(codec, &change->fields);
+                if (change->token != 0)
+                        codec_enum(codec, DUE_FIRST, DUE_REPEAT, change->verdict);
+                return;
+        case LOCK_CHANGE_REMOVE_JOB:
+                codec_lock_name(codec, false, &change->name);
+                codec_holder(codec, &change->holder);
                 return;
         case LOCK_CHANGE_NOTE:
         case LOCK_CHANGE_RESET_PERIOD:

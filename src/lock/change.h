@@ -34,6 +34,9 @@ enum lock_change_kind {
         LOCK_CHANGE_BEGIN = 18,              /* client, who owns name under token, begins what it wanted name for: this uses the period up */
         LOCK_CHANGE_NOTE = 19,               /* client, who owns name under token, replaces the holder's description */
         LOCK_CHANGE_STATE = 21,              /* the same for the holder's state, which is all that counts of holder */
+        LOCK_CHANGE_DUE = 22,                /* client, who owns name under token, begins the run for a due time. Without a
+                                              * token, it declares the job */
+        LOCK_CHANGE_REMOVE_JOB = 23,         /* the job of this name is no longer watched */
 };
 
 /* Locks that one entry may free, waiters that it may send away, and locks that it may grant to them: some eight records each. What belongs together
@@ -43,13 +46,19 @@ enum lock_change_kind {
 /* A request that becomes no change: the session shall live for its time to live from now on. */
 #define LOCK_RENEW ((enum lock_change_kind)64)
 
+/* It needs LEVEL_DUE, and the rules apply to it. */
+static inline bool lock_change_schedules(enum lock_change_kind kind)
+{
+        return kind == LOCK_CHANGE_DUE || kind == LOCK_CHANGE_REMOVE_JOB;
+}
+
 /* It is about one lock, and names it. */
 static inline bool lock_change_names(enum lock_change_kind kind)
 {
         return kind == LOCK_CHANGE_PREEMPT || kind == LOCK_CHANGE_RELEASE || kind == LOCK_CHANGE_CANCEL || kind == LOCK_CHANGE_WAIT ||
                kind == LOCK_CHANGE_LEAVE || kind == LOCK_CHANGE_KEEP || kind == LOCK_CHANGE_GRANT ||
                kind == LOCK_CHANGE_BREAK || kind == LOCK_CHANGE_BEGIN || kind == LOCK_CHANGE_NOTE ||
-               kind == LOCK_CHANGE_STATE;
+               kind == LOCK_CHANGE_STATE || lock_change_schedules(kind);
 }
 
 /* As a request, it names one hold by its token. */
@@ -88,7 +97,7 @@ enum lock_limit {
 #define LOCK_LIMIT_END 6
 /* One more that only users have: LIMIT_USER_BYTES. */
 #define LOCK_LIMIT_BYTES ((enum lock_limit)LOCK_LIMIT_END)
-/* And LIMIT_JOBS, which refuses only a BEGIN with RUN_ONCE_FOR. */
+/* And LIMIT_JOBS, which refuses only a DUE, and a BEGIN with RUN_ONCE_FOR. */
 #define LOCK_LIMIT_JOBS ((enum lock_limit)(LOCK_LIMIT_END + 1))
 
 /* In all; or of one user who is not root. */
@@ -100,7 +109,8 @@ size_t lock_limit_most(enum lock_limit limit, bool of_user);
  *   EXPIRE              name: of the lock of a lease, or empty
  *   EVICT               either session, or token of a waiter or hold; name: of that hold, or empty
  *   GRANT               client: of the waiter that gets the lock, if all is as the leader saw it
- *   LEAVE               token: the waiter's id */
+ *   LEAVE               token: the waiter's id
+ *   REMOVE_JOB          token: in decisions, of the job's period. Entries don't have it */
 struct lock_change {
         enum lock_change_kind kind;
         union {
@@ -111,6 +121,7 @@ struct lock_change {
         struct principal evicted;            /* EVICT: whose it was */
         uint64_t node;                       /* PREEMPT, WAIT, from LEVEL_1_1 on: the member that was asked; else 0 */
         bool over_tcp;                       /* with node: the client did not use its Unix socket */
+        enum due_verdict verdict;            /* DUE with a token: why it runs */
 };
 
 /* The token, or the id of a session or a waiter, that the entry at index grants or ends; 0: none. */

@@ -5,6 +5,7 @@
 
 #include "base/cleanup.h"
 #include "base/rule.h"
+#include "lock/job.h"
 #include "lock/record.h"
 
 /* Root of a member's host may act for everybody, and that of a guest's for the users of its host; over insecure TCP nobody can be told apart. */
@@ -511,23 +512,32 @@ static void decide_keep(const struct lock_table *table, const struct lock_flight
                 accept_if_there_is_room(table, flight, request, LOCK_CHANGE_KEEP, view.token, decision);    /* it can be asked for again and again */
 }
 
+/* A run counts for the user of its hold, for whom root may speak. */
+static const struct principal *user_of(const struct lock_table *table, const struct lock_request *request)
+{
+        if (request->token == 0)
+                return &request->principal;
+        return &lock_table_get_hold(table, &request->name, request->token)->account->principal;
+}
+
 /* The limit that a new job would exceed; 0: none. more: the number of new jobs that may be in flight. */
 static uint64_t find_job_limit(const struct lock_table *table, const struct lock_request *request, size_t more)
 {
-        const struct lock_record *lock = lock_table_get_hold(table, &request->name, request->token);
         const struct period_record *period = lock_table_get_period(table, &request->name);
-        const char *user = lock->account->principal.text;
+        const struct principal payer = principal_account(user_of(table, request));
+        const struct lock_account *account = lock_account_find(&table->accounts, &payer);
+        const char *user = user_of(table, request)->text;
         bool is_root = principal_is_root(user) && !principal_is_guest(user);
 
         /* An alarm is a job, and other jobs must not crowd it out. */
         if ((period && period->job) || (is_root && rule_is_reserved(request->name.text)))
                 return 0;
-        if (!is_root && lock_account_payer(lock->account)->counts[LOCK_LIMIT_JOBS] + more >= LIMIT_JOBS / LIMIT_USERS)
+        if (!is_root && (account ? account->counts[LOCK_LIMIT_JOBS] : 0) + more >= LIMIT_JOBS / LIMIT_USERS)
                 return LOCK_LIMIT_OF_USER | LOCK_LIMIT_JOBS;
         return table->job_count + more >= LIMIT_JOBS ? LOCK_LIMIT_JOBS : 0;
 }
 
-/* Beyond the limit, a run is not recorded. A run for a word is refused, because only its record knows the word. */
+/* Beyond the limit, a run is not recorded. A word and a due time are refused, because only the record knows them. */
 static void accept_begin(const struct lock_table *table, const struct lock_flight *flight,
                          const struct lock_request *request, struct lock_decision *decision)
 {
@@ -535,30 +545,81 @@ static void accept_begin(const struct lock_table *table, const struct lock_fligh
 
         if (limit == 0 && find_job_limit(table, request, lock_flight_adds(flight, LOCK_LIMIT_PERIODS)) != 0) {
                 refuse(LOCK_LATER, NULL, decision);
-        } else if (limit != 0 && (request->run & RUN_ONCE_FOR)) {
+        } else if (limit != 0 && ((request->run & RUN_ONCE_FOR) || request->kind == LOCK_CHANGE_DUE)) {
                 refuse(LOCK_FULL, NULL, decision);
                 decision->token = limit;
         } else {
-                accept_if_there_is_room(table, flight, request, LOCK_CHANGE_BEGIN, request->token, decision);
+                accept_if_there_is_room(table, flight, request, request->kind, request->token, decision);
                 decision->change.run = (uint16_t)((request->run & ~RUN_UNRECORDED) | (limit != 0 ? RUN_UNRECORDED : 0));
         }
 }
 
-/* L3: an entry in flight may use up the period, or free it. */
-static void decide_begin(const struct lock_table *table, const struct lock_flight *flight, const struct lock_request *request, struct lock_decision *decision)
+/* L3: an entry in flight may use up the period, or free it. False: decided. */
+static bool find_runner(const struct lock_table *table, const struct lock_flight *flight,
+                        const struct lock_request *request, struct lock_decision *decision)
 {
         struct lock_view view;
 
         if (!find_settled(table, flight, request, &view, decision))
-                return;
+                return false;
         if (view.broken)
                 refuse(LOCK_NO_SESSION, NULL, decision);
         else if (lock_flight_moves(flight, &request->name) || some_may_go(table, flight, &request->name, false))
                 refuse(LOCK_LATER, NULL, decision);
-        else if (lock_job_may_begin(table, &request->fields, request->cluster_ms))
+        else if (request->kind == LOCK_CHANGE_DUE && view.slots != 0)
+                refuse(LOCK_NOT_OWNER, NULL, decision);
+        else
+                return true;
+        return false;
+}
+
+static void decide_begin(const struct lock_table *table, const struct lock_flight *flight,
+                         const struct lock_request *request, struct lock_decision *decision)
+{
+        if (!find_runner(table, flight, request, decision))
+                return;
+        if (lock_job_may_begin(table, &request->fields, request->cluster_ms))
                 accept_begin(table, flight, request, decision);
         else
                 refuse_too_soon(table, flight, request, decision);
+}
+
+/* L7. The rules have judged the request for the hold. */
+static void decide_due_run(const struct lock_table *table, const struct lock_flight *flight,
+                           const struct lock_request *request, struct lock_decision *decision)
+{
+        enum due_verdict verdict;
+
+        if (!find_runner(table, flight, request, decision))
+                return;
+        verdict = lock_job_judge(table, &request->fields, request->cluster_ms);
+        if (verdict == DUE_SKIP)
+                refuse_too_soon(table, flight, request, decision);
+        else if (!lock_job_permits(table, &request->fields, user_of(table, request)))
+                refuse(LOCK_FOREIGN_JOB, NULL, decision);
+        else
+                accept_begin(table, flight, request, decision);
+        decision->change.verdict = verdict;
+}
+
+/* L9: a declaration or a removal. */
+static void decide_job(const struct lock_table *table, const struct lock_flight *flight,
+                       const struct lock_request *request, struct lock_decision *decision)
+{
+        struct lock_job_view view;
+
+        if (request->asker.host && is_forbidden(table, request, decision))
+                return;
+        if (lock_flight_moves(flight, &request->name))
+                refuse(LOCK_LATER, NULL, decision);
+        else if (!lock_job_permits(table, &request->fields, &request->principal))
+                refuse(LOCK_FOREIGN_JOB, NULL, decision);
+        else if (request->kind == LOCK_CHANGE_DUE)
+                accept_begin(table, flight, request, decision);
+        else if (lock_table_find_job(table, &request->name, 0, &view) && !view.job.state.is_removed)
+                accept_if_there_is_room(table, flight, request, request->kind, view.period.token, decision);
+        else
+                refuse(LOCK_NOT_OWNER, NULL, decision);
 }
 
 static void decide_note_or_state(const struct lock_table *table, const struct lock_flight *flight,
@@ -606,6 +667,13 @@ static void decide(const struct lock_table *table, const struct lock_flight *fli
                 return;
         case LOCK_CHANGE_BEGIN:
                 decide_begin(table, flight, request, decision);
+                return;
+        case LOCK_CHANGE_DUE:
+        case LOCK_CHANGE_REMOVE_JOB:
+                if (request->token != 0)
+                        decide_due_run(table, flight, request, decision);
+                else
+                        decide_job(table, flight, request, decision);
                 return;
         case LOCK_CHANGE_NOTE:
         case LOCK_CHANGE_STATE:

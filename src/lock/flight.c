@@ -198,6 +198,7 @@ void lock_flight_add(struct lock_flight *flight, const struct lock_table *table,
 {
         struct names_view further = change->further;
         struct lock_name name;
+        bool only_resets = change->kind == LOCK_CHANGE_RESET_PERIOD || change->kind == LOCK_CHANGE_REMOVE_JOB;
 
         assert(index > flight->last);
         flight->last = index;
@@ -205,10 +206,10 @@ void lock_flight_add(struct lock_flight *flight, const struct lock_table *table,
                 add_lock(flight, &change->name, change);
         while (names_view_take(&further, &name))
                 add_lock(flight, &name, change);
-        if (change->kind == LOCK_CHANGE_RESET_PERIOD || change->kind == LOCK_CHANGE_EVICT ||
+        if (only_resets || change->kind == LOCK_CHANGE_EVICT ||
             (change->kind == LOCK_CHANGE_RELEASE && change->run == RUN_UNUSED))
                 (void)add_mark(flight, PERIOD, change->token, NULL, 0);
-        if (change->token != 0 && change->kind != LOCK_CHANGE_RESET_PERIOD)
+        if (change->token != 0 && !only_resets)
                 (void)add_mark(flight, HOLD, change->token, NULL, 0);
         if (change->session != 0 && !lock_change_wants(change->kind))
                 (void)add_mark(flight, SESSION, change->session, NULL, 0);

@@ -308,7 +308,7 @@ static struct record *load_result(struct lock_table *table, struct bytes_reader 
 
         client_id_get(reader, false, &client);
         lock_name_get(reader, !lock_change_names(kind), &name);
-        if (reader->bad || kind < LOCK_CHANGE_CLIENT || (kind > LOCK_CHANGE_NOTE && kind != LOCK_CHANGE_STATE) ||
+        if (reader->bad || kind < LOCK_CHANGE_CLIENT || (kind > LOCK_CHANGE_NOTE && !lock_change_names(kind)) ||
             lock_change_is_leaders(kind) || lock_table_get_result(table, handle))
                 return NULL;
         result = lock_table_need_result(table, handle, &client, &name);

@@ -64,6 +64,62 @@ static void code_text(struct codec codec, struct lock_run *runs, size_t number, 
         codec_check(codec, first == number && name_is_clean_utf8(text, strlen(text)));
 }
 
+static void code_clean_text(struct codec codec, char *text, size_t size)
+{
+        codec_text8(codec, text, size);
+        codec_check(codec, name_is_clean_utf8(text, strlen(text)));
+}
+
+static void code_due_state(struct codec codec, struct lock_job_state *state)
+{
+        struct lock_schedule *schedule = &state->schedule;
+
+        codec_flags(codec, 3, (bool *const[]){ &state->may_repeat, &state->is_removed, &schedule->has_failed });
+        code_number(codec, &state->reset_age_ms);
+        code_number(codec, &state->reset_end_ms);
+        codec_check(codec, state->reset_age_ms <= state->reset_end_ms);
+        code_number(codec, &state->unwatched_ms);
+        code_clean_text(codec, schedule->text, sizeof(schedule->text));
+        if (!*schedule->text)
+                return;
+        code_clean_text(codec, schedule->user, sizeof(schedule->user));
+        code_number(codec, &schedule->done_wall_ms);
+        code_number(codec, &schedule->next_wall_ms);
+        code_number(codec, &schedule->next_age_ms);
+        code_number(codec, &schedule->tries);
+        code_number(codec, &schedule->grace_ms);
+        code_number(codec, &schedule->alarm_age_ms);
+}
+
+static void code_due_run(struct codec codec, struct lock_run *run)
+{
+        bool is_due = run->due_wall_ms != 0;
+
+        codec_bool(codec, &is_due);
+        if (!is_due)
+                return;
+        code_distance(codec, run->wall_ms, &run->due_wall_ms);
+        codec_check(codec, run->due_wall_ms != 0);
+        code_number(codec, &run->missed);
+        if (run->missed > 0)
+                code_distance(codec, run->due_wall_ms, &run->missed_wall_ms);
+}
+
+/* These fields come last, so an image without them is that of version 1.1.0. */
+static void code_due(struct codec codec, struct lock_job *job)
+{
+        if (codec.in)
+                job->knows_due = codec.in->left > 0;
+        codec_check(codec, job->knows_due || job->run_count > 0);
+        if (!job->knows_due)
+                return;
+        code_due_state(codec, &job->state);
+        if (job->can_undo)
+                code_due_state(codec, &job->undo.state);
+        for (size_t i = 0; i < job->run_count && i < LIMIT_JOB_RUNS; i++)
+                code_due_run(codec, &job->runs[i]);
+}
+
 void lock_job_code(struct codec codec, struct lock_job *job)
 {
         code_state(codec, &job->state);
@@ -78,7 +134,7 @@ void lock_job_code(struct codec codec, struct lock_job *job)
                 codec_check(codec, job->undo.age_ms <= job->undo.end_ms);
         }
         code_number(codec, &job->run_count);
-        codec_check(codec, job->run_count >= 1 && job->run_count <= LIMIT_JOB_RUNS);
+        codec_check(codec, job->run_count <= LIMIT_JOB_RUNS);
         for (size_t i = 0; i < job->run_count && i < LIMIT_JOB_RUNS; i++) {
                 struct lock_run *run = &job->runs[i];
 
@@ -90,4 +146,5 @@ void lock_job_code(struct codec codec, struct lock_job *job)
                 code_text(codec, job->runs, i, offsetof(struct lock_run, host), sizeof(run->host));
                 code_text(codec, job->runs, i, offsetof(struct lock_run, user), sizeof(run->user));
         }
+        code_due(codec, job);
 }

@@ -40,6 +40,8 @@ enum raft_entry_kind {
         RAFT_ENTRY_NOTE = 19,                /* LEVEL_1_1: a holder changes its note, body by lock/change */
         RAFT_ENTRY_RULE = 20,                /* LEVEL_1_1: who may take which locks, body by lock/rules */
         RAFT_ENTRY_STATE = 21,               /* LEVEL_1_2: a holder changes its state, body by lock/change */
+        RAFT_ENTRY_DUE = 22,                 /* LEVEL_1_2: a job is declared, or runs for a due time, body by lock/change */
+        RAFT_ENTRY_REMOVE_JOB = 23,          /* LEVEL_1_2: a job is no longer watched, body by lock/change */
 #ifdef RAFT_NEXT_LEVEL
         RAFT_ENTRY_NEXT = 100,               /* stands for what the next level brings, in tests of upgrades; empty body */
 #endif
@@ -54,7 +56,7 @@ static inline unsigned raft_entry_kind_level(enum raft_entry_kind kind)
                 return LEVEL_USERS;
         if (kind <= RAFT_ENTRY_RULE)
                 return LEVEL_1_1;
-        return kind <= RAFT_ENTRY_STATE ? LEVEL_1_2 : LEVEL_NEXT;
+        return kind <= RAFT_ENTRY_REMOVE_JOB ? LEVEL_1_2 : LEVEL_NEXT;
 }
 
 /* The word for a kind, in the database and for people: as permanent as the number. NULL: no such kind. */
@@ -103,6 +105,10 @@ static inline const char *raft_entry_kind_name(enum raft_entry_kind kind)
                 return "rule";
         case RAFT_ENTRY_STATE:
                 return "state";
+        case RAFT_ENTRY_DUE:
+                return "due";
+        case RAFT_ENTRY_REMOVE_JOB:
+                return "remove-job";
 #ifdef RAFT_NEXT_LEVEL
         case RAFT_ENTRY_NEXT:
                 return "next";

@@ -250,15 +250,32 @@ static bool find_to_reset(const struct replica *replica, const struct admin_requ
         return view.job.state.expect_ms != 0;
 }
 
+/* L9: a job with a schedule can be repeated with or without a period. Another user's grant gives no right to that. */
+static enum admin_outcome allow_repeat(struct replica *replica, struct waiting_admin *admin,
+                                       const struct lock_job_view *view)
+{
+        const struct admin_request *request = &admin->request;
+
+        if (view->job.state.may_repeat || view->period.token != request->token)
+                return ADMIN_DONE;
+        if (!(request->is_operator && may_reset(request, &view->period)) && !lock_job_is_run_by(&view->job, &request->by))
+                return ADMIN_FOREIGN_GRANT;
+        admin->applied = propose_reset(replica, request, &view->period);
+        return 0;
+}
+
 /* The token names the grant. So a second leader that is asked forgets no grant that came later. */
 static enum admin_outcome reset_period(struct replica *replica, struct waiting_admin *admin)
 {
         struct lock_period_view period;
+        struct lock_job_view view;
 
         if (admin->applied == 0)
                 admin->applied = raft_last(replica->raft);
         if (!replica_may_decide(replica) || replica->applied < admin->applied)
                 return 0;
+        if (lock_table_find_job(replica->table, &admin->request.lock, 0, &view) && *view.job.state.schedule.text)
+                return allow_repeat(replica, admin, &view);
         if (!find_to_reset(replica, &admin->request, &period) || period.token != admin->request.token)
                 return ADMIN_DONE;
         if (!may_reset(&admin->request, &period) &&

@@ -29,6 +29,8 @@ static_assert((int)LOCK_CHANGE_RESET_PERIOD == (int)RAFT_ENTRY_RESET_PERIOD, "on
 static_assert((int)LOCK_CHANGE_BEGIN == (int)RAFT_ENTRY_BEGIN, "one numbering");
 static_assert((int)LOCK_CHANGE_NOTE == (int)RAFT_ENTRY_NOTE, "one numbering");
 static_assert((int)LOCK_CHANGE_STATE == (int)RAFT_ENTRY_STATE, "one numbering");
+static_assert((int)LOCK_CHANGE_DUE == (int)RAFT_ENTRY_DUE, "one numbering");
+static_assert((int)LOCK_CHANGE_REMOVE_JOB == (int)RAFT_ENTRY_REMOVE_JOB, "one numbering");
 
 static bool describe_change(const struct raft_entry *entry, struct entry_columns *columns)
 {
@@ -92,6 +94,8 @@ bool entry_describe(const struct raft_entry *entry, struct entry_columns *ret_co
         case RAFT_ENTRY_BEGIN:
         case RAFT_ENTRY_NOTE:
         case RAFT_ENTRY_STATE:
+        case RAFT_ENTRY_DUE:
+        case RAFT_ENTRY_REMOVE_JOB:
                 return describe_change(entry, ret_columns);
 #ifdef RAFT_NEXT_LEVEL
         case RAFT_ENTRY_NEXT:
@@ -232,7 +236,8 @@ void entry_detail(const struct raft_entry *entry, const struct raft_configuratio
         detail[0] = 0;
         if (entry->kind == RAFT_ENTRY_CONFIGURATION)
                 detail_configuration(entry, detail);
-        else if (entry->kind == RAFT_ENTRY_BREAK || entry->kind == RAFT_ENTRY_EVICT || entry->kind == RAFT_ENTRY_RESET_PERIOD)
+        else if (entry->kind == RAFT_ENTRY_BREAK || entry->kind == RAFT_ENTRY_EVICT || entry->kind == RAFT_ENTRY_RESET_PERIOD ||
+                 lock_change_schedules((enum lock_change_kind)entry->kind))
                 detail_user(entry, false, detail);
         else if (entry->kind == RAFT_ENTRY_RELEASE)
                 detail_end(entry, detail);

@@ -8,7 +8,7 @@
 
 static bool may_be_asked(enum lock_change_kind kind)
 {
-        return kind <= LOCK_CHANGE_CLOSE || lock_change_names_hold(kind) || kind == LOCK_RENEW;
+        return kind <= LOCK_CHANGE_CLOSE || lock_change_names_hold(kind) || lock_change_schedules(kind) || kind == LOCK_RENEW;
 }
 
 /* A request has what its kind says, and no more. */
@@ -16,7 +16,9 @@ static bool request_agrees(const struct lock_request *request)
 {
         bool opens = request->kind == LOCK_CHANGE_OPEN, breaks = request->kind == LOCK_CHANGE_BREAK, renews = request->kind == LOCK_RENEW;
 
-        if (renews != (request->seq == 0) || lock_change_names_hold(request->kind) != (request->token != 0))
+        if (renews != (request->seq == 0))
+                return false;
+        if (request->kind != LOCK_CHANGE_DUE && lock_change_names_hold(request->kind) != (request->token != 0))
                 return false;
         if ((request->now && !breaks) || (request->if_waits && request->kind != LOCK_CHANGE_RELEASE))
                 return false;
@@ -30,7 +32,7 @@ static bool request_agrees(const struct lock_request *request)
                 return false;
         return limit_delay_is_valid(request->ttl_ms, request->delay_ms) && (renews || request->kind == LOCK_CHANGE_CLOSE) == (request->session != 0) &&
                (opens || breaks || request->kind == LOCK_CHANGE_NOTE || request->kind == LOCK_CHANGE_STATE ||
-                request->holder.size == 0) &&
+                lock_change_schedules(request->kind) || request->holder.size == 0) &&
                (lock_change_names(request->kind) || request->name.size == 0);
 }
 
@@ -50,6 +52,8 @@ static void code_request(struct codec codec, struct lock_request *request)
                 codec_holder_with_state(codec, &request->holder);
         else
                 codec_holder(codec, &request->holder);
+        if (request->kind == LOCK_CHANGE_DUE)
+                lock_fields_code_due(codec, &request->fields);
         if (codec.out ? request->asker.user.size > 0 : codec.in->left > 0)
                 codec_client_id(codec, false, &request->asker.user);
         codec_check(codec, may_be_asked(request->kind) && request_agrees(request));
@@ -57,7 +61,7 @@ static void code_request(struct codec codec, struct lock_request *request)
 
 static void code_outcome(struct codec codec, enum lock_outcome *outcome)
 {
-        codec_enum(codec, LOCK_YES, LOCK_NAMELESS, *outcome);
+        codec_enum(codec, LOCK_YES, LOCK_FOREIGN_JOB, *outcome);
         codec_check(codec, *outcome != LOCK_ENDED && *outcome != LOCK_BROKEN);
 }
 

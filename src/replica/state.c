@@ -56,7 +56,7 @@ static void apply_change(struct replica *replica, const struct lock_moment *mome
 /* What the table writes is for all members to read. */
 void replica_follow_level(struct replica *replica, uint64_t index)
 {
-        lock_table_name_users(replica->table, raft_configuration_at(replica->raft, index)->level >= LEVEL_USERS);
+        lock_table_set_level(replica->table, raft_configuration_at(replica->raft, index)->level);
 }
 
 static void apply_address(struct replica *replica, uint64_t index, const struct directory_change *change)
@@ -113,6 +113,8 @@ static void apply_entry(struct replica *replica, const struct raft_entry *entry)
         case RAFT_ENTRY_BEGIN:
         case RAFT_ENTRY_NOTE:
         case RAFT_ENTRY_STATE:
+        case RAFT_ENTRY_DUE:
+        case RAFT_ENTRY_REMOVE_JOB:
                 valid = lock_change_get((enum lock_change_kind)entry->kind, entry->body, entry->size, &change);
                 if (valid)
                         apply_change(replica, &moment, &change);

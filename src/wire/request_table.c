@@ -69,6 +69,18 @@ static void code_set_state(struct codec codec, struct wire_request *request)
         codec_holder_with_state(codec, &request->holder);
 }
 
+static void code_due(struct codec codec, struct wire_request *request)
+{
+        code_note(codec, request);
+        lock_fields_code_due(codec, &request->fields);
+}
+
+static void code_remove_job(struct codec codec, struct wire_request *request)
+{
+        code_lock_change(codec, request);
+        codec_holder(codec, &request->holder);
+}
+
 static void code_await(struct codec codec, struct wire_request *request)
 {
         codec_lock_name(codec, true, &request->name);
@@ -129,6 +141,10 @@ static void code_report(struct codec codec, struct wire_request *request)
 {
         code_read_one_or_all(codec, request);
         codec_lock_name(codec, true, &request->after);
+        if (codec.out ? !request->exact : codec.in->left == 0)
+                return;
+        codec_bool(codec, &request->exact);
+        codec_check(codec, request->exact);
 }
 
 static void code_check(struct codec codec, struct wire_request *request)
@@ -278,6 +294,8 @@ static const struct request_format formats[] = {
         [WIRE_BREAK]         = { WIRE_RESULT,  code_break },
         [WIRE_NOTE]          = { WIRE_RESULT,  code_note },
         [WIRE_SET_STATE]     = { WIRE_RESULT,  code_set_state },
+        [WIRE_DUE]           = { WIRE_RESULT,  code_due },
+        [WIRE_REMOVE_JOB]    = { WIRE_RESULT,  code_remove_job },
         [WIRE_AWAIT]         = { WIRE_RESULT,  code_await },
 
         [WIRE_OPEN]          = { WIRE_RESULT,  code_open },

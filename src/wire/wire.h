@@ -21,6 +21,8 @@
 #define WIRE_VERSION_HOSTS 2
 /* Version 3 has SET_STATE, and states in the holders of PREEMPT and of rows. */
 #define WIRE_VERSION_STATE 3
+/* It also has DUE and REMOVE_JOB, and a JOBS that asks for schedules. */
+#define WIRE_VERSION_DUE 3
 #define WIRE_VERSION_MAX WIRE_VERSION_STATE
 /* As after_token of SHOW: of all grants the last that --once-per counts, in a row whose expires_ms says for how long. Older nodes answer without a row. */
 #define WIRE_LAST_GRANT UINT64_MAX
@@ -72,6 +74,8 @@ enum wire_type {
         WIRE_SET_RULE = 33,                  /* an operator sets or removes a rule. From LEVEL_1_1 on */
         WIRE_PREVIEW = 34,                   /* for operators: whom that would refuse. Answered by the text of DLOCK_OP_PREVIEW */
         WIRE_TEST_RULE = 35,                 /* what the rules would say to a PREEMPT of this client */
+        WIRE_DUE = 36,                       /* declares a job, or begins its run for a due time. From LEVEL_DUE on */
+        WIRE_REMOVE_JOB = 37,                /* the job of that name is no longer watched. From LEVEL_DUE on */
         WIRE_WATCH = 20,                     /* what became of locks after an index: as soon as there is something, or nothing at the deadline */
         /* reports: see WIRE_REPORT_FIRST */
         WIRE_JOBS = 40,                      /* the job of that name, or a page of the jobs behind after */
@@ -161,7 +165,7 @@ struct wire_request {
                                               * to this waiter */
         uint64_t after_index;                /* HISTORY, WATCH: everything up to and with this was seen; the node waits to have applied it */
         bool exact;                          /* WATCH: of the lock of that name only. From version 2 on, HISTORY: see struct
-                                              * wire_page; LIST: only locks with waiters */
+                                              * wire_page; LIST: only locks with waiters. JOBS: with schedules */
         uint16_t limit;                      /* LIST, HISTORY, WATCH: 1 to LIMIT_PAGE_ROWS. INVITE: how many nodes may join, 1 to LIMIT_MEMBERS */
         uint64_t backup, offset;             /* BACKUP: a piece of this one from there on; both 0: make one. It ends with the connection */
 };

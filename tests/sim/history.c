@@ -438,6 +438,23 @@ static void check_retry(struct sim *sim, const struct raft_entry *entry, const s
                 sim_fail(sim, "a run begins at %" PRIu64 " soon after three failures", entry->index);
 }
 
+/* L10: a run may resume a period that was reset. The table says which one, and no other beginning is allowed. */
+static void follow_resumed(struct sim *sim, const struct raft_entry *entry, const struct lock_name *name)
+{
+        struct once *once = &sim->history->once[history_lock_of(name)];
+        struct lock_period_view period;
+        uint64_t at = entry->index;
+
+        if (!lock_table_find_period(sim->truth, name, &period) || period.age_ms == once->age_ms)
+                return;
+        while (at > 0 && (sim->committed[at]->kind != RAFT_ENTRY_RESET_PERIOD || sim->history->resets[at] != period.age_ms))
+                at--;
+        if (at == 0 || sim->configuration->level < LEVEL_DUE)
+                sim_fail(sim, "L10: the run at %" PRIu64 " resumes a period that nobody has reset", entry->index);
+        once->age_ms = period.age_ms;
+        once->end_ms = once->age_ms + once->period_ms;
+}
+
 /* L3 */
 static void commit_begin(struct sim *sim, const struct raft_entry *entry, const struct lock_change *change)
 {
@@ -627,6 +644,8 @@ static void commit_change(struct sim *sim, const struct raft_entry *entry)
                 return;
         }
         if (entry->kind == RAFT_ENTRY_RESET_PERIOD) {
+                if (strncmp(change.name.text, "lock/", 5) == 0)
+                        history->resets[entry->index] = history->once[history_lock_of(&change.name)].age_ms;
                 commit_reset(sim, entry, &change);
                 lock_table_apply(sim->truth, &moment, &change);
                 sim_trace(sim, "                                   commit %" PRIu64 ": the grant %" PRIu64 " of %s counts no longer", entry->index, change.token, change.name.text);
@@ -658,6 +677,8 @@ static void commit_change(struct sim *sim, const struct raft_entry *entry)
         if (entry->kind == RAFT_ENTRY_CLOSE)
                 commit_end(sim, entry, change.session);
         lock_table_apply(sim->truth, &moment, &change);
+        if (entry->kind == RAFT_ENTRY_BEGIN && strncmp(change.name.text, "lock/", 5) == 0)
+                follow_resumed(sim, entry, &change.name);
         sim_trace(sim, "                                   commit %" PRIu64 ": %s %s by %s, request %" PRIu64 ":%" PRIu64, entry->index,
                   raft_entry_kind_name(entry->kind), change.name.text, change.client.text, handle, change.seq);
         history_compare(sim, entry);
@@ -704,7 +725,7 @@ static void commit_configuration(struct sim *sim, const struct raft_entry *entry
                 admission_watch(sim, sim->configuration, configuration);
         free(sim->configuration);
         sim->configuration = configuration;
-        lock_table_name_users(sim->truth, configuration->level >= 2);
+        lock_table_set_level(sim->truth, configuration->level);
 }
 
 /* T8 */

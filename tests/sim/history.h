@@ -51,6 +51,7 @@ struct history {
         } handles[HANDLES];
         struct once once[SIM_LOCKS], before[SIM_LOCKS];      /* the last period, and what its last BEGIN replaced */
         uint64_t ages[SIM_ENTRIES];          /* T8: how old the cluster is, by index */
+        uint64_t resets[SIM_ENTRIES];        /* by the index of a reset: the age at which its period began */
         struct {
                 uint64_t token, until;
         } lost[SIM_LOCKS];                   /* the hold that was lost last, and until when nobody gets the lock */

@@ -100,6 +100,7 @@ static const char *const names[] = {
         [WIRE_INVITE] = "invite",   [WIRE_LINKS] = "links",
         [WIRE_INVITES] = "invites", [WIRE_CANCEL_INVITE] = "cancel-invite",
         [WIRE_METRICS] = "metrics", [WIRE_JOBS] = "jobs",
+        [WIRE_DUE] = "due",         [WIRE_REMOVE_JOB] = "remove-job",
         [WIRE_RULES] = "rules",     [WIRE_CLOSE] = "close",
         [WIRE_REMOVE] = "remove",
 };

@@ -214,7 +214,7 @@ TEST_LOOP(one_user_cannot_make_the_cluster_forget_whose_the_ids_of_others_are, 0
         struct lock_client_view view;
         char id[32];
 
-        lock_table_name_users(table, _i);
+        lock_table_set_level(table, _i ? LEVEL_USERS : LEVEL_FIRST);
         (void)make(request);
         for (size_t i = 0; i < LIMIT_CLIENTS_IDLE; i++) {
                 (void)snprintf(id, sizeof(id), "greedy-%zu", i);
@@ -301,7 +301,7 @@ TEST_LOOP(a_period_names_its_user_on_disk_when_all_nodes_can_read_that, 0, 2)
         struct lock_request request = request_of(LOCK_CHANGE_PREEMPT, "a", "once");
         struct lock_table *loaded = lock_table_new();
 
-        lock_table_name_users(table, _i);
+        lock_table_set_level(table, _i ? LEVEL_USERS : LEVEL_FIRST);
         request.period_ms = LIMIT_PERIOD_MS;
         (void)give_back("a", "once", make(request));
         load_without_clients(loaded);

@@ -136,7 +136,7 @@ static const char *find_missing(const struct lock_request *change)
         return NULL;
 }
 
-static void prepare_preempt(struct waiting *waiting, struct lock_request *change)
+static void prepare_asker(struct waiting *waiting, struct lock_request *change)
 {
         const struct connection *connection = waiting->connection;
 
@@ -166,8 +166,8 @@ static void start_change(struct connection *connection, const struct wire_reques
                 return;
         }
         waiting = dispatch_add_waiting(connection, request, false);
-        if (request->type == WIRE_PREEMPT)
-                prepare_preempt(waiting, &change);
+        if (request->type == WIRE_PREEMPT || lock_change_schedules(change.kind))
+                prepare_asker(waiting, &change);
         if (request->type == WIRE_RELEASE)
                 dispatch_forget_waiter(connection, request->token);
         origin = origin_of(waiting);
@@ -562,6 +562,10 @@ static const struct handler handlers[] = {
         [WIRE_NOTE]          = ROW(ANYONE,    start_change,        finish_change, .change = LOCK_CHANGE_NOTE,
                                                                                   .names_host = true),
         [WIRE_SET_STATE]     = ROW(ANYONE,    start_change,        finish_change, .change = LOCK_CHANGE_STATE),
+        [WIRE_DUE]           = ROW(ANYONE,    start_change,        finish_change, .change = LOCK_CHANGE_DUE,
+                                                                                  .names_host = true),
+        [WIRE_REMOVE_JOB]    = ROW(ANYONE,    start_change,        finish_change, .change = LOCK_CHANGE_REMOVE_JOB,
+                                                                                  .names_host = true),
         [WIRE_AWAIT]         = ROW(ANYONE,    start_await,         finish_change),
 
         [WIRE_OPEN]          = ROW(ANYONE,    start_change,        finish_change, .change = LOCK_CHANGE_OPEN,

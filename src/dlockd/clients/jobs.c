@@ -8,62 +8,97 @@
 #include "dlockd/clients/page.h"
 #include "lock/job.h"
 
-static uint64_t time_between(uint64_t from_ms, uint64_t to_ms)
+struct job_page {
+        struct bytes text;
+        const struct lock_table *table;
+        uint64_t age_ms;
+        bool with_schedules;
+};
+
+static void put_numbers(struct job_page *page, const uint64_t *numbers, size_t count)
 {
-        return to_ms > from_ms ? to_ms - from_ms : 0;
+        for (size_t i = 0; i < count; i++)
+                line_printf(&page->text, "\t%" PRIu64, numbers[i]);
 }
 
-static void put_run(struct bytes *text, const struct lock_table *table, const struct lock_name *name,
-                    const struct lock_run *run, uint64_t age_ms)
+#define PUT_NUMBERS(page, ...) \
+        put_numbers(page, (const uint64_t[]){ __VA_ARGS__ }, ARRAY_SIZE(((const uint64_t[]){ __VA_ARGS__ })))
+
+static void put_run(struct job_page *page, const struct lock_name *name, const struct lock_run *run)
 {
         struct lock_view hold;
-        bool is_held = run->end == 0 && lock_table_find_hold(table, name, run->token, &hold);
-        const char *end = run->end == RUN_STOPPED ? "stopped" : run->end != 0 ? "exited" : is_held ? "held" : "gone";
+        bool is_held = run->end == 0 && lock_table_find_hold(page->table, name, run->token, &hold);
+        const char *end = is_held ? "held" : "gone";
+        uint64_t took_ms = is_held ? MAX(page->age_ms, hold.since_age_ms) - hold.since_age_ms : run->took_ms;
 
-        line_printf(text, "run\t%" PRIu64 "\t%" PRIu64 "\t%" PRIu64 "\t%s\t%u\t%s\t%s\n", run->token, run->wall_ms,
-                    is_held ? time_between(hold.since_age_ms, age_ms) : run->took_ms, end, (uint8_t)run->end, run->host,
-                    run->user);
+        if (run->end != 0)
+                end = run->end == RUN_STOPPED ? "stopped" : "exited";
+        line_printf(&page->text, "run");
+        PUT_NUMBERS(page, run->token, run->wall_ms, took_ms);
+        line_printf(&page->text, "\t%s\t%u\t%s\t%s", end, (uint8_t)run->end, run->host, run->user);
+        if (page->with_schedules)
+                PUT_NUMBERS(page, run->due_wall_ms, run->missed, run->missed_wall_ms);
+        line_printf(&page->text, "\n");
 }
 
-static void put_job(struct bytes *text, const struct lock_table *table, const struct lock_job_view *view,
-                    uint64_t age_ms)
+/* Version 1.1.0 finds a job late at 9/8 of the expected time. It gets the numbers that make this the alarm's age. */
+static void fit_to_alarm(struct lock_job_state *state)
 {
-        const struct lock_job_state *state = &view->job.state;
-        const char *kind = state->kind & RUN_ONCE_FOR ? "once-for" : state->kind ? "until-success" : "once-per";
+        uint64_t alarm_ms = MAX(state->schedule.alarm_age_ms, UINT64_C(2));
+        uint64_t since_ms = MIN(state->expected_since_ms, alarm_ms);
+
+        state->expect_ms = MAX((alarm_ms - since_ms) / 9 * 8, UINT64_C(1));
+        state->expected_since_ms = alarm_ms - run_late_ms(state->expect_ms);
+}
+
+static void put_job(struct job_page *page, struct lock_job_view *view)
+{
+        struct lock_job_state *state = &view->job.state;
+        const struct lock_schedule *schedule = &state->schedule;
+        const char *kind = state->kind ? "until-success" : "once-per";
         struct holder holder;
 
-        if (view->is_forgotten)
+        /* Version 1.1.0 stops reading at a job without runs. */
+        if (view->is_forgotten || (!page->with_schedules && (state->is_removed || view->job.run_count == 0)))
                 return;
+        if (!page->with_schedules && *schedule->text)
+                fit_to_alarm(state);
         (void)holder_get(state->holder, &holder);
-        line_printf(text,
-                    "job\t%s\t%s\t%s\t%s\t%" PRIu64 "\t%" PRIu64 "\t%" PRIu64 "\t%" PRIu64 "\t%" PRIu64 "\t%" PRIu64
-                    "\t%" PRIu64 "\t%" PRIu64 "\t%" PRIu64 "\n",
-                    view->name.text, holder.unit, holder.note, kind, age_ms, state->expect_ms, state->expected_since_ms,
-                    view->job.succeeded_wall_ms, state->failures, view->pause_end_ms, view->period.token,
-                    view->period.age_ms, view->period.end_age_ms);
+        line_printf(&page->text, "job\t%s\t%s\t%s\t%s", view->name.text, holder.unit, holder.note,
+                    state->kind & RUN_ONCE_FOR ? "once-for" : kind);
+        PUT_NUMBERS(page, page->age_ms, state->expect_ms, state->expected_since_ms, view->job.succeeded_wall_ms,
+                    state->failures, view->pause_end_ms, view->period.token, view->period.age_ms,
+                    view->period.end_age_ms);
+        if (page->with_schedules) {
+                line_printf(&page->text, "\t%s", schedule->text);
+                PUT_NUMBERS(page, schedule->done_wall_ms, schedule->next_wall_ms, schedule->next_age_ms,
+                            schedule->grace_ms, schedule->alarm_age_ms, schedule->tries, state->may_repeat,
+                            state->is_removed, state->unwatched_ms);
+        }
+        line_printf(&page->text, "\n");
         for (size_t i = 0; i < view->job.run_count; i++)
-                put_run(text, table, &view->name, &view->job.runs[i], age_ms);
+                put_run(page, &view->name, &view->job.runs[i]);
 }
 
-static void put_page(struct bytes *text, const struct lock_table *table, struct lock_name after, uint64_t age_ms)
+static void put_page(struct job_page *page, struct lock_name after)
 {
         struct lock_job_view view;
 
-        for (; lock_table_next_job(table, &after, age_ms, &view); after = view.name) {
-                if (text->size >= LIMIT_JOBS_PAGE_BYTES) {
-                        line_printf(text, "more\n");
+        for (; lock_table_next_job(page->table, &after, page->age_ms, &view); after = view.name) {
+                if (page->text.size >= LIMIT_JOBS_PAGE_BYTES) {
+                        line_printf(&page->text, "more\n");
                         return;
                 }
-                put_job(text, table, &view, age_ms);
+                put_job(page, &view);
         }
 }
 
 void page_write_jobs(const struct daemon *daemon, struct bytes *out, const struct wire_request *request, bool fresh)
 {
-        const struct lock_table *table = replica_table(daemon->replica);
-        uint64_t age_ms = replica_age_ms(daemon->replica);
+        struct job_page page = { .table = replica_table(daemon->replica),
+                                 .age_ms = replica_age_ms(daemon->replica),
+                                 .with_schedules = request->exact };
         struct wire_piece refusal = { .tag = request->tag, .leader_age_ms = -1 };
-        struct bytes text = { 0 };
         struct lock_job_view view;
 
         if (!fresh || raft_configuration(replica_raft(daemon->replica))->level < LEVEL_JOBS) {
@@ -75,9 +110,9 @@ void page_write_jobs(const struct daemon *daemon, struct bytes *out, const struc
                 return;
         }
         if (request->name.size == 0)
-                put_page(&text, table, request->after, age_ms);
-        else if (lock_table_find_job(table, &request->name, age_ms, &view))
-                put_job(&text, table, &view, age_ms);
-        page_write_text(daemon, out, request->tag, (const char *)text.data, text.size);
-        bytes_done(&text);
+                put_page(&page, request->after);
+        else if (lock_table_find_job(page.table, &request->name, page.age_ms, &view))
+                put_job(&page, &view);
+        page_write_text(daemon, out, request->tag, (const char *)page.text.data, page.text.size);
+        bytes_done(&page.text);
 }

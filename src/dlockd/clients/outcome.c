@@ -40,6 +40,8 @@ static const struct telling changes[] = {
         [LOCK_FORBIDDEN] = { WIRE_REJECTED, "" },
         [LOCK_NAMELESS] = { WIRE_UNKNOWN,
                             "a rule needs the name of this user, and the node could not look it up in time" },
+        [LOCK_FOREIGN_JOB] = { WIRE_REJECTED,
+                               "this job belongs to another user: only that user and root may change it" },
         [LOCK_GUEST] = { WIRE_REJECTED,
                          "this host is a guest of the cluster: run the command on a member that is no guest" },
 };
@@ -187,7 +189,7 @@ static void explain(const struct daemon *daemon, enum wire_type type, const stru
         case LOCK_NO_SESSION:
                 result->outcome = type == WIRE_PREEMPT ? WIRE_REJECTED : WIRE_NO;
                 reason = type == WIRE_AWAIT ? "no longer waiting: the session has ended, or the wait was given up"
-                         : type == WIRE_KEEP || type == WIRE_BEGIN
+                         : type == WIRE_KEEP || type == WIRE_BEGIN || type == WIRE_DUE
                                  ? "an operator broke this lock: it becomes free when its lease expires"
                                  : NULL;
                 break;

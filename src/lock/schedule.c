@@ -1,0 +1,60 @@
+#include "lock/schedule.h"
+
+#include "base/cleanup.h"
+
+static bool is_well(const struct lock_schedule *schedule, uint64_t now_ms)
+{
+        return schedule->alarm_age_ms == 0 || (!schedule->has_failed && now_ms < schedule->alarm_age_ms);
+}
+
+static void expect_next(struct lock_schedule *schedule, uint64_t now_ms)
+{
+        schedule->alarm_age_ms = MAX(schedule->next_age_ms, now_ms) + schedule->grace_ms;
+}
+
+void lock_schedule_move(struct lock_schedule *schedule, const struct due_start *start, uint64_t now_ms)
+{
+        schedule->done_wall_ms = start->due_wall_ms;
+        schedule->next_wall_ms = start->next_wall_ms;
+        schedule->next_age_ms = now_ms + (start->next_wall_ms - start->now_wall_ms);
+        schedule->tries = 0;
+}
+
+/* The alarm moves only by the difference. So a declaration that is repeated every few minutes postpones nothing. */
+void lock_schedule_set_grace(struct lock_schedule *schedule, uint64_t grace_ms, uint64_t now_ms)
+{
+        if (schedule->alarm_age_ms != 0 && is_well(schedule, now_ms))
+                schedule->alarm_age_ms =
+                        MAX(schedule->alarm_age_ms + grace_ms, now_ms + schedule->grace_ms) - schedule->grace_ms;
+        schedule->grace_ms = grace_ms;
+}
+
+void lock_schedule_watch(struct lock_schedule *schedule, uint64_t now_ms)
+{
+        if (is_well(schedule, now_ms))
+                expect_next(schedule, now_ms);
+}
+
+void lock_schedule_begin_run(struct lock_schedule *schedule, uint64_t now_ms)
+{
+        uint64_t until_ms = MIN(schedule->next_age_ms, now_ms + LIMIT_DUE_RUN_MS);
+
+        schedule->tries++;
+        if (is_well(schedule, now_ms))
+                schedule->alarm_age_ms = MAX(until_ms, now_ms) + schedule->grace_ms;
+}
+
+void lock_schedule_succeed(struct lock_schedule *schedule, uint64_t now_ms)
+{
+        schedule->tries = 0;
+        schedule->has_failed = false;
+        expect_next(schedule, now_ms);
+}
+
+void lock_schedule_fail(struct lock_schedule *schedule, bool until_success, uint64_t now_ms)
+{
+        bool runs_again_soon = until_success || schedule->next_age_ms < now_ms + schedule->grace_ms;
+
+        schedule->has_failed = true;
+        schedule->alarm_age_ms = MIN(schedule->alarm_age_ms, now_ms + (runs_again_soon ? schedule->grace_ms : 0));
+}
