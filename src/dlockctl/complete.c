@@ -208,7 +208,10 @@ static void offer_locks(struct line *line)
 
 static void offer_job(const struct job *job, void *line)
 {
-        offer(line, job->name, job->late ? "late" : job_result_name(job->runs[0].result));
+        const char *result = job->run_count > 0 ? job_result_name(job->runs[0].result) : "no run yet";
+
+        if (!job->removed)
+                offer(line, job->name, job->late ? "late" : result);
 }
 
 static void offer_jobs(struct line *line)

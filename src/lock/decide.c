@@ -537,7 +537,7 @@ static uint64_t find_job_limit(const struct lock_table *table, const struct lock
         return table->job_count + more >= LIMIT_JOBS ? LOCK_LIMIT_JOBS : 0;
 }
 
-/* Beyond the limit, a run is not recorded. A word and a due time are refused, because only the record knows them. */
+/* Beyond the limit, a run is not recorded. A key and a due time are refused, because only the record knows them. */
 static void accept_begin(const struct lock_table *table, const struct lock_flight *flight,
                          const struct lock_request *request, struct lock_decision *decision)
 {

@@ -3,6 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/cleanup.h"
+#include "base/fields.h"
 #include "base/line.h"
 
 /* The limit keeps sums of times from overflowing. */
@@ -42,6 +44,11 @@ static void read_run(struct line *line, struct job_run *run)
         run->status = (uint8_t)read_number(line);
         line_read_text(line, run->host, sizeof(run->host));
         line_read_text(line, run->user, sizeof(run->user));
+        if (line_has_field(line)) {
+                run->due_wall_ms = read_number(line);
+                run->missed = read_number(line);
+                run->missed_wall_ms = read_number(line);
+        }
         if (strcmp(end, "exited") == 0) {
                 run->result = run->status == 0 ? JOB_OK : JOB_FAILED;
                 return;
@@ -54,6 +61,26 @@ static void read_run(struct line *line, struct job_run *run)
 static uint64_t time_between(uint64_t from_ms, uint64_t to_ms)
 {
         return to_ms > from_ms ? to_ms - from_ms : 0;
+}
+
+static void read_schedule(struct line *line, struct job *job)
+{
+        uint64_t alarm_age_ms;
+
+        line_read_text(line, job->schedule, sizeof(job->schedule));
+        job->due.done_wall_ms = read_number(line);
+        job->due.next_wall_ms = read_number(line);
+        job->due.next_age_ms = read_number(line);
+        job->grace_ms = read_number(line);
+        alarm_age_ms = read_number(line);
+        job->due.tries = read_number(line);
+        job->due.may_repeat = read_number(line) != 0;
+        job->removed = read_number(line) != 0;
+        job->unwatched_age_ms = read_number(line);
+        if (!*job->schedule)
+                return;
+        job->expect_ms = job->pause_left_ms = 0;
+        job->late_age_ms = job->removed ? 0 : alarm_age_ms;
 }
 
 static void read_job(struct line *line, struct job *job)
@@ -73,13 +100,52 @@ static void read_job(struct line *line, struct job *job)
         job->pause_left_ms = time_between(job->age_ms, read_number(line));
         job->period_token = read_number(line);
         job->period_passed_ms = time_between(read_number(line), job->age_ms);
-        job->period_left_ms = time_between(job->age_ms, read_number(line));
+        job->due.period_end_age_ms = read_number(line);
+        job->period_left_ms = time_between(job->age_ms, job->due.period_end_age_ms);
 
         job->once_for = strcmp(kind, "once-for") == 0;
         job->until_success = job->once_for || strcmp(kind, "until-success") == 0;
         job->unsuccessful_ms = time_between(expected_since_ms, job->age_ms);
-        job->late_age_ms = job->expect_ms == 0 ? 0 : expected_since_ms + job->expect_ms + job->expect_ms / 8;
-        job->late = job->expect_ms != 0 && job->age_ms >= job->late_age_ms;
+        job->late_age_ms = job->expect_ms == 0 ? 0 : expected_since_ms + run_late_ms(job->expect_ms);
+        if (line_has_field(line))
+                read_schedule(line, job);
+        job->late = job->late_age_ms != 0 && job->age_ms >= job->late_age_ms;
+}
+
+const struct job_run *job_last_ended(const struct job *job)
+{
+        size_t number = job->due.is_running;
+
+        return number < job->run_count ? &job->runs[number] : NULL;
+}
+
+static enum job_trouble find_trouble(const struct job *job)
+{
+        const struct job_run *ended = job_last_ended(job);
+        bool is_next_late = job->age_ms >= job->due.next_age_ms + job->grace_ms;
+
+        if (!job->late)
+                return JOB_WELL;
+        if (!*job->schedule)
+                return JOB_NO_SUCCESS;
+        if (!job->due.is_running && is_next_late)
+                return JOB_MISSED;
+        if (job->due.is_running &&
+            (uint64_t)job->runs->took_ms >= job->grace_ms + (is_next_late ? 0 : LIMIT_DUE_RUN_MS))
+                return JOB_HANGS;
+        return ended && ended->result != JOB_OK ? JOB_FAILING : JOB_NO_SUCCESS;
+}
+
+const char *job_trouble_name(enum job_trouble trouble)
+{
+        static const char *const names[] = {
+                [JOB_NO_SUCCESS] = "no-success",
+                [JOB_MISSED] = "missed",
+                [JOB_FAILING] = "failed",
+                [JOB_HANGS] = "hangs",
+        };
+
+        return names[trouble];
 }
 
 static int compare_times(const void *a, const void *b)
@@ -130,8 +196,10 @@ bool jobs_next(const char **text, struct job *ret_job)
         read_job(&line, ret_job);
         while (!line.bad && begin_line(text, "run", &line))
                 read_run(&line, ret_job->run_count < LIMIT_JOB_RUNS ? &ret_job->runs[ret_job->run_count++] : &surplus);
-        if (line.bad || ret_job->run_count == 0)
+        if (line.bad || (ret_job->run_count == 0 && !*ret_job->schedule && !ret_job->removed))
                 return false;
+        ret_job->due.is_running = ret_job->runs->result == JOB_RUNS;
+        ret_job->trouble = find_trouble(ret_job);
         ret_job->usual_ms = find_usual_ms(ret_job);
         /* The node counts a run as a failure until it has succeeded. */
         if (ret_job->runs->result == JOB_RUNS && ret_job->failures > 0) {
@@ -143,7 +211,7 @@ bool jobs_next(const char **text, struct job *ret_job)
 
 struct dlock_request jobs_request(const char *name, const char *after)
 {
-        return (struct dlock_request){ .operation = DLOCK_OP_JOBS, .lock = name, .after = after };
+        return (struct dlock_request){ .operation = DLOCK_OP_JOBS, .lock = name, .after = after, .with_schedules = 1 };
 }
 
 int jobs_ask(struct dlock *dlock, const char *name, bool consistent, void (*each)(const struct job *job, void *data),

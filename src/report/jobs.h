@@ -1,12 +1,13 @@
 /* jobs.h - the jobs of a cluster: their runs, how these ended, and which jobs are late.
  *
- * A job is a lock that "dlockctl run" takes with --every, --once-per or --once-for. This file reads the text of
+ * A job is a lock that "dlockctl run" takes with --at, --every, --once-per or --once-for. This file reads the text of
  * DLOCK_OP_JOBS. Only this file decides what the result of a run is, and whether a job is late. */
 #pragma once
 
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "base/due.h"
 #include "base/limits.h"
 #include "dlock.h"
 
@@ -18,12 +19,23 @@ enum job_result {
         JOB_RUNS,
 };
 
+/* Why a job is late. */
+enum job_trouble {
+        JOB_WELL,
+        JOB_NO_SUCCESS, /* for too long. Only this applies to jobs without a schedule */
+        JOB_MISSED,     /* no run has begun for due.next_wall_ms */
+        JOB_FAILING,    /* job_last_ended has failed, was stopped, or is lost */
+        JOB_HANGS,      /* the last run goes on beyond the next due time, or beyond a day */
+};
+
 struct job_run {
         uint64_t token;
         uint64_t since_wall_ms; /* the start, by the leader's clock */
         int64_t took_ms;        /* RUNS: so far; LOST: -1 */
         enum job_result result;
-        int status; /* OK, FAILED: the exit status, or 128 + signal; else -1 */
+        int status;                      /* OK, FAILED: the exit status, or 128 + signal; else -1 */
+        uint64_t due_wall_ms;            /* 0: the run has no due time */
+        uint64_t missed, missed_wall_ms; /* the number of due times without a run before it, and the first of them */
         char host[LIMIT_HOST_BYTES + 1];
         char user[LIMIT_PRINCIPAL_BYTES + 1]; /* "uid:1000", "guest uid:0" or "tcp" */
 };
@@ -34,24 +46,36 @@ struct job {
         char unit[LIMIT_UNIT_BYTES + 1]; /* of the last run; "": none */
         char note[LIMIT_NOTE_BYTES + 1]; /* of the last run. With once_for, it is the WORD */
         bool once_for, until_success;    /* options of the last run; once_for implies until_success */
-        uint64_t expect_ms;              /* the TIME of --every; 0: the job is never late */
+        uint64_t expect_ms;              /* the TIME of --every; 0: the job has none */
         uint64_t usual_ms;               /* the median duration of the successful runs; 0: none is known */
         unsigned failures;               /* runs in a row without a success, in this period or for this WORD */
         uint64_t succeeded_wall_ms;      /* the end of the last success; 0: none */
         uint64_t unsuccessful_ms;        /* time since then, or since the first run */
-        bool late;
-        uint64_t late_age_ms;                /* when it became late, or will; equal on all nodes; 0: never */
-        uint64_t age_ms;                     /* now */
-        uint64_t pause_left_ms;              /* after three failures: until the next retry may begin; else 0 */
-        uint64_t period_token;               /* of the last run, or of a later grant to an older client */
-        uint64_t period_passed_ms;           /* since the period began */
-        uint64_t period_left_ms;             /* until the period or the WORD no longer counts; 0: it does not */
-        size_t run_count;                    /* at least 1 */
+        bool late;                       /* it has trouble */
+        enum job_trouble trouble;
+        uint64_t late_age_ms;                  /* when it became late, or will; equal on all nodes; 0: never */
+        uint64_t age_ms;                       /* now */
+        uint64_t pause_left_ms;                /* after three failures: until the next retry may begin; else 0 */
+        uint64_t period_token;                 /* of the last run, or of a later grant to an older client */
+        uint64_t period_passed_ms;             /* since the period began */
+        uint64_t period_left_ms;               /* until the period or the WORD no longer counts; 0: it does not */
+        char schedule[DLOCK_SCHEDULE_MAX + 1]; /* "": none */
+        struct due_record due;
+        uint64_t grace_ms;                   /* of --late-after */
+        bool removed;                        /* only its next start and the alarm need it: do not show it */
+        uint64_t unwatched_age_ms;           /* when its trouble ended without a success; 0: it did not */
+        size_t run_count;                    /* 0: it was only declared, and runs[0] says nothing */
         struct job_run runs[LIMIT_JOB_RUNS]; /* newest first */
 };
 
 /* "ok", "failed", "stopped", "lost" or "runs". */
 const char *job_result_name(enum job_result result);
+
+/* NULL for JOB_WELL; else "no-success", "missed", "failed" or "hangs". */
+const char *job_trouble_name(enum job_trouble trouble);
+
+/* The newest run that has ended; NULL: none. */
+const struct job_run *job_last_ended(const struct job *job);
 
 /* True: root has run this job, and another user began this run. Without a rule, every user can take every name. */
 bool job_run_is_foreign(const struct job *job, const struct job_run *run);

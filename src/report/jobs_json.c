@@ -1,5 +1,9 @@
 #include "report/jobs_json.h"
 
+#include "base/cleanup.h"
+
+static const char *const run_fields[] = { "token", "host", "since_wall_ms", "took_ms", "result", "status" };
+
 static struct json_object *add_run(struct json_object *object, const struct job_run *run)
 {
         json_object_object_add(object, "token", json_object_new_uint64(run->token));
@@ -11,6 +15,21 @@ static struct json_object *add_run(struct json_object *object, const struct job_
         return object;
 }
 
+static void add_due_time(struct json_object *object, const struct job_run *run)
+{
+        json_object_object_add(object, "due_wall_ms", tool_json_token(run->due_wall_ms));
+        json_object_object_add(object, "missed", json_object_new_uint64(run->missed));
+        json_object_object_add(object, "missed_wall_ms", tool_json_token(run->missed_wall_ms));
+}
+
+static void add_schedule(struct json_object *object, const struct job *job)
+{
+        json_object_object_add(object, "trouble", tool_json_text(job_trouble_name(job->trouble)));
+        json_object_object_add(object, "schedule", tool_json_text(job->schedule));
+        json_object_object_add(object, "next_wall_ms", tool_json_token(job->due.next_wall_ms));
+        json_object_object_add(object, "grace_ms", tool_json_token(job->grace_ms));
+}
+
 struct json_object *jobs_json(const struct job *job)
 {
         struct json_object *object = json_object_new_object(), *runs = json_object_new_array();
@@ -19,14 +38,21 @@ struct json_object *jobs_json(const struct job *job)
                 struct json_object *run = add_run(json_object_new_object(), &job->runs[i]);
 
                 json_object_object_add(run, "user", json_object_new_string(job->runs[i].user));
+                if (job->runs[i].due_wall_ms != 0)
+                        add_due_time(run, &job->runs[i]);
                 (void)json_object_array_add(runs, run);
         }
         json_object_object_add(object, "job", json_object_new_string(job->name));
-        (void)add_run(object, &job->runs[0]);
+        if (job->run_count > 0)
+                (void)add_run(object, &job->runs[0]);
+        for (size_t i = 0; job->run_count == 0 && i < ARRAY_SIZE(run_fields); i++)
+                json_object_object_add(object, run_fields[i], NULL);
         json_object_object_add(object, "unit", tool_json_text(job->unit));
         json_object_object_add(object, "late", json_object_new_boolean(job->late));
         json_object_object_add(object, "expect_ms", tool_json_token(job->expect_ms));
         json_object_object_add(object, "succeeded_wall_ms", tool_json_token(job->succeeded_wall_ms));
+        if (*job->schedule)
+                add_schedule(object, job);
         json_object_object_add(object, "runs", runs);
         return object;
 }

@@ -64,7 +64,7 @@ def test_one_host_tells_each_late_job_once_and_then_that_all_is_well():
         ((subject, text),) = alarms.look()
         assert re.fullmatch(r"backup is late: no success for \d+ s", subject), subject
         assert re.fullmatch(rf"backup: last success \w+ \d\d:\d\d on {re.escape(HOST)}\. No host has started it since\.\n"
-                            r"Look: dlockctl jobs backup\. Not needed any more: dlockctl reset-period backup", text), text
+                            r"Look: dlockctl jobs backup\. Not needed any more: dlockctl job remove backup", text), text
         assert alarms.look() == []
         make_late(cluster, "$(import)", command="false")
         ((subject, text),) = alarms.look()
@@ -74,6 +74,14 @@ def test_one_host_tells_each_late_job_once_and_then_that_all_is_well():
         tool(cluster, "reset-period", "$(import)")
         assert alarms.look() == []
         run(cluster, "--every", "1d", "backup", "true")
+        # Nothing says that the job that was reset is well.
+        assert alarms.look() == [("$(import) is no longer watched",
+                                  "$(import) is no longer watched.\nNo other job is late.\nLook: dlockctl jobs")]
+        assert alarms.look() == []
+        make_late(cluster, "export")
+        assert len(alarms.look()) == 1
+        tool(cluster, "reset-period", "export")
+        run(cluster, "--every", "1d", "export", "true")
         assert [subject for subject, _ in alarms.look()] == ["All jobs are well again"]
         assert alarms.look() == []
         # A word from the future does not silence later alarms.

@@ -5,7 +5,8 @@
  *     dlockctl run --once-for WORD dlock/alarm/P -- P
  *
  * WORD is the moment at which the newest late job became late, or "well". All hosts find the same WORD. So the lock
- * chooses the host, the next host stands in if P fails, and the record of this job remembers what was told. */
+ * chooses the host, the next host stands in if P fails, and the record of this job remembers what was told.
+ * If a late job was removed or reset, nothing says that it is well. WORD is then "unwatched" and the WORD before. */
 #include <assert.h>
 #include <dirent.h>
 #include <errno.h>
@@ -25,6 +26,7 @@
 #include "jobs.h"
 
 #define WELL "well"
+#define UNWATCHED "unwatched "
 #define ALARM_USER "dlock-watch"
 /* A program that hangs must not keep the other hosts from sending the message. */
 #define PROGRAM_TIMEOUT "2m"
@@ -33,14 +35,21 @@
 #define LINE_SIZE 1024
 #define WORDS_MAX 32
 
+/* Some jobs, and the newest of them by some age. */
+struct job_set {
+        size_t count;
+        uint64_t ages_ms[NAMED_MAX];
+        struct job named[NAMED_MAX];
+};
+
 /* The message for one program. */
 struct news {
         char lock[sizeof("dlock/alarm/") + NAME_MAX];
         char last_word[LIMIT_NOTE_BYTES + 1]; /* of the program's last run; "": it never ran */
         enum job_result last_result;
-        uint64_t age_ms;             /* of the cluster, when that run was read */
-        size_t late;                 /* number of late jobs */
-        struct job named[NAMED_MAX]; /* those that became late last, newest first */
+        uint64_t age_ms; /* of the cluster, when that run was read */
+        struct job_set late;
+        struct job_set unwatched; /* their trouble has ended without a success */
 };
 
 struct command_line {
@@ -50,16 +59,18 @@ struct command_line {
 
 /* --- what is new --- */
 
-static void add_late(struct news *news, const struct job *job)
+static void add_job(struct job_set *set, const struct job *job, uint64_t age_ms)
 {
-        size_t place = MIN(news->late, (size_t)NAMED_MAX);
+        size_t place = MIN(set->count, (size_t)NAMED_MAX - 1);
 
-        news->late++;
-        for (; place > 0 && news->named[place - 1].late_age_ms < job->late_age_ms; place--)
-                if (place < NAMED_MAX)
-                        news->named[place] = news->named[place - 1];
-        if (place < NAMED_MAX)
-                news->named[place] = *job;
+        if (++set->count > NAMED_MAX && age_ms <= set->ages_ms[place])
+                return;
+        for (; place > 0 && set->ages_ms[place - 1] < age_ms; place--) {
+                set->ages_ms[place] = set->ages_ms[place - 1];
+                set->named[place] = set->named[place - 1];
+        }
+        set->ages_ms[place] = age_ms;
+        set->named[place] = *job;
 }
 
 static void on_job(const struct job *job, void *data)
@@ -67,8 +78,10 @@ static void on_job(const struct job *job, void *data)
         struct news *news = data;
 
         if (job->late)
-                add_late(news, job);
-        if (job->once_for && strcmp(job->name, news->lock) == 0) {
+                add_job(&news->late, job, job->late_age_ms);
+        else if (job->unwatched_age_ms != 0)
+                add_job(&news->unwatched, job, job->unwatched_age_ms);
+        if (job->once_for && job->run_count > 0 && strcmp(job->name, news->lock) == 0) {
                 (void)snprintf(news->last_word, sizeof(news->last_word), "%s", job->note);
                 news->last_result = job->runs[0].result;
                 news->age_ms = job->age_ms;
@@ -81,13 +94,35 @@ static bool is_due(const struct news *news)
         uint64_t told_ms;
 
         if (!*news->last_word)
-                return news->late > 0;
+                return news->late.count > 0;
         if (news->last_result != JOB_OK)
                 return true;
         if (!parse_u64(news->last_word, &told_ms))
-                return news->late > 0;
+                return news->late.count > 0;
         /* No alarm has a key from the future. Such a key must not silence all later alarms. */
-        return news->late == 0 || news->named[0].late_age_ms > told_ms || told_ms > news->age_ms;
+        return news->late.count == 0 || news->late.ages_ms[0] > told_ms || told_ms > news->age_ms;
+}
+
+/* The key of the last alarm, if people have not yet been told of its end; else UINT64_MAX. */
+static uint64_t find_open_alarm(const struct news *news)
+{
+        const char *word = news->last_word;
+        uint64_t told_ms;
+
+        if (news->last_result != JOB_OK && strncmp(word, UNWATCHED, strlen(UNWATCHED)) == 0)
+                word += strlen(UNWATCHED);
+        return parse_u64(word, &told_ms) ? told_ms : UINT64_MAX;
+}
+
+/* The number of jobs that were removed or reset since that alarm. */
+static size_t count_unwatched(const struct news *news)
+{
+        size_t count = 0;
+
+        while (count < MIN(news->unwatched.count, (size_t)NAMED_MAX) &&
+               news->unwatched.ages_ms[count] >= find_open_alarm(news))
+                count++;
+        return count;
 }
 
 /* --- the message --- */
@@ -106,53 +141,88 @@ static void describe(const struct job *job, char line[LINE_SIZE])
                 text_add(line, LINE_SIZE, "last success %s", jobs_when(job->succeeded_wall_ms, when));
         if (success < end && *success->host)
                 text_add(line, LINE_SIZE, " on %s", success->host);
-        if (success == last)
-                text_add(line, LINE_SIZE, ". No host has started it since.");
-        else
-                text_add(line, LINE_SIZE, ". %s %s, %s: %s.", job->succeeded_wall_ms ? "Then" : "Last run",
+        if (success != last)
+                text_add(line, LINE_SIZE, ". %s %s, %s: %s", job->succeeded_wall_ms ? "Then" : "Last run",
                          jobs_when(last->since_wall_ms, when), last->host, jobs_result(job, last, result));
+        if (job->trouble == JOB_MISSED)
+                text_add(line, LINE_SIZE, ". No run for %s", jobs_missed(job, when));
+        else if (success == last && job->run_count > 0)
+                text_add(line, LINE_SIZE, ". No host has started it since");
+        text_add(line, LINE_SIZE, ".");
+        sanitize_text(line);
+}
+
+static void describe_unwatched(const struct job *job, char line[LINE_SIZE])
+{
+        (void)snprintf(line, LINE_SIZE, "%s %s", job->name,
+                       job->late_age_ms == 0 ? "is no longer watched" : "is watched anew, and has had no success yet");
         sanitize_text(line);
 }
 
 static void write_subject(const struct news *news, char subject[LINE_SIZE])
 {
-        const struct job *job = &news->named[0];
-        char span[JOBS_WORDS_SIZE];
+        const struct job *job = news->late.named;
+        size_t late = news->late.count, unwatched = count_unwatched(news);
+        char trouble[JOBS_TROUBLE_SIZE];
 
-        if (news->late == 0)
-                (void)snprintf(subject, LINE_SIZE, "All jobs are well again");
-        else if (news->late == 1)
-                (void)snprintf(subject, LINE_SIZE, "%s is late: no success for %s", job->name,
-                               jobs_span(job->unsuccessful_ms, span));
+        if (late > 1)
+                (void)snprintf(subject, LINE_SIZE, "%zu jobs are late: %s, %s%s", late, job[0].name, job[1].name,
+                               late > 2 ? " and others" : "");
+        else if (late == 1)
+                (void)snprintf(subject, LINE_SIZE, "%s %s", job->name, jobs_trouble(job, trouble));
+        else if (unwatched > 1)
+                (void)snprintf(subject, LINE_SIZE, "%zu jobs are no longer watched", unwatched);
+        else if (unwatched == 1)
+                describe_unwatched(news->unwatched.named, subject);
         else
-                (void)snprintf(subject, LINE_SIZE, "%zu jobs are late: %s, %s%s", news->late, job[0].name, job[1].name,
-                               news->late > 2 ? " and others" : "");
+                (void)snprintf(subject, LINE_SIZE, "All jobs are well again");
         sanitize_text(subject);
+}
+
+static void write_advice(const struct job_set *late, char *text, size_t size)
+{
+        char name[JOBS_QUOTED_SIZE] = "NAME", command[JOBS_COMMAND_SIZE];
+        bool can_stop = false, can_run = false;
+
+        for (const struct job *job = late->named; job < late->named + MIN(late->count, (size_t)NAMED_MAX); job++) {
+                can_stop = can_stop || job->trouble == JOB_HANGS;
+                can_run = can_run || (*job->schedule && !job->due.is_running);
+        }
+        if (late->count == 1)
+                (void)jobs_quote(late->named->name, name);
+        sanitize_text(name);
+        if (can_stop)
+                text_add(text, size, "Stop it: %s\n", jobs_break_command(name, command));
+        if (can_run)
+                text_add(text, size, "Run it now: dlockctl job run %s\n", name);
+        text_add(text, size, "Look: dlockctl jobs %s. Not needed any more: dlockctl job remove %s", name, name);
 }
 
 static void write_text(const struct news *news, char *text, size_t size)
 {
-        char line[LINE_SIZE], name[JOBS_QUOTED_SIZE] = "NAME";
+        size_t unwatched = count_unwatched(news);
+        char line[LINE_SIZE];
 
-        if (news->late == 0) {
-                text_add(text, size, "All jobs are on time again.\nLook: dlockctl jobs");
-                return;
-        }
-        for (size_t i = 0; i < MIN(news->late, (size_t)NAMED_MAX); i++) {
-                describe(&news->named[i], line);
+        for (size_t i = 0; i < MIN(news->late.count, (size_t)NAMED_MAX); i++) {
+                describe(&news->late.named[i], line);
                 text_add(text, size, "%s\n", line);
         }
-        if (news->late > NAMED_MAX)
-                text_add(text, size, "%zu more: dlockctl jobs lists all.\n", news->late - NAMED_MAX);
-        if (news->late == 1)
-                (void)jobs_quote(news->named[0].name, name);
-        sanitize_text(name);
-        text_add(text, size, "Look: dlockctl jobs %s. Not needed any more: dlockctl reset-period %s", name, name);
+        if (news->late.count > NAMED_MAX)
+                text_add(text, size, "%zu more: dlockctl jobs lists all.\n", news->late.count - NAMED_MAX);
+        for (size_t i = 0; i < unwatched; i++) {
+                describe_unwatched(&news->unwatched.named[i], line);
+                text_add(text, size, "%s.\n", line);
+        }
+        if (news->late.count > 0)
+                write_advice(&news->late, text, size);
+        else
+                text_add(text, size, "%s\nLook: dlockctl jobs",
+                         unwatched > 0 ? "No other job is late." : "All jobs are on time again.");
 }
 
 static void export_message(const struct news *news)
 {
-        char subject[LINE_SIZE], text[(NAMED_MAX + 4) * LINE_SIZE] = "";
+        char subject[LINE_SIZE], text[(2 * NAMED_MAX + 8) * LINE_SIZE] = "";
 
         write_subject(news, subject);
         write_text(news, text, sizeof(text));
@@ -211,14 +281,16 @@ static int run_alarm_program(const struct tool *tool, const struct news *news, c
 {
         _cleanup_free_ char *found = realpath("/proc/self/exe", NULL);
         const char *self = found ? found : "/proc/self/exe";
-        char word[24] = WELL, timeout[32];
+        char word[48] = WELL, timeout[32];
         struct command_line line = { 0 };
         int r;
 
         (void)snprintf(timeout, sizeof(timeout), "%" PRIu32 "ms",
                        tool->timeout_ms ? tool->timeout_ms : DLOCK_TIMEOUT_DEFAULT);
-        if (news->late > 0)
-                (void)snprintf(word, sizeof(word), "%" PRIu64, news->named[0].late_age_ms);
+        if (news->late.count > 0)
+                (void)snprintf(word, sizeof(word), "%" PRIu64, news->late.ages_ms[0]);
+        else if (count_unwatched(news) > 0)
+                (void)snprintf(word, sizeof(word), UNWATCHED "%" PRIu64, find_open_alarm(news));
         export_message(news);
         ADD(&line, self, "run", "--timeout", timeout);
         if (tool->servers)

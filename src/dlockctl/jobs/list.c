@@ -1,7 +1,10 @@
 /* list.c - dlockctl jobs: the table of all jobs, and the runs of one job. */
 #include <inttypes.h>
+#include <stdlib.h>
 #include <string.h>
 
+#include "base/alloc.h"
+#include "base/cleanup.h"
 #include "base/text.h"
 #include "dlockctl/table.h"
 #include "jobs.h"
@@ -9,9 +12,11 @@
 
 const char jobs_details[] =
         "\n"
-        "A job is a lock that run takes with --every, --once-per or --once-for. Shows\n"
-        "when and where each job last ran, and how it ended. With the name of a JOB,\n"
-        "shows its last 30 runs, where its output is, and how to repeat it.\n"
+        "A job comes from job add, or from run with --at, --every, --once-per or\n"
+        "--once-for. Shows when and where each job last ran, and how it ended. Late\n"
+        "jobs come first. With the name of a JOB, shows its last 30 runs, the due times\n"
+        "that it missed, where its output is, and how to repeat it.\n"
+        "A job with a schedule is late when a run fails, hangs or does not begin.\n"
         "A job with --every TIME is late after 9/8 of TIME without a success.\n"
         "\n"
         "  --check                 exit with 1 if a job is late\n"
@@ -20,13 +25,21 @@ const char jobs_details[] =
         "                          does this\n"
         "\n"
         "--json: job, token, host, unit, since_wall_ms, took_ms, result, status, late,\n"
-        "expect_ms, succeeded_wall_ms, runs.\n";
+        "expect_ms, succeeded_wall_ms, runs; with a schedule also schedule, trouble,\n"
+        "next_wall_ms, grace_ms.\n";
+
+struct row {
+        char name[LIMIT_LOCK_NAME_BYTES + 1], schedule[DLOCK_SCHEDULE_MAX + 1], host[LIMIT_HOST_BYTES + 1];
+        char next[JOBS_WORDS_SIZE], since[JOBS_WORDS_SIZE], took[JOBS_WORDS_SIZE], result[2 * JOBS_WORDS_SIZE];
+        bool late;
+};
 
 struct listing {
         const struct tool *tool;
         const char *name; /* NULL: all jobs */
-        struct table table;
-        size_t count, late;
+        struct row *rows;
+        size_t count, capacity, late;
+        bool has_schedules;
 };
 
 int jobs_read(const struct tool *tool, const char *name, bool consistent,
@@ -48,17 +61,40 @@ static const char *host_of(const struct job_run *run)
 
 /* --- one job --- */
 
+/* A row for each due time, newest first. The last row also stands for those that times does not have. */
+static void add_missed(struct table *table, const uint64_t *times, size_t count, uint64_t missed)
+{
+        char when[JOBS_WORDS_SIZE], result[JOBS_WORDS_SIZE];
+
+        for (size_t i = count; i-- > 0;) {
+                (void)snprintf(result, sizeof(result), "missed");
+                if (i + 1 == count && missed > count)
+                        text_add(result, sizeof(result), ", and %" PRIu64 " more", missed - count);
+                table_add(table, (const char *const[]){ "-", tool_time(times[i], when), "-", "-", result });
+        }
+}
+
 static void print_runs(const struct job *job)
 {
         static const char *const titles[] = { "RUN", "STARTED", "ON", "TOOK", "RESULT", NULL };
         struct table table = { .titles = titles, .whole = 2 };
         char token[24], since[JOBS_WORDS_SIZE], took[JOBS_WORDS_SIZE], result[JOBS_WORDS_SIZE];
+        uint64_t times[JOBS_MISSED_MAX];
 
+        if (job->trouble == JOB_MISSED)
+                add_missed(&table, times, jobs_missed_times(job, times), 0);
+        else if (job->run_count == 0)
+                tool_print_line("No run yet.");
         for (const struct job_run *run = job->runs; run < job->runs + job->run_count; run++) {
                 (void)snprintf(token, sizeof(token), "%" PRIu64, run->token);
                 table_add(&table,
                           (const char *const[]){ token, tool_time(run->since_wall_ms, since), host_of(run),
                                                  jobs_took(run->took_ms, took), jobs_result(job, run, result) });
+                if (run->missed > 0) {
+                        size_t count = jobs_due_times(job, run->missed_wall_ms, run->due_wall_ms - 1, times);
+
+                        add_missed(&table, times, (size_t)MIN((uint64_t)count, run->missed), run->missed);
+                }
         }
         table_print(&table, 0);
 }
@@ -81,51 +117,124 @@ static void print_output(const struct job *job)
         tool_print_line(line);
 }
 
+static void print_schedule(const struct job *job)
+{
+        char line[2 * JOBS_QUOTED_SIZE] = "", words[JOBS_TROUBLE_SIZE];
+        uint64_t next_wall_ms = jobs_next_wall_ms(job);
+
+        text_add(line, sizeof(line), "Schedule: %s", job->schedule);
+        if (next_wall_ms != 0)
+                text_add(line, sizeof(line), ", next %s", jobs_when(next_wall_ms, words));
+        tool_print_line(line);
+        if (!job->late)
+                return;
+        (void)snprintf(line, sizeof(line), "Trouble: %s %s", job->name, jobs_trouble(job, words));
+        tool_print_line(line);
+}
+
+static void print_advice(const struct job *job)
+{
+        char line[2 * JOBS_QUOTED_SIZE], name[JOBS_QUOTED_SIZE], command[JOBS_COMMAND_SIZE];
+
+        (void)jobs_quote(job->name, name);
+        if (job->trouble == JOB_HANGS)
+                (void)snprintf(line, sizeof(line), "Stop it: %s", jobs_break_command(name, command));
+        else if (*job->schedule)
+                (void)snprintf(line, sizeof(line), "%s: dlockctl job run %s", job->run_count ? "Repeat" : "Run now",
+                               name);
+        else
+                (void)snprintf(line, sizeof(line), "Repeat: dlockctl reset-period %s, then start it on any host", name);
+        tool_print_line(line);
+}
+
 static void print_job(const struct job *job)
 {
-        char line[2 * JOBS_QUOTED_SIZE], name[JOBS_QUOTED_SIZE], span[JOBS_WORDS_SIZE], interval[JOBS_WORDS_SIZE];
+        char span[JOBS_WORDS_SIZE], interval[JOBS_WORDS_SIZE];
 
         print_runs(job);
-        if (job->late)
+        if (*job->schedule)
+                print_schedule(job);
+        else if (job->late)
                 (void)printf("Late: no success for %s, expected every %s\n", jobs_span(job->unsuccessful_ms, span),
                              jobs_interval(job->expect_ms, interval));
         if (*job->note) {
                 (void)printf("%s: ", job->once_for ? "For" : "Note");
                 tool_print_line(job->note);
         }
-        print_output(job);
-        (void)snprintf(line, sizeof(line), "Repeat: dlockctl reset-period %s, then start it on any host",
-                       jobs_quote(job->name, name));
-        tool_print_line(line);
+        if (job->run_count > 0)
+                print_output(job);
+        print_advice(job);
 }
 
 /* --- all jobs --- */
 
-static void add_row(struct table *table, const struct job *job)
+static void fill_row(struct row *row, const struct job *job)
 {
-        const struct job_run *run = &job->runs[0];
-        char when[JOBS_WORDS_SIZE], took[JOBS_WORDS_SIZE], result[JOBS_WORDS_SIZE + sizeof("; late")];
-        const char *since = run->result == JOB_RUNS ? "now" : jobs_when(run->since_wall_ms, when);
+        const struct job_run *run = job->runs;
+        uint64_t next_wall_ms = jobs_next_wall_ms(job);
+        char words[JOBS_WORDS_SIZE];
 
-        (void)jobs_result(job, run, result);
-        if (job->late)
-                text_add(result, sizeof(result), "; late");
-        table_add(table,
-                  (const char *const[]){ job->name, since, host_of(run), jobs_took(run->took_ms, took), result });
+        *row = (struct row){ .next = "-", .since = "-", .took = "-", .result = "no run yet", .late = job->late };
+        text_add(row->name, sizeof(row->name), "%s", job->name);
+        text_add(row->host, sizeof(row->host), "%s", host_of(run));
+        if (job->expect_ms != 0)
+                text_add(row->schedule, sizeof(row->schedule), "every %s", jobs_interval(job->expect_ms, words));
+        else
+                text_add(row->schedule, sizeof(row->schedule), "%s", *job->schedule ? job->schedule : "-");
+        if (next_wall_ms != 0)
+                (void)jobs_when(next_wall_ms, row->next);
+        if (job->run_count > 0) {
+                (void)snprintf(row->since, sizeof(row->since), "%s",
+                               run->result == JOB_RUNS ? "now" : jobs_when(run->since_wall_ms, words));
+                (void)jobs_took(run->took_ms, row->took);
+                (void)jobs_result(job, run, row->result);
+        }
+        if (job->trouble == JOB_MISSED)
+                (void)snprintf(row->result, sizeof(row->result), "missed %s", jobs_missed(job, words));
+        else if (job->late && (job->trouble != JOB_FAILING || job->due.is_running))
+                text_add(row->result, sizeof(row->result), "; late");
+}
+
+static void add_rows(struct table *table, const struct listing *listing, bool late)
+{
+        for (const struct row *row = listing->rows; row < listing->rows + listing->count; row++) {
+                const char *const all[] = { row->name, row->schedule, row->next,  row->since,
+                                            row->host, row->took,     row->result };
+                const char *const few[] = { row->name, row->since, row->host, row->took, row->result };
+
+                if (row->late == late)
+                        table_add(table, listing->has_schedules ? all : few);
+        }
+}
+
+static void print_table(const struct listing *listing)
+{
+        static const char *const all[] = { "JOB", "SCHEDULE", "NEXT", "LAST RUN", "ON", "TOOK", "RESULT", NULL };
+        static const char *const few[] = { "JOB", "LAST RUN", "ON", "TOOK", "RESULT", NULL };
+        struct table table = { .titles = listing->has_schedules ? all : few, .whole = listing->has_schedules ? 7 : 5 };
+
+        add_rows(&table, listing, true);
+        add_rows(&table, listing, false);
+        table_print(&table, table_terminal_columns());
 }
 
 static void on_job(const struct job *job, void *data)
 {
         struct listing *listing = data;
 
+        if (job->removed)
+                return;
+        if (listing->tool->json) {
+                tool_put_json(jobs_json(job));
+        } else if (listing->name) {
+                print_job(job);
+        } else {
+                ARRAY_RESERVE(listing->rows, listing->capacity, listing->count + 1);
+                fill_row(&listing->rows[listing->count], job);
+        }
         listing->count++;
         listing->late += job->late;
-        if (listing->tool->json)
-                tool_put_json(jobs_json(job));
-        else if (listing->name)
-                print_job(job);
-        else
-                add_row(&listing->table, job);
+        listing->has_schedules = listing->has_schedules || *job->schedule;
 }
 
 static void print_end(const struct listing *listing)
@@ -134,15 +243,14 @@ static void print_end(const struct listing *listing)
         struct dlock_answer answer;
 
         if (listing->count == 0)
-                tool_print_line("No job has run yet. This makes one: dlockctl run --every 1d NAME -- COMMAND");
+                tool_print_line("No job has run yet. This makes one: dlockctl job add NAME '30 2 * * *' -- COMMAND");
         if (dlock_status(dlock, &answer) == 0 && answer.outcome == DLOCK_YES && !*answer.status->leader)
                 tool_print_line("No majority: this list may be old, and no job can begin now.");
 }
 
 int command_jobs(struct tool *tool, char **operands)
 {
-        static const char *const titles[] = { "JOB", "LAST RUN", "ON", "TOOK", "RESULT", NULL };
-        struct listing listing = { .tool = tool, .name = operands[0], .table = { .titles = titles, .whole = 5 } };
+        struct listing listing = { .tool = tool, .name = operands[0] };
         int code;
 
         if (tool->alarm && (listing.name || tool->check || tool->json))
@@ -156,7 +264,9 @@ int command_jobs(struct tool *tool, char **operands)
                 return jobs_alarm(tool);
         /* A node that is cut off must not tell a monitor that all is well. */
         code = jobs_read(tool, listing.name, tool->check, on_job, &listing);
-        table_print(&listing.table, table_terminal_columns());
+        if (listing.rows)
+                print_table(&listing);
+        free(listing.rows);
         if (code)
                 return code;
         if (listing.name && listing.count == 0)

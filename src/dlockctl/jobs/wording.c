@@ -2,6 +2,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "base/calendar.h"
 #include "base/cleanup.h"
 #include "base/os/clock.h"
 #include "base/text.h"
@@ -43,7 +44,9 @@ const char *jobs_when(uint64_t wall_ms, char buffer[JOBS_WORDS_SIZE])
                 (void)strftime(buffer, JOBS_WORDS_SIZE, "today %R", &parts);
         else if (ago == 1)
                 (void)strftime(buffer, JOBS_WORDS_SIZE, "yesterday %R", &parts);
-        else if (ago > 1 && ago < 7)
+        else if (ago == -1)
+                (void)strftime(buffer, JOBS_WORDS_SIZE, "tomorrow %R", &parts);
+        else if (ago > -7 && ago < 7)
                 (void)strftime(buffer, JOBS_WORDS_SIZE, "%A %R", &parts);
         else
                 (void)strftime(buffer, JOBS_WORDS_SIZE, "%F %R", &parts);
@@ -103,6 +106,74 @@ const char *jobs_result(const struct job *job, const struct job_run *run, char b
         return buffer;
 }
 
+/* The due time after this one, in the zone of this host; 0: none. */
+static uint64_t find_next(const struct job *job, uint64_t wall_ms)
+{
+        char problem[CALENDAR_PROBLEM_BYTES];
+        struct calendar calendar;
+
+        if (wall_ms >= LIMIT_DUE_WALL_MS || !calendar_parse(job->schedule, &calendar, problem))
+                return 0;
+        return (uint64_t)calendar_next(&calendar, (int64_t)(wall_ms / SECOND_MS)) * SECOND_MS;
+}
+
+uint64_t jobs_next_wall_ms(const struct job *job)
+{
+        return job->age_ms < job->due.next_age_ms ? job->due.next_wall_ms : find_next(job, clock_wall_ms());
+}
+
+size_t jobs_due_times(const struct job *job, uint64_t first_wall_ms, uint64_t last_wall_ms,
+                      uint64_t ret_wall_ms[JOBS_MISSED_MAX])
+{
+        uint64_t wall_ms = first_wall_ms;
+        size_t found = 0;
+
+        do {
+                ret_wall_ms[found++] = wall_ms;
+                wall_ms = find_next(job, wall_ms);
+        } while (found < JOBS_MISSED_MAX && wall_ms != 0 && wall_ms <= last_wall_ms);
+        return found;
+}
+
+size_t jobs_missed_times(const struct job *job, uint64_t ret_wall_ms[JOBS_MISSED_MAX])
+{
+        uint64_t passed_ms = job->age_ms - job->due.next_age_ms - job->grace_ms;
+
+        return jobs_due_times(job, job->due.next_wall_ms, job->due.next_wall_ms + passed_ms, ret_wall_ms);
+}
+
+const char *jobs_missed(const struct job *job, char buffer[JOBS_WORDS_SIZE])
+{
+        uint64_t times[JOBS_MISSED_MAX];
+        size_t missed = jobs_missed_times(job, times);
+
+        (void)jobs_when(times[0], buffer);
+        if (missed == JOBS_MISSED_MAX)
+                text_add(buffer, JOBS_WORDS_SIZE, " and many more");
+        else if (missed > 1)
+                text_add(buffer, JOBS_WORDS_SIZE, " and %zu more", missed - 1);
+        return buffer;
+}
+
+const char *jobs_trouble(const struct job *job, char buffer[JOBS_TROUBLE_SIZE])
+{
+        const struct job_run *run = job->trouble == JOB_FAILING ? job_last_ended(job) : job->runs;
+        const char *on = *run->host ? " on " : "";
+        char words[JOBS_WORDS_SIZE];
+
+        *buffer = 0;
+        if (job->trouble == JOB_MISSED)
+                return text_add(buffer, JOBS_TROUBLE_SIZE, "is late: no run for %s", jobs_missed(job, words));
+        if (job->trouble == JOB_HANGS)
+                return text_add(buffer, JOBS_TROUBLE_SIZE, "still runs%s%s", on, run->host);
+        if (job->trouble != JOB_FAILING)
+                return text_add(buffer, JOBS_TROUBLE_SIZE, "is late: no success for %s",
+                                jobs_span(job->unsuccessful_ms, words));
+        if (run->result == JOB_FAILED)
+                return text_add(buffer, JOBS_TROUBLE_SIZE, "failed%s%s: status %d", on, run->host, run->status);
+        return text_add(buffer, JOBS_TROUBLE_SIZE, "was %s%s%s", job_result_name(run->result), on, run->host);
+}
+
 const char *jobs_quote(const char *name, char buffer[JOBS_QUOTED_SIZE])
 {
         static const char plain[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_./:@%+,-";
@@ -112,4 +183,13 @@ const char *jobs_quote(const char *name, char buffer[JOBS_QUOTED_SIZE])
         for (; *name; name++)
                 text_add(buffer, JOBS_QUOTED_SIZE, "%s%c", *name == '\'' ? "'\\'" : "", *name);
         return text_add(buffer, JOBS_QUOTED_SIZE, "%s", quote);
+}
+
+const char *jobs_break_command(const char *quoted, char buffer[JOBS_COMMAND_SIZE])
+{
+        if (*quoted == '-')
+                (void)snprintf(buffer, JOBS_COMMAND_SIZE, "dlockctl break --reason hung %s", quoted);
+        else
+                (void)snprintf(buffer, JOBS_COMMAND_SIZE, "dlockctl break %s --reason hung", quoted);
+        return buffer;
 }

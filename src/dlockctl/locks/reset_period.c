@@ -9,7 +9,8 @@ const char reset_period_details[] =
         "\n"
         "The cluster forgets the last run that --once-per counts for lock NAME. So the\n"
         "next request with --once-per can acquire the lock now. A held lock stays held.\n"
-        "A job keeps its runs. It is no longer late, and may run again for the same word.\n"
+        "A job keeps its runs, and may run once more. This does not move its next run.\n"
+        "A job with a schedule keeps its alarm. One with --every has none until it runs.\n"
         "Only root, the user of the nodes, and the user who acquired the lock can do\n"
         "this, and only through the Unix socket of a node.\n"
         "\n"
@@ -39,10 +40,10 @@ static int print_result(const struct tool *tool, const char *lock, const char *o
         return token != 0 ? EXIT_YES : EXIT_NO;
 }
 
-/* A job can be late after its period is over. */
+/* A job can be late after its period is over. With a schedule, it can be repeated at any time. */
 static void note_expected(const struct job *job, void *token)
 {
-        if (job->expect_ms != 0)
+        if (job->expect_ms != 0 || (*job->schedule && !job->removed))
                 *(uint64_t *)token = job->period_token;
 }
 

@@ -58,6 +58,8 @@ static void put_page(struct bytes *out, const char *text, const struct query *qu
 
         put_text(out, "{\"jobs\":[");
         while (jobs_next(&text, &job)) {
+                if (job.removed)
+                        continue;
                 all++;
                 late += job.late;
                 if ((query->only_late && !job.late) || strcmp(job.name, query->after) <= 0 || ++found > query->limit)
@@ -121,7 +123,7 @@ static void on_job(const struct dlock_answer *answer, void *context)
 
         if (answer->outcome != DLOCK_YES && answer->outcome != DLOCK_NO)
                 outcome_answer(context, answer);
-        else if (jobs_next(&text, &job))
+        else if (jobs_next(&text, &job) && !job.removed)
                 server_json(context, 200, jobs_json(&job));
         else
                 server_problem(context, 404, "not-found", "No run of such a job is known.");
@@ -148,7 +150,7 @@ static void put_seconds(struct bytes *out, const char *metric, const char *job, 
 
 static void add_samples(struct samples *samples, const struct job *job)
 {
-        size_t ended = job->runs[0].result == JOB_RUNS;
+        const struct job_run *ended = job_last_ended(job);
 
         if (++samples->count > JOBS_MAX)
                 return;
@@ -156,15 +158,14 @@ static void add_samples(struct samples *samples, const struct job *job)
         if (job->succeeded_wall_ms > 0)
                 put_seconds(&samples->success, "dlock_job_last_success_timestamp_seconds", job->name,
                             job->succeeded_wall_ms);
-        if (ended < job->run_count && job->runs[ended].took_ms >= 0)
-                put_seconds(&samples->duration, "dlock_job_last_duration_seconds", job->name,
-                            (uint64_t)job->runs[ended].took_ms);
+        if (ended && ended->took_ms >= 0)
+                put_seconds(&samples->duration, "dlock_job_last_duration_seconds", job->name, (uint64_t)ended->took_ms);
 }
 
 /* If there are too many jobs, late ones come first, and then those that can become late. */
 static int rank_of(const struct job *job)
 {
-        return !job->late + (job->expect_ms == 0);
+        return !job->late + (job->late_age_ms == 0);
 }
 
 void jobs_put_metrics(struct bytes *out, const char *text, bool is_whole)
@@ -174,10 +175,12 @@ void jobs_put_metrics(struct bytes *out, const char *text, bool is_whole)
 
         for (int rank = 0; rank <= 2; rank++)
                 for (const char *rest = text; samples.count <= JOBS_MAX && jobs_next(&rest, &job);)
-                        if (rank_of(&job) == rank)
+                        if (rank_of(&job) == rank && !job.removed)
                                 add_samples(&samples, &job);
-        merge_put_metric(out, "dlock_job_late", " 1 if the job has had no success for 9/8 of its --every.",
-                         &samples.late);
+        merge_put_metric(
+                out, "dlock_job_late",
+                " 1 if a job with a schedule failed, hangs or missed a run, or --every had no success for 9/8.",
+                &samples.late);
         merge_put_metric(out, "dlock_job_last_success_timestamp_seconds", " When the last successful run ended.",
                          &samples.success);
         merge_put_metric(out, "dlock_job_last_duration_seconds", " How long the last run that has ended took.",
