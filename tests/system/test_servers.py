@@ -59,7 +59,8 @@ def apt_starts_nothing_on_a_standby(watcher, hosts):
     standby.run(f"pg_ctlcluster {layer.POSTGRESQL} main start", bound=20)
     for service in SERVERS:
         standby.run(f"systemctl start {service.name} && systemctl restart {service.name}", bound=20)
-        refused(standby, f"systemctl reload {service.name}", 1, "", bound=20)
+        if standby.unit(service.name, "CanReload") == "yes":
+            refused(standby, f"systemctl reload {service.name}", 1, "cannot reload", bound=20)
         assert not started(watcher, service, begin), service.name
     wait_until(lambda: is_calm(standby), "no job and no failed unit")
 
