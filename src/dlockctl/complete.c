@@ -153,6 +153,8 @@ static void read_operand(struct line *line, const char *word, int at)
                 return;
         }
         line->operands++;
+        if (line->command->kind == COMMAND_JOB && line->operands == 4)
+                line->command_at = at;
         if (!runs_a_command(line))
                 return;
         if (line->operands == 1)
@@ -350,6 +352,19 @@ static void offer_for(struct line *line, const char *word, size_t size)
                         kinds[i].offer(line);
 }
 
+static void offer_job_operand(struct line *line)
+{
+        if (line->operands == 0) {
+                offer(line, "add", "run a command on one host at each due time");
+                offer(line, "run", "run it now");
+                offer(line, "remove", "delete its timer here, and end its alarm");
+        } else if (line->operands == 1) {
+                offer_jobs(line);
+        } else if (line->operands == 3) {
+                offer_command_line(line);
+        }
+}
+
 /* The last one may be for any number of operands. */
 static void offer_operand(struct line *line)
 {
@@ -363,6 +378,8 @@ static void offer_operand(struct line *line)
         }
         if (line->command->kind == COMMAND_RESET_PERIOD)
                 offer_jobs(line);
+        else if (line->command->kind == COMMAND_JOB)
+                offer_job_operand(line);
         else
                 offer_for(line, word, strcspn(word, " "));
 }

@@ -10,6 +10,7 @@
 #include "cluster/cluster.h"
 #include "complete.h"
 #include "jobs/jobs.h"
+#include "jobs/schedule.h"
 #include "locks/allow.h"
 #include "locks/locks.h"
 #include "service/service.h"
@@ -82,6 +83,8 @@ static const char help_details[] =
 
 static const struct command commands[] = {
         { "run", "NAME COMMAND...", 2, INT_MAX, "Run a command while holding a lock", run_details, command_run, COMMAND_RUN, .group = "Common commands" },
+        { "job", "VERB JOB [WORD...]", 0, INT_MAX, "Add a job with a schedule, run it now, or remove it", job_details,
+          command_job, COMMAND_JOB, .changes = true },
         { "jobs", "[JOB]", 0, 1, "Show when and where jobs ran, and how they ended", jobs_details, command_jobs, .kind = COMMAND_JOBS },
         { "lock", "NAME...", 1, INT_MAX, "Acquire a lock, or several at once", lock_details, command_preempt, COMMAND_LOCK, .changes = true, .other_name = "preempt" },
         { "unlock", "NAME...", 1, INT_MAX, "Release locks that you hold", unlock_details, command_release, COMMAND_UNLOCK, .changes = true, .other_name = "release" },

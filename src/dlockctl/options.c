@@ -59,7 +59,7 @@ static const struct known_option {
         { OPTION(ACQUIRES, "lock-delay", VALUE_DURATION, IN(lock_delay_ms), 0, DLOCK_LOCK_DELAY_MAX,
                  "a duration up to 10min, such as 2s, or 0 for none") },
         { OPTION(ACQUIRES, "note", VALUE_POINTER, IN(note)) },
-        { OPTION(ACQUIRES, "exact-name", VALUE_FLAG, IN(exact_name)) },
+        { OPTION(ACQUIRES | COMMAND_JOB, "exact-name", VALUE_FLAG, IN(exact_name)) },
         { OPTION(ACQUIRES | INVITES | COMMAND_JOIN, "quiet", VALUE_FLAG, IN(quiet)), .letter = 'q' },
         { OPTION(COMMAND_LOCK, "hold-for", VALUE_NUMBER, IN(hold_for), 1, INT_MAX,
                  "the number of a process, such as $$ in a script") },
@@ -69,8 +69,12 @@ static const struct known_option {
                  "a duration from 1s to 366d, such as 50min or 23h") },
         { OPTION(COMMAND_RUN, "every", VALUE_DURATION, IN(run.every_ms), DLOCK_PERIOD_MIN, DLOCK_PERIOD_MAX,
                  "a duration from 1s to 366d, such as 1h or 1d") },
-        { OPTION(COMMAND_RUN, "until-success", VALUE_FLAG, IN(run.until_success)) },
-        { OPTION(COMMAND_RUN, "once-for", VALUE_POINTER, IN(run.once_for), .expected = "a word, such as a version") },
+        { OPTION(COMMAND_RUN, "at", VALUE_POINTER, IN(run.at), .expected = "a schedule such as '30 2 * * *'") },
+        { OPTION(COMMAND_RUN | COMMAND_JOB, "late-after", VALUE_DURATION, IN(run.late_after_ms), DLOCK_PERIOD_MIN,
+                 DLOCK_PERIOD_MAX, "a duration from 1s to 366d, such as 3h") },
+        { OPTION(COMMAND_JOB, "user", VALUE_POINTER, IN(run.user), .expected = "the name of a user") },
+        { OPTION(COMMAND_RUN | COMMAND_JOB, "until-success", VALUE_FLAG, IN(run.until_success)) },
+        { OPTION(COMMAND_RUN, "once-for", VALUE_POINTER, IN(run.once_for), .expected = "a key, such as a version") },
         { OPTION(COMMAND_RUN | COMMAND_HOLD, "also", VALUE_OWN, .parse = parse_lock) },
         { OPTION(COMMAND_RUN | COMMAND_HOLD, "kill-after", VALUE_DURATION, IN(kill_after_ms), 0, DLOCK_TTL_MAX,
                  "a duration such as 500ms, 5s or 1min") },
@@ -106,7 +110,7 @@ static const struct known_option {
         { OPTION(COMMAND_INVITE, "list", VALUE_FLAG, IN(invite.lists)) },
         { OPTION(COMMAND_INVITE, "cancel", VALUE_POINTER, IN(invite.cancelled),
                  .expected = "the id of a code, as --list shows it, or all") },
-        { OPTION(COMMAND_JOIN | COMMAND_SERVICE, "print", VALUE_FLAG, IN(print)) },
+        { OPTION(COMMAND_JOIN | COMMAND_SERVICE | COMMAND_JOB, "print", VALUE_FLAG, IN(print)) },
         { OPTION(COMMAND_SERVICE, "again", VALUE_FLAG, IN(service.again)) },
         { OPTION(COMMAND_SERVICE, "check", VALUE_POINTER, IN(service.check), .expected = "a shell command") },
         { OPTION(COMMAND_SERVICE, "address", VALUE_OWN, .parse = parse_address,
@@ -133,6 +137,9 @@ static const struct known_option {
 };
 
 #define KNOWN_COUNT ARRAY_SIZE(known_options)
+
+/* These are older than the options that would make them ambiguous. */
+static const char *const abbreviations[][2] = { { "once", "once-per" }, { "a", "also" }, { "l", "lock-delay" } };
 
 /* Reads the words of a command line in their order. */
 struct reader {
@@ -464,9 +471,9 @@ static void go_on(struct reader *reader)
                         has_value = optional_argument;
                 if (known->value.name)
                         *option++ = (struct option){ known->value.name, has_value, NULL, code_of(known) };
-                /* This abbreviation is older than --once-for. */
-                if (known->value.name && strcmp(known->value.name, "once-per") == 0)
-                        *option++ = (struct option){ "once", has_value, NULL, code_of(known) };
+                for (size_t j = 0; known->value.name && j < ARRAY_SIZE(abbreviations); j++)
+                        if (strcmp(known->value.name, abbreviations[j][1]) == 0)
+                                *option++ = (struct option){ abbreviations[j][0], has_value, NULL, code_of(known) };
                 if (known->letter)
                         *letter++ = known->letter;
                 if (known->letter && has_value == required_argument)
@@ -517,14 +524,15 @@ static char *next_operand(struct reader *reader, int *ret_code)
 static int read_operands(struct reader *reader, char ***ret_operands, int *ret_count)
 {
         bool runs = (reader->tool->command->kind & (COMMAND_RUN | COMMAND_FENCE)) != 0;
+        bool is_job = reader->tool->command->kind == COMMAND_JOB;
         char **operands = reader->argv, *word;
         int count = 0, code = -1;
 
         while ((word = next_operand(reader, &code))) {
                 operands[count++] = word;
-                if (runs && count == 1)
+                if ((runs && count == 1) || (is_job && count == 2))
                         go_on(reader);       /* options may follow a lock's name, also one after "--" */
-                else if (runs)
+                else if (runs || (is_job && count == 4))
                         reader->only_operands = true;        /* what follows a command is its own */
         }
         operands[count] = NULL;

@@ -7,6 +7,7 @@
 #include <stdint.h>
 #include <stdio.h>
 
+#include "base/calendar.h"
 #include "base/level.h"
 #include "dlock.h"
 #include "report/json.h"
@@ -70,16 +71,20 @@ struct tool {
 
         struct dlock *dlock;
 
-        bool print;                          /* join, service add: changes nothing */
+        bool print;                          /* join, service add, job add: changes nothing */
         bool dry_run;                        /* remove: changes nothing */
         bool keys;                           /* members */
         bool all;                            /* help */
 
         struct {
                 uint64_t hold_at_least_ms;   /* 0: no longer than the command */
+                const char *at;              /* NULL: not given */
+                struct calendar schedule;    /* of --at, or of job add */
+                uint64_t late_after_ms;      /* also job add; 0: not given */
+                const char *user;            /* job add; NULL: not given */
                 uint64_t every_ms;           /* 0: not given */
                 const char *once_for;        /* NULL: not given */
-                bool until_success;
+                bool until_success;          /* also job add */
                 bool waits_for_job;          /* wait_ms follows from these two, and not from --wait */
                 const char *on_lost;         /* NULL: not given */
                 int conflict_code;           /* -1: not given */
@@ -146,6 +151,7 @@ enum command_kind {
         COMMAND_DRAIN = UINT64_C(1) << 25,
         COMMAND_JOBS = UINT64_C(1) << 26,
         COMMAND_ALLOW = UINT64_C(1) << 27,
+        COMMAND_JOB = UINT64_C(1) << 28,
 };
 
 struct command {

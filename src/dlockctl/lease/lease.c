@@ -3,11 +3,13 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <sys/timerfd.h>
+#include <syslog.h>
 #include <time.h>
 #include <unistd.h>
 
 #include "base/os/journal.h"
 #include "base/os/random.h"
+#include "base/sanitize.h"
 #include "dlockctl/user_text.h"
 
 #define TTL_MS 30000
@@ -94,7 +96,16 @@ bool lease_is_heard(void)
 
 bool lease_is_silent(const struct tool *tool)
 {
-        return tool->run.every_ms != 0 && !lease_is_heard();
+        return (tool->run.every_ms != 0 || tool->run.at) && !lease_is_heard();
+}
+
+void lease_log_quietly(const struct tool *tool, char *text)
+{
+        sanitize_text(text);
+        if (!tool->quiet && lease_is_heard())
+                (void)tool_fail(0, "%s", text);
+        else
+                syslog(LOG_USER | LOG_INFO, "%s", text);
 }
 
 /* --- who holds it --- */

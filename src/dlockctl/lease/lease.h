@@ -51,8 +51,10 @@ void lease_make_client(bool is_job, char client[ID128_TEXT_BYTES]);
 bool lease_is_of_job(const char *client);
 /* Standard error is a terminal or the journal. Otherwise cron may mail every line. */
 bool lease_is_heard(void);
-/* With --every, cron gets no line about the cluster or other hosts: the alarm tells when the job is late. */
+/* With --at or --every, cron gets no line about the cluster or other hosts: the alarm tells when the job is late. */
 bool lease_is_silent(const struct tool *tool);
+/* For a line that cron should not mail, such as that another host did the job. It goes to the system log instead. */
+void lease_log_quietly(const struct tool *tool, char *text);
 
 /* --- lease_get.c --- */
 
@@ -91,6 +93,8 @@ struct lease {
 /* 1: acquired. 0: not acquired, and code and text say why. -ECANCELED: not acquired in time. Else -errno: no such
  * request can succeed. A request that may wait tells of a refusal by a rule once, and waits for the rule to change. */
 int lease_get(struct lease *lease, uint64_t wait_ms, struct dlock_answer *ret_answer);
+/* Calls pause until this time of clock_boottime_ms, or until the locks are unwanted. */
+void lease_pause(struct lease *lease, uint64_t until_ms);
 /* After the grant: may the command begin? False: code and text say why not. */
 bool lease_begin(struct lease *lease, uint64_t token, const struct run_rhythm *rhythm);
 /* As dlock_ask, but it calls pause. -ECANCELED: there was no answer until end_ms. */

@@ -63,6 +63,16 @@ int lease_ask(struct lease *lease, const struct dlock_request *request, struct d
         return waiting_for(waiting, request, ret_answer);
 }
 
+void lease_pause(struct lease *lease, uint64_t until_ms)
+{
+        lease->is_queued = false;
+        lease->end_ms = UINT64_MAX;
+        for (uint64_t now_ms; !lease->unwanted && (now_ms = clock_boottime_ms()) < until_ms;) {
+                (void)dlock_process(lease->dlock);
+                (void)pause_for(&lease->waiting, (int)(until_ms - now_ms));
+        }
+}
+
 static const char *why_no_answer(const struct lease *lease, int r, const struct dlock_answer *answer)
 {
         return r == -ECANCELED ? "a signal ended the wait for a server"
@@ -342,14 +352,9 @@ static bool is_forbidden(struct lease *lease)
 static bool wait_for_rule(struct lease *lease, uint64_t end_ms)
 {
         do {
-                uint64_t next_ms = MIN(clock_boottime_ms() + RULE_MS, end_ms), now_ms;
+                uint64_t next_ms = MIN(clock_boottime_ms() + RULE_MS, end_ms);
 
-                lease->is_queued = false;
-                lease->end_ms = UINT64_MAX;
-                while (!lease->unwanted && (now_ms = clock_boottime_ms()) < next_ms) {
-                        (void)dlock_process(lease->dlock);
-                        (void)pause_for(&lease->waiting, (int)(next_ms - now_ms));
-                }
+                lease_pause(lease, next_ms);
                 if (lease->unwanted || next_ms == end_ms)
                         return false;
         } while (is_forbidden(lease));

@@ -6,15 +6,12 @@
 
 #include "base/fields.h"
 #include "base/os/clock.h"
-#include "report/jobs.h"
+#include "dlockctl/jobs/schedule.h"
 
 /* The timeout of a read whose answer is only printed. */
 #define LOOK_MS 2000
 /* The pause between two reads that the cluster does not answer. */
 #define AGAIN_MS 500
-
-#define conclude(lease, status, ...) \
-        ((lease)->code = (status), (void)snprintf((lease)->text, sizeof((lease)->text), __VA_ARGS__))
 
 /* --- options --- */
 
@@ -22,14 +19,18 @@ static const char *find_problem(const struct tool *tool)
 {
         const char *key = tool->run.once_for;
 
-        if ((tool->period_ms != 0) + (tool->run.every_ms != 0) + (key != NULL) > 1)
-                return "contradictory options: expected one of --every, --once-per and --once-for";
+        if ((tool->period_ms != 0) + (tool->run.every_ms != 0) + (key != NULL) + (tool->run.at != NULL) > 1)
+                return "contradictory options: expected one of --at, --every, --once-per and --once-for";
+        if (tool->run.at && (tool->slots > 1 || tool->extra_lock_count > 0))
+                return "--at needs one exclusive lock: expected no --shared, --slots, --also";
+        if (tool->run.late_after_ms != 0 && !tool->run.at)
+                return "--late-after without a schedule: expected --at";
         if (key && tool->note)
                 return "contradictory options: expected one of --once-for and --note, because the word is the note";
         if (key && (strlen(key) > DLOCK_NOTE_MAX || !name_is_clean_utf8(key, strlen(key))))
                 return "invalid --once-for: expected up to 255 bytes of UTF-8 without control characters";
-        if (tool->run.until_success && tool->period_ms == 0 && tool->run.every_ms == 0 && !key)
-                return "--until-success without a period: expected --every or --once-per";
+        if (tool->run.until_success && tool->period_ms == 0 && tool->run.every_ms == 0 && !key && !tool->run.at)
+                return "--until-success without a period: expected --at, --every or --once-per";
         if ((tool->run.until_success || key) && (tool->slots > 1 || tool->extra_lock_count > 0))
                 return "--until-success and --once-for need one exclusive lock: expected no --shared, --slots, --also";
         return NULL;
@@ -41,6 +42,8 @@ int run_job_plan(struct tool *tool)
 
         if (problem)
                 return tool_fail(LEASE_EXIT_FAILED, "%s", problem);
+        if (tool->run.at && !schedule_take(tool, tool->run.at))
+                return LEASE_EXIT_FAILED;
         if (tool->run.every_ms != 0)
                 tool->period_ms = run_period_ms(RUN_EVERY, tool->run.every_ms);
         if (tool->run.once_for) {
@@ -48,7 +51,7 @@ int run_job_plan(struct tool *tool)
                 tool->period_ms = DLOCK_PERIOD_MAX;
                 tool->run.until_success = true;
         }
-        tool->run.waits_for_job = tool->run.until_success && tool->wait_ms == 0 && !tool->tries;
+        tool->run.waits_for_job = (tool->run.until_success || tool->run.at) && tool->wait_ms == 0 && !tool->tries;
         if (tool->run.waits_for_job)
                 tool->wait_ms = DLOCK_WAIT_FOREVER;
         return 0;
@@ -56,9 +59,9 @@ int run_job_plan(struct tool *tool)
 
 /* --- reading --- */
 
-/* YES: ret_job is the job, with run_count 0 if there is none. Otherwise the lease has the code and the text. */
-static enum dlock_outcome read_job(struct lease *lease, bool consistent, uint32_t timeout_ms, struct job *ret_job)
+enum dlock_outcome run_job_read(struct run_job *run, bool consistent, uint32_t timeout_ms, struct job *ret_job)
 {
+        struct lease *lease = run->lease;
         struct dlock_request request = jobs_request(lease->lock, NULL);
         struct dlock_answer answer;
         const char *text;
@@ -68,28 +71,30 @@ static enum dlock_outcome read_job(struct lease *lease, bool consistent, uint32_
         request.timeout_ms = timeout_ms;
         r = lease_ask(lease, &request, &answer);
         if (r < 0) {
-                conclude(lease, LEASE_EXIT_FAILED, "%s", dlock_get_error(lease->dlock));
+                run_job_conclude(lease, LEASE_EXIT_FAILED, "%s", dlock_get_error(lease->dlock));
                 return DLOCK_NO;
         }
+        run->lacks_leader = waiting_find_trouble(&answer) != NULL;
         text = answer.data;
         if (!jobs_next(&text, ret_job))
                 *ret_job = (struct job){ .run_count = 0 };
         if (answer.outcome == DLOCK_UNREACHABLE)
-                conclude(lease, LEASE_EXIT_UNREACHABLE, "%s", answer.reason);
+                run_job_conclude(lease, LEASE_EXIT_UNREACHABLE, "%s", answer.reason);
         else if (answer.outcome != DLOCK_YES)
-                conclude(lease, answer.outcome == DLOCK_REJECTED ? LEASE_EXIT_FAILED : LEASE_EXIT_UNKNOWN,
-                         "%s: nothing was run: %s", lease->label, answer.reason);
+                run_job_conclude(lease, answer.outcome == DLOCK_REJECTED ? LEASE_EXIT_FAILED : LEASE_EXIT_UNKNOWN,
+                                 "%s: nothing was run: %s", lease->label, answer.reason);
         return answer.outcome;
 }
 
 /* With --wait, it reads again until the cluster answers. The time for that is taken from *wait_ms. */
-static enum dlock_outcome read_first(struct lease *lease, uint64_t *wait_ms, struct job *ret_job)
+static enum dlock_outcome read_first(struct run_job *run, uint64_t *wait_ms, struct job *ret_job)
 {
+        struct lease *lease = run->lease;
         uint64_t begin_ms = clock_boottime_ms(), passed_ms;
         enum dlock_outcome outcome;
 
         for (;;) {
-                outcome = read_job(lease, true, 0, ret_job);
+                outcome = run_job_read(run, true, 0, ret_job);
                 passed_ms = clock_boottime_ms() - begin_ms;
                 if ((outcome != DLOCK_UNKNOWN && outcome != DLOCK_UNREACHABLE) || lease->unwanted ||
                     lease->tool->run.waits_for_job || passed_ms >= *wait_ms)
@@ -115,8 +120,8 @@ static void conclude_done(struct lease *lease, const struct job_run *run)
         const char *key = lease->tool->run.once_for;
         char took[48];
 
-        conclude(lease, EXIT_SUCCESS, "%s: %s did it%s%s, in %s", lease->label, run->host, key ? " for " : "",
-                 key ? key : "", tool_duration((uint64_t)run->took_ms, took));
+        run_job_conclude(lease, EXIT_SUCCESS, "%s: %s did it%s%s, in %s", lease->label, run->host, key ? " for " : "",
+                         key ? key : "", tool_duration((uint64_t)run->took_ms, took));
 }
 
 /* False: the job needs no run now. */
@@ -139,10 +144,11 @@ static bool is_wanted(struct run_job *run, const struct job *job)
         if (!run->has_failed || job->pause_left_ms == 0)
                 return true;
         run->is_routine = true;
-        conclude(lease, LEASE_EXIT_HELD,
-                 "%s: not run: %u runs in a row failed, the last on %s; it may run again in %s, or after dlockctl "
-                 "reset-period",
-                 lease->label, job->failures, job->runs->host, tool_duration(job->pause_left_ms, left));
+        run_job_conclude(
+                lease, LEASE_EXIT_HELD,
+                "%s: not run: %u runs in a row failed, the last on %s; it may run again in %s, or after dlockctl "
+                "reset-period",
+                lease->label, job->failures, job->runs->host, tool_duration(job->pause_left_ms, left));
         return false;
 }
 
@@ -176,9 +182,9 @@ static void excuse_holder(struct lease *lease)
         enum keeper keeper = find_keeper(lease, text, sizeof(text));
 
         if (keeper == KEEPER_RUN)
-                conclude(lease, EXIT_SUCCESS, "%s", text);
+                run_job_conclude(lease, EXIT_SUCCESS, "%s", text);
         else if (keeper == KEEPER_NONE && lease->was_refused_by_job)
-                conclude(lease, EXIT_SUCCESS, "%s: skipped: another host ran it just now", lease->label);
+                run_job_conclude(lease, EXIT_SUCCESS, "%s: skipped: another host ran it just now", lease->label);
 }
 
 /* --- the steps --- */
@@ -198,7 +204,7 @@ static bool prepare_stand_in(struct run_job *run, uint64_t *wait_ms)
         const struct tool *tool = lease->tool;
         char ignored[1];
         struct job job;
-        enum dlock_outcome outcome = read_first(lease, wait_ms, &job);
+        enum dlock_outcome outcome = read_first(run, wait_ms, &job);
 
         if (outcome == DLOCK_REJECTED && !tool->run.once_for) {
                 log_warning(lease, "--until-success has no effect while a node runs an older version");
@@ -218,7 +224,7 @@ static bool prepare_stand_in(struct run_job *run, uint64_t *wait_ms)
         return true;
 }
 
-bool run_job_acquire(struct run_job *run, struct dlock_answer *ret_answer)
+static bool acquire(struct run_job *run, struct dlock_answer *ret_answer)
 {
         struct lease *lease = run->lease;
         uint64_t wait_ms = lease->tool->wait_ms;
@@ -234,16 +240,23 @@ bool run_job_acquire(struct run_job *run, struct dlock_answer *ret_answer)
 }
 
 /* Warns if the cluster has no record of the job. No alarm covers such a job, so cron must mail the warning. */
-static void look_for_record(struct lease *lease)
+static void look_for_record(struct run_job *run)
 {
+        const struct lease *lease = run->lease;
+        char until[JOBS_WORDS_SIZE];
         struct job job;
 
-        if (read_job(lease, false, LOOK_MS, &job) == DLOCK_YES && job.run_count == 0)
+        if (run_job_read(run, false, LOOK_MS, &job) != DLOCK_YES)
+                return;
+        if (job.run_count == 0)
                 (void)tool_fail(0, "%s: nobody watches this job, and no host stands in: the limit of jobs is reached",
                                 lease->label);
+        else if (lease->tool->run.every_ms != 0 && waiting_is_watched(lease->tool))
+                (void)tool_fail(0, "%s: --every will skip it on all hosts until %s", lease->label,
+                                jobs_when(clock_wall_ms() + job.period_left_ms, until));
 }
 
-bool run_job_begin(struct run_job *run, uint64_t token)
+static bool begin(struct run_job *run, uint64_t token)
 {
         struct lease *lease = run->lease;
         const struct tool *tool = lease->tool;
@@ -257,15 +270,63 @@ bool run_job_begin(struct run_job *run, uint64_t token)
 
         if (!lease->at_begin)
                 return true;
-        if (lease->stands_in && (read_job(lease, false, 0, &job) != DLOCK_YES || !is_wanted(run, &job)))
+        if (lease->stands_in && (run_job_read(run, false, 0, &job) != DLOCK_YES || !is_wanted(run, &job)))
                 return false;
         if (!lease_begin(lease, token, &rhythm)) {
                 /* The leader's clock may be a moment behind that of this node. */
                 if (lease->code == EXIT_SUCCESS && run->has_failed)
-                        conclude(lease, LEASE_EXIT_HELD, "%s: not run: too many runs in a row failed", lease->label);
+                        run_job_conclude(lease, LEASE_EXIT_HELD, "%s: not run: too many runs in a row failed",
+                                         lease->label);
                 return false;
         }
         if (tool->run.every_ms != 0 || (lease->stands_in && !tool->run.once_for))
-                look_for_record(lease);
+                look_for_record(run);
         return true;
+}
+
+/* After a skip. A line that runs more often renews the period again and again, so this line may never run. */
+static void look_for_other_interval(struct run_job *run)
+{
+        const struct lease skipped = *run->lease;
+        const struct tool *tool = skipped.tool;
+        char other[JOBS_WORDS_SIZE];
+        uint64_t period_ms;
+        struct job job;
+
+        if (skipped.code != EXIT_SUCCESS || tool->run.once_for || !(skipped.at_begin || skipped.stands_in))
+                return;
+        if (run_job_read(run, false, LOOK_MS, &job) != DLOCK_YES) {
+                *run->lease = skipped;
+                return;
+        }
+        period_ms = job.period_passed_ms + job.period_left_ms;
+        if (*job.schedule || job.once_for)
+                return;
+        if (tool->run.every_ms != 0 && job.expect_ms != 0 ? job.expect_ms != tool->run.every_ms
+                                                          : job.period_left_ms > 0 && 2 * period_ms <= tool->period_ms)
+                (void)tool_fail(0,
+                                "%s: skipped, but the last run had another interval, %s %s; the rarer of two lines may "
+                                "never run, so give each its own name: see dlock-jobs(7)",
+                                skipped.label, job.expect_ms != 0 ? "--every" : "--once-per",
+                                tool_duration(job.expect_ms != 0 ? job.expect_ms : period_ms, other));
+}
+
+bool run_job_acquire(struct run_job *run, struct dlock_answer *ret_answer)
+{
+        if (run->lease->tool->run.at)
+                return run_at_acquire(run, ret_answer);
+        if (acquire(run, ret_answer))
+                return true;
+        look_for_other_interval(run);
+        return false;
+}
+
+bool run_job_begin(struct run_job *run, uint64_t token)
+{
+        if (run->lease->tool->run.at)
+                return run_at_begin(run, token);
+        if (begin(run, token))
+                return true;
+        look_for_other_interval(run);
+        return false;
 }

@@ -6,6 +6,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include "base/cleanup.h"
 #include "base/text.h"
 #include "dlockctl/lease/spawn.h"
 #include "job.h"
@@ -27,12 +28,16 @@ const char run_details[] =
         "                          (default: a fifth of --ttl, at most 10s)\n"
         "  --hold-at-least TIME    keep the lock for TIME, even if the command\n"
         "                          ends sooner\n"
+        "  --at SCHEDULE           run it on one host for each due time of a crontab's\n"
+        "                          five fields; exit 0 if the latest one has had its run\n"
+        "  --late-after TIME       with --at: the job is late TIME after a due time\n"
+        "                          (default: 1h)\n"
         "  --once-per TIME         skip the command and exit 0 if a run with --once-per\n"
         "                          began within TIME (1s to 366d)\n"
         "  --every TIME            run it on one host every TIME; exit 0 if another host\n"
         "                          runs it or did so. Without a success, the job is late\n"
-        "  --until-success         with --every or --once-per: wait while another host\n"
-        "                          runs it, and take over if that run fails\n"
+        "  --until-success         with --at, --every or --once-per: wait while another\n"
+        "                          host runs it, and take over if that run fails\n"
         "  --once-for WORD         the same, once for WORD instead of once in a period\n"
         "  --on-lost ACTION        if the lock is lost, send SIGTERM first (TERM, the\n"
         "                          default), send SIGKILL at once (KILL), or run ACTION\n"
@@ -90,6 +95,31 @@ static size_t count_name_words(char **operands)
         return 0;
 }
 
+int run_refuse_command(const char *command, int problem)
+{
+        return tool_fail((int)run_exit_of(problem), "%s cannot be run: %s%s", command, strerror(problem),
+                         problem == ENOENT && strchr(command, ' ')
+                                 ? "; expected the command without quotes, or after sh -c"
+                                 : "");
+}
+
+int run_check_interpreter(const char *program)
+{
+        _cleanup_fclose_ FILE *file = fopen(program, "re");
+        char line[256], *interpreter = line + strlen("#!");
+        int problem;
+
+        if (!file || !fgets(line, sizeof(line), file) || strncmp(line, "#!", strlen("#!")) != 0)
+                return 0;
+        interpreter += strspn(interpreter, " \t");
+        interpreter[strcspn(interpreter, " \t\n")] = 0;
+        if (!*interpreter || access(interpreter, X_OK) == 0)
+                return 0;
+        problem = errno;
+        return tool_fail((int)run_exit_of(problem), "%s cannot be run: its interpreter %s: %s", program, interpreter,
+                         strerror(problem));
+}
+
 /* problem: of spawn_look_up. */
 static int refuse_command(char **operands, int problem)
 {
@@ -103,10 +133,7 @@ static int refuse_command(char **operands, int problem)
                 return tool_fail((int)run_exit_of(problem),
                                  "%s cannot be run: %s; expected quotes around a lock name with spaces: '%s'", command,
                                  strerror(problem), name);
-        return tool_fail((int)run_exit_of(problem), "%s cannot be run: %s%s", command, strerror(problem),
-                         problem == ENOENT && strchr(command, ' ')
-                                 ? "; expected the command without quotes, or after sh -c"
-                                 : "");
+        return run_refuse_command(command, problem);
 }
 
 int run_make_plan(struct run_plan *plan, struct tool *tool, char **operands)
@@ -142,6 +169,9 @@ int run_make_plan(struct run_plan *plan, struct tool *tool, char **operands)
         code = spawn_look_up(plan->command[0], program);
         if (code < 0)
                 return refuse_command(operands, -code);
+        code = tool->run.at ? run_check_interpreter(program) : 0;
+        if (code)
+                return code;
         plan->shared = mmap(NULL, sizeof(*plan->shared), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
         if (plan->shared == MAP_FAILED)
                 return tool_fail(LEASE_EXIT_FAILED, "%s", strerror(errno));

@@ -1,0 +1,295 @@
+/* manage.c - dlockctl job: picks the verb, runs a job now, and removes it. */
+#include <errno.h>
+#include <poll.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/cleanup.h"
+#include "base/text.h"
+#include "dlockctl/lease/lease.h"
+#include "dlockctl/service/service.h"
+#include "dlockctl/suggest.h"
+#include "report/requests.h"
+#include "schedule.h"
+
+#define UNIT_LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789:-_."
+#define ESCAPED_BYTES_MAX 200
+/* The pause between two looks at a run doubles. */
+#define PAUSE_MS_MIN 50
+#define PAUSE_MS_MAX 1000
+
+const char job_details[] =
+        "\n"
+        "job add JOB SCHEDULE -- COMMAND, typed as root on each host, writes a timer.\n"
+        "At each due time, one host runs COMMAND. SCHEDULE is as in a crontab, such as\n"
+        "'30 2 * * *' or @daily. See dlock-jobs(7).\n"
+        "job run JOB runs it now, and reports the result. The next due time stays.\n"
+        "job remove JOB deletes the timer of this host, and ends the job's alarm.\n"
+        "\n"
+        "  --user USER             run COMMAND as USER (default: root)\n"
+        "  --until-success         if a run fails, another host tries; three runs at most\n"
+        "  --late-after TIME       the job is late TIME after a due time (default: 1h)\n"
+        "  --exact-name            accept a JOB that is easily mistaken for another one\n"
+        "  --print                 show the files that add would write, change nothing\n"
+        "\n"
+        "--json: job, files. add: also schedule, next_wall_ms. run: also result, status,\n"
+        "host. remove: also removed.\n";
+
+/* --- what the verbs share --- */
+
+/* False: the name is too long for a unit. */
+static bool find_units(const char *name, struct job_units *ret_units)
+{
+        char escaped[ESCAPED_BYTES_MAX + 2] = "";
+
+        for (; *name; name++)
+                text_add(escaped, sizeof(escaped), strchr(UNIT_LETTERS, *name) ? "%c" : "\\x%02x",
+                         (unsigned char)*name);
+        (void)snprintf(ret_units->timer, JOB_UNIT_BYTES, "dlock-job-%s.timer", escaped);
+        (void)snprintf(ret_units->service, JOB_UNIT_BYTES, "dlock-job-%s.service", escaped);
+        return strlen(escaped) <= ESCAPED_BYTES_MAX;
+}
+
+const char *job_unit_path(const char *unit, char path[PATH_MAX])
+{
+        (void)snprintf(path, PATH_MAX, SERVICES_UNITS "/%s", unit);
+        return path;
+}
+
+static bool is_written(const char *unit)
+{
+        return access(job_unit_path(unit, (char[PATH_MAX]){ 0 }), F_OK) == 0;
+}
+
+struct json_object *job_new_json(const char *name, const struct job_units *units)
+{
+        struct json_object *object = json_object_new_object(), *files = json_object_new_array();
+        char path[PATH_MAX];
+
+        if (units) {
+                (void)json_object_array_add(files, json_object_new_string(job_unit_path(units->timer, path)));
+                (void)json_object_array_add(files, json_object_new_string(job_unit_path(units->service, path)));
+        }
+        json_object_object_add(object, "job", json_object_new_string(name));
+        json_object_object_add(object, "files", files);
+        return object;
+}
+
+int job_outcome(const struct tool *tool, const char *name, const struct dlock_answer *answer)
+{
+        char text[1024];
+
+        if (answer->outcome != DLOCK_REJECTED)
+                return tool_outcome(answer);
+        (void)snprintf(text, sizeof(text), "%s: refused: %s", name, answer->reason);
+        (void)schedule_find_old_members(tool->dlock, text, sizeof(text));
+        return tool_fail(EXIT_FORBIDDEN, "%s", text);
+}
+
+/* --- run --- */
+
+static void keep_job(const struct job *job, void *copy)
+{
+        *(struct job *)copy = *job;
+}
+
+/* An unknown job is all zero. */
+static int read_job(const struct tool *tool, const char *name, bool consistent, struct job *ret_job)
+{
+        *ret_job = (struct job){ .run_count = 0 };
+        return jobs_read(tool, name, consistent, keep_job, ret_job);
+}
+
+static int allow_repeat(const struct tool *tool, const char *name, const struct job *job)
+{
+        const struct dlock_request show = { .operation = DLOCK_OP_SHOW, .lock = name, .consistent = 1 };
+        const struct dlock_request reset =
+                request_reset_period(name, job->period_token, "dlockctl job run", (uint32_t)getpid());
+        struct dlock_answer answer;
+        char holder[1024];
+        int code = tool_request(tool, &show, &answer);
+
+        if (code > EXIT_NO)
+                return code;
+        if (answer.count > 0) {
+                lease_tell_holder(name, answer.rows, holder, sizeof(holder));
+                return tool_fail(EXIT_NO, "refused during a run: %s", holder);
+        }
+        code = *job->name ? tool_request(tool, &reset, &answer) : EXIT_YES;
+        return code == EXIT_NO ? tool_fail(EXIT_NO, "refused during a run: %s has just begun", name) : code;
+}
+
+/* The first run after this token. NULL: none has begun. */
+static const struct job_run *find_run(const struct job *job, uint64_t token)
+{
+        for (size_t i = job->run_count; i-- > 0;)
+                if (job->runs[i].token > token)
+                        return &job->runs[i];
+        return NULL;
+}
+
+/* Returns when a run after this token has ended, on any host, or when the unit has ended without one. */
+static int start_and_wait(const struct tool *tool, const char *name, const char *unit, uint64_t token, struct job *job)
+{
+        int code = SYSTEMCTL("start", unit);
+
+        for (int pause_ms = PAUSE_MS_MIN; code == EXIT_YES; pause_ms = MIN(2 * pause_ms, PAUSE_MS_MAX)) {
+                bool is_active = systemctl_is(unit, "active");
+                const struct job_run *run;
+
+                code = read_job(tool, name, !is_active, job);
+                run = find_run(job, token);
+                if (run ? run->result != JOB_RUNS : !is_active)
+                        break;
+                (void)poll(NULL, 0, pause_ms);
+        }
+        return code;
+}
+
+static int tell_result(const struct tool *tool, const struct job *job, const struct job_run *run, const char *look)
+{
+        char line[2048], result[JOBS_WORDS_SIZE], took[JOBS_WORDS_SIZE];
+
+        if (tool->json) {
+                struct json_object *object = job_new_json(job->name, NULL);
+
+                json_object_object_add(object, "result", json_object_new_string(job_result_name(run->result)));
+                json_object_object_add(object, "status", run->status < 0 ? NULL : json_object_new_int(run->status));
+                json_object_object_add(object, "host", tool_json_text(run->host));
+                tool_put_json(object);
+        } else {
+                (void)snprintf(line, sizeof(line), "%s: %s, on %s, took %s. Output there: %s", job->name,
+                               jobs_result(job, run, result), run->host, jobs_took(run->took_ms, took), look);
+                tool_print_line(line);
+        }
+        return run->result == JOB_OK ? EXIT_YES : EXIT_NO;
+}
+
+/* units NULL: this host has none. */
+static int run_now(struct tool *tool, const char *name, const struct job_units *units)
+{
+        char quoted[JOBS_QUOTED_SIZE], look[JOBS_QUOTED_SIZE + 16] = "";
+        struct job job;
+        uint64_t token;
+        int code = read_job(tool, name, true, &job);
+
+        if (code == EXIT_YES && !units && (!*job.schedule || job.removed))
+                return tool_fail(EXIT_NO, "%s is no job with a schedule, and was not added on this host", name);
+        if (code == EXIT_YES)
+                code = allow_repeat(tool, name, &job);
+        if (code)
+                return code;
+        if (!units)
+                return tool_fail(EXIT_NO,
+                                 "%s may run once more now, but was not added on this host: type the command of its "
+                                 "crontab line, or run this on a host that has its timer",
+                                 name);
+        token = job.runs[0].token;
+        text_add(look, sizeof(look), "journalctl -u %s", jobs_quote(units->service, quoted));
+        /* The timer may just have started the unit, and that start may have decided to skip. */
+        for (int i = 0; i < 2 && code == EXIT_YES && !find_run(&job, token); i++)
+                code = start_and_wait(tool, name, units->service, token, &job);
+        if (code == EXIT_YES && !find_run(&job, token))
+                return tool_fail(EXIT_NO, "%s did not run; to see why: %s", name, look);
+        return code ? code : tell_result(tool, &job, find_run(&job, token), look);
+}
+
+/* --- remove --- */
+
+/* A start that still waits would revive the job, so the service stops too. */
+static int delete_units(const struct job_units *units)
+{
+        const char *const both[] = { units->timer, units->service };
+        char path[PATH_MAX];
+        int code = is_written(units->timer) ? SYSTEMCTL("disable", "--now", "--no-reload", units->timer) : EXIT_YES;
+
+        if (code == EXIT_YES)
+                code = SYSTEMCTL("stop", units->service);
+        for (size_t i = 0; code == EXIT_YES && i < ARRAY_SIZE(both); i++)
+                if (unlink(job_unit_path(both[i], path)) < 0 && errno != ENOENT)
+                        code = tool_fail(EXIT_USAGE, "cannot delete %s: %s", path, strerror(errno));
+        setup_sync();
+        return code ? code : SYSTEMCTL("daemon-reload");
+}
+
+static int remove_job(const struct tool *tool, const char *name, const struct job_units *units)
+{
+        const struct dlock_request request = { .operation = DLOCK_OP_REMOVE_JOB,
+                                               .lock = name,
+                                               .pid = (uint32_t)getpid() };
+        struct dlock_answer answer;
+        char path[PATH_MAX];
+        int code = units ? delete_units(units) : EXIT_YES;
+
+        if (code)
+                return code;
+        if (units && !tool->json)
+                (void)printf("Deleted %s and %s.\n", job_unit_path(units->timer, path), units->service);
+        code = dlock_ask(tool->dlock, &request, &answer) < 0 ? tool_call_failed(tool)
+                                                             : job_outcome(tool, name, &answer);
+        if (code > EXIT_NO)
+                return code;
+        if (code == EXIT_NO && !units)
+                return tool_fail(EXIT_NO, "there is no job %s, and this host has no timer for it", name);
+        if (tool->json) {
+                struct json_object *object = job_new_json(name, units);
+
+                json_object_object_add(object, "removed", json_object_new_boolean(true));
+                tool_put_json(object);
+        } else {
+                tool_print(stdout, name);
+                (void)printf(
+                        " is no longer watched. Remove its timer or crontab line on all hosts, or the next start "
+                        "brings it back.\n");
+        }
+        return EXIT_YES;
+}
+
+/* --- the command --- */
+
+static int check_usage(const struct tool *tool, char **operands)
+{
+        const char *verb = operands[0] ? operands[0] : "";
+        bool adds = strcmp(verb, "add") == 0;
+
+        if ((!adds && strcmp(verb, "run") != 0 && strcmp(verb, "remove") != 0) || !operands[1] ||
+            (!adds && operands[2]))
+                return tool_fail(EXIT_USAGE,
+                                 "expected dlockctl job add JOB SCHEDULE -- COMMAND, job run JOB or job remove "
+                                 "JOB; dlockctl jobs lists them");
+        if (adds && (!operands[2] || !operands[3]))
+                return tool_fail(EXIT_USAGE, "missing argument: expected dlockctl job add JOB '30 2 * * *' -- COMMAND");
+        if (!adds && (tool->run.user || tool->run.until_success || tool->run.late_after_ms != 0 || tool->print))
+                return tool_fail(EXIT_USAGE,
+                                 "misplaced option: --user, --until-success, --late-after and --print belong to "
+                                 "job add");
+        return adds && !tool->exact_name ? MAX(suggest_check_name(operands[1]), 0) : EXIT_YES;
+}
+
+int command_job(struct tool *tool, char **operands)
+{
+        struct job_units units;
+        bool adds, fits, has_units;
+        int code = check_usage(tool, operands);
+
+        if (code)
+                return code;
+        adds = strcmp(operands[0], "add") == 0;
+        fits = find_units(operands[1], &units);
+        has_units = fits && is_written(units.service);
+        if (adds && !fits)
+                return tool_fail(EXIT_USAGE, "the name is too long for a unit: expected up to %d letters",
+                                 ESCAPED_BYTES_MAX);
+        if (adds && !schedule_take(tool, operands[2]))
+                return EXIT_USAGE;
+        if ((adds || has_units) && !tool->print && geteuid() != 0)
+                return tool_fail(EXIT_USAGE, "only root can %s a job with a timer", operands[0]);
+        if (adds)
+                return job_add(tool, operands[1], &units, operands + 3);
+        code = tool_open(tool);
+        if (code)
+                return code;
+        if (strcmp(operands[0], "run") == 0)
+                return run_now(tool, operands[1], has_units ? &units : NULL);
+        return remove_job(tool, operands[1], has_units ? &units : NULL);
+}

@@ -1,0 +1,62 @@
+#include "schedule.h"
+
+#include "base/os/clock.h"
+#include "base/text.h"
+
+#define GRACE_MS 3600000
+
+bool schedule_take(struct tool *tool, const char *text)
+{
+        char problem[CALENDAR_PROBLEM_BYTES];
+
+        if (calendar_parse(text, &tool->run.schedule, problem))
+                return true;
+        (void)tool_fail(0, "schedule '%.80s': %s", text, problem);
+        return false;
+}
+
+bool schedule_find_start(const struct tool *tool, struct due_start *ret_start)
+{
+        uint64_t now_ms = clock_wall_ms();
+        int64_t due_s = calendar_latest(&tool->run.schedule, (int64_t)(now_ms / 1000));
+
+        *ret_start = (struct due_start){
+                .before_wall_ms = 1000 * (uint64_t)calendar_latest(&tool->run.schedule, due_s - 1),
+                .due_wall_ms = 1000 * (uint64_t)due_s,
+                .now_wall_ms = now_ms,
+                .next_wall_ms = 1000 * (uint64_t)calendar_next(&tool->run.schedule, (int64_t)(now_ms / 1000)),
+                .until_success = tool->run.until_success,
+        };
+        return ret_start->before_wall_ms != 0 && ret_start->next_wall_ms != 0;
+}
+
+struct dlock_due schedule_describe(const struct tool *tool, enum dlock_due_kind kind, const struct due_start *start)
+{
+        return (struct dlock_due){
+                .kind = kind,
+                .schedule = tool->run.schedule.text,
+                .before_wall_ms = start->before_wall_ms,
+                .due_wall_ms = start->due_wall_ms,
+                .now_wall_ms = start->now_wall_ms,
+                .next_wall_ms = start->next_wall_ms,
+                .grace_ms = tool->run.late_after_ms != 0 ? tool->run.late_after_ms : GRACE_MS,
+                .until_success = tool->run.until_success,
+        };
+}
+
+bool schedule_find_old_members(struct dlock *dlock, char *text, size_t size)
+{
+        struct dlock_answer answer;
+        char names[512] = "";
+
+        if (dlock_members(dlock, &answer) < 0)
+                return false;
+        for (size_t i = 0; i < answer.count; i++)
+                if (answer.members[i].level != 0 && answer.members[i].level < LEVEL_DUE)
+                        text_add(names, sizeof(names), "%s%s", *names ? ", " : "", answer.members[i].name);
+        if (*names)
+                (void)snprintf(text, size,
+                               "a schedule needs dlock 1.2.0 on all members, and these run an older version: %s",
+                               names);
+        return *names;
+}

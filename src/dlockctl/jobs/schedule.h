@@ -1,0 +1,39 @@
+/* schedule.h - jobs with a schedule, on the side of their hosts.
+ *
+ *   schedule.c   what "run --at" (run/at.c) and "job add" tell the cluster
+ *   manage.c     dlockctl job: picks the verb, runs a job now, removes it
+ *   add.c        job add: checks the command, and writes the timer and the service
+ *
+ * A timer has only the minutes of its schedule. So it starts "run --at" every hour, and that decides. */
+#pragma once
+
+#include <limits.h>
+
+#include "base/due.h"
+#include "jobs.h"
+
+/* "dlock-job-", 200 bytes of an escaped name, and ".service". */
+#define JOB_UNIT_BYTES 224
+
+struct job_units {
+        char timer[JOB_UNIT_BYTES], service[JOB_UNIT_BYTES];
+};
+
+extern const char job_details[];
+int command_job(struct tool *tool, char **operands);
+
+/* Parses the text into tool->run.schedule. False: it is wrong, and that was said. */
+bool schedule_take(struct tool *tool, const char *text);
+/* The due times around this moment. False: the clock is so wrong that there are none. */
+bool schedule_find_start(const struct tool *tool, struct due_start *ret_start);
+struct dlock_due schedule_describe(const struct tool *tool, enum dlock_due_kind kind, const struct due_start *start);
+/* True: members are too old for schedules, and text names them. */
+bool schedule_find_old_members(struct dlock *dlock, char *text, size_t size);
+
+/* command: the words after the schedule. These two return 0, or the exit status after a message. */
+int job_add(struct tool *tool, const char *name, const struct job_units *units, char **command);
+/* The answer to a declaration or a removal. */
+int job_outcome(const struct tool *tool, const char *name, const struct dlock_answer *answer);
+const char *job_unit_path(const char *unit, char path[PATH_MAX]);
+/* An object with "job" and "files". units NULL: no files. */
+struct json_object *job_new_json(const char *name, const struct job_units *units);

@@ -1,0 +1,218 @@
+/* at.c - run --at: finds out whether the latest due time needs a run, and begins it.
+ *
+ * A start reads the job from its own node. Most starts end there, with a skip. Otherwise it asks for the lock, reads
+ * again, and sends DUE, which the leader judges by the same rule (base/due.h).
+ *
+ * If the lock is held or the cluster does not answer, the start reads and asks again until the following due time.
+ * It does not wait in the queue, because the holder is usually about to begin this due time. Only a start that stands
+ * by for --until-success does. */
+
+#include "base/cleanup.h"
+#include "base/os/clock.h"
+#include "base/text.h"
+#include "dlockctl/jobs/schedule.h"
+#include "job.h"
+
+/* The pause between two attempts doubles. */
+#define PAUSE_MS_MIN 50
+#define PAUSE_MS_MAX 2000
+/* A start says why it waits only after so long, because each race for the lock makes the others wait a moment. */
+#define SILENT_MS 1000
+#define MISSED_MAX 100000
+
+enum step { STEP_GO, STEP_AGAIN, STEP_END };
+
+static const char *format_time(const struct tool *tool, uint64_t wall_ms, char buffer[48])
+{
+        return calendar_format(&tool->run.schedule, (int64_t)(wall_ms / 1000), buffer);
+}
+
+static enum step judge_failure(const struct lease *lease)
+{
+        return lease->code == LEASE_EXIT_FAILED ? STEP_END : STEP_AGAIN;
+}
+
+/* Also a start that does not run keeps the job watched. */
+static void skip(struct lease *lease, const struct job *job, const struct due_start *start)
+{
+        const struct tool *tool = lease->tool;
+        const struct dlock_due due = schedule_describe(tool, DLOCK_DUE_REVIVE, start);
+        struct dlock_answer answer;
+        char here[48], there[48];
+
+        if (job->removed)
+                (void)lease_ask(lease,
+                                &(struct dlock_request){ .operation = DLOCK_OP_DUE, .lock = lease->lock, .due = &due },
+                                &answer);
+        (void)format_time(tool, start->next_wall_ms, here);
+        if (*job->schedule && job->due.next_wall_ms != start->next_wall_ms)
+                (void)tool_fail(0,
+                                "%s: this host has its next due time at %s, by '%s', but the cluster at %s, by '%s'; "
+                                "expected the same schedule, time zone and clock on all hosts",
+                                lease->label, here, tool->run.schedule.text,
+                                format_time(tool, job->due.next_wall_ms, there), job->schedule);
+        run_job_conclude(lease, EXIT_SUCCESS, "%s: skipped: the next due time is %s", lease->label, here);
+}
+
+/* STEP_GO: a run is needed, or may be needed soon. Otherwise the lease has the code and the text. */
+static enum step look(struct run_job *run, struct job *ret_job, struct due_start *ret_start,
+                      enum due_verdict *ret_verdict)
+{
+        struct lease *lease = run->lease;
+        enum dlock_outcome outcome = run_job_read(run, false, 0, ret_job);
+
+        if ((outcome == DLOCK_REJECTED || (outcome == DLOCK_YES && !*ret_job->schedule)) &&
+            schedule_find_old_members(lease->dlock, lease->text, sizeof(lease->text))) {
+                lease->code = LEASE_EXIT_FAILED;
+                return STEP_END;
+        }
+        if (outcome != DLOCK_YES)
+                return judge_failure(lease);
+        if (!schedule_find_start(lease->tool, ret_start)) {
+                run_job_conclude(lease, LEASE_EXIT_FAILED, "%s: no due time is near this host's clock", lease->label);
+                return STEP_END;
+        }
+        *ret_verdict = due_judge(&ret_job->due, ret_start, ret_job->age_ms);
+        if (*ret_verdict != DUE_SKIP)
+                return STEP_GO;
+        /* After an outage, only the next leader tells how much time has passed. */
+        if (run->lacks_leader && ret_start->due_wall_ms > ret_job->due.next_wall_ms) {
+                run_job_conclude(lease, LEASE_EXIT_UNKNOWN, "%s: nothing was run: the cluster has no leader",
+                                 lease->label);
+                return STEP_AGAIN;
+        }
+        skip(lease, ret_job, ret_start);
+        return STEP_END;
+}
+
+/* 0: the following due time has come, or the time of --wait or --try is over. */
+static uint64_t find_time_left_ms(const struct run_job *run)
+{
+        const struct tool *tool = run->lease->tool;
+        uint64_t now_ms = clock_wall_ms(), passed_ms = clock_boottime_ms() - run->since_ms;
+
+        if (now_ms >= run->until_wall_ms || passed_ms >= tool->wait_ms)
+                return 0;
+        return MIN(run->until_wall_ms - now_ms, tool->wait_ms - passed_ms);
+}
+
+static void tell_wait(struct run_job *run)
+{
+        const struct lease *lease = run->lease;
+        char text[sizeof(lease->text) + 80] = "", until[48];
+
+        run->has_told = true;
+        text_add(text, sizeof(text), "%s; trying again, at most until %s", lease->text,
+                 format_time(lease->tool, run->until_wall_ms, until));
+        lease_log_quietly(lease->tool, text);
+}
+
+/* False: it gives up, and the code and text of the last attempt stay. */
+static bool pause_attempts(struct run_job *run)
+{
+        struct lease *lease = run->lease;
+
+        run->pause_ms = run->pause_ms == 0 ? PAUSE_MS_MIN : MIN(2 * run->pause_ms, (uint64_t)PAUSE_MS_MAX);
+        if (!run->has_told && *lease->text && clock_boottime_ms() - run->since_ms >= SILENT_MS &&
+            find_time_left_ms(run) > 0)
+                tell_wait(run);
+        lease->unwanted = false;
+        lease_pause(lease, clock_boottime_ms() + MIN(run->pause_ms, find_time_left_ms(run)));
+        if (!lease->unwanted && find_time_left_ms(run) > 0)
+                return true;
+        /* The alarm reports a run that takes too long. Another holder may be a forgotten lock, and cron should mail
+         * that. */
+        run->is_routine = lease->was_refused_by_job || lease->code == LEASE_EXIT_TIMED_OUT;
+        if (lease->code == LEASE_EXIT_HELD || lease->code == LEASE_EXIT_TIMED_OUT)
+                lease->code =
+                        lease->tool->run.waits_for_job || lease->tool->tries ? LEASE_EXIT_HELD : LEASE_EXIT_TIMED_OUT;
+        return false;
+}
+
+static enum step try_once(struct run_job *run, struct dlock_answer *ret_answer)
+{
+        enum due_verdict verdict = DUE_SKIP;
+        struct due_start start;
+        struct job job;
+        enum step step = look(run, &job, &start, &verdict);
+
+        if (step != STEP_GO)
+                return step;
+        if (lease_get(run->lease, verdict == DUE_STAND_BY ? find_time_left_ms(run) : 0, ret_answer) <= 0)
+                return judge_failure(run->lease);
+        run->lease->at_begin = true;
+        return STEP_GO;
+}
+
+bool run_at_acquire(struct run_job *run, struct dlock_answer *ret_answer)
+{
+        enum step step = STEP_AGAIN;
+
+        if (run->since_ms == 0) {
+                run->since_ms = clock_boottime_ms();
+                run->until_wall_ms = 1000 * (uint64_t)calendar_next(&run->lease->tool->run.schedule,
+                                                                    (int64_t)(clock_wall_ms() / 1000));
+                run->lease->stands_in = true;
+                step = try_once(run, ret_answer);
+        }
+        while (step == STEP_AGAIN && pause_attempts(run))
+                step = try_once(run, ret_answer);
+        return step == STEP_GO;
+}
+
+static uint32_t count_missed(const struct tool *tool, const struct job *job, const struct due_start *start)
+{
+        uint64_t from_ms = due_missed_from(&job->due, start, job->age_ms);
+        int64_t due_s = (int64_t)(start->before_wall_ms / 1000);
+        uint32_t count = 0;
+
+        for (; due_s > 0 && 1000 * (uint64_t)due_s >= from_ms && count < MISSED_MAX; count++)
+                due_s = calendar_latest(&tool->run.schedule, due_s - 1);
+        return count;
+}
+
+bool run_at_begin(struct run_job *run, uint64_t token)
+{
+        struct lease *lease = run->lease;
+        enum due_verdict verdict = DUE_SKIP;
+        struct dlock_answer answer;
+        struct due_start start;
+        struct dlock_due due;
+        struct job job;
+        enum step step = look(run, &job, &start, &verdict);
+        int r;
+
+        run->tries_again = step == STEP_AGAIN;
+        if (step != STEP_GO)
+                return false;
+        due = schedule_describe(lease->tool, DLOCK_DUE_RUN, &start);
+        due.missed = verdict == DUE_FIRST ? count_missed(lease->tool, &job, &start) : 0;
+        r = lease_ask(
+                lease,
+                &(struct dlock_request){ .operation = DLOCK_OP_DUE, .lock = lease->lock, .token = token, .due = &due },
+                &answer);
+        if (r == 0 && answer.outcome == DLOCK_YES)
+                return true;
+        run->tries_again = r == 0 && answer.outcome != DLOCK_REJECTED;
+        run_job_conclude(lease, run->tries_again ? LEASE_EXIT_UNKNOWN : LEASE_EXIT_FAILED, "%s: nothing was run: %s",
+                         lease->label, r < 0 ? dlock_get_error(lease->dlock) : answer.reason);
+        return false;
+}
+
+void run_at_declare(const struct tool *tool, const char *lock, const char *client)
+{
+        struct dlock *dlock = NULL;
+        struct dlock_answer answer;
+        struct due_start start;
+        struct dlock_due due;
+        char ignored[512];
+
+        if (!schedule_find_start(tool, &start) || tool_make_handle(tool, client, &dlock, ignored, sizeof(ignored)) < 0)
+                return;
+        due = schedule_describe(tool, DLOCK_DUE_REVIVE, &start);
+        due.due_wall_ms = start.before_wall_ms;
+        due.now_wall_ms = due.next_wall_ms = start.due_wall_ms;
+        (void)dlock_ask(dlock, &(struct dlock_request){ .operation = DLOCK_OP_DUE, .lock = lock, .due = &due },
+                        &answer);
+        (void)dlock_free(dlock);
+}
