@@ -41,3 +41,15 @@ def make_late(cluster, *names, command="true"):
     for name in names:
         run(cluster, "--every", "2s", "--", name, command)
     wait_until(lambda: set(names) <= {name for name, job in jobs(cluster).items() if job["late"]}, f"{names} are late")
+
+
+def stop_majority(cluster):
+    """The node that dlockctl asks goes on."""
+    for node in cluster.nodes[:2]:
+        node.kill()
+
+
+def start_majority(cluster):
+    for node in cluster.nodes[:2]:
+        node.start()
+    wait_until(lambda: tool(cluster, "check", "--consistent", "any")[0] == 1, "the majority is back")

@@ -15,7 +15,7 @@ import time
 import wire
 from builds import make
 from commands import tool
-from job_runs import DONE, EVERY, SKIPPED, journal_of, running
+from job_runs import DONE, EVERY, SKIPPED, journal_of, running, start_majority, stop_majority
 from kinds import takes_long
 from nodes import BUILD, DLOCKCTL, DLOCKD, PATIENCE, Cluster, wait_until
 from rescues import restore
@@ -68,18 +68,6 @@ def exits_with(status):
     def end_run(job, _):
         assert job.finish_with(f"{status}\n") == (status, "", "")
     return end_run
-
-
-def stop_majority(cluster):
-    """The node that dlockctl asks goes on."""
-    for node in cluster.nodes[:2]:
-        node.kill()
-
-
-def start_majority(cluster):
-    for node in cluster.nodes[:2]:
-        node.start()
-    wait_until(lambda: tool(cluster, "check", "--consistent", "any")[0] == 1, "the majority is back")
 
 
 def test_after_a_success_the_waiting_hosts_exit_with_0():

@@ -1,0 +1,134 @@
+"""dlockctl job on hosts without systemd: each has its own directory of units, and a systemctl that notes its calls."""
+import json
+
+from days import NIGHTLY, Days
+from kinds import needs_root
+from runs import NOT_FOUND, NOT_RUN, one_line
+
+ENTER = ('mount --bind "$0" /etc/systemd/system && mount -t tmpfs none /run && mkdir -p /run/systemd/system && '
+         'exec "$@"')
+# A start runs the service to its end. A shell reads these command lines as systemd does.
+SYSTEMCTL = """#!/bin/sh
+shift
+cd /etc/systemd/system
+case $1 in
+show) echo inactive; exit ;;
+start) sh -c "$(sed -n 's/^ExecStart=-://p' "$2")" >>output 2>&1 ;;
+esac
+echo "$*" >>calls
+"""
+UNITS = ["dlock-job-backup.service", "dlock-job-backup.timer"]
+
+
+class Host:
+    def __init__(self, days, name="web1"):
+        self.days, self.units = days, days.directory / name
+        self.units.mkdir()
+        self.systemctl = days.directory / "systemctl"
+        self.systemctl.write_text(SYSTEMCTL)
+        self.systemctl.chmod(0o755)
+
+    def job(self, *words):
+        return self.days.ctl("job", *words, prefix=["unshare", "--mount", "sh", "-c", ENTER, self.units],
+                             DLOCK_SYSTEMCTL=str(self.systemctl), DLOCK_CONFIG_DIR=str(self.days.directory))
+
+    def add(self, *options, at=NIGHTLY, command=("echo", "ran")):
+        status, out, error = self.job("add", "backup", at, *options, "--", *command)
+        assert status == 0, (status, out, error)
+        return out, error
+
+    def files(self):
+        return sorted(file.name for file in self.units.glob("dlock-*"))
+
+    def read(self, name):
+        return (self.units / name).read_text()
+
+
+@needs_root
+def test_add_writes_the_units_runs_nothing_past_and_watches_the_job():
+    with Days() as days:
+        host = Host(days)
+        out, error = host.add()
+        assert host.files() == UNITS and all(host.read(name) in out for name in UNITS), out
+        assert all(f"-01-0{day} 02:30 " in out for day in (2, 3, 4)) and "-01-05" not in out, out
+        assert one_line(error) and "no alarm is set up" in error, error
+        assert host.read("calls") == "enable --now dlock-job-backup.timer\n"
+        assert days.job()["runs"] == [] and days.night("01-01 12:30") == 0
+        days.go_to("01-02 03:31")
+        assert days.is_late()
+        # An unchanged schedule moves nothing, so the alarm stays and the night is caught up.
+        Host(days, "web2").add(at=" 30  2 * * * ")
+        assert days.is_late() and days.night("01-02 03:32") == 1
+        host.add(at="0 1 * * *")
+        assert "OnCalendar=*:" in host.read(UNITS[1]) and days.job()["next_wall_ms"] == 1000 * days.moment("01-03 01:00")
+
+
+@needs_root
+def test_the_timer_has_the_minutes_in_utc():
+    with Days("Asia/Kolkata") as days:
+        host = Host(days)
+        host.add(at="5,45 2 * * *")
+        assert "\nOnCalendar=*:15,35 UTC\n" in host.read(UNITS[1])
+
+
+@needs_root
+def test_add_refuses_before_it_changes_anything():
+    with Days() as days:
+        host, script, private = Host(days), days.directory / "script", days.directory / "private"
+        for file, text in ((script, "#!/bin/sh\r\n"), (private, "#!/bin/sh\n")):
+            file.write_text(text)
+            file.chmod(0o700)
+        for words, expected, reason in ((("/no/such/script",), NOT_FOUND, "No such file"),
+                                        ((script,), NOT_FOUND, "its interpreter /bin/sh?"),
+                                        (("--user", "nobody", private), NOT_RUN, "by the user nobody"),
+                                        (("--user", "no-such-user", "true"), 2, "invalid --user")):
+            status, out, error = host.job("add", "backup", NIGHTLY, *words)
+            assert (status, out) == (expected, "") and one_line(error) and reason in error, (status, out, error)
+        days.leader.stop()
+        assert host.job("add", "--timeout", "100ms", "backup", NIGHTLY, "true")[0] == 4
+        days.leader.bring_up()
+        assert host.files() == [] and not days.job()
+
+
+@needs_root
+def test_run_repeats_the_job_now_and_the_next_night_still_runs():
+    with Days() as days:
+        host, status_file = Host(days), days.directory / "status"
+        host.add(command=("sh", "-c", f"xargs test 0 = <{status_file}"))
+        status_file.write_text("1")
+        status, out, _ = host.job("run", "backup")
+        assert status == 1 and out.startswith("backup: failed, status 123, on ") and days.is_late(), (status, out)
+        status_file.write_text("0")
+        status, out, _ = host.job("--json", "run", "backup")
+        assert (status, json.loads(out)["result"]) == (0, "ok") and not days.is_late(), (status, out)
+        assert days.night("01-01 12:30") == 0 and days.night("01-02 02:30") == 1
+
+
+@needs_root
+def test_run_says_so_if_the_command_is_gone():
+    with Days() as days:
+        host, script = Host(days), days.directory / "script"
+        script.touch(0o755)
+        host.add(command=(script,))
+        script.unlink()
+        status, _, error = host.job("run", "backup")
+        assert status == 1 and "did not run; to see why: journalctl -u dlock-job-backup.service" in error, error
+
+
+@needs_root
+def test_remove_ends_the_alarm_a_remaining_host_revives_the_job_and_add_begins_afresh():
+    with Days() as days:
+        first, second = Host(days), Host(days, "web2")
+        first.add()
+        second.add()
+        days.go_to("01-02 04:00")
+        assert days.is_late()
+        assert first.job("remove", "backup")[0] == 0
+        assert first.files() == [] and "disable --now" in first.read("calls") and not days.job() and not days.is_late()
+        assert second.job("run", "backup")[0] == 0 and days.job()["result"] == "ok"
+        days.go_to("01-03 04:00")
+        assert second.job("remove", "backup")[0] == 0
+        first.add()
+        assert not days.is_late() and days.night("01-03 04:30") == 0 and days.night("01-04 02:30") == 1
+        assert days.ctl("run", "--every", "1d", "other", "true")[0] == 0
+        assert first.job("remove", "other")[0] == 0 and not days.job("other")

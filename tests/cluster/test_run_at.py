@@ -1,0 +1,324 @@
+"""dlockctl run --at over real days: a run belongs to a due time."""
+import contextlib
+import datetime
+import fcntl
+import os
+import pty
+import subprocess
+import zoneinfo
+
+from builds import make
+from commands import tool
+from days import NIGHTLY, RAN, SKIPPED, YEAR, Days, faketime
+from job_runs import ASKS, journal_of, start_majority, stop_majority
+from kinds import needs_root, takes_long
+from nodes import BUILD, DLOCKD, PATIENCE, Cluster, wait_until
+from runs import HELD, NOT_FOUND, NOT_RUN, USAGE, Run, one_line, run, waiters
+
+HOUR = 3600
+ECHO = ("echo", "ran")
+FAILS = ("sh", "-c", "exit 3")
+# Its next due time is far away on most days.
+RARE = ("--at", "0 0 29 2 *")
+
+
+@contextlib.contextmanager
+def running(days, *options, **more):
+    with days.in_background(*options, command=ASKS, stdin=subprocess.PIPE, **more) as job:
+        job.pids = [int(job.process.stdout.readline())]
+        yield job
+
+
+@contextlib.contextmanager
+def kept_waiting(cluster, *arguments, **host):
+    """A start that has said why it waits."""
+    journal = journal_of(cluster, "journal")
+    environment = journal["environment"] | host.pop("environment", {})
+    with journal["stderr"], Run(cluster, *arguments, stderr=journal["stderr"], environment=environment, **host) as job:
+        wait_until(lambda: "trying again, at most until" in (cluster.directory / "journal").read_text(), "it waits")
+        yield job
+
+
+def test_the_first_start_runs_the_latest_due_time_and_costs_no_night():
+    with Days() as days:
+        assert [days.night(when) for when in ("01-01 23:00", "01-02 02:30", "01-02 03:30", "01-03 02:30")] == [1, 1, 0, 1]
+        due_times = [each["due_wall_ms"] // 1000 for each in days.job()["runs"]]
+        assert due_times == [days.moment(f"01-0{day} 02:30") for day in (3, 2, 1)]
+
+
+def test_reset_period_allows_one_repeat_and_moves_neither_the_alarm_nor_the_next_night():
+    with Days() as days:
+        days.go_to("01-02 02:30")
+        assert days.start(command=FAILS) == (3, "", "") and days.is_late()
+        assert days.night("01-02 09:00") == 0
+        assert days.ctl("reset-period", "backup")[0] == 0 and days.is_late()
+        with running(days) as repeat:
+            assert days.is_late() and days.start() == SKIPPED
+            assert repeat.finish_with("0\n")[0] == 0
+        assert not days.is_late() and days.start() == SKIPPED
+        assert days.night("01-03 02:30") == 1
+
+
+def test_a_job_for_weekdays_is_not_late_at_the_weekend():
+    friday = next(day for day in range(2, 9) if datetime.date(YEAR, 1, day).isoweekday() == 5)
+    with Days() as days:
+        assert days.night(f"01-{friday:02} 09:00", at="0 9 * * mon-fri") == 1
+        assert days.night(f"01-{friday + 3:02} 08:59", at="0 9 * * mon-fri") == 0 and not days.is_late()
+        days.go_to(f"01-{friday + 3:02} 10:01")
+        assert days.is_late()
+
+
+def test_late_after_sets_the_grace():
+    with Days() as days:
+        assert days.start("--late-after", "3h") == RAN
+        days.go_to("01-02 05:25")
+        assert not days.is_late()
+        days.go_to("01-02 05:35")
+        assert days.is_late()
+
+
+def test_a_command_that_cannot_start_declares_the_job_and_leaves_its_due_time_open():
+    with Days() as days:
+        script = days.directory / "script"
+        script.write_text("#!/no/such/interpreter\n")
+        for name, mode, status in (("missing", None, NOT_FOUND), ("plain", 0o644, NOT_RUN), ("broken", 0o755, NOT_FOUND)):
+            script.chmod(mode or 0)
+            result = days.ctl("run", "--at", NIGHTLY, name, script if mode else "/no/such/script")
+            assert result[0] == status and one_line(result[2]), result
+            assert days.job(name)["runs"] == []
+        days.go_to("01-01 13:05")
+        for name in ("missing", "plain", "broken"):
+            assert days.job(name)["late"] and days.ctl("run", "--at", NIGHTLY, name, *ECHO) == RAN
+        assert not days.is_late()
+
+
+def test_after_an_outage_only_the_latest_due_time_is_caught_up():
+    with Days() as days:
+        assert days.start() == RAN
+        assert days.night("01-05 17:00") == 1
+        newest = days.job()["runs"][0]
+        assert (newest["due_wall_ms"], newest["missed"]) == (1000 * days.moment("01-05 02:30"), 3), newest
+        assert days.night("01-06 02:30") == 1 and days.job()["runs"][0]["missed"] == 0
+
+
+def test_a_start_waits_for_a_long_run_and_then_runs_its_own_due_time():
+    with Days() as days, running(days, "--ttl", "24h", at="0 * * * *") as long_run:
+        days.go_to("01-01 15:00")
+        with kept_waiting(days, "--at", "0 * * * *", "backup", *ECHO, program=days.host()["program"]) as start:
+            long_run.finish_with("0\n")
+            assert start.finish()[:2] == RAN[:2]
+        assert days.job()["runs"][0]["missed"] == 2
+
+
+def test_a_start_gives_up_at_the_following_due_time_and_reports_only_a_holder_that_is_no_run():
+    with Days() as days:
+        assert days.ctl("lock", "backup")[0] == 0
+        days.go_to("01-02 02:29:58")
+        status, out, error = days.start(at="* * * * *")
+        assert (status, out) == (HELD, "") and one_line(error) and "is held by" in error, (status, out, error)
+        days.go_to("01-02 12:00")
+        assert days.start("--try")[0] == HELD and days.start("--wait=100ms")[0] == 118
+        assert days.ctl("unlock", "backup")[0] == 0
+        with running(days, "--ttl", "24h"):
+            assert days.start("--try", ahead=24 * HOUR) == (HELD, "", "")
+
+
+def test_without_a_majority_a_start_tries_again_and_a_skip_does_not_wait():
+    with Cluster() as cluster:
+        assert run(cluster, *RARE, "done", *ECHO) == RAN
+        cluster.wait_until_equal()
+        stop_majority(cluster)
+        assert run(cluster, *RARE, "done", *ECHO) == SKIPPED
+        with kept_waiting(cluster, "--timeout", "500ms", "--ttl", "2s", *RARE, "backup", *ECHO) as first:
+            with Run(cluster, "--timeout", "500ms", "--ttl", "2s", *RARE, "backup", *ECHO) as second:
+                start_majority(cluster)
+                assert sorted([first.finish()[:2], second.finish()[:2]]) == [SKIPPED[:2], RAN[:2]]
+
+
+def test_of_many_hosts_at_once_one_runs_and_the_others_do_not_wait_for_its_end():
+    with Cluster(followers=0) as cluster, contextlib.ExitStack() as stack:
+        starts = [stack.enter_context(Run(cluster, *RARE, "backup", *ASKS, stdin=subprocess.PIPE)) for _ in range(6)]
+        wait_until(lambda: sum(start.process.poll() == 0 for start in starts) == 5, "five hosts skip")
+        assert sorted(start.finish_with("3\n")[::2] for start in starts) == [(0, "")] * 5 + [(3, "")]
+
+
+def test_with_until_success_the_others_wait_and_a_due_time_has_at_most_three_runs():
+    with Days() as days:
+        with running(days, "--until-success") as first, days.in_background("--until-success") as other:
+            wait_until(lambda: waiters(days, "backup") == 1, "the other host waits")
+            first.finish_with("3\n")
+            assert other.finish() == RAN
+        assert days.start("--until-success") == SKIPPED
+        days.go_to("01-02 02:30")
+        with running(days, "--until-success") as first, days.in_background("--until-success") as other:
+            wait_until(lambda: waiters(days, "backup") == 1, "the other host waits")
+            first.finish_with("0\n")
+            assert other.finish() == SKIPPED
+        days.go_to("01-03 02:30")
+        assert [days.start("--until-success", command=FAILS)[0] for _ in range(4)] == [3, 3, 3, 0]
+        assert days.night("01-04 02:30") == 1
+
+
+def test_a_line_that_was_moved_runs_once_a_night_also_with_a_forgotten_host():
+    with Days() as days:
+        assert days.start() == RAN
+        for day in (2, 3, 4):
+            days.go_to(f"01-0{day} 01:00")
+            assert days.start(at="0 1 * * *") == RAN
+            days.go_to(f"01-0{day} 02:30")
+            status, out, error = days.start()
+            assert (status, out) == (0, "") and one_line(error) and "'0 1 * * *'" in error, (status, out, error)
+
+
+def test_a_host_whose_clock_is_hours_ahead_runs_each_night_first():
+    with Days() as days:
+        assert days.start() == RAN
+        for day in (1, 2):
+            days.go_to(f"01-0{day} 21:30")
+            assert days.start(ahead=5 * HOUR) == RAN
+            assert days.night(f"01-0{day + 1} 02:30") == 0 and not days.is_late()
+
+
+def test_a_host_whose_clock_is_wrong_by_years_skips_while_another_runs_the_job():
+    with Days() as days:
+        assert days.start() == RAN
+        for day, years in ((2, 4), (3, -4)):
+            days.go_to(f"01-0{day} 02:30")
+            status, out, error = days.start(ahead=years * 365 * 24 * HOUR)
+            assert (status, out) == (0, "") and "expected the same schedule, time zone and clock" in error, error
+            assert days.start() == RAN
+
+
+def test_a_wrong_clock_of_the_leader_loses_no_run_and_doubles_none():
+    with Days() as days:
+        assert days.start() == RAN
+        for day, wrong in ((2, 100 * 24 * HOUR), (3, -200 * 24 * HOUR), (4, 0)):
+            days.go_to(days.moment(f"01-0{day} 02:30") + wrong)
+            assert [days.start(ahead=-wrong) for _ in range(2)] == [RAN, SKIPPED], day
+
+
+def test_one_name_with_two_schedules_gives_skips_and_warnings():
+    with Days() as days:
+        assert days.night("01-02 02:00", at="0 * * * *") == 1
+        status, out, error = days.start(at="0 2 * * *")
+        assert (status, out) == (0, "") and one_line(error) and "'0 * * * *'" in error, (status, out, error)
+
+
+def test_a_line_with_every_and_one_with_at_share_the_nights():
+    every = ("run", "--every", "1d", "backup", *ECHO)
+    with Days() as days:
+        days.go_to("01-02 02:30")
+        assert days.ctl(*every) == RAN and days.start() == SKIPPED
+        assert days.night("01-03 02:30") == 1 and days.ctl(*every) == SKIPPED
+        days.go_to("01-04 02:30")
+        assert days.ctl(*every) == RAN and days.start() == SKIPPED
+
+
+def test_a_start_that_skips_revives_a_removed_job():
+    with Days() as days:
+        assert days.start(command=FAILS)[0] == 3
+        status, out, _ = days.ctl("job", "remove", "backup")
+        assert status == 0 and "no longer watched" in out and not days.job() and not days.is_late()
+        assert days.ctl("job", "remove", "backup")[0] == 1
+        assert days.start() == SKIPPED and days.job()["schedule"] == NIGHTLY
+
+
+def test_job_run_for_a_line_of_a_crontab_allows_one_repeat():
+    with Days() as days:
+        assert days.ctl("job", "run", "backup")[0] == 1
+        with running(days) as job:
+            status, _, error = days.ctl("job", "run", "backup")
+            assert status == 1 and "refused during a run" in error, (status, error)
+            job.finish_with("3\n")
+        assert days.start() == SKIPPED
+        status, _, error = days.ctl("job", "run", "backup")
+        assert status == 1 and "type the command of its crontab line" in error, (status, error)
+        assert [days.start(), days.start()] == [RAN, SKIPPED]
+        assert [each["result"] for each in days.job()["runs"]] == ["ok", "failed"]
+
+
+def test_the_variable_tz_is_for_the_command_only():
+    with Days() as days:
+        assert days.start(command=("printenv", "TZ"), TZ="XYZ-7") == (0, "XYZ-7\n", "")
+        assert days.job()["next_wall_ms"] == 1000 * days.moment("01-02 02:30")
+
+
+def test_the_rarer_of_two_intervals_for_one_name_warns_when_it_skips():
+    with Cluster(followers=0) as cluster:
+        for option in ("--every", "--once-per"):
+            assert [run(cluster, option, "1h", option[2:], *ECHO) for _ in range(2)] == [RAN, SKIPPED]
+            status, out, error = run(cluster, option, "1d", option[2:], *ECHO)
+            assert (status, out) == (0, "") and one_line(error) and f"another interval, {option} 60 min" in error, error
+
+
+def test_on_a_terminal_every_says_until_when_it_will_skip():
+    reader, terminal = pty.openpty()
+    with Days() as days, Run(days, "--every", "1d", "backup", *ECHO, stderr=terminal, **days.host()) as job:
+        assert job.finish()[:2] == RAN[:2]
+        assert b"--every will skip it on all hosts until tomorrow 08:0" in os.read(reader, 1000)
+    os.close(reader)
+    os.close(terminal)
+
+
+def last_sunday(month):
+    return max(day for day in range(25, 32) if datetime.date(YEAR, month, day).isoweekday() == 7)
+
+
+def hourly_starts(days, first, hours, **more):
+    """As a timer does. The local times of the runs."""
+    moments = range(days.moment(first), days.moment(first) + hours * HOUR, HOUR)
+    return [f"{datetime.datetime.fromtimestamp(moment, zoneinfo.ZoneInfo(days.zone)):%R}"
+            for moment in moments for _ in range(days.night(moment, **more)) if not days.is_late()]
+
+
+@needs_root
+def test_under_faketime_each_night_has_one_run_when_the_clock_changes():
+    with Days("Europe/Berlin", faketime) as days:
+        for month, expected in ((3, "03:30"), (10, "02:30")):
+            sunday = last_sunday(month)
+            assert days.night(f"{month:02}-{sunday - 1} 02:30") == 1
+            assert hourly_starts(days, f"{month:02}-{sunday} 01:30", 4) == [expected]
+            assert days.night(days.moment(f"{month:02}-{sunday} 12:00") + 14 * HOUR + 1800) == 1
+
+
+@needs_root
+def test_under_faketime_an_hourly_job_follows_the_clock():
+    with Days("Europe/Berlin", faketime) as days:
+        assert hourly_starts(days, f"03-{last_sunday(3)} 01:30", 2, at="30 * * * *") == ["01:30", "03:30"]
+        assert hourly_starts(days, f"10-{last_sunday(10)} 01:30", 3, at="30 * * * *") == ["01:30", "02:30", "02:30"]
+
+
+@needs_root
+def test_under_faketime_the_host_in_the_earliest_zone_runs_a_nightly_job():
+    with Days("Europe/Berlin", faketime) as days:
+        assert days.start(zone="UTC") == RAN
+        for day in (2, 3):
+            assert days.night(f"01-0{day} 02:30") == 1
+            days.go_to(f"01-0{day} 03:30")
+            status, out, error = days.start(zone="UTC")
+            assert (status, out) == (0, "") and "time zone" in error and not days.is_late(), (status, out, error)
+
+
+@takes_long
+def test_below_level_5_at_names_the_old_members():
+    with open(BUILD / "released.lock", "w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        make("released-4-programs")
+    cluster = Cluster()
+    for node in cluster.nodes:
+        node.program = BUILD / "released-4/build/dlockd"
+    with cluster:
+        for number in (2, 1, 0):
+            def names_them(old=cluster.nodes[:number + 1]):
+                status, out, error = run(cluster, *RARE, "backup", *ECHO)
+                assert (status, out) == (USAGE, "") and one_line(error), (status, out, error)
+                status, _, refusal = tool(cluster, "job", "remove", "backup")
+                assert status == USAGE and "run an older version: leader" in refusal, (status, refusal)
+                return error.endswith(f": {', '.join(node.name for node in old)}\n")
+
+            wait_until(names_them, "it names the old members")
+            cluster.nodes[number].stop()
+            cluster.nodes[number].program = DLOCKD
+            cluster.nodes[number].bring_up()
+        wait_until(lambda: run(cluster, *RARE, "backup", *ECHO) == RAN, "it runs", PATIENCE)
+        assert tool(cluster, "jobs", "--check")[0] == 0
