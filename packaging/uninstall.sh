@@ -21,6 +21,11 @@ done
         rm -rf "$root/$directory/__pycache__"
         rmdir "$root/$directory" 2>/dev/null || true
 done
+for file in "$root"/etc/systemd/system/dlock-job-*; do
+        grep -qs '^# Written by "dlockctl job add"' "$file" || continue
+        rm "$file"
+        printf 'uninstall: deleted %s, so its job no longer runs on this host\n' "$file"
+done
 # The links of "systemctl enable" and "systemctl add-wants".
 find "$root/etc/systemd/system" -type l -path '*/dlock-*' -delete 2>/dev/null || true
 

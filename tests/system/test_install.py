@@ -71,7 +71,10 @@ def test_make_install_does_what_the_packages_do_and_make_uninstall_removes_it(la
         assert a.ok(f"test -s /usr/local/share/{file}"), file
     assert a.ok("test -s /etc/fish/completions/dlockctl.fish")
 
+    assert ": ok, on a" in a.out("dlockctl job add nightly @daily -- true && dlockctl job run nightly")
+
     said = a.out(f"{make} uninstall", bound=300).splitlines()
+    assert "dlock-job" not in a.out("systemctl list-units --all; ls -R /etc/systemd")
     assert not a.ok("pidof dlockd dlock-web dlockctl") and a.ok("test -s /etc/dlock/leader.ini && test -s /var/lib/dlock/leader/dlock.db")
     assert said[-2].startswith("uninstall: databases and changed settings stay."), said
     a.run(said[-1])
