@@ -28,7 +28,7 @@ MANUALS := $(filter-out %.md,$(wildcard packaging/man/*)) $(if $(LOWDOWN),$(GUID
 PREPARE_HOST = ldconfig && systemd-sysusers $(sysusersdir)/dlock.conf $(sysusersdir)/dlock-hold.conf $(sysusersdir)/dlock-web.conf && \
 	systemd-tmpfiles --create $(tmpfilesdir)/dlock.conf && systemctl daemon-reload && journalctl --update-catalog
 
-# Existing settings stay. Units and examples name the programs by their installed paths.
+# Existing settings stay. Units name the programs by their installed paths.
 .PHONY: install deb
 install: all $(MANUALS)
 	install -d $(DESTDIR)$(bindir) $(DESTDIR)$(sbindir) $(DESTDIR)$(libdir)/pkgconfig $(DESTDIR)$(includedir) $(DESTDIR)$(sysconfdir)/dlock/watch.d \
@@ -61,7 +61,7 @@ install: all $(MANUALS)
 	install -m 644 packaging/examples/* $(DESTDIR)$(examplesdir)/
 	sed -i -e 's|/usr/bin/dlockctl|$(bindir)/dlockctl|; s|/usr/sbin/dlock|$(sbindir)/dlock|' \
 		-e 's|/usr/libexec/dlock|$(libexecdir)/dlock|' \
-		$(patsubst systemd/%,$(DESTDIR)$(unitdir)/%,$(wildcard systemd/*.service)) $(patsubst packaging/examples/%,$(DESTDIR)$(examplesdir)/%,$(wildcard packaging/examples/*))
+		$(patsubst systemd/%,$(DESTDIR)$(unitdir)/%,$(wildcard systemd/*.service))
 	for manual in $(MANUALS); do \
 		install -D -m 644 $$manual $(DESTDIR)$(mandir)/man$${manual##*.}/$${manual##*/} || exit 1; \
 	done

@@ -152,7 +152,7 @@ show 0 "$token|preempt|db|alice*|release|db|alice" 'sqlite3 -readonly leader/dlo
 
 tell 'Three hosts, here the three nodes, start the same daily job, and one runs it.'
 show 0 'backup ran at *' 'printf "%s\n" leader follower-1 follower-2 | xargs -P 3 -I NODE \
-  dlockctl -s $PWD/NODE.sock run --every 1d backup echo backup ran at NODE'
+  dlockctl -s $PWD/NODE.sock run --at @daily backup echo backup ran at NODE'
 [ "$(wc -l <output)" = 1 ] || fail 'expected one run.'
 await 0 'JOB*backup * ok' 'dlockctl jobs'
 show 0 'JOB*backup * ok' 'dlockctl jobs'

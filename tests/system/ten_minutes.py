@@ -37,7 +37,6 @@ printf '#!/bin/sh\\nhostname >>/var/log/backups\\n' | install /dev/stdin /usr/lo
 DOWNLOAD = f"""
 apt-get update
 apt-get build-dep -y --download-only {SOURCE}/packaging
-apt-get install -y --download-only cron
 """
 GET_PAGE = r"exec 3<>/dev/tcp/127.0.0.1/7480 && printf 'GET / HTTP/1.0\r\nHost: 127.0.0.1:7480\r\n\r\n' >&3 && cat <&3"
 
@@ -92,15 +91,15 @@ def runs(hosts):
 
 
 def let_the_night_come(hosts):
-    """Cron starts the job on every host, and one runs it. That host."""
+    """The job moves to a minute that comes soon. The timers start it on every host, and one runs it. That host."""
+    due = (int(time.time()) + 90) // 60 * 60
+
     def has_ended(host):
-        return "session closed" in host.out("journalctl -t CRON")
+        return "Deactivated" in host.out(f"journalctl -u dlock-job-backup.service --since @{due}")
 
     for host in hosts:
-        host.run("sed -i 's/^30 2 /* * /' /etc/cron.d/backup")
-    wait_until(lambda: all(map(has_ended, hosts)), "cron to start the job on every host", 300)
-    for host in hosts:
-        host.run("systemctl stop cron")
+        host.run(FIRST_STEPS[-1].replace("30 2 ", host.out(f"date -d @{due} '+%M %H'") + " "))
+    wait_until(lambda: all(map(has_ended, hosts)), "the timers to start the job on every host", 300)
     (ran_on,) = runs(hosts)
     return ran_on
 
@@ -115,7 +114,7 @@ def test(labs):
     ran_on = let_the_night_come(hosts)
     (table,) = [example.output for example in examples("dlock-jobs", HOSTS) if example.output]
     morning, tunnel = section("dlock-jobs", "The next morning")
-    wait_until(lambda: prints(table.replace("12 min", "..."), third.out("dlockctl jobs")), "the job to be listed")
+    wait_until(lambda: prints(table.replace("12 min", "...").replace("tomorrow", "..."), third.out("dlockctl jobs")), "the job to be listed")
     assert f" {ran_on.name} " in type_in(first, morning)
     ssh = second.start(here(tunnel))
     wait_until(lambda: "<title>" in second.run(["bash", "-c", GET_PAGE], check=False).stdout, "the dashboard")
@@ -123,8 +122,7 @@ def test(labs):
 
     # "If a host fails": one host is down, and the job is repeated by hand.
     first.power_cut()
-    job = second.read("/etc/cron.d/backup").partition(" root ")[2]
-    type_in(second, f"dlockctl reset-period backup\n{job}\ndlockctl status")
+    type_in(second, "dlockctl job run backup\ndlockctl status")
     assert len(runs([second])) == 1 + (ran_on is second)
     assert sum(seconds.values()) < SECONDS_MAX, seconds
 

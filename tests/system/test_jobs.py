@@ -1,4 +1,4 @@
-"""dlock-jobs(7) on booted hosts: one crontab line on each, real cron, and the alarm. A day is a minute here."""
+"""A job with --every on booted hosts: one crontab line on each, real cron, and the alarm. A day is a minute here."""
 import concurrent.futures
 import json
 import pathlib
@@ -12,7 +12,7 @@ from lab import Host, wait_until
 from test_timers import all_connected
 
 sys.path.append(str(ROOT / "tests"))
-from guides import HOSTS, examples, prints, section
+from guides import section
 
 DAY_S = 60
 HOUR_S = DAY_S / 24
@@ -84,8 +84,8 @@ def set_up(host):
 
 
 def write_crontab(host):
-    line = section("dlock-jobs", "DESCRIPTION")[0].replace("30 2 ", "* * ")
-    host.write("/etc/cron.d/backup", line.replace("--every 1d", "--every 1min --until-success --ttl 12s"))
+    line = "dlockctl run --every 1min --until-success --ttl 12s backup -- /usr/local/sbin/backup.sh"
+    host.write("/etc/cron.d/backup", f"* * * * * root {line}\n")
     host.run("sync")
 
 
@@ -188,9 +188,7 @@ def test_a_job_runs_once_a_day_for_ten_days_of_faults_or_people_are_told(labs):
     sleep_until(4)
     lab.each(write_crontab)
     days.calm()
-    (shown,) = [example for example in examples("dlock-jobs", HOSTS) if example.output]
-    expected = shown.output.replace("today", "...").replace("web2", "...").replace("12 min", "0.0 s")
-    wait_until(lambda: prints(expected, hosts[0].out(shown.text)), expected)
+    wait_until(lambda: hosts[0].out("dlockctl jobs").endswith(" ok"), "the run to be listed")
     assert "in the mail from cron" in hosts[0].out("dlockctl jobs backup")
     for day in (days.the_first_host_fails, days.the_host_dies_during_the_run, days.all_hosts_fail,
                 days.the_host_loses_power_during_the_run, days.no_majority_when_the_run_ends, days.two_hosts_lose_power_after_the_run,

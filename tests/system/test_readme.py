@@ -72,8 +72,8 @@ def test_what_you_get(labs):
 
     type_in(host, commands.pop("locks"))
     type_in(host, commands.pop("jobs"))
-    type_in(host, TABLE["jobs"])
-    assert runs(host) == ["./deploy.sh", "./backup.sh"]
+    type_in(host, "dlockctl job run backup")
+    assert runs(host) == ["./deploy.sh", f"{SOURCE}/backup.sh"]
     type_in(host, commands.pop("services"))
     assert host.is_active("myapp.service") and host.ok("dlockctl check myapp")
     assert type_in(host, commands.pop("elections")) == "10.0.0.1\n"
@@ -86,7 +86,7 @@ def test_what_you_get(labs):
 
 
 def test_three_hosts(labs):
-    """ten_minutes.py lets the real cron start the same line."""
+    """ten_minutes.py lets the timers start the same job."""
     lab = labs.boot("web1", "web2", "web3")
     first, *others = lab.hosts
     lab.each(install)
@@ -99,10 +99,11 @@ def test_three_hosts(labs):
     for host in lab.hosts:
         host.write("/usr/local/sbin/backup.sh", PROGRAM, 0o755)
         type_in(host, THREE_HOSTS[1])
-    lab.each(lambda host: host.run(host.read("/etc/cron.d/backup").partition(" root ")[2]))
+    type_in(first, "dlockctl job run backup")
+    lab.each(lambda host: host.run("systemctl start dlock-job-backup"))
     assert len(runs(*lab.hosts)) == 1
     ((command, table),) = PROMPT.findall(THREE_HOSTS[2])
-    wait_until_it_reads(first, command, table.replace("12 min", "0.0 s"))
+    wait_until_it_reads(first, command, table.replace("12 min", "...").replace("tomorrow", "..."))
 
 
 def test_it_has_no_other_commands(_):

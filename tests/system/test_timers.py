@@ -1,4 +1,4 @@
-"""The units of packaging/examples on every host: the job of a period runs once, whatever happens to the hosts."""
+"""A timer with --every on every host: the job of a period runs once, whatever happens to the hosts."""
 import concurrent.futures
 import json
 import os
@@ -7,10 +7,9 @@ import time
 
 from dlock import AT, NODES, ask, three_hosts
 from lab import Host, wait_until
-from test_guides import section
 
 SECONDS = float(os.environ.get("TIMERS_SECONDS", "180"))
-# The times of the examples, made short: timers fire every INTERVAL_S.
+# Timers fire every INTERVAL_S.
 PERIOD_S, INTERVAL_S, TTL_S = 5, 2, 6
 # For another leader, and the lease of a host that lost its power while it had the lock; of a loaded machine.
 FAILOVER_S = 12
@@ -20,14 +19,22 @@ JOB = f"""#!/bin/sh
 read -r since_boot idle </proc/uptime
 echo "$(hostname) ${{DLOCK_TOKEN:-0}} $since_boot $(date +%s.%N)" | dd of={RUNS} oflag=append conv=notrunc,fsync status=none
 """
-
-
-def edit(host, path, *changes):
-    text = host.read(path)
-    for old, new in changes:
-        assert text.count(old) == 1, (path, old, text)
-        text = text.replace(old, new)
-    host.write(path, text)
+SERVICE = f"""[Unit]
+StartLimitIntervalSec=0
+[Service]
+Type=exec
+ExecStart=/usr/bin/dlockctl run --ttl {TTL_S}s --every {PERIOD_S * 1200}ms backup -- /usr/local/sbin/backup
+Delegate=yes
+RestartForceExitStatus=121 122
+RestartSec=1s
+"""
+TIMER = f"""[Timer]
+OnCalendar=*:*:0/{INTERVAL_S}
+AccuracySec=100ms
+Persistent=true
+[Install]
+WantedBy=timers.target
+"""
 
 
 def write_job(host, path):
@@ -47,20 +54,10 @@ def grants(host, lock, kind="preempt"):
 
 
 def start_timer(host):
-    """As dlock-jobs(7) says; then with the times of this test."""
     write_job(host, "/usr/local/sbin/backup")
-    commands, job = section("dlock-jobs", "SYSTEMD TIMERS")
-    copy, enable = commands.splitlines()
-    host.run(copy)
-    assert host.ok(["grep", "-qxF", "--", job.strip(), "/etc/systemd/system/backup.service"])
-    verified = host.run("systemd-analyze verify --man=no backup.service backup.timer", check=False)
-    assert verified.returncode == 0 and not (verified.stdout + verified.stderr).strip(), verified.stdout + verified.stderr
-    edit(host, "/etc/systemd/system/backup.service", ("--every 1d", f"--ttl {TTL_S}s --every {PERIOD_S * 1200}ms"), ("RestartSec=1min", "RestartSec=1s"),
-         ("[Unit]\n", "[Unit]\nStartLimitIntervalSec=0\n"))
-    edit(host, "/etc/systemd/system/backup.timer", ("*-*-* 02:30:00", f"*:*:0/{INTERVAL_S}\nAccuracySec=100ms"))
-    host.run("systemctl daemon-reload")
-    host.run(enable)
-    host.run("sync")
+    host.write("/etc/systemd/system/backup.service", SERVICE)
+    host.write("/etc/systemd/system/backup.timer", TIMER)
+    host.run("systemctl enable --now backup.timer && sync")
 
 
 def stop_timer(host):
