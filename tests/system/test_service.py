@@ -8,7 +8,7 @@ import time
 
 from dlock import BUILD, NO, REFUSED, ask, debs, is_led, wait_for_voters
 from lab import wait_until
-from services import REDIS, UNITS, listed, moved, paused, redis_hosts, refused, settle, started, within
+from services import REDIS, UNITS, listed, moved, paused, redis_hosts, refused, settle, started, wait_for_state, within
 from test_guides import section, type_in
 from watcher import SLACK_S, Watcher, runs
 
@@ -178,7 +178,7 @@ def a_failing_check_moves_it_once(watcher, hosts):
     one, two, three = settle(hosts, REDIS)
     process = one.unit(NAME, "MainPID")
     for host in hosts:
-        host.write(f"{UNITS}/dlock-check@.service.d/quick.conf", "[Service]\nEnvironment=EVERY=500ms GRACE=3s\n")
+        host.write(f"{UNITS}/dlock-check@.service.d/quick.conf", "[Service]\nEnvironment=EVERY=500ms GRACE=1s\n")
         host.run(["dlockctl", "service", "add", NAME, "--check", 'test "$(printf "%s\\n" ok)" = ok -a ! -e /run/ill'])
     assert one.unit(NAME, "MainPID") == process and settle(hosts, REDIS) == [one, two, three]
 
@@ -196,7 +196,8 @@ def a_failing_check_moves_it_once(watcher, hosts):
     stays(three)
     # After ten minutes, a host gets another try.
     one.run(f"touch -d '-10 minutes' /run/dlock-check/{NAME}")
-    assert settle(hosts, REDIS, ill=[two, three])[0] is one
+    wait_until(lambda: runs_on(one), "that host to take it")
+    assert wait_for_state(two, REDIS, "failing")["host"] == one.name
     # An ill host is better than none.
     one.run(f"systemctl stop {HOLD}")
     host = wait_until(lambda: next((host for host in (two, three) if runs_on(host)), None), "an ill host to take it")
