@@ -19,7 +19,8 @@ CLUSTER = f"postgresql@{POSTGRESQL}-main.service"
 
 REDIS = Service("redis-server", port=6379)
 NGINX = Service("nginx", port=80)
-POSTGRES = Service("postgresql", f"system-postgresql.slice/{CLUSTER}", 5432)
+POSTGRES = Service("postgresql", f"system-postgresql.slice/{CLUSTER}", 5432,
+                   ready=f"/var/lib/postgresql/{POSTGRESQL}/main/postmaster.pid")
 HAPROXY = Service("haproxy", port=8080)
 MARIADB = Service("mariadb", port=3306)
 DNSMASQ = Service("dnsmasq", port=53)

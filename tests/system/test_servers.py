@@ -80,8 +80,9 @@ def needrestart_moves_nothing(watcher, hosts):
         begin = time.time()
         holds = [host.unit(service.hold, "MainPID") for service in SERVERS]
         processes = [host.unit(service.name, "MainPID") for service in (NGINX, MARIADB)]
+        reinstall(host, "needrestart")
         host.write("/etc/needrestart/conf.d/automatic.conf", "$nrconf{restart} = 'a';\n")
-        said = reinstall(host, "needrestart", "libc6")
+        said = reinstall(host, "libc6")
         assert "systemctl restart" in said, said
         assert settle_all(hosts) == [holder] * len(SERVERS) and tokens(holder) == before
         assert [host.unit(service.hold, "MainPID") for service in SERVERS] == holds

@@ -30,6 +30,7 @@ class Service(NamedTuple):
     cgroup: str = ""             # below system.slice, if it is not NAME.service
     port: int = 0                # it serves while it listens there
     mount: str = ""
+    ready: str = ""              # a file that says "ready", of a server that listens before it serves
     parts: tuple[str, ...] = ()  # other cgroups that must not be on another host, such as the mount's fsck
 
     @property
@@ -111,6 +112,10 @@ def serves(host, service, ports=None):
 
 def is_supervised(host, service):
     return has_processes(host, rf"system-dlock\x2dcheck.slice/{service.supervisor}")
+
+
+def is_ready(host, service):
+    return not service.ready or "ready" in (read_proc(host, f"root{service.ready}") or "")
 
 
 class Fact(NamedTuple):
@@ -224,7 +229,8 @@ class Watcher:
 
     def facts(self):
         ports = {host: ports_of(host) for host in self.hosts}
-        return {service: {host.name: Fact(runs(host, service), serves(host, service, ports[host]),
+        return {service: {host.name: Fact(runs(host, service),
+                                          serves(host, service, ports[host]) and is_ready(host, service),
                                           host is not self.unwatched and is_supervised(host, service))
                           for host in self.hosts if host is not self.paused} for service in self.services}
 
