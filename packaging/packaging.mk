@@ -49,6 +49,7 @@ install: all $(MANUALS)
 	for file in etc/*.ini; do \
 		[ -e $(DESTDIR)$(sysconfdir)/dlock/$${file#etc/} ] || install -m 644 $$file $(DESTDIR)$(sysconfdir)/dlock/ || exit 1; \
 	done
+	install -D -m 644 etc/needrestart.conf $(DESTDIR)$(sysconfdir)/needrestart/conf.d/dlock.conf
 	install -m 644 systemd/*.service systemd/*.socket systemd/*.path systemd/*.target systemd/*.timer $(DESTDIR)$(unitdir)/
 	install -m 644 systemd/dlock.sysusers $(DESTDIR)$(sysusersdir)/dlock.conf
 	install -m 644 systemd/dlock-hold.sysusers $(DESTDIR)$(sysusersdir)/dlock-hold.conf
