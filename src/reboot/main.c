@@ -46,7 +46,7 @@ static int ask_for_reboot(const struct settings *settings)
                 return EXIT_FAILURE;
         }
         (void)close(fd);
-        /* NOLINT(cert-env33-c): a fixed command */
+        /* NOLINTNEXTLINE(cert-env33-c): a fixed command */
         if (system("systemctl start --no-block dlock-reboot.service") != 0) {
                 (void)unlink(TURNS_NOW);
                 return print_failure("dlock-reboot.service does not start");

@@ -240,7 +240,7 @@ static bool read_time(const char *variable, uint64_t least_ms, uint64_t *ret_ms)
 
 int main(int argc, char **argv)
 {
-        static struct program program = { .systemd.patience_ms = SYSTEMD_MS, .check.result = -1 };
+        struct program program = { .systemd.patience_ms = SYSTEMD_MS, .check.result = -1 };
         char result[CHECK_RESULT_BYTES];
 
         if (argc != 4) {

@@ -197,6 +197,6 @@ void resolver_prepare(struct resolver *resolver, const struct address *address)
 void resolver_done(struct resolver *resolver)
 {
         while (resolver->count > 0)
-                /* NOLINT(clang-analyzer-unix.Malloc): it loses track of queue(3) */
+                /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): it loses track of queue(3) */
                 forget_name(resolver, TAILQ_FIRST(&resolver->names));
 }

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "base/cleanup.h"
+#include "base/parse.h"
 #include "hold.h"
 
 #define RECORD_PATH_BYTES 4096
@@ -78,6 +79,17 @@ bool hold_write_record(const struct hold *hold)
         return done;
 }
 
+/* Records of 1.0.0 may lack the session. */
+static bool parse_numbers(const char *line, struct hold_record *record)
+{
+        char token[24], deadline[24], margin[24], session[24] = "0";
+
+        return sscanf(line, "%36s %23s %23s %23s %23s", record->client, token, deadline, margin, session) >= 4 &&
+               parse_u64(token, &record->token) && parse_u64(deadline, &record->deadline_ms) &&
+               parse_u64(margin, &record->margin_ms) && parse_u64(session, &record->session) &&
+               record->margin_ms <= record->deadline_ms;
+}
+
 static bool read_head(FILE *file, struct hold_record *record)
 {
         char line[512];
@@ -90,11 +102,7 @@ static bool read_head(FILE *file, struct hold_record *record)
                 return false;
         memcpy(record->lock, line, length);
         record->lock[length] = 0;
-        record->session = 0; /* records of older versions have none */
-        return fgets(line, sizeof(line), file) &&
-               sscanf(line, "%36s %" SCNu64 " %" SCNu64 " %" SCNu64 " %" SCNu64, record->client, &record->token,
-                      &record->deadline_ms, &record->margin_ms, &record->session) >= 4 &&
-               record->margin_ms <= record->deadline_ms;
+        return fgets(line, sizeof(line), file) && parse_numbers(line, record);
 }
 
 /* Moves a record of version 1.0.0 to its place in this version. */
