@@ -24,6 +24,8 @@
 /* The same for a learner without clients, and for one that rests. */
 #define LEARNER_TICK_MS 100
 #define REST_TICK_MS 625
+/* A shorter suspend counts together with the next one. */
+#define SUSPEND_MIN_MS 1000
 /* The longest time that a leader waits for the commit of its write before it decides again. */
 #define GATHER_MS 2
 /* The leader then sleeps for this time, so that the clients that it has answered can send their next requests. */
@@ -115,10 +117,23 @@ static void stop_when_done(struct daemon *daemon)
         loop_exit(daemon->loop, EXIT_SUCCESS);
 }
 
+/* T8: only CLOCK_BOOTTIME goes on in a suspend. It was read first, so a pause between the two reads adds nothing. */
+static void notice_suspend(struct daemon *daemon, uint64_t boottime_ms, uint64_t now)
+{
+        int64_t ahead_ms = (int64_t)(boottime_ms - now);
+
+        if (ahead_ms < daemon->boottime_ahead_ms + SUSPEND_MIN_MS)
+                return;
+        replica_count_suspend(daemon->replica, (uint64_t)(ahead_ms - daemon->boottime_ahead_ms));
+        replica_tick(daemon->replica, now, clock_wall_ms());
+        daemon->boottime_ahead_ms = ahead_ms;
+}
+
 static void look_at_clock(struct daemon *daemon)
 {
-        uint64_t now = clock_monotonic_ms();
+        uint64_t boottime_ms = clock_boottime_ms(), now = clock_monotonic_ms();
 
+        notice_suspend(daemon, boottime_ms, now);
         journal_gap(daemon, now);
         daemon->now = now;
 }
@@ -434,6 +449,7 @@ static int start(struct daemon *daemon, struct listen_sockets *clients, struct l
 
         handler.context = daemon;
         daemon->now = clock_monotonic_ms();  /* the database may have taken its time: nobody was waited for meanwhile */
+        daemon->boottime_ahead_ms = (int64_t)(clock_boottime_ms() - daemon->now);
         daemon_members_start(daemon);
         daemon_self(daemon, &self);
         r = peer_hub_new(daemon->loop, &handler, &self, daemon->key, peers, &daemon->hub);

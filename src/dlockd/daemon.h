@@ -61,6 +61,7 @@ struct daemon {
         unsigned level_found;                /* of the newest configuration in the database, while it is loaded */
         struct loop_source *turn, *timer, *store_source, *signals[4];
         uint64_t now, ticked_at;
+        int64_t boottime_ahead_ms;           /* of now: the suspends of this host that the node knows of */
         uint64_t gathers_until;              /* a leader decides nothing before this time, unless its log is committed */
 
         LIST_HEAD(, read_request) reads;     /* asked for, not answered yet */

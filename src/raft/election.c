@@ -82,6 +82,12 @@ void raft_set_age(struct raft *raft, uint64_t age_ms)
         raft->age_ms = age_ms;
 }
 
+void raft_resign(struct raft *raft)
+{
+        if (raft->role == RAFT_LEADER)
+                raft_become_follower(raft, raft->hard.term, 0);
+}
+
 static int compare_ages(const void *a, const void *b)
 {
         uint64_t x = *(const uint64_t *)a, y = *(const uint64_t *)b;

@@ -242,6 +242,8 @@ uint64_t raft_cluster_ms(const struct raft *raft);
 
 /* How old the cluster is now, as far as this node can tell. It says so with its vote, and a new leader in its first entry. */
 void raft_set_age(struct raft *raft, uint64_t age_ms);
+/* A leader gives up its term. Only an election brings a higher age into the log. */
+void raft_resign(struct raft *raft);
 /* What the first entry of a term says. 0: nothing. */
 uint64_t raft_entry_age_ms(const struct raft_entry *entry);
 

@@ -34,26 +34,48 @@ static bool leader_is_settled(const struct replica *replica)
         return raft_leader(replica->raft) != 0 && replica->applied_term == raft_term(replica->raft);
 }
 
+static uint64_t told_age_ms(const struct replica *replica)
+{
+        return lock_table_age_ms(replica->table, raft_cluster_ms(replica->raft));
+}
+
+/* What the leader has just told replaces the node's own count. If the leader is silent, the own clock goes on. */
+static uint64_t corrected_age_ms(const struct replica *replica)
+{
+        const struct age *age = &replica->age;
+        uint64_t told = told_age_ms(replica);
+
+        if (!leader_is_settled(replica) || told == age->told_ms)
+                return age->ms;
+        return replica->now < age->wary_until ? MAX(age->ms, told) : told;
+}
+
 void replica_count_age(struct replica *replica, uint64_t wall)
 {
         struct age *age = &replica->age;
-        uint64_t told = lock_table_age_ms(replica->table, raft_cluster_ms(replica->raft));
 
         if (age->at_ms != 0)
                 age->ms += replica->now - age->at_ms;
         else if (age->born_ms != 0 && wall > age->born_ms)
                 age->ms = wall - age->born_ms;
         age->at_ms = replica->now;
-        /* If the leader is silent, the own clock goes on. */
-        if (leader_is_settled(replica) && told != age->told_ms)
-                age->ms = age->told_ms = told;
+        age->ms = corrected_age_ms(replica);
+        if (leader_is_settled(replica))
+                age->told_ms = told_age_ms(replica);
         age->born_ms = wall > age->ms ? wall - age->ms : 0;
         raft_set_age(replica->raft, age->ms);
 }
 
+void replica_count_suspend(struct replica *replica, uint64_t suspended_ms)
+{
+        replica->age.ms += suspended_ms;
+        replica->age.wary_until = replica->now + replica->settings.raft.election_timeout_ms;
+        raft_resign(replica->raft);
+}
+
 uint64_t replica_age_ms(const struct replica *replica)
 {
-        return MAX(replica->age.ms, lock_table_age_ms(replica->table, replica_cluster_ms(replica)));
+        return MAX(corrected_age_ms(replica), lock_table_age_ms(replica->table, replica_cluster_ms(replica)));
 }
 
 bool replica_is_born(const struct raft_record *record)

@@ -57,6 +57,7 @@ struct member_process {
 struct age {
         uint64_t ms, at_ms;                  /* AT: the time of this node then; 0: it has just started */
         uint64_t told_ms;                    /* what the leader made it last */
+        uint64_t wary_until;                 /* after a suspend: until then, the leader may tell the age from before it */
         uint64_t born_ms, written_ms;        /* when the cluster was born, by the wall clock: now, and as the database has it. 0: not known */
         char node[24];                       /* its label there */
 };

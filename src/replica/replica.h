@@ -211,6 +211,8 @@ uint64_t replica_cluster_ms(const struct replica *replica);
 uint64_t replica_age_ms(const struct replica *replica);
 /* Lets the age follow the clocks. A tick does this. Before replica_apply_log, it adds the time since the node ran. */
 void replica_count_age(struct replica *replica, uint64_t wall);
+/* The host was suspended for so long, and its monotonic clock stood still. A tick must follow at once. */
+void replica_count_suspend(struct replica *replica, uint64_t suspended_ms);
 /* -1: never heard; 0 on a leader with a quorum. */
 int64_t replica_leader_age_ms(const struct replica *replica);
 uint64_t replica_log_first(const struct replica *replica);

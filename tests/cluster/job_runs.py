@@ -6,7 +6,7 @@ import socket
 import subprocess
 
 from commands import tool
-from nodes import wait_until
+from nodes import BUILD, wait_until
 from runs import Run, environment_of, run
 
 EVERY = ("--every", "1d")
@@ -53,3 +53,20 @@ def start_majority(cluster):
     for node in cluster.nodes[:2]:
         node.start()
     wait_until(lambda: tool(cluster, "check", "--consistent", "any")[0] == 1, "the majority is back")
+
+
+def shifted(hours):
+    """Variables for a program whose wall clock is ahead."""
+    return {"LD_PRELOAD": str(BUILD / "tests/wall_clock.so"), "WALL_CLOCK": str(3600 * hours),
+            "ASAN_OPTIONS": "verify_asan_link_order=0"}
+
+
+def skip_to(cluster, hours):
+    """All nodes are off until so many hours after the beginning. The cluster counts that time."""
+    cluster.wait_until_equal()
+    for node in cluster.nodes:
+        node.kill()
+        node.environment |= shifted(hours)
+    for node in cluster.nodes:
+        node.start()
+    wait_until(lambda: all(node.is_ready() for node in cluster.nodes), "all nodes know a leader")

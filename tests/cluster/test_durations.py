@@ -4,7 +4,8 @@ import re
 
 from asking import Waiter, give_back, shown, take, wait_for_queue
 from commands import tool
-from nodes import BUILD, Cluster, wait_until
+from job_runs import DONE, SKIPPED, jobs, shifted
+from nodes import Cluster, wait_until
 from rescues import restore
 
 HOUR = 3600000
@@ -12,8 +13,7 @@ HOUR = 3600000
 
 def set_clock(node, hours):
     """From its next start on."""
-    node.environment |= {"LD_PRELOAD": str(BUILD / "tests/wall_clock.so"), "WALL_CLOCK": str(3600 * hours),
-                         "ASAN_OPTIONS": "verify_asan_link_order=0"}
+    node.environment |= shifted(hours)
 
 
 def hours(ms):
@@ -85,3 +85,16 @@ def test_durations_include_the_time_since_a_backup_and_ignore_the_clock_of_anoth
         wait_until(cluster.leader.start().is_ready, "it leads")
         assert tool(cluster, "forget-cluster")[0] == 0
         assert hours(shown(cluster, "db", cluster.leader.address)["held_ms"]) == 2
+
+
+def test_the_time_of_a_suspend_counts_for_jobs():
+    cluster = Cluster(followers=0)
+    file = cluster.directory / "suspended"
+    cluster.leader.environment |= {**shifted(0), "SUSPENDED": str(file)}
+    with cluster:
+        line = ("run", "--every", "1d", "backup", "echo", "done")
+        assert (tool(cluster, *line), tool(cluster, *line)) == (DONE, SKIPPED)
+        with open(file, "wb") as suspended:
+            suspended.truncate(3 * 86400)
+        wait_until(lambda: jobs(cluster)["backup"]["late"], "the job is late")
+        assert (tool(cluster, *line), tool(cluster, *line)) == (DONE, SKIPPED)

@@ -1,7 +1,9 @@
 /* wall_clock.c - preloaded: the time of day is another one, and nothing else is. WALL_CLOCK: seconds to add.
+ * SUSPENDED names a file. The host was suspended for as many seconds as that has bytes.
  *
  * libfaketime changes the timers of timerfd_settime(2), too. */
 #include <stdlib.h>
+#include <sys/stat.h>
 #include <sys/time.h>
 #include <time.h>
 
@@ -12,6 +14,14 @@ static time_t ahead(void)
         const char *seconds = getenv("WALL_CLOCK");
 
         return seconds ? strtoll(seconds, NULL, 10) : 0;
+}
+
+static time_t suspended(void)
+{
+        const char *file = getenv("SUSPENDED");
+        struct stat status;
+
+        return file && stat(file, &status) == 0 ? (time_t)status.st_size : 0;
 }
 
 #pragma GCC visibility push(default)
@@ -25,7 +35,9 @@ int clock_gettime(clockid_t clock, struct timespec *now)
                 find("clock_gettime", &next);
         r = next(clock, now);
         if (r == 0 && (clock == CLOCK_REALTIME || clock == CLOCK_REALTIME_COARSE))
-                now->tv_sec += ahead();
+                now->tv_sec += ahead() + suspended();
+        if (r == 0 && clock == CLOCK_BOOTTIME)
+                now->tv_sec += suspended();
         return r;
 }
 
