@@ -29,15 +29,15 @@ enum due_verdict due_judge(const struct due_record *record, const struct due_sta
         return record->is_running ? DUE_STAND_BY : DUE_RETRY;
 }
 
+/* If the clocks of two hosts differ, the distance between their due times says nothing. Then the age counts. */
 uint64_t due_missed_from(const struct due_record *record, const struct due_start *start, uint64_t age_ms)
 {
-        uint64_t next_ms = record->next_wall_ms;
-        /* The same moment on this host's clock, as the age tells it. */
-        uint64_t here_ms = start->now_wall_ms + record->next_age_ms - age_ms;
+        uint64_t next_ms = record->next_wall_ms, here_ms = start->now_wall_ms + record->next_age_ms - age_ms;
+        uint64_t skew_ms = here_ms > next_ms ? here_ms - next_ms : next_ms - here_ms;
 
         if (next_ms == 0)
                 return UINT64_MAX;
-        if (MAX(here_ms, next_ms) - MIN(here_ms, next_ms) <= LIMIT_DUE_SKEW_MS)
+        if (skew_ms <= MAX((uint64_t)LIMIT_DUE_SKEW_MS, (next_ms - record->done_wall_ms) / 2))
                 return next_ms;
-        return here_ms - LIMIT_DUE_HEAD_START_MS;
+        return here_ms - MIN((uint64_t)LIMIT_DUE_HEAD_START_MS, (start->due_wall_ms - start->before_wall_ms) / 2);
 }

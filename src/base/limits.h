@@ -92,8 +92,8 @@ static inline uint16_t slots_capacity(uint16_t slots)
 #define LIMIT_JOB_PAUSE_MS 3600000
 /* A host whose due time does not fit the record waits so long after the record's next one. */
 #define LIMIT_DUE_HEAD_START_MS 30000
-/* Two hosts whose clocks differ by more than 30 days do not count missed due times from each other's times. */
-#define LIMIT_DUE_SKEW_MS UINT64_C(2592000000)
+/* Within 10 minutes, the clock of a host agrees with the record of any job. */
+#define LIMIT_DUE_SKEW_MS 600000
 /* A run counts as hung after a day and its grace, even if the next due time is later. */
 #define LIMIT_DUE_RUN_MS UINT64_C(86400000)
 /* Wall times of clients end in the year 37,648, so that no sum of them overflows. */

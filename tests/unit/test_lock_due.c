@@ -306,11 +306,11 @@ TEST(clock_that_is_years_ahead_costs_no_night_when_it_ran_first)
 
 TEST(missed_due_times_count_from_next_unless_a_clock_is_far_off)
 {
-        const struct due_record record = { .next_wall_ms = WALL_MS, .next_age_ms = DAY_MS };
-        struct due_start now = { .now_wall_ms = WALL_MS + 3 * DAY_MS };
+        const struct due_record record = { WALL_MS - DAY_MS, WALL_MS, .next_age_ms = DAY_MS };
+        struct due_start now = { .due_wall_ms = DAY_MS, .now_wall_ms = WALL_MS + 3 * DAY_MS };
 
         ck_assert_uint_eq(due_missed_from(&(struct due_record){ 0 }, &now, 0), UINT64_MAX);
-        ck_assert_uint_eq(due_missed_from(&record, &now, 2 * DAY_MS), WALL_MS);
+        ck_assert_uint_eq(due_missed_from(&record, &now, 4 * DAY_MS - HOUR_MS), WALL_MS);
         now.now_wall_ms += YEAR_MS;
         ck_assert_uint_eq(due_missed_from(&record, &now, 4 * DAY_MS), WALL_MS + YEAR_MS - 30000);
 }
