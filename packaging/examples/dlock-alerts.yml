@@ -106,7 +106,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "The job {{ $labels.lock }} has had no success in the time that --every names"
+          summary: "The job {{ $labels.lock }} has failed, hangs, or has had no run or success in time"
           action: "See how its last runs ended: dlockctl jobs"
 
       - alert: DlockLocksLost

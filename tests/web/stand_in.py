@@ -192,6 +192,9 @@ class StandIn:
             return 200, self.services
         if path == "/v1/jobs":
             return self.list_jobs(query)
+        for each in self.jobs or []:
+            if urllib.parse.unquote(path) == f"/v1/jobs/{each['job']}":
+                return 200, each
         if path.startswith("/v1/locks/"):
             return 200, self.show_lock(urllib.parse.unquote(path.removeprefix("/v1/locks/")))
         handle = {"/v1/nodes": self.show_nodes, "/v1/locks": self.list_locks}.get(path)

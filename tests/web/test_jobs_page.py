@@ -51,3 +51,34 @@ def test_there_is_no_card_without_jobs_or_with_an_older_node():
             # The page asks at once when somebody looks at it again.
             page.run("document.dispatchEvent(new Event('visibilitychange'))")
             wait("main", "Jobs")
+
+
+def scheduled(name, results, trouble=None):
+    """A nightly job. Its next due time has passed if it is missed."""
+    made = job(name, results or "ok", late=bool(trouble), hours_ago=26 if trouble == "missed" else 5)
+    made |= {"schedule": "30 2 * * *", "trouble": trouble, "next_wall_ms": made["since_wall_ms"] + 86400000,
+             "grace_ms": 3600000, "expect_ms": None, "unit": f"dlock-job-{name}.service"}
+    if not results:
+        made |= {"runs": []} | dict.fromkeys(("token", "host", "since_wall_ms", "took_ms", "result", "status"))
+    return made
+
+
+@needs_browser
+def test_a_job_with_a_schedule_shows_missed_due_times_and_a_click_tells_how_to_repeat_it():
+    def change(web):
+        web.jobs = [scheduled("backup", "failed ok", "failed"), scheduled("import", "ok", "missed"), scheduled("new", "")]
+        web.jobs[0]["runs"][0] |= {"missed": 2, "missed_wall_ms": web.jobs[0]["since_wall_ms"] - 2 * 86400000}
+
+    with opened(change, width=360) as (_, page):
+        page.wait_for("#verdict", "backup failed on web1: status 1.")
+        failed, missed, new = page.text("#jobs .result").splitlines()
+        assert (failed, new) == ("failed, status 1", "no run yet") and missed.startswith("missed "), missed
+        hollow = "[...document.querySelectorAll('#jobs svg')].map((bars) => bars.querySelectorAll('.missed').length)"
+        assert page.run(hollow) == [2, 1, 0]
+        page.run("document.querySelector('#jobs tbody a').click()")
+        page.wait_for("#lock", "dlockctl job run backup")
+        text = page.text("#lock")
+        assert "Nobody holds" not in text and text.count("missed") == 2, text
+        for part in ("30 2 * * *", "on web1, journalctl -u dlock-job-backup.service", "failed, status 1"):
+            assert part in text, text
+        assert page.run("document.documentElement.scrollWidth") <= 360

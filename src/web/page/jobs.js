@@ -22,28 +22,42 @@ function lateJobs() {
     return `${plural(jobs.lateCount, 'job')} ${jobs.lateCount === 1 ? 'is' : 'are'} late`;
 }
 
+/** Why a job is late, after its name. */
+function jobTrouble(job) {
+    const run = job.runs.find((each) => (each.result === 'runs') === (job.trouble === 'hangs'));
+    const where = run?.host ? ` on ${visible(run.host)}` : '';
+    if (job.trouble === 'missed')
+        return `has had no run for ${dayAndTime(job.next_wall_ms)}`;
+    if (job.trouble === 'hangs')
+        return `still runs${where}`;
+    if (job.trouble === 'failed')
+        return run.result === 'failed' ? `failed${where}: status ${run.status}` : `was ${run.result}${where}`;
+    if (!job.succeeded_wall_ms)
+        return 'has never succeeded';
+    return `has had no success for ${duration(Math.max(SECOND, Date.now() - job.succeeded_wall_ms))}`;
+}
+
 /** The verdict about the cluster, with late jobs in front of it while locks work. */
 function withLateJobs(verdict) {
     if (!jobs?.late.length || !['good', 'warning'].includes(verdict.level))
         return verdict;
-    const [{ job, succeeded_wall_ms: succeeded }] = jobs.late;
-    const since = succeeded ? `has had no success for ${duration(Math.max(SECOND, Date.now() - succeeded))}` : 'has never succeeded';
+    const [first] = jobs.late;
     const rest = verdict.level === 'good' ? '' : ` ${verdict.reason}`;
-    return { level: 'warning', title: lateJobs(), reason: `${visible(job)} ${since}. ${verdict.title}.${rest}` };
+    return { level: 'warning', title: lateJobs(), reason: `${visible(first.job)} ${jobTrouble(first)}. ${verdict.title}.${rest}` };
 }
 
 /** "today 02:30", "yesterday 01:00", "2026-11-02 02:30" */
 function dayAndTime(time) {
     const date = new Date(time);
     const ago = Math.round((new Date().setHours(0, 0, 0, 0) - new Date(time).setHours(0, 0, 0, 0)) / DAY);
-    const day = ['today', 'yesterday'][ago] ?? date.toLocaleDateString('en-CA');
+    const day = ['tomorrow', 'today', 'yesterday'][ago + 1] ?? date.toLocaleDateString('en-CA');
     return `${day} ${date.toLocaleTimeString('en-GB', { timeStyle: 'short' })}`;
 }
 
-function runTook(run) {
+function runTook(run, at = jobs.at) {
     if (run.took_ms === null)
         return '\u2013';
-    return run.result === 'runs' ? lasting(run.took_ms, jobs.at) : duration(run.took_ms);
+    return run.result === 'runs' ? lasting(run.took_ms, at) : duration(run.took_ms);
 }
 
 /** "ok", "failed, status 1", "runs, usually for 9 min". In a job of root, it names any other user. */
@@ -55,13 +69,23 @@ function runResult(run, runs) {
     return `${run.result === 'failed' ? `failed, status ${run.status}` : run.result}${who}`;
 }
 
+/** The runs, newest first, and between them the missed due times. Only the first of a gap has a time. */
+function runsAndGaps(job) {
+    const gap = (missed, time) => Array.from({ length: Math.min(missed, JOB_RUNS) },
+        (_, place) => ({ result: 'missed', since_wall_ms: place === missed - 1 ? time : null, took_ms: null }));
+    const all = job.runs.flatMap((run) => [run, ...gap(run.missed ?? 0, run.missed_wall_ms)]);
+    return [...gap(job.trouble === 'missed' ? 1 : 0, job.next_wall_ms), ...all].slice(0, JOB_RUNS);
+}
+
 /** The newest run is on the right, and the height is its duration. A run without success also has a mark below. */
-function runBars(runs) {
+function runBars(job) {
+    const { runs } = job;
     const longest = Math.max(1, ...runs.map((run) => run.took_ms));
-    const bars = runs.map((run, place) => {
+    const bars = runsAndGaps(job).map((run, place) => {
         const x = (JOB_RUNS - 1 - place) * RUN_WIDTH, width = RUN_WIDTH - 1;
         const height = run.took_ms === null ? RUN_HEIGHT : Math.max(4, RUN_HEIGHT * run.took_ms / longest);
-        const words = [dayAndTime(run.since_wall_ms), visible(run.host ?? ''), runTook(run), runResult(run, runs)];
+        const when = run.since_wall_ms && dayAndTime(run.since_wall_ms);
+        const words = run.result === 'missed' ? [when, 'missed'] : [when, visible(run.host ?? ''), runTook(run), runResult(run, runs)];
         const mark = ['ok', 'runs'].includes(run.result) ? [] : [drawn('rect', { x, y: RUN_HEIGHT + 2, width, height: 2 })];
         return drawn('g', { class: run.result }, drawn('title', {}, words.filter(Boolean).join(', ')),
             drawn('rect', { x, y: RUN_HEIGHT - height, width, height }), ...mark);
@@ -70,16 +94,66 @@ function runBars(runs) {
     return drawn('svg', { viewBox: `0 0 ${JOB_RUNS * RUN_WIDTH} ${RUN_HEIGHT + 4}`, role: 'img', 'aria-label': label }, ...bars);
 }
 
+function jobResult(job) {
+    if (job.trouble === 'missed')
+        return `missed ${dayAndTime(job.next_wall_ms)}`;
+    const isPlain = !job.late || (job.trouble === 'failed' && job.result !== 'runs');
+    return `${job.runs.length ? runResult(job.runs[0], job.runs) : 'no run yet'}${isPlain ? '' : '; late'}`;
+}
+
 function jobRow(job) {
-    const name = element('th', linkTo(job.job));
-    const isWell = !job.late && ['ok', 'runs'].includes(job.result);
+    const name = element('th', linkTo(job.job), job.schedule ? element('div.small', foreign(job.schedule)) : '');
+    const isWell = !job.late && ['ok', 'runs', null].includes(job.result);
+    const since = job.runs.length ? dayAndTime(job.since_wall_ms) : '\u2013';
     name.scope = 'row';
     return keyed(job.job, element('tr', name,
-        element('td.when', job.result === 'runs' ? 'now' : dayAndTime(job.since_wall_ms)),
+        element('td.when', job.result === 'runs' ? 'now' : since),
         element('td', element('span.who', foreign(job.host ?? '\u2013'))),
         element('td.number', runTook(job)),
-        element(`td.result.state.${isWell ? 'good' : 'bad'}`, `${runResult(job.runs[0], job.runs)}${job.late ? '; late' : ''}`),
-        element('td.runs', runBars(job.runs))));
+        element(`td.result.state.${isWell ? 'good' : 'bad'}`, jobResult(job)),
+        element('td.runs', runBars(job))));
+}
+
+// --- one job, in the dialog of its lock ---
+
+/** null: this lock is no job, or the node cannot tell. */
+function askJob(name, signal) {
+    if (jobs ? !jobs.count : jobsLoad.trouble)
+        return null;
+    return ask(`v1/jobs/${encodeURIComponent(name)}`, {}, signal).then((job) => job.runs ? job : null, () => null);
+}
+
+/** dlock does not keep the output. The unit of the last run tells where it is. */
+function jobOutput(job) {
+    const where = job.host ? `on ${job.host}, ` : '';
+    if (job.unit === 'cron.service')
+        return `${where}in the mail from cron, unless the crontab redirects it`;
+    if (job.unit?.endsWith('.service'))
+        return `${where}journalctl -u ${quoted(job.unit)} --since @${Math.floor(job.since_wall_ms / SECOND)}`;
+    return `${where}in the terminal or script that started it`;
+}
+
+function jobDetails(job, at) {
+    const schedule = job.schedule ?? (job.expect_ms && `every ${duration(job.expect_ms)}`);
+    const runs = runsAndGaps(job).map((run) => {
+        const when = run.since_wall_ms ? dayAndTime(run.since_wall_ms) : 'a due time';
+        if (run.result === 'missed')
+            return element('li', `${when}: missed`);
+        const took = run.took_ms === null ? '' : `, ${runTook(run, at)}`;
+        return element('li', `${when}, `, foreign(run.host ?? '\u2013'), `${took}: ${runResult(run, job.runs)}`);
+    });
+    return [keyed('job', facts([
+        ['Trouble', job.late && `It ${jobTrouble(job)}`], ['Schedule', schedule],
+        ['Next', job.next_wall_ms > Date.now() && dayAndTime(job.next_wall_ms)],
+        ['Output', job.runs.length && jobOutput(job)],
+    ])), element('h3', 'Runs'), runs.length ? element('ul', ...runs) : element('p', 'No run yet.')];
+}
+
+/** [text, command] that runs it now. word is its quoted name. */
+function jobRepeat(job, word) {
+    if (job.schedule)
+        return ['Run it now; its next due time stays:', `dlockctl job run ${word}`];
+    return ['Allow a repeat, then start it on any host:', `dlockctl reset-period ${word}`];
 }
 
 /** The card is hidden without jobs, and so with a node of version 1.0.0, which refuses the question. */

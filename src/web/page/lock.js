@@ -4,7 +4,7 @@ const BLOCKED_SHOWN = 5;
 const QUEUE_SHOWN = 20;
 
 let blocked = null;                 // { locks, more, at }
-let opened = null;                  // { name, at, ...answer }
+let opened = null;                  // { name, at, job, ...answer }
 let shownName = '';                 // of the lock in the dialog
 let reader = null;                  // the element outside of it that had the focus last
 
@@ -18,7 +18,9 @@ const blockedLoad = new Repeated(async (signal) => {
 
 const openedLoad = new Repeated(async (signal) => {
     const name = nameInAddress();
-    opened = { name, at: Date.now(), ...await askLock(name, signal) };
+    const at = Date.now();
+    const [lock, job] = await Promise.all([askLock(name, signal), askJob(name, signal)]);
+    opened = { name, at, job, ...lock };
 }, 2 * SECOND);
 
 /** A browser takes "." and ".." at the end of a path for directories, however they are written. Of locks with these names, the list tells the holders. */
@@ -100,12 +102,13 @@ function queue(waiters) {
 }
 
 /** How an operator goes on from here, in a terminal. */
-function commands(name, holders) {
+function commands(name, holders, job) {
     const word = visible(quoted(name));
     if (word !== quoted(name))
         return [];
     const step = (text, line) => [element('p', text), element('pre', element('code', line))];
-    const steps = step('See what became of the lock:', `dlockctl history ${word}`);
+    const steps = job && !holders.length ? step(...jobRepeat(job, word)) : [];
+    steps.push(...step('See what became of the lock:', `dlockctl history ${word}`));
     const others = holders.filter((hold) => !hold.broken);
     // A lock in a session can only be broken at once.
     const now = others.some((hold) => hold.session && !hold.lease) ? ' --now' : '';
@@ -125,10 +128,11 @@ function showOpened() {
         show(by('lock-text'), element('p', openedLoad.trouble?.message || 'Asking the cluster...'));
         return;
     }
-    const { holders, queue: waiters } = opened;
+    const { holders, queue: waiters, job } = opened;
+    const free = job && !opened.free_in_ms ? [] : [element('p', freeText())];
     show(by('lock-text'), ...openedLoad.trouble ? [element('p', `${openedLoad.trouble.message} This is from ${clock(opened.at)}.`)] : [],
-        ...holders.length ? holders.slice(0, QUEUE_SHOWN).map(holder) : [element('p', freeText())],
-        ...waiters.length ? queue(waiters) : [], ...commands(name, holders));
+        ...holders.length ? holders.slice(0, QUEUE_SHOWN).map(holder) : free,
+        ...waiters.length ? queue(waiters) : [], ...job ? jobDetails(job, opened.at) : [], ...commands(name, holders, job));
 }
 
 /** The address says which lock is open, so the browser's way back closes it. */
