@@ -21,3 +21,11 @@ def released():
         fcntl.flock(lock, fcntl.LOCK_EX)
         make("released-dlockd")
     return program
+
+
+def programs_of_level_4():
+    """The directory with dlockd and dlockctl of version 1.1.0."""
+    with open(BUILD / "released.lock", "w", encoding="utf-8") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        make("released-4-programs")
+    return BUILD / "released-4/build"

@@ -1,9 +1,11 @@
 """dlockctl jobs --alarm: one message when jobs are late, and one when all is well again."""
 import re
+import shlex
 import subprocess
+import time
 
 from commands import tool
-from job_runs import HOST, jobs, make_late
+from job_runs import DONE, HOST, jobs, make_late, running, skip_to
 from kinds import needs_root
 from nodes import DLOCKCTL, PATIENCE, STEADY, Cluster, wait_until
 from runs import environment_of, run
@@ -116,3 +118,37 @@ def test_50_late_jobs_are_one_message_and_the_next_host_sends_it_if_a_program_fa
         assert status == 0 and re.fullmatch(r"dlockctl: \S+/secret is left out: .*\n", error), error
         assert [each for each, _ in alarms.take()] == [subject]
         assert tool(cluster, "jobs", "--alarm", user=1000)[0] == 2
+
+
+def type_advice(cluster, text, label):
+    """Runs the command that the message advises after this label."""
+    return tool(cluster, *shlex.split(re.search(rf"{label}: dlockctl (.*)", text)[1]))
+
+
+@needs_root
+def test_a_job_with_a_schedule_is_reported_when_it_fails_misses_a_night_or_hangs():
+    nightly = ("--at", f"0 {(time.localtime().tm_hour + 22) % 24} * * *")
+    with Cluster(followers=0, settings=STEADY) as cluster:
+        alarms = Alarms(cluster, SEND)
+        run(cluster, *nightly, "backup", "sh", "-c", "exit 3")
+        ((subject, text),) = alarms.look()
+        assert subject == f"backup failed on {HOST}: status 3", subject
+        type_advice(cluster, text, "Run it now")
+        assert alarms.look() == []
+        assert run(cluster, *nightly, "backup", "echo", "done") == DONE
+        assert [subject for subject, _ in alarms.look()] == ["All jobs are well again"]
+
+        skip_to(cluster, 24)
+        ((subject, text),) = alarms.look()
+        assert re.fullmatch(r"backup is late: no run for \w+ \d\d:\d\d", subject), subject
+        assert type_advice(cluster, text, "Not needed any more")[0] == 0
+        assert [subject for subject, _ in alarms.look()] == ["backup is no longer watched"]
+        assert alarms.look() == [] and "backup" not in jobs(cluster)
+
+        with running(cluster, "--ttl", "10min", *nightly, name="report") as job:
+            skip_to(cluster, 50)
+            ((subject, text),) = alarms.look()
+            assert subject == f"report still runs on {HOST}", subject
+            assert type_advice(cluster, text, "Stop it")[0] == 0
+            job.process.wait(PATIENCE)
+        assert alarms.look() == [] and jobs(cluster)["report"]["late"]

@@ -1,11 +1,10 @@
 """The state of a hold: with real nodes, on their disks, and beside programs of version 1.1.0."""
 import concurrent.futures
-import fcntl
 import json
 import os
 import subprocess
 
-from builds import make
+from builds import programs_of_level_4
 from kinds import takes_long
 from nodes import BUILD, DLOCKCTL, DLOCKD, PATIENCE, Cluster, empty, wait_until
 from rescues import backup, restore, wait_for_base
@@ -81,14 +80,6 @@ def test_a_state_survives_restarts_and_a_backup():
         node.bring_up()
         run(node, DLOCKCTL, "forget-cluster")
         assert hold(node) == (token, "first", longest)
-
-
-def programs_of_level_4():
-    """The directory with dlockd and dlockctl of version 1.1.0."""
-    with open(BUILD / "released.lock", "w", encoding="utf-8") as lock:
-        fcntl.flock(lock, fcntl.LOCK_EX)
-        make("released-4-programs")
-    return BUILD / "released-4/build"
 
 
 def upgrade(cluster, node):
