@@ -6,6 +6,7 @@
 #include "base/alloc.h"
 #include "lock/record.h"
 #include "raft/log.h"
+#include "due.h"
 #include "history.h"
 
 void history_init(struct sim *sim)
@@ -761,6 +762,8 @@ void history_commit(struct sim *sim, const struct raft_entry *entry)
                 sim_trace(sim, "                                   commit %" PRIu64 ": %s", entry->index,
                           entry->kind == RAFT_ENTRY_NOOP ? "noop" : entry->kind == RAFT_ENTRY_CONFIGURATION ? "configuration" : "address");
         note_users(sim, entry->index);
+        if (sim->due)
+                due_commit(sim, entry);
         if (sim->programs)
                 promise_commit(sim, entry);
         sim->truth_hash[entry->index] = table_hash(sim->truth);

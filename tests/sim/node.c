@@ -1,8 +1,8 @@
 /* node.c - one process: the order of its turn is that of dlockd/daemon.c. */
 #include <stdlib.h>
 
+#include "due.h"
 #include "raft/internal.h"
-#include "sim.h"
 
 uint64_t node_clock(const struct sim *sim, const struct sim_node *node)
 {
@@ -69,7 +69,11 @@ void node_tick(struct sim *sim, struct sim_node *node)
 
 static void take_answers(struct sim *sim, struct sim_node *node, const struct replica_effects *effects)
 {
-        for (size_t i = 0; i < effects->answer_count; i++)
+        for (size_t i = 0; i < effects->answer_count; i++) {
+                if (effects->answers[i].kind != REPLICA_ANSWER_JOIN && effects->answers[i].origin.connection == DUE_CONNECTION) {
+                        due_answer(sim, &effects->answers[i]);
+                        continue;
+                }
                 switch (effects->answers[i].kind) {
                 case REPLICA_ANSWER_JOIN:
                         net_answer_join(sim, node, &effects->answers[i]);
@@ -87,6 +91,7 @@ static void take_answers(struct sim *sim, struct sim_node *node, const struct re
                                 client_answer(sim, node, &effects->answers[i]);
                         break;
                 }
+        }
 }
 
 static void carry_out(struct sim *sim, struct sim_node *node)

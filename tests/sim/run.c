@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "base/alloc.h"
+#include "due.h"
 #include "raft/internal.h"
-#include "sim.h"
 
 /* After the faults stop, everything is expected to be well within this time. */
 #define PEACE_MS 60000
@@ -62,7 +62,7 @@ static void node_event(struct sim *sim, const struct sim_event *event)
                 net_deliver(sim, event);
                 return;
         case EVENT_CLIENT: case EVENT_PATIENCE: case EVENT_FAULT: case EVENT_START: case EVENT_BREAK: case EVENT_TELL_DOWN: case EVENT_CONNECT:
-        case EVENT_UNCUT: case EVENT_OPERATOR: case EVENT_RENEW: case EVENT_PROGRAM: case EVENT_SOCKET:
+        case EVENT_UNCUT: case EVENT_OPERATOR: case EVENT_RENEW: case EVENT_PROGRAM: case EVENT_SOCKET: case EVENT_DUE:
                 return;
         case EVENT_POWER:
                 node_crash(sim, node, CRASH_POWER);
@@ -112,6 +112,9 @@ static void dispatch(struct sim *sim, const struct sim_event *event)
         case EVENT_SOCKET:
                 socket_event(sim, event);
                 return;
+        case EVENT_DUE:
+                due_event(sim, event);
+                return;
         }
 }
 
@@ -150,10 +153,19 @@ void run_set_up(struct sim *sim, unsigned node_count)
         }
 }
 
+/* A job with a schedule needs LEVEL_DUE, clocks of about the same speed, and time for some due times. */
+static void prepare_for_due(struct sim *sim, struct sim_node *node)
+{
+        node->level = RAFT_FEATURE_LEVEL;
+        node->guest = false;
+        sim->drift_per_1000 = 10;
+        sim->faults_until = sim->now + sim_between(sim, 20000, 60000) * MS;
+}
+
 static void begin(struct sim *sim)
 {
         static const unsigned counts[] = { 1, 2, 3, 3, 3, 4, 5, 5, 6, 7 };
-        bool has_programs = sim->seed % 3 == 0;
+        bool has_programs = sim->seed % 3 == 0 && !sim->wants_due;
 
         run_set_up(sim, counts[sim_random(sim, ARRAY_SIZE(counts))]);
         sim->ordered = sim_chance(sim, 500);
@@ -171,6 +183,8 @@ static void begin(struct sim *sim)
                         sim->nodes[i].level = RAFT_FEATURE_LEVEL;
                 sim->nodes[sim->node_count - 1].guest = sim->node_count > 3 && !sim->nodes[sim->node_count - 1].witness && sim_chance(sim, 800);
         }
+        for (unsigned i = 0; i < sim->node_count && sim->wants_due; i++)
+                prepare_for_due(sim, &sim->nodes[i]);
         sim->tells_process = sim_chance(sim, 500);
         sim_trace(sim, "seed %" PRIu64 ": %u nodes, %s", sim->seed, sim->node_count, sim->ordered ? "links keep the order" : "links mix the order");
         wall_begin(sim);
@@ -187,7 +201,9 @@ static void begin(struct sim *sim)
                 else
                         sim_at(sim, sim->now + sim_random(sim, 15000) * MS, EVENT_START, i, 0, 0, NULL);
         }
-        if (has_programs)
+        if (sim->wants_due)
+                due_begin(sim, (uint64_t[]){ 4000, 10000, 20000 }[sim_random(sim, 3)]);
+        else if (has_programs)
                 programs_begin(sim);
         else
                 client_begin(sim);
@@ -219,6 +235,7 @@ void run_free(struct sim *sim)
         history_done(sim);
         watch_done(sim);
         follower_end(sim);
+        free(sim->due);
         free(sim->events);
         free(sim->trace);
         free(sim);
@@ -295,7 +312,9 @@ static const char *what_is_wrong(struct sim *sim)
 
         if (sim->programs && programs_what_is_wrong(sim))
                 return programs_what_is_wrong(sim);
-        for (unsigned i = 0; i < SIM_CLIENTS && !sim->programs; i++)
+        if (sim->due && due_what_is_wrong(sim))
+                return due_what_is_wrong(sim);
+        for (unsigned i = 0; i < SIM_CLIENTS && !sim->programs && !sim->due; i++)
                 if (sim->clients[i].busy || sim->clients[i].done < 6)
                         return "a client has no answer";
         if (wrong)
@@ -335,7 +354,7 @@ void run_seed(struct sim *sim)
         while (run_step(sim)) {
                 if (sim->faults && sim->now >= sim->faults_until) {
                         fault_heal(sim);
-                        peace_until = sim->now + PEACE_MS * MS;
+                        peace_until = sim->now + PEACE_MS * MS + (sim->due ? sim->due->interval_ms * MS : 0);
                         leader_until = sim->now + LEADER_TIMEOUTS * TIMEOUT_MS * MS;
                 }
                 if (leader_until != 0 && node_leader(sim) && raft_is_ready(replica_raft(node_leader(sim)->replica)))

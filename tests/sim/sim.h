@@ -185,6 +185,7 @@ struct sim_client {
 enum event_kind {
         EVENT_TICK, EVENT_TURN, EVENT_MESSAGE, EVENT_SYNC, EVENT_READ, EVENT_CLIENT, EVENT_PATIENCE, EVENT_FAULT, EVENT_START, EVENT_BREAK,
         EVENT_TELL_DOWN, EVENT_CONNECT, EVENT_UNCUT, EVENT_OPERATOR, EVENT_POWER, EVENT_RENEW, EVENT_PROGRAM, EVENT_SOCKET,
+        EVENT_DUE,
 };
 
 struct sim_event {
@@ -242,6 +243,8 @@ struct sim {
 
         struct sim_client clients[SIM_CLIENTS];
         struct programs *programs;           /* in their place; NULL: there are none */
+        struct due_world *due;               /* hosts of a job with a schedule; NULL: none. In a seed, they replace the clients */
+        bool wants_due;                      /* this seed has them */
         struct {
                 bool asked;
                 uint64_t number, until;      /* of the wish, and when it is forgotten */
@@ -358,6 +361,8 @@ void node_tell_all(struct sim *sim);
 /* wall.c - wall clocks */
 void wall_begin(struct sim *sim);
 uint64_t wall_clock(const struct sim *sim, const struct sim_node *node);
+/* The true time since the beginning, from a time on any wall clock. */
+uint64_t wall_true_ms(uint64_t wall_ms);
 /* The clock of this node may jump, if it is the wrong one. Accepts NULL. */
 void wall_jump(struct sim *sim, struct sim_node *node);
 /* After the commit of this entry. */

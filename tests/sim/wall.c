@@ -16,7 +16,7 @@ void wall_begin(struct sim *sim)
 {
         sim->wall.random = ~sim->seed;
         sim->wall.born_ms = sim->now / MS;
-        if (sim->drift_per_1000 == 0 || sim_draw(&sim->wall.random) % 6 == 0)
+        if (sim->drift_per_1000 == 0 || (sim_draw(&sim->wall.random) % 6 == 0 && !sim->wants_due))
                 return;
         sim->wall.wrong = &sim->nodes[sim_draw(&sim->wall.random) % sim->node_count];
         sim_trace(sim, "all wall clocks are right, except that of node %u", sim->wall.wrong->number + 1);
@@ -40,9 +40,9 @@ void wall_jump(struct sim *sim, struct sim_node *node)
         sim_trace(sim, "the wall clock of node %u is off by %d hours", node->number + 1, hours);
 }
 
-static uint64_t true_ms(const struct raft_entry *entry)
+uint64_t wall_true_ms(uint64_t wall_ms)
 {
-        return (entry->wall_ms + MOST_HOURS * HOUR_MS - EPOCH_MS) % HOUR_MS;
+        return (wall_ms + MOST_HOURS * HOUR_MS - EPOCH_MS) % HOUR_MS;
 }
 
 /* The only voter may also have elected a node that has just given up its vote (M4). */
@@ -62,7 +62,8 @@ void wall_check_age(struct sim *sim, const struct raft_entry *entry)
 
         if (!sim->wall.wrong || entry->wall_ms == 0)
                 return;
-        most_ms = (true_ms(entry) - sim->wall.born_ms) * fastest_rate / 1000 + ROUNDING_MS + sim->wall.excused_ms;
+        most_ms = (wall_true_ms(entry->wall_ms) - sim->wall.born_ms) * fastest_rate / 1000 + ROUNDING_MS +
+                  sim->wall.excused_ms;
         if (age_ms <= most_ms)
                 return;
         if (!votes_alone_with_wrong_clock(sim, entry->term))

@@ -135,6 +135,7 @@ void sim_fail(struct sim *sim, const char *format, ...)
         va_end(values);
         (void)fputc('\n', stderr);
         if (!sim->script)
-                (void)fprintf(stderr, "sim: make sim SEED=%" PRIu64 SIM_LIMITS " replays it with its whole timeline\n", sim->seed);
+                (void)fprintf(stderr, "sim: make sim SEED=%" PRIu64 SIM_LIMITS "%s replays it with its whole timeline\n", sim->seed,
+                              sim->wants_due ? " DUE=1" : "");
         _Exit(EXIT_FAILURE);
 }
