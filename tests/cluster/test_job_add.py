@@ -60,7 +60,8 @@ def test_add_writes_the_units_runs_nothing_past_and_watches_the_job():
         Host(days, "web2").add(at=" 30  2 * * * ")
         assert days.is_late() and days.night("01-02 03:32") == 1
         host.add(at="0 1 * * *")
-        assert "OnCalendar=*:" in host.read(UNITS[1]) and days.job()["next_wall_ms"] == 1000 * days.moment("01-03 01:00")
+        assert "OnCalendar=*:" in host.read(UNITS[1])
+        assert days.job()["next_wall_ms"] == 1000 * days.moment("01-03 01:00")
 
 
 @needs_root

@@ -1,18 +1,17 @@
 """dlockctl run --at over real days: a run belongs to a due time."""
 import contextlib
 import datetime
-import fcntl
 import os
 import pty
 import subprocess
 import zoneinfo
 
-from builds import make
+from builds import programs_of_level_4
 from commands import tool
 from days import NIGHTLY, RAN, SKIPPED, YEAR, Days, faketime
 from job_runs import ASKS, journal_of, start_majority, stop_majority
 from kinds import needs_root, takes_long
-from nodes import BUILD, DLOCKD, PATIENCE, Cluster, wait_until
+from nodes import DLOCKD, PATIENCE, Cluster, wait_until
 from runs import HELD, NOT_FOUND, NOT_RUN, USAGE, Run, one_line, run, waiters
 
 HOUR = 3600
@@ -41,7 +40,8 @@ def kept_waiting(cluster, *arguments, **host):
 
 def test_the_first_start_runs_the_latest_due_time_and_costs_no_night():
     with Days() as days:
-        assert [days.night(when) for when in ("01-01 23:00", "01-02 02:30", "01-02 03:30", "01-03 02:30")] == [1, 1, 0, 1]
+        times = ("01-01 23:00", "01-02 02:30", "01-02 03:30", "01-03 02:30")
+        assert [days.night(when) for when in times] == [1, 1, 0, 1]
         due_times = [each["due_wall_ms"] // 1000 for each in days.job()["runs"]]
         assert due_times == [days.moment(f"01-0{day} 02:30") for day in (3, 2, 1)]
 
@@ -81,7 +81,8 @@ def test_a_command_that_cannot_start_declares_the_job_and_leaves_its_due_time_op
     with Days() as days:
         script = days.directory / "script"
         script.write_text("#!/no/such/interpreter\n")
-        for name, mode, status in (("missing", None, NOT_FOUND), ("plain", 0o644, NOT_RUN), ("broken", 0o755, NOT_FOUND)):
+        for name, mode, status in (("missing", None, NOT_FOUND), ("plain", 0o644, NOT_RUN),
+                                   ("broken", 0o755, NOT_FOUND)):
             script.chmod(mode or 0)
             result = days.ctl("run", "--at", NIGHTLY, name, script if mode else "/no/such/script")
             assert result[0] == status and one_line(result[2]), result
@@ -301,12 +302,9 @@ def test_under_faketime_the_host_in_the_earliest_zone_runs_a_nightly_job():
 
 @takes_long
 def test_below_level_5_at_names_the_old_members():
-    with open(BUILD / "released.lock", "w") as lock:
-        fcntl.flock(lock, fcntl.LOCK_EX)
-        make("released-4-programs")
-    cluster = Cluster()
+    cluster, old_programs = Cluster(), programs_of_level_4()
     for node in cluster.nodes:
-        node.program = BUILD / "released-4/build/dlockd"
+        node.program = old_programs / "dlockd"
     with cluster:
         for number in (2, 1, 0):
             def names_them(old=cluster.nodes[:number + 1]):

@@ -27,7 +27,8 @@ fi
 echo "run $DLOCK_TOKEN"
 """
 ADD = f"dlockctl job add backup {SCHEDULE} -- /usr/local/bin/work backup"
-LINE = f"dlockctl run --at {SCHEDULE} report -- bash -o pipefail -c '/usr/local/bin/work report | mail -E -s report root'"
+REPORT = "/usr/local/bin/work report | mail -E -s report root"
+LINE = f"dlockctl run --at {SCHEDULE} report -- bash -o pipefail -c '{REPORT}'"
 JOBS = ("backup", "report")
 
 
@@ -86,7 +87,8 @@ class Story:
     def wait_for_mail(self, subject):
         """Its text. Only mails since the beginning of the step count."""
         def texts():
-            return [text for key, (each, text) in self.read_mail().items() if key not in self.old and re.match(subject, each)]
+            return [text for key, (each, text) in self.read_mail().items()
+                    if key not in self.old and re.match(subject, each)]
 
         return wait_until(texts, f"the mail {subject}", 2 * INTERVAL_S)[-1]
 
@@ -187,8 +189,9 @@ class Story:
         time.sleep(max(0, self.due - 5 - time.time()))
         for host in self.hosts:
             self.lab.cut(host)
-        wait_until(lambda: all("trying again" in host.out(f"journalctl -t dlockctl -S @{self.due}") for host in self.hosts),
-                   "all hosts to wait", 2 * INTERVAL_S)
+        log = f"journalctl -t dlockctl -S @{self.due}"
+        wait_until(lambda: all("trying again" in host.out(log) for host in self.hosts), "all hosts to wait",
+                   2 * INTERVAL_S)
         self.lab.heal()
         self.expect(backup="ok", report="ok")
         self.wait_for_mail("report")
@@ -237,7 +240,7 @@ class Story:
         print(*(f"      mail: {subject}" for subject, _ in mails if subject != "report"), sep="\n")
         assert sorted(int(text.split()[1]) for subject, text in mails if subject == "report") == \
             sorted(int(token) for _, job, token in notes if job == "report"), mails
-        assert not [mail for mail in mails if mail[0].startswith("Cron") and "could not be released" not in mail[1]], mails
+        assert all("could not be released" in text for subject, text in mails if subject.startswith("Cron")), mails
 
 
 @layer.needs("mail")
@@ -250,8 +253,8 @@ def test_jobs_run_over_ten_due_times_of_faults_and_each_advice_works(labs):
     for step in (story.a_success_is_repeated_and_a_host_reboots, story.the_timer_job_fails, story.the_cron_job_fails,
                  story.a_host_reboots_during_the_cron_job, story.the_timer_job_hangs,
                  story.the_hung_run_is_stopped_and_this_due_time_is_caught_up, story.the_majority_is_lost_for_a_while,
-                 story.two_hosts_are_off_for_a_whole_due_time, story.the_hosts_return_and_the_job_is_removed_after_a_failure,
-                 story.only_the_cron_job_is_left):
+                 story.two_hosts_are_off_for_a_whole_due_time,
+                 story.the_hosts_return_and_the_job_is_removed_after_a_failure, story.only_the_cron_job_is_left):
         if len(story.up()) == len(hosts):
             wait_until(lambda: all_connected(hosts), "all nodes to be back")
         story.next_due(step.__name__.replace("_", " "))
@@ -264,11 +267,13 @@ test_jobs_run_over_ten_due_times_of_faults_and_each_advice_works.takes_long = Tr
 
 def test_systemd_gives_the_command_its_words_and_its_user(labs):
     host = one_host(labs)
-    words = ["", "a b", "100%", "%h", "$HOME", "${HOME}", ";", "\\", '"', "'", "line\nline\t", "\u00e4", "-x", "#", "\\n"]
+    words = ["", "a b", "100%", "%h", "$HOME", "${HOME}", ";", "\\", '"', "'",
+             "line\nline\t", "\u00e4", "-x", "#", "\\n"]
     script = 'printf "%s\\0" "$(id -un)" "$PWD" "$@" >words'
     host.run("useradd -m ann")
     for name in ("backup", "db/it's 100%", "-x@y"):
-        host.run(["dlockctl", "job", "add", "--user", "ann", "--", name, "@yearly", "--", "sh", "-c", script, "-", *words])
+        host.run(["dlockctl", "job", "add", "--user", "ann", "--", name, "@yearly", "--",
+                  "sh", "-c", script, "-", *words])
         assert ": ok, on a" in host.out(["dlockctl", "job", "run", "--", name])
         assert host.read("/home/ann/words").split("\0")[:-1] == ["ann", "/home/ann", *words]
         host.run("rm /home/ann/words")
@@ -297,7 +302,8 @@ def test_without_dlockctl_no_timer_fails(labs):
     assert host.is_active("dlock-job-backup.timer")
     host.run("apt-get -y purge dlockctl", bound=300)
     assert not host.out("find /etc/systemd /var/lib/systemd -name 'dlock-job-*'")
-    assert "dlock-job" not in host.out("systemctl list-units --all") and host.out("systemctl is-system-running") == "running"
+    assert "dlock-job" not in host.out("systemctl list-units --all")
+    assert host.out("systemctl is-system-running") == "running"
 
 
 @layer.needs("mail")
@@ -305,11 +311,13 @@ def test_the_examples_of_dlock_jobs(labs):
     host = one_host(labs)
     host.write("/usr/local/sbin/backup.sh", '#!/bin/sh\necho "$DLOCK_NAME $*" >>/var/log/runs\n', 0o755)
     for text in (*section("dlock-jobs", "DESCRIPTION"), *section("dlock-jobs", "CHANGE, RUN OR REMOVE A JOB"),
-                 *section("dlock-jobs", "LET ANOTHER HOST TAKE OVER"), *section("dlock-jobs", "TWO SCHEDULES FOR ONE TASK")):
+                 *section("dlock-jobs", "LET ANOTHER HOST TAKE OVER"),
+                 *section("dlock-jobs", "TWO SCHEDULES FOR ONE TASK")):
         host.run(["sh", "-ec", text])
     host.run("dlockctl job remove hourly && dlockctl job run import && dlockctl job run weekly")
     assert {"backup ", "import ", "archive --full"} <= set(host.read("/var/log/runs").splitlines())
     (line,) = section("dlock-jobs", "KEEP YOUR CRONTAB")
     host.write("/etc/cron.d/backup", line.replace("30 2 ", "* * "))
     host.run("systemctl start cron")
-    wait_until(lambda: "in the mail from cron" in host.run("dlockctl jobs backup", check=False).stdout, "cron to run it", 180)
+    wait_until(lambda: "in the mail from cron" in host.run("dlockctl jobs backup", check=False).stdout,
+               "cron to run it", 180)
