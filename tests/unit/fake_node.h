@@ -178,6 +178,9 @@ static inline void node_welcome(unsigned n, struct id128 of, const char *client)
         struct wire_welcome welcome = { .version = 1, .cluster = of, .node = "node" };
         struct bytes out = { 0 };
 
+        /* Transcripts export this for requests of newer protocols. */
+        if (getenv("NODE_IS_NEW"))
+                welcome.version = WIRE_VERSION_DUE;
         if (client)
                 ck_assert(client_id_set(&welcome.client, client, strlen(client)));
         wire_write_welcome(&out, &welcome);
