@@ -64,6 +64,7 @@ struct pending_persist {
 struct receiving {
         bool active;
         uint64_t from;
+        uint64_t term;                       /* of the leader that sends it */
         uint64_t index, log_term, cluster_ms, configuration_index;
         struct bytes configuration;
         uint64_t offset;                     /* received so far */

@@ -171,9 +171,11 @@ static void stage(struct raft *raft, enum raft_stage_kind kind, const uint8_t *d
         }
 }
 
+/* S2: two leaders write the same state as different bytes, so an offset counts only in its term. */
 static bool is_the_one(const struct receiving *receiving, const struct raft_message *message)
 {
-        return receiving->active && receiving->index == message->index && receiving->log_term == message->log_term;
+        return receiving->active && receiving->term == message->term && receiving->index == message->index &&
+               receiving->log_term == message->log_term;
 }
 
 /* False: its configuration is not well formed. */
@@ -191,6 +193,7 @@ static bool begin(struct raft *raft, const struct raft_message *message)
         *receiving = (struct receiving){
                 .active = true,
                 .from = message->node,
+                .term = message->term,
                 .index = message->index,
                 .log_term = message->log_term,
                 .cluster_ms = message->cluster_ms,
