@@ -107,3 +107,26 @@ def test_without_a_majority_the_list_says_so_and_a_check_does_not_pass():
             node.kill()
         wait_until(lambda: "\nNo majority: " in tool(cluster, "jobs")[1], "the list warns")
         assert tool(cluster, "--timeout", "200ms", "jobs", "--check")[0] in (3, 4)
+
+
+@needs_root
+def test_another_user_cannot_change_a_schedule_and_rules_apply():
+    yearly = ("--at", "@yearly")
+    with Cluster(followers=1, settings=STEADY) as cluster:
+        run(cluster, *yearly, "backup", "false")
+        for words in (("job", "remove", "backup"), ("reset-period", "backup")):
+            status, _, error = tool(cluster, *words, user=1000)
+            assert status != 0 and "user" in error, error
+        assert tool(cluster, "run", *yearly, "backup", "echo", "ran", user=1000)[:2] == (0, "")
+        assert jobs(cluster)["backup"]["late"]
+
+        # A command that is missing declares its job, and asks for no lock.
+        assert tool(cluster, "run", *yearly, "own/a", "/nowhere", user=1000)[0] == 127
+        assert tool(cluster, "allow", "own/", "root")[0] == 0
+        tool(cluster, "run", *yearly, "own/b", "/nowhere", user=1000)
+        status, _, error = tool(cluster, "job", "remove", "own/a", user=1000)
+        assert status != 0 and "Rule own/" in error, error
+        assert jobs(cluster).keys() == {"backup", "own/a"}
+        assert tool(cluster, "allow", "--remove", "own/")[0] == 0
+        assert tool(cluster, "job", "remove", "own/a", user=1000)[0] == 0
+        assert jobs(cluster).keys() == {"backup"}

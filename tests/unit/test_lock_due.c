@@ -370,6 +370,20 @@ TEST(only_root_and_the_user_of_a_job_change_it)
         ck_assert_int_eq(remove_job(), LOCK_ACCEPTED);
 }
 
+TEST(another_user_cannot_give_a_job_its_own_schedule_by_a_run)
+{
+        ck_assert(start_every(OK));
+        at(2, 2);
+        host.user = WWW;
+        ck_assert(!start(OK));
+        host.user = ROOT;
+        ck_assert(start(OK));
+        at(3, 2);
+        host.user = WWW;
+        host.schedule = "0 2 * * 0-6";
+        ck_assert_int_eq(ask_due(LOCK_DUE_RUN, acquire()), LOCK_FOREIGN_JOB);
+}
+
 TEST(run_needs_an_exclusive_hold_and_a_hold_has_one_run)
 {
         uint64_t token = acquire();
