@@ -21,6 +21,8 @@ done
         rm -rf "$root/$directory/__pycache__"
         rmdir "$root/$directory" 2>/dev/null || true
 done
+# These are empty unless needrestart is installed.
+rmdir "$root/etc/needrestart/conf.d" "$root/etc/needrestart" 2>/dev/null || true
 for file in "$root"/etc/systemd/system/dlock-job-*; do
         grep -qs '^# Written by "dlockctl job add"' "$file" || continue
         rm "$file"
