@@ -645,9 +645,10 @@ static void commit_change(struct sim *sim, const struct raft_entry *entry)
                 return;
         }
         if (entry->kind == RAFT_ENTRY_RESET_PERIOD) {
-                if (strncmp(change.name.text, "lock/", 5) == 0)
+                if (strncmp(change.name.text, "lock/", 5) == 0) {
                         history->resets[entry->index] = history->once[history_lock_of(&change.name)].age_ms;
-                commit_reset(sim, entry, &change);
+                        commit_reset(sim, entry, &change);
+                }
                 lock_table_apply(sim->truth, &moment, &change);
                 sim_trace(sim, "                                   commit %" PRIu64 ": the grant %" PRIu64 " of %s counts no longer", entry->index, change.token, change.name.text);
                 history_compare(sim, entry);
