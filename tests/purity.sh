@@ -48,4 +48,8 @@ sqlite3.h src/store/
 ini.h src/config/reader.c
 microhttpd.h src/web/
 END
+for file in $(grep -rl 'include <sys/pidfd.h' src tests --include='*.[ch]'); do
+        echo "purity: $file includes sys/pidfd.h, which needs glibc 2.36: include base/os/pidfd.h"
+        failed=$((failed + 1))
+done
 [ "$failed" = 0 ] && echo "purity: 1 passed, 0 failed" || { echo "purity: 0 passed, 1 failed"; exit 1; }

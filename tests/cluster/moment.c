@@ -18,8 +18,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/pidfd.h>
 #include <sys/socket.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include "dlockctl/run/run.h"
@@ -113,16 +113,23 @@ int setpgid(pid_t pid, pid_t group)
         return result;
 }
 
-__attribute__((visibility("default"))) int pidfd_open(pid_t pid, unsigned flags);
-int pidfd_open(pid_t pid, unsigned flags)
+/* Like libc's, it passes on six arguments, however many there are. */
+__attribute__((visibility("default"))) long syscall(long number, ...);
+long syscall(long number, ...)
 {
-        int (*next)(pid_t, unsigned);
+        long (*next)(long, ...), words[6];
+        va_list more;
 
-        find("pidfd_open", &next);
-        if (!is_moment("thread"))
-                return next(pid, flags);
-        errno = ENOENT;
-        return -1;
+        if (number == SYS_pidfd_open && is_moment("thread")) {
+                errno = ENOENT;
+                return -1;
+        }
+        find("syscall", &next);
+        va_start(more, number);
+        for (size_t i = 0; i < 6; i++)
+                words[i] = va_arg(more, long);
+        va_end(more);
+        return next(number, words[0], words[1], words[2], words[3], words[4], words[5]);
 }
 
 __attribute__((visibility("default"))) int execvp(const char *file, char *const argv[]);

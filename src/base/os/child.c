@@ -7,12 +7,12 @@
 #include <spawn.h>
 #include <stdbool.h>
 #include <string.h>
-#include <sys/pidfd.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include "base/cleanup.h"
 #include "base/os/clock.h"
+#include "base/os/pidfd.h"
 
 /* A process that waits for a broken disk outlives even SIGKILL. */
 #define KILL_MS 2000

@@ -9,11 +9,11 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <string.h>
-#include <sys/pidfd.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include "base/os/clock.h"
+#include "base/os/pidfd.h"
 #include "spawn.h"
 #include "tree.h"
 

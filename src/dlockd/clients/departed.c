@@ -5,7 +5,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/epoll.h>
-#include <sys/pidfd.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -13,6 +12,7 @@
 #include "base/cleanup.h"
 #include "base/os/clock.h"
 #include "base/diag.h"
+#include "base/os/pidfd.h"
 #include "base/os/random.h"
 
 /* A process that dies closes its files a moment before it has ended. One that lives for longer only closed a connection. */
