@@ -28,14 +28,30 @@ pythondir ?= $(prefix)/lib/python3$(if $(filter-out /usr,$(prefix)),$(shell pyth
 
 BUILD ?= build
 PKG_CONFIG ?= pkg-config
+OBJCOPY ?= $(shell $(CC) -print-prog-name=objcopy)
 
 WARNINGS := -Wall -Wextra -Wshadow -Wconversion -Wstrict-prototypes -Wmissing-prototypes -Wvla -Wformat=2 -Wundef -Wswitch-enum -Werror
 HARDENING := -fPIC -fstack-protector-strong -fstack-clash-protection -fvisibility=hidden -U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=2
 CFLAGS ?= -O2 -g
 # The extension lets a struct embed the fields of another one (src/base/fields.h).
 DIALECT := -std=gnu17 -fms-extensions -Wno-microsoft-anon-tag
+# What the compiler defines, as words.
+MACROS := $(shell $(CC) $(CFLAGS) -dM -E -x c /dev/null 2>/dev/null | tr ' ' =)
+# With 32 bits, files above 2 GiB and times after 2038 need wider types.
+ifneq ($(filter %=__SIZEOF_LONG__=4,$(MACROS)),)
+WIDE_FILES := -D_FILE_OFFSET_BITS=64
+WIDE_TIME := -D_TIME_BITS=64
+endif
+# With link-time optimization, GCC's objects keep their machine code too. Tests link that: they replace functions by name.
+ifneq ($(filter -flto%,$(CFLAGS)),)
+ifeq ($(findstring =__clang__=,$(MACROS)),)
+override CFLAGS += -ffat-lto-objects
+WITHOUT_LTO := -fno-lto
+TO_MACHINE_CODE := -flinker-output=nolto-rel
+endif
+endif
 ALL_CFLAGS = $(DIALECT) $(WARNINGS) $(HARDENING) $(CFLAGS) $(SANITIZE)
-ALL_CPPFLAGS = -D_GNU_SOURCE -DDLOCK_VERSION='"$(VERSION)"' -Isrc -Iinclude $(CPPFLAGS)
+ALL_CPPFLAGS = -D_GNU_SOURCE $(strip $(WIDE_FILES) $(WIDE_TIME)) -DDLOCK_VERSION='"$(VERSION)"' -Isrc -Iinclude $(CPPFLAGS)
 ALL_LDFLAGS = -pie -Wl,-z,relro,-z,now,--as-needed $(LDFLAGS) $(SANITIZE)
 
 # Asserts stay on in releases; -O0 builds cannot be fortified.
@@ -69,13 +85,13 @@ SQLITE_LIBS := $(shell $(PKG_CONFIG) --libs sqlite3)
 SYSTEMD_LIBS := $(shell $(PKG_CONFIG) --libs libsystemd)
 INIH_LIBS := $(shell $(PKG_CONFIG) --libs inih)
 # SHA-256.
-MD_LIBS := -l:libmd.a
+MD_LIBS := $(shell $(PKG_CONFIG) --libs libmd)
 # Of programs that have libdlock in them.
 LIBDLOCK_LIBS := $(INIH_LIBS) $(MD_LIBS)
 GNUTLS_LIBS := $(shell $(PKG_CONFIG) --libs gnutls)
 # Static, because a short command takes twice as long to start with shared libraries. That of libunistring also has another name in each Debian, and a package
 # built on one must install on the next.
-DLOCKCTL_LIBS := -l:libjson-c.a -l:libinih.a -l:libunistring.a $(MD_LIBS)
+DLOCKCTL_LIBS := -l:libjson-c.a -l:libinih.a -l:libunistring.a -l:libmd.a
 WEB_LIBS := $(shell $(PKG_CONFIG) --libs libmicrohttpd json-c)
 CHECK_LIBS = $(shell $(PKG_CONFIG) --libs check)
 
@@ -133,6 +149,9 @@ $(BUILD)/obj/tests/%.o: tests/%.c
 	$(call say,CC,$<)
 	$(Q)$(CC) $(ALL_CPPFLAGS) -Itests $(ALL_CFLAGS) -MMD -MP -c $< -o $@
 
+# GnuTLS takes times as the system's own time_t, and it is the only library to which we give one.
+$(BUILD)/obj/net/tls.o: WIDE_TIME :=
+
 # --- programs ------------------------------------------------------------------
 DLOCKD_PARTS := $(BUILD)/obj/dlockd/main.o $(call rooms,dlockd replica peer net store config wire lock raft base)
 DLOCKD_LIBS := $(SYSTEMD_LIBS) $(SQLITE_LIBS) $(GNUTLS_LIBS) $(INIH_LIBS) $(MD_LIBS) -lpthread
@@ -170,11 +189,13 @@ $(BUILD)/libdlock.so.0: $(call rooms,libdlock config wire base) src/libdlock/lib
 		-o $@ -Wl,--whole-archive $(BUILD)/lib/libdlock.a -Wl,--no-whole-archive $(call rooms,config wire base) $(LIBDLOCK_LIBS)
 	@ln -sf libdlock.so.0 $(BUILD)/libdlock.so
 
-# The static library is one archive of its rooms; of config/ it takes what reads ini files.
-$(BUILD)/libdlock.a: $(libdlock_OBJECTS) $(wire_OBJECTS) $(base_OBJECTS) $(BUILD)/obj/config/reader.o $(BUILD)/obj/config/table.o
+# The static library is one object, in which only the functions of dlock.h stay global. So no name clashes with one of a program.
+$(BUILD)/libdlock.a: $(libdlock_OBJECTS) $(call rooms,config wire base)
 	@rm -f $@
 	$(call say,AR,$@)
-	$(Q)$(AR) rcs $@ $^
+	$(Q)$(CC) $(CFLAGS) $(TO_MACHINE_CODE) -fPIC -r -nostdlib -Wl,--force-group-allocation -o $(BUILD)/obj/libdlock.o $^
+	$(Q)$(OBJCOPY) --localize-hidden $(BUILD)/obj/libdlock.o
+	$(Q)$(AR) rcs $@ $(BUILD)/obj/libdlock.o
 
 # The dashboard is one page: a browser loads nothing else for it.
 DASHBOARD := index.html page.css jobs.css text.js dom.js ask.js cluster.js locks.js services.js lock.js jobs.js rules.js changes.js times.js main.js
@@ -189,6 +210,8 @@ $(BUILD)/obj/web/%.sha256: $(BUILD)/obj/web/page.html
 		| basenc --base16 -d | base64 -w0 > $@.new && test -s $@.new && mv $@.new $@
 $(BUILD)/obj/web/api/dashboard.o: $(addprefix $(BUILD)/obj/web/,page.html style.sha256 script.sha256)
 $(BUILD)/obj/web/api/dashboard.o: ALL_CFLAGS += -Wa,-I$(BUILD)/obj
+# Link-time optimization would assemble it later, without that option.
+$(BUILD)/obj/web/api/dashboard.o: ALL_CFLAGS += -fno-lto
 
 -include tests/tests.mk packaging/packaging.mk
 

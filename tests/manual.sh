@@ -74,6 +74,11 @@ fi
 } >"$scratch/example.c"
 flags=$(PKG_CONFIG_PATH=$build/install pkg-config --define-variable=includedir=include --define-variable="libdir=$build" --cflags --libs libdlock) || flags=--no-pkg-config
 expect 'the last example of libdlock(3) does not build' $cc -std=c99 -Wall -Wextra -Werror -o "$scratch/example" "$scratch/example.c" $flags
+exports() { nm --defined-only --extern-only "$@" | awk '$2 != "A" && NF == 3 { sub(/@.*/, "", $3); print $3 }' | sort -u; }
+expect 'libdlock.a exports other names than libdlock.so' diff <(exports "$build/libdlock.a") <(exports --dynamic "$build/libdlock.so.0")
+echo 'int parse_u64(void); int parse_u64(void) { return 0; }' >>"$scratch/example.c"
+expect 'a program with its own parse_u64 does not link with libdlock.a' \
+        $cc -Iinclude -o "$scratch/example" "$scratch/example.c" "$build/libdlock.a" $(sed -n 's/^Libs.private://p' "$build/install/libdlock.pc")
 expect 'pkg-config and the library differ in their version' test "dlockctl $(PKG_CONFIG_PATH=$build/install pkg-config --modversion libdlock)" = "$("$build/dlockctl" --version)"
 
 echo "manual: $passed passed, $failed failed"

@@ -133,10 +133,12 @@ $(foreach test,$(UNIT_TESTS),$(foreach what,ROOMS OBJECTS KIT LIBS,\
 # The optimizer would take longer for the code of these tests than they run.
 $(BUILD)/obj/tests/unit/%.o: ALL_CFLAGS += -O0 -U_FORTIFY_SOURCE
 
+$(BUILD)/obj/tests/%.o $(BUILD)/obj/dlockctl/main.o: ALL_CFLAGS += $(WITHOUT_LTO)
+
 define UNIT_TEST
 $$(BUILD)/tests/unit_$(1): $$(BUILD)/obj/tests/unit/test_$(1).o $$(BUILD)/obj/tests/unit/suite.o $$(BUILD)/obj/tests/unit/marks.o $$(patsubst %,$$(BUILD)/obj/tests/unit/%.o,$$(KIT_$(1))) $$(patsubst %,$$(BUILD)/obj/%.o,$$(OBJECTS_$(1))) $$(call rooms,$$(ROOMS_$(1)))
 	@mkdir -p $$(@D)
-	$$(Q)$$(CC) $$(ALL_CFLAGS) $$(ALL_LDFLAGS) -o $$@ $$^ $$(LIBS_$(1)) $$(CHECK_LIBS) -Wl,--wrap=_mark_point
+	$$(Q)$$(CC) $$(ALL_CFLAGS) $$(ALL_LDFLAGS) $$(WITHOUT_LTO) -o $$@ $$^ $$(LIBS_$(1)) $$(CHECK_LIBS) -Wl,--wrap=_mark_point
 endef
 $(foreach test,$(UNIT_TESTS),$(eval $(call UNIT_TEST,$(test))))
 
@@ -289,7 +291,7 @@ purity: $(foreach room,$(ROOMS),$(BUILD)/lib/$(room).a)
 units: $(BUILD)/dlockd $(BUILD)/dlock-generator
 	@BUILD=$(BUILD) tests/units.sh
 .PHONY: manual
-manual: $(BUILD)/dlockd $(BUILD)/dlockctl $(BUILD)/libdlock.so.0 $(BUILD)/install/libdlock.pc
+manual: $(BUILD)/dlockd $(BUILD)/dlockctl $(BUILD)/libdlock.so.0 $(BUILD)/libdlock.a $(BUILD)/install/libdlock.pc
 	@BUILD=$(BUILD) CC='$(CC)' tests/manual.sh
 check: purity units manual
 endif
@@ -429,7 +431,7 @@ bench: $(BUILD)/dlockd $(BUILD)/dlockctl $(BUILD)/dlock-web $(BUILD)/tests/least
 
 $(BUILD)/tests/least: $(BUILD)/obj/tests/bench/least.o $(call rooms,libdlock config wire base)
 	@mkdir -p $(@D)
-	$(Q)$(CC) $(ALL_CFLAGS) $(ALL_LDFLAGS) -o $@ $^ -l:libinih.a $(MD_LIBS)
+	$(Q)$(CC) $(ALL_CFLAGS) $(ALL_LDFLAGS) -o $@ $^ -l:libinih.a -l:libmd.a
 
 # The same load on dlock and on other services: tests/bench/README.md.
 .PHONY: bench-peers
