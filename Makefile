@@ -65,7 +65,7 @@ endif
 
 # --- rooms: one archive each; a program names the rooms it may use, so a wrong
 # dependency is a link error -------------------------------------------------
-ROOMS := base lock raft replica store wire net peer config dlockd libdlock report reboot service
+ROOMS := base lock raft replica store wire net peer config dlockd libdlock report gateway reboot service
 sources = $(sort $(wildcard src/$(1)/*.c src/$(1)/*/*.c))
 define ROOM
 $(1)_OBJECTS := $$(patsubst src/%.c,$$(BUILD)/obj/%.o,$$(filter-out src/$(1)/main.c src/$(1)/main_%.c,$$(call sources,$(1))))
@@ -177,7 +177,7 @@ $(BUILD)/dlockctl: $(DLOCKCTL_OBJECTS) $(call rooms,service report libdlock conf
 	$(Q)$(CC) $(ALL_CFLAGS) $(ALL_LDFLAGS) -o $@ $^ $(DLOCKCTL_LIBS)
 
 WEB_OBJECTS := $(patsubst src/%.c,$(BUILD)/obj/%.o,$(call sources,web))
-$(BUILD)/dlock-web: $(WEB_OBJECTS) $(call rooms,report libdlock config net wire base)
+$(BUILD)/dlock-web: $(WEB_OBJECTS) $(call rooms,gateway report libdlock config net wire base)
 	$(call say,LD,$@)
 	$(Q)$(CC) $(ALL_CFLAGS) $(ALL_LDFLAGS) -o $@ $^ $(WEB_LIBS) $(SYSTEMD_LIBS) $(LIBDLOCK_LIBS)
 # The compiler does not name files that are in the program as they are (web/embed.h).

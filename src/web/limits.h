@@ -39,8 +39,6 @@
  * is the limit for one user. */
 #define WEB_CLIENTS_MAX 128
 #define WEB_CLIENTS_OF_ONE_MAX 32
-/* Requests in flight to the nodes. A node takes 1,024 of one connection. */
-#define WEB_CALLS_MAX 1024
 /* Requests of a user that are still to be undone: during an outage, each "unknown" adds one. Above this limit, the
  * user's requests for locks are refused. Each takes up to 5 KiB. */
 #define WEB_UNDOS_OF_ONE_MAX 64

@@ -1,5 +1,4 @@
 /* dlock-web - locks over HTTP. See dlock-web(8). */
-#include <errno.h>
 #include <getopt.h>
 #include <signal.h>
 #include <stdio.h>
@@ -9,10 +8,9 @@
 #include "base/cleanup.h"
 #include "base/diag.h"
 #include "base/os/clock.h"
-#include "net/listen.h"
+#include "gateway/sockets.h"
 #include "net/loop.h"
 #include "web/api/routes.h"
-#include "web/cluster/client_id.h"
 #include "web/cluster/cluster.h"
 #include "web/settings.h"
 
@@ -22,10 +20,6 @@
 #define PORT 7480
 /* Started by systemd on a connection, it ends after so long without one. */
 #define IDLE_MS 300000
-/* At its end, it releases locks that were granted to clients that have not heard of it. This is how long it tries, and
- * how often it looks. */
-#define SETTLE_MS 5000
-#define SETTLE_LOOK_MS 10
 
 static const char usage[] =
         "Usage: dlock-web [OPTION...]\n"
@@ -50,10 +44,8 @@ struct arguments {
 struct program {
         struct web_settings settings;
         struct listen_sockets sockets;
-        bool is_activated; /* systemd has the sockets, and starts it again */
         struct loop *loop;
-        struct loop_source *interrupt, *terminate, *idle, *settle;
-        uint64_t settle_by;
+        struct loop_source *interrupt, *terminate, *idle;
         struct cluster *cluster;
         struct server *server;
 };
@@ -99,59 +91,14 @@ static bool read_arguments(int argc, char **argv, struct arguments *arguments, i
         return false;
 }
 
-/* may_lack_ipv6: as some hosts do. */
-static int open_address(const char *text, bool may_lack_ipv6, struct listen_sockets *sockets)
-{
-        struct address address;
-        const char *problem = ini_address(text, PORT, &address);
-        int r;
-
-        if (problem) {
-                diag_error("%s is no address%s%s: expected a socket path or a numeric address", text,
-                           *problem ? ": " : "", problem);
-                return -EINVAL;
-        }
-        r = listen_bind(&address, sockets);
-        if (may_lack_ipv6 && strchr(address.host, ':') && (r == -EAFNOSUPPORT || r == -EADDRNOTAVAIL))
-                return 0;
-        if (r < 0)
-                diag_error("cannot listen on %s: %s", text, strerror(-r));
-        return r;
-}
-
-static int open_sockets(struct program *program, const char *addresses)
-{
-        const char *rest = addresses ? addresses : ADDRESSES;
-        char text[LIMIT_ADDRESS_BYTES + 16];
-        int r = listen_adopt("clients", &program->sockets);
-
-        program->is_activated = r == 0 && program->sockets.count > 0;
-        while (r == 0 && !program->is_activated && ini_list_next(&rest, text, sizeof(text)))
-                r = open_address(text, !addresses, &program->sockets);
-        return r;
-}
-
-static void on_settle(void *context, uint32_t events)
-{
-        struct program *program = context;
-        uint64_t now = clock_monotonic_ms();
-
-        (void)events;
-        if (now >= program->settle_by || !cluster_is_asked(program->cluster))
-                loop_exit(program->loop, 0);
-        else
-                loop_timer_set(program->settle, now + SETTLE_LOOK_MS);
-}
-
 static void on_signal(void *context, uint32_t events)
 {
         struct program *program = context;
 
+        (void)events;
         program->idle = loop_source_free(program->idle);
         program->server = server_free(program->server);
-        if (program->settle_by == 0)
-                program->settle_by = clock_monotonic_ms() + SETTLE_MS;
-        on_settle(program, events);
+        cluster_settle(program->cluster);
 }
 
 static void on_idle(void *context, uint32_t events)
@@ -169,8 +116,8 @@ static void on_idle(void *context, uint32_t events)
 /* Each line needs those above it. */
 static int prepare(struct program *program, const char *addresses)
 {
-        char client[DLOCK_CLIENT_MAX + 1], error[512] = "";
-        int r = open_sockets(program, addresses);
+        char error[512] = "";
+        int r = gateway_open_sockets(addresses, ADDRESSES, PORT, &program->sockets);
 
         if (r == 0)
                 r = loop_new(&program->loop);
@@ -179,15 +126,13 @@ static int prepare(struct program *program, const char *addresses)
         if (r == 0)
                 r = loop_add_signal(program->loop, SIGTERM, on_signal, program, &program->terminate);
         if (r == 0)
-                r = loop_add_timer(program->loop, on_settle, program, &program->settle);
-        if (r == 0)
-                r = cluster_new(&program->cluster, program->loop, client_id_for_reads(client), error, sizeof(error));
+                r = cluster_new_observed(&program->cluster, program->loop, error, sizeof(error));
         if (*error)
                 diag_error("%s", error);
         if (r == 0)
                 r = server_new(&program->server, program->loop, program->cluster, &program->settings, routes,
                                &program->sockets);
-        if (r == 0 && program->is_activated) {
+        if (r == 0 && gateway_is_activated(&program->sockets)) {
                 r = loop_add_timer(program->loop, on_idle, program, &program->idle);
                 if (r == 0)
                         on_idle(program, 0);
@@ -198,9 +143,8 @@ static int prepare(struct program *program, const char *addresses)
 static void finish_program(struct program *program)
 {
         (void)server_free(program->server);
-        (void)cluster_free(program->cluster);
+        (void)cluster_free_observed(program->cluster);
         loop_source_free(program->idle);
-        loop_source_free(program->settle);
         loop_source_free(program->interrupt);
         loop_source_free(program->terminate);
         (void)loop_free(program->loop);

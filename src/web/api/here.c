@@ -17,6 +17,7 @@
 
 struct question {
         struct server_request *request;
+        struct cluster_look *look; /* first this, then the call */
         struct cluster_call *call;
         char host[LIMIT_HOST_BYTES + 1]; /* this host, as rows name it */
 };
@@ -98,6 +99,7 @@ static void on_view(const struct cluster_view *view, void *context)
         char lock[DLOCK_NAME_MAX + 1];
         struct address server;
 
+        question->look = NULL;
         if (!status) {
                 send_answer(question, view->status->reason);
                 return;
@@ -113,6 +115,7 @@ static void on_gone(_unused_ struct server_request *request, void *context)
 {
         struct question *question = context;
 
+        cluster_forget_look(question->look);
         (void)cluster_forget(question->call);
         free(question);
 }
@@ -120,7 +123,7 @@ static void on_gone(_unused_ struct server_request *request, void *context)
 void here_answer(struct server_request *request)
 {
         struct question *question = alloc_zeroed(1, sizeof(*question));
-        int r = cluster_look(request->cluster, on_view, question, &question->call);
+        int r = cluster_look(request->cluster, on_view, question, &question->look);
 
         if (r < 0) {
                 outcome_failed(request, r);

@@ -9,20 +9,20 @@
 static void on_gone(struct server_request *request, void *context)
 {
         (void)request;
-        (void)cluster_forget(context);
+        cluster_forget_look(context);
 }
 
 static void query_view(struct server_request *request, cluster_view_handler handler)
 {
-        struct cluster_call *call;
-        int r = cluster_look(request->cluster, handler, request, &call);
+        struct cluster_look *look;
+        int r = cluster_look(request->cluster, handler, request, &look);
 
         if (r < 0) {
                 outcome_failed(request, r);
                 return;
         }
         request->gone = on_gone;
-        request->context = call;
+        request->context = look;
 }
 
 /* --- /health --- */

@@ -10,13 +10,13 @@
 
 #include "base/alloc.h"
 #include "base/os/clock.h"
-#include "web/cluster/cluster_internal.h"
+#include "web/cluster/observer.h"
 
 #define SECOND_MS 1000
 
 struct cluster_subscription {
         LIST_ENTRY(cluster_subscription) link;
-        struct cluster *cluster;
+        struct changes *changes;
         cluster_change_handler handler;
         void (*skipped)(uint64_t changes, void *context);
         void *context;
@@ -169,8 +169,8 @@ static void end_throttle(struct changes *changes, uint64_t now)
 /* The watch begins where one of the subscriptions wants to continue, or at the present. */
 static void on_status(const struct dlock_answer *answer, void *context)
 {
-        struct cluster *cluster = context;
-        struct changes *changes = &cluster->changes;
+        struct observer *observer = context;
+        struct changes *changes = &observer->changes;
         const struct cluster_subscription *subscription = LIST_FIRST(&changes->subscriptions);
         uint64_t now = answer->outcome == DLOCK_YES ? answer->status->applied : 0;
 
@@ -181,15 +181,15 @@ static void on_status(const struct dlock_answer *answer, void *context)
                 end_throttle(changes, now);
         else
                 changes->begin = subscription->after != 0 && subscription->after < now ? subscription->after : now;
-        if (dlock_watch_new(&changes->watch, cluster->reader->dlock, NULL, 0, changes->begin) < 0)
+        if (dlock_watch_new(&changes->watch, cluster_get_reader(observer->cluster), NULL, 0, changes->begin) < 0)
                 changes->watch = NULL;
 }
 
-static void start_watch(struct cluster *cluster)
+static void start_watch(struct observer *observer)
 {
         const struct dlock_request request = { .operation = DLOCK_OP_STATUS };
 
-        cluster->changes.starting = cluster_ask(cluster, NULL, &request, on_status, cluster, NULL) == 0;
+        observer->changes.starting = cluster_ask(observer->cluster, NULL, &request, on_status, observer, NULL) == 0;
 }
 
 int changes_get_timeout(const struct changes *changes)
@@ -199,9 +199,9 @@ int changes_get_timeout(const struct changes *changes)
         return changes->left == 0 || changes->starting ? -1 : now < end ? (int)(end - now) : 0;
 }
 
-void changes_take(struct cluster *cluster)
+void changes_take(struct observer *observer)
 {
-        struct changes *changes = &cluster->changes;
+        struct changes *changes = &observer->changes;
         struct cluster_subscription *subscription;
         struct dlock_change change;
         uint64_t now = clock_monotonic_ms();
@@ -215,7 +215,7 @@ void changes_take(struct cluster *cluster)
                 take_change(changes, &change);
         if (!changes->watch) {
                 if (!changes->starting && !LIST_EMPTY(&changes->subscriptions) && (changes->left == 0 || is_over))
-                        start_watch(cluster);
+                        start_watch(observer);
                 return;
         }
         if (may_throttle(changes)) {
@@ -230,18 +230,19 @@ void changes_take(struct cluster *cluster)
 struct cluster_subscription *cluster_subscribe(struct cluster *cluster, uint64_t after, cluster_change_handler handler,
                                                void (*skipped)(uint64_t changes, void *context), void *context)
 {
-        struct changes *changes = &cluster->changes;
+        struct observer *observer = cluster_get_context(cluster);
+        struct changes *changes = &observer->changes;
         struct cluster_subscription *subscription;
 
         subscription = alloc_zeroed(1, sizeof(*subscription));
-        *subscription = (struct cluster_subscription){ .cluster = cluster,
+        *subscription = (struct cluster_subscription){ .changes = changes,
                                                        .handler = handler,
                                                        .skipped = skipped,
                                                        .context = context,
                                                        .is_new = true,
                                                        .after = after };
         LIST_INSERT_HEAD(&changes->subscriptions, subscription, link);
-        loop_want_turn(cluster->iteration);
+        cluster_wake(cluster);
         return subscription;
 }
 
@@ -251,7 +252,7 @@ struct cluster_subscription *cluster_unsubscribe(struct cluster_subscription *su
 
         if (!subscription)
                 return NULL;
-        changes = &subscription->cluster->changes;
+        changes = subscription->changes;
         LIST_REMOVE(subscription, link);
         free(subscription);
         if (LIST_EMPTY(&changes->subscriptions))
@@ -259,11 +260,11 @@ struct cluster_subscription *cluster_unsubscribe(struct cluster_subscription *su
         return NULL;
 }
 
-void changes_stop(struct cluster *cluster)
+void changes_stop(struct changes *changes)
 {
         struct cluster_subscription *subscription, *next;
 
-        for (subscription = LIST_FIRST(&cluster->changes.subscriptions); subscription; subscription = next) {
+        for (subscription = LIST_FIRST(&changes->subscriptions); subscription; subscription = next) {
                 next = LIST_NEXT(subscription, link);
                 (void)cluster_unsubscribe(subscription);
         }

@@ -8,8 +8,7 @@
 
 #include "base/alloc.h"
 #include "base/os/clock.h"
-#include "web/cluster/client_id.h"
-#include "web/cluster/cluster_internal.h"
+#include "gateway/internal.h"
 
 /* From one attempt to the next. */
 #define AGAIN_MS 1000
@@ -94,7 +93,7 @@ void cluster_undo(struct cluster *cluster, const char *client, const char *const
                 (void)snprintf(undo->locks[undo->left], sizeof(undo->locks[0]), "%s", locks[undo->left]);
         undo->handler = handler;
         undo->context = context;
-        /* No lease lives longer. */
+        /* No lease that needs renewals lives longer. */
         undo->until_ms = clock_monotonic_ms() + DLOCK_TTL_MAX;
         undo->token = token;
         LIST_INSERT_HEAD(&cluster->undos, undo, link);
@@ -111,8 +110,8 @@ bool undos_are_too_many(const struct cluster *cluster, const char *client)
         size_t count = 0;
 
         LIST_FOREACH(undo, &cluster->undos, link)
-                count += client_id_same_user(client, undo->client);
-        return count >= WEB_UNDOS_OF_ONE_MAX;
+                count += cluster_is_same_user(cluster, client, undo->client);
+        return count >= cluster->settings.undos_of_one_max;
 }
 
 void undos_done(struct cluster *cluster)

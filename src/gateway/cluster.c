@@ -6,15 +6,20 @@
 
 #include "base/alloc.h"
 #include "base/os/clock.h"
-#include "libdlock/cancel.h"
-#include "web/cluster/client_id.h"
-#include "web/cluster/cluster_internal.h"
+#include "gateway/internal.h"
+
+/* Requests in flight to the nodes. A node takes 1,024 of one connection. */
+#define CALLS_MAX 1024
+/* At its end, a program releases locks that were granted to clients that have not heard of it. This is how long it
+ * tries, and how often it looks. */
+#define SETTLE_MS 5000
+#define SETTLE_LOOK_MS 10
 
 /* The library has to work again at that time. */
 static void set_timer(struct cluster *cluster)
 {
         const struct agent *agent;
-        int least = changes_get_timeout(&cluster->changes), timeout;
+        int least = cluster->settings.observe ? cluster->settings.get_timeout(cluster->settings.context) : -1, timeout;
 
         LIST_FOREACH(agent, &cluster->agents, link) {
                 timeout = dlock_get_timeout(agent->dlock);
@@ -76,8 +81,8 @@ static void on_ready(void *context, uint32_t events)
 
         (void)events;
         process(agent);
-        if (agent == cluster->reader)
-                changes_take(cluster);
+        if (agent == cluster->reader && cluster->settings.observe)
+                cluster->settings.observe(cluster->settings.context);
         set_timer(cluster);
 }
 
@@ -87,13 +92,13 @@ static void on_iteration(void *context, uint32_t events)
         struct agent *agent, *next;
 
         (void)events;
-        view_iterate(cluster);
         /* A handler may add an agent, at the front, or free one that has nothing to do. */
         for (agent = LIST_FIRST(&cluster->agents); agent; agent = next) {
                 process(agent);
                 next = LIST_NEXT(agent, link);
         }
-        changes_take(cluster);
+        if (cluster->settings.observe)
+                cluster->settings.observe(cluster->settings.context);
         set_timer(cluster);
 }
 
@@ -106,7 +111,7 @@ static int new_agent(struct cluster *cluster, const char *client, struct agent *
 
         if (r < 0)
                 return r;
-        /* A client that is told 503 can go to another host. */
+        /* A client that gets an error can go to another host. */
         dlock_ask_once(dlock);
         agent = alloc_zeroed(1, sizeof(*agent));
         agent->cluster = cluster;
@@ -140,6 +145,11 @@ static bool free_capacity(struct cluster *cluster)
         return oldest;
 }
 
+bool cluster_is_same_user(const struct cluster *cluster, const char *client, const char *other)
+{
+        return !cluster->settings.is_same_user || cluster->settings.is_same_user(client, other);
+}
+
 /* A user who waits for many locks leaves connections to others. */
 static bool has_too_many(const struct cluster *cluster, const char *client)
 {
@@ -148,8 +158,8 @@ static bool has_too_many(const struct cluster *cluster, const char *client)
 
         LIST_FOREACH(agent, &cluster->agents, link)
                 used += agent != cluster->reader && !LIST_EMPTY(&agent->calls) &&
-                        client_id_same_user(client, agent->client);
-        return used >= WEB_CLIENTS_OF_ONE_MAX;
+                        cluster_is_same_user(cluster, client, agent->client);
+        return used >= cluster->settings.clients_of_one_max;
 }
 
 static int get_agent(struct cluster *cluster, const char *client, struct agent **ret_agent)
@@ -162,7 +172,8 @@ static int get_agent(struct cluster *cluster, const char *client, struct agent *
                         *ret_agent = agent;
                         return 0;
                 }
-        if (has_too_many(cluster, client) || (cluster->agent_count > WEB_CLIENTS_MAX && !free_capacity(cluster)))
+        if (has_too_many(cluster, client) ||
+            (cluster->agent_count > cluster->settings.clients_max && !free_capacity(cluster)))
                 return -EAGAIN;
         return new_agent(cluster, client, ret_agent, error, sizeof(error));
 }
@@ -193,10 +204,10 @@ int cluster_ask(struct cluster *cluster, const char *client, const struct dlock_
         struct agent *agent;
         int r;
 
-        if (cluster->call_count >= WEB_CALLS_MAX ||
+        if (cluster->call_count >= CALLS_MAX ||
             (request->operation == DLOCK_OP_PREEMPT && undos_are_too_many(cluster, client)))
                 return -EAGAIN;
-        r = get_agent(cluster, client ? client : cluster->client, &agent);
+        r = get_agent(cluster, client ? client : cluster->reader->client, &agent);
         return r < 0 ? r : begin_call(cluster, agent, dlock_submit(agent->dlock, request), handler, context, ret_call);
 }
 
@@ -224,36 +235,70 @@ void cluster_end_wait(struct cluster_call *call)
 
 struct cluster_call *cluster_forget(struct cluster_call *call)
 {
-        if (call && call->agent) {
+        if (call) {
                 call->handler = NULL;
                 cluster_end_wait(call);
-        } else if (call) {
-                LIST_REMOVE(call, link);
-                free(call);
         }
         return NULL;
 }
 
 /* --- the cluster --- */
 
-int cluster_new(struct cluster **ret_cluster, struct loop *loop, const char *client, char *error, size_t error_size)
+static void on_settle(void *context, uint32_t events)
+{
+        struct cluster *cluster = context;
+        uint64_t now = clock_monotonic_ms();
+
+        (void)events;
+        if (now >= cluster->settle_by || !cluster_is_asked(cluster))
+                loop_exit(cluster->loop, 0);
+        else
+                loop_timer_set(cluster->settle, now + SETTLE_LOOK_MS);
+}
+
+void cluster_settle(struct cluster *cluster)
+{
+        if (cluster->settle_by == 0)
+                cluster->settle_by = clock_monotonic_ms() + SETTLE_MS;
+        on_settle(cluster, 0);
+}
+
+int cluster_new(struct cluster **ret_cluster, struct loop *loop, const struct cluster_settings *settings, char *error,
+                size_t error_size)
 {
         struct cluster *cluster = alloc_zeroed(1, sizeof(*cluster));
         int r;
 
         cluster->loop = loop;
-        (void)snprintf(cluster->client, sizeof(cluster->client), "%s", client);
-        r = new_agent(cluster, client, &cluster->reader, error, error_size);
+        cluster->settings = *settings;
+        r = new_agent(cluster, settings->client, &cluster->reader, error, error_size);
         if (r == 0)
                 r = loop_add_turn(loop, on_iteration, cluster, &cluster->iteration);
         if (r == 0)
                 r = loop_add_timer(loop, on_iteration, cluster, &cluster->timer);
+        if (r == 0)
+                r = loop_add_timer(loop, on_settle, cluster, &cluster->settle);
         if (r < 0) {
                 (void)cluster_free(cluster);
                 return r;
         }
         *ret_cluster = cluster;
         return 0;
+}
+
+void *cluster_get_context(const struct cluster *cluster)
+{
+        return cluster->settings.context;
+}
+
+struct dlock *cluster_get_reader(const struct cluster *cluster)
+{
+        return cluster->reader->dlock;
+}
+
+void cluster_wake(struct cluster *cluster)
+{
+        loop_want_turn(cluster->iteration);
 }
 
 bool cluster_is_asked(const struct cluster *cluster)
@@ -267,15 +312,14 @@ struct cluster *cluster_free(struct cluster *cluster)
 
         if (!cluster)
                 return NULL;
-        changes_stop(cluster);
         undos_done(cluster);
-        view_done(&cluster->view);
         for (agent = LIST_FIRST(&cluster->agents); agent; agent = next) {
                 next = LIST_NEXT(agent, link);
                 free_agent(agent);
         }
         loop_source_free(cluster->iteration);
         loop_source_free(cluster->timer);
+        loop_source_free(cluster->settle);
         free(cluster);
         return NULL;
 }

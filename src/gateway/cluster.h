@@ -1,0 +1,65 @@
+/* cluster.h - asks the cluster for everybody who asks this program.
+ *
+ * Few connections to the nodes, with few requests in flight, serve any number of clients. All functions return at once,
+ * and all handlers are called from the event loop, never before the function that names them has returned. */
+#pragma once
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "dlock.h"
+
+struct cluster;
+struct cluster_call;
+struct loop;
+
+/* answer is valid until the handler returns. It is never NULL. */
+typedef void (*cluster_handler)(const struct dlock_answer *answer, void *context);
+
+/* Submits a request, whose texts are copied. client: the client id that changes a lock; NULL for questions. ret_call
+ * may be NULL. Returns 0; -EAGAIN: too many requests are in flight; or what dlock_submit returned. */
+int cluster_ask(struct cluster *cluster, const char *client, const struct dlock_request *request,
+                cluster_handler handler, void *context, struct cluster_call **ret_call);
+/* For a call whose handler was not called yet: it will not be called. A wait for a lock ends. Accepts NULL; returns
+ * NULL. */
+struct cluster_call *cluster_forget(struct cluster_call *call);
+/* Ends the wait of a call for a lock. Its handler is still called, because the lock may have been granted meanwhile. */
+void cluster_end_wait(struct cluster_call *call);
+
+/* Undoes a request for a lock that nobody was told about, so that its client does not hold the lock. token: of the
+ * grant, which is released. 0: this is called from the handler of the answer; if that is "unknown", the request is
+ * cancelled. Both are tried until the cluster is certain. Each attempt that fails calls the handler with false. The
+ * last call, with true, may come before this function returns. locks ends with NULL. */
+typedef void (*cluster_undo_handler)(bool is_undone, void *context);
+void cluster_undo(struct cluster *cluster, const char *client, const char *const locks[], uint64_t token,
+                  cluster_undo_handler handler, void *context);
+
+/* --- for the program --- */
+
+struct cluster_settings {
+        const char *client;                     /* the client id of questions */
+        size_t clients_max, clients_of_one_max; /* other client ids with a connection: all, and those of one user */
+        size_t undos_of_one_max;                /* with so many to undo, a user acquires no more locks */
+        bool (*is_same_user)(const char *client, const char *other); /* NULL: all client ids are of one user */
+        /* Both or none. The first is called after the handle of questions has worked. The second returns the
+         * milliseconds until it has to be called in any case, or -1. */
+        void (*observe)(void *context);
+        int (*get_timeout)(const void *context);
+        void *context;
+};
+
+/* 0; or -errno with one line for people in error. */
+int cluster_new(struct cluster **ret_cluster, struct loop *loop, const struct cluster_settings *settings, char *error,
+                size_t error_size);
+/* No handler is called any more. Accepts NULL; returns NULL. */
+struct cluster *cluster_free(struct cluster *cluster);
+void *cluster_get_context(const struct cluster *cluster);
+/* The handle of questions. */
+struct dlock *cluster_get_reader(const struct cluster *cluster);
+/* Lets all handles work, and calls observe, at the end of this round of the loop. */
+void cluster_wake(struct cluster *cluster);
+/* Some calls have no answer yet, or something is to be undone. */
+bool cluster_is_asked(const struct cluster *cluster);
+/* Ends the loop when the cluster is not asked any more, or after five seconds. */
+void cluster_settle(struct cluster *cluster);

@@ -1,0 +1,53 @@
+/* internal.h - handles of libdlock, a connection each, and what is asked through them. */
+#pragma once
+
+#include <sys/queue.h>
+
+#include "gateway/cluster.h"
+#include "libdlock/cancel.h"
+#include "net/loop.h"
+
+struct cluster_call {
+        LIST_ENTRY(cluster_call) link;
+        struct agent *agent;
+        uint64_t id;             /* of the library */
+        cluster_handler handler; /* NULL: forgotten */
+        void *context;
+};
+
+LIST_HEAD(call_list, cluster_call);
+
+/* A handle has one client id, so each client has a handle. */
+struct agent {
+        LIST_ENTRY(agent) link;
+        struct cluster *cluster;
+        char client[DLOCK_CLIENT_MAX + 1];
+        struct dlock *dlock;
+        struct loop_source *ready;
+        struct call_list calls;
+        uint64_t used; /* counts requests of all agents: the lowest was used longest ago */
+};
+
+struct cluster {
+        struct cluster_settings settings;
+        struct loop *loop;
+        struct loop_source *iteration, *timer, *settle;
+        LIST_HEAD(, agent) agents;
+        LIST_HEAD(, undo) undos;
+        size_t agent_count, call_count;
+        struct agent *reader; /* asks questions, and watches */
+        uint64_t used;
+        uint64_t settle_by; /* 0: the program goes on */
+};
+
+/* Cancels a request, as cluster_ask asks one. */
+int cluster_cancel(struct cluster *cluster, const char *client, const struct dlock_doubt *doubt,
+                   cluster_handler handler, void *context);
+/* For the handler of an answer to this client. False: it is not "unknown". */
+bool cluster_get_doubt(struct cluster *cluster, const char *client, struct dlock_doubt *ret_doubt);
+
+bool cluster_is_same_user(const struct cluster *cluster, const char *client, const char *other);
+
+/* undo.c */
+bool undos_are_too_many(const struct cluster *cluster, const char *client);
+void undos_done(struct cluster *cluster);

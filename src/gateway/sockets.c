@@ -1,0 +1,46 @@
+#include "gateway/sockets.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "base/diag.h"
+#include "config/reader.h"
+
+/* may_lack_ipv6: as some hosts do. */
+static int open_address(const char *text, uint16_t port, bool may_lack_ipv6, struct listen_sockets *sockets)
+{
+        struct address address;
+        const char *problem = ini_address(text, port, &address);
+        int r;
+
+        if (problem) {
+                diag_error("%s is no address%s%s: expected a socket path or a numeric address", text,
+                           *problem ? ": " : "", problem);
+                return -EINVAL;
+        }
+        r = listen_bind(&address, sockets);
+        if (may_lack_ipv6 && strchr(address.host, ':') && (r == -EAFNOSUPPORT || r == -EADDRNOTAVAIL))
+                return 0;
+        if (r < 0)
+                diag_error("cannot listen on %s: %s", text, strerror(-r));
+        return r;
+}
+
+int gateway_open_sockets(const char *addresses, const char *defaults, uint16_t port, struct listen_sockets *sockets)
+{
+        const char *rest = addresses ? addresses : defaults;
+        char text[LIMIT_ADDRESS_BYTES + 16];
+        int r = listen_adopt("clients", sockets);
+
+        while (r == 0 && !gateway_is_activated(sockets) && ini_list_next(&rest, text, sizeof(text)))
+                r = open_address(text, port, !addresses, sockets);
+        if (r < 0 || sockets->count > 0)
+                return r;
+        diag_error("--listen has no address: expected a socket path or a numeric address");
+        return -EINVAL;
+}
+
+bool gateway_is_activated(const struct listen_sockets *sockets)
+{
+        return sockets->count > 0 && !sockets->own[0];
+}

@@ -1,0 +1,45 @@
+/* observer.h - the view and the changes of a cluster. */
+#pragma once
+
+#include <sys/queue.h>
+
+#include "web/cluster/cluster.h"
+#include "web/limits.h"
+
+/* The last answers about the cluster. */
+struct view {
+        uint64_t taken_ms; /* 0: never */
+        bool asking;
+        LIST_HEAD(, cluster_look) looking;
+        struct dlock_answer *status;
+        struct members *members; /* NULL: the node was not asked for them */
+};
+
+/* The watch that all subscriptions share, and its last changes. */
+struct changes {
+        struct dlock_watch *watch;
+        bool starting;  /* asks where to begin */
+        uint64_t begin; /* all changes after this index were seen, and those in kept are known */
+        struct dlock_change *kept[WEB_CHANGES_KEPT];
+        uint64_t count;            /* ever kept: the next one goes to kept[count % WEB_CHANGES_KEPT] */
+        uint64_t second_ms, taken; /* changes in the second that began then */
+        uint64_t left;             /* the watch is throttled, and has seen everything up to this index; 0: it is not */
+        LIST_HEAD(, cluster_subscription) subscriptions;
+};
+
+/* The context of the cluster. */
+struct observer {
+        struct cluster *cluster;
+        struct view view;
+        struct changes changes;
+};
+
+/* view.c: answers those who look, unless the view is being asked for. */
+void view_iterate(struct view *view);
+void view_done(struct view *view);
+
+/* changes.c: takes what the watch reports. Call it after each dlock_process of the reader. */
+void changes_take(struct observer *observer);
+/* Milliseconds until changes_take has to be called in any case; -1: never. */
+int changes_get_timeout(const struct changes *changes);
+void changes_stop(struct changes *changes);
