@@ -260,7 +260,7 @@ $(BUILD)/tests/mutated_sim: $(MUTATED:%.c=$(BUILD)/obj/mutations/%.o) $(BUILD)/o
 # Bugs outside the core, which these unit tests must find.
 UNIT_TABLES := $(wildcard tests/mutations/units/*.txt)
 UNIT_MUTATED := $(sort $(shell grep -hE '^src/' $(UNIT_TABLES)))
-MUTATED_UNITS := service service_group service_check cli_hold cli_service
+MUTATED_UNITS := service service_group service_check cli_hold cli_service lock_rules
 $(BUILD)/mutations/planted-units: tests/mutations/plant.py $(UNIT_TABLES) $(wildcard $(UNIT_MUTATED))
 	@python3 $< $(@D) $(UNIT_TABLES)
 	@touch $@

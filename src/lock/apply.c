@@ -113,6 +113,7 @@ static void forget_old(struct lock_table *table, const struct lock_moment *momen
 void lock_table_set_level(struct lock_table *table, unsigned level)
 {
         table->level = level;
+        table->rules.guards_alarms = level >= LEVEL_ALARMS;
 }
 
 void lock_table_set_events(struct lock_table *table, struct lock_events *events)

@@ -18,10 +18,12 @@
                 .name = { sizeof(lock) - 1, lock }, .who = allowed, .index = BUILT_IN_INDEX + (number) \
         }
 
-/* G4. Every host runs the alarm of jobs and can be drained, also a guest. The longest names come last. */
+/* G4. Every host can be drained, also a guest. Under version 1.1.0, guests also run the alarm. The longest names come
+ * last. */
+#define GUEST_ALARMS 1
 static const struct lock_rule built_in[] = {
         BUILT_IN(0, RULE_RESERVED, "root"),
-        BUILT_IN(1, RULE_RESERVED "alarm/", "root@*"),
+        BUILT_IN(GUEST_ALARMS, RULE_RESERVED "alarm/", "root@*"),
         BUILT_IN(2, RULE_RESERVED "drained", "root@*"),
 };
 
@@ -78,7 +80,7 @@ const struct lock_rule *lock_rules_find(const struct lock_rules *rules, const ch
         size_t whole = strlen(lock), place;
 
         for (size_t i = rule_is_reserved(lock) ? ARRAY_SIZE(built_in) : 0; i-- > 0;)
-                if (rule_covers(built_in[i].name.text, lock))
+                if (rule_covers(built_in[i].name.text, lock) && !(i == GUEST_ALARMS && rules->guards_alarms)) /* G5 */
                         return &built_in[i];
         for (size_t size = whole; size > 0; size--) {
                 const struct lock_rule *rule = NULL;

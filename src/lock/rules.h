@@ -21,6 +21,7 @@ struct lock_rule {
 struct lock_rules {
         size_t count, dirty_count;
         bool is_active;             /* there is a rule, or one is in flight */
+        bool guards_alarms;         /* against guests; it follows from the feature level */
         struct lock_name in_flight; /* leader: of the rule that is not applied yet; size 0: none */
         struct lock_rule *sorted[LIMIT_RULES], *slots[LIMIT_RULES];
         bool dirty[LIMIT_RULES], persisted[LIMIT_RULES]; /* by slot */

@@ -221,7 +221,8 @@ def test_guests_are_numbered_and_their_root_needs_their_name():
         allow(cluster, "--yes", "a", "root", "root@web-2", server=leader)
         assert tool(cluster, "lock", "a", server=one)[2] == refusal("a", "web-1", "a", "root, root@web-2", "root")
         assert tool(cluster, "lock", "a", server=two)[0] == 0
-        assert tool(cluster, "--client=one", "lock", "dlock/drained", "dlock/alarm/mail", server=one)[0] == 0
+        assert tool(cluster, "--client=one", "lock", "dlock/drained", server=one)[0] == 0
+        assert tool(cluster, "--client=one", "lock", "dlock/alarm/mail", server=one)[0] == 125
         assert tool(cluster, "--client=one", "lock", "dlock/other", server=one)[0] == 125
         assert "is a guest" in tool(cluster, "allow", "--remove", "a", server=two)[2]
 

@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "base/cleanup.h"
+#include "base/level.h"
 #include "lock/rules.h"
 #include "unit/lock_kit.h"
 #include "unit/suite.h"
@@ -45,7 +46,25 @@ TEST(longest_rule_wins_among_256)
         ck_assert_str_eq(rule_for("ab/c", NULL), "");
         ck_assert_str_eq(rule_for("74/x", NULL), "74/");
         ck_assert_str_eq(rule_for("dlock/drained/x", NULL), "dlock/");
-        ck_assert_str_eq(rule_for("dlock/alarm/mail", NULL), "dlock/alarm/");
+}
+
+static enum lock_outcome judge(const char *principal, const char *lock)
+{
+        struct lock_request request = { .name = name_of(lock), .asker = { .host = "web1" } };
+
+        ck_assert(principal_set(&request.principal, principal, strlen(principal)));
+        return lock_rules_judge(lock_table_rules(table), &request).outcome;
+}
+
+/* G5 */
+TEST_LOOP(guest_takes_the_lock_of_an_alarm_only_below_level_5, LEVEL_RULES, LEVEL_NEXT)
+{
+        const char *guest = "uid:0@web1.g00000k7";
+
+        lock_table_set_level(table, (unsigned)_i);
+        ck_assert_int_eq(judge(guest, "dlock/alarm/mail"), _i < 5 ? LOCK_YES : LOCK_FORBIDDEN);
+        ck_assert_int_eq(judge(guest, "dlock/drained"), LOCK_YES);
+        ck_assert_int_eq(judge("uid:0", "dlock/alarm/mail"), LOCK_YES);
 }
 
 TEST(star_stands_for_any_text_of_a_host)
