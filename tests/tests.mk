@@ -308,7 +308,7 @@ check: history
 FAULTS := $(BUILD)/tests/network $(BUILD)/tests/disk.so $(BUILD)/tests/last_call.so $(BUILD)/tests/moment.so $(BUILD)/tests/wall_clock.so $(BUILD)/tests/calls.so
 # Programs of users: one that holds a lease, one of the first release, and one that sets states.
 # They have the library as others have it.
-$(BUILD)/tests/holder $(BUILD)/tests/client_1 $(BUILD)/tests/with_state: $(BUILD)/tests/%: $(BUILD)/obj/tests/cluster/%.o $(BUILD)/libdlock.so.0
+$(BUILD)/tests/holder $(BUILD)/tests/client_1 $(BUILD)/tests/with_state $(BUILD)/tests/with_fixed: $(BUILD)/tests/%: $(BUILD)/obj/tests/cluster/%.o $(BUILD)/libdlock.so.0
 	@mkdir -p $(@D)
 	$(Q)$(CC) $(ALL_CFLAGS) $(ALL_LDFLAGS) -o $@ $^ -Wl,-rpath,'$$ORIGIN/..'
 $(BUILD)/tests/network $(BUILD)/tests/filtered: $(BUILD)/tests/%: $(BUILD)/obj/tests/cluster/%.o
@@ -340,7 +340,7 @@ released-dlockd released-deb released-3-deb released-3-programs released-4-deb r
 	@env -u MAKEFLAGS -u CPPFLAGS -u CFLAGS -u LDFLAGS -u SANITIZE DEB_BUILD_OPTIONS=nocheck \
 		make --no-print-directory -j$$(nproc) -C $(<D) BUILD=build $(if $(filter %-deb,$@),deb,build/dlockd $(if $(filter %-programs,$@),build/dlockctl))
 
-cluster: $(BUILD)/dlockd $(BUILD)/dlockctl $(BUILD)/dlock-web $(BUILD)/dlock-reboot $(SERVICE_PROGRAMS) $(BUILD)/tests/holder $(BUILD)/tests/client_1 $(BUILD)/tests/with_state $(BUILD)/tests/filtered $(FAULTS) next
+cluster: $(BUILD)/dlockd $(BUILD)/dlockctl $(BUILD)/dlock-web $(BUILD)/dlock-reboot $(SERVICE_PROGRAMS) $(BUILD)/tests/holder $(BUILD)/tests/client_1 $(BUILD)/tests/with_state $(BUILD)/tests/with_fixed $(BUILD)/tests/filtered $(FAULTS) next
 	BUILD=$(BUILD) python3 tests/cluster/run.py $(WORDS)
 
 # With a loopback of their own, so that the browser or Terraform reaches nothing else.
@@ -404,7 +404,7 @@ $(BUILD)/planted/dlockd: tests/cluster/planted.txt $(DLOCKD_PARTS)
 test long:
 	@BUILD=$(BUILD) STEPS='$(STEPS)' python3 tests/steps.py $@
 
-test-programs: $(UNIT_PROGRAMS) $(REPLAYS) $(BUILD)/tests/sim $(BUILD)/tests/holder $(BUILD)/tests/client_1 $(BUILD)/tests/with_state $(FAULTS) next
+test-programs: $(UNIT_PROGRAMS) $(REPLAYS) $(BUILD)/tests/sim $(BUILD)/tests/holder $(BUILD)/tests/client_1 $(BUILD)/tests/with_state $(BUILD)/tests/with_fixed $(FAULTS) next
 
 # Booted hosts.
 -include tests/system/*.mk

@@ -56,8 +56,19 @@ void lock_fields_code_due(struct codec codec, struct lock_fields *fields)
         codec_check(codec, lock_fields_due_is_valid(fields));
 }
 
+void lock_fields_code_extend(struct codec codec, struct lock_fields *fields)
+{
+        codec_u32(codec, &fields->ttl_ms);
+        codec_check(codec, limit_fixed_is_valid(fields->ttl_ms));
+        if (codec.in)
+                fields->fixed = true;
+}
+
 bool lock_fields_agree(const struct lock_fields *fields)
 {
+        if (fields->fixed)
+                return limit_fixed_is_valid(fields->ttl_ms) && !fields->wait && fields->session == 0 &&
+                       fields->delay_ms == 0 && fields->period_ms == 0 && fields->slots == 0;
         /* Nobody who died stands in a queue. */
         if (fields->wait && fields->ttl_ms == 0 && fields->session == 0)
                 return false;

@@ -33,6 +33,16 @@ static inline bool limit_ttl_is_valid(uint32_t ttl_ms)
 {
         return ttl_ms >= LIMIT_TTL_MIN_MS && ttl_ms <= LIMIT_TTL_MS;
 }
+/* The time of a fixed lease (X1). 40 days outlast a monthly job, and fit 32 bits. */
+#define LIMIT_FIXED_MS UINT32_C(3456000000)
+#define FIXED_NEVER UINT32_MAX
+static inline bool limit_fixed_is_valid(uint32_t ttl_ms)
+{
+        return ttl_ms == FIXED_NEVER || (ttl_ms > 0 && ttl_ms <= LIMIT_FIXED_MS);
+}
+/* The most that a fixed lease counts for the wait after a restore or recovery (X6). Otherwise one lock of a day would
+ * make every later restore wait a day. */
+#define LIMIT_FIXED_QUIET_MS 600000
 /* For how long nobody gets a lock that was lost: what its holder had on its way lands by then. Longer is for people to decide. */
 #define LIMIT_DELAY_MS 600000
 static inline bool limit_delay_is_valid(uint32_t ttl_ms, uint32_t delay_ms)

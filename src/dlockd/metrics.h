@@ -17,7 +17,7 @@ struct metrics {
         uint64_t applied;                                /* up to which index they are counted */
         uint64_t requests;                               /* of clients */
         uint64_t messages;                               /* to other nodes */
-        uint64_t answers[LOCK_NAMELESS + 1];             /* to requests that change something, by enum lock_outcome */
+        uint64_t answers[LOCK_ACCEPTED];                 /* to requests that change something, by enum lock_outcome */
         uint64_t turned_away[WIRE_REFUSAL_STOPPING + 1]; /* connections, by enum wire_refusal_code */
         uint64_t started_ns;                             /* on CLOCK_MONOTONIC */
 };

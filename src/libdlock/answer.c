@@ -64,7 +64,7 @@ static void keep_result(struct request *request, const struct wire_result *resul
 /* A yes to it begins a time to live. */
 static bool begins_life(const struct request *request)
 {
-        return request->operation == DLOCK_OP_OPEN || request->operation == DLOCK_OP_RENEW ||
+        return request->operation == DLOCK_OP_OPEN || request->operation == DLOCK_OP_RENEW || request->fixed ||
                (request->operation == DLOCK_OP_PREEMPT && request->ttl_ms > 0);
 }
 
@@ -103,22 +103,25 @@ uint64_t wait_deadline_of(const struct request *request)
 {
         uint64_t sent = request->operation == DLOCK_OP_RENEW ? request->last_sent : request->first_sent;
 
+        if (request->ttl_ms == FIXED_NEVER)
+                return UINT64_MAX;
         return sent + request->ttl_ms - (request->ttl_ms + 99) / 100;
 }
 
-/* A yes that comes after that is none: what it gave may have ended already. */
+/* A yes that comes after the deadline becomes "unknown", because the session may have ended. A fixed lease may be too
+ * short for any answer, so its yes stays. */
 static void finish_alive(struct dlock *dlock, struct request *request, uint64_t session)
 {
         struct dlock_answer *answer = &request->answer;
 
         (void)strcpy(request->server, dlock->link.server);
-        if (request->ttl_ms > 0 && clock_boottime_ms() >= wait_deadline_of(request)) {
+        if (!request->fixed && request->ttl_ms > 0 && clock_boottime_ms() >= wait_deadline_of(request)) {
                 request_finish(dlock, request, DLOCK_UNKNOWN, "granted as %" PRIu64 ", but the answer came so late that the lease may have expired", session);
                 return;
         }
         answer->session = session;
         answer->deadline_ms = request->ttl_ms > 0 ? wait_deadline_of(request) : 0;
-        answer->ttl_ms = request->ttl_ms;
+        answer->ttl_ms = request->fixed ? 0 : request->ttl_ms;
         request_finish_plainly(dlock, request, DLOCK_YES);
 }
 
@@ -290,7 +293,7 @@ static bool take_rows(struct request *request, const struct wire_page *page, str
                 rows[i].ttl_ms = row.ttl_ms;
                 rows[i].lock_delay_ms = row.delay_ms;
                 rows[i].expires_ms = row.expires_ms;
-                rows[i].lease = row.lease;
+                rows[i].lease = row.fixed ? DLOCK_LEASE_FIXED : row.lease;
                 rows[i].broken = row.broken;
                 rows[i].waiting = row.waiting;
                 rows[i].slots = row.slots;

@@ -20,7 +20,7 @@ bool dlock_get_doubt(const struct dlock *dlock, struct dlock_doubt *ret_doubt)
                                            .seq = request->seq,
                                            .lock = request->name,
                                            .wait_ms = request->wait_ms,
-                                           .ttl_ms = request->ttl_ms };
+                                           .ttl_ms = request->fixed ? 0 : request->ttl_ms };
         return true;
 }
 

@@ -26,6 +26,8 @@ static const struct operation operations[] = {
                                        .lack = "cannot change notes"),
         [DLOCK_OP_STATE]         = ROW(WIRE_SET_STATE,     LOCK,           HOLD_CHANGE | OPERATION_HAS_STATE,
                                        .lack = "has no states", .protocol = WIRE_VERSION_STATE),
+        [DLOCK_OP_EXTEND]        = ROW(WIRE_EXTEND,        LOCK,           HOLD_CHANGE,
+                                       .lack = "has no fixed leases", .protocol = WIRE_VERSION_FIXED),
         [DLOCK_OP_DUE]           = ROW(WIRE_DUE,           LOCK,           LOCK_CHANGE | OPERATION_NAMES_HOLDER,
                                        .lack = "has no schedules", .protocol = WIRE_VERSION_DUE),
         [DLOCK_OP_REMOVE_JOB]    = ROW(WIRE_REMOVE_JOB,    LOCK,           LOCK_CHANGE | OPERATION_NAMES_HOLDER,

@@ -240,11 +240,12 @@ static enum wire_type choose_type(const struct request *request)
 
 void request_send(struct dlock *dlock, struct request *request, uint64_t now)
 {
-        const struct operation *operation = operation_find(request->operation);
+        const struct operation *operation = operation_find(request->fixed ? DLOCK_OP_EXTEND : request->operation);
         struct slot *slot = &dlock->slots[request->slot];
         const struct holder_view holder = request->holder;
 
-        /* An older node would close the connection, which carries renewals. A newer one may have an earlier copy. */
+        /* An older node would close the connection, which carries renewals. A newer one may have an earlier copy.
+         * The preempt of a fixed lease needs the same node as an extension. */
         if (dlock->link.version < operation->protocol && !request->cancelling) {
                 finish_too_old(dlock, request, request->copies > 0 ? DLOCK_UNKNOWN : DLOCK_REJECTED, operation->lack);
                 return;

@@ -138,6 +138,22 @@ static int set_session(struct dlock *dlock, const struct dlock_request *asked, s
         return 0;
 }
 
+/* Call it after set_session and request_set_period. */
+static int set_fixed(struct dlock *dlock, const struct dlock_request *asked, struct request *request)
+{
+        if (asked->operation != DLOCK_OP_EXTEND && (asked->operation != DLOCK_OP_PREEMPT || asked->fixed_ms == 0))
+                return 0;
+        if (asked->fixed_ms == 0 || (asked->fixed_ms > DLOCK_FIXED_MAX && asked->fixed_ms != DLOCK_FIXED_NEVER))
+                return set_error(dlock, -EINVAL, "invalid time of a fixed lease: expected 1 ms to 40 days, or never");
+        request->fixed = true;
+        request->keeps = false;
+        request->ttl_ms = asked->fixed_ms == DLOCK_FIXED_NEVER ? FIXED_NEVER : (uint32_t)asked->fixed_ms;
+        if (asked->ttl_ms != 0 || !lock_fields_agree(&request->fields))
+                return set_error(dlock, -EINVAL,
+                                 "invalid fixed lease: expected no time to live, session, wait, slots or period");
+        return 0;
+}
+
 static int compare_names(const void *a, const void *b)
 {
         return lock_name_compare(a, b);
@@ -208,6 +224,8 @@ int request_set_fields(struct dlock *dlock, const struct dlock_request *asked, s
                 r = set_session(dlock, asked, request);
         if (r == 0)
                 r = request_set_period(dlock, asked, request);
+        if (r == 0)
+                r = set_fixed(dlock, asked, request);
         if (r == 0)
                 r = set_extra_locks(dlock, asked, request);
         if (r < 0)

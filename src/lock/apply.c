@@ -165,6 +165,17 @@ static void settle(struct lock_table *table, uint64_t id)
         table->settled[table->settled_count++] = id;
 }
 
+/* A cluster that begins anew waits for the longest lease that a holder may still rely on (X6). */
+static void remember_longest(struct lock_table *table, const struct session_record *session)
+{
+        uint32_t ms = session->fixed ? MIN(session->ttl_ms, (uint32_t)LIMIT_FIXED_QUIET_MS) : session->ttl_ms + session->delay_ms;
+
+        if (ms > table->promise.longest_ttl_ms) {
+                table->promise.longest_ttl_ms = ms;
+                lock_table_mark_dirty(table, &table->promise.record);
+        }
+}
+
 static struct session_record *open_session(struct lock_table *table, const struct lock_moment *moment, const struct lock_change *change,
                                            struct client_record *client)
 {
@@ -180,10 +191,8 @@ static struct session_record *open_session(struct lock_table *table, const struc
         session->ttl_ms = change->ttl_ms;
         session->delay_ms = change->delay_ms;
         session->lease = lease;
-        if (change->ttl_ms + change->delay_ms > table->promise.longest_ttl_ms) {
-                table->promise.longest_ttl_ms = change->ttl_ms + change->delay_ms;
-                lock_table_mark_dirty(table, &table->promise.record);
-        }
+        session->fixed = change->fixed;
+        remember_longest(table, session);
         client->held++;
         lock_table_set_idle(table, client, false);
         lock_table_mark_dirty(table, &session->record);
@@ -539,12 +548,13 @@ static void apply_leave(struct lock_table *table, const struct lock_moment *mome
                         free_lock(table, moment, lock);
 }
 
-/* L2: who holds a lease is told, by its next renewal at the latest, and stops; nobody gets the lock before the lease is over. */
+/* L2: who holds a lease is told, by its next renewal at the latest, and stops; nobody gets the lock before the lease is over.
+ * A fixed lease without an end is like no lease. */
 static void apply_break(struct lock_table *table, const struct lock_moment *moment, const struct lock_change *change)
 {
         struct lock_record *lock = lock_table_get_hold(table, &change->name, change->token);
 
-        if (change->now || !lock->session) {
+        if (change->now || !lock->session || lock->session->ttl_ms == FIXED_NEVER) {
                 lock_job_end(table, lock, &change->name, RUN_STOPPED);
                 if (lock->session && lock->session->lease)
                         end_lease(table, moment, lock->session);     /* its holder is told by that */
@@ -696,15 +706,39 @@ static void apply_note(struct lock_table *table, const struct lock_change *chang
         tell(table, lock, LOCK_EVENT_GRANTED, 0);
 }
 
-static void apply_release(struct lock_table *table, const struct lock_moment *moment, const struct lock_change *change, const struct client_record *client)
+/* X2: the other locks of a lease were promised its old end. */
+static void apply_extend(struct lock_table *table, const struct lock_moment *moment, const struct lock_change *change)
+{
+        struct session_record *lease = lock_table_get_session(table, change->token);
+        uint64_t end_ms = lock_fixed_end_ms(moment->cluster_ms, change->ttl_ms);
+
+        assert(lease && lease->fixed && !lease->broken);
+        if (lease->held > 1 && end_ms < lock_fixed_end_ms(lease->cluster_ms, lease->ttl_ms))
+                return;
+        lease->cluster_ms = moment->cluster_ms;
+        lease->ttl_ms = change->ttl_ms;
+        remember_longest(table, lease);
+        lock_table_mark_dirty(table, &lease->record);
+}
+
+/* Returns the owner. Another client (X5) stays unknown, as after a break. An entry touches only one client, because
+ * the index of that entry orders the idle ones. */
+static struct client_record *apply_release(struct lock_table *table, const struct lock_moment *moment,
+                                           const struct lock_change *change)
 {
         struct lock_record *lock = lock_table_get_hold(table, &change->name, change->token);
+        struct client_record *owner;
 
         assert(lock);
-        assert(lock->owner == client);
+        if (lock->session && lock->session->fixed && !client_id_equal(&lock->owner->id, &change->client))
+                owner = touch_owner(table, moment, change);
+        else
+                owner = touch_client(table, moment, change);
+        assert(lock->owner == owner);
         if (change->run != 0)
                 lock_job_end(table, lock, &change->name, change->run);
         free_lock(table, moment, lock);
+        return owner;
 }
 
 /* NULL: the cluster has forgotten this client. An operator does not speak for it. */
@@ -739,7 +773,7 @@ void lock_table_apply(struct lock_table *table, const struct lock_moment *moment
         table->cause = cause_of(change->kind);
         table->settled_count = table->granted_count = 0;
 
-        client = touch(table, moment, change);
+        client = change->kind == LOCK_CHANGE_RELEASE ? NULL : touch(table, moment, change);
         switch (change->kind) {
         case LOCK_CHANGE_CLIENT:
                 break;
@@ -754,7 +788,10 @@ void lock_table_apply(struct lock_table *table, const struct lock_moment *moment
                 token = apply_wait(table, moment, change, client);
                 break;
         case LOCK_CHANGE_RELEASE:
-                apply_release(table, moment, change, client);
+                client = apply_release(table, moment, change);
+                break;
+        case LOCK_CHANGE_EXTEND:
+                apply_extend(table, moment, change);
                 break;
         case LOCK_CHANGE_LEAVE:
                 apply_leave(table, moment, change);

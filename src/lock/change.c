@@ -20,6 +20,7 @@ uint64_t lock_change_token(const struct lock_change *change, uint64_t index)
         case LOCK_CHANGE_BEGIN:
         case LOCK_CHANGE_NOTE:
         case LOCK_CHANGE_STATE:
+        case LOCK_CHANGE_EXTEND:
                 return change->token;
         case LOCK_CHANGE_DUE:
                 return change->token != 0 ? change->token : index;
@@ -56,7 +57,7 @@ size_t lock_change_adds(const struct lock_change *change, enum lock_limit limit)
         case LOCK_LIMIT_LOCKS:
                 return lock_change_wants(change->kind) ? 1u + change->further.count : 0;
         case LOCK_LIMIT_SESSIONS:
-                return change->ttl_ms != 0;
+                return change->ttl_ms != 0 && change->kind != LOCK_CHANGE_EXTEND;
         case LOCK_LIMIT_WAITERS:
                 return change->kind == LOCK_CHANGE_WAIT;
         case LOCK_LIMIT_PERIODS:
@@ -80,14 +81,14 @@ size_t lock_change_adds_bytes(const struct lock_change *change)
         return lock_change_wants(change->kind) || change->kind == LOCK_CHANGE_OPEN ? bytes : 0;
 }
 
-/* Only the preview of a rule reads this. */
+/* The fields that later levels added to a request for a lock. Only the preview of a rule reads node and over_tcp. */
 static void code_origin(struct codec codec, struct lock_change *change)
 {
-        if (codec.out ? change->node == 0 : codec.in->left == 0)
+        if (codec.out ? change->node == 0 && !change->fixed : codec.in->left == 0)
                 return;
         codec_u64(codec, &change->node);
-        codec_bool(codec, &change->over_tcp);
-        codec_check(codec, change->node != 0);
+        codec_flags(codec, 2, (bool *const[]){ &change->over_tcp, &change->fixed });
+        codec_check(codec, change->node != 0 || change->fixed);
 }
 
 /* The fields of a change. In an entry, the format comes before them. */
@@ -106,9 +107,10 @@ static void code_change(struct codec codec, struct lock_change *change)
                 codec_lock_name(codec, false, &change->name);
                 lock_fields_code(codec, &change->fields);
                 codec_holder_with_state(codec, &change->holder);
+                code_origin(codec, change);
                 codec_check(codec, lock_fields_agree(&change->fields));
                 codec_check(codec, change->kind == LOCK_CHANGE_PREEMPT || change->ttl_ms != 0 || change->session != 0);
-                code_origin(codec, change);
+                codec_check(codec, change->kind == LOCK_CHANGE_PREEMPT || !change->fixed);
                 return;
         case LOCK_CHANGE_GRANT:
                 codec_lock_name(codec, false, &change->name);
@@ -167,6 +169,12 @@ static void code_change(struct codec codec, struct lock_change *change)
                 lock_fields_code_due(codec, &change->fields);
                 if (change->token != 0)
                         codec_enum(codec, DUE_FIRST, DUE_REPEAT, change->verdict);
+                return;
+        case LOCK_CHANGE_EXTEND:
+                codec_lock_name(codec, false, &change->name);
+                codec_u64(codec, &change->token);
+                lock_fields_code_extend(codec, &change->fields);
+                codec_check(codec, change->token != 0);
                 return;
         case LOCK_CHANGE_REMOVE_JOB:
                 codec_lock_name(codec, false, &change->name);

@@ -37,6 +37,7 @@ enum lock_change_kind {
         LOCK_CHANGE_DUE = 22,                /* client, who owns name under token, begins the run for a due time. Without a
                                               * token, it declares the job */
         LOCK_CHANGE_REMOVE_JOB = 23,         /* the job of this name is no longer watched */
+        LOCK_CHANGE_EXTEND = 24,             /* the fixed lease that holds name under token ends ttl_ms after this entry */
 };
 
 /* Locks that one entry may free, waiters that it may send away, and locks that it may grant to them: some eight records each. What belongs together
@@ -52,20 +53,28 @@ static inline bool lock_change_schedules(enum lock_change_kind kind)
         return kind == LOCK_CHANGE_DUE || kind == LOCK_CHANGE_REMOVE_JOB;
 }
 
+/* The rules may decide about such a request: for a RELEASE and an EXTEND, only that of another client (X5). */
+static inline bool lock_change_is_ruled(enum lock_change_kind kind)
+{
+        return kind == LOCK_CHANGE_PREEMPT || kind == LOCK_CHANGE_RELEASE || kind == LOCK_CHANGE_EXTEND ||
+               lock_change_schedules(kind);
+}
+
 /* It is about one lock, and names it. */
 static inline bool lock_change_names(enum lock_change_kind kind)
 {
         return kind == LOCK_CHANGE_PREEMPT || kind == LOCK_CHANGE_RELEASE || kind == LOCK_CHANGE_CANCEL || kind == LOCK_CHANGE_WAIT ||
                kind == LOCK_CHANGE_LEAVE || kind == LOCK_CHANGE_KEEP || kind == LOCK_CHANGE_GRANT ||
                kind == LOCK_CHANGE_BREAK || kind == LOCK_CHANGE_BEGIN || kind == LOCK_CHANGE_NOTE ||
-               kind == LOCK_CHANGE_STATE || lock_change_schedules(kind);
+               kind == LOCK_CHANGE_STATE || kind == LOCK_CHANGE_EXTEND || lock_change_schedules(kind);
 }
 
 /* As a request, it names one hold by its token. */
 static inline bool lock_change_names_hold(enum lock_change_kind kind)
 {
         return kind == LOCK_CHANGE_RELEASE || kind == LOCK_CHANGE_KEEP || kind == LOCK_CHANGE_BREAK ||
-               kind == LOCK_CHANGE_BEGIN || kind == LOCK_CHANGE_NOTE || kind == LOCK_CHANGE_STATE;
+               kind == LOCK_CHANGE_BEGIN || kind == LOCK_CHANGE_NOTE || kind == LOCK_CHANGE_STATE ||
+               kind == LOCK_CHANGE_EXTEND;
 }
 
 /* Its holder wants a lock: at once or in its turn. */
@@ -121,6 +130,7 @@ struct lock_change {
         struct principal evicted;            /* EVICT: whose it was */
         uint64_t node;                       /* PREEMPT, WAIT, from LEVEL_1_1 on: the member that was asked; else 0 */
         bool over_tcp;                       /* with node: the client did not use its Unix socket */
+        bool by_other;                       /* RELEASE, in decisions only: the client does not own the lock (X5) */
         enum due_verdict verdict;            /* DUE with a token: why it runs */
 };
 

@@ -252,6 +252,8 @@ static void decide_renew(const struct lock_table *table, const struct lock_fligh
                 return;
         if (session.broken) {
                 refuse(LOCK_NO_SESSION, NULL, decision);     /* L2: it lives to its end, and no longer */
+        } else if (session.fixed) {
+                refuse(LOCK_OTHER_LEASE, NULL, decision);    /* X1 */
         } else if (request->ttl_ms != 0 && request->ttl_ms != session.ttl_ms) {
                 refuse(LOCK_OTHER_TTL, NULL, decision);
                 decision->token = session.ttl_ms;
@@ -448,6 +450,60 @@ static void refuse_unmeant(const struct lock_table *table, const struct lock_fli
                 refuse(LOCK_NOT_OWNER, is_held ? &view : NULL, decision);
 }
 
+/* X5: may this client change the fixed lease of another one? LOCK_NOT_OWNER: no rule covers the lock. An extension
+ * changes all locks of the lease, so it needs the rule of each. */
+static struct lock_answer judge_other(const struct lock_table *table, const struct lock_request *request)
+{
+        struct lock_answer answer = { .outcome = LOCK_NOT_OWNER };
+        struct lock_request one = *request;
+        const struct lock_record *lock;
+
+        TAILQ_FOREACH(lock, &lock_table_get_session(table, request->token)->locks, in_session) {
+                (void)lock_name_set(&one.name, lock->name, lock->name_size);
+                if (request->kind == LOCK_CHANGE_RELEASE && !lock_name_equal(&one.name, &request->name))
+                        continue;
+                answer = lock_rules_judge(&table->rules, &one);
+                if (answer.outcome == LOCK_YES && !lock_rules_find(&table->rules, lock->name, NULL))
+                        answer.outcome = LOCK_NOT_OWNER;
+                if (answer.outcome != LOCK_YES)
+                        break;
+        }
+        return answer;
+}
+
+/* X5: a RELEASE or EXTEND that names no hold of its client. Only the holder can say how its run ended.
+ * True: it names a fixed lease that this client may change. False: decided. */
+static bool find_of_other(const struct lock_table *table, const struct lock_flight *flight,
+                          const struct lock_request *request, struct lock_view *ret_view, struct lock_decision *decision)
+{
+        struct lock_answer answer = { .outcome = LOCK_NOT_OWNER };
+        const struct lock_name *name = &request->name;
+
+        if (request->asker.host && !request->if_waits && request->run == 0 &&
+            lock_table_find_hold(table, name, request->token, ret_view) && ret_view->fixed)
+                answer = judge_other(table, request);
+        if (answer.outcome == LOCK_NOT_OWNER)
+                refuse_unmeant(table, flight, request, decision);
+        else if (hold_may_change(table, flight, ret_view))
+                refuse(LOCK_LATER, NULL, decision);
+        else if (answer.outcome != LOCK_YES)
+                decision->answer = answer;
+        else
+                return true;
+        return false;
+}
+
+static void decide_release_of_other(const struct lock_table *table, const struct lock_flight *flight,
+                                    const struct lock_request *request, struct lock_decision *decision)
+{
+        struct lock_view view;
+
+        if (!find_of_other(table, flight, request, &view, decision))
+                return;
+        accept_change(request, LOCK_CHANGE_RELEASE, view.token, decision);
+        decision->change.by_other = true;
+}
+
 /* Always possible: a full table must be able to empty itself. By the id of a waiter, also what that has got is given up. */
 static void decide_release(const struct lock_table *table, const struct lock_flight *flight, const struct lock_request *request, struct lock_decision *decision)
 {
@@ -455,7 +511,7 @@ static void decide_release(const struct lock_table *table, const struct lock_fli
         bool is_hold = !request->if_waits && find_meant(table, request, &view);
 
         if (!is_hold && !find_wait(table, request, &view) && (request->if_waits || !find_waited(table, request, &view)))
-                refuse_unmeant(table, flight, request, decision);
+                decide_release_of_other(table, flight, request, decision);
         else if (hold_may_change(table, flight, &view))
                 refuse(LOCK_LATER, NULL, decision);
         else if (is_hold)
@@ -475,6 +531,23 @@ static bool find_settled(const struct lock_table *table, const struct lock_fligh
         else
                 return true;
         return false;
+}
+
+/* X2. Both ways to find the hold wait for an end that is in flight (X3). */
+static void decide_extend(const struct lock_table *table, const struct lock_flight *flight,
+                          const struct lock_request *request, struct lock_decision *decision)
+{
+        struct lock_view view;
+        bool is_own = find_meant(table, request, &view);
+
+        if (!(is_own ? find_settled : find_of_other)(table, flight, request, &view, decision))
+                return;
+        if (!view.fixed)
+                refuse(LOCK_OTHER_LEASE, NULL, decision);
+        else if (view.broken)
+                refuse(LOCK_NO_SESSION, NULL, decision);
+        else
+                accept_if_there_is_room(table, flight, request, LOCK_CHANGE_EXTEND, view.token, decision);
 }
 
 static bool is_alone(const struct lock_table *table, const struct lock_view *lock)
@@ -678,6 +751,9 @@ static void decide(const struct lock_table *table, const struct lock_flight *fli
         case LOCK_CHANGE_NOTE:
         case LOCK_CHANGE_STATE:
                 decide_note_or_state(table, flight, request, decision);
+                return;
+        case LOCK_CHANGE_EXTEND:
+                decide_extend(table, flight, request, decision);
                 return;
         case LOCK_CHANGE_CLOSE:
                 decide_close(table, flight, request, decision);

@@ -15,7 +15,7 @@
 #include "lock/outcome.h"
 #include "lock/table.h"
 
-/* The client of a PREEMPT, as the rules see it beside its principal (lock/rules.h). */
+/* The client of a request, as the rules see it beside its principal (lock/rules.h). */
 struct lock_asker {
         struct client_id user;               /* the user's name, from its node; size 0: not looked up */
         bool over_tcp;                       /* the client does not use the Unix socket */

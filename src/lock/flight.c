@@ -15,6 +15,7 @@ enum subject {
         GRANT,   /* by the name of the lock */
         WANT,    /* by session and the name of the lock */
         HOLD,    /* by token, or waiter's id */
+        TIME,    /* of a fixed lease, by its token */
         PERIOD,  /* by the token of the grant that began it */
         SESSION, /* by id */
         CLIENT,  /* by id, and whether the entry makes it somebody's */
@@ -211,6 +212,8 @@ void lock_flight_add(struct lock_flight *flight, const struct lock_table *table,
                 (void)add_mark(flight, PERIOD, change->token, NULL, 0);
         if (change->token != 0 && !only_resets)
                 (void)add_mark(flight, HOLD, change->token, NULL, 0);
+        if (change->kind == LOCK_CHANGE_EXTEND)
+                (void)add_mark(flight, TIME, change->token, NULL, 0);
         if (change->session != 0 && !lock_change_wants(change->kind))
                 (void)add_mark(flight, SESSION, change->session, NULL, 0);
         if (lock_change_ends(change->kind))
@@ -220,7 +223,7 @@ void lock_flight_add(struct lock_flight *flight, const struct lock_table *table,
         if (lock_change_is_leaders(change->kind))
                 return;
         add_request(flight, change);
-        if (change->kind != LOCK_CHANGE_BREAK)
+        if (change->kind != LOCK_CHANGE_BREAK && !change->by_other)
                 (void)add_mark(flight, CLIENT, names_client(table, change), change->client.text, change->client.size);
 }
 
@@ -276,6 +279,11 @@ bool lock_flight_wants(const struct lock_flight *flight, const struct lock_name 
 bool lock_flight_gives_up(const struct lock_flight *flight, uint64_t id)
 {
         return find_mark(flight, HOLD, id, NULL, 0);
+}
+
+bool lock_flight_extends(const struct lock_flight *flight, uint64_t token)
+{
+        return find_mark(flight, TIME, token, NULL, 0);
 }
 
 bool lock_flight_resets(const struct lock_flight *flight, uint64_t token)

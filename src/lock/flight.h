@@ -31,6 +31,8 @@ bool lock_flight_lets_in(const struct lock_flight *flight, const struct lock_nam
 bool lock_flight_wants(const struct lock_flight *flight, const struct lock_name *name, uint64_t session);
 /* End, keep or break what was granted under this token, or to this waiter; or send the waiter away. */
 bool lock_flight_gives_up(const struct lock_flight *flight, uint64_t id);
+/* Give the fixed lease with this token a new time. */
+bool lock_flight_extends(const struct lock_flight *flight, uint64_t token);
 /* Forget for a period that a lock was granted under this token. */
 bool lock_flight_resets(const struct lock_flight *flight, uint64_t token);
 /* End this session; end any session. */

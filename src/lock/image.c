@@ -79,7 +79,7 @@ static void image_result(const struct result_record *result, struct lock_image *
         bytes_put_u64(&image->body, result->cluster_ms);
 }
 
-enum { SESSION_LEASE = 1, SESSION_ENDED = 2, SESSION_CLOSED = 4, SESSION_BROKEN = 8, SESSION_FLAGS = 15 };
+enum { SESSION_LEASE = 1, SESSION_ENDED = 2, SESSION_CLOSED = 4, SESSION_BROKEN = 8, SESSION_FIXED = 16, SESSION_FLAGS = 31 };
 
 static void image_session(const struct session_record *session, struct lock_image *image)
 {
@@ -94,7 +94,8 @@ static void image_session(const struct session_record *session, struct lock_imag
         bytes_put_u32(&image->body, session->ttl_ms);
         bytes_put_u32(&image->body, session->delay_ms);
         bytes_put_u8(&image->body, (uint8_t)((session->lease ? SESSION_LEASE : 0) | (session->ended ? SESSION_ENDED : 0) |
-                                               (session->closed ? SESSION_CLOSED : 0) | (session->broken ? SESSION_BROKEN : 0)));
+                                               (session->closed ? SESSION_CLOSED : 0) | (session->broken ? SESSION_BROKEN : 0) |
+                                               (session->fixed ? SESSION_FIXED : 0)));
         bytes_put_u64(&image->body, session->cluster_ms);
         bytes_put_u64(&image->body, session->wall_ms);
         holder_view_put(&image->body, (struct holder_view){ .data = session->holder, .size = session->holder_size });
@@ -364,8 +365,11 @@ static struct record *load_session(struct lock_table *table, struct bytes_reader
         cluster_ms = bytes_get_u64(reader);
         wall_ms = bytes_get_u64(reader);
         holder_view_get(reader, &holder);
-        if (reader->bad || id == 0 || flags & ~SESSION_FLAGS || (flags & SESSION_CLOSED && !(flags & SESSION_ENDED)) || (flags & SESSION_BROKEN && !(flags & SESSION_LEASE)) || !limit_ttl_is_valid(ttl_ms) ||
+        if (reader->bad || id == 0 || flags & ~SESSION_FLAGS || (flags & SESSION_CLOSED && !(flags & SESSION_ENDED)) || (flags & SESSION_BROKEN && !(flags & SESSION_LEASE)) ||
             !limit_delay_is_valid(ttl_ms, delay_ms))
+                return NULL;
+        if (flags & SESSION_FIXED ? !(flags & SESSION_LEASE) || delay_ms != 0 || !limit_fixed_is_valid(ttl_ms)
+                                  : !limit_ttl_is_valid(ttl_ms))
                 return NULL;
         session = take_session(table, id, holder);
         if (!session)
@@ -382,6 +386,7 @@ static struct record *load_session(struct lock_table *table, struct bytes_reader
         session->ended = flags & SESSION_ENDED;
         session->closed = flags & SESSION_CLOSED;
         session->broken = flags & SESSION_BROKEN;
+        session->fixed = flags & SESSION_FIXED;
         if (session->ended)
                 TAILQ_INSERT_TAIL(&table->ended, session, end);
         return &session->record;
@@ -622,6 +627,8 @@ static bool session_is_whole(const struct session_record *session)
         const struct waiter_record *waiter;
 
         if (!session->client || (session->lease && (session->held == 0 || session->held > LIMIT_LOCKS_AT_ONCE || session->ended)) || (session->ended && session->held == 0))
+                return false;
+        if (session->fixed && (!TAILQ_EMPTY(&session->waiters) || TAILQ_FIRST(&session->locks)->token != session->id))
                 return false;
         TAILQ_FOREACH(lock, &session->locks, in_session)
                 if (lock->owner != session->client || (session->lease && (lock->waiter ? lock->waiter : lock->token) != session->id))

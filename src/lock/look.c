@@ -25,6 +25,7 @@ static bool view_lock(const struct lock_record *lock, struct lock_view *ret_view
                 .delay_ms = lock->session ? lock->session->delay_ms : 0,
                 .lease = lock->session && lock->session->lease,
                 .broken = lock->session && lock->session->broken,
+                .fixed = lock->session && lock->session->fixed,
                 .slots = lock->crowd ? lock->crowd->slots : 0,
                 .holders = lock->crowd ? lock->crowd->count : 1,
                 .since_age_ms = lock->age_ms,
@@ -120,6 +121,8 @@ static bool view_session(const struct session_record *session, struct lock_sessi
                 .lease = session->lease,
                 .ended = session->ended,
                 .broken = session->broken,
+                .fixed = session->fixed,
+                .end_cluster_ms = session->fixed ? lock_fixed_end_ms(session->cluster_ms, session->ttl_ms) : 0,
                 .held = session->held,
         };
         return true;

@@ -3,7 +3,7 @@
 
 #include "base/name.h"
 
-/* Up to LOCK_FOREIGN_JOB, the numbers are in messages between nodes: never reused. */
+/* Up to LOCK_OTHER_LEASE, the numbers are in messages between nodes: never reused. */
 enum lock_outcome {
         LOCK_YES = 1,
         /* PREEMPT, no: owner has the lock, or one of several that were asked for. Owner may be the client itself.
@@ -44,6 +44,7 @@ enum lock_outcome {
         LOCK_NAMELESS = 23, /* PREEMPT: a rule needs the user's name. To a client: the lookup took too long */
         /* DUE, REMOVE_JOB, rejected: the job belongs to another user. */
         LOCK_FOREIGN_JOB = 24,
+        LOCK_OTHER_LEASE = 25, /* rejected: a RENEW of a fixed lease, or an EXTEND of another hold */
         /* Kinds of yes, in decisions only: */
         LOCK_ACCEPTED = 64, /* the change of the decision is to be appended */
         /* the same request was accepted before, at index: it gets the same answer. CANCEL: token is 0 if the request

@@ -42,6 +42,7 @@ enum raft_entry_kind {
         RAFT_ENTRY_STATE = 21,               /* LEVEL_1_2: a holder changes its state, body by lock/change */
         RAFT_ENTRY_DUE = 22,                 /* LEVEL_1_2: a job is declared, or runs for a due time, body by lock/change */
         RAFT_ENTRY_REMOVE_JOB = 23,          /* LEVEL_1_2: a job is no longer watched, body by lock/change */
+        RAFT_ENTRY_EXTEND = 24,              /* LEVEL_1_2: a fixed lease gets a new time, body by lock/change */
 #ifdef RAFT_NEXT_LEVEL
         RAFT_ENTRY_NEXT = 100,               /* stands for what the next level brings, in tests of upgrades; empty body */
 #endif
@@ -56,7 +57,7 @@ static inline unsigned raft_entry_kind_level(enum raft_entry_kind kind)
                 return LEVEL_USERS;
         if (kind <= RAFT_ENTRY_RULE)
                 return LEVEL_1_1;
-        return kind <= RAFT_ENTRY_REMOVE_JOB ? LEVEL_1_2 : LEVEL_NEXT;
+        return kind <= RAFT_ENTRY_EXTEND ? LEVEL_1_2 : LEVEL_NEXT;
 }
 
 /* The word for a kind, in the database and for people: as permanent as the number. NULL: no such kind. */
@@ -109,6 +110,8 @@ static inline const char *raft_entry_kind_name(enum raft_entry_kind kind)
                 return "due";
         case RAFT_ENTRY_REMOVE_JOB:
                 return "remove-job";
+        case RAFT_ENTRY_EXTEND:
+                return "extend";
 #ifdef RAFT_NEXT_LEVEL
         case RAFT_ENTRY_NEXT:
                 return "next";

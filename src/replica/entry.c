@@ -31,6 +31,7 @@ static_assert((int)LOCK_CHANGE_NOTE == (int)RAFT_ENTRY_NOTE, "one numbering");
 static_assert((int)LOCK_CHANGE_STATE == (int)RAFT_ENTRY_STATE, "one numbering");
 static_assert((int)LOCK_CHANGE_DUE == (int)RAFT_ENTRY_DUE, "one numbering");
 static_assert((int)LOCK_CHANGE_REMOVE_JOB == (int)RAFT_ENTRY_REMOVE_JOB, "one numbering");
+static_assert((int)LOCK_CHANGE_EXTEND == (int)RAFT_ENTRY_EXTEND, "one numbering");
 
 static bool describe_change(const struct raft_entry *entry, struct entry_columns *columns)
 {
@@ -96,6 +97,7 @@ bool entry_describe(const struct raft_entry *entry, struct entry_columns *ret_co
         case RAFT_ENTRY_STATE:
         case RAFT_ENTRY_DUE:
         case RAFT_ENTRY_REMOVE_JOB:
+        case RAFT_ENTRY_EXTEND:
                 return describe_change(entry, ret_columns);
 #ifdef RAFT_NEXT_LEVEL
         case RAFT_ENTRY_NEXT:
@@ -228,6 +230,19 @@ static void detail_state(const struct raft_entry *entry, char detail[LIMIT_REASO
                 (void)snprintf(detail, LIMIT_REASON_BYTES + 1, "%s", holder.state);
 }
 
+static void detail_time(const struct raft_entry *entry, char detail[LIMIT_REASON_BYTES + 1])
+{
+        struct lock_change change;
+        bool valid = lock_change_get(LOCK_CHANGE_EXTEND, entry->body, entry->size, &change);
+
+        assert(valid);
+        if (change.ttl_ms == FIXED_NEVER)
+                (void)strcpy(detail, "without an end");
+        else
+                (void)snprintf(detail, LIMIT_REASON_BYTES + 1, "for %" PRIu32 ".%03" PRIu32 " s", change.ttl_ms / 1000,
+                               change.ttl_ms % 1000);
+}
+
 void entry_detail(const struct raft_entry *entry, const struct raft_configuration *members, const struct lock_name *about, bool marks_hosts,
                   char detail[LIMIT_REASON_BYTES + 1])
 {
@@ -243,6 +258,8 @@ void entry_detail(const struct raft_entry *entry, const struct raft_configuratio
                 detail_end(entry, detail);
         else if (entry->kind == RAFT_ENTRY_STATE)
                 detail_state(entry, detail);
+        else if (entry->kind == RAFT_ENTRY_EXTEND)
+                detail_time(entry, detail);
         else if (entry->kind == RAFT_ENTRY_RULE)
                 detail_rule(entry, detail);
         else if (entry->kind == RAFT_ENTRY_ADDRESS)

@@ -21,7 +21,7 @@ struct bye {
 struct session_timer {
         RB_ENTRY(session_timer) by_id, by_due;
         uint64_t id, due;
-        uint32_t ttl_ms;
+        uint32_t ttl_ms;                     /* 0: of a fixed lease, which nothing restarts */
 };
 
 /* A request that this node has forwarded under this number. */
@@ -99,6 +99,7 @@ struct replica {
                 size_t questions;
         } users[4096];                       /* by a hash */
         uint64_t read_batch;                 /* the number under which reads were forwarded in this turn; 0: none were */
+        uint64_t read_cluster_ms;            /* the latest cluster time that a leader gave to a consistent read (X4) */
         uint64_t changed;                    /* an entry was applied after questions below this number were decided */
         uint64_t next_sweep;
         uint64_t held_up_next;               /* when queues that are held up are looked at again */
@@ -183,6 +184,8 @@ void replica_sessions_init(struct replica *replica);
 void replica_sessions_done(struct replica *replica);
 /* The entry at id was applied, and made a session. */
 void replica_session_opened(struct replica *replica, uint64_t id, uint32_t ttl_ms);
+/* An entry was applied that made this fixed lease, or gave it a new time. */
+void replica_session_fixed(struct replica *replica, uint64_t id);
 /* It has ended. */
 void replica_session_over(struct replica *replica, uint64_t id);
 /* It has its whole time again. */

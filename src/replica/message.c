@@ -24,11 +24,15 @@ static bool request_agrees(const struct lock_request *request)
                 return false;
         if (request->kind == LOCK_CHANGE_PREEMPT)
                 return lock_fields_agree(&request->fields);
+        if (request->fixed != (request->kind == LOCK_CHANGE_EXTEND))
+                return false;
         if (request->kind == LOCK_CHANGE_BEGIN ? !limit_period_is_valid(request->period_ms) : request->period_ms != 0)
                 return false;
         if ((request->run != 0 && request->kind != LOCK_CHANGE_BEGIN && request->kind != LOCK_CHANGE_RELEASE) || request->further.count != 0 || request->wait)
                 return false;
-        if (request->ttl_ms == 0 ? opens : !(opens || renews) || !limit_ttl_is_valid(request->ttl_ms))
+        if (request->fixed && (!limit_fixed_is_valid(request->ttl_ms) || request->delay_ms != 0))
+                return false;
+        if (!request->fixed && (request->ttl_ms == 0 ? opens : !(opens || renews) || !limit_ttl_is_valid(request->ttl_ms)))
                 return false;
         return limit_delay_is_valid(request->ttl_ms, request->delay_ms) && (renews || request->kind == LOCK_CHANGE_CLOSE) == (request->session != 0) &&
                (opens || breaks || request->kind == LOCK_CHANGE_NOTE || request->kind == LOCK_CHANGE_STATE ||
@@ -46,8 +50,8 @@ static void code_request(struct codec codec, struct lock_request *request)
         codec_lock_name(codec, !lock_change_names(request->kind), &request->name);
         codec_u64(codec, &request->token);
         lock_fields_code(codec, &request->fields);
-        codec_flags(codec, 5, (bool *const[]){ &request->wait, &request->now, &request->if_waits,
-                                               &request->asker.over_tcp, &request->asker.runs_node });
+        codec_flags(codec, 6, (bool *const[]){ &request->wait, &request->now, &request->if_waits,
+                                               &request->asker.over_tcp, &request->asker.runs_node, &request->fixed });
         if (request->kind == LOCK_CHANGE_PREEMPT || request->kind == LOCK_CHANGE_STATE)
                 codec_holder_with_state(codec, &request->holder);
         else
@@ -61,7 +65,7 @@ static void code_request(struct codec codec, struct lock_request *request)
 
 static void code_outcome(struct codec codec, enum lock_outcome *outcome)
 {
-        codec_enum(codec, LOCK_YES, LOCK_FOREIGN_JOB, *outcome);
+        codec_enum(codec, LOCK_YES, LOCK_OTHER_LEASE, *outcome);
         codec_check(codec, *outcome != LOCK_ENDED && *outcome != LOCK_BROKEN);
 }
 
@@ -244,6 +248,10 @@ static void code_message(struct codec codec, struct node_message *message)
                 codec_u64(codec, &message->id);
                 code_outcome(codec, &message->outcome);
                 codec_u64(codec, &message->index);
+                if (codec.out ? message->cluster_ms != 0 : codec.in->left > 0) {
+                        codec_u64(codec, &message->cluster_ms);
+                        codec_check(codec, message->cluster_ms != 0);
+                }
                 return;
         case NODE_ADMIN:
                 codec_u64(codec, &message->id);

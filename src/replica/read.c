@@ -19,6 +19,7 @@ static void vouch(struct replica *replica, struct question *question)
         struct read *read = (struct read *)question;
 
         read->min_index = MAX(read->min_index, raft_commit(replica->raft));
+        replica->read_cluster_ms = MAX(replica->read_cluster_ms, replica_cluster_ms(replica));
         question_wait(replica, question, FOR_ROUND, raft_read_round(replica->raft));
 }
 
@@ -33,15 +34,32 @@ static void forward(struct replica *replica, struct question *question)
         replica_send(replica, replica->leader, &(struct node_message){ .kind = NODE_READ, .id = replica->read_batch, .term = raft_term(replica->raft) });
 }
 
+/* X4: the other node knows only the time of its last heartbeat, and would report too much of a fixed lease. */
+static void reply(struct replica *replica, struct read *read)
+{
+        bool tells_time = raft_configuration(replica->raft)->level >= LEVEL_FIXED;
+
+        replica_send(replica, read->question.node,
+                     &(struct node_message){ .kind = NODE_READ_REPLY,
+                                             .id = read->question.origin.tag,
+                                             .told = { .outcome = LOCK_YES, .index = read->min_index },
+                                             .cluster_ms = tells_time ? replica_cluster_ms(replica) : 0 });
+        question_drop(replica, &read->question);
+}
+
 /* Q3: a read waits for what a leader has called committed. It waits only once, or a node that always lags a little
  * would never answer. A node that has nothing at all yet knows of no lock whether it is free. */
 static void wake(struct replica *replica, struct question *question)
 {
         struct read *read = (struct read *)question;
-        struct lock_answer yes = { .outcome = LOCK_YES, .index = question->node != 0 ? read->min_index : replica->applied };
+        struct lock_answer yes = { .outcome = LOCK_YES, .index = replica->applied };
         bool knows = read->has_heard || replica->applied >= replica->heard_commit;
 
-        if (question->node != 0 || (question->waits == FOR_INDEX && knows)) {
+        if (question->node != 0) {
+                reply(replica, read);
+                return;
+        }
+        if (question->waits == FOR_INDEX && knows) {
                 question_answer(replica, question, &yes);
                 return;
         }
@@ -92,6 +110,7 @@ void replica_index_reply(struct replica *replica, const struct node_message *mes
                 struct read *read = (struct read *)question;
 
                 read->min_index = MAX(read->min_index, message->index);
+                replica->read_cluster_ms = MAX(replica->read_cluster_ms, message->cluster_ms);
                 if (message->outcome == LOCK_YES)
                         wake(replica, question);
                 else

@@ -166,7 +166,7 @@ static bool is_too_new(const struct replica *replica, const struct lock_request 
         unsigned level = raft_configuration(replica->raft)->level;
 
         return (is_new && level < LEVEL_JOBS) || (request->kind == LOCK_CHANGE_NOTE && level < LEVEL_NOTES) ||
-               (request->kind == LOCK_CHANGE_STATE && level < LEVEL_STATE) ||
+               (request->kind == LOCK_CHANGE_STATE && level < LEVEL_STATE) || (request->fixed && level < LEVEL_FIXED) ||
                (lock_change_schedules(request->kind) && level < LEVEL_DUE);
 }
 

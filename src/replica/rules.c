@@ -17,8 +17,7 @@ static const char *name_of(const struct replica *replica, uint64_t node)
  * 4, other nodes could not read a refusal, and the entries name no node. */
 void replica_find_host(const struct replica *replica, uint64_t node, struct lock_request *request)
 {
-        bool is_ruled = request->kind == LOCK_CHANGE_PREEMPT || lock_change_schedules(request->kind);
-        bool is_known = is_ruled && raft_configuration(replica->raft)->level >= LEVEL_RULES;
+        bool is_known = lock_change_is_ruled(request->kind) && raft_configuration(replica->raft)->level >= LEVEL_RULES;
 
         request->asker.node = !is_known ? 0 : node != 0 ? node : raft_id(replica->raft);
         request->asker.host = NULL;

@@ -4,7 +4,9 @@
  * one: to a new leader every session was renewed just now. So it is to one that
  * stood still, since what was renewed meanwhile waits unread. That a session has
  * ended is an entry, proposed only by a leader that has proved, by a round begun
- * when the time was over, that it leads still and hears the others. */
+ * when the time was over, that it leads still and hears the others.
+ *
+ * A fixed lease has its end in the table, so its timer only follows that (X1). */
 #include <stdlib.h>
 #include <string.h>
 
@@ -84,13 +86,27 @@ void replica_sessions_leader_changed(struct replica *replica)
         replica->timed_term = replica->expiry_round = replica->own_last = 0;
 }
 
+static uint64_t fixed_left_ms(const struct lock_session_view *lease, uint64_t cluster_ms)
+{
+        return lease->end_cluster_ms > cluster_ms ? lease->end_cluster_ms - cluster_ms : 0;
+}
+
+/* X1. A leader's cluster time advances with its clock. */
+static void time_fixed(struct replica *replica, const struct lock_session_view *lease)
+{
+        if (lease->ttl_ms != FIXED_NEVER)
+                add_timer(replica, lease->id, 0, replica->now + fixed_left_ms(lease, replica_cluster_ms(replica)));
+}
+
 /* T4: what was renewed with leaders before is not known, so all begin anew. */
 static void time_all(struct replica *replica)
 {
         struct lock_session_view session = { .id = 0 };
 
         while (lock_table_next_session(replica->table, session.id, &session))
-                if (!session.ended)
+                if (session.fixed)
+                        time_fixed(replica, &session);
+                else if (!session.ended)
                         add_timer(replica, session.id, session.ttl_ms, replica->now + session.ttl_ms);
         replica->timed_term = raft_term(replica->raft);
 }
@@ -109,6 +125,15 @@ void replica_session_over(struct replica *replica, uint64_t id)
                 remove_timer(replica, timer);
 }
 
+void replica_session_fixed(struct replica *replica, uint64_t id)
+{
+        struct lock_session_view lease;
+
+        replica_session_over(replica, id);
+        if (replica->timed_term != 0 && lock_table_find_session(replica->table, id, &lease))
+                time_fixed(replica, &lease);
+}
+
 void replica_session_renewed(struct replica *replica, uint64_t id)
 {
         struct session_timer *timer = find_timer(replica, id);
@@ -125,7 +150,7 @@ void replica_sessions_stalled(struct replica *replica, uint64_t gap_ms)
         if (gap_ms <= LIMIT_TTL_MIN_MS / 4)
                 return;
         RB_FOREACH(timer, timer_tree, &replica->timers)
-                if (gap_ms > timer->ttl_ms / 4)
+                if (timer->ttl_ms != 0 && gap_ms > timer->ttl_ms / 4)
                         set_due(replica, timer, replica->now + gap_ms + timer->ttl_ms);
 }
 
@@ -193,7 +218,9 @@ static void end_due(struct replica *replica)
         for (unsigned i = 0; i < END_PER_TURN && timer && timer->due < replica->expiry_asked; i++) {
                 struct lock_session_view session;
 
-                if (lock_table_find_session(replica->table, timer->id, &session) && !session.ended && !lock_flight_ends(replica->flight, timer->id))
+                /* X3: an extension in flight will get a yes. Applying it sets a new timer. */
+                if (!lock_flight_extends(replica->flight, timer->id) &&
+                    lock_table_find_session(replica->table, timer->id, &session) && !session.ended && !lock_flight_ends(replica->flight, timer->id))
                         propose_end(replica, &session);
                 remove_timer(replica, timer);
                 timer = RB_MIN(due_tree, &replica->timers_due);
@@ -272,6 +299,10 @@ void replica_sessions_turn(struct replica *replica)
 int64_t replica_session_left_ms(const struct replica *replica, uint64_t session)
 {
         const struct session_timer *timer = replica->timed_term == raft_term(replica->raft) ? find_timer(replica, session) : NULL;
+        uint64_t cluster_ms = MAX(replica_cluster_ms(replica), replica->read_cluster_ms);    /* X4 */
+        struct lock_session_view view;
 
+        if (lock_table_find_session(replica->table, session, &view) && view.fixed)
+                return view.ttl_ms == FIXED_NEVER ? -1 : (int64_t)fixed_left_ms(&view, cluster_ms);
         return !timer ? -1 : timer->due > replica->now ? (int64_t)(timer->due - replica->now) : 0;
 }

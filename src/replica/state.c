@@ -44,7 +44,9 @@ static void apply_change(struct replica *replica, const struct lock_moment *mome
         size_t count;
 
         lock_table_apply(replica->table, moment, change);
-        if (change->ttl_ms != 0)
+        if (change->fixed)
+                replica_session_fixed(replica, lock_change_token(change, moment->index));
+        else if (change->ttl_ms != 0)
                 replica_session_opened(replica, moment->index, change->ttl_ms);
         else if (session != 0 && (lock_change_ends(change->kind) || !lock_table_find_session(replica->table, session, &view)))
                 replica_session_over(replica, session);
@@ -115,6 +117,7 @@ static void apply_entry(struct replica *replica, const struct raft_entry *entry)
         case RAFT_ENTRY_STATE:
         case RAFT_ENTRY_DUE:
         case RAFT_ENTRY_REMOVE_JOB:
+        case RAFT_ENTRY_EXTEND:
                 valid = lock_change_get((enum lock_change_kind)entry->kind, entry->body, entry->size, &change);
                 if (valid)
                         apply_change(replica, &moment, &change);

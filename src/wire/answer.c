@@ -193,7 +193,7 @@ static void code_row(struct codec codec, struct wire_row *row)
         codec_u32(codec, &row->ttl_ms);
         codec_u32(codec, &row->delay_ms);
         code_age(codec, &row->expires_ms);
-        codec_flags(codec, 2, (bool *const[]){ &row->lease, &row->broken });
+        codec_flags(codec, 3, (bool *const[]){ &row->lease, &row->broken, &row->fixed });
         codec_u32(codec, &row->waiting);
         codec_u16(codec, &row->slots);
         codec_u16(codec, &row->holders);

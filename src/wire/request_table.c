@@ -27,7 +27,7 @@ static void code_preempt(struct codec codec, struct wire_request *request)
 {
         code_lock_change(codec, request);
         lock_fields_code(codec, &request->fields);
-        codec_bool(codec, &request->wait);
+        codec_flags(codec, 2, (bool *const[]){ &request->wait, &request->fixed });
         codec_holder_with_state(codec, &request->holder);
         codec_check(codec, lock_fields_agree(&request->fields));
 }
@@ -67,6 +67,12 @@ static void code_set_state(struct codec codec, struct wire_request *request)
 {
         code_hold_change(codec, request);
         codec_holder_with_state(codec, &request->holder);
+}
+
+static void code_extend(struct codec codec, struct wire_request *request)
+{
+        code_hold_change(codec, request);
+        lock_fields_code_extend(codec, &request->fields);
 }
 
 static void code_due(struct codec codec, struct wire_request *request)
@@ -294,6 +300,7 @@ static const struct request_format formats[] = {
         [WIRE_BREAK]         = { WIRE_RESULT,  code_break },
         [WIRE_NOTE]          = { WIRE_RESULT,  code_note },
         [WIRE_SET_STATE]     = { WIRE_RESULT,  code_set_state },
+        [WIRE_EXTEND]        = { WIRE_RESULT,  code_extend },
         [WIRE_DUE]           = { WIRE_RESULT,  code_due },
         [WIRE_REMOVE_JOB]    = { WIRE_RESULT,  code_remove_job },
         [WIRE_AWAIT]         = { WIRE_RESULT,  code_await },

@@ -23,6 +23,8 @@
 #define WIRE_VERSION_STATE 3
 /* It also has DUE and REMOVE_JOB, and a JOBS that asks for schedules. */
 #define WIRE_VERSION_DUE 3
+/* And it has EXTEND, and fixed leases in PREEMPT and in rows. */
+#define WIRE_VERSION_FIXED 3
 #define WIRE_VERSION_MAX WIRE_VERSION_STATE
 /* As after_token of SHOW: of all grants the last that --once-per counts, in a row whose expires_ms says for how long. Older nodes answer without a row. */
 #define WIRE_LAST_GRANT UINT64_MAX
@@ -76,6 +78,7 @@ enum wire_type {
         WIRE_TEST_RULE = 35,                 /* what the rules would say to a PREEMPT of this client */
         WIRE_DUE = 36,                       /* declares a job, or begins its run for a due time. From LEVEL_DUE on */
         WIRE_REMOVE_JOB = 37,                /* the job of that name is no longer watched. From LEVEL_DUE on */
+        WIRE_EXTEND = 38,                    /* the fixed lease under that token gets a new time. From LEVEL_FIXED on */
         WIRE_WATCH = 20,                     /* what became of locks after an index: as soon as there is something, or nothing at the deadline */
         /* reports: see WIRE_REPORT_FIRST */
         WIRE_JOBS = 40,                      /* the job of that name, or a page of the jobs behind after */
@@ -135,10 +138,11 @@ struct wire_refusal {
  *   ttl_ms        OPEN. PREEMPT: of the lease; 0: none. RENEW: as at the start, or the renewal is rejected; 0: not known
  *   delay_ms      OPEN, PREEMPT. A no because of a lock-delay has a token and no owner
  *   period_ms     PREEMPT, BEGIN. A no because of a period has a token and no owner
- *   slots, further, wait
+ *   slots, further, wait, fixed
  *                 PREEMPT
  *   run           BEGIN, RELEASE. A release that has it needs LEVEL_JOBS, and so does a period with PERIOD_AT_BEGIN
  *   NOTE and SET_STATE have the fields of KEEP, and holder. Of that, SET_STATE uses only the state
+ *   EXTEND has the fields of KEEP, and ttl_ms
  *   now           BREAK
  *   holder        PREEMPT, OPEN. BREAK, EVICT, RESET_PERIOD: who does it, with the reason as the note */
 struct wire_request {
@@ -211,6 +215,7 @@ struct wire_row {
         uint32_t delay_ms;                   /* of that session: nobody gets it for so long when it is lost */
         bool lease;                          /* it is its own, and goes with it */
         bool broken;                         /* LEASE: an operator has broken it, and it is not renewed any more */
+        bool fixed;                          /* it is a fixed lease. One without an end has no session and no lease here */
         uint32_t waiting;                    /* so many wait for it */
         uint16_t slots;                      /* as which it is held: 0: alone */
         uint16_t holders;                    /* so many hold it, of whom this is one */

@@ -7,7 +7,7 @@
 
 #include "sim.h"
 
-const char *const client_outcomes[] = { "?", "yes", "held", "not-owner", "foreign", "full", "unknown", "no-leader", "not-leader", "no-session", "too-soon", "quiet", "later", "waiting", "reentered", "not-alone", "delayed", "other-ttl", "ended", "broken", "guest", "old-member", "forbidden", "nameless", "foreign-job", NULL };
+const char *const client_outcomes[] = { "?", "yes", "held", "not-owner", "foreign", "full", "unknown", "no-leader", "not-leader", "no-session", "too-soon", "quiet", "later", "waiting", "reentered", "not-alone", "delayed", "other-ttl", "ended", "broken", "guest", "old-member", "forbidden", "nameless", "foreign-job", "other-lease", NULL };
 
 /* Nobody sends a request again after LIMIT_RESEND_MS. */
 static uint64_t longest(uint64_t ms)

@@ -330,7 +330,7 @@ void history_answer(struct sim *sim, struct sim_client *client, const struct rep
                 sim_fail(sim, "client %u was told that the cluster began anew", client->number);
         case LOCK_GUEST:
         case LOCK_OLD_MEMBER:
-        case LOCK_NAMELESS: case LOCK_FOREIGN_JOB:
+        case LOCK_NAMELESS: case LOCK_FOREIGN_JOB: case LOCK_OTHER_LEASE:
         case LOCK_UNKNOWN:
         case LOCK_NO_LEADER:
         case LOCK_LATER:

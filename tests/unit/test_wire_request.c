@@ -87,7 +87,8 @@ TEST_LOOP(wait_is_asked_for_in_a_session_only, 0, 2)
         request.session = _i == 0 ? 0 : 12;
         request.wait = true;
         ck_assert(read_back(&request).wait);
-        expect_refused_with(reads_request, 67, 2); /* more than true */
+        expect_refused_with(reads_request, 67, 3); /* a fixed lease does not wait */
+        expect_refused_with(reads_request, 67, 4); /* no such flag */
         request.ttl_ms = 0;
         request.session = 0;
         ck_assert(is_refused(&request));

@@ -166,7 +166,7 @@ static void start_change(struct connection *connection, const struct wire_reques
                 return;
         }
         waiting = dispatch_add_waiting(connection, request, false);
-        if (request->type == WIRE_PREEMPT || lock_change_schedules(change.kind))
+        if (lock_change_is_ruled(change.kind))
                 prepare_asker(waiting, &change);
         if (request->type == WIRE_RELEASE)
                 dispatch_forget_waiter(connection, request->token);
@@ -562,6 +562,7 @@ static const struct handler handlers[] = {
         [WIRE_NOTE]          = ROW(ANYONE,    start_change,        finish_change, .change = LOCK_CHANGE_NOTE,
                                                                                   .names_host = true),
         [WIRE_SET_STATE]     = ROW(ANYONE,    start_change,        finish_change, .change = LOCK_CHANGE_STATE),
+        [WIRE_EXTEND]        = ROW(ANYONE,    start_change,        finish_change, .change = LOCK_CHANGE_EXTEND),
         [WIRE_DUE]           = ROW(ANYONE,    start_change,        finish_change, .change = LOCK_CHANGE_DUE,
                                                                                   .names_host = true),
         [WIRE_REMOVE_JOB]    = ROW(ANYONE,    start_change,        finish_change, .change = LOCK_CHANGE_REMOVE_JOB,

@@ -42,6 +42,7 @@ static const struct telling changes[] = {
                             "a rule needs the name of this user, and the node could not look it up in time" },
         [LOCK_FOREIGN_JOB] = { WIRE_REJECTED,
                                "this job belongs to another user: only that user and root may change it" },
+        [LOCK_OTHER_LEASE] = { WIRE_REJECTED, "this lease has a fixed end, so it cannot be renewed" },
         [LOCK_GUEST] = { WIRE_REJECTED,
                          "this host is a guest of the cluster: run the command on a member that is no guest" },
 };
@@ -186,10 +187,13 @@ static void explain(const struct daemon *daemon, enum wire_type type, const stru
                                "a renewal cannot change the time to live: expected %" PRIu64 ".%03" PRIu64 " s",
                                answer->token / 1000, answer->token % 1000);
                 break;
+        case LOCK_OTHER_LEASE:
+                reason = type == WIRE_EXTEND ? "this lock has no fixed lease, so it cannot be extended" : NULL;
+                break;
         case LOCK_NO_SESSION:
                 result->outcome = type == WIRE_PREEMPT ? WIRE_REJECTED : WIRE_NO;
                 reason = type == WIRE_AWAIT ? "no longer waiting: the session has ended, or the wait was given up"
-                         : type == WIRE_KEEP || type == WIRE_BEGIN || type == WIRE_DUE
+                         : type == WIRE_KEEP || type == WIRE_BEGIN || type == WIRE_DUE || type == WIRE_EXTEND
                                  ? "an operator broke this lock: it becomes free when its lease expires"
                                  : NULL;
                 break;

@@ -80,6 +80,7 @@ static void write_row(const struct daemon *daemon, struct bytes *out, const stru
 {
         uint8_t buffer[LIMIT_HOLDER_BYTES];
         uint64_t now = replica_age_ms(daemon->replica);
+        bool is_endless = view->ttl_ms == FIXED_NEVER; /* clients know that as a hold without a session */
         bool valid = lock_name_set(&row->lock, view->name, view->name_size) && client_id_set(&row->owner, view->owner, strlen(view->owner)) &&
                      principal_set(&row->principal, view->principal, principal_user_size(view->principal));
 
@@ -88,10 +89,11 @@ static void write_row(const struct daemon *daemon, struct bytes *out, const stru
         row->token = view->token;
         row->held_ms = now > view->since_age_ms ? now - view->since_age_ms : 0;
         row->since_wall_ms = view->since_wall_ms;
-        row->session = view->session;
-        row->ttl_ms = view->ttl_ms;
+        row->session = is_endless ? 0 : view->session;
+        row->ttl_ms = is_endless ? 0 : view->ttl_ms;
         row->delay_ms = view->delay_ms;
-        row->lease = view->lease;
+        row->lease = view->lease && !is_endless;
+        row->fixed = view->fixed && request->version >= WIRE_VERSION_FIXED;
         row->broken = view->broken;
         row->slots = view->slots;
         row->holders = (uint16_t)view->holders;
