@@ -1,6 +1,13 @@
-/* The gate of a hold (V1), and when it gives its service up (V6). Booted hosts test the rest. */
+/* The gate of a hold (V1), when it gives its service up (V6), and when it releases the lock (V8).
+ * Booted hosts test the rest. */
+#include <poll.h>
+#include <signal.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/pidfd.h>
+#include <sys/socket.h>
+#include <sys/un.h>
+#include <sys/wait.h>
 
 #include "base/os/clock.h"
 #include "dlockctl/hold/hold.h"
@@ -77,6 +84,33 @@ TEST(the_gate_closes_by_itself_when_the_record_goes)
         ck_assert(!is_open() && hold_read_former(&hold, &former) && former.token == 4);
         hold_remove_former(&hold);
         hold_close_gate(&hold);
+}
+
+/* No bus answers, so only the record names the mount. The deadline has passed, and no process is left. */
+TEST(finish_keeps_the_lock_while_a_mount_may_be_left)
+{
+        const struct sockaddr_un address = { AF_UNIX, "notify" };
+        struct tool finishing = { .unit = tool.unit, .servers = "/nowhere", .finish = true };
+        int systemd = socket(AF_UNIX, SOCK_DGRAM, 0);
+        struct pollfd ready[] = { { .fd = systemd, .events = POLLIN }, { .events = POLLIN } };
+        char path[64], message[256] = "";
+        pid_t pid;
+
+        (void)snprintf(path, sizeof(path), "%s/notify", directory);
+        ck_assert_int_eq(bind(systemd, (const struct sockaddr *)&address, sizeof(address)), 0);
+        ck_assert(setenv("NOTIFY_SOCKET", path, 1) == 0 &&
+                  setenv("DBUS_SYSTEM_BUS_ADDRESS", "unix:path=/nowhere", 1) == 0);
+        write_file("dlock-hold@app.hold", "app\nme 4 1000 500 0\nsrv.mount -\n", 0);
+        pid = fork();
+        if (pid == 0)
+                _exit(freopen("/dev/null", "w", stderr) ? command_hold(&finishing, (char *[]){ "app", NULL }) : 1);
+        ready[1].fd = pidfd_open(pid, 0);
+        for (int i = 0; i < 2 && poll(ready, 2, -1) > 0 && ready->revents; i++)
+                (void)!recv(systemd, message, sizeof(message) - 1, 0);
+        ck_assert(kill(pid, SIGKILL) == 0 && waitpid(pid, NULL, 0) == pid);
+        ck_assert_ptr_nonnull(strstr(message, "keeps app until srv.mount is stopped"));
+        ck_assert(!hold_read_former(&hold, &hold.former.record));
+        ck_assert(unlink("dlock-hold@app.hold") == 0 && unlink("notify") == 0 && close(systemd) == 0);
 }
 
 TEST(a_service_that_runs_goes_only_to_a_healthy_host)
