@@ -3,6 +3,7 @@ import contextlib
 import json
 import os
 import pathlib
+import re
 import signal
 import time
 
@@ -42,10 +43,18 @@ def redis_hosts(labs):
     return lab, hosts
 
 
-def reinstall(host, *packages, options=""):
-    """What apt prints. The packages' scripts do the same as in an upgrade."""
+def apt_install(host, *packages, options=""):
+    """What apt prints."""
     files = " ".join(f"{LAB}/{package}_*.deb" for package in packages)
-    return host.out(f"apt-get -q -y --reinstall {options} install {files} 2>&1 && sync", bound=300)
+    return host.out(f"apt-get -q -y {options} install {files} 2>&1 && sync", bound=300)
+
+
+def apt_upgrade(host, *packages, options=""):
+    """dpkg is told that the installed packages are a little older than their files. So the files upgrade them."""
+    host.run(["sed", "-Ei", f"/^Package: ({'|'.join(packages)})$/,/^$/ s/^Version: .*/&~/", "/var/lib/dpkg/status"])
+    said = apt_install(host, *packages, options=options)
+    assert len(re.findall(r"Unpacking \S+ \((\S+)\) over \(\1~\)", said)) == len(packages), said
+    return said
 
 
 def need_a_tmpfs(host, service):

@@ -8,13 +8,14 @@ from layer import POSTGRESQL
 from services import (
     CLUSTER,
     POSTGRES,
+    UNITS,
+    apt_upgrade,
     forgive,
     holds_for,
     is_calm,
     listed,
     moved,
     play,
-    reinstall,
     replaced,
     service_hosts,
     settle,
@@ -110,9 +111,9 @@ def a_restart_of_a_waiting_hold_returns(_, hosts):
 def apt_leaves_it_where_it_is(watcher, hosts):
     holder, standby, _ = settle(hosts, PG)
     token, begin = listed(holder, PG)["token"], time.time()
-    reinstall(standby, *PACKAGES)
+    apt_upgrade(standby, *PACKAGES)
     assert not started(watcher, PG, begin) and is_calm(standby)
-    reinstall(holder, *PACKAGES)
+    apt_upgrade(holder, *PACKAGES)
     assert settle_with_data(hosts)[0] is holder and listed(holder, PG)["token"] == token
 
 

@@ -10,11 +10,12 @@ from services import (
     NGINX,
     POSTFIX,
     POSTGRES,
+    apt_install,
+    apt_upgrade,
     is_calm,
     listed,
     play,
     refused,
-    reinstall,
     service_hosts,
     settle,
     started,
@@ -54,7 +55,7 @@ def add_stops_all_parts_on_the_other_hosts(hosts):
 
 def apt_starts_nothing_on_a_standby(watcher, hosts):
     standby, begin = hosts[1], time.time()
-    reinstall(standby, *PACKAGES)
+    apt_upgrade(standby, *PACKAGES)
     assert not standby.out("dpkg --configure -a && dpkg --audit")
     standby.run(f"pg_ctlcluster {layer.POSTGRESQL} main start", bound=20)
     for service in SERVERS:
@@ -67,7 +68,7 @@ def apt_starts_nothing_on_a_standby(watcher, hosts):
 
 def apt_moves_nothing_on_the_holder(watcher, hosts):
     holder, before = hosts[0], tokens(hosts[0])
-    reinstall(holder, *PACKAGES, options=SLOWLY)
+    apt_upgrade(holder, *PACKAGES, options=SLOWLY)
     assert settle_all(hosts) == [holder] * len(SERVERS) and tokens(holder) == before
     assert any(name == "mariadb" and state == "stopped" and "dpkg" in (reason or "")
                for name, state, reason in watcher.said.copy()), watcher.said
@@ -80,9 +81,9 @@ def needrestart_moves_nothing(watcher, hosts):
         begin = time.time()
         holds = [host.unit(service.hold, "MainPID") for service in SERVERS]
         processes = [host.unit(service.name, "MainPID") for service in (NGINX, MARIADB)]
-        reinstall(host, "needrestart")
+        apt_install(host, "needrestart")
         host.write("/etc/needrestart/conf.d/automatic.conf", "$nrconf{restart} = 'a';\n")
-        said = reinstall(host, "libc6")
+        said = apt_upgrade(host, "libc6")
         assert "systemctl restart" in said, said
         assert settle_all(hosts) == [holder] * len(SERVERS) and tokens(holder) == before
         assert [host.unit(service.hold, "MainPID") for service in SERVERS] == holds

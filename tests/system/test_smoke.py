@@ -4,7 +4,7 @@ import json
 import layer
 from dlock import BUILD, NODES, PACKAGES, debs, install
 from lab import wait_until
-from services import NGINX, UNITS, WITH_WEB, is_calm, need_a_tmpfs, reinstall, settle
+from services import NGINX, UNITS, WITH_WEB, apt_upgrade, is_calm, need_a_tmpfs, settle
 from test_guides import create, type_in
 from test_package import assert_nothing_left, inventory
 from watcher import Watcher, ask_here, serves, uses
@@ -72,7 +72,7 @@ def test_nginx_runs_on_one_of_two_hosts(labs):
         assert "witness" in host.run(f"{slow} service add nginx --check 'pidof nginx'", bound=BOUND_S).stderr
     assert settle(hosts, web) == [a, b] and not uses(b, web)
     with Watcher(hosts, web, slack_s=60) as watcher:
-        reinstall(b, "nginx")
+        apt_upgrade(b, "nginx")
         b.run("systemctl start nginx && systemctl restart nginx")
         wait_until(lambda: is_calm(b), "the standby to have no job")
         process = a.unit("nginx", "MainPID")
