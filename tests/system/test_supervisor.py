@@ -440,5 +440,12 @@ def test_several_units_run_together(labs):
         begin = time.time()
         two.run(["kill", "-KILL", two.unit(app.hold, "MainPID")])
         within("the move after a kill", moved(watcher, app, begin, two)[0] - begin, 5)
+        # The lock-delay begins at once then, long before the deadline of the lease.
+        holder = settle(hosts, app)[0]
+        holder.write(f"{UNITS}/worker.service.d/slow.conf", "[Service]\nTimeoutStopSec=1min\n")
+        holder.run("systemctl daemon-reload")
+        begin = time.time()
+        holder.run("dlockctl break --now --reason test app")
+        within("the move after a break", moved(watcher, app, begin, holder)[0] - begin, 4)
         one.reboot()
         assert [runs(host, worker) for host in settle(hosts, app)] == [True, False, False]

@@ -263,6 +263,7 @@ static bool is_over(struct hold *hold, bool looked, const char **ret_who)
  * after the deadline. */
 static void see_off(struct hold *hold)
 {
+        uint64_t kill_ms = UINT64_MAX;
         const char *who;
         bool told = false;
 
@@ -275,7 +276,10 @@ static void see_off(struct hold *hold)
                 record_deadline(hold);
                 if (hold->hold && !hold->lost)
                         hold->lost = dlock_hold_get_state(hold->hold) == DLOCK_LOST;
-                bound_kill(&hold->bound, clock_boottime_ms() >= last_moment_ms(hold));
+                /* After "break --now", the lock-delay ends long before the deadline. */
+                if (hold->lost)
+                        kill_ms = MIN(kill_ms, clock_boottime_ms() + hold->times.grace_ms);
+                bound_kill(&hold->bound, clock_boottime_ms() >= MIN(kill_ms, last_moment_ms(hold)));
                 if (is_over(hold, looked, &who))
                         return;
                 if (!told && clock_boottime_ms() >= last_moment_ms(hold) + hold->record.margin_ms) {
