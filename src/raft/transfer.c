@@ -5,7 +5,7 @@
 #include "base/cleanup.h"
 #include "raft/internal.h"
 
-/* The lease and the lock-delay of "dlockctl service add" last 13 s together. */
+/* The lease and the lock-delay of "dlockctl service add" last 12 s together. */
 #define RETURN_AFTER_LOSS_MS 15000
 
 static bool is_full_voter(const struct raft_member *member)

@@ -146,11 +146,9 @@ def moved(watcher, service, since, away_from):
 
 
 def replaced(watcher, service, since, lost):
-    """Waits until another host starts the service. It must get the lock within 15 s of the loss. Returns that host."""
+    """Waits until another host starts the service. It must do so within 15 s of the loss. Returns that host."""
     start, heir = moved(watcher, service, since, lost)
-    granted = wait_until(lambda: listed(heir, service).get("since_wall_ms"), "the list") / 1000
-    within("from the loss to the grant", granted - since, 15)
-    within("from the grant to the start", start - granted, 2)
+    within("from the loss to the start", start - since, 15)
     return heir
 
 

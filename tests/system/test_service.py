@@ -10,7 +10,7 @@ from dlock import BUILD, NO, REFUSED, ask, debs, is_led, wait_for_voters
 from lab import wait_until
 from services import REDIS, UNITS, listed, moved, paused, redis_hosts, refused, settle, started, wait_for_state, within
 from test_guides import section, type_in
-from watcher import SLACK_S, Watcher, runs
+from watcher import Watcher, runs
 
 TRIALS = int(os.environ.get("TRIALS") or 20)
 NAME, LOCK, HOLD = REDIS.name, "redis/server", REDIS.hold
@@ -63,7 +63,8 @@ def one_command_sets_it_up(a, b, c):
     title, row = type_in(c, section("dlock-services", "SET UP A SERVICE")[1], user="alice").splitlines()
     assert title.split() == ["SERVICE", "HOST", "STATE", "SINCE", "NEXT"], title
     assert row.split()[:3] == [NAME, "a", "running"] and row.endswith("  b, c"), row
-    assert ask(b, "show", LOCK)[1]["ttl_ms"] == 10000
+    shown = ask(b, "show", LOCK)[1]
+    assert (shown["ttl_ms"], shown["lock_delay_ms"]) == (10000, 2000), shown
 
 
 def drain_moves_it_and_lasts(watcher, a, b, c):
@@ -225,6 +226,7 @@ def options_of_the_site_win(a, b, c):
         host.write(f"{UNITS}/dlock-hold@.service.d/site.conf", "[Service]\nEnvironment='OPTIONS=--slots 2 --ttl 20s'\n")
         host.run(f"systemctl daemon-reload && dlockctl service add {NAME}")
     assert [runs_on(host) for host in (a, b, c)] == [True, True, False] and ask(a, "show", LOCK)[1]["ttl_ms"] == 20000
+    assert ask(a, "show", LOCK)[1]["lock_delay_ms"] == 2500
     assert a.out("dlockctl drain").startswith(f"{NAME}: c has it after ")
     # Nobody waits now, but another host shares the lock.
     assert b.out("dlockctl drain").startswith(f"{NAME}: c has it after ") and not runs_on(b)
@@ -257,7 +259,7 @@ def test_a_real_service_from_add_to_remove(labs):
 test_a_real_service_from_add_to_remove.takes_long = True
 
 
-def test_another_host_has_the_lock_within_15_seconds_of_a_power_cut(labs):
+def test_another_host_starts_it_within_15_seconds_of_a_power_cut(labs):
     """In every second trial the host also leads the cluster."""
     lab, hosts = redis_hosts(labs)
     nodes = dict(zip(hosts, ("leader", "follower-1", "follower-2"), strict=True))
@@ -273,12 +275,10 @@ def test_another_host_has_the_lock_within_15_seconds_of_a_power_cut(labs):
             lab.cut(one)
             begin = time.time()
             one.power_cut()
-            start, host = moved(watcher, REDIS, begin, one)
-            granted = listed(host, REDIS)["since_wall_ms"] / 1000
-            within(f"{trial + 1}: {one.name} is lost while {leader.name} leads", granted - begin, 15)
-            assert start - granted < 1 + SLACK_S, f"it started {start - granted:.1f} s after the grant"
+            start = moved(watcher, REDIS, begin, one)[0]
+            within(f"{trial + 1}: {one.name} is lost while {leader.name} leads", start - begin, 15)
             lab.heal()
             one.boot()
 
 
-test_another_host_has_the_lock_within_15_seconds_of_a_power_cut.takes_long = True
+test_another_host_starts_it_within_15_seconds_of_a_power_cut.takes_long = True

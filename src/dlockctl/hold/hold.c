@@ -9,6 +9,7 @@
 #include <inttypes.h>
 #include <poll.h>
 #include <signal.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/signalfd.h>
 #include <unistd.h>
@@ -377,10 +378,14 @@ static int catch_signals(struct hold *hold)
 
 static int begin(struct hold *hold, const char *lock)
 {
+        const char *added = getenv("SERVICE");
         int code = lease_plan_times(hold->tool, false, &hold->times);
 
         if (code)
                 return code;
+        /* See SERVICE_TIMES. A --lock-delay there would not grow with the times in the administrator's OPTIONS. */
+        if (hold->tool->unit && added && *added && hold->tool->lock_delay_ms < 0)
+                hold->times.lock_delay_ms = MIN(hold->times.lock_delay_ms, hold->times.grace_ms + hold->times.margin_ms);
         if (strlen(lock) > DLOCK_NAME_MAX)
                 return tool_fail(LEASE_EXIT_FAILED, "invalid lock name: expected up to %d bytes", DLOCK_NAME_MAX);
         (void)snprintf(hold->record.lock, sizeof(hold->record.lock), "%s", lock);

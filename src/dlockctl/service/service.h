@@ -17,7 +17,8 @@
 #include "report/services.h"
 #include "service/group.h"
 
-/* Another host has the lock after ttl + kill-after + ttl / 20 + 1 s = 13 s. An election can add 1.5 s. */
+/* The hold of an added service has a lock-delay of kill-after + ttl / 20, without the usual spare second. So another
+ * host has the lock after 12 s. An election can add 1.5 s, which leaves 1.5 s of the promised 15 for the start. */
 #define SERVICE_TIMES "--ttl 10s --kill-after 1500ms"
 #define SERVICE_HEAD "# Written by \"dlockctl service add\". \"dlockctl service remove\" deletes this file.\n"
 /* The drop-in of the hold while nothing is bound to it. */
