@@ -235,7 +235,7 @@ class Watcher:
                           for host in self.hosts if host is not self.paused} for service in self.services}
 
     def differences(self, host):
-        """What is wrong with the host's answers now, by service."""
+        """What is wrong with the host's answers now, by service and by the facts that they lag behind."""
         exit_status, listed = ask_list(host)
         reachable, found = self.reachable(), {}
         for service, facts in self.facts().items():
@@ -243,15 +243,16 @@ class Watcher:
             states = {holder["host"]: holder.get("state") for holder in entry.get("holders", ())}
             status = ask_here(host, service)
             self.said.add((service.name, entry.get("state"), entry.get("reason")))
+            case = (service, *(fact.serves for fact in facts.values()))
             if host not in reachable or 2 * len(reachable) <= len(self.hosts):
-                found[service] = wrong_without_majority(exit_status, states, status)
+                found[case] = wrong_without_majority(exit_status, states, status)
             elif exit_status != 0:
-                found[service] = f"the list has status {exit_status}"
+                found[case] = f"the list has status {exit_status}"
             else:
-                found[service] = (wrong_in_list(states, facts)
-                                  or wrong_here(status, states.get(host.name), facts[host.name]))
+                found[case] = (wrong_in_list(states, facts)
+                               or wrong_here(status, states.get(host.name), facts[host.name]))
         self.answers += 1
-        return {service: text for service, text in found.items() if text}
+        return {case: text for case, text in found.items() if text}
 
     def ask(self, host):
         since = {}
@@ -259,13 +260,13 @@ class Watcher:
             now = time.monotonic()
             is_asked = self.compares and host.is_up() and not host.goes_down and host not in (self.paused, *self.silent)
             wrong = self.differences(host) if is_asked else {}
-            since = {service: since.get(service, now) for service in wrong}
+            since = {case: since.get(case, now) for case in wrong}
             if now - self.disturbed <= WRONG_AFTER_LOSS_S + self.slack_s:
                 continue
-            for service, text in wrong.items():
-                self.longest = max(self.longest, (now - since[service], f"{time.strftime('%T')} {text}"))
-                if now - since[service] > WRONG_S + self.slack_s:
-                    self.fault(f"{host.name} was wrong about {service.name} for too long:", text)
+            for case, text in wrong.items():
+                self.longest = max(self.longest, (now - since[case], f"{time.strftime('%T')} {text}"))
+                if now - since[case] > WRONG_S + self.slack_s:
+                    self.fault(f"{host.name} was wrong about {case[0].name} for too long:", text)
 
     def check(self):
         assert not self.faults, "\n".join(self.faults.values())

@@ -21,6 +21,7 @@
 #define LOOK_MS 5000                         /* the bound units may change while the lock is held */
 #define LOOK_AT_END_MS 100
 #define SUCCESSOR_MS 500                     /* between two questions whether another host should have the lock */
+#define STARTING_MS 50                       /* between two looks at the state of a service that starts */
 #define PATIENCE_MS_MAX 500                  /* for an answer of systemd */
 #define PING_MS_MAX 2000
 #define GIVE_BACK_MS 5000
@@ -215,7 +216,7 @@ static void keep(struct hold *hold)
                 if (now_ms >= marks_ms) {
                         (void)hold_read_marks(hold);
                         hold_tell_state(hold);
-                        marks_ms = now_ms + HOLD_MARKS_MS;
+                        marks_ms = now_ms + (hold->service.phase == SERVICE_STARTING ? STARTING_MS : HOLD_MARKS_MS);
                 }
                 if (now_ms >= successor_ms) {
                         hold_ask_for_successor(hold);
