@@ -153,6 +153,17 @@ def the_journal_says_how_to_keep_it_stopped(_, hosts):
     assert settle_with_data(hosts)[0] is holder and listed(holder, PG)["token"] == token
 
 
+def a_check_as_postgres_leaves_its_shared_memory_alone(_, hosts):
+    holder = settle(hosts, PG)[0]
+    memory = "ls /dev/shm | grep PostgreSQL && ipcs -m | grep postgres | cut -d' ' -f1,2"
+    before = holder.out(memory)
+    holder.write(f"{UNITS}/{PG.supervisor}.d/user.conf", "[Service]\nUser=postgres\n")
+    holder.run("systemctl daemon-reload")
+    holder.run(f"dlockctl service add postgresql --address {ADDRESS} --check 'psql -c \"SELECT 1\"'")
+    holder.run(f"systemctl stop {PG.supervisor} && systemctl start {PG.supervisor}")
+    assert settle_with_data(hosts)[0] is holder and holder.out(memory) == before
+
+
 def a_bad_configuration_moves_it(watcher, hosts):
     holder = forgive(hosts, PG)[0]
     begin = time.time()
@@ -256,6 +267,7 @@ def test_postgresql_on_a_shared_disk(labs):
                 apt_leaves_it_where_it_is,
                 a_stop_or_a_crash_is_mended_in_place,
                 the_journal_says_how_to_keep_it_stopped,
+                a_check_as_postgres_leaves_its_shared_memory_alone,
                 a_bad_configuration_moves_it,
                 a_busy_mount_keeps_the_lock,
                 a_killed_hold_moves_it,
