@@ -2,6 +2,7 @@
  *
  *   dlock-check DIRECTORY NAME UNIT        supervises NAME.service. UNIT is its own unit
  *   dlock-check DIRECTORY NAME --stopped   says that nobody does so any more
+ *   dlock-check DIRECTORY NAME --stop      stops the group, for ExecStop= of the hold
  *
  * $CHECK is a shell command, or empty. $EVERY and $GRACE are durations. The hold reads the files in DIRECTORY:
  *
@@ -256,6 +257,11 @@ int main(int argc, char **argv)
                 return EXIT_SUCCESS;
         }
         supervisor_init(&program.supervisor, &program.systemd, program.name);
+        /* The hold is no longer active, so one look does what a standby does. */
+        if (strcmp(argv[3], "--stop") == 0) {
+                supervisor_look(&program.supervisor, &(struct supervisor_facts){ .now_ms = clock_monotonic_ms() });
+                return EXIT_SUCCESS;
+        }
         program.supervisor.has_check = program.command && *program.command;
         if (!read_time("EVERY", 100, &program.supervisor.every_ms) ||
             !read_time("GRACE", 0, &program.supervisor.grace_ms))

@@ -210,14 +210,17 @@ def a_new_bus_and_a_new_systemd_disturb_nothing(_, hosts):
 
 
 def a_restart_of_the_hold_in_maintenance_runs_it_once(watcher, hosts):
-    """systemd 252 does not stop the group then, so the hold keeps the lock until the supervisor is back."""
+    """systemd 252 does not stop the group then, and would not start the supervisor until the hold has stopped."""
     holder = forgive(hosts, WEB)[0]
     begin = time.time()
     holder.run(f"systemctl stop {WEB.supervisor} && systemctl restart --no-block {WEB.hold}")
-    holds_for(3, lambda: not watcher.faults, "it is on one host")
+    within("the move", moved(watcher, WEB, begin, holder)[0] - begin, 3)
     holder.run(["systemctl", "start", WEB.supervisor])
-    moved(watcher, WEB, begin, holder)
-    assert settle(hosts, WEB)[0] is not holder and not uses(holder, WEB)
+    heir = settle(hosts, WEB)[0]
+    assert heir is not holder and not uses(holder, WEB)
+    # It exits with 1, because the hold's job is cancelled.
+    assert heir.run(["systemctl", "restart", WEB.supervisor, WEB.hold], check=False, bound=20).returncode in (0, 1)
+    assert settle(hosts, WEB)[0] is not heir and not uses(heir, WEB)
 
 
 def a_network_cut_ends_it_while_systemd_hangs(watcher, hosts):
