@@ -254,6 +254,21 @@ def a_shutdown_moves_it(watcher, hosts):
     settle_with_data(hosts)
 
 
+# --- the end ---------------------------------------------------------------------------------------------------------
+
+
+def no_boot_mounts_the_disk_after_remove(_, hosts):
+    one, two, three = settle(hosts, PG)
+    # A standby, and then the holder.
+    for host, others in ((three, [one, two]), (one, [two])):
+        said = host.out("dlockctl service remove postgresql")
+        assert "is stopped here. It is disabled now" in said and MOUNT in said and "/etc/fstab" in said, said
+        host.reboot()
+        assert settle_with_data(others)[0] is others[0] and not uses(host, PG) and is_calm(host)
+    one.run(said.split('"')[1])
+    assert one.unit("postgresql", "UnitFileState") == "enabled"
+
+
 @layer.needs("servers")
 def test_postgresql_on_a_shared_disk(labs):
     lab, hosts = service_hosts(labs, PG)
@@ -276,6 +291,7 @@ def test_postgresql_on_a_shared_disk(labs):
                 a_network_cut_moves_it,
                 a_power_cut_moves_it,
                 a_shutdown_moves_it,
+                no_boot_mounts_the_disk_after_remove,
             ], hosts)
 
 

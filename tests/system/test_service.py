@@ -212,7 +212,8 @@ def a_failing_check_moves_it_once(watcher, hosts):
 def remove_leaves_the_unit_as_it_was(hosts, before):
     one, two, three = settle(hosts, REDIS)
     for host in (three, one):
-        assert "is stopped here" in host.out(f"dlockctl service remove {NAME}")
+        said = host.out(f"dlockctl service remove {NAME}")
+        assert "is stopped here. It starts at the next boot" in said and f"systemctl disable {NAME}" in said, said
     settle([two], REDIS)
     process = two.unit(NAME, "MainPID")
     assert "goes on running" in two.out(f"dlockctl service remove {NAME}")

@@ -14,7 +14,6 @@
 #include "marks.h"
 #include "service.h"
 
-#define SYSTEMD_MS 25000
 /* For the hold to get the lock or a place in the queue. */
 #define PATIENCE_MS 30000
 /* For the hold to tell the cluster what the supervisor says. A cluster with a node of 1.1.0 never shows that. */
@@ -492,7 +491,7 @@ int service_add(struct tool *tool, const struct setup *setup)
 
         add->tool = tool;
         add->setup = setup;
-        add->systemd.patience_ms = SYSTEMD_MS;
+        add->systemd.patience_ms = SERVICE_SYSTEMD_MS;
         add->is_drained = mark_is_drained(&(struct mark){ .age_ms = 0 });
         (void)umask(022);
         compose(add);

@@ -1,13 +1,51 @@
 /* remove.c - undoes "service add" on this host.
  *
  * The last host goes on running the service. Any other host stops it before the lock is free, or it would run twice.
+ * Such a host also disables a group that has a mount, because its next boot would mount a disk that is in use.
  * The drop-in of the hold goes last, so that the command can be repeated after an interruption. */
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/text.h"
 #include "marks.h"
 #include "service.h"
+
+/* What the group would do without its gate. */
+struct leftovers {
+        char mount[UNIT_NAME_BYTES]; /* the first one; "": none */
+        struct drop_ins enabled;     /* the members that start at boot */
+        bool are_disabled;
+};
+
+static int find_leftovers(const struct setup *setup, struct leftovers *left)
+{
+        struct systemd systemd = { .patience_ms = SERVICE_SYSTEMD_MS };
+        struct group group;
+
+        group_find(&systemd, setup->units[PART_SERVICE], &group);
+        for (size_t i = 0; i < group.count; i++) {
+                if (!*left->mount && unit_is_kind(group.members[i], ".mount"))
+                        (void)strcpy(left->mount, group.members[i]);
+                if (unit_has(&systemd, group.members[i], "UnitFileState", "enabled"))
+                        drop_ins_add(&left->enabled, group.members[i]);
+        }
+        systemd_done(&systemd);
+        if (systemd.error)
+                return tool_fail(EXIT_USAGE, "cannot find the units of %s: systemd does not answer: %s", setup->name,
+                                 strerror(-systemd.error));
+        return EXIT_YES;
+}
+
+static int disable_leftovers(struct leftovers *left)
+{
+        int code = EXIT_YES;
+
+        for (size_t i = 0; code == EXIT_YES && i < left->enabled.count; i++)
+                code = SYSTEMCTL("disable", "--no-reload", left->enabled.units[i]);
+        left->are_disabled = true;
+        return code;
+}
 
 /* It was bound by hand before "add", and stays so. */
 static bool is_set_up_by_hand(const struct setup *setup)
@@ -58,31 +96,57 @@ static int end_hold(const struct setup *setup)
         return code ? code : SYSTEMCTL("stop", boot, setup->units[PART_HOLD]);
 }
 
-static void conclude_removal(const struct tool *tool, const struct setup *setup, const struct drop_ins *files,
-                             bool by_hand)
+static void describe_boot(const struct leftovers *left, char line[SERVICE_TEXT_BYTES])
 {
-        const char *unit = setup->units[PART_SERVICE], *name = setup->name;
+        char units[SERVICE_TEXT_BYTES] = "";
 
-        if (by_hand)
-                service_tell(tool, setup, files, NULL, NULL,
-                             "Deleted these files. %s still follows the lock, as it was set up by hand.", name);
-        else if (systemctl_is(unit, "active"))
-                service_tell(tool, setup, files, NULL, NULL,
-                             "Deleted these files. %s goes on running here, without the lock.", name);
-        else if (strcmp(systemctl_get(unit, "UnitFileState"), "enabled") == 0)
-                service_tell(tool, setup, files, NULL, NULL,
-                             "Deleted these files. %s is stopped here. It starts at the "
-                             "next boot, without the lock, unless you run \"systemctl disable %s\".",
-                             name, name);
-        else
-                service_tell(tool, setup, files, NULL, NULL, "Deleted these files. %s is stopped here.", name);
+        for (size_t i = 0; i < left->enabled.count; i++) {
+                const char *unit = left->enabled.units[i], *quote = strchr(unit, '\\') ? "'" : "";
+
+                text_add(units, sizeof(units), " %s%s%s", quote, unit, quote);
+        }
+        if (*units && left->are_disabled)
+                text_add(line, SERVICE_TEXT_BYTES,
+                         " It is disabled now, because the next boot would mount a disk that another host may use. "
+                         "\"systemctl enable%s\" undoes that.",
+                         units);
+        else if (*units)
+                text_add(line, SERVICE_TEXT_BYTES,
+                         " It starts at the next boot, even while another host runs it, unless you run "
+                         "\"systemctl disable%s\".",
+                         units);
+        if (*left->mount)
+                text_add(line, SERVICE_TEXT_BYTES,
+                         " Any start of it here still mounts %s. If that disk is shared, delete it from /etc/fstab.",
+                         left->mount);
+}
+
+static void conclude_removal(const struct tool *tool, const struct setup *setup, const struct drop_ins *files,
+                             const struct leftovers *left, bool by_hand)
+{
+        char line[SERVICE_TEXT_BYTES] = "";
+
+        if (by_hand) {
+                text_add(line, sizeof(line), "still follows the lock, as it was set up by hand.");
+        } else if (systemctl_is(setup->units[PART_SERVICE], "active")) {
+                text_add(line, sizeof(line), "goes on running here, without the lock.");
+                if (*left->mount)
+                        text_add(line, sizeof(line),
+                                 " If a host is down now and still has the service, its next boot mounts %s too.",
+                                 left->mount);
+        } else {
+                text_add(line, sizeof(line), "is stopped here.");
+                describe_boot(left, line);
+        }
+        service_tell(tool, setup, files, NULL, NULL, "Deleted these files. %s %s", setup->name, line);
 }
 
 int service_remove(struct tool *tool, const struct setup *setup)
 {
         struct drop_ins files = { .count = 0 };
+        struct leftovers left = { .mount = "" };
         char text[SERVICE_TEXT_BYTES];
-        bool by_hand;
+        bool by_hand, stops;
         int code;
 
         if (drop_in_read(setup->units[PART_SERVICE], text) && !strstr(text, setup->units[PART_HOLD]))
@@ -99,7 +163,12 @@ int service_remove(struct tool *tool, const struct setup *setup)
                                  drop_in_path(setup->units[PART_SERVICE], text));
         code = upgrade_restore_links(setup);
         by_hand = is_set_up_by_hand(setup);
-        if (code == EXIT_YES && !by_hand && !is_last_host(tool, setup))
+        if (code == EXIT_YES)
+                code = find_leftovers(setup, &left);
+        stops = code == EXIT_YES && !by_hand && !is_last_host(tool, setup);
+        if (stops && *left.mount)
+                code = disable_leftovers(&left);
+        if (stops && code == EXIT_YES)
                 code = end_hold(setup);
         if (code == EXIT_YES)
                 code = unbind(setup, &files);
@@ -114,6 +183,6 @@ int service_remove(struct tool *tool, const struct setup *setup)
                 code = SYSTEMCTL("start", "--no-block", setup->units[PART_HOLD]);
         setup_sync();
         if (code == EXIT_YES)
-                conclude_removal(tool, setup, &files, by_hand);
+                conclude_removal(tool, setup, &files, &left, by_hand);
         return code;
 }

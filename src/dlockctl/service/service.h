@@ -24,6 +24,8 @@
 /* The drop-in of the hold while nothing is bound to it. */
 #define SERVICE_HOLD_ALONE SERVICE_HEAD "[Service]\nEnvironment=\"SERVICE=" SERVICE_TIMES "\"\n"
 #define SERVICE_TEXT_BYTES 16384
+/* For an answer of systemd. */
+#define SERVICE_SYSTEMD_MS 25000
 /* Between two readings, while a command waits for the holds. */
 #define SERVICE_POLL_MS 100
 /* For a hold to act on a drain or a move, and for the lease of a dead waiter to end. */
