@@ -1,5 +1,6 @@
 #include "base/id128.h"
 
+#include <endian.h>
 #include <string.h>
 
 bool id128_equal(struct id128 a, struct id128 b)
@@ -7,9 +8,16 @@ bool id128_equal(struct id128 a, struct id128 b)
         return id128_compare(a, b) == 0;
 }
 
+/* Searches call this in each step. Two words compare faster than memcmp(3) does. */
 int id128_compare(struct id128 a, struct id128 b)
 {
-        return memcmp(a.bytes, b.bytes, sizeof(a.bytes));
+        uint64_t left[2], right[2];
+
+        memcpy(left, a.bytes, sizeof(left));
+        memcpy(right, b.bytes, sizeof(right));
+        if (left[0] != right[0])
+                return be64toh(left[0]) < be64toh(right[0]) ? -1 : 1;
+        return (be64toh(left[1]) > be64toh(right[1])) - (be64toh(left[1]) < be64toh(right[1]));
 }
 
 bool id128_is_null(struct id128 id)

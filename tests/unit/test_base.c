@@ -322,6 +322,20 @@ TEST(ids_have_one_canonical_form)
         ck_assert(id128_equal(id, id) && !id128_equal(id, other) && id128_compare(other, (struct id128){ { 2 } }) < 0);
 }
 
+TEST(ids_are_ordered_by_their_first_different_byte)
+{
+        for (size_t first = 0; first < 16; first++) {
+                struct id128 low = { { 0 } }, high = { { 0 } };
+
+                memset(low.bytes + first, 0xff, 16 - first);
+                low.bytes[first] = 0x7f;
+                high.bytes[first] = 0x80;
+                ck_assert_int_lt(id128_compare(low, high), 0);
+                ck_assert_int_gt(id128_compare(high, low), 0);
+                ck_assert_int_eq(id128_compare(low, low), 0);
+        }
+}
+
 TEST(users_are_told_apart_by_number_and_host)
 {
         const char *user = "uid:998@web1.example.0000000a";
