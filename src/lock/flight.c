@@ -8,6 +8,7 @@
 
 #include "base/alloc.h"
 #include "base/cleanup.h"
+#include "base/spares.h"
 #include "lock/account.h"
 
 enum subject {
@@ -54,6 +55,7 @@ struct lock_flight {
         uint64_t last_end, last_delay; /* of those, that may end a session, and begin a lock-delay */
         struct lock_account_tree accounts;
         size_t adds[LOCK_LIMIT_END]; /* of all accounts */
+        struct spares spare_marks;
 };
 
 /* Multiplicative hashing (Knuth, "The Art of Computer Programming", 6.4), word by word. */
@@ -124,7 +126,7 @@ static struct mark *find_lock(const struct lock_flight *flight, const struct loc
 static struct mark *add_mark(struct lock_flight *flight, enum subject subject, uint64_t number, const void *data,
                              size_t size)
 {
-        struct mark *mark = alloc_zeroed(1, sizeof(*mark) + size), *before;
+        struct mark *mark = spares_take(&flight->spare_marks, sizeof(*mark) + size), *before;
 
         mark->subject = subject;
         mark->number = number;
@@ -136,7 +138,7 @@ static struct mark *add_mark(struct lock_flight *flight, enum subject subject, u
         before = RB_INSERT(mark_tree, &flight->marks[mark->hash % TREES], mark);
         if (before) {
                 TAILQ_REMOVE(&flight->order, before, link);
-                free(mark);
+                spares_put(&flight->spare_marks, mark);
                 mark = before;
         }
         mark->index = flight->last;
@@ -236,7 +238,7 @@ static void drop_mark(struct lock_flight *flight, struct mark *mark)
                 flight->adds[limit] -= mark->adds[limit];
                 lock_account_take(&flight->accounts, mark->account, limit, mark->adds[limit]);
         }
-        free(mark);
+        spares_put(&flight->spare_marks, mark);
 }
 
 static void drop_until(struct lock_flight *flight, uint64_t index)
@@ -259,6 +261,7 @@ void lock_flight_clear(struct lock_flight *flight)
 {
         drop_until(flight, flight->last);
         flight->last = flight->last_end = flight->last_delay = 0;
+        spares_clear(&flight->spare_marks);
 }
 
 bool lock_flight_moves(const struct lock_flight *flight, const struct lock_name *name)

@@ -1,6 +1,7 @@
 /* internal.h - the state of a replica. For the files of replica/ only. */
 #pragma once
 
+#include "base/spares.h"
 #include "lock/events.h"
 #include "lock/flight.h"
 #include "lock/rules.h"
@@ -89,6 +90,7 @@ struct replica {
         struct origin_tree by_origin;
         struct number_tree waiting[FOR_END];         /* questions, by what they wait for */
         uint64_t number_next;
+        struct spares spare_questions;
         uint64_t lap;                        /* the latest from which the leader has taken a question */
         uint64_t committed_lap;              /* the same, as of the commit index */
         unsigned last_user;                  /* who asked last; 0: nobody yet */

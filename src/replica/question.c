@@ -37,7 +37,7 @@ RB_GENERATE_INTERNAL(number_tree, question, by_number, compare_numbers, _unused_
 void *question_add(struct replica *replica, const struct question_kind *kind, size_t size, uint64_t node,
                    const struct replica_origin *origin, uint64_t deadline)
 {
-        struct question *question = alloc_zeroed(1, size);
+        struct question *question = spares_take(&replica->spare_questions, size);
 
         question->kind = kind;
         question->id = replica->number_next++;
@@ -110,7 +110,7 @@ void question_drop(struct replica *replica, struct question *question)
                 replica_count_guest(replica, question->node, -1);
         if (question->user != 0)
                 replica->users[question->user].questions--;
-        free(question);
+        spares_put(&replica->spare_questions, question);
 }
 
 void question_answer(struct replica *replica, struct question *question, const struct lock_answer *told)

@@ -450,6 +450,7 @@ struct connection_table *connection_table_free(struct connection_table *table)
         accept_nobody(table);
         listen_close(&table->sockets);
         bytes_done(&table->holder);
+        spares_clear(&table->spare_waiting);
         free(table->slots);
         free(table);
         return NULL;

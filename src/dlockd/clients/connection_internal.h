@@ -4,6 +4,7 @@
 #include <sys/queue.h>
 
 #include "base/invite_code.h"
+#include "base/spares.h"
 #include "dlockd/clients/clients.h"
 #include "dlockd/clients/departed.h"
 #include "dlockd/clients/fair.h"
@@ -115,6 +116,7 @@ struct connection_table {
         char host_name[LIMIT_HOST_BYTES + 1];
         uint64_t host_name_until;
         struct bytes holder; /* of the request that is read now */
+        struct spares spare_waiting;
 };
 
 /* --- connection.c --- */

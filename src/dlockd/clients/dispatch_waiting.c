@@ -13,7 +13,7 @@ static size_t count_rows(const struct wire_request *request)
 
 struct waiting *dispatch_add_waiting(struct connection *connection, const struct wire_request *request, bool keep)
 {
-        struct waiting *waiting = alloc_zeroed(1, sizeof(*waiting));
+        struct waiting *waiting = spares_take(&connection->table->spare_waiting, sizeof(*waiting));
 
         waiting->connection = connection;
         waiting->tag = request->tag;
@@ -63,7 +63,7 @@ void dispatch_forget(struct connection *connection, struct waiting *waiting)
         free(waiting->request);
         free(waiting->wants);
         free(waiting->code);
-        free(waiting);
+        spares_put(&connection->table->spare_waiting, waiting);
 }
 
 /* --- awaits --- */
