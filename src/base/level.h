@@ -29,6 +29,7 @@ enum {
         LEVEL_DUE = LEVEL_1_2,    /* jobs have schedules, and can be removed (L7 to L10) */
         LEVEL_ALARMS = LEVEL_1_2, /* guests cannot take the locks of alarms (G5) */
         LEVEL_FIXED = LEVEL_1_2,  /* leases with a fixed end (X1 to X6) */
+        LEVEL_NAMES = LEVEL_1_2,  /* members tell the names of their hosts, and why they do not vote */
 
         LEVEL_NEXT, /* stands for a later release, in tests of upgrades */
 };

@@ -4,6 +4,7 @@
 
 #include "base/diag.h"
 #include "base/message.h"
+#include "dlockd/clients/host.h"
 #include "dlockd/gossip.h"
 
 /* Members and their addresses are looked at this often, */
@@ -37,6 +38,13 @@ static void set_address(struct daemon *daemon, const struct address *address)
         (void)snprintf(daemon->address, sizeof(daemon->address), "%.*s", LIMIT_ADDRESS_BYTES, address_format(address, text));
         if (daemon->replica)
                 replica_set_address(daemon->replica, daemon->address);
+}
+
+static void update_host_name(struct daemon *daemon)
+{
+        char name[LIMIT_HOST_BYTES + 1];
+
+        replica_set_host_name(daemon->replica, host_read_name(name));
 }
 
 /* Listening everywhere, a node learns from its links where it is; an address that leaves the host is better. */
@@ -360,6 +368,7 @@ void daemon_members_tick(struct daemon *daemon)
                 return;
         note_changes(daemon);
         daemon->members_next = daemon->now + MEMBERS_MS;
+        update_host_name(daemon);
         look_at_members(daemon);
         if (!daemon->stopping && !daemon_is_removed(daemon))
                 tell_if_leaderless(daemon);
@@ -379,6 +388,7 @@ void daemon_members_start(struct daemon *daemon)
                 set_address(daemon, &daemon->config.advertise);
         else if (!address_is_any(&daemon->config.peers))
                 set_address(daemon, &daemon->config.peers);
+        update_host_name(daemon);
         daemon->linked_at = daemon->led_at = daemon->now;
         daemon_discovery_start(daemon);
 }

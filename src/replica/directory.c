@@ -3,6 +3,7 @@
 #include <assert.h>
 #include <string.h>
 
+#include "base/name.h"
 #include "base/parse.h"
 
 /* First byte of every body. */
@@ -14,6 +15,8 @@ void directory_change_put(struct bytes *bytes, const struct directory_change *ch
         bytes_put_u64(bytes, change->node);
         bytes_put_u8(bytes, change->away);
         bytes_put_text16(bytes, change->address, strlen(change->address));
+        if (*change->host_name)
+                bytes_put_text8(bytes, change->host_name, strlen(change->host_name));
 }
 
 bool directory_change_get(const void *body, size_t size, struct directory_change *ret_change)
@@ -27,6 +30,13 @@ bool directory_change_get(const void *body, size_t size, struct directory_change
         away = bytes_get_u8(&reader);
         ret_change->away = away;
         length = bytes_get_text16(&reader, ret_change->address, sizeof(ret_change->address));
+        ret_change->host_name[0] = 0;
+        if (reader.left > 0) {
+                size_t name_size = bytes_get_text8(&reader, ret_change->host_name, sizeof(ret_change->host_name));
+
+                if (!node_name_is_valid(ret_change->host_name, name_size))
+                        return false;
+        }
         return bytes_reader_finished(&reader) && format == DIRECTORY_FORMAT && away <= 1 && ret_change->node > 0 && length == strlen(ret_change->address) &&
                address_parse(ret_change->address, 0, &address) && address.kind == ADDRESS_TCP;
 }

@@ -15,6 +15,7 @@ struct directory_change {
         uint64_t node;
         bool away;                                   /* it stopped on purpose: a connection would start it again */
         char address[LIMIT_ADDRESS_BYTES + 1];       /* "host:port", numeric or not */
+        char host_name[LIMIT_HOST_BYTES + 1];        /* as the node reports it, and only for people; "": not known */
 };
 
 struct directory_item {

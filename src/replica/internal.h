@@ -235,7 +235,7 @@ bool replica_takes(struct replica *replica, uint64_t node, const struct node_mes
 
 /* members.c */
 /* away false: the node is reached there; true: it was, and has stopped. */
-void replica_propose_address(struct replica *replica, uint64_t node, const char *address, bool away);
+void replica_propose_address(struct replica *replica, uint64_t node, const char *address, const char *host_name, bool away);
 void replica_propose_own_address(struct replica *replica);
 void replica_forget_bye(struct replica *replica, uint64_t node);
 void replica_hear_address(struct replica *replica, const struct raft_entry *entry);

@@ -324,7 +324,7 @@ void replica_enter(struct replica *replica, const struct replica_origin *origin,
                 answer_join(replica, origin, kind, &reply);
                 return;
         }
-        replica_propose_address(replica, id, message->address, false);
+        replica_propose_address(replica, id, message->address, "", false);
         join = question_add(replica, &join_kind, sizeof(*join), 0, origin, replica->now + LIMIT_HELLO_MS);
         join->reply = kind;
         join->node = id;

@@ -7,15 +7,29 @@
 #include "base/parse.h"
 #include "replica/internal.h"
 
-void replica_propose_address(struct replica *replica, uint64_t node, const char *address, bool away)
+/* Older programs cannot read an entry or a message that has the name of a host. */
+static const char *name_to_tell(const struct replica *replica, const char *host_name)
+{
+        return raft_configuration_at(replica->raft, replica->applied)->level >= LEVEL_NAMES ? host_name : "";
+}
+
+static bool is_listed(const struct replica *replica, uint64_t node, const char *address, const char *host_name, bool away)
 {
         const struct directory_change *known = directory_find(&replica->directory, node);
+
+        return known && known->away == away && strcmp(known->address, address) == 0 &&
+               strcmp(known->host_name, name_to_tell(replica, host_name)) == 0;
+}
+
+void replica_propose_address(struct replica *replica, uint64_t node, const char *address, const char *host_name, bool away)
+{
         struct directory_change change = { .node = node, .away = away };
         struct bytes body = { 0 };
 
-        if (address[0] == 0 || (known && known->away == away && strcmp(known->address, address) == 0) || !raft_may_propose(replica->raft))
+        if (address[0] == 0 || is_listed(replica, node, address, host_name, away) || !raft_may_propose(replica->raft))
                 return;
         memcpy(change.address, address, strlen(address) + 1);
+        (void)strcpy(change.host_name, name_to_tell(replica, host_name));
         directory_change_put(&body, &change);
         if (directory_change_get(body.data, body.size, &change))
                 (void)directory_apply(&replica->heard, raft_propose(replica->raft, RAFT_ENTRY_ADDRESS, body.data, body.size), &change);
@@ -55,6 +69,13 @@ const char *replica_address(const struct replica *replica, uint64_t node)
         return known ? known->address : NULL;
 }
 
+const char *replica_host_name(const struct replica *replica, uint64_t node)
+{
+        const struct directory_change *known = newest(replica, node);
+
+        return known ? known->host_name : "";
+}
+
 bool replica_is_away(const struct replica *replica, uint64_t node)
 {
         const struct directory_change *known = newest(replica, node);
@@ -88,7 +109,7 @@ bool replica_is_left_behind(const struct replica *replica, uint64_t node)
 /* Where this node is, which leads: nobody else tells the others. */
 void replica_propose_own_address(struct replica *replica)
 {
-        replica_propose_address(replica, raft_id(replica->raft), replica->settings.address, false);
+        replica_propose_address(replica, raft_id(replica->raft), replica->settings.address, replica->settings.host_name, false);
 }
 
 /* While it waits it asks again and again. */
@@ -141,7 +162,7 @@ static void member_leaves(struct replica *replica, uint64_t node, bool returns)
         /* Everybody shall know that it is not to be woken; with the answer that is committed. */
         known = directory_find(&replica->directory, node);
         if (known && !known->away && !returns)
-                replica_propose_address(replica, node, known->address, true);
+                replica_propose_address(replica, node, known->address, known->host_name, true);
         else if (configuration->index <= replica->applied)
                 replica_send(replica, node, &(struct node_message){ .kind = NODE_LEAVE_REPLY });
 }
@@ -232,7 +253,7 @@ void replica_members_message(struct replica *replica, uint64_t node, const struc
                 replica->effects.left = true;
         else if (message->kind == NODE_ANNOUNCE && raft_role(replica->raft) == RAFT_LEADER &&
                  raft_configuration_find(raft_configuration(replica->raft), node))
-                replica_propose_address(replica, node, message->address, false);
+                replica_propose_address(replica, node, message->address, message->name, false);
 }
 
 void replica_leave(struct replica *replica, bool returns)
@@ -249,6 +270,11 @@ void replica_set_address(struct replica *replica, const char *address)
                 return;
         (void)memcpy(replica->settings.address, address, strlen(address) + 1);
         replica->announce_next = 0;
+}
+
+void replica_set_host_name(struct replica *replica, const char *name)
+{
+        (void)strcpy(replica->settings.host_name, name);
 }
 
 /* A leader that stops hands over first; then it is a follower that stops. With nobody to hand over to it just stops. */
@@ -273,7 +299,6 @@ static void leave(struct replica *replica)
 /* Says what the leader must hear until its effect is seen. */
 void replica_members_tick(struct replica *replica)
 {
-        const struct directory_change *known = directory_find(&replica->directory, raft_id(replica->raft));
         struct node_message message = { .kind = NODE_ANNOUNCE };
         bool leads = replica->leader == raft_id(replica->raft);
 
@@ -286,12 +311,13 @@ void replica_members_tick(struct replica *replica)
         if (raft_id(replica->raft) == 0 || replica->leader == 0)
                 return;
         if (replica->leaving || replica->settings.address[0] == 0 || replica->now < replica->announce_next ||
-            (known && !known->away && strcmp(known->address, replica->settings.address) == 0))
+            is_listed(replica, raft_id(replica->raft), replica->settings.address, replica->settings.host_name, false))
                 return;
         if (leads && !replica_may_decide(replica))
                 return;
         replica->announce_next = replica->now + REPLICA_REPEAT_MS;
         memcpy(message.address, replica->settings.address, sizeof(message.address));
+        (void)strcpy(message.name, name_to_tell(replica, replica->settings.host_name));
         if (leads)
                 replica_propose_own_address(replica);
         else

@@ -239,6 +239,8 @@ static void code_message(struct codec codec, struct node_message *message)
                 return;
         case NODE_ANNOUNCE:
                 codec_text16(codec, message->address, sizeof(message->address));
+                if (codec.out ? *message->name != 0 : codec.in->left > 0)
+                        code_name(codec, false, message->name);
                 return;
         case NODE_READ:
                 codec_u64(codec, &message->id);

@@ -122,7 +122,7 @@ struct node_message {
                 struct lock_answer told;
         };
         struct id128 incarnation;            /* JOIN */
-        char name[LIMIT_NODE_NAME_BYTES + 1];        /* JOIN; USER: the user's, or "" */
+        char name[LIMIT_NODE_NAME_BYTES + 1];        /* JOIN; USER: the user's, or ""; ANNOUNCE: the host's, or "" */
         uint32_t uid;                        /* USER */
         bool returns;                        /* LEAVE: with its host, which goes down: whoever wants it may wake it */
         bool witness, preferred;             /* JOIN; PREFERRED: leadership belongs here, unless it does elsewhere already */

@@ -30,6 +30,7 @@ struct replica_settings {
         struct id128 cluster;                /* null: not a member yet */
         struct digest key;                   /* of this node's public key; null: it has none */
         char address[LIMIT_ADDRESS_BYTES + 1];       /* where this node is reached; "": told by others */
+        char host_name[LIMIT_HOST_BYTES + 1];        /* "": it has no valid one */
 };
 
 /* Who waits for an answer, in the words of who asked: given back untouched. */
@@ -164,6 +165,8 @@ void replica_joined(struct replica *replica, struct id128 cluster, uint64_t id);
 void replica_leave(struct replica *replica, bool returns);
 /* The node's own address became known or changed. */
 void replica_set_address(struct replica *replica, const char *address);
+/* The same for the name of its host. */
+void replica_set_host_name(struct replica *replica, const char *name);
 /* A record of a chunk that the effects just handed out to be staged, in order; finish after the last chunk, before it is
  * staged. False: not well formed: call raft_snapshot_refused and do not stage it. */
 bool replica_staged_record(struct replica *replica, const struct raft_record *record);
@@ -197,6 +200,8 @@ void replica_listen(struct replica *replica, lock_events_listener *listener, voi
 const struct directory *replica_directory(const struct replica *replica);
 /* Where a member may be dialled, from entries that may not be committed yet too: a node that starts knows little else. NULL: unknown. */
 const char *replica_address(const struct replica *replica, uint64_t node);
+/* The name that the member has last reported for its host. "": none. */
+const char *replica_host_name(const struct replica *replica, uint64_t node);
 /* It stopped cleanly, as far as the log says: with socket activation a connection would start it again. */
 bool replica_is_away(const struct replica *replica, uint64_t node);
 /* Of a member that is away: no member runs any more at an address that it knows, so it cannot find the others. */

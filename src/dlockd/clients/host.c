@@ -38,15 +38,18 @@ void host_find_tag(char tag[PRINCIPAL_TAG_BYTES])
                 (void)snprintf(tag, PRINCIPAL_TAG_BYTES, "%08" PRIx32, machine);
 }
 
-/* The host may be renamed while the node runs. "": it has no valid name. */
-static const char *find_name(struct connection_table *table)
+const char *host_read_name(char name[LIMIT_HOST_BYTES + 1])
 {
-        char *name = table->host_name;
-
-        table->host_name_until = table->now + HOST_NAME_MS;
+        name[LIMIT_HOST_BYTES] = 0;
         if (gethostname(name, LIMIT_HOST_BYTES) < 0 || !node_name_is_valid(name, strlen(name)))
                 *name = 0;
         return name;
+}
+
+static const char *find_name(struct connection_table *table)
+{
+        table->host_name_until = table->now + HOST_NAME_MS;
+        return host_read_name(table->host_name);
 }
 
 static void set_principal(struct principal *principal, const char *text)

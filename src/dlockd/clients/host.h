@@ -3,5 +3,9 @@
 
 #include <stdint.h>
 
+#include "base/limits.h"
+
 /* The digits in "uid:1000@web1.1a2b3c4d". 0: the host has no machine id. */
 uint32_t host_machine(void);
+/* Asks the kernel, because the host may be renamed while the node runs. "": it has no valid name. */
+const char *host_read_name(char name[LIMIT_HOST_BYTES + 1]);

@@ -5,6 +5,7 @@
 
 #include "base/cleanup.h"
 #include "base/line.h"
+#include "dlockd/clients/host.h"
 #include "dlockd/clients/outcome.h"
 #include "dlockd/clients/page.h"
 #include "replica/reach.h"
@@ -107,7 +108,7 @@ static const char *version_of(const struct daemon *daemon, uint64_t node)
         return version ? version : "-";
 }
 
-/* The voters that run, but are not linked to this one: " 4,7". */
+/* The voters that run, but are not linked to this one: " 4,7", or " -". */
 static void write_gaps(struct bytes *text, uint64_t node, const struct reach_gap *gaps, size_t count)
 {
         char separator = ' ';
@@ -118,6 +119,19 @@ static void write_gaps(struct bytes *text, uint64_t node, const struct reach_gap
                 line_printf(text, "%c%" PRIu64, separator, gaps[i].one == node ? gaps[i].other : gaps[i].one);
                 separator = ',';
         }
+        if (separator == ' ')
+                line_printf(text, " -");
+}
+
+static void write_host_name(const struct daemon *daemon, struct bytes *text, uint64_t node)
+{
+        char own[LIMIT_HOST_BYTES + 1];
+        const char *name = replica_host_name(daemon->replica, node);
+
+        /* Below LEVEL_NAMES the log has no names. */
+        if (node == raft_id(replica_raft(daemon->replica)))
+                name = host_read_name(own);
+        line_printf(text, " %s", *name ? name : "-");
 }
 
 void page_write_links(const struct daemon *daemon, const struct wire_request *request, struct bytes *text)
@@ -135,6 +149,7 @@ void page_write_links(const struct daemon *daemon, const struct wire_request *re
                             digest_is_null(&member->key) ? "-" : digest_format(&member->key, key),
                             member->guest ? "guest" : "-", version_of(daemon, member->id));
                 write_gaps(text, member->id, gaps, gap_count);
+                write_host_name(daemon, text, member->id);
                 line_printf(text, "\n");
         }
 }
