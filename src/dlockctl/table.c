@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "base/alloc.h"
+#include "color.h"
 #include "tool.h"
 
 #define GAP 2
@@ -53,9 +54,10 @@ static int width_of(const char *text)
         return columns;
 }
 
-/* Cuts the text to width, and adds spaces up to pad. */
-static void print_text(const char *text, int width, int pad)
+/* Cuts the text to width. Returns the columns that it takes. */
+static int print_cell(const struct table_cell *cell, int width)
 {
+        const char *text = cell->text;
         char part[2048];
         int columns;
         size_t bytes = fit(text, width, &columns);
@@ -65,7 +67,11 @@ static void print_text(const char *text, int width, int pad)
                 (void)snprintf(part, sizeof(part), "%.*s%s", (int)bytes, text, CUT);
                 text = part;
         }
-        tool_print_column(text, pad);
+        if (cell->is_bad)
+                color_print_bad(text);
+        else
+                tool_print(stdout, text);
+        return width_of(text);
 }
 
 static size_t column_count(const struct table *table)
@@ -81,65 +87,93 @@ void table_add(struct table *table, const char *const texts[])
 {
         size_t columns = column_count(table);
 
-        ARRAY_RESERVE(table->texts, table->capacity, table->count + columns);
+        ARRAY_RESERVE(table->cells, table->capacity, table->count + columns);
         for (size_t i = 0; i < columns; i++) {
-                table->texts[table->count] = strdup(texts[i]);
-                if (!table->texts[table->count++])
+                table->cells[table->count] = (struct table_cell){ .text = strdup(texts[i]) };
+                if (!table->cells[table->count++].text)
                         abort();
         }
 }
 
-/* The widest gives way first, so short columns stay whole. */
-static void narrow(int widths[], size_t count, int capacity, int whole)
+void table_mark_bad(struct table *table, int column)
 {
-        for (;;) {
-                int *widest = NULL, sum = 0;
+        size_t columns = column_count(table);
 
-                for (size_t i = 0; i < count; i++) {
-                        sum += widths[i];
-                        if ((int)i + 1 != whole && (!widest || widths[i] > *widest))
+        assert(column > 0 && (size_t)column <= columns && table->count > 0);
+        table->cells[table->count - columns + (size_t)column - 1].is_bad = true;
+}
+
+/* A column of width 0 is left out. */
+static int line_width(const int widths[], size_t count, int gap)
+{
+        int sum = -gap;
+
+        for (size_t i = 0; i < count; i++)
+                sum += widths[i] > 0 ? widths[i] + gap : 0;
+        return sum;
+}
+
+/* The widest column gives way first, so short columns stay whole. */
+static void narrow(const struct table *table, int widths[], size_t count, int gap, int columns)
+{
+        for (size_t i = 0; i < TABLE_SPARE_MAX && line_width(widths, count, gap) > columns; i++)
+                if (table->spare[i] > 0)
+                        widths[table->spare[i] - 1] = 0;
+        while (line_width(widths, count, gap) > columns) {
+                int *widest = NULL;
+
+                for (int i = 0; i < (int)count; i++)
+                        if (i + 1 != table->whole && i + 1 != table->state && (!widest || widths[i] > *widest))
                                 widest = &widths[i];
-                }
-                if (sum <= capacity || !widest || *widest <= NARROWEST)
+                if (!widest || *widest <= NARROWEST)
                         return;
                 (*widest)--;
         }
 }
 
-static void print_row(const char *const texts[], const int widths[], size_t count, int gap)
+/* No line ends with spaces. */
+static void print_row(const struct table_cell cells[], const int widths[], size_t count, int gap)
 {
-        size_t last = count - 1;
+        int spaces = 0;
 
-        while (last > 0 && !*texts[last])
-                last--;
-        for (size_t i = 0; i < last; i++)
-                print_text(texts[i], widths[i], widths[i] + gap);
-        print_text(texts[last], widths[last], 0);
+        for (size_t i = 0; i < count; i++) {
+                if (widths[i] == 0)
+                        continue;
+                if (*cells[i].text) {
+                        (void)printf("%*s", spaces, "");
+                        spaces = -print_cell(&cells[i], widths[i]);
+                }
+                spaces += widths[i] + gap;
+        }
         (void)printf("\n");
 }
 
 void table_print(struct table *table, int columns)
 {
         size_t count = column_count(table);
-        int widths[TABLE_COLUMNS_MAX], gap = GAP + table->extra_gap, capacity = columns - gap * (int)(count - 1);
+        struct table_cell titles[TABLE_COLUMNS_MAX];
+        int widths[TABLE_COLUMNS_MAX], gap = GAP + table->extra_gap;
 
         assert(count > 0 && count <= TABLE_COLUMNS_MAX);
-        for (size_t i = 0; i < count; i++)
+        for (size_t i = 0; i < count; i++) {
+                titles[i] = (struct table_cell){ .text = (char *)table->titles[i] };
                 widths[i] = width_of(table->titles[i]);
+        }
         for (size_t i = 0; i < table->count; i++) {
-                int width = width_of(table->texts[i]);
+                int width = width_of(table->cells[i].text);
 
                 if (width > widths[i % count])
                         widths[i % count] = width;
         }
         if (columns > 0)
-                narrow(widths, count, capacity, table->whole);
+                narrow(table, widths, count, gap, columns);
         if (table->count > 0)
-                print_row(table->titles, widths, count, gap);
+                print_row(titles, widths, count, gap);
         for (size_t i = 0; i < table->count; i += count)
-                print_row((const char *const *)&table->texts[i], widths, count, gap);
+                print_row(&table->cells[i], widths, count, gap);
         for (size_t i = 0; i < table->count; i++)
-                free(table->texts[i]);
-        free(table->texts);
-        *table = (struct table){ .titles = table->titles, .whole = table->whole, .extra_gap = table->extra_gap };
+                free(table->cells[i].text);
+        free(table->cells);
+        table->cells = NULL;
+        table->count = table->capacity = 0;
 }

@@ -1,15 +1,25 @@
 /* table.h - rows with a title line for people, as wide as their terminal. */
 #pragma once
 
+#include <stdbool.h>
 #include <stddef.h>
 
-#define TABLE_COLUMNS_MAX 8
+#define TABLE_COLUMNS_MAX 9
+#define TABLE_SPARE_MAX 4
 
+struct table_cell {
+        char *text;
+        bool is_bad;
+};
+
+/* Columns are numbered from 1, and 0 is none. */
 struct table {
         const char *const *titles; /* the last one is NULL */
-        char **texts;              /* row by row */
-        size_t count, capacity;    /* of texts */
-        int whole;     /* the column with this number, from 1, is never cut: a part of a time tells nothing */
+        struct table_cell *cells;  /* row by row */
+        size_t count, capacity;    /* of cells */
+        int whole;                 /* this column is never cut: a part of a time tells nothing */
+        int state;                 /* nor is this one */
+        int spare[TABLE_SPARE_MAX]; /* these columns are left out, in this order, before any text is cut */
         int extra_gap; /* spaces between columns, beyond the usual two */
 };
 
@@ -17,5 +27,7 @@ struct table {
 int table_terminal_columns(void);
 /* Adds a row, with a text for each title. Copies the texts. */
 void table_add(struct table *table, const char *const texts[]);
+/* Shows this column of the last row in the colour of bad states. */
+void table_mark_bad(struct table *table, int column);
 /* Prints all rows and frees them. Cuts the widest columns until a line fits into that many columns; 0: cuts nothing. */
 void table_print(struct table *table, int columns);

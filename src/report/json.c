@@ -114,6 +114,7 @@ struct json_object *tool_json_member(const struct member *member)
         json_object_object_add(object, "key", tool_json_text(member->link.key));
         json_object_object_add(object, "guest", json_object_new_boolean(member->link.guest));
         json_object_object_add(object, "version", tool_json_text(member->version));
+        json_object_object_add(object, "host_name", tool_json_text(member->link.host_name));
         return object;
 }
 
@@ -148,6 +149,8 @@ struct json_object *tool_json_status(const struct dlock_answer *answer, const st
         json_object_object_add(object, "no_grants", tool_json_text(members->no_grants));
         json_object_object_add(object, "host", tool_json_text(node ? node->host : NULL));
         json_object_object_add(object, "leader_host", tool_json_text(leader ? leader->host : NULL));
+        json_object_object_add(object, "host_name", tool_json_text(node ? node->link.host_name : NULL));
+        json_object_object_add(object, "leader_host_name", tool_json_text(leader ? leader->link.host_name : NULL));
         json_object_object_add(object, "guest", json_object_new_boolean(node && node->link.guest));
         json_object_object_add(object, "may_fail", tool_json_age(spare));
         json_object_object_add(object, "warnings", warnings);

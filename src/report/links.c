@@ -19,7 +19,7 @@ static void read_apart(struct line *line, struct member_link *link)
 {
         char ids[256], *next = ids;
 
-        line_read_text(line, ids, sizeof(ids));
+        line_read_optional(line, ids, sizeof(ids));
         for (size_t i = 0; i < LIMIT_VOTERS && *next; i++)
                 link->apart[i] = strtoull(next + (*next == ','), &next, 10);
 }
@@ -40,6 +40,7 @@ bool links_next(const char **links, struct member_link *ret_link)
         ret_link->guest = strcmp(role, "guest") == 0;
         line_read_optional(&line, ret_link->version, sizeof(ret_link->version));
         read_apart(&line, ret_link);
+        line_read_optional(&line, ret_link->host_name, sizeof(ret_link->host_name));
         return true;
 }
 

@@ -14,6 +14,7 @@ struct member_link {
         bool guest;
         char version[32];             /* of its program; "": not known */
         uint64_t apart[LIMIT_VOTERS]; /* of a voter: other voters that run, but are not linked to it; 0: none */
+        char host_name[LIMIT_HOST_BYTES + 1]; /* as the member reports it; "": not known */
 };
 
 /* Asks for DLOCK_OP_LINKS, which nodes below LEVEL_KEYS refuse. Returns the text, which is valid until the next

@@ -1,5 +1,6 @@
 #include "members.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "base/alloc.h"
@@ -88,6 +89,22 @@ const struct member *members_find(const struct members *members, const char *nam
                 if (strcmp(members->all[i].name, name) == 0)
                         return &members->all[i];
         return NULL;
+}
+
+const char *member_host_name(const struct member *member)
+{
+        return *member->link.host_name ? member->link.host_name : member->host;
+}
+
+const char *members_label(const struct members *members, const char *name, char text[MEMBER_LABEL_BYTES])
+{
+        const struct member *member = members_find(members, name);
+        const char *host = member ? member_host_name(member) : "";
+
+        if (!*host || strcmp(host, name) == 0)
+                return name;
+        (void)snprintf(text, MEMBER_LABEL_BYTES, "%s on %s", name, host);
+        return text;
 }
 
 static bool are_apart(const struct member *one, const struct member *other)

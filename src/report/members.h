@@ -41,6 +41,12 @@ struct members *members_ask(struct dlock *dlock);
 void members_free(struct members **members);
 #define _cleanup_members_ _cleanup_(members_free)
 
+/* For people: the name of the member's host, or else its address without the port. "": neither is known. */
+const char *member_host_name(const struct member *member);
+#define MEMBER_LABEL_BYTES (LIMIT_NODE_NAME_BYTES + LIMIT_ADDRESS_BYTES + 8)
+/* For people: "follower-1 on web2". It is only the name if the host is not known, or has the same name. */
+const char *members_label(const struct members *members, const char *name, char text[MEMBER_LABEL_BYTES]);
+
 /* NULL: no member has this name. */
 const struct member *members_find(const struct members *members, const char *name);
 /* Describes the next two voters that run, but cannot reach each other. *at begins with 0. False: there are no more. */

@@ -23,5 +23,8 @@ int command_status(struct tool *tool, char **operands);
 int command_transfer(struct tool *tool, char **operands);
 int command_whoami(struct tool *tool, char **operands);
 
+/* The table of "dlockctl members" on a terminal. */
+void members_print_table(const struct members *members);
+
 extern const char backup_details[], create_details[], invite_details[], join_details[], members_details[],
         remove_details[], status_details[], transfer_details[];

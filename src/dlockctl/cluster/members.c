@@ -12,14 +12,15 @@ const char members_details[] =
         "LINK tells how that node is connected with the answering one: encrypted, within\n"
         "this host, or PLAIN, which others can read and change.\n"
         "VERSION is known of the nodes that are connected with it.\n"
+        "A narrow terminal leaves out the columns in which no node stands out.\n"
         "\n"
         "  --keys                  list only the names and keys of the nodes: if\n"
         "                          two hosts show the same, nobody sits between them\n"
         "\n"
         "--json: name, id, role (leader, voter, learner), witness, preferred, state\n"
         "(connected, stopped, not connected), behind, address, level, host, link\n"
-        "(encrypted, this-host, plain, none), key, guest, version, in one object\n"
-        "per node.\n";
+        "(encrypted, this-host, plain, none), key, guest, version, host_name, in one\n"
+        "object per node. host is the address without its port.\n";
 
 /* For people. */
 static const char *link_of(const struct member_link *link)
@@ -53,15 +54,16 @@ static void print_members(const struct members *members)
 {
         char number[24];
 
-        (void)printf("%-24s  %4s  %-7s  %-13s  %7s  %-21s  %-9s  %-9s  %s\n", "NAME", "ID", "ROLE", "STATE", "BEHIND",
-                     "ADDRESS", "NOTE", "LINK", "VERSION");
+        (void)printf("%-24s  %4s  %-7s  %-13s  %7s  %-21s  %-9s  %-9s  %-7s  %s\n", "NAME", "ID", "ROLE", "STATE", "BEHIND",
+                     "ADDRESS", "NOTE", "LINK", "VERSION", "HOST");
         for (const struct member *member = members->all; member < members->all + members->count; member++) {
                 tool_print_column(member->name, 24);
                 (void)printf("  %4" PRIu64 "  %-7s  %-13s  %7s  ", member->id, member->role, member->state,
                              behind_of(member, number));
                 tool_print_column(or_dash(member->address), 21);
-                (void)printf("  %-9s  %-9s  %s\n", or_dash(note_of(member)), link_of(&member->link),
+                (void)printf("  %-9s  %-9s  %-7s  ", or_dash(note_of(member)), link_of(&member->link),
                              or_dash(member->version));
+                tool_print_line(or_dash(member->link.host_name));
         }
 }
 
@@ -73,18 +75,46 @@ static void print_keys(const struct members *members)
         }
 }
 
-static void print_for_people(const struct members *members)
+enum { NAME = 1, HOST, ADDRESS, ROLE, STATE, BEHIND, NOTE, VERSION, LINK };
+
+/* A narrow terminal leaves out the columns in which no node stands out. */
+static void choose_spare_columns(const struct members *members, struct table *table)
 {
-        const char *const titles[] = { "NAME",   "HOST", "ROLE",    "STATE",
+        bool versions_differ = false, has_note = false, is_behind = false, is_plain = false;
+        const char *version = "";
+
+        for (const struct member *member = members->all; member < members->all + members->count; member++) {
+                version = *version ? version : member->version;
+                versions_differ |= *member->version && strcmp(member->version, version) != 0;
+                has_note |= member->witness || member->link.guest;
+                is_behind |= member->behind > 0;
+                is_plain |= strcmp(member->link.kind, "plain") == 0;
+        }
+        table->spare[0] = versions_differ ? 0 : VERSION;
+        table->spare[1] = has_note ? 0 : NOTE;
+        table->spare[2] = is_behind ? 0 : BEHIND;
+        table->spare[3] = is_plain || !members->has_links ? 0 : LINK;
+}
+
+void members_print_table(const struct members *members)
+{
+        const char *const titles[] = { "NAME",   "HOST", "ADDRESS", "ROLE", "STATE",
                                        "BEHIND", "NOTE", "VERSION", members->has_links ? "LINK" : NULL,
                                        NULL };
-        struct table table = { .titles = titles };
+        struct table table = { .titles = titles, .state = STATE };
         char number[24];
 
-        for (const struct member *member = members->all; member < members->all + members->count; member++)
-                table_add(&table, (const char *const[]){ member->name, or_dash(member->host), member->duty,
-                                                         member->state, behind_of(member, number), note_of(member),
+        choose_spare_columns(members, &table);
+        for (const struct member *member = members->all; member < members->all + members->count; member++) {
+                table_add(&table, (const char *const[]){ member->name, or_dash(member->link.host_name),
+                                                         or_dash(member->host), member->duty, member->state,
+                                                         behind_of(member, number), note_of(member),
                                                          or_dash(member->version), link_of(&member->link) });
+                if (!member->linked)
+                        table_mark_bad(&table, STATE);
+                if (strcmp(member->link.kind, "plain") == 0)
+                        table_mark_bad(&table, LINK);
+        }
         table_print(&table, table_terminal_columns());
 }
 
@@ -98,7 +128,7 @@ static void print_answer(const struct tool *tool, const struct members *members)
         } else if (tool->keys) {
                 print_keys(members);
         } else {
-                (table_terminal_columns() > 0 ? print_for_people : print_members)(members);
+                (table_terminal_columns() > 0 ? members_print_table : print_members)(members);
                 if (members->connected < 0)
                         (void)printf("(this node does not lead, so it does not know how far the others are behind)\n");
         }

@@ -72,6 +72,8 @@ struct top_server {
 
 struct top_node {
         char name[TOP_TEXT_BYTES], host[LIMIT_ADDRESS_BYTES];
+        char host_name[LIMIT_HOST_BYTES + 1]; /* "": not known */
+        uint64_t id;
         const char *state; /* "leads", "votes", "learns", "stopped" or "not connected" */
         bool linked, away;
         bool behind_known;     /* the leader told it in this round or the last one */

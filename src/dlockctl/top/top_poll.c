@@ -171,6 +171,7 @@ static void take_members(struct top *top)
                         *node = *before;
                 copy_text(node->name, sizeof(node->name), member->name);
                 copy_text(node->host, sizeof(node->host), member->host);
+                node->id = member->id;
                 node->linked = member->linked;
                 node->away = member->away;
                 node->state = member->linked ? member->duty : member->state;
@@ -180,6 +181,18 @@ static void take_members(struct top *top)
         free(top->nodes);
         top->nodes = nodes;
         top->node_count = members->count;
+        if (members->knows_links)
+                submit(top, (struct dlock_request){ .operation = DLOCK_OP_LINKS });
+}
+
+static void take_host_names(struct top *top, const char *links)
+{
+        struct member_link link;
+
+        while (links_next(&links, &link))
+                for (size_t i = 0; i < top->node_count; i++)
+                        if (top->nodes[i].id == link.id)
+                                copy_text(top->nodes[i].host_name, sizeof(top->nodes[i].host_name), link.host_name);
 }
 
 static void take_list(struct top *top, const struct dlock_answer *answer)
@@ -216,6 +229,8 @@ static void handle_answer(struct top *top, const struct dlock_answer *answer)
                 return;
         if (answer->operation == DLOCK_OP_MEMBERS)
                 take_members(top);
+        if (answer->operation == DLOCK_OP_LINKS)
+                take_host_names(top, answer->data);
         for (size_t i = 0; answer->rows && i < answer->count; i++) {
                 top_rank(&top->waited, &answer->rows[i], top->round);
                 top_rank(&top->oldest, &answer->rows[i], top->round);

@@ -1,6 +1,7 @@
 #include <inttypes.h>
 
 #include "base/text.h"
+#include "dlockctl/color.h"
 #include "dlockctl/table.h"
 #include "dlockctl/user_text.h"
 #include "top.h"
@@ -20,15 +21,20 @@ static const char *format_number(double value, char buffer[32])
         return buffer;
 }
 
+static const char *host_of(const struct top_node *node)
+{
+        return *node->host_name ? node->host_name : *node->host ? node->host : "-";
+}
+
 static void print_summary(const struct top *top)
 {
         char changes[32];
 
         if (*top->trouble) {
-                (void)printf("no answer: ");
+                color_print_bad("no answer: ");
                 tool_print(stdout, top->trouble);
         } else if (!*top->leader) {
-                (void)printf("no majority: no lock can be acquired or released now");
+                color_print_bad("no majority: no lock can be acquired or released now");
         } else {
                 tool_print(stdout, top->leader);
                 (void)printf(" leads in term %" PRIu64 ", %" PRIu64 " lock%s, %s changes/s", top->term, top->locks,
@@ -67,7 +73,7 @@ static void print_nodes(const struct top *top, int columns, size_t most)
         const char *titles[] = {
                 "NODE", "HOST", "STATE", "BEHIND", "ANSWER MS", "REQ/S", "SYNC MS", "COMMIT MS", NULL
         };
-        struct table table = { .titles = titles, .whole = 1 };
+        struct table table = { .titles = titles, .whole = 1, .state = 3 };
         size_t shown = top->node_count <= most ? top->node_count : most - 1;
 
         if (columns > 0 && columns < COLUMNS_OF_ALL)
@@ -80,11 +86,13 @@ static void print_nodes(const struct top *top, int columns, size_t most)
                 (void)snprintf(behind, sizeof(behind), "-");
                 if (node->behind_known && !*top->trouble)
                         (void)snprintf(behind, sizeof(behind), "%" PRIu64, node->behind);
-                table_add(&table, (const char *const[]){ node->name, *node->host ? node->host : "-", state, behind,
+                table_add(&table, (const char *const[]){ node->name, host_of(node), state, behind,
                                                          format_number(node->load->answer_ms, answer),
                                                          format_number(node->load->requests, requests),
                                                          format_times(&node->load->sync, sync),
                                                          format_times(&node->load->commit, commit) });
+                if (!node->linked)
+                        table_mark_bad(&table, 3);
         }
         table_print(&table, columns);
         if (shown < top->node_count)
@@ -158,6 +166,7 @@ static struct json_object *describe_nodes(const struct top *top)
 
                 json_object_object_add(object, "name", json_object_new_string(node->name));
                 json_object_object_add(object, "host", tool_json_text(node->host));
+                json_object_object_add(object, "host_name", tool_json_text(node->host_name));
                 json_object_object_add(object, "state", json_object_new_string(node->state));
                 json_object_object_add(object, "behind",
                                        node->behind_known ? json_object_new_uint64(node->behind) : NULL);

@@ -73,11 +73,19 @@ function duty(node) {
     return node.witness ? `${verb}, witness` : verb;
 }
 
+/** "follower-1 on web2" */
+function nodeLabel(name) {
+    const node = cluster.nodes.find((each) => each.name === name);
+    const host = node?.host_name ?? node?.host;
+    return host && host !== name ? `${name} on ${host}` : name;
+}
+
 function nodeRow(node) {
     const name = element('th', foreign(node.name));
     name.scope = 'row';
-    if (node.host && node.host !== node.name)
-        name.append(element('span.small', foreign(node.host)));
+    const places = new Set([node.host_name, node.host].filter((place) => place && place !== node.name));
+    if (places.size)
+        name.append(element('span.small', foreign([...places].join(', '))));
     return keyed(node.name, element('tr', name, element('td', duty(node)), element(`td.state.${node.state === 'connected' ? 'good' : 'bad'}`, node.state),
         element('td.number', node.behind === null ? '\u2013' : count(node.behind))));
 }
@@ -101,7 +109,7 @@ function showNodes() {
 
 function showFooter() {
     if (cluster)
-        show(by('footer'), `dlock ${cluster.version}. ${cluster.node} answers for the cluster ${cluster.cluster}.`);
+        show(by('footer'), `dlock ${cluster.version}. ${nodeLabel(cluster.node)} answers for the cluster ${cluster.cluster}.`);
 }
 
 by('all-nodes').addEventListener('click', () => {
