@@ -250,7 +250,7 @@ $(MUTATED:%=$(BUILD)/mutations/%): $(BUILD)/mutations/planted ;
 $(BUILD)/obj/mutations/%.o: $(BUILD)/mutations/%.c
 	@mkdir -p $(@D)
 	$(call say,CC,$<)
-	$(Q)$(CC) $(ALL_CPPFLAGS) -iquote $(dir $*) -Itests $(ALL_CFLAGS) -MMD -MP -c $< -o $@
+	$(Q)$(CC) $(ALL_CPPFLAGS) -iquote $(dir $(*:units/%=%)) -Itests $(ALL_CFLAGS) -MMD -MP -c $< -o $@
 
 $(BUILD)/tests/mutated_sim: $(MUTATED:%.c=$(BUILD)/obj/mutations/%.o) $(BUILD)/obj/tests/mutations/switch.o \
 		$(filter-out $(MUTATED:%.c=$(BUILD)/obj/%.o),$(SIM_OBJECTS)) $(SIM_ROOMS)
@@ -261,13 +261,14 @@ $(BUILD)/tests/mutated_sim: $(MUTATED:%.c=$(BUILD)/obj/mutations/%.o) $(BUILD)/o
 UNIT_TABLES := $(wildcard tests/mutations/units/*.txt)
 UNIT_MUTATED := $(sort $(shell grep -hE '^src/' $(UNIT_TABLES)))
 MUTATED_UNITS := service service_group service_check cli_hold cli_service lock_rules
-$(BUILD)/mutations/planted-units: tests/mutations/plant.py $(UNIT_TABLES) $(wildcard $(UNIT_MUTATED))
+$(BUILD)/mutations/units/planted: tests/mutations/plant.py $(UNIT_TABLES) $(wildcard $(UNIT_MUTATED))
 	@python3 $< $(@D) $(UNIT_TABLES)
 	@touch $@
-unit: $(BUILD)/mutations/planted-units
-$(UNIT_MUTATED:%=$(BUILD)/mutations/%): $(BUILD)/mutations/planted-units ;
+unit: $(BUILD)/mutations/units/planted
+# These copies have their own directory, because a file may have bugs for the simulator too.
+$(UNIT_MUTATED:%=$(BUILD)/mutations/units/%): $(BUILD)/mutations/units/planted ;
 # The copies stand in an archive before the originals, so each program takes those that it needs.
-$(BUILD)/mutations/units.a: $(UNIT_MUTATED:%.c=$(BUILD)/obj/mutations/%.o)
+$(BUILD)/mutations/units.a: $(UNIT_MUTATED:%.c=$(BUILD)/obj/mutations/units/%.o)
 	$(Q)rm -f $@ && $(AR) rcs $@ $^
 $(BUILD)/tests/mutated_unit_%: $(BUILD)/tests/unit_% $(BUILD)/mutations/units.a $(BUILD)/obj/tests/mutations/switch.o
 	$(Q)$(CC) $(ALL_CFLAGS) $(ALL_LDFLAGS) -o $@ $(patsubst %,$(BUILD)/obj/tests/unit/%.o,test_$* suite marks $(KIT_$*)) \
