@@ -7,6 +7,7 @@ import concurrent.futures
 import json
 import os
 import pathlib
+import platform
 import re
 import shutil
 import subprocess
@@ -66,6 +67,13 @@ def wide_lines(name: str) -> list[str]:
     return [f"{name}:{number}" for number, line in enumerate(lines, 1) if len(line) > COLUMNS and not ONLY_STRING.fullmatch(line)]
 
 
+def other_word_size() -> list[str]:
+    """On amd64, the flags for i386. The build and clang-tidy see the code with 64 bits."""
+    if platform.machine() != "x86_64":
+        return []
+    return ["-m32", "-D_FILE_OFFSET_BITS=64", "-D_TIME_BITS=64", "-idirafter", "/usr/include/x86_64-linux-gnu"]
+
+
 def lint(command: list[str]) -> subprocess.CompletedProcess[str]:
     return subprocess.run(command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
                           text=True, errors="replace", check=False)
@@ -88,7 +96,7 @@ def main() -> int:
     runs = [
         ([clang_format(), "--dry-run", "--Werror", "--ferror-limit=1", *formatted], formatted),
         *((["clang-tidy", "--quiet", name, "--", *flags, *depth], [name]) for name in code),
-        *((["clang", "-fsyntax-only", *flags, name], [name]) for name in all_code),
+        *((["clang", "-fsyntax-only", *flags, *other_word_size(), name], [name]) for name in all_code),
         (["shellcheck", *scripts], scripts),
         (ruff(python), python),
         (["mypy", "--strict", "--cache-dir", str(BUILD / "mypy"), *typed], typed),

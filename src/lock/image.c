@@ -607,7 +607,7 @@ static int compare_grants(const void *a, const void *b)
 
 static void order_locks(struct session_record *session)
 {
-        struct lock_record **all = alloc_zeroed(session->held, sizeof(*all)), *lock;
+        struct lock_record **all = alloc_zeroed((size_t)session->held, sizeof(*all)), *lock;
         size_t count = 0;
 
         while ((lock = TAILQ_FIRST(&session->locks))) {

@@ -285,7 +285,7 @@ static void heartbeat(struct raft *raft, struct progress *progress)
 /* One message of entries from memory, from next on (C4). */
 static void send_entries(struct raft *raft, struct progress *progress, uint64_t previous_term)
 {
-        size_t room = MIN(raft->log.last - progress->next + 1, (uint64_t)LIMIT_APPEND_ENTRIES), count = 0, bytes = 0;
+        size_t room = (size_t)MIN(raft->log.last - progress->next + 1, (uint64_t)LIMIT_APPEND_ENTRIES), count = 0, bytes = 0;
         const struct raft_entry **entries = raft_scratch(raft, room, sizeof(*entries));
 
         while (count < room) {

@@ -91,7 +91,7 @@ static uint64_t find_field(const struct message *message, unsigned field, size_t
                 if (tag >> 3 == field)
                         return value;
                 if ((tag & 7) == 2)
-                        at += value;
+                        at += (size_t)value;
         }
         return 0;
 }
@@ -312,7 +312,7 @@ void client_release(struct client *client)
                 return;
         }
         /* The grant, which is still there, has the key. */
-        size = find_field(&client->reply, 2, &at);
+        size = (size_t)find_field(&client->reply, 2, &at);
         put_bytes(&client->request, 1, client->reply.data + at, size);
         call(client, "/v3lockpb.Lock/Unlock", 1);
 }

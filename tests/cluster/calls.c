@@ -78,7 +78,7 @@ static enum file file_of(int fd)
 /* One call: the records of several threads do not mix. */
 static void note(struct record record, const void *data)
 {
-        struct iovec parts[] = { { &record, sizeof(record) }, { (void *)(uintptr_t)data, record.size } };
+        struct iovec parts[] = { { &record, sizeof(record) }, { (void *)(uintptr_t)data, (size_t)record.size } };
         int error = errno;
 
         if (writev(log_fd, parts, 2) != (ssize_t)(sizeof(record) + record.size))

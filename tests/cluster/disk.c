@@ -78,7 +78,7 @@ static void *map(const char *name, uint64_t size)
         fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
         if (fd < 0 || next_ftruncate(fd, (off64_t)size) < 0)
                 abort();
-        memory = mmap(NULL, size, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
+        memory = mmap(NULL, (size_t)size, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
         if (memory == MAP_FAILED)
                 abort();
         (void)close(fd);
@@ -162,7 +162,7 @@ static void remember(struct undo *file, int fd, uint64_t offset, uint64_t writte
         if (at + sizeof(record) + record.size > UNDO_BYTES)
                 abort();
         (void)memcpy((uint8_t *)file + at, &record, sizeof(record));
-        if (record.size && pread64(fd, (uint8_t *)file + at + sizeof(record), record.size, (off64_t)offset) != (ssize_t)record.size)
+        if (record.size && pread64(fd, (uint8_t *)file + at + sizeof(record), (size_t)record.size, (off64_t)offset) != (ssize_t)record.size)
                 abort();
         file->end = at + sizeof(record) + record.size;
 }

@@ -606,7 +606,7 @@ static void make_spool(struct sim *sim, struct sim_node *node)
 /* Whole records from offset on. */
 static size_t chunk_size(const struct sim *sim, const struct bytes *spool, uint64_t offset)
 {
-        struct bytes_reader reader = bytes_reader_of(spool->data + offset, spool->size - offset);
+        struct bytes_reader reader = bytes_reader_of(spool->data + offset, spool->size - (size_t)offset);
         size_t size = 0;
 
         while (reader.left > 0 && size < sim->chunk_bytes) {
@@ -618,7 +618,7 @@ static size_t chunk_size(const struct sim *sim, const struct bytes *spool, uint6
                 (void)bytes_get_text16(&reader, label, sizeof(label));
                 (void)bytes_get_u64(&reader);
                 (void)bytes_get_blob(&reader, 65536, &body);
-                size = spool->size - offset - reader.left;
+                size = spool->size - (size_t)offset - reader.left;
         }
         return size;
 }
@@ -633,7 +633,7 @@ void disk_read_done(struct sim *sim, struct sim_node *node, void *what)
         switch (reading->kind) {
         case READING_LOG:
                 if (reading->from >= disk->log_first && reading->from <= disk->log_last)
-                        count = MIN(count_max, disk->log_last - reading->from + 1);
+                        count = (size_t)MIN(count_max, disk->log_last - reading->from + 1);
                 raft_log_read(raft, reading->node, reading->from, &disk->log[reading->from], (size_t)count);
                 return;
         case READING_SNAPSHOT:

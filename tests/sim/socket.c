@@ -71,7 +71,7 @@ static void break_socket(struct sim *sim, struct sim_socket *socket)
         sim_trace(sim, "program %u: connection %u breaks", socket->program->number, socket->number);
         bytes_clear(&socket->down.sent);
         if (sim_chance(sim, 500))
-                socket->up.sent.size = sim_random(sim, socket->up.sent.size + 1);
+                socket->up.sent.size = (size_t)sim_random(sim, socket->up.sent.size + 1);
         socket->up.is_closed = socket->down.is_closed = true;
         move(sim, socket, STEP_DOWN);
         maybe_stall(sim, socket, 500);
@@ -80,7 +80,7 @@ static void break_socket(struct sim *sim, struct sim_socket *socket)
 
 static void carry(struct sim *sim, struct flow *flow)
 {
-        size_t size = sim_chance(sim, 200) ? sim_random(sim, flow->sent.size + 1) : flow->sent.size;
+        size_t size = sim_chance(sim, 200) ? (size_t)sim_random(sim, flow->sent.size + 1) : flow->sent.size;
 
         if (size > 0) {
                 bytes_put(&flow->arrived, flow->sent.data, size);
@@ -194,7 +194,7 @@ ssize_t socket_send(int fd, const void *data, size_t size, bool introduces)
         if (socket->down.has_ended)
                 return -EPIPE;
         if (sim_chance(sim, 30))
-                size = sim_between(sim, 1, size);
+                size = (size_t)sim_between(sim, 1, size);
         if (!socket->up.is_closed)
                 bytes_put(&socket->up.sent, data, size);
         move(sim, socket, STEP_UP);

@@ -332,7 +332,7 @@ uint64_t append(struct store *store, uint64_t term, uint64_t first, uint64_t las
                 entries[index - first] = entry_new(index, term, RAFT_ENTRY_PREEMPT, lock, "c1", index);
         }
         batch.entries = (const struct raft_entry *const *)entries;
-        batch.entry_count = last - first + 1;
+        batch.entry_count = (size_t)(last - first + 1);
         token = store_write(store, &batch);
         for (size_t i = 0; i < batch.entry_count; i++)
                 free(entries[i]);

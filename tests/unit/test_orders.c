@@ -400,7 +400,7 @@ static uint64_t own_session(const char *client)
 static uint64_t own_hold(const struct lock_request *request)
 {
         struct lock_view lock = { .token = 0 };
-        size_t skip = dice(3);
+        size_t skip = (size_t)dice(3);
 
         while (lock_table_next_hold(table, &request->name, lock.token, &lock))
                 if ((request->kind == LOCK_CHANGE_BREAK || strcmp(lock.owner, request->client.text) == 0) && skip-- == 0)

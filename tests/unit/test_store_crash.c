@@ -387,7 +387,7 @@ static void cut_power_between(const struct bytes *before, const struct bytes *af
 static void append_wide(struct store *store, uint64_t first, uint64_t last)
 {
         struct raft_entry *entries[4096];
-        struct store_batch batch = { .entries = (const struct raft_entry *const *)entries, .entry_count = last - first + 1 };
+        struct store_batch batch = { .entries = (const struct raft_entry *const *)entries, .entry_count = (size_t)(last - first + 1) };
         char lock[256] = "";
 
         memset(lock, 'x', sizeof(lock) - 1);

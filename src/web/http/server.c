@@ -318,8 +318,8 @@ static void check_size(struct exchange *exchange)
         if (size && (!parse_u64(size, &bytes) || bytes > WEB_BODY_BYTES_MAX)) {
                 server_problem(&exchange->request, 413, "too-large", "The body is too large.");
         } else {
-                exchange->body = alloc_zeroed(1, bytes + 1);
-                exchange->body_size_max = bytes;
+                exchange->body = alloc_zeroed(1, (size_t)bytes + 1);
+                exchange->body_size_max = (size_t)bytes;
                 exchange->request.body = exchange->body;
         }
 }
