@@ -98,7 +98,7 @@ def load(loader: type[ctypes.CDLL], functions: Mapping[str, tuple[Any, ...]]) ->
     try:
         loaded = loader("libdlock.so.0")
     except OSError as error:
-        raise ImportError(f"{error}: install libdlock0") from error
+        raise ImportError(f"{error}: install the package libdlock0, which pip cannot do; see dlock-python(7)") from error
     for name, (result, *arguments) in functions.items():
         try:
             function = getattr(loaded, name)
