@@ -30,6 +30,7 @@ enum {
         LEVEL_ALARMS = LEVEL_1_2, /* guests cannot take the locks of alarms (G5) */
         LEVEL_FIXED = LEVEL_1_2,  /* leases with a fixed end (X1 to X6) */
         LEVEL_NAMES = LEVEL_1_2,  /* members tell the names of their hosts, and why they do not vote */
+        LEVEL_AWAY = LEVEL_1_2,   /* voters tell for how long others have been absent (O2) */
 
         LEVEL_NEXT, /* stands for a later release, in tests of upgrades */
 };

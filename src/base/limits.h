@@ -164,6 +164,11 @@ static inline uint16_t slots_capacity(uint16_t slots)
 #define LIMIT_REVOKED 128
 /* More voters make every change slower and hardly safer. */
 #define LIMIT_VOTERS 9
+/* A voter that is away for so long needs a person, and so does a service that starts or stops for so long. A reboot
+ * takes less. */
+#define LIMIT_AWAY_MS 300000
+/* The default of dlock-reboot: a host that has its turn for longer stops all reboots. */
+#define LIMIT_REBOOT_PATIENCE_MS 1800000
 
 /* Leadership goes back to the preferred leader when it has been connected and caught up for so long; after a transfer that failed,
  * or a loss soon after one, it waits: a minute at first, and half an hour in the end, so that a flapping node disturbs little. */

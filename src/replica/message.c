@@ -202,6 +202,23 @@ static void code_enter_reply(struct codec codec, struct node_message *message)
         code_members(codec, message->join != JOIN_WELCOME, message);
 }
 
+/* They fill the rest of the message. */
+static void code_absences(struct codec codec, struct node_message *message)
+{
+        size_t count = 0;
+
+        for (; count < LIMIT_VOTERS && (codec.out ? count < message->absent_count : codec.in->left > 0); count++) {
+                struct node_absence *absence = &message->absent[count];
+
+                codec_u64(codec, &absence->node);
+                codec_u64(codec, &absence->for_ms);
+                codec_bool(codec, &absence->was_seen);
+                codec_check(codec, absence->node != 0 && absence->for_ms < INT64_MAX / 4);
+        }
+        if (codec.in)
+                message->absent_count = count;
+}
+
 static void code_message(struct codec codec, struct node_message *message)
 {
         switch (message->kind) {
@@ -279,6 +296,7 @@ static void code_message(struct codec codec, struct node_message *message)
         case NODE_REACH:
                 for (size_t i = 0; i < LIMIT_VOTERS; i++)
                         codec_u64(codec, &message->linked[i]);
+                code_absences(codec, message);
                 return;
         case NODE_USER:
                 codec_u64(codec, &message->id);

@@ -109,6 +109,12 @@ struct admin_request {
 /* Numbers of followers, from 1 on: a bit each, of the first byte the lowest first. */
 #define FOLLOWERS_BYTES 32
 
+/* A voter to which no voter is linked (reach.h). */
+struct node_absence {
+        uint64_t node, for_ms;
+        bool was_seen;
+};
+
 /* Fields that a kind does not name are zero. */
 struct node_message {
         enum node_message_kind kind;
@@ -146,6 +152,8 @@ struct node_message {
         struct voucher voucher;              /* ENTER_REPLY, WELCOME: the leader's for that key; ENTER, with host: a former node's */
         char used_by[LIMIT_NODE_NAME_BYTES + 1];     /* ENTER_REPLY, USED */
         uint64_t linked[LIMIT_VOTERS];       /* REACH: ids, or 0 */
+        struct node_absence absent[LIMIT_VOTERS];    /* REACH, from LEVEL_AWAY on */
+        size_t absent_count;
         struct raft_acked promise;         /* PROMISED */
         uint64_t configuration_index;        /* MEMBERS, ENTER_REPLY WELCOME */
         const uint8_t *configuration;        /* the same: the body; read: a part of the message */

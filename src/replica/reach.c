@@ -62,10 +62,63 @@ static void find_gaps(struct replica *replica, const uint64_t *voters, size_t co
         reach->gap_count = found;
 }
 
+/* NULL: the report has none for this voter. */
+static const struct reach_absence *absence_in(const struct reach_report *report, uint64_t node)
+{
+        for (size_t i = 0; i < LIMIT_VOTERS; i++)
+                if (report->absent[i].node == node)
+                        return &report->absent[i];
+        return NULL;
+}
+
+/* The latest sighting counts. If nobody has seen the voter, the longest search counts. */
+static bool knows_better(const struct reach_absence *one, const struct reach_absence *other)
+{
+        if (one->was_seen != other->was_seen)
+                return one->was_seen;
+        return one->was_seen ? one->since_ms > other->since_ms : one->since_ms < other->since_ms;
+}
+
+/* Only the word of voters counts, so a guest can neither cause nor silence an alarm. */
+static struct reach_absence find_absence(const struct replica *replica, uint64_t node)
+{
+        const struct reach *reach = &replica->reach;
+        const struct reach_absence *known = absence_in(&reach->own, node);
+        struct reach_absence best = { .node = node, .since_ms = (int64_t)replica->now };
+
+        if (node == raft_id(replica->raft) || raft_is_linked(replica->raft, node))
+                return (struct reach_absence){ 0 };
+        for (size_t i = 0; i < LIMIT_VOTERS; i++)
+                best.was_seen = best.was_seen || reach->present[i] == node;
+        if (known)
+                best = *known;
+        for (const struct reach_report *other = reach->others; other < reach->others + ARRAY_SIZE(reach->others);
+             other++) {
+                const struct reach_absence *told = absence_in(other, node);
+
+                if (!raft_configuration_votes(raft_configuration(replica->raft), other->node))
+                        continue;
+                if (has_link(other, node))
+                        return (struct reach_absence){ 0 };
+                if (told && knows_better(told, &best))
+                        best = *told;
+        }
+        return best;
+}
+
 static void send_report(struct replica *replica, uint64_t node)
 {
         struct node_message message = { .kind = NODE_REACH };
 
+        for (size_t i = 0; i < LIMIT_VOTERS && raft_configuration(replica->raft)->level >= LEVEL_AWAY; i++) {
+                const struct reach_absence *absence = &replica->reach.own.absent[i];
+
+                if (absence->node != 0)
+                        message.absent[message.absent_count++] =
+                                (struct node_absence){ .node = absence->node,
+                                                       .for_ms = (uint64_t)((int64_t)replica->now - absence->since_ms),
+                                                       .was_seen = absence->was_seen };
+        }
         memcpy(message.linked, replica->reach.own.linked, sizeof(message.linked));
         if (replica->reach.own.node != 0 && raft_is_linked(replica->raft, node))
                 replica_send(replica, node, &message);
@@ -87,7 +140,12 @@ static bool update_report(struct replica *replica)
                 own.linked[i] = raft_is_linked(replica->raft, voters[i]) ? voters[i] : 0;
         if (configuration->level >= LEVEL_NEWS && raft_configuration_votes(configuration, self))
                 own.node = self;
-        is_new = memcmp(&own, &replica->reach.own, sizeof(own)) != 0;
+        is_new = own.node != replica->reach.own.node ||
+                 memcmp(own.linked, replica->reach.own.linked, sizeof(own.linked)) != 0;
+        for (size_t i = 0; i < count; i++)
+                own.absent[i] = find_absence(replica, voters[i]);
+        for (size_t i = 0; i < LIMIT_VOTERS; i++)
+                replica->reach.present[i] = i < count && own.absent[i].node == 0 ? voters[i] : 0;
         replica->reach.own = own;
         replica->reach.configuration_index = configuration->index;
         for (size_t i = 0; is_new && i < configuration->count; i++)
@@ -133,8 +191,13 @@ void reach_message(struct replica *replica, uint64_t node, const struct node_mes
 
         if (!report)
                 return;
-        report->node = node;
+        *report = (struct reach_report){ .node = node };
         memcpy(report->linked, message->linked, sizeof(report->linked));
+        for (size_t i = 0; i < message->absent_count; i++)
+                report->absent[i] =
+                        (struct reach_absence){ .node = message->absent[i].node,
+                                                .since_ms = (int64_t)replica->now - (int64_t)message->absent[i].for_ms,
+                                                .was_seen = message->absent[i].was_seen };
         (void)update_report(replica);
 }
 
@@ -146,4 +209,11 @@ size_t reach_gaps(const struct replica *replica, struct reach_gap ret_gaps[REACH
                 if (replica->reach.gaps[i].from_ms <= replica->now)
                         ret_gaps[count++] = replica->reach.gaps[i];
         return count;
+}
+
+uint64_t reach_absent_ms(const struct replica *replica, uint64_t node)
+{
+        const struct reach_absence *absence = absence_in(&replica->reach.own, node);
+
+        return absence ? (uint64_t)MAX((int64_t)replica->now - absence->since_ms, INT64_C(1)) : 0;
 }

@@ -1,9 +1,13 @@
 /* reach.h - voters that run, but are not linked to each other.
  *
  * The cluster works while its leader reaches them, and so nothing else shows that they could not elect a new one.
- * Each voter tells all members to which voters it is linked. No decision depends on this. */
+ * Each voter tells all members to which voters it is linked. No decision depends on this.
+ *
+ * A voter is absent if no voter in sight is linked to it. The voters also tell since when, so a node that has just
+ * started knows it too (O2). */
 #pragma once
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -19,18 +23,28 @@ struct reach_gap {
         uint64_t from_ms; /* it counts from then on: before, the link may be on its way */
 };
 
+struct reach_absence {
+        uint64_t node;    /* 0: none */
+        int64_t since_ms; /* it may be before the start of this node's clock */
+        bool was_seen;    /* until then. Otherwise somebody began to look then */
+};
+
 struct reach {
         struct reach_report {
                 uint64_t node;                 /* 0: none */
                 uint64_t linked[LIMIT_VOTERS]; /* 0: none */
+                struct reach_absence absent[LIMIT_VOTERS];
         } own, others[2 * LIMIT_VOTERS];
         uint64_t configuration_index;
         struct reach_gap gaps[REACH_GAPS];
         size_t gap_count;
+        uint64_t present[LIMIT_VOTERS]; /* the voters that were not absent at the last look; 0: none */
 };
 
 /* The gaps that count now. Returns their number. */
 size_t reach_gaps(const struct replica *replica, struct reach_gap ret_gaps[REACH_GAPS]);
+/* For how long this voter has been absent, at least 1. 0: it is not absent, or is no voter. */
+uint64_t reach_absent_ms(const struct replica *replica, uint64_t node);
 
 /* --- for replica.c --- */
 void reach_tick(struct replica *replica);

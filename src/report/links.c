@@ -30,7 +30,7 @@ bool links_next(const char **links, struct member_link *ret_link)
         struct line line;
         char role[8];
 
-        *ret_link = (struct member_link){ .id = 0 };
+        *ret_link = (struct member_link){ .absent_ms = -1 };
         if (!line_next(links, ' ', &line))
                 return false;
         ret_link->id = line_read_number(&line);
@@ -41,6 +41,8 @@ bool links_next(const char **links, struct member_link *ret_link)
         line_read_optional(&line, ret_link->version, sizeof(ret_link->version));
         read_apart(&line, ret_link);
         line_read_optional(&line, ret_link->host_name, sizeof(ret_link->host_name));
+        if (line_has_field(&line))
+                ret_link->absent_ms = (int64_t)(line_read_number(&line) & INT64_MAX);
         return true;
 }
 

@@ -12,9 +12,10 @@ struct member_link {
         char kind[16]; /* "encrypted", "this-host", "plain" or "none"; "": not known */
         char key[65];  /* SHA-256 of the member's public key; "": not known */
         bool guest;
-        char version[32];             /* of its program; "": not known */
-        uint64_t apart[LIMIT_VOTERS]; /* of a voter: other voters that run, but are not linked to it; 0: none */
+        char version[32];                     /* of its program; "": not known */
+        uint64_t apart[LIMIT_VOTERS];         /* of a voter: other voters that run, but are not linked to it; 0: none */
         char host_name[LIMIT_HOST_BYTES + 1]; /* as the member reports it; "": not known */
+        int64_t absent_ms; /* of a voter: for so long no voter has been linked to it; 0: one is; -1: not known */
 };
 
 /* Asks for DLOCK_OP_LINKS, which nodes below LEVEL_KEYS refuse. Returns the text, which is valid until the next

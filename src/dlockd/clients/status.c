@@ -150,7 +150,7 @@ void page_write_links(const struct daemon *daemon, const struct wire_request *re
                             member->guest ? "guest" : "-", version_of(daemon, member->id));
                 write_gaps(text, member->id, gaps, gap_count);
                 write_host_name(daemon, text, member->id);
-                line_printf(text, "\n");
+                line_printf(text, " %" PRIu64 "\n", reach_absent_ms(daemon->replica, member->id));
         }
 }
 

@@ -1,0 +1,78 @@
+/* O2: all nodes agree on how long a voter has been absent. */
+#include <check.h>
+
+#include "base/level.h"
+#include "replica/message.h"
+#include "replica/reach.h"
+#include "unit/replica_kit.h"
+#include "unit/suite.h"
+
+static void setup(void)
+{
+        replica_setup();
+        replica_teardown();
+        start_at_level(LEVEL_AWAY, 0);
+}
+
+static uint64_t absent_s(uint64_t asked, uint64_t node)
+{
+        return (reach_absent_ms(nodes[asked].replica, node) + 500) / 1000;
+}
+
+static void link_pair(uint64_t one, uint64_t other, bool up)
+{
+        replica_link(nodes[one].replica, other, own_level[other], up);
+        replica_link(nodes[other].replica, one, own_level[one], up);
+}
+
+FIXTURE(setup, replica_teardown)
+
+TEST(a_node_that_starts_anew_learns_it_from_the_others)
+{
+        set_linked(3, false);
+        run(20000);
+        link_pair(1, 2, false);
+        replica_free(nodes[2].replica);
+        nodes[2].replica = make(2, &nodes[2].base);
+        replica_tick(nodes[2].replica, now, now);
+        link_pair(1, 2, true);
+        run(5000);
+        ck_assert_uint_eq(absent_s(1, 3), 25);
+        ck_assert_uint_eq(absent_s(2, 3), 25);
+        set_linked(3, true);
+        run(100);
+        ck_assert_uint_eq(reach_absent_ms(nodes[1].replica, 3), 0);
+        ck_assert_uint_eq(reach_absent_ms(nodes[2].replica, 3), 0);
+}
+
+TEST(a_node_that_was_cut_off_takes_the_later_sighting)
+{
+        set_linked(2, false);
+        run(20000);
+        set_linked(3, false);
+        run(5000);
+        cut[2] = false;
+        link_pair(1, 2, true);
+        run(1000);
+        ck_assert_uint_eq(absent_s(1, 3), 6);
+        ck_assert_uint_eq(absent_s(2, 3), 6);
+}
+
+TEST(a_voter_that_another_voter_reaches_is_not_absent)
+{
+        link_pair(2, 3, false);
+        run(5000);
+        ck_assert_uint_eq(reach_absent_ms(nodes[2].replica, 3), 0);
+}
+
+TEST(the_word_of_a_node_without_a_vote_does_not_count)
+{
+        const struct node_message claim = { .kind = NODE_REACH, .linked = { 2 } };
+
+        replica_teardown();
+        start_at_level(LEVEL_AWAY, 3);
+        set_linked(2, false);
+        run(2000);
+        reach_message(nodes[1].replica, 3, &claim);
+        ck_assert_uint_eq(absent_s(1, 2), 2);
+}
