@@ -21,6 +21,8 @@ ROOMS_log := replica raft lock base
 ROOMS_store := store base
 ROOMS_wire := wire base
 ROOMS_config := config base
+ROOMS_problems := report libdlock config wire base
+LIBS_problems := $(LIBDLOCK_LIBS)
 ROOMS_reboot := reboot report config base
 ROOMS_client := libdlock config wire base
 ROOMS_failover := libdlock config wire base
@@ -260,7 +262,7 @@ $(BUILD)/tests/mutated_sim: $(MUTATED:%.c=$(BUILD)/obj/mutations/%.o) $(BUILD)/o
 # Bugs outside the core, which these unit tests must find.
 UNIT_TABLES := $(wildcard tests/mutations/units/*.txt)
 UNIT_MUTATED := $(sort $(shell grep -hE '^src/' $(UNIT_TABLES)))
-MUTATED_UNITS := service service_group service_check cli_hold cli_service lock_rules
+MUTATED_UNITS := service service_group service_check cli_hold cli_service lock_rules problems replica_absence
 $(BUILD)/mutations/units/planted: tests/mutations/plant.py $(UNIT_TABLES) $(wildcard $(UNIT_MUTATED))
 	@python3 $< $(@D) $(UNIT_TABLES)
 	@touch $@

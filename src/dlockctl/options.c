@@ -91,6 +91,8 @@ static const struct known_option {
         { OPTION(COMMAND_CHECK, "mine", VALUE_FLAG, IN(mine)) },
         { OPTION(COMMAND_LIST, "wide", VALUE_FLAG, IN(wide)) },
         { OPTION(COMMAND_STATUS | COMMAND_JOBS, "check", VALUE_FLAG, IN(check)) },
+        { OPTION(COMMAND_STATUS, "problems", VALUE_FLAG, IN(problems)) },
+        { OPTION(COMMAND_STATUS, "verbose", VALUE_FLAG, IN(verbose)) },
         { OPTION(COMMAND_JOBS, "alarm", VALUE_FLAG, IN(alarm)) },
         { OPTION(COMMAND_CHECK, "max-age", VALUE_DURATION, IN(max_age_ms), 0, HOUR_MS,
                  "a duration such as 500ms or 10s, up to 1h") },
@@ -139,7 +141,8 @@ static const struct known_option {
 #define KNOWN_COUNT ARRAY_SIZE(known_options)
 
 /* These are older than the options that would make them ambiguous. */
-static const char *const abbreviations[][2] = { { "once", "once-per" }, { "a", "also" }, { "l", "lock-delay" } };
+static const char *const abbreviations[][2] = { { "once", "once-per" }, { "a", "also" }, { "l", "lock-delay" },
+                                                { "v", "version" }, { "ve", "version" }, { "ver", "version" } };
 
 /* Reads the words of a command line in their order. */
 struct reader {
@@ -252,9 +255,10 @@ static const struct known_option *find_code(int code)
         return NULL;
 }
 
+/* status is the default command, so its own options need no command before them. */
 static bool has_option(const struct command *command, const struct known_option *known)
 {
-        return known->commands == 0 || (command && (command->kind & known->commands) != 0);
+        return known->commands == 0 || (command ? (command->kind & known->commands) != 0 : known->commands == COMMAND_STATUS);
 }
 
 /* "--help", or "lock --help" after that command. */
@@ -599,6 +603,8 @@ int options_read(struct tool *tool, const struct command *commands, int argc, ch
         tool->command = options_find_command(commands, name ? name : "status");
         if (!tool->command)
                 return unknown_command(commands, name);
+        if ((tool->problems || tool->verbose) && tool->command->kind != COMMAND_STATUS)
+                return exit_code_of(tool->command, tool_fail(EXIT_USAGE, "misplaced option --%s: expected after status", tool->problems ? "problems" : "verbose"));
         if (name)
                 go_on(&reader);
         code = read_operands(&reader, ret_operands, &count);

@@ -255,25 +255,6 @@ bool tool_parse_token(const char *text, uint64_t *ret_token)
         return parse_u64(text, ret_token) && *ret_token > 0 && *ret_token <= TOKEN_MAX;
 }
 
-const char *tool_duration(uint64_t ms, char buffer[48])
-{
-        uint64_t s = ms / 1000;
-
-        if (ms < 10000)
-                (void)snprintf(buffer, 48, "%" PRIu64 ".%01" PRIu64 " s", s, ms % 1000 / 100);
-        else if (s < 120)
-                (void)snprintf(buffer, 48, "%" PRIu64 " s", s);
-        else if (s < 600 && s % 60 != 0)
-                (void)snprintf(buffer, 48, "%" PRIu64 " min %" PRIu64 " s", s / 60, s % 60);
-        else if (s < 7200)
-                (void)snprintf(buffer, 48, "%" PRIu64 " min", s / 60);
-        else if (s < 172800)
-                (void)snprintf(buffer, 48, "%" PRIu64 " h %" PRIu64 " min", s / 3600, s / 60 % 60);
-        else
-                (void)snprintf(buffer, 48, "%" PRIu64 " d %" PRIu64 " h", s / 86400, s / 3600 % 24);
-        return buffer;
-}
-
 const char *tool_time(uint64_t wall_ms, char buffer[48])
 {
         time_t seconds = (time_t)(wall_ms / 1000);

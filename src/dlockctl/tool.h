@@ -10,6 +10,7 @@
 #include "base/calendar.h"
 #include "base/level.h"
 #include "dlock.h"
+#include "report/job_words.h"
 #include "report/json.h"
 
 #define TOOL_ADDRESSES_MAX 8
@@ -36,6 +37,7 @@ struct tool {
         bool mine;                           /* check */
         bool wide;                           /* list, history */
         bool check;                          /* status, jobs */
+        bool problems, verbose;              /* status */
         bool alarm;                          /* jobs */
         const char *note;                    /* preempt, run, hold; NULL: not given */
         uint32_t ttl_ms;                     /* preempt, renew, run, hold; 0: not given */
@@ -274,8 +276,6 @@ void tool_print(FILE *file, const char *text);
 void tool_print_line(const char *text);
 /* The same, then spaces up to width. */
 void tool_print_column(const char *text, int width);
-/* "3 s", "2 d 4 h". */
-const char *tool_duration(uint64_t ms, char buffer[48]);
 /* Local time. */
 const char *tool_time(uint64_t wall_ms, char buffer[48]);
 /* ", 12 ms ago" and the like, of a leader. */

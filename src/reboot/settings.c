@@ -5,6 +5,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/limits.h"
 #include "config/table.h"
 #include "dlock.h"
 
@@ -60,7 +61,7 @@ static bool take_value(void *user, _unused_ unsigned line, const struct value *k
 
 int reboot_settings_load(const char *path, struct settings *ret_settings, char error[SETTINGS_ERROR_BYTES])
 {
-        struct settings settings = { .lock = "reboot", .hosts = 1, .patience_ms = UINT64_C(30) * 60 * 1000 };
+        struct settings settings = { .lock = "reboot", .hosts = 1, .patience_ms = LIMIT_REBOOT_PATIENCE_MS };
         int r;
         _cleanup_fclose_ FILE *file = ini_open(path, &r, error);
 

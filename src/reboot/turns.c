@@ -28,6 +28,7 @@
 #include "record.h"
 #include "report/jobs.h"
 #include "report/links.h"
+#include "report/problems.h"
 #include "report/requests.h"
 
 #define CHECKS_DIRECTORY "/etc/dlock/reboot.d"
@@ -35,7 +36,7 @@
 #define GRANTED TURNS_DIRECTORY "/granted"
 /* The client id of a host is CLIENT_NODE and so many digits of the key of its node. A host without a node, or of
  * version 1.0.0, has CLIENT and digits that come from its machine id. */
-#define CLIENT "reboot-"
+#define CLIENT REBOOT_CLIENT
 #define CLIENT_NODE CLIENT "node-"
 #define CLIENT_DIGITS 32
 #define CONFIG_DIRECTORY "/etc/dlock"
@@ -476,6 +477,20 @@ static int mark_granted(void)
         return fd < 0 ? -errno : close(fd);
 }
 
+/* So all hosts agree on when this one is overdue. A cluster with older nodes refuses, and takes the default. */
+static void tell_patience(struct turns *turns, uint64_t token)
+{
+        char state[64];
+        struct dlock_request request = {
+                .operation = DLOCK_OP_STATE, .lock = turns->settings->lock, .token = token, .state = state
+        };
+        struct dlock_answer answer;
+
+        (void)snprintf(state, sizeof(state), REBOOT_PATIENCE "%" PRIu64, turns->settings->patience_ms);
+        if (turns->settings->patience_ms != LIMIT_REBOOT_PATIENCE_MS)
+                (void)dlock_ask(turns->dlock, &request, &answer);
+}
+
 /* The lock stays held. systemd ends this process. */
 static void reboot_now(struct turns *turns)
 {
@@ -507,6 +522,7 @@ static void try_reboot(struct turns *turns, uint64_t token)
                 token = wait_for_turn(turns);
                 if (token == 0)
                         return;
+                tell_patience(turns, token);
                 (void)sleep(LOSS_S);
                 /* the wait may have been long, and the last host may have been lost just now */
                 find_obstacle(turns, token, reason);

@@ -77,6 +77,8 @@ static void read_schedule(struct line *line, struct job *job)
         job->due.may_repeat = read_number(line) != 0;
         job->removed = read_number(line) != 0;
         job->unwatched_age_ms = read_number(line);
+        if (line_has_field(line))
+                line_read_text(line, job->user, sizeof(job->user));
         if (!*job->schedule)
                 return;
         job->expect_ms = job->pause_left_ms = 0;

@@ -60,6 +60,7 @@ struct job {
         uint64_t period_passed_ms;             /* since the period began */
         uint64_t period_left_ms;               /* until the period or the WORD no longer counts; 0: it does not */
         char schedule[DLOCK_SCHEDULE_MAX + 1]; /* "": none */
+        char user[LIMIT_PRINCIPAL_BYTES + 1];  /* of the schedule, as in a run */
         struct due_record due;
         uint64_t grace_ms;                   /* of --late-after */
         bool removed;                        /* only its next start and the alarm need it: do not show it */

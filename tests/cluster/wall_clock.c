@@ -1,5 +1,6 @@
 /* wall_clock.c - preloaded: the time of day is another one, and nothing else is. WALL_CLOCK: seconds to add.
  * SUSPENDED names a file. The host was suspended for as many seconds as that has bytes.
+ * SKIPPED does the same, but all clocks jump, as if the process had stood still.
  *
  * libfaketime changes the timers of timerfd_settime(2), too. */
 #include <stdlib.h>
@@ -16,9 +17,9 @@ static time_t ahead(void)
         return seconds ? strtoll(seconds, NULL, 10) : 0;
 }
 
-static time_t suspended(void)
+static time_t read_seconds(const char *variable)
 {
-        const char *file = getenv("SUSPENDED");
+        const char *file = getenv(variable);
         struct stat status;
 
         return file && stat(file, &status) == 0 ? (time_t)status.st_size : 0;
@@ -35,9 +36,11 @@ int clock_gettime(clockid_t clock, struct timespec *now)
                 find("clock_gettime", &next);
         r = next(clock, now);
         if (r == 0 && (clock == CLOCK_REALTIME || clock == CLOCK_REALTIME_COARSE))
-                now->tv_sec += ahead() + suspended();
+                now->tv_sec += ahead() + read_seconds("SUSPENDED");
         if (r == 0 && clock == CLOCK_BOOTTIME)
-                now->tv_sec += suspended();
+                now->tv_sec += read_seconds("SUSPENDED");
+        if (r == 0 && clock != CLOCK_PROCESS_CPUTIME_ID && clock != CLOCK_THREAD_CPUTIME_ID)
+                now->tv_sec += read_seconds("SKIPPED");
         return r;
 }
 

@@ -1,6 +1,6 @@
 /* cluster.h - the commands about nodes, and about this client.
  *
- *   to look          status.c, members.c
+ *   to look          status.c, status_problems.c, members.c
  *   the first host   create.c
  *   to add a host    invite.c makes a code, and trial.c ends a trial first. join.c uses the code: see join.h
  *   for operators    transfer.c, remove.c, backup.c
@@ -11,6 +11,13 @@
 #pragma once
 
 #include "dlockctl/tool.h"
+
+struct problems;
+
+/* Prints the first problems, up to most. */
+void problems_print(const struct problems *problems, size_t most);
+/* "dlockctl status --problems". Returns the exit status. */
+int problems_show(struct tool *tool);
 
 int command_backup(struct tool *tool, char **operands);
 int command_create(struct tool *tool, char **operands);

@@ -5,19 +5,30 @@
 #include "dlockctl/locks/allow.h"
 #include "dlockctl/service/marks.h"
 #include "dlockctl/service/service.h"
+#include "dlockctl/table.h"
+#include "report/problems.h"
+
+/* The nodes must fit on the screen, too. */
+#define PROBLEMS_SHOWN 7
 
 const char status_details[] =
         "\n"
-        "Shows whether there is a majority, the node that answers, its role, and the\n"
+        "On a terminal, it shows what needs a person, and then the nodes. In a pipe, it\n"
+        "shows whether there is a majority, the node that answers, its role, and the\n"
         "leader. Without a majority, no lock can be acquired or released. Voters that\n"
         "cannot reach each other are named, with the port to open.\n"
         "\n"
+        "  --problems              list only what needs a person, worst first, and\n"
+        "                          exit with 1 unless all is well\n"
+        "  --verbose               on a terminal, also show the term and log indexes\n"
         "  --check                 exit with 1 if there is no majority\n"
         "\n"
         "--json: node, role (leader, candidate, follower, learner, joining, removed),\n"
         "term, commit, applied, leader, leader_age_ms, cluster, log_first, log_last,\n"
         "locks, voters, members, version, server, majority, voters_connected, no_grants,\n"
-        "host, leader_host, guest, may_fail, warnings, rules, drained.\n";
+        "host, leader_host, guest, may_fail, warnings, rules, drained.\n"
+        "With --problems: count, and problems with kind, subject, since_wall_ms, text,\n"
+        "command, may_heal.\n";
 
 static void print_text(const char *label, const char *text)
 {
@@ -29,7 +40,12 @@ static void print_node(const char *label, const char *name, const struct members
 {
         const struct member *member = members_find(members, name);
         const char *host = member ? member->host : "";
+        char text[MEMBER_LABEL_BYTES];
 
+        if (table_terminal_columns() > 0) {
+                print_text(label, members_label(members, name, text));
+                return;
+        }
         (void)printf("%-9s", label);
         tool_print(stdout, name);
         (void)printf("%s", *host ? " on " : "");
@@ -105,7 +121,26 @@ static void print_drained(const struct mark *mark)
         print_text("services", text);
 }
 
-int command_status(struct tool *tool, char **operands)
+static void print_for_people(const struct tool *tool, const struct dlock_answer *answer, const struct members *members)
+{
+        _cleanup_problems_ struct problems *problems = problems_new();
+
+        problems_ask(problems, tool->dlock);
+        problems_print(problems, PROBLEMS_SHOWN);
+        (void)printf("\n");
+        if (members->count > 0) {
+                members_print_table(members);
+                (void)printf("\n");
+        }
+        if (tool->verbose) {
+                print_status(answer->status, answer->server, members);
+                return;
+        }
+        print_health(answer->status, members);
+        print_node("node", answer->status->node, members);
+}
+
+static int show_status(struct tool *tool)
 {
         _cleanup_members_ struct members *members = NULL;
         _cleanup_answer_ struct dlock_answer *kept = NULL;
@@ -114,7 +149,6 @@ int command_status(struct tool *tool, char **operands)
         bool is_drained = mark_is_drained(&mark);
         int code = tool_ask_node(tool, DLOCK_OP_STATUS, NULL, &answer);
 
-        (void)operands;
         if (code)
                 return code;
         kept = dlock_answer_keep(tool->dlock);
@@ -126,10 +160,18 @@ int command_status(struct tool *tool, char **operands)
                 allow_show_names(tool, kept->status, object);
                 tool_put_json(object);
         } else {
-                print_status(kept->status, kept->server, members ? members : &members_none);
+                if (table_terminal_columns() > 0 && !tool->check)
+                        print_for_people(tool, kept, members ? members : &members_none);
+                else
+                        print_status(kept->status, kept->server, members ? members : &members_none);
                 allow_show_names(tool, kept->status, NULL);
                 if (is_drained)
                         print_drained(&mark);
         }
         return tool->check && !*kept->status->leader ? EXIT_NO : EXIT_YES;
+}
+
+int command_status(struct tool *tool, _unused_ char **operands)
+{
+        return tool->problems ? problems_show(tool) : show_status(tool);
 }

@@ -2,21 +2,12 @@
  *
  *   list.c      the table of all jobs, and the runs of one job
  *   alarm.c     --alarm: tells the programs in /etc/dlock/alarm.d which jobs are late
- *   wording.c   times and results in words, for both
  *
  * report/jobs.h reads the jobs, and decides which of them are late. */
 #pragma once
 
 #include "dlockctl/tool.h"
-#include "report/jobs.h"
-
-#define JOBS_WORDS_SIZE 64
-#define JOBS_TROUBLE_SIZE (LIMIT_HOST_BYTES + 2 * JOBS_WORDS_SIZE)
-/* The most due times of one gap that are counted or listed. */
-#define JOBS_MISSED_MAX 30
-/* A quote in a name takes four bytes. */
-#define JOBS_QUOTED_SIZE (4 * LIMIT_LOCK_NAME_BYTES + 8)
-#define JOBS_COMMAND_SIZE (JOBS_QUOTED_SIZE + JOBS_WORDS_SIZE)
+#include "report/job_words.h"
 
 extern const char jobs_details[];
 int command_jobs(struct tool *tool, char **operands);
@@ -26,32 +17,3 @@ int jobs_alarm(const struct tool *tool);
 /* As jobs_ask. Returns 0, or the exit status after a message. */
 int jobs_read(const struct tool *tool, const char *name, bool consistent,
               void (*each)(const struct job *job, void *data), void *data);
-
-/* Lists the due times of the job from first_wall_ms to last_wall_ms. Returns their number, which is at least 1. */
-size_t jobs_due_times(const struct job *job, uint64_t first_wall_ms, uint64_t last_wall_ms,
-                      uint64_t ret_wall_ms[JOBS_MISSED_MAX]);
-/* For JOB_MISSED: the same for those whose grace is over. */
-size_t jobs_missed_times(const struct job *job, uint64_t ret_wall_ms[JOBS_MISSED_MAX]);
-/* The next due time that has not passed; 0: none is known. */
-uint64_t jobs_next_wall_ms(const struct job *job);
-
-/* Each of these returns its buffer. */
-
-/* "today 02:30", "yesterday 01:00", "Tuesday 02:42", "tomorrow 02:30", "2026-11-02 02:30" */
-const char *jobs_when(uint64_t wall_ms, char buffer[JOBS_WORDS_SIZE]);
-/* "0.3 s", "8 s", "12 min"; "-" if ms is negative. */
-const char *jobs_took(int64_t ms, char buffer[JOBS_WORDS_SIZE]);
-/* Rounded down: "90 s", "27 hours", "2 days" */
-const char *jobs_span(uint64_t ms, char buffer[JOBS_WORDS_SIZE]);
-/* The words after "every": "day", "6 hours", "90 s" */
-const char *jobs_interval(uint64_t ms, char buffer[JOBS_WORDS_SIZE]);
-/* "ok", "failed, status 1", "runs, usually for 9 min", "ok, by uid:1000" */
-const char *jobs_result(const struct job *job, const struct job_run *run, char buffer[JOBS_WORDS_SIZE]);
-/* For JOB_MISSED: "today 02:30", "Tuesday 02:30 and 2 more" */
-const char *jobs_missed(const struct job *job, char buffer[JOBS_WORDS_SIZE]);
-/* Why the job is late, after its name: "failed on web2: status 3", "is late: no run for today 02:30" */
-const char *jobs_trouble(const struct job *job, char buffer[JOBS_TROUBLE_SIZE]);
-/* A name as the last word of a command line in a shell. */
-const char *jobs_quote(const char *name, char buffer[JOBS_QUOTED_SIZE]);
-/* The command that stops a hung run. quoted is a result of jobs_quote. */
-const char *jobs_break_command(const char *quoted, char buffer[JOBS_COMMAND_SIZE]);

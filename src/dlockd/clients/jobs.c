@@ -74,6 +74,7 @@ static void put_job(struct job_page *page, struct lock_job_view *view)
                 PUT_NUMBERS(page, schedule->done_wall_ms, schedule->next_wall_ms, schedule->next_age_ms,
                             schedule->grace_ms, schedule->alarm_age_ms, schedule->tries, state->may_repeat,
                             state->is_removed, state->unwatched_ms);
+                line_printf(&page->text, "\t%s", schedule->user);
         }
         line_printf(&page->text, "\n");
         for (size_t i = 0; i < view->job.run_count; i++)

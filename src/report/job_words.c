@@ -1,4 +1,7 @@
+#include "job_words.h"
+
 #include <inttypes.h>
+#include <stdio.h>
 #include <string.h>
 #include <time.h>
 
@@ -6,7 +9,6 @@
 #include "base/cleanup.h"
 #include "base/os/clock.h"
 #include "base/text.h"
-#include "jobs.h"
 
 #define SECOND_MS UINT64_C(1000)
 #define MINUTE_MS (60 * SECOND_MS)
@@ -22,6 +24,25 @@ static const struct unit {
         { MINUTE_MS, "minute", "min" },
         { SECOND_MS, "second", "s" },
 };
+
+const char *tool_duration(uint64_t ms, char buffer[48])
+{
+        uint64_t s = ms / 1000;
+
+        if (ms < 10000)
+                (void)snprintf(buffer, 48, "%" PRIu64 ".%01" PRIu64 " s", s, ms % 1000 / 100);
+        else if (s < 120)
+                (void)snprintf(buffer, 48, "%" PRIu64 " s", s);
+        else if (s < 600 && s % 60 != 0)
+                (void)snprintf(buffer, 48, "%" PRIu64 " min %" PRIu64 " s", s / 60, s % 60);
+        else if (s < 7200)
+                (void)snprintf(buffer, 48, "%" PRIu64 " min", s / 60);
+        else if (s < 172800)
+                (void)snprintf(buffer, 48, "%" PRIu64 " h %" PRIu64 " min", s / 3600, s / 60 % 60);
+        else
+                (void)snprintf(buffer, 48, "%" PRIu64 " d %" PRIu64 " h", s / 86400, s / 3600 % 24);
+        return buffer;
+}
 
 /* Returns the number of the local day, counted from 1970; -1: the time has no date. */
 static int64_t find_day(uint64_t wall_ms, struct tm *ret_parts)
@@ -155,23 +176,28 @@ const char *jobs_missed(const struct job *job, char buffer[JOBS_WORDS_SIZE])
         return buffer;
 }
 
-const char *jobs_trouble(const struct job *job, char buffer[JOBS_TROUBLE_SIZE])
+const char *jobs_describe_trouble(const struct job *job, enum job_trouble trouble, char buffer[JOBS_TROUBLE_SIZE])
 {
-        const struct job_run *run = job->trouble == JOB_FAILING ? job_last_ended(job) : job->runs;
+        const struct job_run *run = trouble == JOB_FAILING ? job_last_ended(job) : job->runs;
         const char *on = *run->host ? " on " : "";
         char words[JOBS_WORDS_SIZE];
 
         *buffer = 0;
-        if (job->trouble == JOB_MISSED)
+        if (trouble == JOB_MISSED)
                 return text_add(buffer, JOBS_TROUBLE_SIZE, "is late: no run for %s", jobs_missed(job, words));
-        if (job->trouble == JOB_HANGS)
+        if (trouble == JOB_HANGS)
                 return text_add(buffer, JOBS_TROUBLE_SIZE, "still runs%s%s", on, run->host);
-        if (job->trouble != JOB_FAILING)
+        if (trouble != JOB_FAILING)
                 return text_add(buffer, JOBS_TROUBLE_SIZE, "is late: no success for %s",
                                 jobs_span(job->unsuccessful_ms, words));
         if (run->result == JOB_FAILED)
                 return text_add(buffer, JOBS_TROUBLE_SIZE, "failed%s%s: status %d", on, run->host, run->status);
         return text_add(buffer, JOBS_TROUBLE_SIZE, "was %s%s%s", job_result_name(run->result), on, run->host);
+}
+
+const char *jobs_trouble(const struct job *job, char buffer[JOBS_TROUBLE_SIZE])
+{
+        return jobs_describe_trouble(job, job->trouble, buffer);
 }
 
 const char *jobs_quote(const char *name, char buffer[JOBS_QUOTED_SIZE])

@@ -1,0 +1,55 @@
+/* status_problems.c - "dlockctl status --problems", and the same list at the top of "dlockctl". */
+#include "report/problems.h"
+
+#include <string.h>
+
+#include "base/alloc.h"
+#include "cluster.h"
+#include "dlockctl/color.h"
+#include "dlockctl/table.h"
+#include "report/job_words.h"
+
+/* Nagios takes everything behind a bar for performance data, and every user can name a job. */
+static void print_without_bars(const char *text)
+{
+        _cleanup_free_ char *copy = alloc_text(text, strlen(text));
+
+        for (char *bar = copy; table_terminal_columns() == 0 && (bar = strchr(bar, '|'));)
+                *bar = '?';
+        (void)fputs(copy, stdout);
+}
+
+void problems_print(const struct problems *problems, size_t most)
+{
+        char when[JOBS_WORDS_SIZE];
+
+        if (problems->count == 0)
+                (void)printf("No problems.\n");
+        for (size_t i = 0; i < MIN(problems->count, most); i++) {
+                const struct problem *problem = &problems->all[i];
+
+                color_begin_bad();
+                print_without_bars(problem->sentence);
+                color_end();
+                (void)printf("\n    since %s; try: ", jobs_when(problem->since_wall_ms, when));
+                print_without_bars(problem->command);
+                (void)printf("\n");
+        }
+        if (problems->count > most)
+                (void)printf("%zu more: dlockctl status --problems\n", problems->count - most);
+}
+
+int problems_show(struct tool *tool)
+{
+        _cleanup_problems_ struct problems *problems = problems_new();
+        int code = tool_open(tool);
+
+        if (code)
+                return code;
+        problems_ask(problems, tool->dlock);
+        if (tool->json)
+                tool_put_json(problems_json(problems, SIZE_MAX));
+        else
+                problems_print(problems, SIZE_MAX);
+        return problems->count > 0 ? EXIT_NO : EXIT_YES;
+}

@@ -1,0 +1,401 @@
+/* problems.c - the list, and the order of the requests. */
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/alloc.h"
+#include "base/os/clock.h"
+#include "base/sanitize.h"
+#include "base/text.h"
+#include "report/problems_internal.h"
+
+/* After so many pages of locks, only services that have a standby or are set up on this host are found. */
+#define LOCK_PAGES 20
+/* The search for the last change of a service reads so many of the newest entries, for so many services. */
+#define CHANGE_ENTRIES 10000
+#define CHANGE_SERVICES 16
+
+enum step {
+        STEP_STATUS,
+        STEP_MEMBERS,
+        STEP_LINKS,
+        STEP_REBOOT, /* a consistent read. The handle then accepts no older answer */
+        STEP_JOBS,
+        STEP_SERVICES,
+        STEP_CHANGES,
+        STEP_DONE,
+};
+
+struct problem_reading {
+        enum step step;
+        char failure[PROBLEM_TEXT_BYTES]; /* of a request. The reading then begins again, to look for the majority */
+        char after[LIMIT_LOCK_NAME_BYTES + 1];
+        size_t service, searches;
+        uint64_t index, after_index, changed_wall_ms;
+};
+
+static const struct {
+        const char *name;
+        enum problem_topic topic;
+} kinds[PROBLEM_KINDS] = {
+        [PROBLEM_NO_MAJORITY] = { "no-majority", TOPIC_MAJORITY },
+        [PROBLEM_UNKNOWN] = { "unknown", TOPIC_READING },
+        [PROBLEM_SERVICE_NOWHERE] = { "service-nowhere", TOPIC_SERVICE },
+        [PROBLEM_SERVICE_UNHEALTHY] = { "service-unhealthy", TOPIC_SERVICE },
+        [PROBLEM_VOTER_AWAY] = { "voter-away", TOPIC_VOTER },
+        [PROBLEM_JOB_FAILED] = { "job-failed", TOPIC_JOB },
+        [PROBLEM_JOB_LOST] = { "job-lost", TOPIC_JOB },
+        [PROBLEM_JOB_MISSED] = { "job-missed", TOPIC_JOB },
+        [PROBLEM_JOB_LATE] = { "job-late", TOPIC_JOB },
+        [PROBLEM_REBOOTS_STOPPED] = { "reboots-stopped", TOPIC_REBOOTS },
+};
+
+const char *problem_kind_name(enum problem_kind kind)
+{
+        return kinds[kind].name;
+}
+
+/* --- the list --- */
+
+struct problems *problems_new(void)
+{
+        struct problems *problems = alloc_zeroed(1, sizeof(*problems));
+
+        problems->reading = alloc_zeroed(1, sizeof(*problems->reading));
+        return problems;
+}
+
+static void clear_list(struct problems *problems)
+{
+        for (size_t i = 0; i < problems->count; i++) {
+                free((char *)problems->all[i].subject);
+                free((char *)problems->all[i].sentence);
+                free((char *)problems->all[i].command);
+        }
+        for (size_t i = 0; i < problems->other_count; i++)
+                free(problems->others[i].name);
+        problems->count = problems->other_count = 0;
+        memset(problems->seen, 0, sizeof(problems->seen));
+}
+
+void problems_free(struct problems **problems)
+{
+        if (!*problems)
+                return;
+        clear_list(*problems);
+        free((*problems)->all);
+        free((*problems)->others);
+        (void)dlock_answer_free((*problems)->status);
+        members_free(&(*problems)->members);
+        services_free(&(*problems)->services);
+        free((*problems)->reading);
+        free(TAKE_POINTER(*problems));
+}
+
+static char *copy_for_people(const char *text)
+{
+        char *copy = alloc_text(text, strlen(text));
+
+        sanitize_text(copy);
+        return copy;
+}
+
+void problems_add(struct problems *problems, struct problem problem, const char *format, ...)
+{
+        char sentence[PROBLEM_TEXT_BYTES];
+        va_list arguments;
+
+        va_start(arguments, format);
+        (void)vsnprintf(sentence, sizeof(sentence), format, arguments);
+        va_end(arguments);
+        problem.topic = kinds[problem.kind].topic;
+        problem.subject = alloc_text(problem.subject, strlen(problem.subject));
+        problem.sentence = copy_for_people(sentence);
+        problem.command = copy_for_people(problem.command);
+        if (problem.since_wall_ms == 0)
+                problem.since_wall_ms = clock_wall_ms();
+        ARRAY_RESERVE(problems->all, problems->capacity, problems->count + 1);
+        problems->all[problems->count++] = problem;
+}
+
+void problems_add_other(struct problems *problems, enum problem_topic topic, const char *name,
+                        enum problem_verdict verdict)
+{
+        ARRAY_RESERVE(problems->others, problems->other_capacity, problems->other_count + 1);
+        problems->others[problems->other_count++] =
+                (struct problem_subject){ .topic = topic, .verdict = verdict, .name = alloc_text(name, strlen(name)) };
+}
+
+enum problem_verdict problems_judge(const struct problems *problems, enum problem_topic topic, const char *subject)
+{
+        for (size_t i = 0; i < problems->count; i++)
+                if (problems->all[i].topic == topic && strcmp(problems->all[i].subject, subject) == 0)
+                        return VERDICT_LASTS;
+        for (size_t i = 0; i < problems->other_count; i++)
+                if (problems->others[i].topic == topic && strcmp(problems->others[i].name, subject) == 0)
+                        return problems->others[i].verdict;
+        if (!problems->seen[topic])
+                return VERDICT_UNKNOWN;
+        return topic == TOPIC_SERVICE || topic == TOPIC_VOTER || topic == TOPIC_JOB ? VERDICT_GONE : VERDICT_WELL;
+}
+
+/* The order depends on no clock, so it is the same on all nodes. */
+static int compare_problems(const void *a, const void *b)
+{
+        const struct problem *one = a, *other = b;
+
+        if (one->is_of_user != other->is_of_user)
+                return one->is_of_user - other->is_of_user;
+        if (one->may_heal != other->may_heal && one->kind != PROBLEM_NO_MAJORITY && other->kind != PROBLEM_NO_MAJORITY)
+                return one->may_heal - other->may_heal;
+        if (one->kind != other->kind)
+                return (int)one->kind - (int)other->kind;
+        return strcmp(one->subject, other->subject);
+}
+
+/* --- a reading --- */
+
+static void finish_reading(struct problems *problems)
+{
+        struct problem_reading *reading = problems->reading;
+
+        if (*reading->failure)
+                problems_add(problems,
+                             (struct problem){ .kind = PROBLEM_UNKNOWN,
+                                               .subject = PROBLEM_CLUSTER,
+                                               .command = problems->status ? "dlockctl members"
+                                                                           : "systemctl status 'dlock-*'" },
+                             "It is not known whether all is well: %s", reading->failure);
+        problems->seen[TOPIC_READING] = !*reading->failure && problems->seen[TOPIC_JOB];
+        if (problems->count > 1)
+                qsort(problems->all, problems->count, sizeof(*problems->all), compare_problems);
+        reading->step = STEP_DONE;
+}
+
+void problems_fail(struct problems *problems, const char *reason)
+{
+        struct problem_reading *reading = problems->reading;
+        bool was_first = !*reading->failure;
+
+        if (was_first)
+                text_add(reading->failure, sizeof(reading->failure), "%s", *reason ? reason : "no node answers");
+        if (was_first && reading->step != STEP_STATUS)
+                reading->step = STEP_STATUS;
+        else
+                finish_reading(problems);
+}
+
+/* Without a majority the table of the node may be old, so nothing else is known. */
+static void judge_majority(struct problems *problems)
+{
+        struct problem_reading *reading = problems->reading;
+
+        if (*problems->status->status->leader) {
+                reading->step = STEP_REBOOT;
+                if (*reading->failure)
+                        finish_reading(problems);
+                return;
+        }
+        clear_list(problems);
+        services_free(&problems->services);
+        *reading->failure = 0;
+        problems->seen[TOPIC_MAJORITY] = true;
+        problems_find_no_majority(problems);
+        finish_reading(problems);
+}
+
+/* The leader has confirmed the read, and that proves its majority. */
+static void take_reboot(struct problems *problems, const struct dlock_answer *answer)
+{
+        problems->reading->index = answer->index;
+        problems->seen[TOPIC_MAJORITY] = true;
+        for (size_t i = 0; i < answer->count; i++)
+                problems_find_reboot(problems, answer, i);
+        problems->reading->step = STEP_JOBS;
+}
+
+static void take_jobs(struct problems *problems, const struct dlock_answer *answer)
+{
+        struct problem_reading *reading = problems->reading;
+        bool moved = false;
+        struct job job;
+
+        for (const char *text = answer->data; jobs_next(&text, &job) && strcmp(job.name, reading->after) > 0;) {
+                (void)memcpy(reading->after, job.name, sizeof(reading->after));
+                problems_find_job(problems, &job);
+                if (problems->each_job)
+                        problems->each_job(&job, problems->data);
+                moved = true;
+        }
+        if (answer->more && !moved)
+                problems_fail(problems, "the node's list of jobs is malformed");
+        if (answer->more)
+                return;
+        problems->seen[TOPIC_JOB] = true;
+        problems->services = services_new(SERVICES_UNITS, LOCK_PAGES);
+        reading->step = STEP_SERVICES;
+}
+
+static void judge_voters(struct problems *problems)
+{
+        problems->seen[TOPIC_VOTER] = true;
+        for (size_t i = 0; i < problems->members->count; i++) {
+                const struct member *member = &problems->members->all[i];
+
+                if (!problems_find_voter(problems, member) && !*problems->reading->failure)
+                        text_add(problems->reading->failure, sizeof(problems->reading->failure),
+                                 "%s is not connected, and this node is too old to say for how long", member->name);
+        }
+}
+
+/* Goes on to the next service whose last change must be looked up, or ends the reading. */
+static void judge_services(struct problems *problems)
+{
+        struct problem_reading *reading = problems->reading;
+
+        reading->step = STEP_CHANGES;
+        reading->changed_wall_ms = 0;
+        reading->after_index = reading->index - MIN(reading->index, (uint64_t)CHANGE_ENTRIES);
+        for (; reading->service < problems->services->count; reading->service++) {
+                const struct service *service = &problems->services->all[reading->service];
+
+                if (!problems_service_is_well(service) && reading->searches++ < CHANGE_SERVICES)
+                        return;
+                problems_find_service(problems, service, 0);
+        }
+        problems->seen[TOPIC_SERVICE] = !problems->services->incomplete;
+        problems->seen[TOPIC_REBOOTS] = true;
+        judge_voters(problems);
+        finish_reading(problems);
+}
+
+static void take_services(struct problems *problems, const struct dlock_answer *answer)
+{
+        /* reboot.ini may name another lock. Every user can choose a client id, so only root's holds count here. */
+        for (size_t i = 0; answer->operation == DLOCK_OP_LIST && i < answer->count; i++)
+                if (strcmp(answer->rows[i].unit, "dlock-reboot.service") == 0 &&
+                    strcmp(answer->rows[i].user, "uid:0") == 0)
+                        problems_find_reboot(problems, answer, i);
+        services_take(problems->services, answer);
+        if (problems->services->unsure)
+                problems_fail(problems, "the node has not heard from its leader");
+        else if (problems->services->step == SERVICES_DONE)
+                judge_services(problems);
+}
+
+/* The time is only for people, so an answer without it is no failure. */
+static void take_changes(struct problems *problems, const struct dlock_answer *answer)
+{
+        struct problem_reading *reading = problems->reading;
+
+        for (size_t i = 0; answer->outcome == DLOCK_YES && i < answer->count; i++)
+                if (strcmp(answer->events[i].kind, "wait") != 0 && strcmp(answer->events[i].kind, "leave") != 0)
+                        reading->changed_wall_ms = answer->events[i].wall_ms;
+        if (answer->outcome == DLOCK_YES && answer->more && answer->next_after > reading->after_index &&
+            answer->next_after < reading->index) {
+                reading->after_index = answer->next_after;
+                return;
+        }
+        problems_find_service(problems, &problems->services->all[reading->service++], reading->changed_wall_ms);
+        judge_services(problems);
+}
+
+bool problems_next(struct problems *problems, struct dlock_request *ret_request)
+{
+        const struct problem_reading *reading = problems->reading;
+
+        switch (reading->step) {
+        case STEP_STATUS:
+                *ret_request = (struct dlock_request){ .operation = DLOCK_OP_STATUS };
+                break;
+        case STEP_MEMBERS:
+                *ret_request = (struct dlock_request){ .operation = DLOCK_OP_MEMBERS };
+                break;
+        case STEP_LINKS:
+                *ret_request = (struct dlock_request){ .operation = DLOCK_OP_LINKS };
+                break;
+        case STEP_REBOOT:
+                *ret_request = (struct dlock_request){ .operation = DLOCK_OP_SHOW, .lock = "reboot", .consistent = 1 };
+                break;
+        case STEP_JOBS:
+                *ret_request = jobs_request(NULL, reading->after);
+                break;
+        case STEP_SERVICES:
+                (void)services_next(problems->services, ret_request);
+                break;
+        case STEP_CHANGES:
+                *ret_request = (struct dlock_request){ .operation = DLOCK_OP_HISTORY,
+                                                       .lock = problems->services->all[reading->service].lock,
+                                                       .after_index = reading->after_index };
+                break;
+        case STEP_DONE:
+                return false;
+        }
+        ret_request->timeout_ms = problems->timeout_ms;
+        return true;
+}
+
+static bool is_usable(enum step step, const struct dlock_answer *answer)
+{
+        /* A cluster with a node of version 1.0.0 rejects the question, and has no jobs. */
+        if (step == STEP_CHANGES || (step == STEP_JOBS && answer->outcome == DLOCK_REJECTED))
+                return true;
+        return answer->outcome == DLOCK_YES || (answer->outcome == DLOCK_NO && step >= STEP_REBOOT);
+}
+
+void problems_take(struct problems *problems, struct dlock *dlock, const struct dlock_answer *answer)
+{
+        struct problem_reading *reading = problems->reading;
+
+        if (!is_usable(reading->step, answer)) {
+                problems_fail(problems, answer->reason);
+                return;
+        }
+        switch (reading->step) {
+        case STEP_STATUS:
+                (void)dlock_answer_free(problems->status);
+                problems->status = dlock_answer_keep(dlock);
+                reading->step = STEP_MEMBERS;
+                break;
+        case STEP_MEMBERS:
+                members_free(&problems->members);
+                problems->members = members_take(dlock);
+                members_add_links(problems->members, NULL);
+                reading->step = STEP_LINKS;
+                if (!problems->members->knows_links)
+                        judge_majority(problems);
+                break;
+        case STEP_LINKS:
+                members_add_links(problems->members, answer->data);
+                judge_majority(problems);
+                break;
+        case STEP_REBOOT:
+                take_reboot(problems, answer);
+                break;
+        case STEP_JOBS:
+                take_jobs(problems, answer);
+                break;
+        case STEP_SERVICES:
+                take_services(problems, answer);
+                break;
+        case STEP_CHANGES:
+                take_changes(problems, answer);
+                break;
+        case STEP_DONE:
+                break;
+        }
+}
+
+void problems_ask(struct problems *problems, struct dlock *dlock)
+{
+        struct dlock_request request;
+        struct dlock_answer answer;
+
+        while (problems_next(problems, &request)) {
+                if (dlock_ask(dlock, &request, &answer) < 0)
+                        problems_fail(problems, dlock_get_error(dlock));
+                else
+                        problems_take(problems, dlock, &answer);
+        }
+}

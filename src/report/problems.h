@@ -1,0 +1,106 @@
+/* problems.h - the one list of everything that needs a person, worst first.
+ *
+ * Only this file decides whether all is well. The command line, the dashboard, the metrics and the alarm show its list.
+ * The list is empty only if everything was seen: a reading that fails is a problem of its own (O1).
+ *
+ * A reading takes several requests. problems_ask sends them all. An event loop calls problems_next and problems_take
+ * in turn. */
+#pragma once
+
+#include "report/jobs.h"
+#include "report/members.h"
+#include "report/services.h"
+
+/* The client id of dlock-reboot begins so. The state of its hold is REBOOT_PATIENCE and a number. */
+#define REBOOT_CLIENT "reboot-"
+#define REBOOT_PATIENCE "patience_ms="
+
+/* Worst first. Problems that may heal follow the others. */
+enum problem_kind {
+        PROBLEM_NO_MAJORITY,
+        PROBLEM_UNKNOWN, /* no node answers, or a part of the reading has failed */
+        PROBLEM_SERVICE_NOWHERE,
+        PROBLEM_SERVICE_UNHEALTHY,
+        PROBLEM_VOTER_AWAY,
+        PROBLEM_JOB_FAILED, /* also: it was stopped */
+        PROBLEM_JOB_LOST,
+        PROBLEM_JOB_MISSED,
+        PROBLEM_JOB_LATE, /* no success for too long, or a run hangs */
+        PROBLEM_REBOOTS_STOPPED,
+        PROBLEM_KINDS
+};
+
+/* What a subject is. A subject has at most one problem, whose kind may change. So topic and subject identify it. */
+enum problem_topic { TOPIC_MAJORITY, TOPIC_READING, TOPIC_SERVICE, TOPIC_VOTER, TOPIC_JOB, TOPIC_REBOOTS, TOPICS };
+
+/* The sentence and the command are fit for a terminal. The subject is the exact name. */
+struct problem {
+        enum problem_kind kind;
+        enum problem_topic topic;
+        const char *subject;    /* the name of a node, service or job, the lock of the reboots, or "cluster" */
+        const char *sentence;   /* names the subject, and has no full stop: "backup failed on web2: status 3" */
+        const char *command;    /* for a shell */
+        uint64_t since_wall_ms; /* when it began. Nodes may differ a little. If nobody knows, the time of the reading */
+        bool is_of_user;        /* a job that root has never run. Such problems follow all others */
+        bool may_heal;          /* an election, a take-over or a job's grace is under way: the alarm waits */
+        bool is_local;          /* a service that no host asks for: only hosts that have it set up see this */
+};
+
+enum problem_verdict {
+        VERDICT_UNKNOWN, /* it could not be looked at, or it is too early to say */
+        VERDICT_LASTS,   /* it is in the list */
+        VERDICT_WELL,    /* seen: the voter is connected, the service runs, the job's last run succeeded */
+        VERDICT_GONE,    /* it was removed, or is watched anew and has had no success yet */
+};
+
+/* A subject without a problem. */
+struct problem_subject {
+        enum problem_topic topic;
+        enum problem_verdict verdict;
+        char *name;
+};
+
+struct problems {
+        struct problem *all;
+        size_t count, capacity;
+        struct problem_subject *others;
+        size_t other_count, other_capacity;
+        bool seen[TOPICS]; /* all subjects of this topic were looked at */
+
+        struct dlock_answer *status; /* a yes to DLOCK_OP_STATUS; NULL: no node answered */
+        struct members *members;     /* NULL: not read */
+        struct services *services;   /* NULL: not read */
+
+        /* Set these before the reading, if they are needed. */
+        uint32_t timeout_ms; /* of each request; 0: that of the handle */
+        void (*each_job)(const struct job *job, void *data);
+        void *data;
+
+        struct problem_reading *reading;
+};
+
+/* Begins a reading. Never NULL. */
+struct problems *problems_new(void);
+/* Accepts a pointer to NULL, and leaves NULL there. */
+void problems_free(struct problems **problems);
+#define _cleanup_problems_ _cleanup_(problems_free)
+
+/* The next request, whose texts are valid until problems_take. False: the list is complete. */
+bool problems_next(struct problems *problems, struct dlock_request *ret_request);
+/* Takes the answer that the handle has just returned, with any outcome. */
+void problems_take(struct problems *problems, struct dlock *dlock, const struct dlock_answer *answer);
+/* In the place of problems_take: the request could not be sent. */
+void problems_fail(struct problems *problems, const char *reason);
+/* Completes the reading. It cannot fail. The leader confirms that the answers are up to date. */
+void problems_ask(struct problems *problems, struct dlock *dlock);
+
+/* What has become of an earlier problem. */
+enum problem_verdict problems_judge(const struct problems *problems, enum problem_topic topic, const char *subject);
+
+/* "no-majority", "unknown", "service-nowhere", "service-unhealthy", "voter-away", "job-failed", "job-lost",
+ * "job-missed", "job-late" or "reboots-stopped". */
+const char *problem_kind_name(enum problem_kind kind);
+
+/* problems_json.c: {"problems": [{"kind", "subject", "since_wall_ms", "text", "command", "may_heal"}], "count": N}.
+ * It lists the first problems, up to most. */
+struct json_object *problems_json(const struct problems *problems, size_t most);

@@ -1,0 +1,274 @@
+/* problems_find.c - decides what is a problem, and says it in words. */
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/os/clock.h"
+#include "base/parse.h"
+#include "base/text.h"
+#include "report/job_words.h"
+#include "report/problems_internal.h"
+
+/* An election takes a few seconds at most. */
+#define ELECTION_MS 10000
+
+static uint64_t wall_ms_before(uint64_t ago_ms)
+{
+        uint64_t now_ms = clock_wall_ms();
+
+        return now_ms - MIN(ago_ms, now_ms - 1);
+}
+
+/* --- nodes --- */
+
+/* Returns the number of voters that the node does not reach, and appends their names. */
+static size_t name_missing_voters(const struct problems *problems, char text[PROBLEM_TEXT_BYTES])
+{
+        const struct members *members = problems->members ? problems->members : &members_none;
+        char label[MEMBER_LABEL_BYTES];
+        size_t count = 0;
+
+        for (const struct member *member = members->all; member < members->all + members->count; member++)
+                if (member->voter && !member->linked)
+                        text_add(text, PROBLEM_TEXT_BYTES, "%s%s", count++ > 0 ? ", " : "",
+                                 members_label(members, member->name, label));
+        return count;
+}
+
+void problems_find_no_majority(struct problems *problems)
+{
+        const struct dlock_status *status = problems->status->status;
+        struct problem problem = { .kind = PROBLEM_NO_MAJORITY,
+                                   .subject = PROBLEM_CLUSTER,
+                                   .command = "dlockctl members",
+                                   .may_heal = status->leader_age_ms >= 0 && status->leader_age_ms < ELECTION_MS };
+        char missing[PROBLEM_TEXT_BYTES] = "";
+        size_t count = name_missing_voters(problems, missing);
+
+        if (status->leader_age_ms >= 0)
+                problem.since_wall_ms = wall_ms_before((uint64_t)status->leader_age_ms);
+        if (count > 0) {
+                problems_add(problems, problem, "No majority: %s %s away, so no lock can be acquired and no job runs",
+                             missing, count > 1 ? "are" : "is");
+                return;
+        }
+        problem.command = "dlockctl status --verbose";
+        if (strcmp(status->role, "removed") == 0)
+                problems_add(problems, problem, "No majority: %s was removed from its cluster", status->node);
+        else if (!*status->cluster)
+                problems_add(problems, problem, "No majority: %s has not joined a cluster yet", status->node);
+        else
+                problems_add(problems, problem, "No majority: the voters are connected, but have elected no leader");
+}
+
+bool problems_find_voter(struct problems *problems, const struct member *member)
+{
+        char label[MEMBER_LABEL_BYTES], span[JOBS_WORDS_SIZE];
+        int64_t absent_ms = member->link.absent_ms;
+
+        if (!member->voter || absent_ms < LIMIT_AWAY_MS) {
+                bool is_here = member->linked || (member->voter && absent_ms == 0);
+                enum problem_verdict otherwise = member->voter ? VERDICT_UNKNOWN : VERDICT_GONE;
+
+                problems_add_other(problems, TOPIC_VOTER, member->name, is_here ? VERDICT_WELL : otherwise);
+                return is_here || !member->voter || absent_ms > 0;
+        }
+        problems_add(problems,
+                     (struct problem){ .kind = PROBLEM_VOTER_AWAY,
+                                       .subject = member->name,
+                                       .command = "dlockctl members",
+                                       .since_wall_ms = wall_ms_before((uint64_t)absent_ms) },
+                     "The voter %s has been %s for %s", members_label(problems->members, member->name, label),
+                     member->away ? "stopped" : "away", jobs_span((uint64_t)absent_ms, span));
+        return true;
+}
+
+/* --- jobs --- */
+
+static bool is_of_root(const struct job *job)
+{
+        for (size_t i = 0; i < job->run_count; i++)
+                if (strcmp(job->runs[i].user, "uid:0") == 0)
+                        return true;
+        return strcmp(job->user, "uid:0") == 0;
+}
+
+/* A job is also in trouble before it is late, if its last run was no success. */
+static enum job_trouble find_trouble(const struct job *job)
+{
+        const struct job_run *ended = job_last_ended(job);
+
+        if (job->removed)
+                return JOB_WELL;
+        if (job->late && job->trouble != JOB_NO_SUCCESS)
+                return job->trouble;
+        if (!ended || ended->result == JOB_OK)
+                return job->trouble;
+        /* A reset has ended its trouble, and no run has followed. */
+        if (job->unwatched_age_ms != 0 && job->due.may_repeat)
+                return job->trouble;
+        return JOB_FAILING;
+}
+
+static enum problem_verdict judge_job(const struct job *job)
+{
+        const struct job_run *ended = job_last_ended(job);
+
+        return !job->removed && job->unwatched_age_ms == 0 && ended && ended->result == JOB_OK ? VERDICT_WELL
+                                                                                               : VERDICT_GONE;
+}
+
+/* The end of the first run of those that have failed in a row. Of a lost run, only the start is known. */
+static uint64_t find_first_failure(const struct job *job)
+{
+        const struct job_run *run = job_last_ended(job);
+
+        while (run + 1 < job->runs + job->run_count && run[1].result != JOB_OK)
+                run++;
+        return run->since_wall_ms + (uint64_t)MAX(run->took_ms, INT64_C(0));
+}
+
+void problems_find_job(struct problems *problems, const struct job *job)
+{
+        char name[JOBS_QUOTED_SIZE], command[JOBS_COMMAND_SIZE], words[JOBS_TROUBLE_SIZE];
+        struct problem problem = { .kind = PROBLEM_JOB_LATE, .subject = job->name, .command = command };
+        enum job_trouble trouble = find_trouble(job);
+
+        /* The alarm must not tell of its own runs. */
+        if (strncmp(job->name, "dlock/alarm/", strlen("dlock/alarm/")) == 0)
+                return;
+        if (trouble == JOB_WELL) {
+                problems_add_other(problems, TOPIC_JOB, job->name, judge_job(job));
+                return;
+        }
+        problem.is_of_user = !is_of_root(job);
+        problem.may_heal = *job->schedule && !job->late;
+        if (job->late)
+                problem.since_wall_ms = wall_ms_before(job->age_ms - job->late_age_ms);
+        (void)snprintf(command, sizeof(command), "dlockctl jobs %s", jobs_quote(job->name, name));
+        if (trouble == JOB_FAILING) {
+                problem.kind = job_last_ended(job)->result == JOB_LOST ? PROBLEM_JOB_LOST : PROBLEM_JOB_FAILED;
+                problem.since_wall_ms = find_first_failure(job);
+        } else if (trouble == JOB_MISSED) {
+                problem.kind = PROBLEM_JOB_MISSED;
+                problem.since_wall_ms = job->due.next_wall_ms;
+                (void)snprintf(command, sizeof(command), "dlockctl job run %s", name);
+        } else if (trouble == JOB_HANGS) {
+                (void)jobs_break_command(name, command);
+        }
+        problems_add(problems, problem, "%s %s", job->name, jobs_describe_trouble(job, trouble, words));
+}
+
+/* --- services --- */
+
+static const char *name_host(const char *name)
+{
+        return *name ? name : "a host without a name";
+}
+
+/* The holder that needs a person most. NULL: all of them serve. */
+static const struct service_host *find_worst_holder(const struct service *service)
+{
+        const struct service_host *worst = NULL;
+
+        for (const struct service_host *host = service->holders.all;
+             host < service->holders.all + service->holders.count; host++)
+                if (!service_phase_serves(host->state.phase) && (!worst || host->state.phase == SERVICE_FAILING))
+                        worst = host;
+        return worst;
+}
+
+bool problems_service_is_well(const struct service *service)
+{
+        return service->holders.count > 0 && !find_worst_holder(service);
+}
+
+static void add_without_holder(struct problems *problems, const struct service *service, struct problem problem)
+{
+        char name[JOBS_QUOTED_SIZE], command[JOBS_COMMAND_SIZE];
+        const char *why = "no host asks for it";
+
+        problem.is_local = service->next.count == 0;
+        if (service->next.count > 0 || service->blocked) {
+                why = service->blocked ? "another client waits for its lock" : "the next host waits for its lock";
+                problem.may_heal = !service->blocked && !service->next.all->unhealthy && problem.may_heal;
+                (void)snprintf(command, sizeof(command), "dlockctl show %s", jobs_quote(service->lock, name));
+        } else if (problems->services->drained.count > 0) {
+                problem.may_heal = false;
+                why = "no host asks for it, and hosts are drained";
+                (void)snprintf(command, sizeof(command), "dlockctl undrain");
+        } else {
+                char unit[LIMIT_UNIT_BYTES + sizeof("dlock-hold@")];
+
+                problem.may_heal = false;
+                (void)snprintf(unit, sizeof(unit), "dlock-hold@%s", service->name);
+                (void)snprintf(command, sizeof(command), "systemctl start %s", jobs_quote(unit, name));
+        }
+        problem.command = command;
+        problems_add(problems, problem, "The service %s runs nowhere: %s", service->name, why);
+}
+
+void problems_find_service(struct problems *problems, const struct service *service, uint64_t changed_wall_ms)
+{
+        const struct service_host *host = find_worst_holder(service);
+        struct problem problem = { .kind = PROBLEM_SERVICE_NOWHERE,
+                                   .subject = service->name,
+                                   .command = "dlockctl service",
+                                   .since_wall_ms = MAX(changed_wall_ms, host ? host->since_wall_ms : 0) };
+        bool was_unhealthy, serves_elsewhere = false;
+
+        if (problems_service_is_well(service)) {
+                problems_add_other(problems, TOPIC_SERVICE, service->name, VERDICT_WELL);
+                return;
+        }
+        problem.may_heal = problem.since_wall_ms > wall_ms_before(LIMIT_AWAY_MS);
+        if (!host) {
+                add_without_holder(problems, service, problem);
+                return;
+        }
+        for (size_t i = 0; i < service->holders.count; i++)
+                serves_elsewhere = serves_elsewhere || service_phase_serves(service->holders.all[i].state.phase);
+        was_unhealthy = strncmp(host->client, SERVICES_UNHEALTHY, strlen(SERVICES_UNHEALTHY)) == 0;
+        if (was_unhealthy || (host->state.phase != SERVICE_STARTING && host->state.phase != SERVICE_STOPPING))
+                problem.may_heal = false;
+        if (host->state.phase == SERVICE_FAILING || host->state.phase == SERVICE_UNKNOWN || serves_elsewhere)
+                problem.kind = PROBLEM_SERVICE_UNHEALTHY;
+        problems_add(problems, problem, "The service %s %s: it is %s on %s%s%s%s", service->name,
+                     problem.kind == PROBLEM_SERVICE_NOWHERE ? "runs nowhere" : "is unhealthy",
+                     service_phase_name(host->state.phase), name_host(host->name), *host->state.reason ? " (" : "",
+                     host->state.reason, *host->state.reason ? ")" : "");
+}
+
+/* --- reboots --- */
+
+static uint64_t read_patience_ms(const char *state)
+{
+        uint64_t patience_ms;
+
+        if (strncmp(state, REBOOT_PATIENCE, strlen(REBOOT_PATIENCE)) == 0 &&
+            parse_u64(state + strlen(REBOOT_PATIENCE), &patience_ms))
+                return patience_ms;
+        return LIMIT_REBOOT_PATIENCE_MS;
+}
+
+void problems_find_reboot(struct problems *problems, const struct dlock_answer *answer, size_t row)
+{
+        const struct dlock_row *hold = &answer->rows[row];
+        char name[JOBS_QUOTED_SIZE], command[JOBS_COMMAND_SIZE + JOBS_WORDS_SIZE], span[JOBS_WORDS_SIZE];
+        uint64_t patience_ms;
+
+        if (strncmp(hold->owner, REBOOT_CLIENT, strlen(REBOOT_CLIENT)) != 0)
+                return;
+        patience_ms = read_patience_ms(dlock_answer_state(answer, row));
+        if (hold->held_ms <= patience_ms || problems_judge(problems, TOPIC_REBOOTS, hold->lock) == VERDICT_LASTS)
+                return;
+        (void)snprintf(command, sizeof(command), "dlockctl break --token %" PRIu64 " --reason lost %s", hold->token,
+                       jobs_quote(hold->lock, name));
+        problems_add(problems,
+                     (struct problem){ .kind = PROBLEM_REBOOTS_STOPPED,
+                                       .subject = hold->lock,
+                                       .command = command,
+                                       .since_wall_ms = hold->since_wall_ms + patience_ms },
+                     "Reboots are stopped: %s began its reboot %s ago, and has not come back healthy",
+                     name_host(hold->host), jobs_span(hold->held_ms, span));
+}

@@ -1,0 +1,29 @@
+/* problems_internal.h - what the two halves of problems.h share.
+ *
+ *   problems.c        the list, and the order of the requests
+ *   problems_find.c   decides what is a problem, and says it in words */
+#pragma once
+
+#include "report/problems.h"
+
+#define PROBLEM_TEXT_BYTES 2048
+#define PROBLEM_CLUSTER "cluster"
+
+/* Copies the texts of the problem, and sets its topic. The sentence is printf's result. */
+void problems_add(struct problems *problems, struct problem problem, const char *format, ...)
+        __attribute__((format(printf, 3, 4)));
+void problems_add_other(struct problems *problems, enum problem_topic topic, const char *name,
+                        enum problem_verdict verdict);
+
+/* Each of these adds problems or other subjects. */
+void problems_find_no_majority(struct problems *problems);
+/* False: the node is too old to know for how long a voter has been away. */
+bool problems_find_voter(struct problems *problems, const struct member *member);
+void problems_find_job(struct problems *problems, const struct job *job);
+/* changed_wall_ms: of the last change of its lock or state; 0: not known. */
+void problems_find_service(struct problems *problems, const struct service *service, uint64_t changed_wall_ms);
+/* Looks at one hold in the answer to a list or show. */
+void problems_find_reboot(struct problems *problems, const struct dlock_answer *answer, size_t row);
+
+/* It has a holder, and each holder serves. */
+bool problems_service_is_well(const struct service *service);

@@ -1,0 +1,77 @@
+/* O1: nothing counts as well unless it was seen. cluster/test_problems.py has the kinds with real nodes. */
+#include <check.h>
+#include <stdio.h>
+
+#include "base/os/clock.h"
+#include "report/problems_internal.h"
+#include "unit/suite.h"
+
+TEST(a_reading_that_fails_is_a_problem_and_ends_no_other)
+{
+        _cleanup_problems_ struct problems *problems = problems_new();
+        struct dlock_request request;
+
+        while (problems_next(problems, &request))
+                problems_fail(problems, "no way");
+        ck_assert_uint_eq(problems->count, 1);
+        ck_assert_str_eq(problems->all->sentence, "It is not known whether all is well: no way");
+        for (enum problem_topic topic = 0; topic < TOPICS; topic++)
+                ck_assert_int_eq(problems_judge(problems, topic, "any"), VERDICT_UNKNOWN);
+}
+
+static enum problem_verdict judge_voter(bool linked, int64_t absent_ms)
+{
+        _cleanup_problems_ struct problems *problems = problems_new();
+        struct member member = { .link.absent_ms = absent_ms };
+
+        member.name = "web2";
+        member.voter = true;
+        member.linked = linked;
+        problems->members = (struct members *)&members_none;
+        ck_assert_int_eq(problems_find_voter(problems, &member), linked || absent_ms >= 0);
+        problems->members = NULL;
+        return problems_judge(problems, TOPIC_VOTER, "web2");
+}
+
+TEST(a_voter_that_is_away_is_not_well_even_before_it_is_a_problem)
+{
+        ck_assert_int_eq(judge_voter(true, 0), VERDICT_WELL);
+        ck_assert_int_eq(judge_voter(false, 0), VERDICT_WELL);
+        ck_assert_int_eq(judge_voter(false, -1), VERDICT_UNKNOWN);
+        ck_assert_int_eq(judge_voter(false, 299999), VERDICT_UNKNOWN);
+        ck_assert_int_eq(judge_voter(false, 300000), VERDICT_LASTS);
+}
+
+static enum problem_verdict judge_job(struct job job)
+{
+        _cleanup_problems_ struct problems *problems = problems_new();
+
+        (void)snprintf(job.name, sizeof(job.name), "backup");
+        job.due.is_running = job.runs->result == JOB_RUNS;
+        problems_find_job(problems, &job);
+        return problems_judge(problems, TOPIC_JOB, "backup");
+}
+
+TEST(only_a_success_makes_a_job_well)
+{
+        const struct job_run ok = { .result = JOB_OK }, failed = { .result = JOB_FAILED },
+                             runs = { .result = JOB_RUNS };
+
+        ck_assert_int_eq(judge_job((struct job){ .run_count = 2, .runs = { ok, failed } }), VERDICT_WELL);
+        ck_assert_int_eq(judge_job((struct job){ .run_count = 2, .runs = { runs, failed } }), VERDICT_LASTS);
+        ck_assert_int_eq(judge_job((struct job){ .run_count = 1, .runs = { failed }, .removed = true }), VERDICT_GONE);
+        ck_assert_int_eq(judge_job((struct job){ .run_count = 1, .runs = { ok }, .unwatched_age_ms = 1 }),
+                         VERDICT_GONE);
+}
+
+TEST(a_service_that_starts_may_heal_for_five_minutes)
+{
+        _cleanup_problems_ struct problems *problems = problems_new();
+        struct service_host host = { .state.phase = SERVICE_STARTING, .since_wall_ms = 1 };
+        const struct service service = { .name = "app", .holders = { .all = &host, .count = 1 } };
+
+        problems_find_service(problems, &service, clock_wall_ms());
+        problems_find_service(problems, &service, clock_wall_ms() - LIMIT_AWAY_MS);
+        ck_assert(problems->all[0].may_heal);
+        ck_assert(!problems->all[1].may_heal);
+}
