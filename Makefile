@@ -198,7 +198,7 @@ $(BUILD)/libdlock.a: $(libdlock_OBJECTS) $(call rooms,config wire base)
 	$(Q)$(AR) rcs $@ $(BUILD)/obj/libdlock.o
 
 # The dashboard is one page: a browser loads nothing else for it.
-DASHBOARD := index.html page.css jobs.css text.js dom.js ask.js cluster.js locks.js services.js lock.js jobs.js rules.js changes.js times.js main.js
+DASHBOARD := index.html page.css jobs.css text.js dom.js ask.js cluster.js problems.js locks.js services.js lock.js jobs.js rules.js changes.js times.js main.js
 $(BUILD)/obj/web/page.html: $(DASHBOARD:%=src/web/page/%)
 	@mkdir -p $(@D)
 	$(call say,JOIN,$@)

@@ -13,6 +13,16 @@
 groups:
   - name: dlock
     rules:
+      # The list of "dlockctl status --problems". DlockNoMajority and DlockJobLate tell of parts of it once more.
+      - alert: DlockProblem
+        expr: max by (kind, subject) (dlock_problem{may_heal="false"}) == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "dlock needs a person: {{ $labels.kind }}, {{ $labels.subject }}"
+          action: "Read what is wrong, and the command that helps: dlockctl status --problems"
+
       - alert: DlockNodeDown
         expr: dlock_up == 0
         for: 2m

@@ -46,6 +46,8 @@ tests:
         values: '0+60x60'
       - series: 'dlock_job_late{lock="backup"}'
         values: '0x60'
+      - series: 'dlock_problem{kind="job-failed",subject="backup",may_heal="true"}'
+        values: '1x60'
     promql_expr_test:
       - expr: count(ALERTS) or vector(0)
         eval_time: 1h
@@ -98,6 +100,8 @@ tests:
         values: '90000+60x60'
       - series: 'dlock_job_late{lock="backup"}'
         values: '1x60'
+      - series: 'dlock_problem{kind="job-failed",subject="backup",may_heal="false"}'
+        values: '1x60'
     promql_expr_test:
       - expr: count by (alertname, severity) (ALERTS{alertstate="firing"})
         eval_time: 1h
@@ -121,6 +125,8 @@ tests:
           - labels: '{alertname="DlockManyConnections", severity="warning"}'
             value: 1
           - labels: '{alertname="DlockWalGrows", severity="warning"}'
+            value: 1
+          - labels: '{alertname="DlockProblem", severity="critical"}'
             value: 1
           - labels: '{alertname="DlockJobLate", severity="warning"}'
             value: 1

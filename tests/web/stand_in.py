@@ -53,6 +53,11 @@ def job(name, results, minutes=1, late=False, hours_ago=5):
             "runs": [{**run, "user": "uid:0"} for run in runs]}
 
 
+def problem(kind, subject, text, command="dlockctl members", may_heal=False):
+    return {"kind": kind, "subject": subject, "text": text, "command": command, "may_heal": may_heal,
+            "since_wall_ms": round(time.time() * 1000) - 5 * 3600000}
+
+
 class Many:
     """So many locks, which are made when somebody sees them. Nobody waits for them."""
 
@@ -103,7 +108,7 @@ class StandIn:
                        "img-src data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'; trusted-types 'none'")
         self.nodes = [node("web1", "leader"), node("web2"), node("web3")]
         self.majority, self.no_grants, self.problem = True, None, None
-        self.warnings = []
+        self.warnings, self.problems = [], []
         self.locks, self.queues = [], {}        # held locks by name; waiters of a lock
         self.rules = []
         self.services = {"services": [], "drained": [], "incomplete": False}
@@ -186,6 +191,9 @@ class StandIn:
     def answer(self, path, query):
         if self.problem:
             return 503, {"type": "about:blank", "title": "Service Unavailable", "status": 503, "detail": self.problem}
+        if path == "/v1/problems":
+            listed = self.problems if self.majority else [problem("no-majority", "cluster", "No majority: web2 is away")]
+            return 200, {"problems": listed[: int(query["limit"])], "count": len(listed)}
         if path == "/v1/rules":
             return 200, {"rules": self.rules}
         if path == "/v1/services":
@@ -275,6 +283,7 @@ def invent_jobs(web):
     web.jobs = [job("backup/database", "ok " * 9 + "failed " + "ok " * 20, 12), job("certificates", "failed " * 2 + "ok " * 10, late=True),
                 job("cleanup", "stopped ok ok", 3), job("import", "lost " + "ok " * 20, 40, hours_ago=24),
                 job("report/weekly", "runs ok ok ok ok", 9, hours_ago=0)]
+    web.problems = [problem("job-failed", "certificates", "certificates failed on web1: status 1", "dlockctl jobs certificates")]
 
 
 def main():

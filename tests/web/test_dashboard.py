@@ -23,7 +23,7 @@ def test_it_stays_right_through_a_failover():
         page.wait_for("#changes", "before")
         page.wait_for("#locks", "before")
         cluster.leader.kill()
-        page.wait_for("h1", "Locks work, but leader is not connected")
+        page.wait_for("#reason", "is not connected")
         with cluster.followers[0].client("me") as client:
             client.preempt("meanwhile")
         page.wait_for("#changes", "meanwhile")

@@ -9,15 +9,15 @@ def names(page):
 
 
 @needs_browser
-def test_the_card_comes_first_with_each_result_and_a_late_job_is_the_headline():
+def test_the_card_comes_first_with_each_result_and_the_headline_is_the_problem():
     def change(web):
         invent_jobs(web)
         web.jobs += [job(name, "ok") for name in (HOSTILE[0], "x" * 255)]
         next(each for each in web.jobs if each["job"] == "cleanup")["runs"][0]["user"] = "uid:1000"
 
     with opened(change, width=360) as (web, page):
-        page.wait_for("h1", "1 job is late")
-        page.wait_for("#verdict[data-level=warning]", "certificates has had no success for 2 days.")
+        page.wait_for("#verdict[data-level=bad] h1", "certificates failed on web1: status 1")
+        page.wait_for("#jobs", "certificates")
         assert names(page) == ["certificates", HOSTILE[0], "backup/database", "cleanup", "import", "report/weekly", "x" * 255]
         assert page.text("#jobs .result").splitlines() == [
             "failed, status 1; late", "ok", "ok", "stopped, by uid:1000", "lost", "runs, usually for 9 min", "ok"]
@@ -34,8 +34,7 @@ def test_of_1000_jobs_the_late_ones_are_on_each_page():
         web.jobs = [job(f"job-{number:03}", "ok", late=number > 997) for number in range(1000)]
 
     with opened(change) as (_, page):
-        page.wait_for("h1", "2 jobs are late")
-        assert "1,000, 2 late" in page.text("#jobs h2")
+        page.wait_for("#jobs h2", "1,000, 2 late")
         page.run("document.querySelector('#jobs-next').click()")
         page.wait_for("#jobs", "job-010")
         assert names(page) == [f"job-{number:03}" for number in (998, 999, *range(10, 20))]
@@ -70,7 +69,7 @@ def test_a_job_with_a_schedule_shows_missed_due_times_and_a_click_tells_how_to_r
         web.jobs[0]["runs"][0] |= {"missed": 2, "missed_wall_ms": web.jobs[0]["since_wall_ms"] - 2 * 86400000}
 
     with opened(change, width=360) as (_, page):
-        page.wait_for("#verdict", "backup failed on web1: status 1.")
+        page.wait_for("#jobs", "backup")
         failed, missed, new = page.text("#jobs .result").splitlines()
         assert (failed, new) == ("failed, status 1", "no run yet") and missed.startswith("missed "), missed
         hollow = "[...document.querySelectorAll('#jobs svg')].map((bars) => bars.querySelectorAll('.missed').length)"

@@ -15,6 +15,7 @@ import urllib.parse
 from asking import take
 from commands import tool
 from exchanges import read, text_of
+from stand_in_holds import ask_as_hold
 from kinds import needs_more_packages
 from nodes import PATIENCE, ROOT, Cluster, Port, wait_until
 from serving import Web
@@ -133,6 +134,8 @@ def test_prometheus_has_data_for_each_panel_and_alert():
     with Cluster() as cluster, Web(cluster, "[metrics]\nlocks = a\n") as web, Prometheus(cluster, web) as prometheus:
         take(cluster, "a")
         assert tool(cluster, "run", "--every=1d", "job", "--", "true")[0] == 0
+        assert tool(cluster, "run", "--every=1d", "broken", "--", "false")[0] == 1
+        ask_as_hold(cluster.leader, "first", "app", "dlock-hold@app.service")
 
         def has_data(query, legend):
             assert tool(cluster, "--client", "second", "preempt", "a")[0] == 1     # a panel shows refusals
@@ -170,6 +173,8 @@ def test_alerts_and_dashboard_ask_for_metrics_that_exist():
     with Cluster() as cluster, Web(cluster, "[metrics]\nlocks = a\n") as web:
         take(cluster, "a", 'a"} 1', "a\\")
         assert tool(cluster, "run", "--every=1d", "job", "--", "true")[0] == 0
+        assert tool(cluster, "run", "--every=1d", "broken", "--", "false")[0] == 1
+        ask_as_hold(cluster.leader, "first", "app", "dlock-hold@app.service")
         promtool("check", "metrics", text=text_of(web))
         names = read(web).keys()
         panels = json.loads(DASHBOARD.read_text(encoding="utf-8"))["panels"]

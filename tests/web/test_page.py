@@ -12,15 +12,14 @@ def rows(page):
 
 
 @needs_browser
-def test_it_is_green_only_while_a_node_may_fail():
+def test_it_says_how_many_nodes_may_fail():
     with opened() as (web, page):
         page.wait_for("#reason", "Locks keep working if up to 1 node fails.")
         web.warnings = ["web2 and web3 cannot reach each other: open TCP port 7402 on web2 and port 7402 on web3"]
-        page.wait_for("h1", "Locks work, but some nodes cannot reach each other")
+        page.wait_for("h1", "No problems so far")
         page.wait_for("#reason", f"{web.warnings[0]}. If one more node fails, locks can stop working.")
         web.nodes, web.warnings = web.nodes[:2], []
-        page.wait_for("h1", "Locks work, but no node may fail")
-        page.wait_for("#verdict[data-level=warning]", "Add a third node")
+        page.wait_for("#reason", "Locks work, but no node may fail: the cluster needs both voters. Add a third node")
 
 
 @needs_browser
@@ -33,7 +32,7 @@ def test_it_says_whether_the_cluster_is_well_and_who_blocks_whom():
         page.wait_for("#locks h2", "Locks 8 held")
         page.wait_for("#times", "2,378 times, half of them for up to 30 s, and 95\u00a0% for up to 30 min")
         web.nodes[1]["state"] = "not connected"
-        page.wait_for("h1", "Locks work, but web2 is not connected")
+        page.wait_for("#reason", "Locks work, but web2 is not connected")
         web.majority = False
         page.wait_for("h1", "No majority")
         web.majority, web.no_grants = True, "the cluster was restored, and grants no locks for 30 s"
@@ -193,5 +192,5 @@ def test_the_server_goes_and_comes_back():
         web.change("granted", "after/it", 901, host="web1")
         page.wait_for("#changes", "after/it")
         web.problem = "no node of the cluster could be reached"
-        page.wait_for("h1", "No node answers")
+        page.wait_for("h1", "No answer")
         page.wait_for("#reason", "no node of the cluster could be reached")

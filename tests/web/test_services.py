@@ -1,25 +1,16 @@
 """/here/NAME, /v1/services, and the card "Services"."""
 import os
 import socket
-import struct
 import subprocess
 
-import wire
 from dashboard import HOSTILE, opened
 from exchanges import on_its_own_host
+from stand_in_holds import ask_as_hold
 from hosts import Hosts
 from kinds import needs_browser, needs_root
 from nodes import BUILD, Cluster, for_seconds, ms, wait_until
 from serving import Web
 from sites import join
-
-
-def ask_as_hold(node, client_id, lock, unit, ttl_ms=3600_000):
-    """Acquires the lock or joins its queue, as that unit."""
-    holder = b"\1" + wire.text8("") * 2 + wire.text8(unit) + struct.pack("<I", 0)
-    body = wire.request_body(wire.PREEMPT, wire.DEADLINE_MS, lock, os.urandom(16), 1, ttl_ms=ttl_ms, wait=True)
-    with node.client(client_id) as client:
-        client.ask(wire.PREEMPT, body[:-2] + struct.pack("<H", len(holder)) + holder, wire.RESULT)
 
 
 def web_of(cluster, node, **more):

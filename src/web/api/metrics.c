@@ -1,4 +1,5 @@
-/* metrics.c - /metrics: what the nodes of this host count, the locks that web.ini names, the services and the jobs.
+/* metrics.c - /metrics: what the nodes of this host count, the locks that web.ini names, the services, jobs and
+ * problems.
  *
  * All who ask at the same time get the same answer. So the nodes have one question to answer, however many ask. */
 #include <stdlib.h>
@@ -6,13 +7,16 @@
 #include <sys/queue.h>
 
 #include "base/alloc.h"
+#include "base/line.h"
 #include "report/services.h"
 #include "web/api/jobs.h"
 #include "web/api/merge.h"
+#include "web/api/problems.h"
 #include "web/api/routes.h"
 #include "web/cluster/cluster.h"
 #include "web/cluster/job_list.h"
 #include "web/cluster/node_metrics.h"
+#include "web/cluster/problem_list.h"
 #include "web/http/server.h"
 #include "web/settings.h"
 
@@ -37,6 +41,10 @@ static struct look {
         struct merge_locks locks;
         struct services *services;  /* NULL: they could not be read */
         struct job_list_wish *jobs; /* NULL: they are not being read */
+        /* The problems are read beside all else, so their timeouts do not add up. */
+        struct problem_list_wish *problems; /* NULL: they are not being read */
+        bool has_jobs;                      /* all else was read */
+        struct bytes tail;                  /* the metrics of jobs and problems */
 } look;
 
 static void end_look(void)
@@ -44,6 +52,8 @@ static void end_look(void)
         (void)node_metrics_free(look.reports);
         (void)cluster_forget(look.call);
         (void)job_list_forget(look.jobs);
+        (void)problem_list_forget(look.problems);
+        bytes_done(&look.tail);
         merge_free_locks(&look.locks);
         services_free(&look.services);
         free(look.remote);
@@ -118,18 +128,57 @@ static void put_services(struct bytes *out, const struct services *services)
         bytes_done(&samples);
 }
 
-static void answer_all(const char *jobs, bool has_all_jobs)
+static size_t count_running(const struct service *service)
+{
+        size_t count = 0;
+
+        for (size_t i = 0; i < service->holders.count; i++)
+                count += service_phase_serves(service->holders.all[i].state.phase);
+        return count;
+}
+
+static size_t count_standbys(const struct service *service)
+{
+        size_t count = 0;
+
+        for (size_t i = 0; i < service->next.count; i++)
+                count += !service->next.all[i].unhealthy;
+        return count;
+}
+
+/* Without a majority the numbers are not known. */
+static void put_counts(struct bytes *out, const char *metric, const char *help, size_t (*count)(const struct service *))
+{
+        struct bytes samples = { 0 };
+
+        for (size_t i = 0; i < look.services->count && !look.services->unsure; i++) {
+                line_printf(&samples, "%s{service=", metric);
+                merge_put_value(&samples, look.services->all[i].name);
+                line_printf(&samples, "} %zu\n", count(&look.services->all[i]));
+        }
+        merge_put_metric(out, metric, help, &samples);
+        bytes_done(&samples);
+}
+
+static void answer_when_complete(void)
 {
         struct bytes out = { 0 };
         struct asker *asker;
 
+        if (look.problems || !look.has_jobs)
+                return;
         put_reach(&out);
         put_nodes(&out);
         if (look.settings->prefix_count > 0)
                 merge_put_locks(&out, &look.locks);
-        if (look.services && look.services->count > 0)
+        if (look.services) {
                 put_services(&out, look.services);
-        jobs_put_metrics(&out, jobs, has_all_jobs);
+                put_counts(&out, "dlock_service_running", " On how many hosts a service runs and is healthy.",
+                           count_running);
+                put_counts(&out, "dlock_service_standbys", " How many healthy hosts wait to take a service over.",
+                           count_standbys);
+        }
+        bytes_put(&out, look.tail.data, look.tail.size);
         while ((asker = LIST_FIRST(&look.askers))) {
                 LIST_REMOVE(asker, link);
                 server_answer(asker->request, 200, FORMAT, out.data, out.size);
@@ -139,20 +188,34 @@ static void answer_all(const char *jobs, bool has_all_jobs)
         end_look();
 }
 
+static void on_problems(const struct problems *problems, _unused_ void *context)
+{
+        look.problems = NULL;
+        problems_put_metrics(&look.tail, problems);
+        answer_when_complete();
+}
+
 /* --- jobs --- */
+
+static void finish_jobs(const char *jobs, bool has_all_jobs)
+{
+        jobs_put_metrics(&look.tail, jobs, has_all_jobs);
+        look.has_jobs = true;
+        answer_when_complete();
+}
 
 /* A node of version 1.0.0 refuses the question, and has no jobs. */
 static void on_jobs(const struct dlock_answer *answer, const char *text, void *context)
 {
         (void)context;
         look.jobs = NULL;
-        answer_all(text, answer->outcome == DLOCK_YES || answer->outcome == DLOCK_REJECTED);
+        finish_jobs(text, answer->outcome == DLOCK_YES || answer->outcome == DLOCK_REJECTED);
 }
 
 static void read_jobs(void)
 {
         if (job_list_ask(look.cluster, on_jobs, NULL, &look.jobs) < 0)
-                answer_all("", false);
+                finish_jobs("", false);
 }
 
 /* --- services --- */
@@ -184,7 +247,7 @@ static void on_service(const struct dlock_answer *answer, _unused_ void *context
                 return;
         }
         services_free(&look.services);
-        answer_all("", false);
+        finish_jobs("", false);
 }
 
 /* --- locks --- */
@@ -283,6 +346,7 @@ void metrics_answer(struct server_request *request)
                                        "This program has no memory or descriptor left to ask the nodes.");
                         return;
                 }
+                (void)problem_list_ask(look.cluster, on_problems, NULL, &look.problems);
         }
         asker = alloc_zeroed(1, sizeof(*asker));
         asker->request = request;

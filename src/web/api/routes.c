@@ -1,6 +1,7 @@
 #include "web/api/routes.h"
 
 #include "web/api/jobs.h"
+#include "web/api/problems.h"
 #include "web/embed.h"
 
 EMBED(openapi, "src/web/openapi.json");
@@ -17,6 +18,7 @@ const struct server_route routes[] = {
         { "GET", "/here/", here_answer },
         { "GET", "/metrics", metrics_answer },
         { "GET", "/v1/openapi.json", openapi_answer },
+        { "GET", "/v1/problems", problems_answer },
         { "GET", "/v1/nodes", nodes_answer },
         { "GET", "/v1/services", services_answer },
         { "GET", "/v1/rules", rules_answer },

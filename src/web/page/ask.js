@@ -45,8 +45,9 @@ const REST = 20;
 class Repeated {
     static all = [];
 
-    /** load(signal) asks, and keeps the answer. It returns true if that was much work. */
-    constructor(load, every) {
+    /** load(signal) asks, and keeps the answer. It returns true if that was much work: a rest follows, up to longest. */
+    constructor(load, every, longest = Infinity) {
+        this.longest = longest;
         this.load = load;
         this.every = every;
         this.trouble = null;
@@ -67,7 +68,8 @@ class Repeated {
         if (signal.aborted)
             return;
         this.trouble = trouble;
-        this.timer = setTimeout(() => this.now(), wasMuch ? Math.max(this.every, REST * (performance.now() - begin)) : this.every);
+        const rest = wasMuch ? Math.min(this.longest, REST * (performance.now() - begin)) : 0;
+        this.timer = setTimeout(() => this.now(), Math.max(this.every, rest));
         changed();
         if (trouble && !(trouble instanceof Trouble))
             throw trouble;

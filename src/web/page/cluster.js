@@ -1,4 +1,4 @@
-// cluster.js - whether the cluster is healthy, and its nodes.
+// cluster.js - the nodes, and how many of them may fail.
 
 /** Older answers are not called the present. */
 const FRESH = 5 * SECOND;
@@ -17,54 +17,34 @@ function isStale() {
     return Date.now() - answered > FRESH;
 }
 
-/** { level: good, warning, bad or unknown; title; reason } */
-function judge() {
-    const { trouble } = clusterLoad;
-    if (trouble && isStale())
-        return { level: 'unknown', title: trouble.heard ? 'No node answers' : 'No connection', reason: `${trouble.message} This page keeps trying.` };
-    if (!cluster)
-        return { level: 'unknown', title: 'Asking the cluster', reason: '' };
-    const voters = cluster.nodes.filter((node) => node.role !== 'learner');
-    const missing = voters.filter((node) => node.state !== 'connected');
-    const reserve = cluster.may_fail > 0 ? `Locks keep working if up to ${plural(cluster.may_fail, 'more node')} ${cluster.may_fail === 1 ? 'fails' : 'fail'}.`
-        : `If one more node fails, ${cluster.warnings.length ? 'locks can stop working' : 'there is no majority'}.`;
-    if (!cluster.majority)
-        return {
-            level: 'bad',
-            title: 'No majority',
-            reason: 'Too few nodes are connected to elect a leader, so nobody can acquire or release a lock. '
-                + 'Holders keep locks that have no lease.',
-        };
-    if (cluster.no_grants)
-        return { level: 'warning', title: 'No lock is granted for now', reason: visible(cluster.no_grants) };
-    if (cluster.warnings.length)
-        return { level: 'warning', title: 'Locks work, but some nodes cannot reach each other', reason: `${visible(cluster.warnings.join('. '))}. ${reserve}` };
-    if (missing.length)
-        return {
-            level: 'warning',
-            title: `Locks work, but ${missing.length === 1 ? `${missing[0].name} is ${missing[0].state}` : `${missing.length} nodes are missing`}`,
-            reason: reserve,
-        };
-    if (voters.length === 2)
-        return { level: 'warning', title: 'Locks work, but no node may fail', reason: 'Two nodes vote, and the cluster needs both. Add a third node or a witness.' };
-    return {
-        level: 'good',
-        title: 'The cluster is healthy',
-        reason: voters.length === 1 ? 'It has one node, and no other to take over.' : `All ${voters.length} voting nodes are connected. ${reserve.replace(' more', '')}`,
-    };
+function voters() {
+    return cluster.nodes.filter((node) => node.role !== 'learner');
 }
 
-function showVerdict() {
-    const { level, title, reason } = withLateJobs(judge());
-    const stale = Boolean(cluster) && isStale();
-    const signs = { good: '\u2713', warning: '!', bad: '\u2715', unknown: '?' };
-    by('verdict').dataset.level = level;
-    document.body.classList.toggle('stale', stale);
-    show(by('verdict').querySelector('h1'), title);
-    show(by('reason'), reason);
-    show(by('age'), stale ? `What you see is from ${clock(answered)}, ${duration(Date.now() - answered)} ago.` : '');
-    if (document.title !== `${signs[level]} ${title} - dlock`)
-        document.title = `${signs[level]} ${title} - dlock`;
+function nodesReserve() {
+    if (!cluster)
+        return '';
+    if (voters().length === 1)
+        return 'It has one node, and no other to take over.';
+    if (cluster.may_fail > 0)
+        return `Locks keep working if up to ${plural(cluster.may_fail, 'node')} ${cluster.may_fail === 1 ? 'fails' : 'fail'}.`;
+    return `If one more node fails, ${cluster.warnings.length ? 'locks can stop working' : 'there is no majority'}.`;
+}
+
+/** A fact about the nodes that is no problem, but worth knowing. '': there is none. */
+function nodesRemark() {
+    if (!cluster?.majority)
+        return '';
+    const missing = voters().filter((node) => node.state !== 'connected');
+    if (cluster.no_grants)
+        return `No lock is granted for now: ${visible(cluster.no_grants)}`;
+    if (cluster.warnings.length)
+        return `Locks work, but ${visible(cluster.warnings.join('. '))}. ${nodesReserve()}`;
+    if (missing.length === 1)
+        return `Locks work, but ${visible(nodeLabel(missing[0].name))} is ${missing[0].state}. ${nodesReserve()}`;
+    if (missing.length)
+        return `Locks work, but ${missing.length} nodes are missing. ${nodesReserve()}`;
+    return voters().length === 2 ? 'Locks work, but no node may fail: the cluster needs both voters. Add a third node or a witness.' : '';
 }
 
 /** A verb, because a node that follows may be called "leader". */

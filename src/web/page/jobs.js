@@ -5,7 +5,7 @@ const JOB_RUNS = 30;
 const RUN_WIDTH = 5;
 const RUN_HEIGHT = 22;
 
-let jobs = null;                    // { rows, late, next, count, lateCount, at } as last answered
+let jobs = null;                    // { rows, next, count, lateCount, at } as last answered
 const jobPlaces = [''];             // the names after which the earlier pages and this one begin
 
 const jobsLoad = new Repeated(async (signal) => {
@@ -14,13 +14,9 @@ const jobsLoad = new Repeated(async (signal) => {
     const all = isPart ? await ask('v1/jobs', { late: 1, limit: JOBS_PAGE }, signal) : page;
     const late = all.jobs.filter((job) => job.late);
     const others = page.jobs.filter((job) => !late.some((each) => each.job === job.job));
-    jobs = { rows: [...late, ...others], late, next: page.next, count: page.count, lateCount: page.late_count, at: Date.now() };
+    jobs = { rows: [...late, ...others], next: page.next, count: page.count, lateCount: page.late_count, at: Date.now() };
     return page.count > 100;
 }, 3 * SECOND);
-
-function lateJobs() {
-    return `${plural(jobs.lateCount, 'job')} ${jobs.lateCount === 1 ? 'is' : 'are'} late`;
-}
 
 /** Why a job is late, after its name. */
 function jobTrouble(job) {
@@ -35,15 +31,6 @@ function jobTrouble(job) {
     if (!job.succeeded_wall_ms)
         return 'has never succeeded';
     return `has had no success for ${duration(Math.max(SECOND, Date.now() - job.succeeded_wall_ms))}`;
-}
-
-/** The verdict about the cluster, with late jobs in front of it while locks work. */
-function withLateJobs(verdict) {
-    if (!jobs?.late.length || !['good', 'warning'].includes(verdict.level))
-        return verdict;
-    const [first] = jobs.late;
-    const rest = verdict.level === 'good' ? '' : ` ${verdict.reason}`;
-    return { level: 'warning', title: lateJobs(), reason: `${visible(first.job)} ${jobTrouble(first)}. ${verdict.title}.${rest}` };
 }
 
 /** "today 02:30", "yesterday 01:00", "2026-11-02 02:30" */

@@ -2,6 +2,7 @@
 
 /** The page changes at most so often, however much happens. */
 const PACE = 250;
+const HIDDEN_PACE = 30 * SECOND;
 
 let planned = 0;
 let shown = 0;
@@ -27,7 +28,7 @@ function wake() {
         deafen();
         return;
     }
-    for (const each of [clusterLoad, jobsLoad, servicesLoad, rulesLoad, locksLoad, blockedLoad, timesLoad])
+    for (const each of [problemsLoad, clusterLoad, jobsLoad, servicesLoad, rulesLoad, locksLoad, blockedLoad, timesLoad])
         each.now();
     listen();
     openLock();
@@ -35,4 +36,6 @@ function wake() {
 
 document.addEventListener('visibilitychange', wake);
 setInterval(() => document.hidden || changed(), SECOND);
+// The tab of a hidden page is still seen.
+setInterval(() => document.hidden && problemsLoad.now().then(() => document.hidden && problemsLoad.stop()), HIDDEN_PACE);
 wake();

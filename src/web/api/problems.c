@@ -1,0 +1,70 @@
+#include "web/api/problems.h"
+
+#include "base/line.h"
+#include "base/parse.h"
+#include "report/problems.h"
+#include "web/api/merge.h"
+#include "web/api/outcome.h"
+#include "web/cluster/problem_list.h"
+
+/* The most problems in an answer. It also limits the metrics: Prometheus keeps each subject for weeks. */
+#define PROBLEMS_MAX 1000
+
+/* --- /v1/problems --- */
+
+/* 0: the query is wrong. */
+static uint64_t read_limit(const struct server_request *request)
+{
+        const char *text = server_query(request, "limit");
+        uint64_t limit = PROBLEMS_MAX;
+
+        return !text || (parse_u64(text, &limit) && limit <= PROBLEMS_MAX) ? limit : 0;
+}
+
+static void on_list(const struct problems *problems, void *context)
+{
+        server_json(context, 200, problems_json(problems, (size_t)read_limit(context)));
+}
+
+static void on_gone(_unused_ struct server_request *request, void *context)
+{
+        (void)problem_list_forget(context);
+}
+
+void problems_answer(struct server_request *request)
+{
+        struct problem_list_wish *wish;
+        int r;
+
+        if (read_limit(request) == 0) {
+                server_problem(request, 400, "bad-query", "limit must be a number from 1 to 1000.");
+                return;
+        }
+        r = problem_list_ask(request->cluster, on_list, request, &wish);
+        if (r < 0) {
+                outcome_failed(request, r);
+                return;
+        }
+        request->gone = on_gone;
+        request->context = wish;
+}
+
+/* --- metrics --- */
+
+void problems_put_metrics(struct bytes *out, const struct problems *problems)
+{
+        struct bytes samples = { 0 };
+
+        line_printf(&samples, "dlock_problems %zu\n", problems->count);
+        merge_put_metric(out, "dlock_problems", " How many problems need a person. 0: all is well.", &samples);
+        bytes_clear(&samples);
+        for (size_t i = 0; i < MIN(problems->count, (size_t)PROBLEMS_MAX); i++) {
+                const struct problem *problem = &problems->all[i];
+
+                line_printf(&samples, "dlock_problem{kind=\"%s\",subject=", problem_kind_name(problem->kind));
+                merge_put_value(&samples, problem->subject);
+                line_printf(&samples, ",may_heal=\"%s\"} 1\n", problem->may_heal ? "true" : "false");
+        }
+        merge_put_metric(out, "dlock_problem", " 1 for each of the worst 1000 problems.", &samples);
+        bytes_done(&samples);
+}

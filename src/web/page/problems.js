@@ -1,0 +1,61 @@
+// problems.js - the headline and the tab. They show the server's list of problems, and decide nothing.
+
+const PROBLEMS_SHOWN = 10;
+const SIGNS = { good: '\u2713', warning: '!', bad: '\u2715', unknown: '?' };
+
+let problems = null;                // the last answer
+
+const problemsLoad = new Repeated(async (signal) => {
+    problems = await ask('v1/problems', { limit: PROBLEMS_SHOWN }, signal);
+    // An answer about the cluster itself was slow because it waited, and not because it read much.
+    return problems.problems[0]?.subject !== 'cluster';
+}, 2 * SECOND, 10 * SECOND);
+
+/** { level: good, warning, bad or unknown; title; reason; listed: the problems } */
+function headline() {
+    const { trouble } = problemsLoad;
+    if (trouble) {
+        const title = trouble.heard ? 'No answer' : 'No connection';
+        return { level: 'unknown', title, reason: `${trouble.message} This page keeps trying.` };
+    }
+    if (!problems)
+        return { level: 'unknown', title: 'Asking the cluster' };
+    const { problems: listed, count: all } = problems;
+    if (!all && nodesRemark())
+        return { level: 'good', title: 'No problems so far', reason: nodesRemark() };
+    if (!all)
+        return { level: 'good', title: 'The cluster is healthy', reason: nodesReserve() };
+    const [first] = listed;
+    if (first.kind === 'no-majority')
+        return { level: 'bad', title: 'No majority', listed };
+    if (first.kind === 'unknown')
+        return { level: 'unknown', title: clusterLoad.trouble ? 'No node answers' : 'Not everything is known', listed };
+    return {
+        level: listed.every((each) => each.may_heal) ? 'warning' : 'bad',
+        title: all === 1 ? visible(first.text) : plural(all, 'problem'),
+        reason: nodesRemark(),
+        listed,
+    };
+}
+
+function problemItem({ kind, subject, text, command, since_wall_ms: since }, title) {
+    const sentence = visible(text) === title ? [] : [foreign(text), ' '];
+    return keyed(`${kind} ${subject}`, element('li', ...sentence,
+        element('span.advice', `Since ${dayAndTime(since)}. Try: `, element('code', foreign(command)))));
+}
+
+function showVerdict() {
+    const { level, title, reason = '', listed = [] } = headline();
+    const stale = Boolean(cluster) && isStale();
+    const more = listed.length ? problems.count - listed.length : 0;
+    const rest = more ? [element('li', `${count(more)} more: `, element('code', 'dlockctl status --problems'))] : [];
+    const tab = `${SIGNS[level]} ${title} - dlock`;
+    by('verdict').dataset.level = level;
+    document.body.classList.toggle('stale', stale);
+    show(by('verdict').querySelector('h1'), title);
+    show(by('problems'), ...listed.map((each) => problemItem(each, title)), ...rest);
+    show(by('reason'), reason);
+    show(by('age'), stale ? `What you see is from ${clock(answered)}, ${duration(Date.now() - answered)} ago.` : '');
+    if (document.title !== tab)
+        document.title = tab;
+}

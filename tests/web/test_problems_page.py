@@ -1,0 +1,75 @@
+"""The command line, /v1/problems, the metrics and the dashboard show one list."""
+
+import json
+
+from browser import Browser
+from commands import tool
+from dashboard import HOSTILE, opened
+from exchanges import read, text_of
+from headline import headline, problems_in_metrics
+from stand_in_holds import ask_as_hold, set_state
+from kinds import needs_browser
+from nodes import Cluster, wait_until
+from serving import Web
+from stand_in import problem
+
+
+def expect(cluster, web, *expected):
+    def found():
+        return [(each["kind"], each["subject"]) for each in web.get("/v1/problems")["problems"]]
+
+    wait_until(lambda: found() == list(expected), lambda: f"{expected}, not {found()}")
+    assert problems_in_metrics(text_of(web)) == list(expected)
+    printed = json.loads(tool(cluster, "--problems", "--json", "--timeout=3s", server=cluster.leader.address)[1])
+    assert [(each["kind"], each["subject"]) for each in printed["problems"]] == list(expected)
+
+
+def test_http_and_the_metrics_have_the_list_of_the_command_line():
+    odd = 'a"} 1\\'
+    with Cluster(followers=1) as cluster, Web(cluster) as web:
+        expect(cluster, web)
+        assert tool(cluster, "run", "--every=7d", "--exact-name", odd, "--", "false")[0] == 1
+        for client in ("first", "ill-second", "third"):
+            ask_as_hold(cluster.leader, client, "app", "dlock-hold@app.service")
+        assert read(web)["dlock_service_running"] == read(web)["dlock_service_standbys"] == {(("service", "app"),): 1}
+        set_state(cluster, "first", "app", "failing")
+        expect(cluster, web, ("service-unhealthy", "app"), ("job-failed", odd))
+        assert read(web)["dlock_service_running"] == {(("service", "app"),): 0}
+        first = web.get("/v1/problems?limit=1")
+        assert (len(first["problems"]), first["count"]) == (1, 2), first
+        assert [web.ask("GET", f"/v1/problems?limit={limit}").status for limit in (0, 1001, "x")] == [400] * 3
+        assert web.ask("GET", "/health").status == 200
+        cluster.followers[0].kill()
+        expect(cluster, web, ("no-majority", "cluster"))
+
+
+@needs_browser
+def test_a_failed_job_on_the_second_page_is_in_the_headline_and_in_the_tab():
+    with Cluster(followers=0) as cluster, Web(cluster) as web, Browser() as page:
+        for number in range(10):
+            assert tool(cluster, "run", "--every=1d", f"job{number}", "--", "true")[0] == 0
+        assert tool(cluster, "run", "--every=7d", "weekly", "--", "false")[0] == 1
+        page.open(f"http://127.0.0.1:{web.port}/")
+        page.wait_for("h1", "weekly failed")
+        (listed,), seen = web.get("/v1/problems")["problems"], headline(page)
+        assert (seen["level"], seen["title"]) == ("bad", listed["text"]) and listed["command"] in seen["text"], seen
+        assert seen["tab"] == f"\u2715 {listed['text']} - dlock", seen
+        assert tool(cluster, "job", "remove", "weekly")[0] == 0
+        page.wait_for("#verdict[data-level=good]", "The cluster is healthy")
+        cluster.kill()
+        page.wait_for("#verdict[data-level=unknown]", "It is not known whether all is well")
+
+
+@needs_browser
+def test_many_problems_with_any_names_fit_on_a_phone():
+    def change(web):
+        web.problems = [problem("job-failed", name, f"{name} failed", f"dlockctl jobs {name}") for name in HOSTILE]
+
+    with opened(change, width=360) as (web, page):
+        page.wait_for("h1", f"{len(HOSTILE)} problems")
+        text = page.text("#problems")
+        assert f"{HOSTILE[0]} failed" in text and f"{len(HOSTILE) - 10} more: dlockctl status --problems" in text, text
+        assert page.run("document.documentElement.scrollWidth") <= 360
+        web.problems = [web.problems[7] | {"may_heal": True}]
+        page.wait_for("#verdict[data-level=warning] h1", "x" * 255)
+        assert page.run("document.documentElement.scrollWidth") <= 360
