@@ -42,10 +42,17 @@ static void (*while_blocked)(void);
 /* In a process that waits for others, which have the nodes. */
 static bool waits_for_others;
 
+/* With 32 bits, the older system call fills a narrower struct. */
+#ifdef SYS_clock_gettime64
+#define READ_CLOCK SYS_clock_gettime64
+#else
+#define READ_CLOCK SYS_clock_gettime
+#endif
+
 int clock_gettime(clockid_t clock, struct timespec *ret_time)
 {
         if (clock != CLOCK_BOOTTIME)
-                return (int)syscall(SYS_clock_gettime, clock, ret_time);
+                return (int)syscall(READ_CLOCK, clock, ret_time);
         *ret_time = (struct timespec){ .tv_sec = (time_t)(clock_ms / 1000), .tv_nsec = (long)(clock_ms % 1000) * 1000000 };
         return 0;
 }
