@@ -16,6 +16,7 @@ POSTGRESQL = {"bookworm": "15", "trixie": "17"}.get(SUITE)
 # Each layer's packages, and the units that they enable.
 LAYERS = {
     "nginx": ("nginx", "nginx"),
+    "ansible": ("ansible-core openssh-server sudo", "ssh"),
     "mail": ("cron exim4-daemon-light bsd-mailx", "cron exim4"),
     "servers": (f"postgresql postgresql-common postgresql-{POSTGRESQL} haproxy nginx mariadb-server postfix dnsmasq "
                 "needrestart libc6 e2fsprogs psmisc",

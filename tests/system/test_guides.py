@@ -142,21 +142,6 @@ def test_a_witness_a_guest_and_a_host_without_a_node(labs):
     assert owner(e, "lock") == "owner"
 
 
-def test_hosts_join_as_ansible_does_it(labs):
-    """Its commands, run twice on all hosts. A host that has a node gets no other one."""
-    lab = labs.boot("a", "b")
-    a, b = lab.hosts
-    lab.each(install)
-    create(a)
-    (tasks,) = section("dlock-cluster", "ANSIBLE")
-    make_code, join = re.findall(r"(?:command|cmd): (dlockctl .*)", tasks)
-    (word,) = re.findall(r"changed_when: \"'(.*)' not in join.stdout\"", tasks)
-    for changed in ([False, True], [False, False]):
-        code = type_in(a, make_code)
-        assert [word not in host.run(here(join), stdin=code).stdout for host in (a, b)] == changed
-        wait_for_voters(b, AT[FOLLOWER_1], 2)
-
-
 def test_a_service_on_one_host(labs):
     """That it runs on one of several, whatever happens, is proved in test_hold.py."""
     a = one_host(labs)

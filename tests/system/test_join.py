@@ -10,7 +10,6 @@ from test_guides import create, edit, here, invite, section, three_hosts_as_prin
 (END_TRIAL,) = section("dlock-cluster", "End the trial")
 RESTART_LEADER, RESTART_FOLLOWER = section("dlock-cluster", "CHANGE ADDRESSES")
 (NEW_ADDRESS,) = section("dlock-cluster", "Move a host")
-(PLAY,) = section("dlock-cluster", "ANSIBLE")
 ADD = section("dlock-operations", "ADD A HOST")[0]
 REMOVE, END_FOLLOWER = section("dlock-operations", "TAKE A NODE OUT")
 END_LEADER, REPLACE = section("dlock-operations", "Replace a node")
@@ -123,11 +122,10 @@ def test_nodes_that_were_only_stopped_come_back_if_they_are_members_and_else_nev
     token = preempt(a, "held", client="owner")
     reboot_all(lab, lab.hosts, token)
 
-    # The play of Ansible runs while somebody works on a host.
+    # All hosts join again, as in the play of Ansible, while somebody works on one.
     b.run("systemctl stop 'dlock-follower*.socket' && systemctl stop 'dlock-follower*'")
-    make_code, play = re.findall(r"(?:command|cmd): (dlockctl .*)", PLAY)
-    code = type_in(a, make_code)
-    assert ["already" in host.run(here(play), stdin=code).stdout for host in lab.hosts] == [True, False, True]
+    code = a.out("dlockctl invite --quiet --uses 20")
+    assert ["already" in host.run(here("dlockctl join 10.0.0.1 -"), stdin=code).stdout for host in lab.hosts] == [True, False, True]
     reboot_all(lab, lab.hosts, token)
 
     # The first node is removed, and its host joins again.

@@ -1,0 +1,75 @@
+"""The play of dlock-cluster(7), run by Debian's Ansible over ssh and sudo."""
+import json
+import re
+
+import layer
+from dlock import LEADER, install, wait_for_voters
+from lab import wait_until
+from test_guides import here, section
+
+PLAY, COMMAND = (here(text).strip() for text in section("dlock-cluster", "ANSIBLE"))
+CODE = r"([0-9A-Z]{5}-){6}[0-9A-Z]{3}"
+
+
+def prepare(lab):
+    """Alice on the first host may administer all hosts."""
+    first = lab.hosts[0]
+    first.run("ssh-keygen -q -N '' -t ed25519 -f ~/.ssh/id_ed25519 && echo 'StrictHostKeyChecking accept-new' >~/.ssh/config", user="alice")
+    key = first.read("/home/alice/.ssh/id_ed25519.pub")
+    first.run("cat >~/dlock.yml", user="alice", stdin=PLAY)
+
+    def admit(host):
+        install(host)
+        host.run("mkdir -p ~/.ssh && cat >~/.ssh/authorized_keys", user="alice", stdin=key)
+        host.write("/etc/sudoers.d/alice", "alice ALL=(ALL) NOPASSWD: ALL\n", 0o440)
+        host.run("systemctl start ssh")
+
+    lab.each(admit)
+
+
+def play(host, options=""):
+    """(its output, the number of changed tasks for each host, the same for failed ones). It logs all that it can."""
+    done = host.run(f"cd && ANSIBLE_LOG_PATH=ansible.log {COMMAND} -vvv {options}", user="alice", check=False, bound=1200)
+    recap = re.findall(r"^\S+ +: ok=\d+ +changed=(\d+) +unreachable=0 +failed=(\d+)", done.stdout, re.M)
+    assert recap and not re.search(CODE, done.stdout + done.stderr), done.stdout[-4000:] + done.stderr
+    return done.stdout, [int(changed) for changed, _ in recap], [int(failed) for _, failed in recap]
+
+
+def open_codes(host):
+    return [json.loads(line)["id"] for line in host.out("dlockctl --json invite --list").splitlines()]
+
+
+def logged_codes(host):
+    return host.out(f"journalctl --sync; journalctl -q --all -o export | grep -aE '{CODE}'; "
+                    f"grep -rlaE -D skip '{CODE}' /etc/dlock /var/lib/dlock /var/log /home /root /tmp", check=False)
+
+
+@layer.needs("ansible")
+def test_the_play_creates_a_cluster_and_leaves_no_code(labs):
+    lab = labs.boot("a", "b", "c")
+    a, b, c = lab.hosts
+    prepare(lab)
+
+    # One host cannot join, because it runs a trial.
+    c.run(["systemctl", "start", LEADER])
+    said, changed, failed = play(a)
+    assert (changed, failed) == ([1, 1, 0], [0, 0, 1]), said[-4000:]
+    assert re.search(r'"msg": "dlockctl: .*dlock-leader', said), said[-4000:]
+    wait_for_voters(b, None, 2)
+    assert open_codes(a) == []
+
+    # The next run adds it, and keeps the code of somebody else.
+    (end_trial,) = section("dlock-cluster", "End the trial")
+    c.run(end_trial)
+    other = json.loads(a.out("dlockctl --json invite --guest"))
+    said, changed, failed = play(a)
+    assert (changed, failed) == ([0, 0, 1], [0, 0, 0]), said[-4000:]
+    wait_for_voters(c, None, 3)
+    assert open_codes(a) == [other["id"]]
+
+    assert lab.each(logged_codes) == ["", "", ""]
+    b.run(["logger", other["code"]])
+    wait_until(lambda: logged_codes(b), "the search to find a code that is logged")
+
+
+test_the_play_creates_a_cluster_and_leaves_no_code.takes_long = True
