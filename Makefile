@@ -15,6 +15,7 @@ sysconfdir ?= /etc
 systemlibdir ?= $(if $(filter /usr /usr/local,$(prefix)),$(prefix)/lib,$(sysconfdir))
 unitdir ?= $(systemlibdir)/systemd/system
 generatordir ?= $(systemlibdir)/systemd/system-generators
+presetdir ?= $(systemlibdir)/systemd/system-preset
 sysusersdir ?= $(systemlibdir)/sysusers.d
 tmpfilesdir ?= $(systemlibdir)/tmpfiles.d
 catalogdir ?= $(prefix)/lib/systemd/catalog

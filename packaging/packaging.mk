@@ -51,6 +51,7 @@ install: all $(MANUALS)
 	done
 	install -D -m 644 etc/needrestart.conf $(DESTDIR)$(sysconfdir)/needrestart/conf.d/dlock.conf
 	install -m 644 systemd/*.service systemd/*.socket systemd/*.path systemd/*.target systemd/*.timer $(DESTDIR)$(unitdir)/
+	for file in systemd/*.preset; do install -D -m 644 $$file $(DESTDIR)$(presetdir)/90-$${file#systemd/} || exit 1; done
 	install -m 644 systemd/dlock.sysusers $(DESTDIR)$(sysusersdir)/dlock.conf
 	install -m 644 systemd/dlock-hold.sysusers $(DESTDIR)$(sysusersdir)/dlock-hold.conf
 	install -m 644 systemd/dlock-web.sysusers $(DESTDIR)$(sysusersdir)/dlock-web.conf

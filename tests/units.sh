@@ -53,6 +53,15 @@ for address in '127\.0\.0\.1' '\[::1\]'; do
         check "nobody else can serve pages at localhost, $address" grep -qx "ListenStream=$address:7480" systemd/dlock-web.socket
 done
 
+# --- presets ---
+first_boot_enables_nothing() {
+        mkdir -p "$scratch/image/usr/lib/systemd/system" "$scratch/image/usr/lib/systemd/system-preset" "$scratch/image/etc"
+        cp $(grep -l '^\[Unit\]' systemd/*) "$scratch/image/usr/lib/systemd/system/"
+        cp systemd/*.preset "$scratch/image/usr/lib/systemd/system-preset/"
+        systemctl --root="$scratch/image" preset-all && ! find "$scratch/image/etc" -type l | grep .
+}
+check "a preset in systemd/ disables each unit that a first boot would enable" first_boot_enables_nothing
+
 # --- the catalog of messages: journalctl -x ---
 explained() { # CATALOG
         sed -n 's/^-- \([0-9a-f]*\)$/\1/p' "$1" | sort
