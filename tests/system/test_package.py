@@ -1,4 +1,5 @@
 """What installing, upgrading, removing and purging do to a host."""
+import subprocess
 import time
 
 from dlock import (ALL_SOCKETS, AT, BUILD, FOLLOWER_1, FOLLOWER_2, LEADER, NODES, PACKAGES, PATIENCE, ROOT, SOCKETS, UNREACHABLE, ask, busy_clients, debs,
@@ -153,6 +154,30 @@ def test_debug_symbols_are_packages_of_their_own_and_fit(labs):
         # The build id is the 20 bytes after the note's head.
         build_id = a.out(f"python3 -c 'import sys; d = open(sys.argv[1], \"rb\").read(); i = d.index(b\"\\3\\0\\0\\0GNU\\0\") + 8; print(d[i:i + 20].hex())' {file}")
         assert f"/usr/lib/debug/.build-id/{build_id[:2]}/{build_id[2:]}.debug" in a.out(f"dpkg -c /var/tmp/{symbols.name}"), (package, build_id)
+
+
+def field(package, name):
+    return subprocess.run(["dpkg-deb", "--field", package, name], capture_output=True, text=True, check=True).stdout.strip()
+
+
+def test_packages_name_the_libraries_and_versions_that_they_need(_):
+    for package in (BUILD / "deb").glob("*.deb"):
+        assert set(field(package, "Replaces").split(", ")) - {""} <= set(field(package, "Breaks").split(", ")), package.name
+    for package in debs(names=["dlock-server", "dlock-web", "libdlock0"]):
+        assert "libmd0" in field(package, "Depends"), package.name
+    server, tool = debs(names=["dlock-server", "dlockctl"])
+    assert "libsqlite3-0 (>= 3.37" in field(server, "Depends") and "libmd (= " in field(tool, "Built-Using")
+
+
+def test_purging_leaves_the_programs_of_the_administrator(labs):
+    (a,) = labs.boot("a").hosts
+    install(a)
+    a.install_debs(debs(names=["dlock-reboot"]))
+    programs = ["/etc/dlock/alarm.d/page", "/etc/dlock/reboot.d/check", "/etc/dlock/watch.d/app"]
+    for program in programs:
+        a.write(program, "#!/bin/sh\n", 0o755)
+    a.run(["apt-get", "-q", "-y", "purge", "dlock-reboot", *PACKAGES], bound=300)
+    assert sorted(a.out("find /etc/dlock -type f").split()) == programs
 
 
 def test_purging_leaves_a_mount_point_empty(labs):
