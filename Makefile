@@ -47,6 +47,8 @@ endif
 ifneq ($(filter -flto%,$(CFLAGS)),)
 ifeq ($(findstring =__clang__=,$(MACROS)),)
 override CFLAGS += -ffat-lto-objects
+# Across files, GCC guesses wrongly which variables are set. Each file was compiled with -Werror.
+override LDFLAGS += -Wno-error -Wno-maybe-uninitialized
 WITHOUT_LTO := -fno-lto
 TO_MACHINE_CODE := -flinker-output=nolto-rel
 endif
@@ -127,6 +129,8 @@ help:
 	@echo 'make newcomer   run the first commands of README.md in a fresh Debian (root); SUITE=trixie: Debian 13'
 	@echo 'make ten-minutes  follow dlock-jobs(7) to a nightly job on three fresh hosts (root); SUITE= as above'
 	@echo 'make packages   check the packages: autopkgtest, piuparts, reproducible builds, arm64 (root); SUITE=trixie: on Debian 13'
+	@echo 'make i386       build and test with 32 bits, and run such a host beside others (root)'
+	@echo 'make lto        build and test with link-time optimization'
 	@echo 'make soak       run daemons and booted hosts under faults for SOAK_SECONDS (3600) (root)'
 	@echo 'make sim-long   simulate random runs until you stop it'
 	@echo 'make mutations  plant bugs, one at a time, and see that the simulator finds each'

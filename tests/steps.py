@@ -91,6 +91,8 @@ def long():
         ("OpenTofu and Terraform", make("terraform", PATIENCE=90)),
         ("processes under sanitizers", make("sanitize-cluster", SHARDS=CORES)),
         ("clang's build and unit tests", make("BUILD=build/clang", "CC=clang", "all", "test-programs", "check")),
+        ("link-time optimization", make("lto")),
+        ("32 bits", make("i386", DEB_BUILD_OPTIONS="nocheck")),
         ("linters in depth", make("lint", ANALYZER_NODES=225000)),
         ("failover", make("failover")),
         ("bench", make("bench", BENCH_SECONDS=3)),

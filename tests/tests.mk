@@ -288,7 +288,7 @@ mutations: scenarios mutated-programs $(if $(MUTATION),,unit-mutations)
 # A sanitizer adds calls of its own.
 ifeq ($(SANITIZE),)
 .PHONY: purity
-purity: $(foreach room,$(ROOMS),$(BUILD)/lib/$(room).a)
+purity: $(foreach room,$(ROOMS),$(BUILD)/lib/$(room).a) $(PROGRAMS)
 	@BUILD=$(BUILD) tests/purity.sh
 .PHONY: units
 units: $(BUILD)/dlockd $(BUILD)/dlock-generator
@@ -389,6 +389,16 @@ sanitize-unit:
 sanitize-cluster:
 	PATIENCE=90 NEMESIS_SECONDS=70 MANY_LOCKS=100000 $(MAKE) BUILD=$(BUILD)/asan $(ASAN) cluster
 	PATIENCE=90 $(MAKE) BUILD=$(BUILD)/tsan $(TSAN) cluster WORDS='200_clients rules 30_kills_of_followers'
+
+# With the link-time optimization of Ubuntu's packages, and with no more of glibc than Ubuntu 22.04 has.
+.PHONY: lto lto-tests
+lto:
+	@mkdir -p $(BUILD)/lto/old/sys
+	@echo '#error glibc 2.35 lacks this header' > $(BUILD)/lto/old/sys/pidfd.h
+	$(MAKE) BUILD=$(BUILD)/lto CFLAGS='-O2 -flto=auto -ffat-lto-objects' LDFLAGS=-flto=auto CPPFLAGS=-I$(BUILD)/lto/old lto-tests
+lto-tests: all unit manual
+	@! nm --dynamic --undefined-only $(filter-out %.a,$(PROGRAMS)) | grep '@GLIBC_2\.36'
+	BUILD=$(BUILD) python3 tests/cluster/run.py policy_of_the_dashboard
 
 # The first command of README.md.
 .PHONY: run

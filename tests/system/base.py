@@ -116,16 +116,20 @@ def install(directory, log):
     ], log)
 
 
+def write_files(directory):
+    for name, (mode, content) in FILES.items():
+        file = directory / name
+        file.parent.mkdir(parents=True, exist_ok=True)
+        file.write_text(content)
+        file.chmod(mode)
+
+
 def build(directory):
     log_path = HOME / f"debootstrap-{SUITE}.log"
     with open(log_path, "w", encoding="utf-8") as log:
         checked(["debootstrap", "--variant=minbase", SUITE, str(directory), mirror()], log)
         install(directory, log)
-        for name, (mode, content) in FILES.items():
-            file = directory / name
-            file.parent.mkdir(parents=True, exist_ok=True)
-            file.write_text(content)
-            file.chmod(mode)
+        write_files(directory)
         for command in COMMANDS:
             checked(["chroot", str(directory), "sh", "-c", command], log)
 

@@ -61,7 +61,7 @@ class Host:
     """One machine. Made by Lab.boot()."""
 
     def __init__(self, lab, number, name):
-        self.lab, self.name = lab, name
+        self.lab, self.name, self.ground = lab, name, lab.ground
         self.address, self.port = f"10.77.0.{number}", f"vb-{name}"
         self.directory = lab.directory / name
         self.nspawn = None
@@ -99,7 +99,7 @@ class Host:
         with open(self.directory / "console.log", "ab") as console:
             self.nspawn = subprocess.Popen(
                 ["sh", "-ec", BOOT], cwd=self.directory, stdin=subprocess.DEVNULL, stdout=console, stderr=console,
-                env={**os.environ, "CGROUPS": " ".join(cgroups), "GROUND": str(self.lab.ground), "NAME": self.name},
+                env={**os.environ, "CGROUPS": " ".join(cgroups), "GROUND": str(self.ground), "NAME": self.name},
             )
 
     def console(self):

@@ -14,11 +14,13 @@ class Labs:
         self.directory, self.ground = directory, ground
         self.count, self.labs = 0, []
 
-    def boot(self, *names):
-        """The Lab, with its hosts up."""
+    def boot(self, *names, **grounds):
+        """The Lab, with its hosts up. grounds: other roots than the base, by the names of their hosts."""
         self.count += 1
         lab = Lab(self.directory / f"lab-{self.count}", self.ground, names)
         self.labs.append(lab)
+        for host in lab.hosts:
+            host.ground = grounds.get(host.name, host.ground)
         lab.boot()
         return lab
 

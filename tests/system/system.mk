@@ -24,3 +24,8 @@ soak-timers: deb
 .PHONY: ten-minutes
 ten-minutes:
 	python3 tests/system/ten_minutes.py
+
+# Builds and tests in a Debian for i386, and boots it beside other hosts.
+.PHONY: i386
+i386: deb
+	BUILD=$(BUILD) python3 tests/system/i386.py
