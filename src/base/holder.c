@@ -121,6 +121,11 @@ struct holder_view holder_view_removed(struct holder_view view, uint8_t buffer[L
         return with_format(view, HOST_REMOVED, buffer);
 }
 
+struct holder_view holder_view_not_removed(struct holder_view view, uint8_t buffer[LIMIT_HOLDER_BYTES])
+{
+        return view.size > 0 && view.data[0] == HOST_REMOVED ? holder_view_plain(view, buffer) : view;
+}
+
 void holder_view_put(struct bytes *bytes, struct holder_view view)
 {
         bytes_put_text16(bytes, (const char *)view.data, view.size);

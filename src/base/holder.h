@@ -46,6 +46,8 @@ bool holder_view_has_state(struct holder_view view);
 struct holder_view holder_view_plain(struct holder_view view, uint8_t buffer[LIMIT_HOLDER_BYTES]);
 /* The same, and says that the host was removed. */
 struct holder_view holder_view_removed(struct holder_view view, uint8_t buffer[LIMIT_HOLDER_BYTES]);
+/* H5: nodes of 1.1.0 let a client say that its host was removed. Such a host counts as reported by the client. */
+struct holder_view holder_view_not_removed(struct holder_view view, uint8_t buffer[LIMIT_HOLDER_BYTES]);
 
 /* As a part of something longer, with its size before it. */
 void holder_view_put(struct bytes *bytes, struct holder_view view);

@@ -181,7 +181,7 @@ static void detail_user(const struct raft_entry *entry, bool marks_hosts, char d
         assert(valid);
         size = (size_t)snprintf(detail, LIMIT_REASON_BYTES + 1, "%s%s%.*s%s%s%s%s%s", evicts ? change.evicted.text : "", evicts ? " evicted by " : change.now ? "at once, " : "",
                                 (int)principal_user_size(change.principal.text), change.principal.text, *holder.host ? " on " : "", holder.host,
-                                marks_hosts && *holder.host && !holder.is_host_verified ? "?" : "", *holder.note ? ": " : "", holder.note);
+                                marks_hosts && *holder.host && (!holder.is_host_verified || holder.is_host_removed) ? "?" : "", *holder.note ? ": " : "", holder.note);
         end_cleanly(detail, size);
 }
 

@@ -186,13 +186,25 @@ static void wait_for_commit(struct replica *replica, struct pending *pending, ui
         question_wait(replica, &pending->question, FOR_COMMIT, pending->index);
 }
 
+/* H5: a guest, or a node of 1.1.0, may forward flags that no entry must have. */
+static struct holder_view drop_false_flags(const struct replica *replica, struct holder_view holder,
+                                           uint8_t buffer[LIMIT_HOLDER_BYTES])
+{
+        if (raft_configuration(replica->raft)->level < LEVEL_HOSTS)
+                return holder_view_plain(holder, buffer);
+        return holder_view_not_removed(holder, buffer);
+}
+
 uint64_t replica_append(struct replica *replica, const struct lock_change *change)
 {
         struct bytes *body = &replica->change_body;
+        struct lock_change logged = *change;
+        uint8_t buffer[LIMIT_HOLDER_BYTES];
         uint64_t index;
 
+        logged.holder = drop_false_flags(replica, change->holder, buffer);
         bytes_clear(body);
-        lock_change_put(body, change);
+        lock_change_put(body, &logged);
         index = raft_propose(replica->raft, (enum raft_entry_kind)change->kind, body->data, body->size);
         lock_flight_add(replica->flight, replica->table, index, change);
         return index;

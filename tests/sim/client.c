@@ -71,6 +71,8 @@ static void set_request(struct sim *sim, struct sim_client *client, enum lock_ch
                                           .pid = (uint32_t)sim->handle_next };
         if (kind != LOCK_CHANGE_NOTE)
                 (void)strcpy(holder.state, client->state);
+        holder.is_host_removed = client->claims_removed;
+        holder.is_host_verified = client->claims_verified;
         holder_put(&bytes, &holder);
         assert(bytes.size <= sizeof(client->holder));
         memcpy(client->holder, bytes.data, bytes.size);

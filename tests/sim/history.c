@@ -620,12 +620,16 @@ static void commit_change(struct sim *sim, const struct raft_entry *entry)
         struct history *history = sim->history;
         const struct lock_moment moment = { .index = entry->index, .cluster_ms = entry->cluster_ms, .wall_ms = entry->wall_ms };
         struct lock_change change;
+        struct holder described;
         uint64_t handle;
 
         if (!lock_change_get((enum lock_change_kind)entry->kind, entry->body, entry->size, &change))
                 sim_fail(sim, "entry %" PRIu64 " is malformed", entry->index);
         if (holder_view_has_state(change.holder) && sim->configuration->level < LEVEL_STATE)
                 sim_fail(sim, "H4: entry %" PRIu64 " has a state, which some members cannot read", entry->index);
+        if (holder_get(change.holder, &described) &&
+            (described.is_host_removed || (described.is_host_verified && sim->configuration->level < LEVEL_HOSTS)))
+                sim_fail(sim, "H5: the holder of entry %" PRIu64 " has a flag that no node has set", entry->index);
         handle = history_handle_of(change.handle);
         history->delays[entry->index] = change.delay_ms;
         history->leases[entry->index] = change.ttl_ms != 0 && lock_change_wants(change.kind);

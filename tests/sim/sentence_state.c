@@ -12,6 +12,14 @@ static bool sets_state(struct sim *sim, const struct words *words)
         return true;
 }
 
+static bool claims_host(struct sim *sim, const struct words *words)
+{
+        (void)sim;
+        words->c->claims_removed = strcmp(words->word, "removed") == 0;
+        words->c->claims_verified = strcmp(words->word, "verified") == 0;
+        return words->c->claims_removed || words->c->claims_verified;
+}
+
 static bool changes_state(struct sim *sim, const struct words *words)
 {
         client_ask(sim, words->c, words->n, LOCK_CHANGE_STATE, words->lock);
@@ -44,6 +52,7 @@ static bool shows_no_state(struct sim *sim, const struct words *words)
 
 const struct sentence sentences_state[] = {
         { "C has the state W", DO, sets_state },
+        { "C says that its host is W", DO, claims_host },
         { "C changes the state of L at node N", DO, changes_state },
         { "node N shows L as W", UNTIL, shows_state },
         { "node N shows L without a state", UNTIL, shows_no_state },

@@ -135,6 +135,7 @@ struct sim_client {
         bool is_root, over_tcp;              /* in a scenario */
         struct lock_request request;
         uint8_t holder[32];                  /* what request.holder shows */
+        bool claims_removed, claims_verified; /* of its host, which only a node may say (H5) */
         char state[16];                      /* of its holds, in scenarios */
         bool is_read, consistent;
         uint64_t min_index, seen;            /* SEEN: the highest index it was told */

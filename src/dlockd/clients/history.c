@@ -13,6 +13,7 @@
 static void write_exact_history(struct bytes *out, const struct store_event *event)
 {
         struct bytes_reader grants = bytes_reader_of(event->data, event->size);
+        uint8_t buffer[LIMIT_HOLDER_BYTES];
         struct store_grant grant;
 
         bytes_put_u64(out, event->audit_since_wall_ms != 0 ? event->audit_since_wall_ms : clock_wall_ms());
@@ -26,7 +27,7 @@ static void write_exact_history(struct bytes *out, const struct store_event *eve
                                                .lock = grant.lock,
                                                .client = grant.client,
                                                .token = grant.index,
-                                               .holder = grant.holder,
+                                               .holder = holder_view_not_removed(grant.holder, buffer),
                                        });
         }
 }

@@ -184,8 +184,8 @@ void host_name_holder(struct connection *connection, struct wire_request *reques
         bool valid;
 
         valid = holder_get(request->holder, &holder);
-        assert(valid); /* it was read so */
-        holder.is_host_verified = false;
+        assert(valid);                                            /* it was read so */
+        holder.is_host_verified = holder.is_host_removed = false; /* H5 */
         if (is_local(connection)) {
                 name_host(connection, &holder);
                 check_unit(connection, &holder);

@@ -73,7 +73,7 @@ static struct holder_view holder_for(const struct daemon *daemon, const struct w
                 return holder_view_plain(holder, buffer);
         if (users_is_left_behind(raft_configuration(replica_raft(daemon->replica)), view->principal))
                 return holder_view_removed(holder, buffer);
-        return holder;
+        return holder_view_not_removed(holder, buffer);
 }
 
 static void write_row(const struct daemon *daemon, struct bytes *out, const struct wire_request *request, const struct lock_view *view, struct wire_row *row)

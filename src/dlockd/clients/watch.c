@@ -268,7 +268,8 @@ static void write_change(struct bytes *out, const struct wire_request *request, 
                 .session = event->ttl_ms == FIXED_NEVER ? 0 : event->session,
                 .ttl_ms = event->ttl_ms == FIXED_NEVER ? 0 : event->ttl_ms,
                 .slots = event->slots,
-                .holder = request->version < WIRE_VERSION_HOSTS ? holder_view_plain(event->holder, buffer) : event->holder,
+                .holder = request->version < WIRE_VERSION_HOSTS ? holder_view_plain(event->holder, buffer)
+                                                                : holder_view_not_removed(event->holder, buffer),
         };
         bool valid = lock_name_set(&change.lock, event->name, event->name_size) && client_id_set(&change.client, event->client, event->client_size);
 
