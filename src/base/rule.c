@@ -3,10 +3,17 @@
 #include <stdio.h>
 #include <string.h>
 
+size_t rule_prefix_size(const char *rule)
+{
+        return strcmp(rule, RULE_ALL) == 0 ? 0 : strlen(rule);
+}
+
 bool rule_covers(const char *rule, const char *lock)
 {
         size_t size = strlen(rule);
 
+        if (strcmp(rule, RULE_ALL) == 0)
+                return true;
         return size > 0 && rule[size - 1] == '/' ? strncmp(rule, lock, size) == 0 : strcmp(rule, lock) == 0;
 }
 
@@ -58,6 +65,22 @@ static bool matches(const char *pattern, const char *end, const char *text)
 bool rule_word_has_host(const struct rule_word *word, const char *host, bool is_guest)
 {
         return word->hosts_size == 0 ? !is_guest : *host && matches(word->hosts, word->hosts + word->hosts_size, host);
+}
+
+bool rule_who_singles_out(const char *who, const char *host)
+{
+        char sibling[LIMIT_NODE_NAME_BYTES + 2];
+        struct rule_word word;
+        size_t size = strlen(host);
+
+        /* No pattern contains "#", so only a "*" matches it. */
+        while (size > 0 && host[size - 1] >= '0' && host[size - 1] <= '9')
+                size--;
+        (void)snprintf(sibling, sizeof(sibling), "%.*s#", (int)size, host);
+        while (rule_take_word(&who, &word))
+                if (rule_word_has_host(&word, host, true) && !rule_word_has_host(&word, sibling, true))
+                        return true;
+        return false;
 }
 
 /* A number would name another user on each host. */

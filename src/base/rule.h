@@ -1,6 +1,7 @@
 /* rule.h - the text of a rule: which locks it covers, and whom it allows.
  *
  * "deploy/" covers all names that begin with it. A name without "/" at its end covers only that lock.
+ * RULE_ALL covers all names, and counts as the shortest rule.
  * A rule allows a list of words, with one space between them: "USER", "USER@HOSTS" or "@HOSTS". */
 #pragma once
 
@@ -8,6 +9,8 @@
 
 /* The names of dlock's own locks begin with this. Their rules are built in. */
 #define RULE_RESERVED "dlock/"
+/* From LEVEL_ALL on. */
+#define RULE_ALL "*"
 /* "root@db1": a user and a member. */
 #define RULE_BY_BYTES (LIMIT_PRINCIPAL_BYTES + 1 + LIMIT_NODE_NAME_BYTES)
 
@@ -19,12 +22,16 @@ struct rule_word {
 };
 
 bool rule_covers(const char *rule, const char *lock);
+/* All names that the rule covers begin with so many bytes of its own name. Of two rules, the greater size decides. */
+size_t rule_prefix_size(const char *rule);
 bool rule_is_reserved(const char *name);
 
 /* Takes the first word of *who. False: there is none. */
 bool rule_take_word(const char **who, struct rule_word *ret_word);
 /* In the hosts of the word, "*" stands for any text. */
 bool rule_word_has_host(const struct rule_word *word, const char *host, bool is_guest);
+/* True: a word matches this host, but not all hosts that differ only by their number. "@web-3" does, "@web*" not. */
+bool rule_who_singles_out(const char *who, const char *host);
 /* The empty list is valid. It stands for no rule. */
 bool rule_who_is_valid(const char *who);
 /* Writes "deploy, @web*", and ends with "..." if there is no space for all words. size is at least 8. Returns text. */

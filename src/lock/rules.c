@@ -90,7 +90,18 @@ const struct lock_rule *lock_rules_find(const struct lock_rules *rules, const ch
                 if (rule && !(except && strcmp(rule->name.text, except) == 0))
                         return rule;
         }
-        return NULL;
+        /* G7. The empty name stands for no lock. */
+        if (whole == 0 || (except && strcmp(except, RULE_ALL) == 0))
+                return NULL;
+        return seek(rules, RULE_ALL, strlen(RULE_ALL), &place);
+}
+
+bool lock_rules_single_out(const struct lock_rules *rules, const char *host)
+{
+        for (size_t i = 0; i < rules->count; i++)
+                if (rule_who_singles_out(rules->sorted[i]->who, host))
+                        return true;
+        return false;
 }
 
 /* --- deciding --- */

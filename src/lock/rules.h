@@ -1,4 +1,4 @@
-/* rules.h - who may take which lock (G1 to G4).
+/* rules.h - who may take which lock (G1 to G7).
  *
  * The rules are a part of the table. Only the decision about a request for a lock reads them, so holders and waiters
  * keep their places when a rule comes. base/rule.h has the text of a rule. */
@@ -41,6 +41,8 @@ static inline bool lock_rules_may_cover(const struct lock_rules *rules, const st
 
 /* G1: the longest rule that covers the lock. Skips the rule named except, if given. NULL: there is none. */
 const struct lock_rule *lock_rules_find(const struct lock_rules *rules, const char *lock, const char *except);
+/* G6: a rule gives rights to this name of a member in particular. */
+bool lock_rules_single_out(const struct lock_rules *rules, const char *host);
 /* NULL: there is no such rule. */
 const struct lock_rule *lock_rules_named(const struct lock_rules *rules, const struct lock_name *name);
 /* LOCK_YES, LOCK_FORBIDDEN, or LOCK_NAMELESS if the asker has no name yet. rule may be NULL. */

@@ -10,6 +10,7 @@
 
 #include "base/alloc.h"
 #include "base/cleanup.h"
+#include "base/rule.h"
 #include "lock/job.h"
 #include "replica/internal.h"
 #include "replica/users.h"
@@ -194,7 +195,8 @@ static unsigned level_of(const struct admin_request *request)
         case ADMIN_CANCEL_INVITE:
                 return *request->invite.stem ? LEVEL_ENTRANCE : LEVEL_KEYS;
         case ADMIN_RULE:
-                return LEVEL_RULES;
+                /* G7: an older leader would leave all locks open. */
+                return *request->who && strcmp(request->lock.text, RULE_ALL) == 0 ? LEVEL_ALL : LEVEL_RULES;
         }
         abort();
 }

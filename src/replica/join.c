@@ -9,6 +9,7 @@
 #include "base/alloc.h"
 #include "base/cleanup.h"
 #include "base/parse.h"
+#include "lock/rules.h"
 #include "replica/internal.h"
 #include "replica/users.h"
 
@@ -75,8 +76,9 @@ static enum join_outcome check_invite(const struct replica *replica, const struc
         return invite->until_cluster_ms <= replica_cluster_ms(replica) ? JOIN_EXPIRED : JOIN_WELCOME;
 }
 
-/* The lowest number that neither a member nor another node of the newcomer's host has. False: there is none. */
-static bool choose_name(const struct raft_configuration *configuration, const struct candidate *candidate,
+/* The lowest number that neither a member nor another node of the newcomer's host has. G6: the newcomer would inherit
+ * the rights of a name in a rule, so such names are skipped, too. False: there is none. */
+static bool choose_name(const struct replica *replica, const struct candidate *candidate,
                         char name[LIMIT_NODE_NAME_BYTES + 1])
 {
         const char *stem = candidate->invite->stem;
@@ -85,7 +87,8 @@ static bool choose_name(const struct raft_configuration *configuration, const st
                 if (!*stem && candidate->message->followers[i / 8] & 1u << i % 8)
                         continue;
                 (void)snprintf(name, LIMIT_NODE_NAME_BYTES + 1, "%s-%u", *stem ? stem : "follower", i + 1);
-                if (!raft_configuration_find_name(configuration, name))
+                if (!raft_configuration_find_name(raft_configuration(replica->raft), name) &&
+                    !lock_rules_single_out(lock_table_rules(replica->table), name))
                         return true;
         }
         return false;
@@ -155,7 +158,7 @@ static enum join_outcome name_invited(const struct replica *replica, struct cand
         char *name = candidate->member.name;
 
         if (!given && (!candidate->message->wants_name || candidate->invite->guest || *candidate->invite->stem))
-                return choose_name(configuration, candidate, name) ? JOIN_WELCOME : JOIN_CLUSTER_FULL;
+                return choose_name(replica, candidate, name) ? JOIN_WELCOME : JOIN_CLUSTER_FULL;
         memcpy(name, given ? given : candidate->message->name, sizeof(candidate->member.name));
         return !given && raft_configuration_find_name(configuration, name) ? JOIN_NAME_TAKEN : JOIN_WELCOME;
 }

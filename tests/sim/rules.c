@@ -17,13 +17,14 @@ static const char *const users[SIM_CLIENTS] = { "ann", "bob", "cid", "dan", "eve
 
 static bool covers(const char *rule, const char *lock)
 {
-        return strcmp(rule, lock) == 0 || (strcmp(rule, "lock/") == 0 && strncmp(lock, rule, strlen(rule)) == 0);
+        return strcmp(rule, lock) == 0 || strcmp(rule, "*") == 0 ||
+               (strcmp(rule, "lock/") == 0 && strncmp(lock, rule, strlen(rule)) == 0);
 }
 
 /* The rule for the lock after this entry. False: there is none. */
 static bool find_rule(const struct sim *sim, const char *lock, uint64_t index, struct lock_rule *ret_rule)
 {
-        struct lock_rule newest[2] = { { .index = 0 }, { .index = 0 } }, rule; /* of "lock/", and of the lock */
+        struct lock_rule newest[3] = { { .index = 0 } }, rule; /* of "*", of "lock/", and of the lock */
 
         for (uint64_t at = sim->first_rule; at != 0 && at <= index; at++) {
                 const struct raft_entry *entry = sim->committed[at];
@@ -32,9 +33,9 @@ static bool find_rule(const struct sim *sim, const char *lock, uint64_t index, s
                     !covers(rule.name.text, lock))
                         continue;
                 rule.index = at;
-                newest[strcmp(rule.name.text, lock) == 0] = rule;
+                newest[strcmp(rule.name.text, lock) == 0 ? 2 : strcmp(rule.name.text, "*") != 0] = rule;
         }
-        *ret_rule = newest[*newest[1].who != 0];
+        *ret_rule = newest[*newest[2].who ? 2 : *newest[1].who != 0];
         return *ret_rule->who;
 }
 
@@ -112,7 +113,8 @@ void rules_commit(struct sim *sim, const struct raft_entry *entry)
                 check_grant(sim, entry);
         if (entry->kind != RAFT_ENTRY_RULE)
                 return;
-        if (!lock_rule_get(entry->body, entry->size, &rule) || sim->configuration->level < 4)
+        if (!lock_rule_get(entry->body, entry->size, &rule) ||
+            sim->configuration->level < (strcmp(rule.name.text, "*") == 0 && *rule.who ? 5 : 4))
                 sim_fail(sim, "not all members can read the rule at %" PRIu64, entry->index);
         if (sim->first_rule == 0)
                 sim->first_rule = entry->index;
@@ -176,7 +178,7 @@ static void set_rule(struct sim *sim, struct sim_node *asked, const char *name, 
 /* After the faults the rules go, so that every client gets its answers. */
 void rules_next(struct sim *sim)
 {
-        static const char *const names[] = { "lock/", "lock/", "lock/a", "lock/b", "lock/d" };
+        static const char *const names[] = { "lock/", "*", "lock/a", "lock/b", "lock/d" };
         static const char *const allowed[] = {
                 "", "", "ann", "bob cid eve", "@n1", "@n2 @n3 dan", "ann@n* bob@*2", "@*"
         };
@@ -245,6 +247,12 @@ static bool invites_numbered(struct sim *sim, const struct words *words)
         return true;
 }
 
+static bool invites_named(struct sim *sim, const struct words *words)
+{
+        (void)admission_invite(sim, words->n, words->word, 1, true);
+        return true;
+}
+
 static bool is_called(struct sim *sim, const struct words *words)
 {
         const struct raft_member *member = member_of(sim, words->n);
@@ -259,6 +267,7 @@ const struct sentence sentences_rules[] = {
         { "the operator hears of no such rule", UNTIL, hears_of_no_rule },
         { "the operator hears that guests may not", UNTIL, hears_of_guest },
         { "node N invites # guests called W", DO, invites_numbered },
+        { "node N invites the guest W", DO, invites_named },
         { "node N is called W", UNTIL, is_called },
         { .pattern = NULL },
 };

@@ -16,3 +16,8 @@ def test_the_card_lists_the_rules_and_is_hidden_without_any():
         page.wait_for("#rules", "deploy/\tdeploy, @web*\troot@db1")
         page.wait_for("#rules", HOSTILE[0])
         assert page.run("document.documentElement.scrollWidth") <= 360
+        page.wait_for("#rules", "Everybody may acquire the other locks.")
+        web.rules = [{"locks": "*", "who": ["carol"], "set_by": "root@db1", "set_wall_ms": 1}]
+        page.run("document.dispatchEvent(new Event('visibilitychange'))")
+        page.wait_for("#rules", "carol")
+        assert "Everybody" not in page.run("document.querySelector('#rules').innerText")

@@ -62,7 +62,7 @@ static bool is_concerned(const struct preview *preview, const struct replica *re
         if (!rule_covers(preview->rule.name.text, lock))
                 return false;
         rule = lock_rules_find(rules_of(replica), lock, NULL);
-        return !rule || rule->name.size <= preview->rule.name.size;
+        return !rule || rule_prefix_size(rule->name.text) <= rule_prefix_size(preview->rule.name.text);
 }
 
 /* asker NULL: of any node. Returns NULL if there are too many. */
@@ -140,12 +140,12 @@ static void take_view(struct preview *preview, const struct lock_view *view, boo
 static void take_holds(struct preview *preview, const struct replica *replica)
 {
         const struct lock_table *table = replica_table(replica);
-        const struct lock_name *prefix = &preview->rule.name;
+        const char *prefix = preview->rule.name.text;
         struct lock_view hold = { .name = "" }, waiter;
         struct lock_name name = { .size = 0 };
 
         while (preview->records++ < RECORDS_MAX &&
-               lock_table_next(table, prefix->text, prefix->size, name.text, name.size, hold.token, &hold)) {
+               lock_table_next(table, prefix, rule_prefix_size(prefix), name.text, name.size, hold.token, &hold)) {
                 bool is_first = hold.name_size != name.size || memcmp(hold.name, name.text, name.size) != 0;
 
                 (void)lock_name_set(&name, hold.name, hold.name_size);
@@ -164,10 +164,12 @@ static void take_periods(struct preview *preview, const struct replica *replica)
 {
         const struct lock_table *table = replica_table(replica);
         uint64_t age_ms = replica_age_ms(replica);
-        struct lock_name name = preview->rule.name, after = name;
+        struct lock_name name = { .size = 0 }, after;
         struct lock_period_view period;
-        bool found = lock_table_find_period(table, &name, &period);
+        bool found = lock_name_set(&name, preview->rule.name.text, rule_prefix_size(preview->rule.name.text)) &&
+                     lock_table_find_period(table, &name, &period);
 
+        after = name;
         do {
                 if (found && period.principal && !was_read(preview, period.token) &&
                     is_concerned(preview, replica, name.text))

@@ -16,5 +16,6 @@ function ruleRow({ locks, who, set_by: setBy, set_wall_ms: since }) {
 
 function showRules() {
     by('rules').hidden = !rules.length;
+    by('rules').querySelector('p').hidden = rules.some(({ locks }) => locks === '*');
     show(by('rules').querySelector('tbody'), ...rules.map(ruleRow));
 }
