@@ -200,7 +200,8 @@ void servers_advise(const struct servers *servers, char advice[SERVERS_ADVICE_BY
         int count = scandir(servers->state_directory ? servers->state_directory : SERVERS_STATE_DIRECTORY, &items, is_node_name, versionsort);
 
         (void)snprintf(advice, SERVERS_ADVICE_BYTES, "%s", count > 0 ? "to start the nodes of this host: systemctl start" :
-                       "for a new cluster, install dlock-server and run: systemctl start dlock-leader");
+                       "for a node here, install dlock-server, and run \"dlockctl create ADDRESS\" for a new cluster, "
+                       "or \"dlockctl join ADDRESS CODE\" for an existing one");
         for (int i = 0; i < count; i++) {
                 const char *number = strchr(items[i]->d_name, '-');
 

@@ -308,7 +308,8 @@ TEST(host_without_a_node_says_what_to_do)
         ck_assert_int_eq(dlock_check(dlock, "x", &answer), 0);
         ck_assert_int_eq(answer.outcome, DLOCK_UNREACHABLE);
         ck_assert_str_eq(answer.reason, "no server could be reached: there is no socket in /run/dlock; expected dlockd to run on this host, or the address of another host in DLOCK_SERVER or /etc/dlock/client.ini; "
-                                        "for a new cluster, install dlock-server and run: systemctl start dlock-leader");
+                                        "for a node here, install dlock-server, and run \"dlockctl create ADDRESS\" for a new cluster, "
+                                        "or \"dlockctl join ADDRESS CODE\" for an existing one");
 }
 
 TEST_LOOP(host_whose_nodes_are_stopped_names_their_units, 0, 2)

@@ -48,6 +48,8 @@ const char invite_details[] =
         "    systemctl daemon-reload\n"
         "    systemctl stop dlock-leader.socket dlock-leader-peer.socket dlock-leader\n"
         "    systemctl start dlock-leader\n"
+        "On a host that has joined, use the units of dlock-follower@N instead: there,\n"
+        "dlock-leader would make a second cluster.\n"
         "\n"
         "--json: code, address, uses, expires_in_ms, id. With --list: id, role, node,\n"
         "uses, expires_in_ms, user, in one object per code. With --cancel: cancelled.\n";
