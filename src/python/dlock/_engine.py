@@ -16,13 +16,15 @@ import time
 from collections.abc import Callable
 from concurrent.futures import CancelledError, Future, InvalidStateError
 from contextlib import suppress
+from datetime import timedelta
 from functools import partial
 from types import CodeType, TracebackType
 from typing import Any, NoReturn, TypeVar
 
 from . import _library
+from ._arguments import encode, seconds
 from ._errors import Error, Lost, failure
-from ._library import Answer, Request, encode, library, text
+from ._library import Answer, Request, library, text
 
 T = TypeVar("T")
 
@@ -299,11 +301,12 @@ class Hold:
         if self.lost:
             raise Lost(f"{self.lock}: {self._why_lost}")
 
-    def wait(self, timeout: float | None = None) -> bool:
+    def wait(self, timeout: float | timedelta | None = None) -> bool:
         """Waits up to `timeout` seconds for the loss of the lock, and returns `lost`."""
+        limit = None if timeout is None else min(seconds(timeout, "timeout"), threading.TIMEOUT_MAX / 2)
         self._notice()
         with suppress(TimeoutError, CancelledError):
-            self._loss.result(timeout)
+            self._loss.result(limit)
         return self.lost
 
     def set_note(self, note: str) -> None:
@@ -323,7 +326,7 @@ class Hold:
 
         for name in self._names:
             self.check()
-            request = Request(operation=_library.NOTE, lock=encode(name), token=self.token, note=encode(note))
+            request = Request(operation=_library.NOTE, lock=encode(name), token=self.token, note=encode(note, "note"))
             result_of(self._engine.ask(request, read, Future()))
 
     def release(self) -> None:
@@ -422,7 +425,7 @@ def use(*servers: str) -> None:
 
     Each is a host name, an address or the path of a socket. Locks that are held stay where they are.
     """
-    names = encode(",".join(servers))
+    names = b",".join(encode(server, "server") for server in servers)
     ENGINES.insert(0, Engine(names or None))
     SERVERS[:] = [names] if names else []
 

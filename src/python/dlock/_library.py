@@ -112,18 +112,6 @@ def text(value: bytes | None) -> str:
     return (value or b"").decode(errors="replace")
 
 
-def encode(value: str) -> bytes:
-    """For C, a text ends at the first zero character."""
-    if "\0" in value:
-        raise ValueError(f"invalid text {value!r}: expected no zero character")
-    return value.encode()
-
-
-def milliseconds(seconds: float) -> int:
-    """At least 1, because 0 stands for a default. A time that does not fit becomes one that the library refuses."""
-    return max(1, round(seconds * 1000)) if 0 <= seconds < UINT32_MAX / 1000 else UINT32_MAX
-
-
 # These never wait, so they keep the GIL: a thread that lets go of it gets it back only after milliseconds if others are busy.
 library = load(ctypes.PyDLL, FUNCTIONS)
 slow_library = load(ctypes.CDLL, SLOW_FUNCTIONS)

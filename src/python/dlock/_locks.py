@@ -4,6 +4,7 @@ import ctypes
 import errno
 import functools
 import inspect
+import math
 import os
 import sys
 import threading
@@ -11,13 +12,15 @@ import time
 from collections.abc import Awaitable, Callable, Generator, Iterator
 from concurrent.futures import Future
 from contextlib import ExitStack, contextmanager
+from datetime import timedelta
 from types import TracebackType
 from typing import TYPE_CHECKING, Any, TypeVar, cast
 
 from . import _library
+from ._arguments import encode, integer, invalid, milliseconds, seconds
 from ._engine import Engine, Hold, abandon, get_engine, result_of
 from ._errors import Lost, failure
-from ._library import Answer, Request, encode, milliseconds, slow_library
+from ._library import Answer, Request, slow_library
 from ._own import refuse_own, waiting_for
 
 if TYPE_CHECKING:
@@ -26,6 +29,7 @@ if TYPE_CHECKING:
 F = TypeVar("F", bound=Callable[..., Any])
 
 SLOTS_MAX = 4096
+WAITS = "True to wait without a limit, False, a number of seconds, or a timedelta"
 # Between two attempts while another writer is at work.
 FENCE_S = 0.02
 
@@ -72,6 +76,8 @@ class Lock:
     or a future, the lock is held until that is finished. Generator functions, async generators and context managers
     made of generators raise `TypeError`: use the lock inside them.
 
+    Each time is a number of seconds or a `timedelta`. A wrong argument raises `ValueError`.
+
     names: the names of up to 8 locks.
     ttl: seconds until the lock expires if this host fails.
     wait: seconds to wait in the queue of the lock. True: without a limit. False: a held lock raises `Held` at once.
@@ -83,23 +89,27 @@ class Lock:
     on_lost: a function without arguments. A new thread calls it when the lock is lost.
     """
 
-    def __init__(self, *names: str, ttl: float = 30, wait: float | bool = False, shared: bool = False, slots: int = 0, note: str = "",
-                 lock_delay: float = 0, timeout: float = 10, on_lost: Callable[[], object] | None = None) -> None:
+    def __init__(self, *names: str, ttl: float | timedelta = 30, wait: float | timedelta | bool = False, shared: bool = False,
+                 slots: int = 0, note: str = "", lock_delay: float | timedelta = 0, timeout: float | timedelta = 10,
+                 on_lost: Callable[[], object] | None = None) -> None:
         if not names:
             raise ValueError("missing name of a lock")
         if shared and slots:
             raise ValueError("conflicting shared and slots: expected only one of them")
-        if slots not in range(SLOTS_MAX + 1):
-            raise ValueError(f"invalid slots {slots!r}: expected a number from 0 to {SLOTS_MAX}")
-        if not wait >= 0:
-            raise ValueError(f"invalid wait {wait!r}: expected True, False, or a number of seconds")
+        slots = integer(slots, "slots", 0, SLOTS_MAX)
+        wait_s = math.inf if wait is True else seconds(wait, "wait", WAITS)
+        if not wait_s >= 0:
+            raise invalid("wait", wait, WAITS)
+        if on_lost and not callable(on_lost):
+            raise invalid("on_lost", on_lost, "a function without arguments")
         first, *further = map(encode, names)
         self._names, self._binds, self._on_lost = names, not lock_delay, on_lost
         self._request = Request(
             operation=_library.PREEMPT, lock=first, further=(ctypes.c_char_p * len(further))(*further), further_count=len(further),
-            ttl_ms=milliseconds(ttl), lock_delay_ms=milliseconds(lock_delay) if lock_delay else 0, slots=_library.SHARED if shared else slots,
-            wait_ms=_library.WAIT_FOREVER if wait is True or wait > _library.UINT32_MAX else max(0, round(wait * 1000)),
-            timeout_ms=milliseconds(timeout), note=encode(note),
+            ttl_ms=milliseconds(ttl, "ttl"), lock_delay_ms=milliseconds(lock_delay, "lock_delay") if lock_delay else 0,
+            slots=_library.SHARED if shared else slots,
+            wait_ms=_library.WAIT_FOREVER if wait_s > _library.UINT32_MAX else round(wait_s * 1000),
+            timeout_ms=milliseconds(timeout), note=encode(note, "note"),
         )
         self._claims: list[Claim] = []
 
@@ -270,7 +280,7 @@ def refuse_unfinished(function: Callable[..., Any], result: Any) -> None:
 
 
 @contextmanager
-def fence(file: str | os.PathLike[str], token: int, wait: bool = True) -> Iterator[None]:
+def fence(file: str | os.PathLike[str], token: int, wait: bool | timedelta = True) -> Iterator[None]:
     """Refuses former holders of a lock, so that they cannot write a resource when their process continues after a pause.
 
     >>> with dlock.lock("settings") as held, dlock.fence("settings.fence", held.token):
@@ -279,12 +289,14 @@ def fence(file: str | os.PathLike[str], token: int, wait: bool = True) -> Iterat
 
     `file` stores the highest token that was accepted. It is created if needed, and all writers must use the same one. A lower token raises `Lost`.
     During the block, no other writer is accepted: this call waits for the others, or raises `BlockingIOError` if `wait` is false.
+    A `timedelta` limits the wait.
     """
-    path, highest = os.fsencode(file), ctypes.c_uint64()
-    if not 0 < token < 2**64 or b"\0" in path:
-        raise ValueError(f"invalid token {token} or file {file!r}")
+    if not isinstance(file, str | bytes | os.PathLike) or b"\0" in os.fsencode(file):
+        raise invalid("file", file, "a path")
+    path, highest, token = os.fsencode(file), ctypes.c_uint64(), integer(token, "token", 1, 2**64 - 1)
+    end = time.monotonic() + wait.total_seconds() if isinstance(wait, timedelta) else math.inf if wait else 0
     # The library can wait, too, but then a signal would not end the wait.
-    while (accepted := slow_library.dlock_fence(path, token, False, ctypes.byref(highest))).value == -errno.EWOULDBLOCK and wait:
+    while (accepted := slow_library.dlock_fence(path, token, False, ctypes.byref(highest))).value == -errno.EWOULDBLOCK and time.monotonic() < end:
         time.sleep(FENCE_S)
     if accepted.value == -errno.ESTALE:
         raise Lost(f"{os.fsdecode(path)}: token {token} is refused, because {highest.value} was accepted before")

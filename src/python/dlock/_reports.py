@@ -4,12 +4,13 @@ from collections.abc import AsyncIterator, Iterator
 from concurrent.futures import Future
 from contextlib import suppress
 from dataclasses import dataclass
-from datetime import UTC, datetime
+from datetime import UTC, datetime, timedelta
 
 from . import _library
+from ._arguments import encode, flag, integer, milliseconds
 from ._engine import Engine, get_engine, result_of, settle
 from ._errors import Error, failure
-from ._library import Answer, Request, encode, library, milliseconds, text
+from ._library import Answer, Request, library, text
 
 # Changes that are read at a time.
 CHANGES_MAX = 1000
@@ -101,7 +102,7 @@ def read_status(answer: Answer) -> Status:
                   status.applied, status.locks, status.voters, status.members, status.leader_age_ms / 1000 if status.leader_age_ms >= 0 else None)
 
 
-def check(lock: str, *, consistent: bool = False, timeout: float = 10) -> Holder | None:
+def check(lock: str, *, consistent: bool = False, timeout: float | timedelta = 10) -> Holder | None:
     """Returns the holder of a lock, of several the first one. None: the lock is free.
 
     >>> with dlock.lock("backup", note="disk 3"):
@@ -113,19 +114,20 @@ def check(lock: str, *, consistent: bool = False, timeout: float = 10) -> Holder
     The node that answers can lag behind the others, but not behind what this process has already seen. With `consistent`, the answer includes everything that
     any client was told before this call. The lock can change at any time, so only a grant gives you the right to act.
     """
-    request = Request(operation=_library.SHOW, lock=encode(lock), limit=1, consistent=consistent, timeout_ms=milliseconds(timeout))
+    request = Request(operation=_library.SHOW, lock=encode(lock), limit=1, consistent=flag(consistent, "consistent"),
+                      timeout_ms=milliseconds(timeout))
     holders, _ = result_of(get_engine().ask(request, read_holders, Future()))
     return holders[0] if holders else None
 
 
-def locks(prefix: str = "", *, timeout: float = 10) -> Iterator[Holder]:
+def locks(prefix: str = "", *, timeout: float | timedelta = 10) -> Iterator[Holder]:
     """Lists the holders of all locks whose names begin with the prefix, by name and token.
 
     >>> with dlock.lock("disk/a", "disk/b"):
     ...     [holder.lock for holder in dlock.locks("disk/")]
     ['disk/a', 'disk/b']
     """
-    request = Request(operation=_library.LIST, lock=encode(prefix) or None, timeout_ms=milliseconds(timeout))
+    request = Request(operation=_library.LIST, lock=encode(prefix, "prefix") or None, timeout_ms=milliseconds(timeout))
     more = True
     while more:
         holders, more = result_of(get_engine().ask(request, read_holders, Future()))
@@ -134,7 +136,7 @@ def locks(prefix: str = "", *, timeout: float = 10) -> Iterator[Holder]:
             request.after, request.after_token = encode(holders[-1].lock), holders[-1].token
 
 
-def status(*, timeout: float = 10) -> Status:
+def status(*, timeout: float | timedelta = 10) -> Status:
     """Asks the nearest node about itself and the cluster.
 
     >>> dlock.status().voters
@@ -204,7 +206,8 @@ class Watch:
     """
 
     def __init__(self, prefix: str = "", *, exact: bool = False, after: int = 0) -> None:
-        self._arguments = prefix, exact, after
+        encode(prefix, "prefix")
+        self._arguments = prefix, flag(exact, "exact"), integer(after, "after", 0, 2**64 - 1)
 
     def __iter__(self) -> Iterator[Change]:
         reader = Reader(*self._arguments)
