@@ -9,6 +9,7 @@
 #include "base/cleanup.h"
 #include "base/os/clock.h"
 #include "base/parse.h"
+#include "base/text.h"
 #include "report/json.h"
 #include "web/api/holding.h"
 #include "web/api/routes.h"
@@ -205,16 +206,30 @@ static void on_suspect(const struct dlock_answer *answer, void *context)
                 answer_taken(holding, answer, answer->owner ? "" : "The lock is in its lock-delay.");
 }
 
+/* A refusal does not tell the slots of the holders. */
+static void on_slots(const struct dlock_answer *answer, void *context)
+{
+        struct holding *holding = context;
+        bool differ = answer->owner && answer->slots > 1 && answer->slots != holding->slots;
+        char detail[80] = "";
+
+        if (differ && answer->slots == DLOCK_SHARED)
+                text_add(detail, sizeof(detail), "The slots differ: the holders asked for \"shared\".");
+        else if (differ)
+                text_add(detail, sizeof(detail), "The slots differ: the holders asked for %u.", answer->slots);
+        answer_taken(holding, answer, detail);
+}
+
 static void on_decided(const struct dlock_answer *answer, void *context)
 {
         struct holding *holding = context;
 
         if (answer->outcome == DLOCK_YES) {
                 answer_held(holding, 201, answer, answer->token);
-        } else if (answer->owner && holding->lock_count > 1) {
+        } else if (answer->owner && (holding->lock_count > 1 || holding->slots > 1)) {
                 holding->acquires = false;
                 holding->checked_count = 0;
-                check_next(holding, on_suspect);
+                check_next(holding, holding->lock_count > 1 ? on_suspect : on_slots);
         } else {
                 answer_taken(holding, answer, answer->reason);
         }
