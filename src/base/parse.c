@@ -78,7 +78,8 @@ static uint64_t take_unit(const char **text)
         } units[] = { { "ms", 1 }, { "msec", 1 }, { "s", 1000 }, { "sec", 1000 }, { "secs", 1000 }, { "second", 1000 }, { "seconds", 1000 },
                       { "m", 60000 }, { "min", 60000 }, { "mins", 60000 }, { "minute", 60000 }, { "minutes", 60000 },
                       { "h", 3600000 }, { "hr", 3600000 }, { "hrs", 3600000 }, { "hour", 3600000 }, { "hours", 3600000 },
-                      { "d", 86400000 }, { "day", 86400000 }, { "days", 86400000 } };
+                      { "d", 86400000 }, { "day", 86400000 }, { "days", 86400000 },
+                      { "w", 604800000 }, { "week", 604800000 }, { "weeks", 604800000 } };
         size_t size = strspn(*text, "abcdefghijklmnopqrstuvwxyz");
 
         for (size_t i = 0; i < ARRAY_SIZE(units); i++)

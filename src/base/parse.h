@@ -10,7 +10,7 @@
 bool parse_u64(const char *text, uint64_t *ret_value);
 /* yes/no, true/false, on/off, 1/0, in any case. */
 bool parse_bool(const char *text, bool *ret_value);
-/* Numbers with units, the largest first: "250ms", "0.5s", "5 min", "1h30m", "2d". A number alone is seconds. Spaces do not matter. False:
+/* Numbers with units, the largest first: "250ms", "0.5s", "5 min", "1h30m", "2d", "1w". A number alone is seconds. Spaces do not matter. False:
  * *ret_ms is untouched. */
 bool parse_duration_ms(const char *text, uint64_t *ret_ms);
 

@@ -3,10 +3,13 @@
 #include <limits.h>
 #include <string.h>
 
+#include "base/alloc.h"
 #include "base/cleanup.h"
 #include "base/parse.h"
 #include "base/text.h"
 #include "base/value.h"
+#include "dlockctl/lease/waiting.h"
+#include "duration.h"
 #include "help.h"
 #include "suggest.h"
 #include "tool.h"
@@ -151,6 +154,9 @@ struct reader {
         int argc;
         char **argv;                         /* argv[optind] is the next word */
         bool only_operands;                  /* no option follows */
+        char **whole;                        /* a copy of argv, which the operands overwrite */
+        const char *program;                 /* the name of a lock stands after "--", and is a program; else NULL */
+        struct duration_doubt *doubt;
         /* The options of this command, in the form that getopt_long(3) takes. */
         struct option options[KNOWN_COUNT + 1];
         char letters[2 * KNOWN_COUNT + 3];
@@ -215,7 +221,7 @@ static const struct {
         { "--version", " version " },
         { "dlockd --restore", " restore " },
         { "dlockd --recover", " recover " },
-        { "systemctl start dlock-leader", " start " },
+        { "create (for a new cluster) or join (for an existing one)", " start " },
         { NULL, " stop " },
 };
 
@@ -344,23 +350,99 @@ static int lacks_value(const struct reader *reader)
         return tool_fail(EXIT_USAGE, "option %s needs a value: dlockctl %s shows which", reader->argv[optind - 1], where_help_is(reader->tool));
 }
 
+/* --- a command in the place of a name --- */
+
+/* The command line, with the first operand of the command before its "--". */
+static const char *line_with_name(const struct reader *reader)
+{
+        static char line[1024];
+        const char *name = reader->tool->command->kind == COMMAND_FENCE ? "FILE" : "NAME";
+
+        (void)strcpy(line, "dlockctl");
+        for (char **word = reader->whole + 1; *word; word++) {
+                if (name && strcmp(*word, "--") == 0)
+                        suggest_add_word(line, sizeof(line), TAKE_POINTER(name));
+                suggest_add_word(line, sizeof(line), *word);
+        }
+        return line;
+}
+
+static int lacks_name(const struct reader *reader)
+{
+        return tool_fail(EXIT_USAGE, "the name of the %s is missing: expected %s",
+                         reader->tool->command->kind == COMMAND_FENCE ? "fence's file" : "lock", line_with_name(reader));
+}
+
+/* In "run -- nice backup.sh", the lock is called nice. A second "--" shows that this is meant. */
+static bool may_be_command(const struct reader *reader, const char *name)
+{
+        char **rest = reader->argv + optind;
+
+        for (char **word = rest; *word && **rest == '-'; word++)
+                if (strcmp(*word, "--") == 0)
+                        return false;
+        return !reader->tool->exact_name && suggest_is_program(name);
+}
+
+/* "run -- backup /usr/bin/backup" names the lock after its command. */
+static void doubt_name(const struct reader *reader, char **operands)
+{
+        struct tool *tool = reader->tool;
+
+        if (!reader->program || tool->exact_name || (operands[1] && strcmp(basename(operands[1]), operands[0]) == 0))
+                return;
+        if (tool->command->kind == COMMAND_RUN)
+                tool->run.meant = line_with_name(reader);
+        else
+                (void)tool_fail(0, "warning: the program %s is taken as the FILE; if that is missing, write: %s", reader->program,
+                                line_with_name(reader));
+}
+
+/* "lock db -- backup.sh" acquires two locks. At a terminal, lock refuses it. */
+static void doubt_locks(const struct reader *reader, char **operands)
+{
+        char **word = reader->whole, line[1024] = "dlockctl run";
+
+        while (*word && strcmp(*word, "--") != 0)
+                word++;
+        if (!*word || word[1] == operands[0] || reader->tool->exact_name || waiting_is_watched(reader->tool) || !suggest_is_program(word[1]))
+                return;
+        suggest_add_word(line, sizeof(line), operands[0]);
+        for (char **rest = word; *rest; rest++)
+                suggest_add_word(line, sizeof(line), *rest);
+        (void)tool_fail(0, "warning: the program %s is taken as the name of a lock; to run it, write: %s", word[1], line);
+}
+
 /* --- values: all return -1, or what to exit with --- */
+
+/* Before 1.2.0, such a word was no duration, and so a valid name of a lock in any place. */
+static bool has_weeks(const char *word)
+{
+        return strchr(word, 'w');
+}
 
 static int take_value(const struct reader *reader, const struct value *value)
 {
         const char *next = reader->argv[optind], *text = value->kind == VALUE_FLAG ? "yes" : optarg;
-        char both[64], expected[VALUE_EXPECTED_BYTES];
+        char both[64], expected[VALUE_EXPECTED_BYTES], hint[DURATION_HINT_BYTES] = "";
         uint64_t ms;
 
         /* A shell makes two words of 5 min. The second must not become the name of a lock. */
         if (value->kind == VALUE_DURATION && next && snprintf(both, sizeof(both), "%s %s", text, next) < (int)sizeof(both) &&
-            parse_duration_ms(both, &ms))
+            parse_duration_ms(both, &ms) && !has_weeks(next))
                 return tool_fail(EXIT_USAGE, "--%s %s: expected quotes around a duration with a space, or -- before a lock name such as %s", value->name, both, next);
         if (value->kind == VALUE_POINTER && value->expected && !*text)
                 return tool_fail(EXIT_USAGE, "option --%s has an empty value: expected %s", value->name, value->expected);
-        if (value_parse(value, text, reader->tool))
+        if (value_parse(value, text, reader->tool)) {
+                if (value->kind == VALUE_DURATION)
+                        duration_doubt(value, text, next, reader->doubt);
                 return -1;
-        return tool_fail(EXIT_USAGE, "invalid --%s %s: expected %s", value->name, *text ? text : "''", value_describe(value, expected));
+        }
+        if (reader->program)
+                return lacks_name(reader);
+        if (value->kind == VALUE_DURATION)
+                (void)duration_hint(reader->tool, value, text, hint);
+        return tool_fail(EXIT_USAGE, "invalid --%s %s: expected %s%s", value->name, *text ? text : "''", value_describe(value, expected), hint);
 }
 
 static int take_help(const struct reader *reader, _unused_ const struct known_option *known)
@@ -395,6 +477,8 @@ static int take_wait(const struct reader *reader, const struct known_option *kno
                 r = take_value(reader, &limit);
         else if (waits && next && (strcmp(next, "forever") == 0 || strcmp(next, "infinity") == 0))
                 r = tool_fail(EXIT_USAGE, "--wait %s: expected --wait alone to wait without a limit, or --wait -- %s for a lock of that name", next, next);
+        else if (waits && next && has_weeks(next) && parse_duration_ms(next, &(uint64_t){ 0 }))
+                (void)tool_fail(0, "warning: %s is taken as the name of a lock; did you mean --wait=%s?", next, next);
         else if (waits && next && parse_duration_ms(next, &tool->wait_ms))
                 r = tool_fail(EXIT_USAGE, "--wait %s: expected --wait=%s, or --wait -- %s for a lock of that name", next, next, next);
         tool->tries = tool->wait_ms == 0;
@@ -450,6 +534,9 @@ static int take_code(const struct reader *reader, int code)
 {
         const struct known_option *known = find_code(code);
 
+        /* As in "sh -c" and "df -h": these are options of the program. */
+        if (reader->program && (!known || code == 'c' || code == 'h' || code == 'V' || code == 'j'))
+                return lacks_name(reader);
         if (known)
                 return known->take ? known->take(reader, known) : take_value(reader, &known->value);
         if (code == ':')
@@ -533,6 +620,8 @@ static int read_operands(struct reader *reader, char ***ret_operands, int *ret_c
         int count = 0, code = -1;
 
         while ((word = next_operand(reader, &code))) {
+                if (runs && count == 0 && reader->only_operands && may_be_command(reader, word))
+                        reader->program = word;
                 operands[count++] = word;
                 if ((runs && count == 1) || (is_job && count == 2))
                         go_on(reader);       /* options may follow a lock's name, also one after "--" */
@@ -545,8 +634,9 @@ static int read_operands(struct reader *reader, char ***ret_operands, int *ret_c
         return code;
 }
 
-static int check_operands(const struct tool *tool, int count)
+static int check_operands(const struct reader *reader, int count)
 {
+        const struct tool *tool = reader->tool;
         const struct command *command = tool->command;
 
         /* Before the operands are counted, because flock(1) takes a shell command after -c. */
@@ -554,6 +644,8 @@ static int check_operands(const struct tool *tool, int count)
                 return tool_fail(EXIT_USAGE, "run does not accept --client: each run has a client id of its own; expected sh -c for a shell command");
         if (count >= command->operands_min && count <= command->operands_max)
                 return -1;
+        if (reader->program)
+                return lacks_name(reader);
         if (tool->watch.exec)
                 return tool_fail(EXIT_USAGE, "too many arguments for watch: expected quotes around the command of --exec and its arguments");
         return tool_fail(EXIT_USAGE, "%s for %s: expected dlockctl %s [OPTIONS]%s%s", count < command->operands_min ? "missing argument" : "too many arguments", command->name,
@@ -591,10 +683,13 @@ static int exit_code_of(const struct command *command, int code)
 
 int options_read(struct tool *tool, const struct command *commands, int argc, char **argv, char ***ret_operands)
 {
-        struct reader reader = { .tool = tool, .commands = commands, .argc = argc, .argv = argv };
+        _cleanup_free_ char **whole = alloc_zeroed((size_t)argc + 1, sizeof(*argv));
+        struct duration_doubt doubt = { .is_likely = false };
+        struct reader reader = { .tool = tool, .commands = commands, .argc = argc, .argv = argv, .whole = whole, .doubt = &doubt };
         int count, code = -1;
         const char *name;
 
+        memcpy(whole, argv, (size_t)argc * sizeof(*argv));
         optind = 1;
         go_on(&reader);
         name = next_operand(&reader, &code);
@@ -609,10 +704,16 @@ int options_read(struct tool *tool, const struct command *commands, int argc, ch
                 go_on(&reader);
         code = read_operands(&reader, ret_operands, &count);
         if (code < 0)
-                code = check_operands(tool, count);
+                code = check_operands(&reader, count);
         if (code < 0 && tool->command->kind == COMMAND_HELP)
                 return help(commands, **ret_operands, tool->all);
         if (code < 0)
                 code = check_names(tool, *ret_operands);
+        if (code < 0) {
+                duration_warn(&doubt);
+                doubt_name(&reader, *ret_operands);
+        }
+        if (code < 0 && tool->command->kind == COMMAND_LOCK)
+                doubt_locks(&reader, *ret_operands);
         return exit_code_of(tool->command, code);
 }

@@ -7,6 +7,9 @@
 #include <uninorm.h>
 #include <unistr.h>
 
+#include "base/text.h"
+#include "dlockctl/jobs/jobs.h"
+#include "dlockctl/lease/spawn.h"
 #include "tool.h"
 
 /* In NFC a character may take three times the bytes. */
@@ -92,4 +95,19 @@ int suggest_check_name(const char *name)
                                  name, reason);
         return tool_fail(EXIT_USAGE, "invalid name '%s': %s; expected '%.*s', or --exact-name for this name", name,
                          reason, (int)normal, (const char *)meant);
+}
+
+void suggest_add_word(char *text, size_t size, const char *word)
+{
+        char quoted[JOBS_QUOTED_SIZE];
+
+        /* jobs_quote puts "-- " before a word that looks like an option. */
+        text_add(text, size, " %s", *word ? jobs_quote(word, quoted) + (*word == '-' ? strlen("-- ") : 0) : "''");
+}
+
+bool suggest_is_program(const char *word)
+{
+        char path[PATH_MAX];
+
+        return word && spawn_look_up(word, path) == 0;
 }

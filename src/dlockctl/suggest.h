@@ -1,6 +1,9 @@
 /* suggest.h - what people probably meant: words with a slip, and lock names that look like other names. */
 #pragma once
 
+#include <stdbool.h>
+#include <stddef.h>
+
 /* The word that is nearest to what was typed, of all that were compared. */
 struct suggest_guess {
         const char *typed;
@@ -15,3 +18,8 @@ void suggest_compare(struct suggest_guess *guess, const char *word);
  * characters. Two clients that type such a name differently would both get the lock. -1: the name is fine; else what to
  * exit with, after a message. */
 int suggest_check_name(const char *name);
+
+/* Appends a space and the word, in quotes if a shell needs them. */
+void suggest_add_word(char *text, size_t size, const char *word);
+/* The word can be run as a command. */
+bool suggest_is_program(const char *word);

@@ -90,6 +90,7 @@ struct tool {
                 bool waits_for_job;          /* wait_ms follows from these two, and not from --wait */
                 const char *on_lost;         /* NULL: not given */
                 int conflict_code;           /* -1: not given */
+                const char *meant;           /* the name is a program after "--": the line with NAME in it; else NULL */
         } run;
 
         struct {

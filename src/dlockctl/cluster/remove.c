@@ -6,6 +6,7 @@
 #include "base/parse.h"
 #include "base/text.h"
 #include "cluster.h"
+#include "dlockctl/locks/allow.h"
 #include "report/json.h"
 #include "report/requests.h"
 #include "units.h"
@@ -212,6 +213,7 @@ static int remove_node(struct tool *tool, char **operands, const struct outlook 
                 tool_put_json(object);
         else
                 (void)json_object_put(object);
+        allow_warn_of_former(tool, operands[0]);
         return EXIT_YES;
 }
 

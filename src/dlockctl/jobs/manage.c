@@ -112,7 +112,7 @@ static int allow_repeat(const struct tool *tool, const char *name, const struct 
         if (code > EXIT_NO)
                 return code;
         if (answer.count > 0) {
-                lease_tell_holder(name, answer.rows, holder, sizeof(holder));
+                lease_tell_holder(name, answer.rows, 0, holder, sizeof(holder));
                 return tool_fail(EXIT_NO, "refused during a run: %s", holder);
         }
         code = *job->name ? tool_request(tool, &reset, &answer) : EXIT_YES;
@@ -247,6 +247,29 @@ static int remove_job(const struct tool *tool, const char *name, const struct jo
 
 /* --- the command --- */
 
+static bool is_schedule(const char *word)
+{
+        char problem[CALENDAR_PROBLEM_BYTES];
+        struct calendar calendar;
+
+        return word && calendar_parse(word, &calendar, problem);
+}
+
+/* The words after "job add". NULL: it is not known what they lack. */
+static const char *find_missing(char **words)
+{
+        if (is_schedule(words[1]))
+                return NULL;
+        if (is_schedule(words[0]))
+                return "the name of the job is";
+        /* A schedule with a slip gets its own message. */
+        if (!words[1] || strchr(words[1], ' ') || *words[1] == '@')
+                return NULL;
+        if (suggest_is_program(words[0]))
+                return "the name of the job or its schedule is";
+        return suggest_is_program(words[1]) ? "the schedule is" : NULL;
+}
+
 static int check_usage(const struct tool *tool, char **operands)
 {
         const char *verb = operands[0] ? operands[0] : "";
@@ -257,6 +280,9 @@ static int check_usage(const struct tool *tool, char **operands)
                 return tool_fail(EXIT_USAGE,
                                  "expected dlockctl job add JOB SCHEDULE -- COMMAND, job run JOB or job remove "
                                  "JOB; dlockctl jobs lists them");
+        if (adds && find_missing(operands + 1))
+                return tool_fail(EXIT_USAGE, "%s missing: expected dlockctl job add JOB '%s' -- COMMAND",
+                                 find_missing(operands + 1), is_schedule(operands[1]) ? operands[1] : "30 2 * * *");
         if (adds && (!operands[2] || !operands[3]))
                 return tool_fail(EXIT_USAGE, "missing argument: expected dlockctl job add JOB '30 2 * * *' -- COMMAND");
         if (!adds && (tool->run.user || tool->run.until_success || tool->run.late_after_ms != 0 || tool->print))

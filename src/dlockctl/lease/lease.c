@@ -10,6 +10,7 @@
 #include "base/os/journal.h"
 #include "base/os/random.h"
 #include "base/sanitize.h"
+#include "base/text.h"
 #include "dlockctl/user_text.h"
 
 #define TTL_MS 30000
@@ -119,14 +120,31 @@ static const char *who_waits(const struct dlock_row *row, char buffer[48])
         return buffer;
 }
 
-void lease_tell_holder(const char *lock, const struct dlock_row *row, char *text, size_t size)
+const char *lease_compare_slots(uint32_t asked, uint32_t held, char text[LEASE_SLOTS_BYTES])
+{
+        text[0] = 0;
+        if (asked <= 1 || held <= 1 || asked == held)
+                return text;
+        if (asked == DLOCK_SHARED || held == DLOCK_SHARED)
+                text_add(text, LEASE_SLOTS_BYTES, "the modes differ: ");
+        else
+                text_add(text, LEASE_SLOTS_BYTES, "the numbers of slots differ: ");
+        text_add(text, LEASE_SLOTS_BYTES, asked == DLOCK_SHARED ? "you ask with --shared" : "you ask with --slots %" PRIu32, asked);
+        text_add(text, LEASE_SLOTS_BYTES, held == DLOCK_SHARED ? ", and it is held with --shared" : ", and it is held with --slots %" PRIu32, held);
+        return text_add(text, LEASE_SLOTS_BYTES, ". All holders must give the same");
+}
+
+void lease_tell_holder(const char *lock, const struct dlock_row *row, uint32_t slots, char *text, size_t size)
 {
         char held[48], process[32] = "", mode[24], others[32], waiters[48], who[USER_TEXT_SIZE], host[USER_TEXT_SIZE];
         bool together = row->holders > 1;
+        char differ[LEASE_SLOTS_BYTES];
 
         if (row->pid != 0)
                 (void)snprintf(process, sizeof(process), ", process %" PRIu32, row->pid);
         (void)snprintf(text, size, "%s is held%s by %s%s%s%s%s%s, %sfor %s%s%s%s", lock, tool_mode(row->slots, mode), 
                        user_text_format(*row->user ? row->user : row->owner, user_text_host(row->host, row->host_verified, host), who), *row->unit ? ", unit " : "", row->unit, process, together ? "," : "", tool_others(row->holders, others), together ? "the first " : "",
                        tool_duration(row->held_ms, held), who_waits(row, waiters), *row->note ? ": " : "", row->note);
+        if (*lease_compare_slots(slots, row->slots, differ))
+                text_add(text, size, "; %s", differ);
 }

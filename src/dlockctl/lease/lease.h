@@ -44,7 +44,11 @@ struct lease_times {
 int lease_plan_times(const struct tool *tool, bool kills_at_once, struct lease_times *ret_times);
 
 /* Writes "NAME is held by ..., for 3 min". row: of a SHOW. */
-void lease_tell_holder(const char *lock, const struct dlock_row *row, char *text, size_t size);
+void lease_tell_holder(const char *lock, const struct dlock_row *row, uint32_t slots, char *text, size_t size);
+/* Says that the slots of a request differ from those of the holders, so that they cannot share the lock. "": they do
+ * not, or one of them is exclusive. lease_tell_holder adds this for its slots. Returns text. */
+#define LEASE_SLOTS_BYTES 160
+const char *lease_compare_slots(uint32_t asked, uint32_t held, char text[LEASE_SLOTS_BYTES]);
 
 /* A run of a job has a client id that is a UUID of version 8. So others know it for one, also before its BEGIN. */
 void lease_make_client(bool is_job, char client[ID128_TEXT_BYTES]);

@@ -170,7 +170,7 @@ static bool look_at(struct lease *lease, const char *lock, char *text, size_t si
         if (lease->unwanted || lease_ask(lease, &request, &answer) < 0 || !is_answered(&answer))
                 return false;
         if (answer.count > 0)
-                lease_tell_holder(lock, answer.rows, text, size);
+                lease_tell_holder(lock, answer.rows, lease->tool->slots, text, size);
         else if (answer.free_in_ms > 0)
                 (void)snprintf(text, size, "%s is %s", lock, tool_free(&answer, words));
         return true;

@@ -37,7 +37,7 @@ void waiting_tell_holder(const struct tool *tool, const char *lock)
         if (tool->json || !waiting_is_watched(tool) || dlock_ask(tool->dlock, &request, &answer) < 0 ||
             answer.count == 0)
                 return;
-        lease_tell_holder(lock, answer.rows, text, sizeof(text));
+        lease_tell_holder(lock, answer.rows, 0, text, sizeof(text));
         (void)tool_fail(0, "%s", text);
 }
 
@@ -91,7 +91,7 @@ static void handle_answer(struct waiting *waiting, const struct dlock_answer *an
         } else if (answer->count > 0 && waiting->tool->run.until_success && lease_is_of_job(answer->owner)) {
                 tell_run(waiting, answer->rows);
         } else if (answer->count > 0) {
-                lease_tell_holder(answer->lock, answer->rows, text, sizeof(text));
+                lease_tell_holder(answer->lock, answer->rows, waiting->tool->slots, text, sizeof(text));
                 print_reason(waiting, text);
         } else if (answer->free_in_ms > 0) {
                 (void)snprintf(text, sizeof(text), "%s cannot be acquired yet, %s", answer->lock,

@@ -17,7 +17,8 @@
 const char allow_details[] =
         "\n"
         "Sets the rule for NAME: only WHO may acquire that lock, or with a final / all\n"
-        "locks below it. The longest rule wins. Without operands, it lists the rules.\n"
+        "locks below it. The NAME '*' covers all locks. The longest rule wins. Without\n"
+        "operands, it lists the rules. It warns of unknown locks, users and hosts.\n"
         "WHO is USER, USER@HOSTS or @HOSTS. HOSTS is the name of a member, with * for any\n"
         "text. USER alone does not count on guests. See dlock-rules(7).\n"
         "\n"
@@ -143,15 +144,15 @@ static int compare_names(const void *a, const void *b)
         return strverscmp(*(const char *const *)a, *(const char *const *)b);
 }
 
-/* "web1 and web2". False: no member has such a name. */
-static bool print_hosts(const struct rule_word *word, const struct dlock_answer *members)
+/* "web1 and web2" */
+static void print_hosts(const struct rule_word *word, const struct dlock_answer *members)
 {
         const char *names[LIMIT_MEMBERS];
         size_t count = 0;
 
         if (word->hosts_size == 1 && *word->hosts == '*') {
                 (void)printf("all hosts");
-                return true;
+                return;
         }
         for (size_t i = 0; i < members->count && count < LIMIT_MEMBERS; i++)
                 if (!members->members[i].witness && rule_word_has_host(word, members->members[i].name, false))
@@ -163,18 +164,16 @@ static bool print_hosts(const struct rule_word *word, const struct dlock_answer 
                 (void)printf("%s%s", separator(i, count), names[i]);
         if (count > HOSTS_SHOWN)
                 (void)printf(" and %zu more", count - HOSTS_SHOWN);
-        return count > 0;
 }
 
-/* "deploy and all users of web1 and web2". Hosts that match no member are added to unknown. */
-static void print_who(const struct tool *tool, const char *who, char unknown[RULE_WORDS_BYTES])
+/* "deploy and all users of web1 and web2". */
+static void print_who(const struct tool *tool, const char *who)
 {
         struct dlock_answer members;
         struct rule_word word;
         size_t count = 0;
-        bool knows_members = dlock_members(tool->dlock, &members) == 0 && members.outcome == DLOCK_YES;
 
-        if (!knows_members)
+        if (dlock_members(tool->dlock, &members) < 0 || members.outcome != DLOCK_YES)
                 members.count = 0;
         for (const char *rest = who; rule_take_word(&rest, &word);)
                 count++;
@@ -183,10 +182,34 @@ static void print_who(const struct tool *tool, const char *who, char unknown[RUL
                              word.user_size == 0   ? "all users of "
                              : word.hosts_size > 0 ? " on "
                                                    : "");
-                if (word.hosts_size > 0 && !print_hosts(&word, &members) && knows_members)
-                        text_add(unknown, RULE_WORDS_BYTES, "%s%.*s", *unknown ? ", " : "", (int)word.hosts_size,
-                                 word.hosts);
+                if (word.hosts_size > 0)
+                        print_hosts(&word, &members);
         }
+}
+
+static void warn_of_hosts(const struct tool *tool, const char *who)
+{
+        char unknown[RULE_WORDS_BYTES] = "";
+        struct dlock_answer members;
+        struct rule_word word;
+        bool has_name = false;
+
+        if (dlock_members(tool->dlock, &members) < 0 || members.outcome != DLOCK_YES)
+                return;
+        while (rule_take_word(&who, &word)) {
+                bool is_known = word.hosts_size == 0;
+
+                for (size_t i = 0; i < members.count; i++)
+                        is_known |= !members.members[i].witness &&
+                                    rule_word_has_host(&word, members.members[i].name, false);
+                if (is_known)
+                        continue;
+                text_add(unknown, sizeof(unknown), "%s%.*s", *unknown ? ", " : "", (int)word.hosts_size, word.hosts);
+                has_name |= !memchr(word.hosts, '*', word.hosts_size);
+        }
+        if (*unknown)
+                (void)tool_fail(0, "no member is called %s yet: \"dlockctl members\" lists the names of hosts%s",
+                                unknown, has_name ? ", and \"dlockctl invite NAME\" gives a new host such a name" : "");
 }
 
 /* rules: the text of the rule that covers the name now. */
@@ -194,14 +217,15 @@ static void print_change(const struct tool *tool, const struct change *change, c
 {
         const char *what = change->name[strlen(change->name) - 1] == '/' ? "these locks" : "this lock";
         struct reported_rule rule = { .who = "" };
-        char unknown[RULE_WORDS_BYTES] = "";
         const char *who = *change->who || !rules_next(&rules, &rule) ? change->who : rule.who;
 
+        if (strcmp(change->name, RULE_ALL) == 0)
+                what = "the locks that no other rule covers";
         tool_print(stdout, change->name);
         (void)printf(": %s", *change->who ? "" : "the rule is removed, so ");
         if (*who) {
                 (void)printf("only ");
-                print_who(tool, who, unknown);
+                print_who(tool, who);
         }
         (void)printf("%s may take %s.", *who ? "" : "everybody", what);
         if (change->holds == 1)
@@ -209,10 +233,6 @@ static void print_change(const struct tool *tool, const struct change *change, c
         else if (change->holds > 1)
                 (void)printf(" %" PRIu64 " other holders keep their locks until they release them.", change->holds);
         (void)printf("\n");
-        (void)fflush(stdout);
-        if (*unknown && *change->who)
-                (void)tool_fail(0, "no member is called %s yet: \"dlockctl members\" lists the names of hosts",
-                                unknown);
 }
 
 /* --- the command --- */
@@ -234,7 +254,7 @@ static const char *problem_of(const char *word)
 }
 
 /* Also accepts commas between words, because the list of rules prints them. Returns 0, or the exit status. */
-static int read_who(char **operands, char who[LIMIT_RULE_BYTES + 1])
+static int read_who(char **operands, char who[LIMIT_RULE_BYTES + 1], const char *hint)
 {
         char *rest;
 
@@ -246,7 +266,7 @@ static int read_who(char **operands, char who[LIMIT_RULE_BYTES + 1])
                                 return tool_fail(EXIT_USAGE, "too many users and hosts: expected up to %d bytes",
                                                  LIMIT_RULE_BYTES);
                         if (problem)
-                                return tool_fail(EXIT_USAGE, "invalid user or hosts %s: %s", word, problem);
+                                return tool_fail(EXIT_USAGE, "invalid user or hosts %s: %s%s", word, problem, hint);
                         text_add(who, LIMIT_RULE_BYTES + 1, "%s%s", *who ? " " : "", word);
                 }
         return 0;
@@ -257,7 +277,8 @@ static int change_rule(struct tool *tool, struct change *change)
         struct dlock_request request = request_preview_rule(change->name, change->who);
         _cleanup_answer_ struct dlock_answer *preview = NULL;
         struct dlock_answer answer;
-        int code = tool_refuse_old_member(tool, LEVEL_RULES) ? EXIT_USAGE : tool_request(tool, &request, &answer);
+        uint32_t level = *change->who && strcmp(change->name, RULE_ALL) == 0 ? LEVEL_ALL : LEVEL_RULES;
+        int code = tool_refuse_old_member(tool, level) ? EXIT_USAGE : tool_request(tool, &request, &answer);
 
         if (code)
                 return code;
@@ -269,6 +290,8 @@ static int change_rule(struct tool *tool, struct change *change)
                         put_change(change, false);
                 else
                         print_preview(change);
+                (void)fflush(stdout);
+                allow_warn_of_users(tool, change->who);
                 return EXIT_NO;
         }
         request = request_set_rule(change->name, change->who);
@@ -286,6 +309,11 @@ static int change_rule(struct tool *tool, struct change *change)
                 put_change(change, true);
         else
                 print_change(tool, change, answer.data);
+        (void)fflush(stdout);
+        if (*change->who && !allow_warn_of_name(tool, change->name, change->who)) {
+                allow_warn_of_users(tool, change->who);
+                warn_of_hosts(tool, change->who);
+        }
         return EXIT_YES;
 }
 
@@ -315,8 +343,13 @@ int command_allow(struct tool *tool, char **operands)
 {
         struct change change = { .name = operands[0] };
         bool sets = change.name && !tool->allow.tests && !tool->allow.removes;
-        int code = sets ? read_who(operands + 1, change.who) : 0;
+        const char *verb = sets ? allow_verb_hint(change.name) : NULL;
+        char hint[128] = "";
+        int code;
 
+        if (verb)
+                text_add(hint, sizeof(hint), "; %s is no verb here: did you mean %s?", change.name, verb);
+        code = sets ? read_who(operands + 1, change.who, hint) : 0;
         if (code)
                 return code;
         if (tool->allow.tests && tool->allow.removes)
@@ -324,11 +357,13 @@ int command_allow(struct tool *tool, char **operands)
         if ((tool->allow.tests || tool->allow.removes) && (!change.name || operands[1]))
                 return tool_fail(EXIT_USAGE, "expected one NAME with %s", tool->allow.tests ? "--test" : "--remove");
         if (sets && !*change.who)
-                return tool_fail(EXIT_USAGE, "missing users or hosts: expected dlockctl allow NAME WHO...");
-        if (sets && strchr(change.name, '*'))
+                return tool_fail(EXIT_USAGE, "missing users or hosts: expected dlockctl allow NAME WHO...%s", hint);
+        if (sets && !*change.name)
+                return tool_fail(EXIT_USAGE, "empty name: expected the name of a lock, or '*' for all names");
+        if (sets && strchr(change.name, '*') && strcmp(change.name, RULE_ALL) != 0)
                 return tool_fail(EXIT_USAGE,
                                  "%s: the name of a rule cannot contain *: end it with / to cover all "
-                                 "locks below it",
+                                 "locks below it, or write '*' alone for all names",
                                  change.name);
         code = tool_open(tool);
         if (code)

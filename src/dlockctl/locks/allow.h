@@ -1,10 +1,19 @@
-/* allow.h - the rules that say who may take which locks: allow.c changes them, and allow_show.c shows them. */
+/* allow.h - the rules that say who may take which locks: allow.c changes them, and allow_show.c shows them.
+ * allow_known.c and allow_users.c warn of slips in a new rule. */
 #pragma once
 
 #include "dlockctl/tool.h"
 
 extern const char allow_details[];
 int command_allow(struct tool *tool, char **operands);
+
+/* Warns if the rule covers no known lock. True: the name was meant as a verb, so the words of who are no users. */
+bool allow_warn_of_name(const struct tool *tool, const char *name, const char *who);
+/* The command for a word such as "remove". NULL: the word is no verb. */
+const char *allow_verb_hint(const char *word);
+void allow_warn_of_users(const struct tool *tool, const char *who);
+/* After a member was removed: names the rules that single it out. */
+void allow_warn_of_former(const struct tool *tool, const char *member);
 
 /* Prints all rules. Returns the exit status. */
 int allow_list(struct tool *tool);

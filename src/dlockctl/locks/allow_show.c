@@ -2,6 +2,7 @@
 
 #include "allow.h"
 #include "base/cleanup.h"
+#include "base/text.h"
 #include "dlockctl/table.h"
 #include "report/rules.h"
 
@@ -29,12 +30,15 @@ static void print_table(const char *text)
         struct table table = { .titles = titles, .extra_gap = 1 };
         char who[RULE_WORDS_BYTES], by[RULE_BY_BYTES + 64], when[48];
         struct reported_rule rule;
+        bool covers_all = false;
 
         while (rules_next(&text, &rule)) {
+                covers_all |= strcmp(rule.name, RULE_ALL) == 0;
                 (void)snprintf(by, sizeof(by), "%s, %.10s", rule.by, tool_time(rule.wall_ms, when));
                 table_add(&table, (const char *[]){ rule.name, rule_who_for_people(rule.who, who, sizeof(who)), by });
         }
-        table_add(&table, (const char *[]){ "others", "everybody", "" });
+        if (!covers_all)
+                table_add(&table, (const char *[]){ "others", "everybody", "" });
         table_print(&table, 0);
 }
 
@@ -96,4 +100,36 @@ void allow_show_names(const struct tool *tool, const struct dlock_status *status
                 tool_print(stdout, rule.name);
         }
         (void)printf("%s (dlockctl allow lists them)\n", count > NAMES_SHOWN ? ", ..." : "");
+}
+
+static bool has_old_member(const struct tool *tool)
+{
+        struct dlock_answer answer;
+
+        if (dlock_members(tool->dlock, &answer) < 0)
+                return false;
+        for (size_t i = 0; i < answer.count; i++)
+                if (answer.members[i].level != 0 && answer.members[i].level < LEVEL_1_2)
+                        return true;
+        return false;
+}
+
+void allow_warn_of_former(const struct tool *tool, const char *member)
+{
+        const char *text = ask_rules(tool, NULL, false);
+        struct reported_rule rule;
+        char names[1024] = "";
+
+        while (rules_next(&text, &rule))
+                if (rule_who_singles_out(rule.who, member))
+                        text_add(names, sizeof(names), "%s%s", *names ? ", " : "", rule.name);
+        if (!*names)
+                return;
+        (void)fflush(stdout);
+        (void)tool_fail(0,
+                        "%s is still in the rules for %s: change them, or give its name and rights to another host "
+                        "with \"dlockctl invite %s\"%s",
+                        member, names, member,
+                        has_old_member(tool) ? ". A leader older than 1.2.0 gives them to the next host that joins"
+                                             : "");
 }

@@ -8,8 +8,8 @@
 
 #include "dlockctl/lease/callers.h"
 #include "dlockctl/lease/keeper.h"
-#include "dlockctl/lease/spawn.h"
 #include "dlockctl/lease/waiting.h"
+#include "dlockctl/suggest.h"
 #include "locks.h"
 
 /* For questions whose answer is only printed. */
@@ -252,6 +252,7 @@ static int ask(const struct tool *tool, const char *lock, struct dlock_answer *r
         const uint32_t lock_delay_ms = tool->ttl_ms ? tool_lock_delay_ms(tool, tool->ttl_ms, 0) : 0;
         const struct dlock_request request = { .operation = DLOCK_OP_PREEMPT, .lock = lock, .ttl_ms = tool->ttl_ms, .lock_delay_ms = lock_delay_ms, .period_ms = tool->period_ms, .wait_ms = tool->wait_ms,
                                                .slots = tool->slots, .further = tool->extra_locks, .further_count = tool->extra_lock_count, .note = tool->note, .consistent = 1, .pid = (uint32_t)(tool->hold_for ? tool->hold_for : getppid()) };
+        char differ[LEASE_SLOTS_BYTES];
         int r = wait_for(tool, &request, ret_answer);
 
         if (r < 0 || ret_answer->outcome != DLOCK_NO)
@@ -263,6 +264,8 @@ static int ask(const struct tool *tool, const char *lock, struct dlock_answer *r
                 look_who_has_it(tool, lock, ret_answer);
         else
                 look_at_holders(tool, lock, ret_answer);
+        if (!tool->quiet && *lease_compare_slots(tool->slots, ret_answer->slots, differ))
+                (void)tool_fail(0, "%s: %s", lock, differ);
         return r;
 }
 
@@ -284,9 +287,7 @@ static int keep(const struct tool *tool, const struct dlock_answer *answer)
  * checked, because their host may get a program of any name. */
 static bool is_command(const struct tool *tool, const char *word)
 {
-        char path[PATH_MAX];
-
-        return word && !tool->exact_name && waiting_is_watched(tool) && spawn_look_up(word, path) == 0;
+        return !tool->exact_name && waiting_is_watched(tool) && suggest_is_program(word);
 }
 
 int command_preempt(struct tool *tool, char **operands)

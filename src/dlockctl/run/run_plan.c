@@ -167,8 +167,19 @@ int run_make_plan(struct run_plan *plan, struct tool *tool, char **operands)
         lease_make_client(run_is_job(tool), plan->client);
         /* After the lock was granted, this would use up the period of --once-per for all hosts. */
         code = spawn_look_up(plan->command[0], program);
+        if (code < 0 && tool->run.meant)
+                return tool_fail((int)run_exit_of(-code),
+                                 "%s cannot be run, so the name of the lock is missing: expected %s", plan->command[0],
+                                 tool->run.meant);
         if (code < 0)
                 return refuse_command(operands, -code);
+        /* Cron must mail this: all jobs behind the same wrapper would share one name, and skip each other. */
+        if (tool->run.meant)
+                (void)tool_fail(
+                        0,
+                        "warning: the program %s is taken as the name of the lock, and is not run. If the name is "
+                        "missing, write: %s. To keep this name, put it before --",
+                        plan->lock, tool->run.meant);
         code = tool->run.at ? run_check_interpreter(program) : 0;
         if (code)
                 return code;
