@@ -202,7 +202,7 @@ static void add_without_holder(struct problems *problems, const struct service *
 
                 problem.may_heal = false;
                 (void)snprintf(unit, sizeof(unit), "dlock-hold@%s", service->name);
-                (void)snprintf(command, sizeof(command), "systemctl start %s", jobs_quote(unit, name));
+                (void)snprintf(command, sizeof(command), "systemctl start --no-block %s", jobs_quote(unit, name));
         }
         problem.command = command;
         problems_add(problems, problem, "The service %s runs nowhere: %s", service->name, why);
