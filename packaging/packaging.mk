@@ -38,7 +38,7 @@ install: all $(MANUALS)
 	install -m 755 $(BUILD)/dlockd $(DESTDIR)$(sbindir)/dlockd
 	install -m 755 $(BUILD)/dlock-reboot $(DESTDIR)$(sbindir)/dlock-reboot
 	install -m 755 $(BUILD)/dlock-web $(DESTDIR)$(sbindir)/dlock-web
-	install -D -m 755 -t $(DESTDIR)$(libexecdir)/dlock $(SERVICE_PROGRAMS)
+	install -D -m 755 -t $(DESTDIR)$(libexecdir)/dlock $(SERVICE_PROGRAMS) src/dlockctl/alarm/alarm-*
 	install -m 755 $(BUILD)/dlock-generator $(DESTDIR)$(generatordir)/dlock-generator
 	install -m 644 $(BUILD)/libdlock.so.0 $(DESTDIR)$(libdir)/libdlock.so.0
 	ln -sf libdlock.so.0 $(DESTDIR)$(libdir)/libdlock.so

@@ -1,0 +1,80 @@
+"""The shipped programs of the alarm, by themselves. tests/system/test_alarms.py has real mailers."""
+import json
+import os
+import pathlib
+import re
+import shutil
+import subprocess
+import sys
+import tempfile
+
+from kinds import needs_more_packages
+from nodes import PATIENCE, ROOT
+
+sys.path.append(str(ROOT / "tests"))
+from receivers import parse_mail, webhook
+
+SECRET = "/hooks/K7Q4M?a=[1]&b=$(id)"
+MENTIONS = '@channel <!here> <@U1> x.@ann x@all dlock-x@everyone ```@all "\\ \u00e4'
+
+
+def send(program, destination, subject, text, path=os.environ["PATH"]):
+    done = subprocess.run([ROOT / "src/dlockctl/alarm" / program], input=destination, text=True, capture_output=True,
+                          env={"PATH": path, "DLOCK_SUBJECT": subject, "DLOCK_TEXT": text}, timeout=2 * PATIENCE,
+                          check=False)
+    return done.returncode, done.stdout + done.stderr
+
+
+def check_webhook(client):
+    """The program finds only this client, which also notes its command line."""
+    with tempfile.TemporaryDirectory() as path, webhook() as server:
+        for name in ("cat", "head", "mktemp", "rm", "sed", "tail", "tr"):
+            pathlib.Path(path, name).symlink_to(shutil.which(name))
+        pathlib.Path(path, client).write_text(f'#!/bin/sh\necho "$@" >>{path}/seen\nexport >>{path}/seen\n'
+                                              f'exec {shutil.which(client)} "$@"\n')
+        pathlib.Path(path, client).chmod(0o755)
+
+        def post(kind, subject, text="text"):
+            status, said = send("alarm-webhook", f"{server.url}{SECRET}\n{kind}\n", subject, text, path)
+            assert "K7Q4M" not in said + pathlib.Path(path, "seen").read_text(), said
+            return status, said
+
+        assert post("json", MENTIONS, "dlock-hold@app\nnext") == (0, "the webhook answered with status 200\n")
+        assert server.posts[0][1:3] == (SECRET, "application/json"), server.posts
+        (text,) = json.loads(server.posts[0].body).values()
+        assert not re.search(r"[<>]|@(?!\u200b|app)", text), text
+        assert text.replace("\u200b", "").replace("&lt;", "<").replace("&gt;", ">") == \
+            f"{MENTIONS}\n\ndlock-hold@app\nnext", text
+
+        post("text", MENTIONS, ("\u00e4" * 99 + "\n") * 100)
+        assert server.posts[1][2:] == ("text/plain; charset=utf-8", f"{MENTIONS}\n\n" + ("\u00e4" * 99 + "\n") * 19)
+        for server.status in (302, 404, 503):
+            assert post("json", "down") == (1, f"the webhook refused the message with status {server.status}\n")
+        assert len(server.refused) == 3
+
+
+def test_the_webhook_mentions_nobody_and_keeps_its_url_secret():
+    check_webhook("curl")
+
+
+@needs_more_packages
+def test_the_webhook_works_with_wget():
+    check_webhook("wget")
+
+
+def test_no_name_adds_a_header_to_a_mail():
+    with tempfile.TemporaryDirectory() as path:
+        sendmail = pathlib.Path(path, "sendmail")
+        sendmail.write_text(f'#!/bin/sh\necho "$@" >{path}/words\ncat >{path}/mail\n')
+        sendmail.chmod(0o755)
+        for subject, text in (("a\r\nBcc: eve", "Bcc: eve\n.\n~!id\nEND\n$(id)"), ("=?UTF-8?Q?=0ABcc:_eve?=", "\u00e4"),
+                              ("\u00e4\U0001f512 " * 40 + "z", "x" * 1200)):
+            assert send("alarm-mail", "ann bob@example.org\n", subject, text, f"{path}:/usr/bin")[0] == 0
+            data = pathlib.Path(path, "mail").read_bytes()
+            mail = parse_mail(data)
+            assert pathlib.Path(path, "words").read_text().endswith(" -- ann bob@example.org\n")
+            assert "Bcc" not in mail and mail["To"] == "ann, bob@example.org", data
+            assert mail["Subject"] == "dlock: " + subject.replace("\r\n", "  ") and mail.get_content() == text + "\n", data
+            assert data.partition(b"\n\n")[0].isascii() and max(map(len, data.splitlines())) < 999, data
+        sendmail.write_text("#!/bin/sh\nexit 75\n")
+        assert send("alarm-mail", "", "subject", "text", f"{path}:/usr/bin") == (75, "")
