@@ -41,6 +41,9 @@ ROOMS_names := libdlock config wire base
 ROOMS_peer := peer raft base
 ROOMS_service := service base
 KIT_service := systemd_kit
+ROOMS_alarm := report libdlock config wire base
+OBJECTS_alarm := dlockctl/alarm/news
+LIBS_alarm := $(DLOCKCTL_LIBS)
 ROOMS_tree := base
 OBJECTS_tree := dlockctl/lease/tree
 ROOMS_top := base
@@ -262,7 +265,7 @@ $(BUILD)/tests/mutated_sim: $(MUTATED:%.c=$(BUILD)/obj/mutations/%.o) $(BUILD)/o
 # Bugs outside the core, which these unit tests must find.
 UNIT_TABLES := $(wildcard tests/mutations/units/*.txt)
 UNIT_MUTATED := $(sort $(shell grep -hE '^src/' $(UNIT_TABLES)))
-MUTATED_UNITS := service service_group service_check cli_hold cli_service lock_rules problems replica_absence
+MUTATED_UNITS := service service_group service_check cli_hold cli_service lock_rules problems replica_absence alarm
 $(BUILD)/mutations/units/planted: tests/mutations/plant.py $(UNIT_TABLES) $(wildcard $(UNIT_MUTATED))
 	@python3 $< $(@D) $(UNIT_TABLES)
 	@touch $@

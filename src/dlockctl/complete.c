@@ -365,6 +365,19 @@ static void offer_job_operand(struct line *line)
         }
 }
 
+static void offer_alarm_operand(struct line *line)
+{
+        if (line->operands == 0) {
+                offer(line, "add", "set up a program, and send a test message");
+                offer(line, "test", "send a test message");
+                offer(line, "remove", "undo add");
+        } else if (line->operands == 1) {
+                offer(line, "mail", "by sendmail");
+                offer(line, "webhook", "JSON for Slack and Mattermost");
+                offer(line, "ntfy", "plain text");
+        }
+}
+
 /* The last one may be for any number of operands. */
 static void offer_operand(struct line *line)
 {
@@ -380,6 +393,8 @@ static void offer_operand(struct line *line)
                 offer_jobs(line);
         else if (line->command->kind == COMMAND_JOB)
                 offer_job_operand(line);
+        else if (strcmp(line->command->name, "alarm") == 0)
+                offer_alarm_operand(line);
         else
                 offer_for(line, word, strcspn(word, " "));
 }

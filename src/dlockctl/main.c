@@ -7,6 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "alarm/alarm.h"
 #include "cluster/cluster.h"
 #include "complete.h"
 #include "jobs/jobs.h"
@@ -108,6 +109,8 @@ static const struct command commands[] = {
         { "undrain", "", 0, 0, "Let this host run services again", undrain_details, command_undrain, .changes = true },
 
         { "members", "", 0, 0, "List the nodes of the cluster", members_details, command_members, COMMAND_MEMBERS, .group = "Administration" },
+        { "alarm", "VERB [NAME...]", 0, INT_MAX, "Set up messages about problems, or test them", alarm_details,
+          command_alarm, .changes = true },
         { "metrics", "", 0, 0, "Show what a node counts, for monitoring", metrics_details, .run = command_metrics },
         { "create", "ADDRESS", 1, 1, "Create a cluster on this host", create_details, command_create, COMMAND_CREATE,
           .changes = true },

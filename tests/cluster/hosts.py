@@ -72,6 +72,18 @@ class Hosts(Encrypted):
         assert status == 0, error
         return out.strip()
 
+    def add_by_code(self, number, code):
+        """The socket of a new node on that host."""
+        out, error = self.join(number, address(self.leader.number), code).communicate(timeout=2 * PATIENCE)
+        said = dict(line.split("=", 1) for line in out.splitlines())
+        assert said, error
+        node = self.node(f"follower-{number}", [said["join"]], number)
+        node.data = self.directory / f"host-{number}/state/follower-1"
+        node.configure([said["join"]], f"[node]\nname = {said['name']}\n")
+        self.nodes.append(node.start())
+        wait_until(node.is_ready, node.log)
+        return node.address
+
     def join(self, number, member, code, *prefix):
         """The program that lets a host join, as dlockctl starts it."""
         self.directory.chmod(0o755)         # for the user of the nodes, if there is one

@@ -1,14 +1,18 @@
-"""dlockctl jobs --alarm: one message when jobs are late, and one when all is well again."""
+"""dlockctl jobs --alarm: one message when a problem begins, and one when it ends."""
+import json
 import re
 import shlex
 import subprocess
 import time
 
+from builds import programs_of_level_4
 from commands import tool
-from job_runs import DONE, HOST, jobs, make_late, running, skip_to
-from kinds import needs_root
-from nodes import DLOCKCTL, PATIENCE, STEADY, Cluster, wait_until
-from runs import environment_of, run
+from days import Days
+from hosts import Hosts
+from job_runs import DONE, HOST, jobs, make_late, running, skip_to, start_majority, stop_majority
+from kinds import needs_root, takes_long
+from nodes import DLOCKCTL, DLOCKD, PATIENCE, STEADY, Cluster, wait_until
+from runs import environment_of, is_alive, run
 
 SEND = 'printf "%s\\n%s\\n%s\\0" "$(id -u)" "$DLOCK_SUBJECT" "$DLOCK_TEXT" >>"$D/sent"'
 
@@ -33,13 +37,16 @@ class Alarms:
         file.write_text(f"#!/bin/sh\n{program}\n")
         file.chmod(mode)
 
-    def start(self, host):
+    def start(self, host, **variables):
         return subprocess.Popen([DLOCKCTL, "jobs", "--alarm"], text=True, stdin=subprocess.DEVNULL, stderr=subprocess.PIPE, cwd="/",
-                                env=environment_of(self.cluster, DLOCK_CONFIG_DIR=str(self.hosts[host])))
+                                env=environment_of(self.cluster, DLOCK_CONFIG_DIR=str(self.hosts[host]), **variables))
 
-    def look(self):
+    def subjects(self, **variables):
+        return [subject for subject, _ in self.look(**variables)]
+
+    def look(self, **variables):
         """All hosts at once. Returns (subject, text) of the new messages."""
-        for process in [self.start(host) for host in range(len(self.hosts))]:
+        for process in [self.start(host, **variables) for host in range(len(self.hosts))]:
             status, error = finish(process)
             assert status == 0, error
         return self.take()
@@ -51,13 +58,19 @@ class Alarms:
         return [(subject, text) for _, subject, text in messages]
 
 
-def finish(process):
-    error = process.communicate(timeout=PATIENCE)[1]
+def finish(process, bound=2 * PATIENCE):
+    error = process.communicate(timeout=bound)[1]
     return process.returncode, error
 
 
+def listed(cluster):
+    """The sentences of the list."""
+    return [each["text"] for each in json.loads(tool(cluster, "--json", "status", "--problems")[1])["problems"]]
+
+
 @needs_root
-def test_one_host_tells_each_late_job_once_and_then_that_all_is_well():
+def test_one_host_tells_the_beginning_and_the_end_of_each_problem():
+    long_name = "\u00e4" * 127
     with Cluster(followers=0, settings=STEADY) as cluster:
         alarms = Alarms(cluster, SEND, SEND, SEND)
         run(cluster, "--every", "1d", "punctual", "true")
@@ -65,39 +78,34 @@ def test_one_host_tells_each_late_job_once_and_then_that_all_is_well():
         make_late(cluster, "backup")
         ((subject, text),) = alarms.look()
         assert re.fullmatch(r"backup is late: no success for \d+ s", subject), subject
-        assert re.fullmatch(rf"backup: last success \w+ \d\d:\d\d on {re.escape(HOST)}\. No host has started it since\.\n"
-                            r"Look: dlockctl jobs backup\. Not needed any more: dlockctl job remove backup", text), text
+        assert re.fullmatch(rf"New: {subject}\n  Since: [-\d]+ \d\d:\d\d \S+\n  Next step: dlockctl jobs backup\n\n"
+                            rf"Sent by {re.escape(HOST)}\. The whole list: dlockctl status --problems", text), text
         assert alarms.look() == []
         make_late(cluster, "$(import)", command="false")
         ((subject, text),) = alarms.look()
-        assert subject == "2 jobs are late: $(import), backup", subject
-        assert re.match(r"\$\(import\): no success yet\. Last run .*: failed, status 1\.\nbackup: ", text), text
-        # The other job is still late, which people know.
-        tool(cluster, "reset-period", "$(import)")
-        assert alarms.look() == []
-        run(cluster, "--every", "1d", "backup", "true")
+        assert subject == listed(cluster)[0] and subject.startswith(f"$(import) failed on {HOST}: status 1"), subject
+        assert re.findall(r"^(New|Still): (\S+)", text, re.M) == [("New", "$(import)"), ("Still", "backup")], text
         # Nothing says that the job that was reset is well.
-        assert alarms.look() == [("$(import) is no longer watched",
-                                  "$(import) is no longer watched.\nNo other job is late.\nLook: dlockctl jobs")]
+        tool(cluster, "reset-period", "$(import)")
+        assert alarms.subjects() == ["$(import) is no longer watched"]
+        run(cluster, "--every", "1d", "backup", "true")
+        ((subject, text),) = alarms.look()
+        assert subject == "Over: backup is well again" and "\nNo problem is left.\n" in text, (subject, text)
         assert alarms.look() == []
-        make_late(cluster, "export")
-        assert len(alarms.look()) == 1
-        tool(cluster, "reset-period", "export")
-        run(cluster, "--every", "1d", "export", "true")
-        assert [subject for subject, _ in alarms.look()] == ["All jobs are well again"]
-        assert alarms.look() == []
-        # A word from the future does not silence later alarms.
-        run(cluster, "--once-for", "9" * 18, "dlock/alarm/mail", "true")
-        make_late(cluster, "report")
-        assert len(alarms.look()) == 1
+        make_late(cluster, long_name)
+        assert len(alarms.look()) == 1 and alarms.look() == []
+        run(cluster, "--every", "1d", long_name, "true")
+        assert alarms.subjects() == [f"Over: {long_name} is well again"]
+        assert tool(cluster, "list", "--json")[1] == ""
 
 
 @needs_root
-def test_50_late_jobs_are_one_message_and_the_next_host_sends_it_if_a_program_fails():
+def test_many_problems_are_one_message_and_the_next_host_sends_it_if_a_program_fails():
     with Cluster(followers=0, settings=STEADY) as cluster:
         alarms = Alarms(cluster, 'until [ -e "$D/fail" ]; do sleep 0.05; done; exit 7', SEND)
-        names = [f"job-{number:02}" for number in range(50)]
-        make_late(cluster, *names)
+        for number in range(25):
+            tool(cluster, "run", "--every", "1d", f"job-{number:02}", "false", user=1000)
+        run(cluster, "--every", "1d", "root's", "false")
         first = alarms.start(0)
         wait_until(lambda: "dlock/alarm/mail" in jobs(cluster), "the first host runs its program")
         second = alarms.start(1)
@@ -107,8 +115,8 @@ def test_50_late_jobs_are_one_message_and_the_next_host_sends_it_if_a_program_fa
         assert status == 1 and "alarm.d/mail has not sent its message: status 7" in error, error
         assert finish(second)[0] == 0
         ((subject, text),) = alarms.take()
-        assert subject == "50 jobs are late: job-49, job-48 and others", subject
-        assert re.findall(r"^(job-\d+): ", text, re.M) == names[:-21:-1] and "\n30 more: " in text, text
+        assert subject == f"root's failed on {HOST}: status 1 (and 25 more changes)", subject
+        assert re.findall(r"^New: (.*)", text, re.M) == listed(cluster)[:21] and "\nAnd 5 more " in text, text
         assert alarms.look() == []
 
         # Each program is told by itself. A file that its user cannot run is named, and a copy of an editor is not.
@@ -120,9 +128,48 @@ def test_50_late_jobs_are_one_message_and_the_next_host_sends_it_if_a_program_fa
         assert tool(cluster, "jobs", "--alarm", user=1000)[0] == 2
 
 
-def type_advice(cluster, text, label):
-    """Runs the command that the message advises after this label."""
-    return tool(cluster, *shlex.split(re.search(rf"{label}: dlockctl (.*)", text)[1]))
+@needs_root
+def test_failures_cause_no_pause_and_a_program_has_its_variables_its_input_and_its_children():
+    with Cluster(followers=0, settings=STEADY) as cluster:
+        alarms = Alarms(cluster, "exit 1")
+        run(cluster, "--every", "1d", "backup", "false")
+        for _ in range(5):
+            assert finish(alarms.start(0))[0] == 1
+        (alarms.hosts[0] / "alarm-to").mkdir(mode=0o700)
+        (alarms.hosts[0] / "alarm-to/mail").write_text("ann\n")
+        alarms.write(0, "mail", f'DLOCK_TEXT="$(cat) $DLOCK_NAME $DLOCK_TOKEN"; setsid -f sh -c \'sleep 0.5; {SEND}\'')
+        ((_, text),) = alarms.look()
+        assert text == f"ann dlock/alarm/mail {jobs(cluster)['dlock/alarm/mail']['token']}", text
+
+
+@takes_long
+def test_the_children_of_a_program_have_two_minutes():
+    with Cluster(followers=0, settings=STEADY) as cluster:
+        alarms = Alarms(cluster, f"""setsid -f sh -c 'sleep 110; DLOCK_TEXT=$$; {SEND}; trap "" TERM; exec sleep 600'""")
+        run(cluster, "--every", "1d", "backup", "false")
+        status, error = finish(alarms.start(0), 130 + PATIENCE)
+        ((_, pid),) = alarms.take()
+        assert status == 0 and "has had its two minutes; stopping sleep" in error and not is_alive(int(pid)), error
+        assert jobs(cluster)["dlock/alarm/mail"]["result"] == "ok" and alarms.look() == []
+
+
+@takes_long
+def test_each_voter_tells_of_an_outage_once_and_calls_nothing_else_over():
+    with Cluster() as cluster:
+        alarms = Alarms(cluster, SEND, SEND)
+        run(cluster, "--every", "1d", "backup", "false")
+        assert len(alarms.look()) == 1
+        stop_majority(cluster)
+        subjects = wait_until(alarms.subjects, "the outage is told")
+        assert subjects == 2 * listed(cluster) and subjects[0].startswith("No majority"), subjects
+        assert alarms.look() == []
+        start_majority(cluster)
+        assert alarms.subjects() == 2 * ["Over: the cluster has a majority again"]
+        assert alarms.look() == []
+
+
+def type_advice(cluster, text):
+    return tool(cluster, *shlex.split(re.search(r"Next step: dlockctl (.*)", text)[1]))
 
 
 @needs_root
@@ -133,22 +180,84 @@ def test_a_job_with_a_schedule_is_reported_when_it_fails_misses_a_night_or_hangs
         run(cluster, *nightly, "backup", "sh", "-c", "exit 3")
         ((subject, text),) = alarms.look()
         assert subject == f"backup failed on {HOST}: status 3", subject
-        type_advice(cluster, text, "Run it now")
+        tool(cluster, *shlex.split(re.search(r"Repeat: dlockctl (.*)", type_advice(cluster, text)[1])[1]))
         assert alarms.look() == []
         assert run(cluster, *nightly, "backup", "echo", "done") == DONE
-        assert [subject for subject, _ in alarms.look()] == ["All jobs are well again"]
+        assert alarms.subjects() == ["Over: backup is well again"]
 
         skip_to(cluster, 24)
-        ((subject, text),) = alarms.look()
+        (subject,) = alarms.subjects()
         assert re.fullmatch(r"backup is late: no run for \w+ \d\d:\d\d", subject), subject
-        assert type_advice(cluster, text, "Not needed any more")[0] == 0
-        assert [subject for subject, _ in alarms.look()] == ["backup is no longer watched"]
+        assert tool(cluster, "job", "remove", "backup")[0] == 0
+        assert alarms.subjects() == ["backup is no longer watched"]
         assert alarms.look() == [] and "backup" not in jobs(cluster)
 
         with running(cluster, "--ttl", "10min", *nightly, name="report") as job:
             skip_to(cluster, 50)
             ((subject, text),) = alarms.look()
             assert subject == f"report still runs on {HOST}", subject
-            assert type_advice(cluster, text, "Stop it")[0] == 0
+            assert type_advice(cluster, text)[0] == 0
             job.process.wait(PATIENCE)
         assert alarms.look() == [] and jobs(cluster)["report"]["late"]
+
+
+def subjects_at(days, alarms, when):
+    days.go_to(when)
+    return alarms.subjects(**days.clock(days.shift))
+
+
+@needs_root
+def test_a_problem_that_lasts_is_told_again_once_a_day():
+    with Days() as days:
+        alarms = Alarms(days, SEND, SEND)
+        days.start(at="@yearly", command=("false",))
+        (subject,) = subjects_at(days, alarms, "01-01 12:05")
+        told = [subjects_at(days, alarms, when) for when in ("01-02 12:00", "01-02 12:05", "01-02 23:00", "01-03 12:05")]
+        assert told == 2 * [[], [f"Reminder: {subject}"]], told
+
+
+@takes_long
+def test_a_job_for_weekdays_sends_nothing_for_a_month():
+    weekdays = "30 2 * * mon-fri"
+    with Days() as days:
+        alarms = Alarms(days, SEND)
+        days.start(at=weekdays)
+        runs = 0
+        for day in range(2, 33):
+            midnight = days.moment("01-01 00:00") + (day - 1) * 86400
+            # Before the due time, just after it, and after the grace.
+            assert subjects_at(days, alarms, midnight + 2 * 3600) == []
+            assert subjects_at(days, alarms, midnight + 9010) == []
+            runs += days.start(at=weekdays)[1] == "ran\n"
+            assert subjects_at(days, alarms, midnight + 4 * 3600) == []
+        assert runs in (21, 22, 23), runs
+        # The same alarm notices a night without a run.
+        (subject,) = subjects_at(days, alarms, "02-05 12:00")
+        assert subject.startswith("backup is late"), subject
+
+
+@needs_root
+def test_a_guest_sends_nothing():
+    with Hosts(followers=0, spare=1) as cluster:
+        guest = cluster.add_by_code(2, cluster.invite("--guest", "web1"))
+        alarms = Alarms(cluster, SEND)
+        tool(cluster, "run", "--every", "1d", "backup", "false", server=cluster.leader.address)
+        assert alarms.look(DLOCK_SERVER=guest) == []
+        assert len(alarms.look(DLOCK_SERVER=cluster.leader.address)) == 1
+
+
+@takes_long
+def test_a_guest_loses_what_it_took_before_the_upgrade():
+    with Hosts(followers=0, spare=1, program=programs_of_level_4() / "dlockd") as cluster:
+        guest = cluster.add_by_code(2, cluster.invite("--guest", "web1"))
+        alarms, leader = Alarms(cluster, SEND), cluster.leader.address
+        taken = ("lock", "--note", "backup", "dlock/alarm/mail", "dlock/alarm/mail/job/backup")
+        assert tool(cluster, "--client=guest", *taken, server=guest)[0] == 0
+        for node in cluster.nodes:
+            node.stop()
+            node.program = DLOCKD
+            node.bring_up()
+        wait_until(lambda: cluster.leader.configuration()[0] >= 5, "the level rises")
+        tool(cluster, "run", "--every", "1d", "backup", "false", server=leader)
+        assert alarms.subjects(DLOCK_SERVER=leader) == [f"backup failed on {HOST}: status 1"]
+        assert tool(cluster, "--client=guest", *taken, server=guest)[0] == 125

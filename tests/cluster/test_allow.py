@@ -12,7 +12,6 @@ from commands import tool
 from exchanges import info
 from hosts import Hosts
 from kinds import needs_root
-from network import address
 from nodes import DLOCKCTL, PATIENCE, STEADY, Cluster, empty, lasting, wait_until
 from reboot_host import Host
 from rescues import backup, recover, restore
@@ -196,25 +195,12 @@ def test_a_hanging_name_service_delays_only_the_requests_that_need_a_name():
         wait_until(lambda: as_user(cluster, "run", "a", "true")[0] == 0, "the node knows the name")
 
 
-def join(cluster, number, code):
-    """The socket of a new node on that host."""
-    out, error = cluster.join(number, address(cluster.leader.number), code).communicate(timeout=2 * PATIENCE)
-    said = dict(line.split("=", 1) for line in out.splitlines())
-    assert said, error
-    node = cluster.node(f"follower-{number}", [said["join"]], number)
-    node.data = cluster.directory / f"host-{number}/state/follower-1"
-    node.configure([said["join"]], f"[node]\nname = {said['name']}\n")
-    cluster.nodes.append(node.start())
-    wait_until(node.is_ready, node.log)
-    return node.address
-
-
 @needs_root
 def test_guests_are_numbered_and_their_root_needs_their_name():
     with Hosts(followers=0, spare=2) as cluster:
         code = cluster.invite("--guest", "--uses", "2", "--name", "web")
         assert "web-*" in tool(cluster, "invite", "--list")[1]
-        one, two = (join(cluster, number, code) for number in (2, 3))
+        one, two = (cluster.add_by_code(number, code) for number in (2, 3))
         leader = cluster.leader.address
         assert as_user(cluster, "run", "a", "true", server=one)[0] == 0
         assert f"refused: {NAME} on web-1 (1 time" in try_allow(cluster, "a", NAME, server=leader)[1]
@@ -230,7 +216,7 @@ def test_guests_are_numbered_and_their_root_needs_their_name():
 @needs_root
 def test_dlock_reboot_logs_a_refusal_once_and_goes_on_when_the_rule_is_corrected():
     with Hosts(followers=0, spare=1) as cluster:
-        join(cluster, 2, cluster.invite("--guest", "web1"))
+        cluster.add_by_code(2, cluster.invite("--guest", "web1"))
         allow(cluster, "reboot", "root", server=cluster.leader.address)
         host = Host(cluster, node=cluster.nodes[1])
         host.require()

@@ -3,16 +3,12 @@ import concurrent.futures
 import json
 import pathlib
 import re
-import sys
 import time
 
 from base import LAB
-from dlock import ROOT, three_hosts
+from dlock import three_hosts
 from lab import Host, wait_until
 from test_timers import all_connected
-
-sys.path.append(str(ROOT / "tests"))
-from guides import section
 
 DAY_S = 60
 HOUR_S = DAY_S / 24
@@ -36,7 +32,6 @@ fi
 PROGRAMS = {
     "/usr/local/bin/note": NOTE,
     "/usr/local/sbin/backup.sh": JOB,
-    "/usr/local/bin/mail": '#!/bin/sh\nnote alarm "$(id -un): $2: $(tr "\\n" " ")"\n',
     # Only cron uses it.
     "/usr/sbin/sendmail": '#!/bin/sh\n/usr/local/bin/note mail "$(sed "1,/^$/d" | tr "\\n" " ")"\n',
 }
@@ -76,9 +71,8 @@ def set_up(host):
     host.run("systemctl daemon-reload && systemctl start dlock-alarm.timer")
     # The timer goes on although an empty directory has kept the service from starting.
     wait_until(lambda: host.unit("dlock-alarm.service", "ConditionTimestampMonotonic") != "0", "the timer to fire")
-    program, commands = section("dlock-jobs", "ALARMS")
-    host.write("/etc/dlock/alarm.d/mail", program)
-    host.run(["sh", "-ec", commands])
+    host.write("/etc/dlock/alarm.d/note", '#!/bin/sh\nnote alarm "$(id -un): $(echo "$DLOCK_TEXT" | tr "\\n" " ")"\n', 0o755)
+    host.run("systemctl enable dlock-alarm.timer")
     wait_until(lambda: host.unit("dlock-alarm.service", "ExecMainStartTimestampMonotonic") != "0", "the alarm to look")
     host.run("sync")
 
@@ -145,7 +139,7 @@ class Days:
     def all_hosts_fail(self):
         for host in self.hosts:
             inside(host, "/run/fail").touch()
-        self.wait_for("alarm", "failed, status 28")
+        self.wait_for("alarm", "status 28")
         for host in self.hosts:
             inside(host, "/run/fail").unlink()
 
@@ -173,7 +167,8 @@ class Days:
 
 def judge(days, successes, alarms):
     """An alarm counts from the day on which it was sent until the one that ends it."""
-    are_late = ["backup is late" in text for _, text in alarms]
+    alarms = [(when, text) for when, text in alarms if re.search("(New|Over): backup ", text)]
+    are_late = ["New: backup " in text for _, text in alarms]
     assert are_late == [number % 2 == 0 for number in range(len(alarms))], f"alarms and their ends do not alternate: {alarms}"
     for day in days:
         count = sum(day_of(when) == day for when, _ in successes)
@@ -197,7 +192,7 @@ def test_a_job_runs_once_a_day_for_ten_days_of_faults_or_people_are_told(labs):
         print(f"      {time.strftime('%T')} {day.__name__.replace('_', ' ')}", flush=True)
         day()
     hosts[0].write("/etc/cron.d/other", "* * * * * root echo cron can send mail\n")
-    days.wait_for("alarm", "All jobs are well again")
+    days.wait_for("alarm", "Over: backup is well again")
     mails = wait_until(lambda: notes(hosts, "mail"), "the mail of the other job")
     successes, alarms = notes(hosts, "success"), notes(hosts, "alarm")
     print(hosts[0].out("dlockctl jobs backup"), *(f"{time.ctime(when)} {text}" for when, text in sorted(alarms + mails)), sep="\n")

@@ -38,8 +38,7 @@ def set_up(host):
     host.write(NOTES, "")
     host.write("/etc/systemd/system/dlock-alarm.timer.d/short.conf",
                "[Timer]\nOnBootSec=1s\nOnUnitActiveSec=6s\nAccuracySec=100ms\n")
-    program, commands = section("dlock-jobs", "ALARMS")
-    host.write("/etc/dlock/alarm.d/mail", program)
+    (commands,) = section("dlock-jobs", "ALARMS")
     host.run(["sh", "-ec", f"systemctl daemon-reload\n{commands}\nsystemctl enable --now cron\nsync"], bound=300)
 
 
@@ -81,7 +80,7 @@ class Story:
             box = inside(host, "/var/mail/mail")
             for text in re.split(r"^From .*\n", box.read_text() if box.exists() else "", flags=re.M)[1:]:
                 mail = email.message_from_string(text)
-                self.mails[mail["Message-Id"]] = (mail["Subject"], mail.get_payload())
+                self.mails[mail["Message-Id"]] = (mail["Subject"].removeprefix("dlock: "), mail.get_payload())
         return self.mails
 
     def wait_for_mail(self, subject):
@@ -91,6 +90,11 @@ class Story:
                     if key not in self.old and re.match(subject, each)]
 
         return wait_until(texts, f"the mail {subject}", 2 * INTERVAL_S)[-1]
+
+    def wait_for_text(self, line):
+        """The subject names only one of the changes."""
+        wait_until(lambda: [key for key, (_, text) in self.read_mail().items()
+                            if key not in self.old and re.search(line, text, re.M)], f"a mail with {line}", 2 * INTERVAL_S)
 
     # --- acting ---
 
@@ -130,11 +134,15 @@ class Story:
 
     def follow(self, text, label, host, check=True):
         """Types the command that follows the label."""
-        (command,) = re.findall(rf"^{label}: (dlockctl .*)$", text, re.M)
+        (command,) = re.findall(rf"^ *{label}: (dlockctl .*)$", text, re.M)
         return host.run(command, check=check, bound=INTERVAL_S)
 
+    def repeat(self, text, host, check=True):
+        """The alarm leads to the job's runs, and those to the command that repeats it."""
+        return self.follow(self.follow(text, "Next step", host).stdout, "Repeat", host, check)
+
     def repeat_report(self, text, host):
-        said = self.follow(text, "Run it now", host, check=False).stderr
+        said = self.repeat(text, host, check=False).stderr
         assert "type the command of its crontab line" in said, said
         host.run(LINE)
         self.repeats["report"].append(self.due)
@@ -151,19 +159,19 @@ class Story:
 
     def the_timer_job_fails(self):
         text = self.fail("backup")
-        shown = self.follow(text, "Look", self.hosts[2]).stdout
+        shown = self.follow(text, "Next step", self.hosts[2]).stdout
         ((host, command),) = re.findall(r"^Output: on (\w+), (journalctl .*)$", shown, re.M)
         assert "dlock-job-backup" in next(each for each in self.hosts if each.name == host).out(command)
         assert all(host.out("systemctl is-system-running") == "running" for host in self.hosts)
-        self.follow(text, "Run it now", self.hosts[2])
+        self.repeat(text, self.hosts[2])
         self.repeats["backup"].append(self.due)
         self.expect(backup="failed ok", report="ok")
-        self.wait_for_mail("All jobs are well again")
+        self.wait_for_mail("Over: backup is well again")
 
     def the_cron_job_fails(self):
         self.repeat_report(self.fail("report"), self.hosts[0])
         self.expect(backup="ok", report="failed ok")
-        self.wait_for_mail("All jobs are well again")
+        self.wait_for_mail("Over: report is well again")
 
     def a_host_reboots_during_the_cron_job(self):
         host = self.hang("report")
@@ -182,7 +190,7 @@ class Story:
         assert "refused during a run" in self.hosts[0].run("dlockctl job run backup", check=False).stderr
 
     def the_hung_run_is_stopped_and_this_due_time_is_caught_up(self):
-        self.follow(self.wait_for_mail("backup still runs on"), "Stop it", self.hosts[1])
+        self.follow(self.wait_for_mail("backup still runs on"), "Next step", self.hosts[1])
         self.expect(backup="ok", report="ok")
 
     def the_majority_is_lost_for_a_while(self):
@@ -213,11 +221,11 @@ class Story:
         assert all(self.job(name)["runs"][0]["missed"] == 1 for name in JOBS)
         assert " missed" in self.hosts[0].out("dlockctl jobs report")
         self.runs["backup"] = self.job("backup")["runs"]
-        text = self.wait_for_mail(r"backup failed on|2 jobs are late").replace("NAME", "backup")
+        self.wait_for_text("^(New|Still): backup failed on")
         for host in self.hosts:
-            self.follow(text, "Not needed any more", host)
+            host.run("dlockctl job remove backup")
         self.watched = ["report"]
-        self.wait_for_mail("backup is no longer watched")
+        self.wait_for_text("^backup is no longer watched")
 
     def only_the_cron_job_is_left(self):
         self.expect(report="ok")

@@ -1,7 +1,6 @@
 /* jobs.h - dlockctl jobs: tells people whether their jobs ran.
  *
  *   list.c      the table of all jobs, and the runs of one job
- *   alarm.c     --alarm: tells the programs in /etc/dlock/alarm.d which jobs are late
  *
  * report/jobs.h reads the jobs, and decides which of them are late. */
 #pragma once
@@ -11,8 +10,6 @@
 
 extern const char jobs_details[];
 int command_jobs(struct tool *tool, char **operands);
-/* Returns the exit status. */
-int jobs_alarm(const struct tool *tool);
 
 /* As jobs_ask. Returns 0, or the exit status after a message. */
 int jobs_read(const struct tool *tool, const char *name, bool consistent,

@@ -7,6 +7,7 @@
 #include "base/cleanup.h"
 #include "base/text.h"
 #include "dlockctl/table.h"
+#include "dlockctl/alarm/alarm.h"
 #include "jobs.h"
 #include "report/jobs_json.h"
 
@@ -20,9 +21,8 @@ const char jobs_details[] =
         "A job with --every TIME is late after 9/8 of TIME without a success.\n"
         "\n"
         "  --check                 exit with 1 if a job is late\n"
-        "  --alarm                 tell the programs in /etc/dlock/alarm.d when jobs are\n"
-        "                          late, and when all is well again; dlock-alarm.timer\n"
-        "                          does this\n"
+        "  --alarm                 tell the programs in /etc/dlock/alarm.d which problems\n"
+        "                          have begun or ended; dlock-alarm.timer does this\n"
         "\n"
         "--json: job, token, host, unit, since_wall_ms, took_ms, result, status, late,\n"
         "expect_ms, succeeded_wall_ms, runs; with a schedule also schedule, trouble,\n"
@@ -257,11 +257,11 @@ int command_jobs(struct tool *tool, char **operands)
                 return tool_fail(EXIT_USAGE, "--alarm is about all jobs: expected no name, --check or --json with it");
         if (listing.name && !*listing.name)
                 return tool_fail(EXIT_USAGE, "the name is empty: expected the name of a job, or none for all jobs");
+        if (tool->alarm)
+                return alarm_look(tool);
         code = tool_open(tool);
         if (code)
                 return code;
-        if (tool->alarm)
-                return jobs_alarm(tool);
         /* A node that is cut off must not tell a monitor that all is well. */
         code = jobs_read(tool, listing.name, tool->check, on_job, &listing);
         if (listing.rows)

@@ -1,0 +1,81 @@
+/* alarm.h - tells people when a problem begins and when it ends. README.md has the design.
+ *
+ *   command.c   dlockctl alarm: sets up a shipped program, tests it, removes it
+ *   look.c      dlockctl jobs --alarm, which the timer starts: decides who sends, and when
+ *   told.c      the problems that a program has told
+ *   news.c      compares these with the list of problems, and writes the message
+ *   deliver.c   finds the programs, and runs one
+ *   trial.c     passes a test message through the unit
+ *
+ * Only report/problems.h decides what a problem is. Functions that return an int return 0, or the exit status after a
+ * message. */
+#pragma once
+
+#include <dirent.h>
+#include <limits.h>
+
+#include "dlockctl/tool.h"
+#include "news.h"
+
+#define ALARM_LOCKS "dlock/alarm/"
+#define ALARM_LOCK_BYTES (sizeof(ALARM_LOCKS) + NAME_MAX)
+#define ALARM_SERVICE "dlock-alarm.service"
+#define ALARM_TIMER "dlock-alarm.timer"
+/* Below /etc/dlock. A program gets the file of its name in the second directory as its standard input. */
+#define ALARM_PROGRAMS "alarm.d"
+#define ALARM_DESTINATIONS "alarm-to"
+/* A program that hangs must not keep the other hosts from sending the message. */
+#define ALARM_PROGRAM_MS 120000
+
+extern const char alarm_details[];
+int command_alarm(struct tool *tool, char **operands);
+
+/* --- look.c --- */
+
+enum alarm_role { ALARM_NO_NODE, ALARM_GUEST, ALARM_LEARNER, ALARM_VOTER };
+
+int alarm_look(struct tool *tool);
+/* Of the node that answers. */
+enum alarm_role alarm_find_role(struct dlock *dlock);
+
+/* --- told.c --- */
+
+/* Reads the problems that the cluster remembers for the program with this lock. It takes such locks away from
+ * the guests among the members. */
+int told_read(const struct tool *tool, const char *lock, const struct members *members, struct told_list *list);
+/* Makes the cluster remember the problems that began, and forget those that ended. */
+int told_write(const struct tool *tool, const char *lock, const struct news *news);
+int told_forget_all(const struct tool *tool, const char *lock);
+/* When this host last told of the present outage; 0: it has not. Setting 0 forgets the outage. */
+uint64_t told_get_outage(const char *program);
+int told_set_outage(const char *program, uint64_t wall_ms);
+
+/* --- deliver.c --- */
+
+struct delivery {
+        const char *program;
+        const struct message *message;
+        struct dlock *dlock;     /* its holds are renewed meanwhile; NULL: none */
+        struct dlock_hold *hold; /* of the program's lock; NULL: the message needs no lock */
+        uint64_t token;
+        int output; /* gets what the program prints; 0: standard output and error do */
+};
+
+/* These return path. name NULL: the directory itself. */
+const char *alarm_config_path(const char *directory, const char *name, char path[PATH_MAX]);
+const char *alarm_state_path(const char *name, char path[PATH_MAX]);
+/* Replaces a file that only root can read, and makes its directory. */
+int alarm_write_private(const char *directory, const char *name, const char *text);
+/* As scandir(3), but a missing directory is empty. -1: it cannot be read, and that was said. */
+int alarm_list_programs(struct dirent ***ret_entries);
+void alarm_free_programs(struct dirent **entries, int count);
+bool alarm_can_run(const char *program);
+/* Returns when the program and all its children have ended, with its exit status. 124: its time was over. */
+int alarm_deliver(const struct delivery *delivery);
+
+/* --- trial.c --- */
+
+/* Lets the unit send a test message, and prints the result. program NULL: all. */
+int trial_ask(const struct tool *tool, const char *program);
+/* In the unit: sends the test message, if somebody has asked for one. */
+void trial_serve(void);

@@ -1,0 +1,257 @@
+/* look.c - dlockctl jobs --alarm: one look at the problems, and a message by each program that has news.
+ *
+ * N1: a host takes the program's lock, compares the list with what was told, sends, and records that. So one host
+ * sends a message, the next one stands in if that fails, and the messages of a program follow each other. */
+#include <inttypes.h>
+#include <poll.h>
+#include <string.h>
+
+#include "alarm.h"
+#include "base/alloc.h"
+#include "base/os/clock.h"
+#include "base/text.h"
+#include "dlockctl/jobs/jobs.h"
+#include "dlockctl/lease/lease.h"
+#include "report/requests.h"
+
+/* A day less half a tick of the timer, so that the reminder keeps its time of day. */
+#define REMINDER_MS (24 * 3600000 - 150000)
+#define LEASE_MS 15000
+/* For the program of one other host. After that, the next tick tries again. */
+#define TURN_MS (ALARM_PROGRAM_MS + 2 * LEASE_MS)
+/* A look waits so long for the end of an election, and for a node that has just started. */
+#define ELECTION_MS 15000
+#define ELECTION_POLL_MS 500
+
+struct look {
+        const struct tool *tool;
+        bool is_voter;
+        char host[LIMIT_HOST_BYTES + 1];
+        struct problems *problems; /* NULL: not read since the last program ran */
+
+        /* Of the program whose turn it is. */
+        const char *program;
+        char lock[ALARM_LOCK_BYTES];
+};
+
+/* --- reading --- */
+
+enum alarm_role alarm_find_role(struct dlock *dlock)
+{
+        _cleanup_members_ struct members *members = members_ask(dlock);
+        const struct member *node;
+        struct dlock_answer answer;
+
+        if (!members || dlock_status(dlock, &answer) < 0 || answer.outcome != DLOCK_YES)
+                return ALARM_NO_NODE;
+        node = members_find(members, answer.status->node);
+        if (node && node->link.guest)
+                return ALARM_GUEST;
+        return node && node->voter ? ALARM_VOTER : ALARM_LEARNER;
+}
+
+/* NULL: the list has no problem of this topic. */
+static const struct problem *find_problem(const struct problems *problems, enum problem_topic topic)
+{
+        for (size_t i = 0; i < problems->count; i++)
+                if (problems->all[i].topic == topic)
+                        return &problems->all[i];
+        return NULL;
+}
+
+static void read_problems(struct look *look)
+{
+        for (uint64_t end_ms = clock_monotonic_ms() + ELECTION_MS;; (void)poll(NULL, 0, ELECTION_POLL_MS)) {
+                const struct problem *outage;
+
+                problems_free(&look->problems);
+                look->problems = problems_new();
+                problems_ask(look->problems, look->tool->dlock);
+                outage = find_problem(look->problems, TOPIC_MAJORITY);
+                if (!outage || clock_monotonic_ms() >= end_ms)
+                        return;
+                if (!outage->may_heal && look->problems->status->status->leader_age_ms >= 0)
+                        return;
+        }
+}
+
+static void keep_job(const struct job *job, void *copy)
+{
+        *(struct job *)copy = *job;
+}
+
+/* Each message names the problems that last, so a reminder is due a day after any message. */
+static int read_news(const struct look *look, struct news *news, bool *ret_is_due)
+{
+        const struct members *members = look->problems->members;
+        struct job job = { .run_count = 0 };
+        int code;
+
+        news->problems = look->problems;
+        code = told_read(look->tool, look->lock, members ? members : &members_none, &news->told);
+        if (code)
+                return code;
+        news_find(news, false);
+        *ret_is_due = news_has_change(news);
+        if (*ret_is_due || news->count == 0)
+                return EXIT_YES;
+        code = jobs_read(look->tool, look->lock, false, keep_job, &job);
+        *ret_is_due = job.succeeded_wall_ms == 0 || job.unsuccessful_ms >= REMINDER_MS;
+        return code;
+}
+
+/* --- sending --- */
+
+/* Returns the status of the program. */
+static int send_news(const struct look *look, const struct news *news, struct delivery delivery)
+{
+        static struct message message;
+
+        news_write(news, look->host, &message);
+        delivery.program = look->program;
+        delivery.message = &message;
+        return alarm_deliver(&delivery);
+}
+
+/* No lock can choose a sender without a majority, so each voter tells of the outage and of its end. */
+static int tell_outage(struct look *look)
+{
+        _cleanup_news_ struct news news = { .problems = look->problems };
+        uint64_t told_ms = told_get_outage(look->program), now_ms = clock_wall_ms();
+        bool is_over;
+
+        if (told_ms == 0 && !look->is_voter)
+                return EXIT_YES;
+        if (told_ms != 0) {
+                ARRAY_RESERVE(news.told.all, news.told.capacity, ++news.told.count);
+                *news.told.all = (struct told){ .topic = TOPIC_MAJORITY, .subject = "cluster" };
+        }
+        news_find(&news, true);
+        /* The clock may have been set back. */
+        if (!news_has_change(&news) && (news.count == 0 || MAX(now_ms, told_ms) - MIN(now_ms, told_ms) < REMINDER_MS))
+                return EXIT_YES;
+        is_over = news.items->told;
+        if (send_news(look, &news, (struct delivery){ 0 }) != 0)
+                return EXIT_NO;
+        return told_set_outage(look->program, is_over ? 0 : now_ms);
+}
+
+/* Holds the lock. A message is a run of the job of that name, so "dlockctl jobs" shows who sent it. */
+static int tell_news(struct look *look, const struct delivery *delivery, struct run_end *ret_end)
+{
+        const struct run_rhythm rhythm = { .period_ms = DLOCK_PERIOD_MAX, .once_for = true };
+        const struct dlock_request begin = request_begin_run(look->lock, delivery->token, &rhythm);
+        _cleanup_news_ struct news news = { 0 };
+        struct dlock_answer answer;
+        bool is_due = false;
+        int code;
+
+        read_problems(look);
+        code = read_news(look, &news, &is_due);
+        if (code || !is_due)
+                return code;
+        code = tool_request(look->tool, &begin, &answer);
+        if (code)
+                return code == EXIT_NO ? tool_fail(code, "%s: the lock was lost", look->lock) : code;
+        *ret_end = (struct run_end){ RUN_END_EXITED, (uint8_t)send_news(look, &news, *delivery) };
+        return ret_end->status != 0 ? EXIT_NO : told_write(look->tool, look->lock, &news);
+}
+
+static int take_turn(struct look *look)
+{
+        char word[32] = "";
+        /* The word of each run is new, so no run is skipped, and failures cause no pause. */
+        struct dlock_request request = {
+                .operation = DLOCK_OP_PREEMPT,
+                .lock = look->lock,
+                .ttl_ms = LEASE_MS,
+                .wait_ms = TURN_MS,
+                .note = text_add(word, sizeof(word), "message-%" PRIu64, clock_wall_ms()),
+        };
+        struct delivery delivery = { .dlock = look->tool->dlock };
+        struct run_end end = { RUN_END_UNTOLD, 0 };
+        struct dlock_answer answer;
+        int code = tool_request(look->tool, &request, &answer);
+
+        if (code)
+                return code == EXIT_NO ? tool_fail(code, "%s stays held, so nothing was sent", look->lock) : code;
+        delivery.token = answer.token;
+        if (dlock_hold_new(&delivery.hold, delivery.dlock, &answer, 0, NULL, NULL) < 0)
+                return tool_call_failed(look->tool);
+        code = tell_news(look, &delivery, &end);
+        (void)dlock_hold_free(delivery.hold);
+        request = request_release(look->lock, delivery.token, end);
+        (void)tool_request(look->tool, &request, &answer);
+        problems_free(&look->problems);
+        return code;
+}
+
+static int serve_program(struct look *look, const char *program)
+{
+        _cleanup_news_ struct news news = { 0 };
+        const struct problem *outage, *unread;
+        bool is_due = false;
+        int code;
+
+        look->program = program;
+        (void)snprintf(look->lock, sizeof(look->lock), ALARM_LOCKS "%s", program);
+        if (!look->problems)
+                read_problems(look);
+        outage = find_problem(look->problems, TOPIC_MAJORITY);
+        unread = find_problem(look->problems, TOPIC_READING);
+        if (!look->problems->status)
+                return tool_fail(EXIT_UNREACHABLE, "%s", unread->sentence);
+        if (unread)
+                (void)tool_fail(0, "%s", unread->sentence);
+        code = tell_outage(look);
+        if (code == EXIT_YES && outage && !look->is_voter)
+                return tool_fail(EXIT_UNKNOWN, "%s; only voters tell of that", outage->sentence);
+        /* The end of an outage goes before the next message. */
+        if (code || outage)
+                return code;
+        code = read_news(look, &news, &is_due);
+        return code || !is_due ? code : take_turn(look);
+}
+
+static int serve_programs(struct tool *tool, struct dirent **entries, int count)
+{
+        struct look look = { .tool = tool };
+        enum alarm_role role = alarm_find_role(tool->dlock);
+        int served = 0, worst = EXIT_YES;
+
+        if (role == ALARM_GUEST)
+                return EXIT_YES;
+        look.is_voter = role == ALARM_VOTER;
+        (void)gethostname(look.host, sizeof(look.host) - 1);
+        /* Each look checks the programs, so a wrong mode shows before the first problem. */
+        for (int i = 0; i < count; i++)
+                if (alarm_can_run(entries[i]->d_name)) {
+                        int code = serve_program(&look, entries[i]->d_name);
+
+                        worst = MAX(worst, code);
+                        served++;
+                }
+        problems_free(&look.problems);
+        return served == 0 ? EXIT_NO : worst;
+}
+
+int alarm_look(struct tool *tool)
+{
+        static char client[ID128_TEXT_BYTES];
+        struct dirent **entries;
+        int count, code;
+
+        if (geteuid() != 0)
+                return tool_fail(EXIT_USAGE, "--alarm needs root, who owns the locks below dlock/");
+        trial_serve();
+        count = alarm_list_programs(&entries);
+        if (count < 0)
+                return EXIT_USAGE;
+        lease_make_client(true, client);
+        tool->client = client;
+        code = tool_open(tool);
+        if (code == EXIT_YES && count > 0)
+                code = serve_programs(tool, entries, count);
+        alarm_free_programs(entries, count);
+        return code;
+}

@@ -1,0 +1,171 @@
+/* told.c - the problems that a program has told.
+ *
+ * The cluster remembers each as a lock without a lease, such as dlock/alarm/mail/job/backup. Its note is the subject.
+ * Without a majority the cluster remembers nothing, so each host has a file for the outage. */
+#include <inttypes.h>
+#include <string.h>
+
+#include "alarm.h"
+#include "base/alloc.h"
+#include "base/os/random.h"
+#include "base/parse.h"
+#include "base/text.h"
+#include "report/requests.h"
+
+/* The part of a lock's name after the program. */
+static const struct folder {
+        const char *name;
+        enum problem_topic topic;
+        bool is_of_user;
+} folders[] = {
+        { "service/", TOPIC_SERVICE, false }, { "voter/", TOPIC_VOTER, false },     { "job/", TOPIC_JOB, false },
+        { "user-job/", TOPIC_JOB, true },     { "reboots/", TOPIC_REBOOTS, false },
+};
+
+static void add_row(struct told_list *list, const struct dlock_row *row, const char *rest)
+{
+        char here[LIMIT_HOST_BYTES + 1] = "";
+        struct told *told;
+
+        for (const struct folder *folder = folders; folder < folders + ARRAY_SIZE(folders); folder++) {
+                if (strncmp(rest, folder->name, strlen(folder->name)) != 0)
+                        continue;
+                (void)gethostname(here, sizeof(here) - 1);
+                ARRAY_RESERVE(list->all, list->capacity, list->count + 1);
+                told = &list->all[list->count++];
+                *told = (struct told){ .topic = folder->topic, .is_of_user = folder->is_of_user, .token = row->token };
+                told->is_from_elsewhere = row->host_verified != DLOCK_HOST_REMOVED && strcmp(row->host, here) != 0;
+                (void)snprintf(told->subject, sizeof(told->subject), "%s", row->note);
+                (void)snprintf(told->lock, sizeof(told->lock), "%s", row->lock);
+                (void)snprintf(told->owner, sizeof(told->owner), "%s", row->owner);
+        }
+}
+
+/* A guest's holds have the name of its node as their host. Another member's host may have that name too. */
+static bool is_of_guest(const struct members *members, const struct dlock_row *row)
+{
+        const struct member *named = members_find(members, row->host);
+
+        if (!named || !named->link.guest)
+                return false;
+        for (size_t i = 0; i < members->count; i++)
+                if (!members->all[i].link.guest && strcmp(member_host_name(&members->all[i]), row->host) == 0)
+                        return false;
+        return true;
+}
+
+/* G5: a guest may still hold what it took below feature level 5. */
+static int break_guest(const struct tool *tool, const struct dlock_row *row)
+{
+        const struct dlock_request request =
+                request_break(row->lock, row->token, true, "a guest may not hold the lock of an alarm", 0);
+        struct dlock_answer answer;
+        int code = tool_request(tool, &request, &answer);
+
+        return code == EXIT_NO ? EXIT_YES : code;
+}
+
+int told_read(const struct tool *tool, const char *lock, const struct members *members, struct told_list *list)
+{
+        char after[DLOCK_NAME_MAX + 1] = "";
+        struct dlock_request request = { .operation = DLOCK_OP_LIST, .lock = lock };
+        size_t size = strlen(lock);
+
+        for (;;) {
+                _cleanup_answer_ struct dlock_answer *page = NULL;
+                struct dlock_answer answer;
+                int code = tool_request(tool, &request, &answer);
+
+                if (code > EXIT_NO)
+                        return code;
+                page = dlock_answer_keep(tool->dlock);
+                code = EXIT_YES;
+                for (const struct dlock_row *row = page->rows; !code && row < page->rows + page->count; row++)
+                        if (is_of_guest(members, row))
+                                code = break_guest(tool, row);
+                        else if (row->lock[size] == '/')
+                                add_row(list, row, row->lock + size + 1);
+                if (code || !page->more || page->count == 0)
+                        return code;
+                (void)snprintf(after, sizeof(after), "%s", page->rows[page->count - 1].lock);
+                request.after = after;
+                request.after_token = page->rows[page->count - 1].token;
+        }
+}
+
+static int remember(const struct tool *tool, const char *lock, const struct problem *problem)
+{
+        char name[ALARM_LOCK_BYTES + 64] = "", random[ID128_TEXT_BYTES];
+        const struct dlock_request request = { .operation = DLOCK_OP_PREEMPT, .lock = name, .note = problem->subject };
+        struct dlock_answer answer;
+        bool fits;
+
+        for (const struct folder *folder = folders; folder < folders + ARRAY_SIZE(folders); folder++)
+                if (folder->topic == problem->topic && folder->is_of_user == problem->is_of_user)
+                        text_add(name, sizeof(name), "%s/%s", lock, folder->name);
+        /* Only people read the end of the name. */
+        fits = strlen(name) + strlen(problem->subject) <= DLOCK_NAME_MAX;
+        text_add(name, sizeof(name), "%s", fits ? problem->subject : id128_format(id128_random(), random));
+        return tool_request(tool, &request, &answer);
+}
+
+/* Root may use the client id of another host's root. */
+static int forget(const struct tool *tool, const struct told *told)
+{
+        const struct dlock_request request = request_release(told->lock, told->token, (struct run_end){ 0 });
+        struct tool owner = { .servers = tool->servers, .timeout_ms = tool->timeout_ms, .client = told->owner };
+        struct dlock_answer answer;
+        int code = tool_open(&owner);
+
+        if (code == EXIT_YES)
+                code = tool_request(&owner, &request, &answer);
+        (void)dlock_free(owner.dlock);
+        /* Thousands of problems may end at once, and the lease of the program's lock must last. */
+        (void)dlock_process(tool->dlock);
+        return code;
+}
+
+int told_write(const struct tool *tool, const char *lock, const struct news *news)
+{
+        int code = EXIT_YES;
+
+        for (const struct news_item *item = news->items; code <= EXIT_NO && item < news->items + news->count; item++)
+                if (item->change == NEWS_BEGAN)
+                        code = remember(tool, lock, item->problem);
+                else if (item->told)
+                        code = forget(tool, item->told);
+        return code == EXIT_NO ? EXIT_YES : code;
+}
+
+int told_forget_all(const struct tool *tool, const char *lock)
+{
+        struct told_list list = { 0 };
+        int code = told_read(tool, lock, &members_none, &list);
+
+        for (size_t i = 0; code <= EXIT_NO && i < list.count; i++)
+                code = forget(tool, &list.all[i]);
+        free(list.all);
+        return code == EXIT_NO ? EXIT_YES : code;
+}
+
+/* --- the outage --- */
+
+#define OUTAGE "outage-"
+
+uint64_t told_get_outage(const char *program)
+{
+        char name[sizeof(OUTAGE) + NAME_MAX] = OUTAGE, path[PATH_MAX], text[24] = "";
+        _cleanup_fclose_ FILE *file = fopen(alarm_state_path(text_add(name, sizeof(name), "%s", program), path), "re");
+        uint64_t wall_ms;
+
+        return file && fgets(text, sizeof(text), file) && parse_u64(text, &wall_ms) ? wall_ms : 0;
+}
+
+int told_set_outage(const char *program, uint64_t wall_ms)
+{
+        char name[sizeof(OUTAGE) + NAME_MAX] = OUTAGE, path[PATH_MAX], text[24] = "";
+
+        text_add(name, sizeof(name), "%s", program);
+        return alarm_write_private(alarm_state_path(NULL, path), name,
+                                   text_add(text, sizeof(text), "%" PRIu64, wall_ms));
+}

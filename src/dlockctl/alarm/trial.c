@@ -1,0 +1,135 @@
+/* trial.c - a test message takes the way of a real one: the same unit, user and sandbox.
+ *
+ * The command leaves a request in the unit's state directory, and starts the unit. The unit answers in another file,
+ * with a line for each program: its exit status, its name, and the last line that it printed, with tabs between them.
+ */
+#include <fcntl.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/mman.h>
+#include <sys/stat.h>
+
+#include "alarm.h"
+#include "base/sanitize.h"
+#include "base/text.h"
+#include "dlockctl/service/service.h"
+
+#define REQUEST "test"
+#define RESULT "test-result"
+#define SAID_BYTES 400
+#define RESULT_BYTES 32768
+
+/* --- in the unit --- */
+
+/* The last line in the file. */
+static const char *read_last_line(int fd, char text[SAID_BYTES])
+{
+        off_t start = MAX(lseek(fd, 0, SEEK_END) - (SAID_BYTES - 1), (off_t)0);
+        ssize_t used = MAX(pread(fd, text, SAID_BYTES - 1, start), (ssize_t)0);
+        char *line;
+
+        while (used > 0 && text[used - 1] == '\n')
+                used--;
+        text[used] = 0;
+        line = strrchr(text, '\n');
+        line = line ? line + 1 : text;
+        sanitize_text(line);
+        return line;
+}
+
+static void try_program(const char *program, char result[RESULT_BYTES])
+{
+        static struct message message;
+        _cleanup_close_ int output = memfd_create("output", MFD_CLOEXEC);
+        char host[LIMIT_HOST_BYTES + 1] = "", name[NAME_MAX + 1], said[SAID_BYTES];
+        int status;
+
+        (void)gethostname(host, sizeof(host) - 1);
+        (void)snprintf(message.subject, sizeof(message.subject), "Test of the alarm on %s", host);
+        (void)snprintf(message.text, sizeof(message.text),
+                       "This is a test message of dlock, which root on %s asked for. Alarms take the same way.", host);
+        (void)snprintf(name, sizeof(name), "%s", program);
+        sanitize_text(name);
+        if (!alarm_can_run(program)) {
+                text_add(result, RESULT_BYTES, "126\t%s\tthe user dlock-watch may not read and run it\n", name);
+                return;
+        }
+        status = alarm_deliver(&(struct delivery){ program, &message, .output = MAX(output, 0) });
+        text_add(result, RESULT_BYTES, "%d\t%s\t%s\n", status, name, read_last_line(output, said));
+}
+
+void trial_serve(void)
+{
+        char path[PATH_MAX], wanted[NAME_MAX + 1] = "", result[RESULT_BYTES] = "";
+        _cleanup_close_ int request = open(alarm_state_path(REQUEST, path), O_RDONLY | O_CLOEXEC);
+        struct dirent **entries;
+        int count;
+
+        if (request < 0 || read(request, wanted, sizeof(wanted) - 1) < 0 || unlink(path) < 0)
+                return;
+        count = alarm_list_programs(&entries);
+        for (int i = 0; i < count; i++)
+                if (!*wanted || strcmp(wanted, entries[i]->d_name) == 0)
+                        try_program(entries[i]->d_name, result);
+        alarm_free_programs(entries, count);
+        (void)alarm_write_private(alarm_state_path(NULL, path), RESULT, result);
+}
+
+/* --- in the command --- */
+
+static int print_result(const struct tool *tool, char *line)
+{
+        int status = (int)strtol(strsep(&line, "\t"), NULL, 10);
+        const char *program = strsep(&line, "\t"), *said = line ? strsep(&line, "\n") : "";
+
+        if (tool->json) {
+                struct json_object *object = json_object_new_object();
+
+                json_object_object_add(object, "program", tool_json_text(program));
+                json_object_object_add(object, "sent", json_object_new_boolean(status == 0));
+                json_object_object_add(object, "status", json_object_new_int(status));
+                json_object_object_add(object, "output", tool_json_text(said));
+                tool_put_json(object);
+        } else if (status == 0) {
+                (void)printf("%s: sent a test message%s%s. Look whether it has arrived.\n", program, *said ? ": " : "",
+                             said);
+        } else {
+                (void)printf("%s: the test message was not sent: status %d%s%s\n", program, status, *said ? ": " : "",
+                             said);
+        }
+        return status == 0 ? EXIT_YES : EXIT_NO;
+}
+
+static int print_results(const struct tool *tool)
+{
+        char path[PATH_MAX], line[NAME_MAX + SAID_BYTES + 16];
+        _cleanup_fclose_ FILE *file = fopen(alarm_state_path(RESULT, path), "re");
+        int code = -1;
+
+        while (file && fgets(line, sizeof(line), file))
+                code = MAX(code, print_result(tool, line));
+        if (code < 0)
+                return tool_fail(EXIT_NO, ALARM_SERVICE " has run no program; to see why: journalctl -u dlock-alarm");
+        if (code && fflush(stdout) == 0)
+                return tool_fail(code, "correct that, and repeat the test: dlockctl alarm test");
+        return code;
+}
+
+int trial_ask(const struct tool *tool, const char *program)
+{
+        char directory[PATH_MAX], request[PATH_MAX], result[PATH_MAX];
+        _cleanup_close_ int turn = -1;
+        int code;
+
+        /* One test at a time, because all use the same files. Only root can open this directory. */
+        (void)mkdir(alarm_state_path(NULL, directory), 0700);
+        turn = open(directory, O_RDONLY | O_CLOEXEC);
+        (void)flock(turn, LOCK_EX);
+        (void)unlink(alarm_state_path(RESULT, result));
+        code = alarm_write_private(directory, REQUEST, program ? program : "");
+        /* The first start may only join a run that had begun before the request. */
+        for (int i = 0; i < 2 && code == EXIT_YES && access(result, F_OK) < 0; i++)
+                code = SYSTEMCTL("start", ALARM_SERVICE);
+        (void)unlink(alarm_state_path(REQUEST, request));
+        return code && access(result, F_OK) < 0 ? code : print_results(tool);
+}

@@ -1,0 +1,110 @@
+/* dlockctl/alarm/news: what a message says. tests/cluster/test_alarm.py has the rest of the alarm. */
+#include <stdio.h>
+#include <string.h>
+
+#include "base/alloc.h"
+#include "dlockctl/alarm/news.h"
+#include "unit/suite.h"
+
+static struct problem listed[100];
+static struct problem_subject others[4];
+static struct problems problems = { .all = listed, .others = others };
+static struct news news = { .problems = &problems };
+static struct message message;
+
+static struct problem *list(enum problem_topic topic, char *subject)
+{
+        listed[problems.count] = (struct problem){ .topic = topic, .subject = subject, .sentence = subject };
+        listed[problems.count].command = subject;
+        return &listed[problems.count++];
+}
+
+static struct told *tell(enum problem_topic topic, const char *subject)
+{
+        struct told *told;
+
+        ARRAY_RESERVE(news.told.all, news.told.capacity, news.told.count + 1);
+        told = &news.told.all[news.told.count++];
+        *told = (struct told){ .topic = topic };
+        (void)snprintf(told->subject, sizeof(told->subject), "%s", subject);
+        return told;
+}
+
+static void see(enum problem_topic topic, const char *name, enum problem_verdict verdict)
+{
+        others[problems.other_count++] = (struct problem_subject){ topic, verdict, (char *)name };
+}
+
+#define LIST(topic, subject) list(topic, (char *)(subject))
+
+/* "": nothing has changed. */
+static const char *subject(void)
+{
+        news_find(&news, false);
+        if (!news_has_change(&news))
+                return "";
+        news_write(&news, "web1", &message);
+        return message.subject;
+}
+
+static void forget_all(void)
+{
+        news_done(&news);
+        problems = (struct problems){ .all = listed, .others = others };
+}
+
+FIXTURE(NULL, forget_all)
+
+/* N1 */
+TEST(told_problem_is_no_news_and_one_that_may_heal_waits)
+{
+        LIST(TOPIC_JOB, "b");
+        LIST(TOPIC_SERVICE, "a")->may_heal = true;
+        LIST(TOPIC_SERVICE, "c")->may_heal = true;
+        LIST(TOPIC_READING, "cluster");
+        tell(TOPIC_JOB, "b");
+        tell(TOPIC_SERVICE, "a");
+        ck_assert_str_eq(subject(), "");
+        news_write(&news, "web1", &message);
+        ck_assert_str_eq(message.subject, "Reminder: b (and 1 more problem)");
+}
+
+/* N2 */
+TEST(problem_out_of_sight_is_not_over)
+{
+        problems.seen[TOPIC_VOTER] = problems.seen[TOPIC_SERVICE] = true;
+        see(TOPIC_VOTER, "follower-1", VERDICT_UNKNOWN);
+        tell(TOPIC_VOTER, "follower-1");
+        tell(TOPIC_JOB, "not read");
+        tell(TOPIC_SERVICE, "not set up here")->is_from_elsewhere = true;
+        ck_assert_str_eq(subject(), "");
+}
+
+TEST(end_says_what_was_seen)
+{
+        problems.seen[TOPIC_SERVICE] = true;
+        see(TOPIC_JOB, "backup", VERDICT_WELL);
+        tell(TOPIC_SERVICE, "app");
+        tell(TOPIC_JOB, "backup");
+        ck_assert_str_eq(subject(), "Over: backup is well again (and 1 more change)");
+        ck_assert_ptr_nonnull(strstr(message.text, "\nservice app is no longer watched\n"));
+        ck_assert_ptr_null(strstr(message.text, "No problem is left"));
+}
+
+/* N3 */
+TEST(new_problems_of_a_user_follow_all_of_root)
+{
+        static char names[60][16];
+
+        see(TOPIC_JOB, "repaired", VERDICT_WELL);
+        tell(TOPIC_JOB, "repaired");
+        LIST(TOPIC_JOB, "old");
+        tell(TOPIC_JOB, "old");
+        for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
+                (void)snprintf(names[i], sizeof(names[i]), "job-%zu", i);
+                LIST(TOPIC_JOB, names[i])->is_of_user = true;
+        }
+        ck_assert_str_eq(subject(), "job-0 (and 60 more changes)");
+        ck_assert_ptr_eq(strstr(message.text, "Over: repaired is well again\nStill: old\n"), message.text);
+        ck_assert_ptr_nonnull(strstr(message.text, "job-19\nAnd 40 more about jobs of users.\n"));
+}
