@@ -18,6 +18,7 @@ LAYERS = {
     "nginx": ("nginx", "nginx"),
     "ansible": ("ansible-core openssh-server sudo", "ssh"),
     "mail": ("cron exim4-daemon-light bsd-mailx", "cron exim4"),
+    "msmtp": ("msmtp-mta curl", "msmtpd"),
     "servers": (f"postgresql postgresql-common postgresql-{POSTGRESQL} haproxy nginx mariadb-server postfix dnsmasq "
                 "needrestart libc6 e2fsprogs psmisc",
                 "postgresql haproxy nginx mariadb postfix dnsmasq"),
