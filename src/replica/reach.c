@@ -7,6 +7,9 @@
 
 /* Nodes dial each other every second. */
 #define GRACE_MS 3000
+/* A voter that does not answer its leader for so long is absent. It gets a heartbeat several times in a timeout. */
+#define SILENT_TIMEOUTS 10
+#define LOOK_MS 1000
 
 static bool has_link(const struct reach_report *report, uint64_t node)
 {
@@ -79,15 +82,38 @@ static bool knows_better(const struct reach_absence *one, const struct reach_abs
         return one->was_seen ? one->since_ms > other->since_ms : one->since_ms < other->since_ms;
 }
 
+/* The kernel keeps the links of a process that stands still. Only the leader notices that it does not answer. */
+static struct reach_absence find_silence(struct replica *replica, uint64_t node)
+{
+        const struct raft *raft = replica->raft;
+        const struct reach_absence *known = absence_in(&replica->reach.own, node);
+        uint64_t silent_ms = raft_silent_ms(raft, node);
+
+        if (raft_role(raft) != RAFT_LEADER) {
+                const struct reach_report *leader =
+                        raft_leader(raft) ? report_of(&replica->reach, raft_leader(raft)) : NULL;
+
+                known = leader ? absence_in(leader, node) : known;
+        } else if (silent_ms < SILENT_TIMEOUTS * replica->settings.raft.election_timeout_ms) {
+                /* A new leader counts from its election, and has no match before the first answer. */
+                known = raft_match(raft, node) == 0 ? known : NULL;
+        } else if (!known) {
+                return (struct reach_absence){ node, (int64_t)replica->now - (int64_t)silent_ms, true };
+        }
+        return known ? *known : (struct reach_absence){ 0 };
+}
+
 /* Only the word of voters counts, so a guest can neither cause nor silence an alarm. */
-static struct reach_absence find_absence(const struct replica *replica, uint64_t node)
+static struct reach_absence find_absence(struct replica *replica, uint64_t node)
 {
         const struct reach *reach = &replica->reach;
         const struct reach_absence *known = absence_in(&reach->own, node);
         struct reach_absence best = { .node = node, .since_ms = (int64_t)replica->now };
 
-        if (node == raft_id(replica->raft) || raft_is_linked(replica->raft, node))
+        if (node == raft_id(replica->raft))
                 return (struct reach_absence){ 0 };
+        if (raft_is_linked(replica->raft, node))
+                return find_silence(replica, node);
         for (size_t i = 0; i < LIMIT_VOTERS; i++)
                 best.was_seen = best.was_seen || reach->present[i] == node;
         if (known)
@@ -99,7 +125,7 @@ static struct reach_absence find_absence(const struct replica *replica, uint64_t
                 if (!raft_configuration_votes(raft_configuration(replica->raft), other->node))
                         continue;
                 if (has_link(other, node))
-                        return (struct reach_absence){ 0 };
+                        return find_silence(replica, node);
                 if (told && knows_better(told, &best))
                         best = *told;
         }
@@ -142,8 +168,10 @@ static bool update_report(struct replica *replica)
                 own.node = self;
         is_new = own.node != replica->reach.own.node ||
                  memcmp(own.linked, replica->reach.own.linked, sizeof(own.linked)) != 0;
-        for (size_t i = 0; i < count; i++)
+        for (size_t i = 0; i < count; i++) {
                 own.absent[i] = find_absence(replica, voters[i]);
+                is_new |= configuration->level >= LEVEL_AWAY && own.absent[i].node != replica->reach.own.absent[i].node;
+        }
         for (size_t i = 0; i < LIMIT_VOTERS; i++)
                 replica->reach.present[i] = i < count && own.absent[i].node == 0 ? voters[i] : 0;
         replica->reach.own = own;
@@ -156,8 +184,11 @@ static bool update_report(struct replica *replica)
 
 void reach_tick(struct replica *replica)
 {
-        if (replica->reach.configuration_index != raft_configuration(replica->raft)->index)
-                (void)update_report(replica);
+        if (replica->reach.configuration_index == raft_configuration(replica->raft)->index &&
+            replica->now < replica->reach.next_look_ms)
+                return;
+        replica->reach.next_look_ms = replica->now + LOOK_MS;
+        (void)update_report(replica);
 }
 
 void reach_link(struct replica *replica, uint64_t node)

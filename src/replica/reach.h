@@ -3,8 +3,8 @@
  * The cluster works while its leader reaches them, and so nothing else shows that they could not elect a new one.
  * Each voter tells all members to which voters it is linked. No decision depends on this.
  *
- * A voter is absent if no voter in sight is linked to it. The voters also tell since when, so a node that has just
- * started knows it too (O2). */
+ * A voter is absent if no voter in sight is linked to it, or if it does not answer the leader. The voters also tell
+ * since when, so a node that has just started knows it too (O2). */
 #pragma once
 
 #include <stdbool.h>
@@ -35,7 +35,7 @@ struct reach {
                 uint64_t linked[LIMIT_VOTERS]; /* 0: none */
                 struct reach_absence absent[LIMIT_VOTERS];
         } own, others[2 * LIMIT_VOTERS];
-        uint64_t configuration_index;
+        uint64_t configuration_index, next_look_ms;
         struct reach_gap gaps[REACH_GAPS];
         size_t gap_count;
         uint64_t present[LIMIT_VOTERS]; /* the voters that were not absent at the last look; 0: none */

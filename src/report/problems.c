@@ -147,7 +147,7 @@ static int compare_problems(const void *a, const void *b)
 
         if (one->is_of_user != other->is_of_user)
                 return one->is_of_user - other->is_of_user;
-        if (one->may_heal != other->may_heal && one->kind != PROBLEM_NO_MAJORITY && other->kind != PROBLEM_NO_MAJORITY)
+        if (one->may_heal != other->may_heal)
                 return one->may_heal - other->may_heal;
         if (one->kind != other->kind)
                 return (int)one->kind - (int)other->kind;

@@ -67,7 +67,7 @@ bool problems_find_voter(struct problems *problems, const struct member *member)
         int64_t absent_ms = member->link.absent_ms;
 
         if (!member->voter || absent_ms < LIMIT_AWAY_MS) {
-                bool is_here = member->linked || (member->voter && absent_ms == 0);
+                bool is_here = member->voter && absent_ms >= 0 ? absent_ms == 0 : member->linked;
                 enum problem_verdict otherwise = member->voter ? VERDICT_UNKNOWN : VERDICT_GONE;
 
                 problems_add_other(problems, TOPIC_VOTER, member->name, is_here ? VERDICT_WELL : otherwise);
@@ -79,7 +79,10 @@ bool problems_find_voter(struct problems *problems, const struct member *member)
                                        .command = "dlockctl members",
                                        .since_wall_ms = wall_ms_before((uint64_t)absent_ms) },
                      "The voter %s has been %s for %s", members_label(problems->members, member->name, label),
-                     member->away ? "stopped" : "away", jobs_span((uint64_t)absent_ms, span));
+                     member->away     ? "stopped"
+                     : member->linked ? "silent"
+                                      : "away",
+                     jobs_span((uint64_t)absent_ms, span));
         return true;
 }
 
@@ -156,7 +159,8 @@ void problems_find_job(struct problems *problems, const struct job *job)
         } else if (trouble == JOB_HANGS) {
                 (void)jobs_break_command(name, command);
         }
-        problems_add(problems, problem, "%s %s", job->name, jobs_describe_trouble(job, trouble, words));
+        problems_add(problems, problem, "%s %s%s", job->name, jobs_describe_trouble(job, trouble, words),
+                     trouble == JOB_FAILING && job->trouble == JOB_NO_SUCCESS ? ", and is late" : "");
 }
 
 /* --- services --- */

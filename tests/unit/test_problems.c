@@ -37,6 +37,7 @@ TEST(a_voter_that_is_away_is_not_well_even_before_it_is_a_problem)
 {
         ck_assert_int_eq(judge_voter(true, 0), VERDICT_WELL);
         ck_assert_int_eq(judge_voter(false, 0), VERDICT_WELL);
+        ck_assert_int_eq(judge_voter(true, 20000), VERDICT_UNKNOWN);
         ck_assert_int_eq(judge_voter(false, -1), VERDICT_UNKNOWN);
         ck_assert_int_eq(judge_voter(false, 299999), VERDICT_UNKNOWN);
         ck_assert_int_eq(judge_voter(false, 300000), VERDICT_LASTS);

@@ -9,8 +9,6 @@
 
 static void setup(void)
 {
-        replica_setup();
-        replica_teardown();
         start_at_level(LEVEL_AWAY, 0);
 }
 
@@ -40,7 +38,7 @@ TEST(a_node_that_starts_anew_learns_it_from_the_others)
         ck_assert_uint_eq(absent_s(1, 3), 25);
         ck_assert_uint_eq(absent_s(2, 3), 25);
         set_linked(3, true);
-        run(100);
+        run(2000);
         ck_assert_uint_eq(reach_absent_ms(nodes[1].replica, 3), 0);
         ck_assert_uint_eq(reach_absent_ms(nodes[2].replica, 3), 0);
 }
@@ -56,6 +54,24 @@ TEST(a_node_that_was_cut_off_takes_the_later_sighting)
         run(1000);
         ck_assert_uint_eq(absent_s(1, 3), 6);
         ck_assert_uint_eq(absent_s(2, 3), 6);
+}
+
+TEST(a_voter_that_keeps_its_links_but_stands_still_is_absent_also_for_the_next_leader)
+{
+        run(1000);
+        cut[3] = true;
+        run(20000);
+        ck_assert_uint_eq(absent_s(1, 3), 20);
+        ck_assert_uint_eq(absent_s(2, 3), 20);
+        hand_over(1, 2);
+        run(2000);
+        ck_assert_int_eq(raft_role(replica_raft(nodes[2].replica)), RAFT_LEADER);
+        ck_assert_uint_ge(absent_s(1, 3), 22);
+        ck_assert_uint_eq(absent_s(2, 3), absent_s(1, 3));
+        cut[3] = false;
+        run(3000);
+        ck_assert_uint_eq(reach_absent_ms(nodes[1].replica, 3), 0);
+        ck_assert_uint_eq(reach_absent_ms(nodes[2].replica, 3), 0);
 }
 
 TEST(a_voter_that_another_voter_reaches_is_not_absent)
