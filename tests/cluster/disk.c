@@ -280,12 +280,6 @@ EXPORT ssize_t pwrite64(int fd, const void *data, size_t size, off64_t offset)
         return file ? write_at(file, fd, data, size, offset) : next_pwrite(fd, data, size, offset);
 }
 
-/* Programs without large files call these. */
-EXPORT ssize_t pwrite(int fd, const void *data, size_t size, off_t offset)
-{
-        return pwrite64(fd, data, size, offset);
-}
-
 EXPORT ssize_t write(int fd, const void *data, size_t size)
 {
         struct undo *file = undo_of(fd);
@@ -322,10 +316,18 @@ EXPORT int ftruncate64(int fd, off64_t size)
         return file ? truncate_file(file, fd, size) : next_ftruncate(fd, size);
 }
 
+#ifndef _FILE_OFFSET_BITS
+/* Programs without large files call these. */
+EXPORT ssize_t pwrite(int fd, const void *data, size_t size, off_t offset)
+{
+        return pwrite64(fd, data, size, offset);
+}
+
 EXPORT int ftruncate(int fd, off_t size)
 {
         return ftruncate64(fd, size);
 }
+#endif
 
 /* SQLite takes the WAL away when all of it is in the database and synced there. */
 EXPORT int unlink(const char *path)

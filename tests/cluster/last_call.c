@@ -41,11 +41,14 @@ static bool may_go_on(int fd)
         }
 
 COUNTED(ssize_t, write, fd, (int fd, const void *data, size_t size), (fd, data, size))
-COUNTED(ssize_t, pwrite, fd, (int fd, const void *data, size_t size, off_t offset), (fd, data, size, offset))
 COUNTED(ssize_t, pwrite64, fd, (int fd, const void *data, size_t size, off64_t offset), (fd, data, size, offset))
 COUNTED(int, fsync, fd, (int fd), (fd))
 COUNTED(int, fdatasync, fd, (int fd), (fd))
+/* With that macro, these are other names for pwrite64 and ftruncate64. */
+#ifndef _FILE_OFFSET_BITS
+COUNTED(ssize_t, pwrite, fd, (int fd, const void *data, size_t size, off_t offset), (fd, data, size, offset))
 COUNTED(int, ftruncate, fd, (int fd, off_t size), (fd, size))
+#endif
 COUNTED(int, ftruncate64, fd, (int fd, off64_t size), (fd, size))
 COUNTED(int, rename, -1, (const char *from, const char *to), (from, to))
 COUNTED(int, renameat, -1, (int from_fd, const char *from, int to_fd, const char *to), (from_fd, from, to_fd, to))

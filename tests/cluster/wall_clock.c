@@ -10,6 +10,13 @@
 
 #include "preloaded.h"
 
+/* With 32 bits, libc has another function for the wide time_t. */
+#ifdef _TIME_BITS
+#define CLOCK_GETTIME "__clock_gettime64"
+#else
+#define CLOCK_GETTIME "clock_gettime"
+#endif
+
 static time_t ahead(void)
 {
         const char *seconds = getenv("WALL_CLOCK");
@@ -33,7 +40,7 @@ int clock_gettime(clockid_t clock, struct timespec *now)
         int r;
 
         if (!next)
-                find("clock_gettime", &next);
+                find(CLOCK_GETTIME, &next);
         r = next(clock, now);
         if (r == 0 && (clock == CLOCK_REALTIME || clock == CLOCK_REALTIME_COARSE))
                 now->tv_sec += ahead() + read_seconds("SUSPENDED");

@@ -1,6 +1,7 @@
 #include "store_kit.h"
 
 #include <dirent.h>
+#include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <ftw.h>
@@ -14,7 +15,6 @@
 #include <string.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
-#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -109,18 +109,23 @@ static bool disk_fails(void)
 }
 
 /* They take the place of the C library's, for SQLite too. */
-#define ON_THIS_DISK(type, name, number, parameters, ...)                                          \
+#define ON_THIS_DISK(type, name, parameters, ...)                                                 \
         __attribute__((visibility("default"))) type name parameters;                              \
         type name parameters                                                                      \
         {                                                                                         \
-                return disk_fails() ? (type)-1 : (type)syscall(number, __VA_ARGS__);              \
+                __typeof__(name) *next = (__typeof__(name) *)dlsym(RTLD_NEXT, #name);             \
+                                                                                                  \
+                return disk_fails() ? (type)-1 : next(__VA_ARGS__);                               \
         }
 
-ON_THIS_DISK(int, fsync, SYS_fsync, (int fd), fd)
-ON_THIS_DISK(int, fdatasync, SYS_fdatasync, (int fd), fd)
-ON_THIS_DISK(int, ftruncate64, SYS_ftruncate, (int fd, off64_t size), fd, size)
-ON_THIS_DISK(ssize_t, pwrite, SYS_pwrite64, (int fd, const void *data, size_t size, off_t offset), fd, data, size, offset)
-ON_THIS_DISK(ssize_t, pwrite64, SYS_pwrite64, (int fd, const void *data, size_t size, off64_t offset), fd, data, size, offset)
+ON_THIS_DISK(int, fsync, (int fd), fd)
+ON_THIS_DISK(int, fdatasync, (int fd), fd)
+ON_THIS_DISK(int, ftruncate64, (int fd, off64_t size), fd, size)
+ON_THIS_DISK(ssize_t, pwrite64, (int fd, const void *data, size_t size, off64_t offset), fd, data, size, offset)
+/* With that macro, pwrite is another name for pwrite64. */
+#ifndef _FILE_OFFSET_BITS
+ON_THIS_DISK(ssize_t, pwrite, (int fd, const void *data, size_t size, off_t offset), fd, data, size, offset)
+#endif
 
 /* --- toy entries --------------------------------------------------------------------- */
 
