@@ -4,12 +4,12 @@
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/pidfd.h>
 #include <sys/socket.h>
 #include <sys/un.h>
 #include <sys/wait.h>
 
 #include "base/os/clock.h"
+#include "base/os/pidfd.h"
 #include "dlockctl/hold/hold.h"
 #include "report/services.h"
 #include "unit/suite.h"
