@@ -63,6 +63,7 @@ def test_without_the_library_the_import_names_its_package():
     with tempfile.TemporaryDirectory() as directory:
         # This empty file also hides a library that the machine has.
         pathlib.Path(directory, "libdlock.so.0").touch()
-        done = subprocess.run([DEBIANS_PYTHON, "-c", "import dlock"], env=FOR_PYTHON | {"LD_LIBRARY_PATH": directory}, capture_output=True, text=True, check=False)
+        done = subprocess.run([DEBIANS_PYTHON, "-c", "import dlock"], env=FOR_PYTHON | {"LD_LIBRARY_PATH": directory},
+                              capture_output=True, text=True, check=False)
     last = done.stderr.splitlines()[-1]
     assert last.startswith("ImportError: ") and "install the package libdlock0" in last, done.stderr

@@ -119,7 +119,7 @@ def test_in_one_cluster(labs):
     assert "app runs on this host" in b.out("dlockctl service add app --address 10.77.0.100 --check true", bound=120)
     assert a.ok("ping -c 1 -w 60 10.77.0.100", bound=90) and owner(c, "app")
     b.run("systemctl start dlock-web.socket")
-    assert json.loads(b.out("wget -qO- http://127.0.0.1:7480/v1/locks/later"))["token"] == token
+    assert json.loads(b.out("wget -qO- http://127.0.0.1:7480/v1/locks/later"))["holders"][0]["token"] == token
     assert b.out(["python3", "-c", "import dlock; print(dlock.lock('python').acquire().lock, dlock.check('later').token)"]) == f"python {token}"
     assert b.out("systemctl --failed --no-legend") == ""
 
