@@ -1,17 +1,26 @@
 #include "schedule.h"
 
+#include <string.h>
+
 #include "base/os/clock.h"
+#include "base/parse.h"
 #include "base/text.h"
 
 #define GRACE_MS 3600000
 
 bool schedule_take(struct tool *tool, const char *text)
 {
-        char problem[CALENDAR_PROBLEM_BYTES];
+        char problem[CALENDAR_PROBLEM_BYTES], ignored[CALENDAR_PROBLEM_BYTES], word[32] = "", hint[64] = "";
+        struct calendar meant;
+        uint64_t ms;
 
         if (calendar_parse(text, &tool->run.schedule, problem))
                 return true;
-        (void)tool_fail(0, "schedule '%.80s': %s", text, problem);
+        if (calendar_parse(text_add(word, sizeof(word), "@%s", text), &meant, ignored))
+                text_add(hint, sizeof(hint), "; did you mean %s?", word);
+        else if (tool->run.at && !strchr(text, ' ') && strpbrk(text, "smhdw") && parse_duration_ms(text, &ms))
+                text_add(hint, sizeof(hint), "; did you mean --every %.20s?", text);
+        (void)tool_fail(0, "schedule '%.80s': %s%s", text, problem, hint);
         return false;
 }
 
