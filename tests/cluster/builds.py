@@ -23,6 +23,14 @@ def released():
     return program
 
 
+def programs_of_level_3():
+    """The directory with dlockd and dlockctl of the last commit of version 1.0.0."""
+    with open(BUILD / "released.lock", "w", encoding="utf-8") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        make("released-3-programs")
+    return BUILD / "released-3/build"
+
+
 def programs_of_level_4():
     """The directory with dlockd and dlockctl of version 1.1.0."""
     with open(BUILD / "released.lock", "w", encoding="utf-8") as lock:

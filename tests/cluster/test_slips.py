@@ -9,13 +9,13 @@ import subprocess
 import programs
 import wire
 from asking import Waiter, history, shown, take
-from builds import programs_of_level_4, released
+from builds import programs_of_level_3, programs_of_level_4
 from commands import tool, variables_of
 from hosts import Hosts
 from job_runs import jobs
 from kinds import needs_root, takes_long
 from network import address
-from nodes import DLOCKCTL, PATIENCE, STEADY, Cluster, wait_until
+from nodes import DLOCKCTL, DLOCKD, PATIENCE, STEADY, Cluster, wait_until
 from serving import Web
 
 ME = pwd.getpwuid(os.geteuid()).pw_name
@@ -250,11 +250,16 @@ def test_a_client_cannot_say_that_its_host_was_removed():
 @takes_long
 def test_a_node_of_the_first_release_survives_a_forged_holder():
     cluster = Cluster(followers=1, settings=STEADY)
-    cluster.followers[0].program = released()
-    with cluster, cluster.leader.client("alice") as alice:
-        for flag in REMOVED, VERIFIED:
-            preempt_as(alice, f"lock-{flag}", flag)
-        cluster.wait_until_equal()
+    for node in cluster.nodes:
+        node.program = programs_of_level_3() / "dlockd"
+    with cluster:
+        cluster.leader.stop()
+        cluster.leader.program = DLOCKD
+        wait_until(cluster.leader.start().is_ready, "it is back")
+        with cluster.leader.client("alice") as alice:
+            for flag in REMOVED, VERIFIED:
+                preempt_as(alice, f"lock-{flag}", flag)
+        assert shown(cluster, f"lock-{REMOVED}")["owner"] == "alice"
 
 
 @takes_long
