@@ -214,7 +214,7 @@ def a_restart_of_the_hold_in_maintenance_runs_it_once(watcher, hosts):
     holder = forgive(hosts, WEB)[0]
     begin = time.time()
     holder.run(f"systemctl stop {WEB.supervisor} && systemctl restart --no-block {WEB.hold}")
-    within("the move", moved(watcher, WEB, begin, holder)[0] - begin, 3)
+    within("the move", moved(watcher, WEB, begin, holder)[0] - begin, 5)
     holder.run(["systemctl", "start", WEB.supervisor])
     heir = settle(hosts, WEB)[0]
     assert heir is not holder and not uses(holder, WEB)

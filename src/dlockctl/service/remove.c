@@ -1,7 +1,7 @@
 /* remove.c - undoes "service add" on this host.
  *
  * The last host goes on running the service. Any other host stops it before the lock is free, or it would run twice.
- * Such a host also disables a group that has a mount, because its next boot would mount a disk that is in use.
+ * Such a host also disables a group that mounts a disk, because its next boot would mount it beside the holder.
  * The drop-in of the hold goes last, so that the command can be repeated after an interruption. */
 #include <string.h>
 #include <sys/stat.h>
@@ -13,7 +13,7 @@
 
 /* What the group would do without its gate. */
 struct leftovers {
-        char mount[UNIT_NAME_BYTES]; /* the first one; "": none */
+        char mount[UNIT_NAME_BYTES]; /* the first one that other hosts may share; "": none */
         struct drop_ins enabled;     /* the members that start at boot */
         bool are_disabled;
 };
@@ -25,7 +25,8 @@ static int find_leftovers(const struct setup *setup, struct leftovers *left)
 
         group_find(&systemd, setup->units[PART_SERVICE], &group);
         for (size_t i = 0; i < group.count; i++) {
-                if (!*left->mount && unit_is_kind(group.members[i], ".mount"))
+                if (!*left->mount && unit_is_kind(group.members[i], ".mount") &&
+                    strcmp(systemctl_get(group.members[i], "Type"), "tmpfs") != 0)
                         (void)strcpy(left->mount, group.members[i]);
                 if (unit_has(&systemd, group.members[i], "UnitFileState", "enabled"))
                         drop_ins_add(&left->enabled, group.members[i]);
