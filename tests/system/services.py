@@ -46,7 +46,8 @@ def redis_hosts(labs):
 def apt_install(host, *packages, options=""):
     """What apt prints."""
     files = " ".join(f"{LAB}/{package}_*.deb" for package in packages)
-    return host.out(f"apt-get -q -y {options} install {files} 2>&1 && sync", bound=300)
+    # With files alone, apt refuses to begin while a dependency is unmet, even one that the files meet.
+    return host.out(f"apt-get -q -y {options} install {files} {' '.join(packages)} 2>&1 && sync", bound=300)
 
 
 def apt_upgrade(host, *packages, options=""):
