@@ -122,6 +122,11 @@ static inline unsigned raft_configuration_format(const uint8_t *body, size_t siz
 {
         return size > 0 ? body[0] : 0;
 }
+/* Its feature level, in the same way. 0: it is too short. */
+static inline unsigned raft_configuration_level(const uint8_t *body, size_t size)
+{
+        return size > 2 ? body[1] + 256u * body[2] : 0;
+}
 
 /* NULL: not well formed (ids rise, names and standings are valid, one preferred at most). index is set as given. */
 struct raft_configuration *raft_configuration_get(uint64_t index, const void *body, size_t size);

@@ -37,11 +37,14 @@ static int clear_log(struct writer *writer, const struct raft_base *base)
         return rc == SQLITE_OK ? schema_claim(&writer->database) : rc;
 }
 
-/* dlock 1.0.0 would call a configuration of format 2 damaged. It refuses a database of version 2 as too new for it. */
+/* dlock 1.0.0 would call a configuration of format 2 damaged. It refuses a database of version 2 as too new for it.
+ * dlock 1.1.0 does so with version 3, before it reads anything that feature level 5 has written. */
 static int raise_version(struct writer *writer, const uint8_t *configuration, size_t size)
 {
         int version = raft_configuration_format(configuration, size) < 2 ? 1 : 2;
 
+        if (version == 2 && raft_configuration_level(configuration, size) >= LEVEL_1_2)
+                version = 3;
         if (version <= writer->version)
                 return SQLITE_OK;
         writer->version = version;

@@ -6,7 +6,7 @@
 
 /* The oldest version whose tables are those of this program. New databases have it, and older ones get it when they are opened.
  * Version 2 has the same tables, and configurations of format 2. The first one of these raises the version (batch.c), so that until
- * then dlock 1.0.0 can use the database again. */
+ * then dlock 1.0.0 can use the database again. In the same way, version 3 comes with feature level 5. */
 #define SCHEMA_TABLES_VERSION 1
 
 /* Brings an open database from an older version to SCHEMA_TABLES_VERSION in one transaction; 0 is an empty file. */

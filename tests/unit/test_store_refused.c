@@ -16,7 +16,7 @@
 FIXTURE(make_directory, remove_directory)
 
 static const struct { const char *sql; int number; const char *words; } edits[] = {
-        { "PRAGMA user_version = 3", -ENOTSUP, "schema version 3" },
+        { "PRAGMA user_version = 4", -ENOTSUP, "schema version 4" },
         { "PRAGMA application_id = 4711", -EPERM, "another program" },
         { "DROP TABLE stage_request", -EBADMSG, "no such table: stage_request" },
         { "ALTER TABLE log DROP COLUMN wall_ms", -EBADMSG, "wall_ms" },
@@ -35,12 +35,12 @@ TEST(newer_schema_that_only_the_wal_tells_is_refused_and_the_wal_untouched)
         char path[128];
 
         make_database(10);
-        crash_after(run_sql_and_leave_it_open, "PRAGMA user_version = 3");
+        crash_after(run_sql_and_leave_it_open, "PRAGMA user_version = 4");
         ck_assert_int_gt(size_of("dlock.db-wal"), 0);
-        assert_refused(NODE, -ENOTSUP, "schema version 3");
+        assert_refused(NODE, -ENOTSUP, "schema version 4");
         /* Also when the index of the WAL is gone, or there never was a rest of it. */
         ck_assert_int_eq(unlink(path_of("dlock.db-shm", path)), 0);
-        assert_refused(NODE, -ENOTSUP, "schema version 3");
+        assert_refused(NODE, -ENOTSUP, "schema version 4");
 }
 
 TEST(rollback_journal_database_of_another_program_is_refused)

@@ -12,18 +12,23 @@
 
 #include "store_kit.h"
 
-#define MEMBERS_2 "\2members and keys"
+#define MEMBERS_2 "\2\4\0members and keys"
 
 static long long version_of(const char *name)
 {
         return ask(name, "PRAGMA user_version");
 }
 
-/* A toy body begins with the size of its first name, where that of a configuration has its format. */
-static void append_configuration(struct store *store, uint64_t index, unsigned format)
+/* A toy body begins with the size of its first name, where that of a configuration has its format. The name is its
+ * level. The configuration needs a database of this version. */
+static void append_configuration(struct store *store, uint64_t index, unsigned version)
 {
-        struct raft_entry *entry = entry_new(index, 1, RAFT_ENTRY_CONFIGURATION, format == 2 ? "xx" : "x", "", 0);
+        struct raft_entry *entry = entry_new(index, 1, RAFT_ENTRY_CONFIGURATION, version > 1 ? "xx" : "x", "", 0);
 
+        if (version > 1) {
+                entry->body[1] = version == 2 ? LEVEL_1_1 : LEVEL_1_2;
+                entry->body[2] = 0;
+        }
         (void)store_write(
                 store, &(struct store_batch){ .entries = (const struct raft_entry *const *)&entry, .entry_count = 1 });
         free(entry);
@@ -61,6 +66,10 @@ TEST(first_entry_of_format_2_raises_the_version_for_good)
         store_close(store);
         store_close(open_store());
         ck_assert_int_eq(version_of("dlock.db"), 2);
+        store = open_store();
+        append_configuration(store, 13, 3);
+        store_close(store);
+        ck_assert_int_eq(version_of("dlock.db"), 3);
 }
 
 TEST(base_of_format_2_raises_the_version)
@@ -130,7 +139,7 @@ TEST(backup_has_the_version_of_its_database_and_is_restored)
 {
         char from[128], to[128];
 
-        for (unsigned format = 1; format <= 2; format++) {
+        for (unsigned format = 1; format <= 3; format++) {
                 struct store *store = NULL;
 
                 make_both(format);
