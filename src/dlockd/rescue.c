@@ -213,10 +213,19 @@ static int prepare(struct work *work)
         return EXIT_SUCCESS;
 }
 
+/* X6 */
 static void tell_quiet(const struct work *work)
 {
-        (void)printf("Grants:   nothing for %" PRIu64 " s after its start, %s\n", (work->quiet_ms + 999) / 1000,
-                     work->rescue->quiet_ms >= 0 ? "as set with --grants-after." : "the longest lease so far with its lock-delay: by then all earlier holders have stopped.");
+        (void)printf("Grants:   nothing for %" PRIu64 " s after its start, ", (work->quiet_ms + 999) / 1000);
+        if (work->rescue->quiet_ms >= 0) {
+                (void)printf("as set with --grants-after.\n");
+                return;
+        }
+        (void)printf("%s\n", work->quiet_ms > 0 ? "because a holder that it does not know may still rely on a lease."
+                                                : "because no lease was granted up to that entry.");
+        (void)printf("          The wait is the longest lease so far with its lock-delay, even if that lease was released long ago.\n"
+                     "          A fixed lease, as of dlock-redis, counts as ten minutes at most: its holder may rely on it for longer.\n"
+                     "          To wait for another time, add --grants-after=TIME.\n");
 }
 
 static const char *const checksum_words[] = {
@@ -350,6 +359,7 @@ static int do_it(struct work *work)
         int r = EXIT_SUCCESS;
 
         tell_what(work);
+        (void)fflush(stdout);
         if (!work->rescue->backup)
                 r = keep_copy(work);
         if (r == EXIT_SUCCESS)
