@@ -39,6 +39,7 @@ void tool_json_hold(struct json_object *object, const struct dlock_row *row)
         json_object_object_add(object, "lock_delay_ms", tool_json_token(row->lock_delay_ms));
         json_object_object_add(object, "expires_ms", tool_json_age(row->expires_ms));
         json_object_object_add(object, "lease", json_object_new_boolean(row->lease));
+        json_object_object_add(object, "fixed", json_object_new_boolean(row->lease == DLOCK_LEASE_FIXED));
         json_object_object_add(object, "broken", json_object_new_boolean(row->broken));
         json_object_object_add(object, "user", json_object_new_string(row->user));
         tool_json_host(object, row->host, row->host_verified);

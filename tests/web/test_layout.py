@@ -38,6 +38,19 @@ def test_changes_come_before_the_times_which_say_what_has_not_happened():
 
 
 @needs_browser
+def test_a_fixed_lease_tells_its_end_or_that_it_has_none():
+    def change(web):
+        web.locks = [hold("key", 7, fixed=True, ttl_ms=3_600_000, expires_ms=1_790_000)]
+
+    with opened(change) as (web, page):
+        page.run("location.hash = 'key'")
+        page.wait_for("dialog", "ends in 29 min unless extended")
+        web.locks[0].update(session=None, ttl_ms=None, expires_ms=None)
+        web.change("granted", "other", 8)
+        page.wait_for("dialog", "fixed, without an end")
+
+
+@needs_browser
 def test_a_broken_lease_tells_when_its_lock_is_free_and_which_command_frees_it_now():
     def change(web):
         web.locks = [hold("db", 7, broken=True, ttl_ms=3_600_000, expires_ms=1_790_000, lock_delay_ms=60_000)]

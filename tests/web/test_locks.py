@@ -15,7 +15,7 @@ from commands import tool
 from exchanges import begin, kind
 from kinds import takes_long
 from memory import is_sanitized, own_mib
-from nodes import PATIENCE, ROOT, Cluster, go_on, ms, pause, wait_until
+from nodes import BUILD, PATIENCE, ROOT, Cluster, go_on, ms, pause, wait_until
 from serving import Events, Web, hold_all
 
 HOSTILE = ("<script>alert(1)</script>", "a/b", "../../etc", "%2e", "?token=1&x", "#", 'quo"te', "back\\slash", "\u202eright", "ä 🔒", "x" * 255)
@@ -56,6 +56,18 @@ def test_a_lock_is_acquired_renewed_and_released():
         assert kind(web.release("db", held["token"])) == (404, "not-held")
         assert kind(web.ask("POST", "/v1/locks/db", {"token": held["token"]})) == (404, "not-held")
         assert web.get("/v1/locks/db")["held"] is False
+
+
+def test_a_fixed_lease_shows_its_time():
+    with Cluster(followers=0) as cluster, Web(cluster) as web:
+        environment = {**os.environ, "XDG_STATE_HOME": str(cluster.directory / "state")}
+        for lock, time_ms in (("day", 86_400_000), ("endless", "never")):
+            subprocess.run([BUILD / "tests/with_fixed", cluster.leader.address, "preempt", "0", str(time_ms), lock],
+                           env=environment, capture_output=True, check=True)
+        (day,), (endless,) = (web.get(f"/v1/locks/{lock}")["holders"] for lock in ("day", "endless"))
+        assert day["fixed"] and 80_000_000 < day["expires_ms"] <= day["ttl_ms"] == 86_400_000, day
+        assert endless["fixed"] and (endless["session"], endless["ttl_ms"], endless["expires_ms"]) == (None,) * 3
+        assert kind(web.acquire("endless")) == (409, "held")
 
 
 def test_a_holder_that_asks_again_has_one_lock():

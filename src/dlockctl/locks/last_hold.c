@@ -67,9 +67,10 @@ bool last_hold_find(const struct tool *tool, const char *lock, uint64_t index, s
         for (size_t i = 0; i <= at; i++)
                 if (answer.events[i].index == end->token)
                         begin = &answer.events[i];
-        client = strcmp(end->kind, "break") != 0        ? end->client
-                 : begin && user_text_is_request(begin) ? begin->client
-                                                        : "";
+        /* An operator breaks a hold, and another client may release a fixed lease. */
+        client = strcmp(end->kind, "break") != 0 ? end->client : "";
+        if (begin && user_text_is_request(begin))
+                client = begin->client;
         (void)user_text_find(&answer, at + 1, client, &who);
         *ret_hold = (struct last_hold){
                 .token = end->token,

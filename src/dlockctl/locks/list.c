@@ -18,8 +18,8 @@ const char list_details[] =
         "  --wide                  show long texts whole, as on a very wide terminal\n"
         "\n"
         "--json: lock, owner, token, held_ms, since_wall_ms, session, ttl_ms,\n"
-        "lock_delay_ms, expires_ms, lease, broken, user, host, host_verified, unit, pid,\n"
-        "note, waiting, slots, holders, in one object per holder.\n";
+        "lock_delay_ms, expires_ms, lease, fixed, broken, user, host, host_verified,\n"
+        "unit, pid, note, waiting, slots, holders, in one object per holder.\n";
 
 /* "1": exclusive; "4 shared"; "2 of 3". */
 static const char *how_held(const struct dlock_row *row, char buffer[32])

@@ -20,10 +20,11 @@ const char show_details[] =
         "  --consistent            include all earlier changes; needs a majority\n"
         "\n"
         "--json: lock, owner, token, held_ms, since_wall_ms, session, ttl_ms,\n"
-        "lock_delay_ms, expires_ms, lease, broken, user, host, host_verified, unit, pid,\n"
-        "note, state, waiting, slots, holders (an object for each), free_in_ms, last\n"
-        "(owner, user, host, host_verified, token, since_wall_ms and until_wall_ms of the\n"
-        "last hold), once_per_free_in_ms, queue, rule, index, leader_age_ms.\n";
+        "lock_delay_ms, expires_ms, lease, fixed, broken, user, host, host_verified,\n"
+        "unit, pid, note, state, waiting, slots, holders (an object for each),\n"
+        "free_in_ms, last (owner, user, host, host_verified, token, since_wall_ms and\n"
+        "until_wall_ms of the last hold), once_per_free_in_ms, queue, rule, index,\n"
+        "leader_age_ms.\n";
 
 /* The most waiters that a person is shown. */
 #define QUEUE_SHOWN 20
@@ -36,11 +37,27 @@ static void print_line(const char *title, const char *text)
         tool_print_line(text);
 }
 
+static void print_fixed_lease(const struct dlock_row *row)
+{
+        char ttl[48], left[48];
+
+        if (row->expires_ms < 0)
+                (void)printf("  %-8sfixed, without an end\n", "lease");
+        else
+                (void)printf("  %-8sfixed, of %s, ends in %s%s\n", "lease", tool_duration(row->ttl_ms, ttl),
+                             tool_duration((uint64_t)row->expires_ms, left),
+                             row->broken ? "; broken: it cannot be extended" : " unless extended");
+}
+
 /* A lease has the id of its session. */
 static void print_life(const struct dlock_row *row)
 {
         char ttl[48], left[48], delay[48];
 
+        if (row->lease == DLOCK_LEASE_FIXED) {
+                print_fixed_lease(row);
+                return;
+        }
         if (row->session == 0)
                 return;
         if (row->lease)
@@ -131,7 +148,7 @@ static struct json_object *put_state(struct json_object *object, const struct dl
 /* The fields of the lock and of its first holder. */
 static struct json_object *begin_json(const struct dlock_answer *answer)
 {
-        static const char *const names[] = { "owner", "token", "held_ms", "since_wall_ms", "session", "ttl_ms", "lock_delay_ms", "expires_ms", "lease", "broken", "user", "host", "host_verified", "unit", "pid", "note",
+        static const char *const names[] = { "owner", "token", "held_ms", "since_wall_ms", "session", "ttl_ms", "lock_delay_ms", "expires_ms", "lease", "fixed", "broken", "user", "host", "host_verified", "unit", "pid", "note",
                                              "waiting", "slots" };
         struct json_object *object = json_object_new_object();
 

@@ -69,9 +69,10 @@ function facts(pairs) {
 
 function lease(hold) {
     if (!hold.ttl_ms)
-        return 'none: it is held until it is released';
-    const left = hold.expires_ms === null ? '' : `, ends in ${duration(Math.max(0, hold.expires_ms - Date.now() + opened.at))}${hold.broken ? '; broken: it cannot be renewed' : ' unless renewed'}`;
-    return `${duration(hold.ttl_ms)}${left}`;
+        return `${hold.fixed ? 'fixed, without an end' : 'none'}: it is held until it is released`;
+    const verb = hold.fixed ? 'extended' : 'renewed';
+    const left = hold.expires_ms === null ? '' : `, ends in ${duration(Math.max(0, hold.expires_ms - Date.now() + opened.at))}${hold.broken ? `; broken: it cannot be ${verb}` : ` unless ${verb}`}`;
+    return `${hold.fixed ? 'fixed, ' : ''}${duration(hold.ttl_ms)}${left}`;
 }
 
 /** "in 59 min": when a broken lease frees its lock. Only the leader knows how much of a lease is left. */
