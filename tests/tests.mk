@@ -219,10 +219,11 @@ sim-small:
 
 SEEDS ?= 300
 FIRST ?= 1
-# DUE=1: only the runs with a job that has a schedule.
-RUNS = $(if $(DUE),--due) --first $(FIRST) --seeds $(SEEDS)
+# DUE=1: only the runs with a job that has a schedule. FIXED=1: only those with fixed leases.
+ONLY_RUNS = $(if $(DUE),--due)$(if $(FIXED),--fixed)
+RUNS = $(ONLY_RUNS) --first $(FIRST) --seeds $(SEEDS)
 sim: $(BUILD)/tests/sim sim-small $(if $(SEED),,scenarios)
-	@$(if $(SEED),$(BUILD)/$(LIMITS)/tests/sim $(if $(DUE),--due) --seed $(SEED),$(BUILD)/tests/sim $(RUNS) && $(BUILD)/small/tests/sim $(RUNS))
+	@$(if $(SEED),$(BUILD)/$(LIMITS)/tests/sim $(ONLY_RUNS) --seed $(SEED),$(BUILD)/tests/sim $(RUNS) && $(BUILD)/small/tests/sim $(RUNS))
 # Until it is told to stop, from a first seed that nobody else has.
 sim-long: $(BUILD)/tests/sim sim-small
 	@$(BUILD)/$(LIMITS)/tests/sim --first $$(date +%s)000000 --seeds 18446744073709551615

@@ -69,7 +69,7 @@ uint64_t table_hash(const struct lock_table *table)
                 hash = mix_text(hash, session.client, strlen(session.client));
                 hash = mix_text(hash, session.principal, strlen(session.principal));
                 hash = mix(mix(mix(mix(hash, session.id), session.ttl_ms), session.delay_ms), session.held);
-                hash = mix(mix(mix(hash, session.lease), session.ended), session.broken);
+                hash = mix(mix(mix(mix(hash, session.lease), session.ended), session.broken), session.fixed);
                 hash = mix_session(hash, lock_table_get_session(table, session.id));
         }
         while ((period = lock_table_next_period((struct lock_table *)table, period))) {

@@ -7,6 +7,7 @@
 #include "lock/record.h"
 #include "raft/log.h"
 #include "due.h"
+#include "fixed.h"
 #include "history.h"
 
 void history_init(struct sim *sim)
@@ -505,7 +506,7 @@ static void commit_release(struct sim *sim, const struct raft_entry *entry, cons
 {
         struct holding *holder = history_hold_at(sim->history, history_lock_of(&change->name), entry->index, change->token);
 
-        if (!holder || change->token == 0 || strcmp(holder->owner, change->client.text) != 0)
+        if (!holder || change->token == 0 || (strcmp(holder->owner, change->client.text) != 0 && fixed_end_of(sim, change->token) == 0))
                 sim_fail(sim, "%s is released at %" PRIu64 " by %s, who does not own it", change->name.text, entry->index, change->client.text);
         check_given_up(sim, entry, change);
         commit_end_of_run(sim, entry, change);
@@ -535,7 +536,7 @@ static void commit_break(struct sim *sim, const struct raft_entry *entry, const 
         if (!holder || change->token == 0)
                 sim_fail(sim, "%s is taken away at %" PRIu64 " under token %" PRIu64 ", where it is held under another", change->name.text, entry->index, change->token);
         session = holder->session;
-        if (!change->now && session != 0)
+        if (!change->now && session != 0 && fixed_end_of(sim, session) != UINT64_MAX)
                 return;                      /* when its lease is over */
         if (session == 0 || !sim->history->leases[session]) {
                 take_away(sim, entry, change, lock, holder);
@@ -761,6 +762,8 @@ void history_commit(struct sim *sim, const struct raft_entry *entry)
                 commit_configuration(sim, entry);
         sim->configuration_at[entry->index] = sim->configuration ? sim->configuration->index : 0;
         rules_commit(sim, entry);
+        if (sim->fixed)
+                fixed_commit(sim, entry);
         if (entry->kind >= RAFT_ENTRY_CLIENT && entry->kind != RAFT_ENTRY_RULE)
                 commit_change(sim, entry);
         else if (entry->kind != RAFT_ENTRY_RULE)
@@ -769,6 +772,8 @@ void history_commit(struct sim *sim, const struct raft_entry *entry)
         note_users(sim, entry->index);
         if (sim->due)
                 due_commit(sim, entry);
+        if (sim->fixed)
+                fixed_compare(sim);
         if (sim->programs)
                 promise_commit(sim, entry);
         sim->truth_hash[entry->index] = table_hash(sim->truth);

@@ -1,5 +1,6 @@
-/* main.c - sim [--due] [--seed N] [--seeds N] [--first N]: random runs; one seed alone prints its whole timeline.
+/* main.c - sim [--due | --fixed] [--seed N] [--seeds N] [--first N]: random runs; one seed alone prints its whole timeline.
  * Every tenth seed has a second run, with a job that has a schedule (due.h). With --due, each seed has only that run.
+ * Another tenth has a second run with fixed leases (fixed.h), and --fixed chooses those.
  * sim [--verbose] [--word WORD] --scenario FILE...: what they say. */
 #include <inttypes.h>
 #include <signal.h>
@@ -11,7 +12,7 @@
 #include "sim.h"
 
 static struct sim *running;
-static bool only_due;
+static bool only_due, only_fixed;
 
 static void on_abort(int number)
 {
@@ -30,7 +31,7 @@ void main_watch(struct sim *sim)
 
 static int usage(void)
 {
-        (void)fprintf(stderr, "usage: sim [--due] [--seed N | --seeds N [--first N] | [--verbose] [--word WORD] --scenario FILE...]\n");
+        (void)fprintf(stderr, "usage: sim [--due | --fixed] [--seed N | --seeds N [--first N] | [--verbose] [--word WORD] --scenario FILE...]\n");
         return 2;
 }
 
@@ -47,11 +48,12 @@ static int play(char **files, int count, const char *word, bool verbose)
         return played == 0;
 }
 
-static void run_one(uint64_t seed, bool wants_due, bool verbose, uint64_t counts[8])
+static void run_one(uint64_t seed, bool wants_due, bool wants_fixed, bool verbose, uint64_t counts[8])
 {
         struct sim *sim = run_new(seed, verbose);
 
         sim->wants_due = wants_due;
+        sim->wants_fixed = wants_fixed;
         run_seed(sim);
         for (size_t i = 0; i < 8; i++)
                 counts[i] += sim->counts[i];
@@ -63,10 +65,14 @@ static int run_seeds(uint64_t first, uint64_t seeds, bool verbose)
         uint64_t counts[8] = { 0 };
 
         for (uint64_t seed = first; seed - first < seeds; seed++) {
-                if (!only_due)
-                        run_one(seed, false, verbose, counts);
-                if (only_due || (seed % 10 == 0 && seeds > 1))
-                        run_one(seed, true, verbose, counts);
+                bool has_second = !only_due && !only_fixed && seeds > 1;
+
+                if (!only_due && !only_fixed)
+                        run_one(seed, false, false, verbose, counts);
+                if (only_due || (has_second && seed % 10 == 0))
+                        run_one(seed, true, false, verbose, counts);
+                if (only_fixed || (has_second && seed % 10 == 5))
+                        run_one(seed, false, true, verbose, counts);
                 if (seeds == UINT64_MAX && (seed - first) % 1000 == 999)
                         (void)printf("sim: %" PRIu64 " seeds passed\n", seed - first + 1);
                 (void)fflush(stdout);
@@ -92,6 +98,10 @@ int main(int argc, char **argv)
                         return play(argv + i + 1, argc - i - 1, word, verbose);
                 if (strcmp(option, "--due") == 0) {
                         only_due = true;
+                        continue;
+                }
+                if (strcmp(option, "--fixed") == 0) {
+                        only_fixed = true;
                         continue;
                 }
                 if (strcmp(option, "--verbose") == 0) {

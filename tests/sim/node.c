@@ -2,6 +2,7 @@
 #include <stdlib.h>
 
 #include "due.h"
+#include "fixed.h"
 #include "raft/internal.h"
 
 uint64_t node_clock(const struct sim *sim, const struct sim_node *node)
@@ -85,7 +86,9 @@ static void take_answers(struct sim *sim, struct sim_node *node, const struct re
                         operator_answer(sim, &effects->answers[i]);
                         break;
                 case REPLICA_ANSWER_CHANGE: case REPLICA_ANSWER_READ:
-                        if (sim->programs)
+                        if (effects->answers[i].origin.connection - FIXED_CONNECTION < SIM_CLIENTS)
+                                fixed_answer(sim, node, &effects->answers[i]);
+                        else if (sim->programs)
                                 front_answer(sim, node, &effects->answers[i]);
                         else
                                 client_answer(sim, node, &effects->answers[i]);
@@ -136,6 +139,8 @@ void node_turn(struct sim *sim, struct sim_node *node)
         watch_node(sim, node);
         carry_out(sim, node);
         lease_check_told(sim, node);
+        if (sim->fixed)
+                fixed_check_timers(sim, node);
         if (sim->programs)
                 front_turn(sim, node);
         if (sim->now % 10 == 0)

@@ -52,6 +52,15 @@ static bool allows(const struct lock_rule *rule, const char *user, const char *h
         return strcmp(user, "root") == 0 && !is_guest;
 }
 
+bool rules_allow(const struct sim *sim, unsigned lock, uint64_t index, unsigned client, const char *host)
+{
+        char name[] = "lock/a";
+        struct lock_rule rule;
+
+        name[5] = (char)('a' + lock);
+        return find_rule(sim, name, index, &rule) && allows(&rule, users[client], host, false);
+}
+
 /* The name of a node, also of one that was removed since. */
 static void find_host(struct sim *sim, uint64_t node, char host[LIMIT_NODE_NAME_BYTES + 1])
 {
@@ -185,7 +194,7 @@ void rules_next(struct sim *sim)
         const struct lock_rules *rules = lock_table_rules(sim->truth);
         struct sim_node *asked;
 
-        if (sim->seed % 5 != 2)
+        if (sim->fixed ? sim->seed % 3 == 0 : sim->seed % 5 != 2)
                 return;
         asked = &sim->nodes[sim_random(sim, sim->node_count)];
         for (unsigned i = 0; sim->faults && i < 2; i++)

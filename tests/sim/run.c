@@ -5,6 +5,7 @@
 
 #include "base/alloc.h"
 #include "due.h"
+#include "fixed.h"
 #include "raft/internal.h"
 
 /* After the faults stop, everything is expected to be well within this time. */
@@ -62,7 +63,7 @@ static void node_event(struct sim *sim, const struct sim_event *event)
                 net_deliver(sim, event);
                 return;
         case EVENT_CLIENT: case EVENT_PATIENCE: case EVENT_FAULT: case EVENT_START: case EVENT_BREAK: case EVENT_TELL_DOWN: case EVENT_CONNECT:
-        case EVENT_UNCUT: case EVENT_OPERATOR: case EVENT_RENEW: case EVENT_PROGRAM: case EVENT_SOCKET: case EVENT_DUE:
+        case EVENT_UNCUT: case EVENT_OPERATOR: case EVENT_RENEW: case EVENT_PROGRAM: case EVENT_SOCKET: case EVENT_DUE: case EVENT_FIXED:
                 return;
         case EVENT_POWER:
                 node_crash(sim, node, CRASH_POWER);
@@ -115,6 +116,9 @@ static void dispatch(struct sim *sim, const struct sim_event *event)
         case EVENT_DUE:
                 due_event(sim, event);
                 return;
+        case EVENT_FIXED:
+                fixed_event(sim, event);
+                return;
         }
 }
 
@@ -162,10 +166,19 @@ static void prepare_for_due(struct sim *sim, struct sim_node *node)
         sim->faults_until = sim->now + sim_between(sim, 20000, 60000) * MS;
 }
 
+/* Fixed leases need LEVEL_FIXED, and clocks of about the same speed. In a few runs, a node is too old for them. */
+static void prepare_for_fixed(struct sim *sim, struct sim_node *node)
+{
+        node->level = sim_chance(sim, 20) ? LEVEL_1_1 : RAFT_FEATURE_LEVEL;
+        node->guest = false;
+        sim->drift_per_1000 = 10;
+        sim->faults_until = sim->now + sim_between(sim, 3000, 12000) * MS;
+}
+
 static void begin(struct sim *sim)
 {
         static const unsigned counts[] = { 1, 2, 3, 3, 3, 4, 5, 5, 6, 7 };
-        bool has_programs = sim->seed % 3 == 0 && !sim->wants_due;
+        bool has_programs = sim->seed % 3 == 0 && !sim->wants_due && !sim->wants_fixed;
 
         run_set_up(sim, counts[sim_random(sim, ARRAY_SIZE(counts))]);
         sim->ordered = sim_chance(sim, 500);
@@ -185,6 +198,8 @@ static void begin(struct sim *sim)
         }
         for (unsigned i = 0; i < sim->node_count && sim->wants_due; i++)
                 prepare_for_due(sim, &sim->nodes[i]);
+        for (unsigned i = 0; i < sim->node_count && sim->wants_fixed; i++)
+                prepare_for_fixed(sim, &sim->nodes[i]);
         sim->tells_process = sim_chance(sim, 500);
         sim_trace(sim, "seed %" PRIu64 ": %u nodes, %s", sim->seed, sim->node_count, sim->ordered ? "links keep the order" : "links mix the order");
         wall_begin(sim);
@@ -203,6 +218,8 @@ static void begin(struct sim *sim)
         }
         if (sim->wants_due)
                 due_begin(sim, (uint64_t[]){ 4000, 10000, 20000 }[sim_random(sim, 3)]);
+        else if (sim->wants_fixed)
+                fixed_begin(sim);
         else if (has_programs)
                 programs_begin(sim);
         else
@@ -235,6 +252,8 @@ void run_free(struct sim *sim)
         history_done(sim);
         watch_done(sim);
         follower_end(sim);
+        if (sim->fixed)
+                fixed_end(sim);
         free(sim->due);
         free(sim->events);
         free(sim->trace);
@@ -290,7 +309,7 @@ static bool is_left_over(const struct sim *sim, const struct lock_session_view *
         for (unsigned i = 0; i < SIM_CLIENTS; i++)
                 if (lease_is_counted_on(&sim->clients[i], session->id))
                         return session->ended;
-        return true;
+        return !fixed_is_long(sim, session->id);
 }
 
 static bool something_is_left_over(const struct sim *sim)
@@ -314,7 +333,7 @@ static const char *what_is_wrong(struct sim *sim)
                 return programs_what_is_wrong(sim);
         if (sim->due && due_what_is_wrong(sim))
                 return due_what_is_wrong(sim);
-        for (unsigned i = 0; i < SIM_CLIENTS && !sim->programs && !sim->due; i++)
+        for (unsigned i = 0; i < SIM_CLIENTS && !sim->programs && !sim->due && !sim->fixed; i++)
                 if (sim->clients[i].busy || sim->clients[i].done < 6)
                         return "a client has no answer";
         if (wrong)

@@ -186,7 +186,7 @@ struct sim_client {
 enum event_kind {
         EVENT_TICK, EVENT_TURN, EVENT_MESSAGE, EVENT_SYNC, EVENT_READ, EVENT_CLIENT, EVENT_PATIENCE, EVENT_FAULT, EVENT_START, EVENT_BREAK,
         EVENT_TELL_DOWN, EVENT_CONNECT, EVENT_UNCUT, EVENT_OPERATOR, EVENT_POWER, EVENT_RENEW, EVENT_PROGRAM, EVENT_SOCKET,
-        EVENT_DUE,
+        EVENT_DUE, EVENT_FIXED,
 };
 
 struct sim_event {
@@ -246,6 +246,8 @@ struct sim {
         struct programs *programs;           /* in their place; NULL: there are none */
         struct due_world *due;               /* hosts of a job with a schedule; NULL: none. In a seed, they replace the clients */
         bool wants_due;                      /* this seed has them */
+        struct fixed_world *fixed;           /* workers with fixed leases, in the same way */
+        bool wants_fixed;
         struct {
                 bool asked;
                 uint64_t number, until;      /* of the wish, and when it is forgotten */
@@ -475,6 +477,8 @@ void rules_next(struct sim *sim);
 void rules_name_user(struct sim *sim, struct sim_node *node, const struct replica_origin *origin);
 /* Fails for a grant against a rule. */
 void rules_commit(struct sim *sim, const struct raft_entry *entry);
+/* A rule covers the lock after this entry, and allows this client on this host, which is no guest. */
+bool rules_allow(const struct sim *sim, unsigned lock, uint64_t index, unsigned client, const char *host);
 void rules_check_refusal(struct sim *sim, const struct sim_client *client, const struct replica_answer *answer);
 
 /* fault.c */

@@ -136,6 +136,6 @@ void sim_fail(struct sim *sim, const char *format, ...)
         (void)fputc('\n', stderr);
         if (!sim->script)
                 (void)fprintf(stderr, "sim: make sim SEED=%" PRIu64 SIM_LIMITS "%s replays it with its whole timeline\n", sim->seed,
-                              sim->wants_due ? " DUE=1" : "");
+                              sim->wants_due ? " DUE=1" : sim->wants_fixed ? " FIXED=1" : "");
         _Exit(EXIT_FAILURE);
 }
