@@ -178,8 +178,12 @@ static void record_deadline(struct hold *hold)
 static void take_state(struct hold *hold, enum dlock_hold_state *state)
 {
         enum dlock_hold_state now = dlock_hold_get_state(hold->hold);
+        uint64_t before_ms = hold->record.deadline_ms;
 
         record_deadline(hold);
+        /* After a late renewal, the short watchdog of the old deadline would end before the next ping. */
+        if (hold->record.deadline_ms != before_ms)
+                ping(hold);
         if (now == *state)
                 return;
         *state = now;
