@@ -32,6 +32,7 @@ SECRET = "/hooks/K7Q4M2XPRD"
 TICK_S = 10
 TIMER = f"[Timer]\nOnBootSec={TICK_S}s\nOnUnitActiveSec={TICK_S}s\nAccuracySec=100ms\n"
 (ADD_MAIL,) = section("dlock-alarms", "DESCRIPTION")
+LIST_PROBLEMS = section("dlock-operations", "PROBLEMS")[0]
 CLONE_NEWNET = 0x40000000
 
 
@@ -77,6 +78,17 @@ def test_mail_arrives_with_exim4(labs):
     check_mailer(host, lambda: mailbox(host))
     host.run(section("dlock-jobs", "ALARMS")[0])
     assert len(mailbox(host)) == 3 and host.out("exim4 -bpc") == "0"
+    # On a terminal, the command asks for the URL and does not show it.
+    join_bridge()
+    with webhook(HERE) as chat:
+        typing = host.start(["script", "-qec", "dlockctl alarm add ntfy", "/dev/null"])
+        assert typing.stdout.read(len("URL (not shown): ")) == "URL (not shown): "
+        typing.stdin.write(f"{chat.url}{SECRET}\n")
+        typing.stdin.flush()
+        said = typing.stdout.read()
+        assert typing.wait() == 0 and SECRET not in said, said
+        # A new program also tells of the problem that is open.
+        assert sorted(post.body.split()[0] for post in chat.posts) == ["Test", "\u00e4"], chat.posts
 
 
 @layer.needs("servers")
@@ -238,6 +250,8 @@ class Story:
         (problem,) = self.compare(kind)
         assert steady(f"New: {problem['text']}\n") in steady(text), (problem, text)
         assert f"Next step: {problem['command']}\n" in text, (problem, text)
+        listed = self.a.run(LIST_PROBLEMS, check=False)
+        assert listed.returncode == 1 and steady(listed.stdout).startswith(steady(problem["text"])), listed
         return problem["command"]
 
     def ends(self, subject):
