@@ -12,9 +12,9 @@ from commands import tool
 from days import Days, own_clock
 from stand_in_holds import ask_as_hold, set_state
 from kinds import needs_root, takes_long
-from many import Many
+from many import Many, proc
 from memory import is_sanitized
-from nodes import DLOCKCTL, Cluster, wait_until
+from nodes import DLOCKCTL, PATIENCE, Cluster, wait_until
 from runs import Run, Terminal
 
 WIRE_BEGIN = 29
@@ -113,11 +113,34 @@ def test_a_job_with_a_schedule_that_misses_its_time_fails_or_hangs():
         assert kinds() == [("job-late", False)]
 
 
-def test_a_voter_is_away_after_five_minutes_also_for_a_node_that_has_just_started_and_then_the_majority_is_lost():
-    cluster = Cluster()
+def with_clocks_that_skip(settings=""):
+    """The cluster, and the file with a byte for each second that its nodes skip."""
+    cluster = Cluster(settings=settings)
     skipped = cluster.directory / "skipped"
     for node in cluster.nodes:
         node.environment |= own_clock(0) | {"SKIPPED": str(skipped)}
+    return cluster, skipped
+
+
+@takes_long
+def test_a_voter_that_stands_still_is_away_although_it_keeps_its_links():
+    def is_listed():
+        skipped.write_bytes(bytes(skipped.stat().st_size + 1))
+        return all(names(listed(cluster, node)) == [("voter-away", frozen.name)] for node in others)
+
+    cluster, skipped = with_clocks_that_skip("[election]\ntimeout = 5s\n")
+    with cluster:
+        *others, frozen = cluster.nodes
+        frozen.process.send_signal(signal.SIGSTOP)
+        skipped.touch()
+        wait_until(is_listed, "both list it", 10 * PATIENCE)
+        assert skipped.stat().st_size > 100
+        frozen.process.send_signal(signal.SIGCONT)
+        expect(cluster)
+
+
+def test_a_voter_is_away_after_five_minutes_also_for_a_node_that_has_just_started_and_then_the_majority_is_lost():
+    cluster, skipped = with_clocks_that_skip()
     with cluster:
         first, second, third = cluster.nodes
         assert tool(cluster, "run", "--every=1d", "job", "--", "false")[0] == 1
@@ -189,11 +212,26 @@ def lose_runs(client, jobs):
     ask_all(client, wire.RELEASE, [body(wire.RELEASE, name, token=token) for name, token in held])
 
 
+def measure(cluster, node, jobs):
+    """The shortest of three times. On a busy machine, the printed processor time says more."""
+
+    def processor_s():
+        return int(proc(node, "schedstat").split()[0]) / 1e9 + sum(os.times()[2:4])
+
+    times, before = [], processor_s()
+    for _ in range(3):
+        begin = time.monotonic()
+        status, out, _ = tool(cluster, "status", "--problems", "--json", server=node.address)
+        times.append(time.monotonic() - begin)
+        assert status == 1 and [each["subject"] for each in json.loads(out)["problems"]] == jobs
+    print(f"{node.name}: {min(times):.2f} s, with {(processor_s() - before) / 3:.2f} s of the node and dlockctl")
+    return min(times)
+
+
 @takes_long
-@needs_root
 def test_the_list_of_10000_jobs_and_128_nodes_takes_less_than_a_second():
     """RUNS=30 gives each job all the runs that the cluster keeps."""
-    jobs = [f"job/{number:05}" for number in range(10000)]
+    jobs = [f"job/{number:05}" for number in range(10000 if os.geteuid() == 0 else 2500)]
     cluster = Many(128, voters=5, settings="[election]\ntimeout = 10s\n")
     nodes, cluster.nodes, cluster.voter_count = cluster.nodes, [cluster.leader], 1
     with cluster:
@@ -206,12 +244,5 @@ def test_the_list_of_10000_jobs_and_128_nodes_takes_less_than_a_second():
             cluster.nodes.append(node.start())
             wait_until(node.is_ready, f"{node.name} has joined")
         cluster.wait_until_equal()
-        for node in (nodes[0], nodes[1], nodes[-1]):
-            times = []
-            for _ in range(5):
-                begin = time.monotonic()
-                status, out, _ = tool(cluster, "status", "--problems", "--json", server=node.address)
-                times.append(time.monotonic() - begin)
-                assert status == 1 and [each["subject"] for each in json.loads(out)["problems"]] == jobs
-            print(f"{node.name}: {min(times):.3f} to {max(times):.3f} s")
-            assert min(times) < 1 or is_sanitized(), times
+        best = [measure(cluster, node, jobs) for node in (nodes[0], nodes[1], nodes[-1])]
+        assert max(best) < 1 or is_sanitized(cluster.leader), best
