@@ -1,5 +1,4 @@
 /* jobs.c - the answer to WIRE_JOBS. dlock.h describes its text. */
-#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -15,10 +14,25 @@ struct job_page {
         bool with_schedules;
 };
 
+/* All runs together have three million fields, and printf would take most of a second for them. */
 static void put_numbers(struct job_page *page, const uint64_t *numbers, size_t count)
 {
-        for (size_t i = 0; i < count; i++)
-                line_printf(&page->text, "\t%" PRIu64, numbers[i]);
+        for (size_t i = 0; i < count; i++) {
+                char field[24], *end = field + sizeof(field), *begin = end;
+                uint64_t rest = numbers[i];
+
+                do
+                        *--begin = (char)('0' + rest % 10);
+                while ((rest /= 10) > 0);
+                *--begin = '\t';
+                bytes_put(&page->text, begin, (size_t)(end - begin));
+        }
+}
+
+static void put_text(struct job_page *page, char before, const char *text)
+{
+        bytes_put_u8(&page->text, (uint8_t)before);
+        bytes_put(&page->text, text, strlen(text));
 }
 
 #define PUT_NUMBERS(page, ...) \
@@ -33,12 +47,15 @@ static void put_run(struct job_page *page, const struct lock_name *name, const s
 
         if (run->end != 0)
                 end = run->end == RUN_STOPPED ? "stopped" : "exited";
-        line_printf(&page->text, "run");
+        bytes_put(&page->text, "run", strlen("run"));
         PUT_NUMBERS(page, run->token, run->wall_ms, took_ms);
-        line_printf(&page->text, "\t%s\t%u\t%s\t%s", end, (uint8_t)run->end, run->host, run->user);
+        put_text(page, '\t', end);
+        PUT_NUMBERS(page, (uint8_t)run->end);
+        put_text(page, '\t', run->host);
+        put_text(page, '\t', run->user);
         if (page->with_schedules)
                 PUT_NUMBERS(page, run->due_wall_ms, run->missed, run->missed_wall_ms);
-        line_printf(&page->text, "\n");
+        bytes_put_u8(&page->text, '\n');
 }
 
 /* Version 1.1.0 finds a job late at 9/8 of the expected time. It gets the numbers that make this the alarm's age. */
