@@ -10,12 +10,12 @@ import time
 import wire
 from commands import tool
 from days import Days, own_clock
-from stand_in_holds import ask_as_hold, set_state
 from kinds import needs_root, takes_long
 from many import Many, proc
 from memory import is_sanitized
 from nodes import DLOCKCTL, PATIENCE, Cluster, wait_until
 from runs import Run, Terminal
+from stand_in_holds import ask_as_hold, set_state
 
 WIRE_BEGIN = 29
 

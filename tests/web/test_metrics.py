@@ -15,10 +15,10 @@ import urllib.parse
 from asking import take
 from commands import tool
 from exchanges import read, text_of
-from stand_in_holds import ask_as_hold
 from kinds import needs_more_packages
 from nodes import PATIENCE, ROOT, Cluster, Port, wait_until
 from serving import Web
+from stand_in_holds import ask_as_hold
 
 ALERTS, DASHBOARD = ROOT / "packaging/examples/dlock-alerts.yml", ROOT / "packaging/examples/dlock-dashboard.json"
 

@@ -7,11 +7,11 @@ from commands import tool
 from dashboard import HOSTILE, opened
 from exchanges import read, text_of
 from headline import headline, problems_in_metrics
-from stand_in_holds import ask_as_hold, set_state
 from kinds import needs_browser
 from nodes import Cluster, wait_until
 from serving import Web
 from stand_in import problem
+from stand_in_holds import ask_as_hold, set_state
 
 
 def expect(cluster, web, *expected):

@@ -5,12 +5,12 @@ import subprocess
 
 from dashboard import HOSTILE, opened
 from exchanges import on_its_own_host
-from stand_in_holds import ask_as_hold
 from hosts import Hosts
 from kinds import needs_browser, needs_root
 from nodes import BUILD, Cluster, for_seconds, ms, wait_until
 from serving import Web
 from sites import join
+from stand_in_holds import ask_as_hold
 
 
 def web_of(cluster, node, **more):
