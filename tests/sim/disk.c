@@ -587,7 +587,9 @@ static void make_spool(struct sim *sim, struct sim_node *node)
         }
         bytes_clear(&disk->spool);
         for (size_t i = 0; i < disk->state.count; i++) {
-                const struct disk_record *record = &disk->state.records[i];
+                /* Two snapshots of one state may differ in their order. In seeds that happens by itself. */
+                size_t at = sim->script ? (i + sim->spool_next) % disk->state.count : i;
+                const struct disk_record *record = &disk->state.records[at];
 
                 bytes_put_u8(&disk->spool, (uint8_t)record->table);
                 bytes_put_text8(&disk->spool, record->key, strlen(record->key));
@@ -618,6 +620,9 @@ static size_t chunk_size(const struct sim *sim, const struct bytes *spool, uint6
                 (void)bytes_get_text16(&reader, label, sizeof(label));
                 (void)bytes_get_u64(&reader);
                 (void)bytes_get_blob(&reader, 65536, &body);
+                /* No record begins at the offset. The receiver will refuse the rest. */
+                if (reader.bad)
+                        return spool->size - (size_t)offset;
                 size = spool->size - (size_t)offset - reader.left;
         }
         return size;
