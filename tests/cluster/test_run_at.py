@@ -51,7 +51,8 @@ def test_reset_period_allows_one_repeat_and_moves_neither_the_alarm_nor_the_next
         days.go_to("01-02 02:30")
         assert days.start(command=FAILS) == (3, "", "") and days.is_late()
         assert days.night("01-02 09:00") == 0
-        assert days.ctl("reset-period", "backup")[0] == 0 and days.is_late()
+        status, output, _ = days.ctl("reset-period", "backup")
+        assert status == 0 and "its next start runs it once more" in output and days.is_late(), output
         with running(days) as repeat:
             assert days.is_late() and days.start() == SKIPPED
             assert repeat.finish_with("0\n")[0] == 0

@@ -29,13 +29,28 @@ static void put_json(const char *lock, const char *owner, uint64_t token)
         tool_put_json(object);
 }
 
+static void note_schedule(const struct job *job, void *has_schedule)
+{
+        *(bool *)has_schedule = *job->schedule && !job->removed;
+}
+
+static const char *describe_reset(const struct tool *tool, const char *lock)
+{
+        struct dlock_answer answer;
+        bool has_schedule = false;
+
+        (void)jobs_ask(tool->dlock, lock, false, note_schedule, &has_schedule, &answer);
+        return has_schedule ? "its next start runs it once more; its due times and its alarm stay"
+                            : "--once-per allows it again now";
+}
+
 static int print_result(const struct tool *tool, const char *lock, const char *owner, uint64_t token)
 {
         if (tool->json) {
                 put_json(lock, owner, token);
         } else {
                 tool_print(stdout, lock);
-                (void)printf(token != 0 ? ": --once-per allows it again now\n" : ": no grant counts for --once-per\n");
+                (void)printf(": %s\n", token != 0 ? describe_reset(tool, lock) : "no grant counts for --once-per");
         }
         return token != 0 ? EXIT_YES : EXIT_NO;
 }
