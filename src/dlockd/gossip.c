@@ -3,6 +3,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "dlockd/join/copy_check.h"
+
 /* A change of leaders takes less, and should not make all members tell their news. */
 #define SEARCH_AFTER_MS 500
 
@@ -113,6 +115,10 @@ bool daemon_send_gossip(struct daemon *daemon, const struct gossip *gossip)
         bool votes = raft_configuration_votes(members, raft_id(raft));
 
         news.leader = guides && raft_has_quorum(raft) ? raft_leader(raft) : 0;
+        if (news.searches && members->level >= LEVEL_NAMES) {
+                news.is_copy = daemon->is_copy;
+                news.is_set_back = copy_check_lacks_entries(daemon);
+        }
         news.lacks_members = news.searches && names_unknown_leader(daemon, gossip);
         for (size_t i = 0; i < members->count; i++) {
                 const struct raft_member *member = &members->members[i];

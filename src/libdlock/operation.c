@@ -51,6 +51,8 @@ static const struct operation operations[] = {
         [DLOCK_OP_MEMBERS]       = ROW(WIRE_MEMBERS,       NONE,           READ),
         [DLOCK_OP_LINKS]         = ROW(WIRE_LINKS,         NONE,           READ),
         [DLOCK_OP_METRICS]       = ROW(WIRE_METRICS,       NONE,           READ, .lack = "has no metrics"),
+        [DLOCK_OP_USER_NAME]     = ROW(WIRE_USER_NAME,     LOCK,           READ,
+                                       .lack = "cannot name users", .protocol = WIRE_VERSION_USER_NAME),
         [DLOCK_OP_BACKUP]        = ROW(WIRE_BACKUP,        NONE,           READ),
 
         [DLOCK_OP_TRANSFER]      = ROW(WIRE_TRANSFER,      NODE,           ADMIN),

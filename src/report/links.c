@@ -43,6 +43,7 @@ bool links_next(const char **links, struct member_link *ret_link)
         line_read_optional(&line, ret_link->host_name, sizeof(ret_link->host_name));
         if (line_has_field(&line))
                 ret_link->absent_ms = (int64_t)(line_read_number(&line) & INT64_MAX);
+        line_read_optional(&line, ret_link->doubt, sizeof(ret_link->doubt));
         return true;
 }
 

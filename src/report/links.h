@@ -16,6 +16,7 @@ struct member_link {
         uint64_t apart[LIMIT_VOTERS];         /* of a voter: other voters that run, but are not linked to it; 0: none */
         char host_name[LIMIT_HOST_BYTES + 1]; /* as the member reports it; "": not known */
         int64_t absent_ms; /* of a voter: for so long it has not answered; 0: it does; -1: not known */
+        char doubt[16];    /* why it withholds its vote: "copy" (P11), "set-back" (P10) or "" */
 };
 
 /* Asks for DLOCK_OP_LINKS, which nodes below LEVEL_KEYS refuse. Returns the text, which is valid until the next

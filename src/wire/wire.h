@@ -23,6 +23,7 @@
 #define WIRE_VERSION_STATE 3
 /* It also has DUE and REMOVE_JOB, and a JOBS that asks for schedules. */
 #define WIRE_VERSION_DUE 3
+#define WIRE_VERSION_USER_NAME 3
 /* And it has EXTEND, and fixed leases in PREEMPT and in rows. */
 #define WIRE_VERSION_FIXED 3
 #define WIRE_VERSION_MAX WIRE_VERSION_STATE
@@ -82,6 +83,7 @@ enum wire_type {
         WIRE_WATCH = 20,                     /* what became of locks after an index: as soon as there is something, or nothing at the deadline */
         /* reports: see WIRE_REPORT_FIRST */
         WIRE_JOBS = 40,                      /* the job of that name, or a page of the jobs behind after */
+        WIRE_USER_NAME = 41,                 /* the name of a user such as "uid:1000@web1" */
         /* node to client */
         WIRE_WELCOME = 65,
         WIRE_REFUSAL = 66,                   /* closes the conversation; reason for people */

@@ -27,7 +27,7 @@ struct waiting {
         bool of_session;            /* BOUND is one */
         struct lock_request *wants; /* PREEMPT that is ready to wait: the same; NULL: it is not */
         struct watcher watcher;
-        uint64_t deadline;           /* WATCH, TEST_RULE, PREVIEW */
+        uint64_t deadline;           /* WATCH, TEST_RULE, PREVIEW, USER_NAME */
         struct rule_wait *rule_wait; /* it waits for the name of a user, or is a preview; else NULL */
         struct invite_code *code;    /* INVITE */
         unsigned codes;              /* REMOVE: so many open ones were made on that node, */
@@ -173,6 +173,8 @@ void rules_recall_name(const struct connection *connection, struct lock_asker *a
 /* The replica needs the user's name for this request. */
 void rules_name_user(struct waiting *waiting);
 void rules_write(const struct daemon *daemon, const struct wire_request *request, struct bytes *text);
+/* Answers a USER_NAME and forgets it, now or later. */
+void rules_begin_naming(struct waiting *waiting);
 /* Answers a TEST_RULE and forgets it, now or later. */
 void rules_test(struct waiting *waiting);
 /* The steps of a PREVIEW. The last page of the log leads to its answer. */

@@ -545,6 +545,11 @@ static void finish_test_rule(struct waiting *waiting, const struct replica_answe
                 finish_stale(waiting);
 }
 
+static void start_user_name(struct connection *connection, const struct wire_request *request)
+{
+        rules_begin_naming(add_read(connection, request));
+}
+
 /* --- the table --- */
 
 /* clang-format off */
@@ -598,6 +603,7 @@ static const struct handler handlers[] = {
         [WIRE_INVITES]       = ROW(OPERATORS, start_read,          finish_text,   .write_text = invite_write_list),
         [WIRE_CANCEL_INVITE] = ROW(OPERATORS, start_cancel_invite, finish_admin),
 
+        [WIRE_USER_NAME]     = ROW(ANYONE,    start_user_name,     NULL),
         [WIRE_RULES]         = ROW(ANYONE,    start_read,          finish_text,   .write_text = rules_write),
         [WIRE_PREVIEW]       = ROW(OPERATORS, start_preview,       finish_preview),
         [WIRE_TEST_RULE]     = ROW(ANYONE,    start_read,          finish_test_rule),

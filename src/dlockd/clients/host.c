@@ -158,6 +158,26 @@ static void name_host(const struct connection *connection, struct holder *holder
         holder->is_host_verified = members->level >= LEVEL_HOSTS && *holder->host;
 }
 
+/* K4: the holders of a guest show its node's name, and it asks no other node. */
+uint64_t host_find_node(const struct daemon *daemon, const char *host)
+{
+        const struct raft_configuration *members = replica_members(daemon->replica);
+        const struct raft_member *self = raft_configuration_find(members, raft_id(replica_raft(daemon->replica)));
+        char own[LIMIT_HOST_BYTES + 1];
+
+        if (self && strcmp(host, self->guest ? self->name : host_read_name(own)) == 0)
+                return self->id;
+        if (!self || self->guest || members->level < LEVEL_NAMES)
+                return 0;
+        for (const struct raft_member *member = members->members; member < members->members + members->count; member++) {
+                const char *name = member->guest ? member->name : replica_host_name(daemon->replica, member->id);
+
+                if (!member->witness && strcmp(name, host) == 0 && daemon_is_connected(daemon, member->id))
+                        return member->id;
+        }
+        return 0;
+}
+
 /* Hosts give their services up to a unit dlock-hold@, and any user can report that name. The sandbox of the node hides
  * the cgroups of other processes. So it looks at the user: systemd gives this directory to the user of these units. */
 static void check_unit(const struct connection *connection, struct holder *holder)

@@ -1,12 +1,16 @@
 /* rules.c - answers about rules, and the requests that wait for the name of a user. */
+#include <assert.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/alloc.h"
 #include "base/line.h"
 #include "base/os/clock.h"
+#include "base/parse.h"
 #include "dlockd/clients/connection_internal.h"
+#include "dlockd/clients/host.h"
 #include "dlockd/clients/outcome.h"
 #include "dlockd/clients/page.h"
 #include "dlockd/clients/preview.h"
@@ -14,11 +18,15 @@
 
 /* Waiting requests are checked at this interval. Each check asks the other nodes again. */
 #define AGAIN_MS 50
+/* A person waits for the answer to USER_NAME, and the number will do. */
+#define NAMING_MS 500
 
 struct rule_wait {
         TAILQ_ENTRY(rule_wait) link;
         struct waiting *waiting;
         struct preview *preview; /* WIRE_PREVIEW */
+        uint64_t node;           /* WIRE_USER_NAME: who knows the user; else 0 */
+        uint32_t uid;
 };
 
 /* Created when the node first needs the name of a user. */
@@ -193,6 +201,69 @@ static void send_to(struct daemon *daemon, uint64_t node, const struct node_mess
         bytes_done(&bytes);
 }
 
+/* name NULL: it is not known. */
+static void finish_naming(struct waiting *waiting, const char *name)
+{
+        struct connection *connection = waiting->connection;
+        struct bytes text = { 0 };
+        struct client_id checked;
+
+        if (name && strncmp(name, "uid:", 4) != 0 && client_id_set(&checked, name, strlen(name)))
+                line_printf(&text, "%s\n", name);
+        page_write_text(connection->table->daemon, connection_out(connection), waiting->tag, (const char *)text.data,
+                        text.size);
+        bytes_done(&text);
+        dispatch_forget(connection, waiting);
+}
+
+static void continue_naming(const struct rule_wait *wait)
+{
+        struct connection_table *table = wait->waiting->connection->table;
+        uint64_t self = raft_id(replica_raft(table->daemon->replica));
+        struct client_id name;
+
+        if (wait->node == self && find_name(table, wait->uid, &name))
+                finish_naming(wait->waiting, name.text);
+        else if (clock_monotonic_ms() >= wait->waiting->deadline)
+                finish_naming(wait->waiting, NULL);
+        else if (wait->node != self)
+                send_to(table->daemon, wait->node,
+                        &(struct node_message){ .kind = NODE_USER, .id = self, .node = wait->node, .uid = wait->uid });
+}
+
+void rules_begin_naming(struct waiting *waiting)
+{
+        const struct connection_table *table = waiting->connection->table;
+        char digits[11], host[LIMIT_HOST_BYTES + 2];
+        uint64_t uid = 0, node = 0;
+
+        static_assert(LIMIT_HOST_BYTES == 64, "the format reads one byte more, so a longer name matches no host");
+        if (sscanf(waiting->request->name.text, "uid:%10[0-9]@%65s", digits, host) == 2 && parse_u64(digits, &uid) &&
+            uid < UINT32_MAX)
+                node = host_find_node(table->daemon, host);
+        if (node == 0) {
+                finish_naming(waiting, NULL);
+                return;
+        }
+        waiting->deadline = MIN(waiting->deadline, table->now + NAMING_MS);
+        park(waiting);
+        waiting->rule_wait->node = node;
+        waiting->rule_wait->uid = (uint32_t)uid;
+        continue_naming(waiting->rule_wait);
+}
+
+static void take_name(struct rule_desk *desk, const struct node_message *reply)
+{
+        for (struct rule_wait *wait = TAILQ_FIRST(&desk->waits), *next; wait; wait = next) {
+                next = TAILQ_NEXT(wait, link);
+                if (wait->preview)
+                        preview_take_name(wait->preview, reply->node, reply->uid, reply->name);
+                else if (wait->node != 0 && wait->node == reply->node && wait->uid == reply->uid)
+                        finish_naming(wait->waiting, reply->name);
+        }
+        daemon_want_turn(desk->table->daemon);
+}
+
 void connection_user_message(struct connection_table *table, uint64_t from, const struct node_message *message)
 {
         struct daemon *daemon = table->daemon;
@@ -200,7 +271,6 @@ void connection_user_message(struct connection_table *table, uint64_t from, cons
         bool is_reply = *message->name;
         uint64_t to = is_reply ? message->id : message->node;
         struct node_message reply = *message;
-        struct rule_wait *wait;
         struct client_id name;
 
         /* K4: a guest asks nothing, and speaks only of its own users. */
@@ -210,9 +280,7 @@ void connection_user_message(struct connection_table *table, uint64_t from, cons
                 if (raft_role(raft) == RAFT_LEADER)
                         send_to(daemon, to, message);
         } else if (is_reply) {
-                TAILQ_FOREACH(wait, &desk_of(table)->waits, link)
-                        if (wait->preview)
-                                preview_take_name(wait->preview, message->node, message->uid, message->name);
+                take_name(desk_of(table), message);
         } else if (find_name(table, message->uid, &name)) {
                 memcpy(reply.name, name.text, sizeof(reply.name));
                 send_to(daemon, message->id, &reply);
@@ -299,6 +367,8 @@ static void go_on(void *context)
                 next = TAILQ_NEXT(wait, link);
                 if (wait->preview)
                         finish_preview(wait->waiting);
+                else if (wait->waiting->type == WIRE_USER_NAME)
+                        continue_naming(wait);
                 else if (wait->waiting->type == WIRE_TEST_RULE)
                         rules_test(wait->waiting);
                 else

@@ -8,6 +8,7 @@
 #include "dlockd/clients/host.h"
 #include "dlockd/clients/outcome.h"
 #include "dlockd/clients/page.h"
+#include "dlockd/join/copy_check.h"
 #include "replica/reach.h"
 
 const char *page_role(const struct daemon *daemon)
@@ -134,6 +135,16 @@ static void write_host_name(const struct daemon *daemon, struct bytes *text, uin
         line_printf(text, " %s", *name ? name : "-");
 }
 
+/* Why a member withholds its vote (P10, P11). Other members tell it only while they have no leader. */
+static const char *doubt_of(const struct daemon *daemon, uint64_t node)
+{
+        const struct peer_news *news = peer_hub_gossip(daemon->hub, node);
+
+        if (node == raft_id(replica_raft(daemon->replica)))
+                return daemon->is_copy ? "copy" : copy_check_lacks_entries(daemon) ? "set-back" : "-";
+        return news && news->is_copy ? "copy" : news && news->is_set_back ? "set-back" : "-";
+}
+
 void page_write_links(const struct daemon *daemon, const struct wire_request *request, struct bytes *text)
 {
         const struct raft_configuration *configuration = raft_configuration(replica_raft(daemon->replica));
@@ -150,7 +161,8 @@ void page_write_links(const struct daemon *daemon, const struct wire_request *re
                             member->guest ? "guest" : "-", version_of(daemon, member->id));
                 write_gaps(text, member->id, gaps, gap_count);
                 write_host_name(daemon, text, member->id);
-                line_printf(text, " %" PRIu64 "\n", reach_absent_ms(daemon->replica, member->id));
+                line_printf(text, " %" PRIu64 " %s\n", reach_absent_ms(daemon->replica, member->id),
+                            doubt_of(daemon, member->id));
         }
 }
 

@@ -96,3 +96,11 @@ void copy_check_iterate(struct daemon *daemon)
                 diag_info("the copied database is up to date now");
         }
 }
+
+bool copy_check_lacks_entries(const struct daemon *daemon)
+{
+        const struct raft *raft = replica_raft(daemon->replica);
+        struct raft_acked acked;
+
+        return raft_set_back(raft, &acked) != 0 && raft_commit(raft) < acked.index;
+}
