@@ -125,7 +125,7 @@ LIBS_names := $(LIBDLOCK_LIBS) -Wl,--wrap=getaddrinfo
 ROOMS_cli := service report libdlock config wire base
 OBJECTS_cli := $(patsubst src/%.c,%,$(filter-out %/main.c,$(call sources,dlockctl)))
 KIT_cli := cli_kit dlockctl_main
-LIBS_cli := $(DLOCKCTL_LIBS) -Wl,--wrap=dlock_new,--wrap=dlock_free
+LIBS_cli := $(DLOCKCTL_LIBS) -Wl,--wrap=dlock_new,--wrap=dlock_free,--wrap=user_text_ask_servers
 $(BUILD)/obj/tests/unit/dlockctl_main.o: $(BUILD)/obj/dlockctl/main.o
 	@mkdir -p $(@D)
 	$(Q)objcopy --redefine-sym main=dlockctl_main $< $@

@@ -16,6 +16,7 @@
 #include "locks/locks.h"
 #include "service/service.h"
 #include "tool.h"
+#include "user_text.h"
 
 static const char lock_details[] =
         "\n"
@@ -100,7 +101,7 @@ static const struct command commands[] = {
         { "observe", "NAME", 1, 1, "Show the leader: the holder of a lock, and its note", observe_details, command_observe, .kind = COMMAND_OBSERVE },
         { "watch", "[PREFIX]", 0, 1, "Report changes of locks as they happen", watch_details, command_watch, .kind = COMMAND_WATCH },
         { "top", "", 0, 0, "Show nodes and busy locks, and refresh it", top_details, command_top, .kind = COMMAND_TOP },
-        { "history", "[NAME]", 0, 1, "List past changes of locks", history_details, command_history, .kind = COMMAND_LIST },
+        { "history", "[NAME]", 0, 1, "List past changes of locks", history_details, command_history, .kind = COMMAND_HISTORY },
 
         { "service", "[VERB UNIT [HOST]]", 0, 3, "Run a service on one host of several, or list them", service_details,
           command_service, COMMAND_SERVICE, .group = "Services" },
@@ -200,6 +201,7 @@ int main(int argc, char **argv)
                 /* The exit status tells the outcome, also if nobody reads. Commands that start others keep the signal. */
                 if (!(tool.command->kind & (COMMAND_RUN | COMMAND_WATCH)))
                         (void)signal(SIGPIPE, SIG_IGN);
+                user_text_ask_servers(&tool);
                 code = tool.command->run(&tool, operands);
         }
         tool.dlock = dlock_free(tool.dlock);

@@ -11,6 +11,7 @@
 #include "dlockctl/lease/waiting.h"
 #include "duration.h"
 #include "help.h"
+#include "locks/locks.h"
 #include "suggest.h"
 #include "tool.h"
 
@@ -92,7 +93,10 @@ static const struct known_option {
                  1, LIMIT_TOKEN, "a number from 1 to 2^53 - 1, as lock and check print it") },
         { OPTION(COMMAND_CHECK | COMMAND_SHOW | COMMAND_OBSERVE, "consistent", VALUE_FLAG, IN(consistent)) },
         { OPTION(COMMAND_CHECK, "mine", VALUE_FLAG, IN(mine)) },
-        { OPTION(COMMAND_LIST, "wide", VALUE_FLAG, IN(wide)) },
+        { OPTION(COMMAND_LIST | COMMAND_HISTORY, "wide", VALUE_FLAG, IN(wide)) },
+        { OPTION(COMMAND_HISTORY, "last", VALUE_NUMBER, IN(history.last), 1, LIMIT_TOKEN, "a number from 1 on") },
+        { OPTION(COMMAND_HISTORY, "since", VALUE_OWN, .parse = history_parse_since,
+                 .expected = "a duration such as 2h, or today, yesterday, 14:30, 2027-01-31 or '2027-01-31 14:30'") },
         { OPTION(COMMAND_STATUS | COMMAND_JOBS, "check", VALUE_FLAG, IN(check)) },
         { OPTION(COMMAND_STATUS, "problems", VALUE_FLAG, IN(problems)) },
         { OPTION(COMMAND_STATUS, "verbose", VALUE_FLAG, IN(verbose)) },
@@ -138,7 +142,7 @@ static const struct known_option {
                  "a duration from 100ms to 1h") },
         { OPTION(COMMAND_BENCH, "prefix", VALUE_POINTER, IN(bench.prefix)) },
         { OPTION(COMMAND_BENCH, "spread", VALUE_FLAG, IN(bench.spread)) },
-        { OPTION(COMMAND_HELP, "all", VALUE_FLAG, IN(all)) },
+        { OPTION(COMMAND_HELP | COMMAND_HISTORY, "all", VALUE_FLAG, IN(all)) },
 };
 
 #define KNOWN_COUNT ARRAY_SIZE(known_options)

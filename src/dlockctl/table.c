@@ -27,6 +27,15 @@ int table_terminal_columns(void)
         return ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) == 0 && size.ws_col > 0 ? size.ws_col : 80;
 }
 
+int table_terminal_lines(void)
+{
+        struct winsize size;
+
+        if (!isatty(STDOUT_FILENO))
+                return 0;
+        return ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) == 0 && size.ws_row > 0 ? size.ws_row : 24;
+}
+
 /* Returns how many bytes of the text fit into that many columns. *ret_columns: the columns that they take. */
 static size_t fit(const char *text, int most, int *ret_columns)
 {

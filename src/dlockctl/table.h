@@ -25,6 +25,8 @@ struct table {
 
 /* Returns the width of the terminal, or 0 if standard output is none. */
 int table_terminal_columns(void);
+/* The same for its height. */
+int table_terminal_lines(void);
 /* Adds a row, with a text for each title. Copies the texts. */
 void table_add(struct table *table, const char *const texts[]);
 /* Shows this column of the last row in the colour of bad states. */

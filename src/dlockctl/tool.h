@@ -76,7 +76,7 @@ struct tool {
         bool print;                          /* join, service add, job add: changes nothing */
         bool dry_run;                        /* remove: changes nothing */
         bool keys;                           /* members */
-        bool all;                            /* help */
+        bool all;                            /* help, history */
 
         struct {
                 uint64_t hold_at_least_ms;   /* 0: no longer than the command */
@@ -92,6 +92,11 @@ struct tool {
                 int conflict_code;           /* -1: not given */
                 const char *meant;           /* the name is a program after "--": the line with NAME in it; else NULL */
         } run;
+
+        struct {
+                uint64_t last;               /* 0: not given */
+                uint64_t since_wall_ms;      /* 0: not given */
+        } history;
 
         struct {
                 const char *exec;            /* a shell command for each change; NULL: not given */
@@ -141,7 +146,8 @@ enum command_kind {
         COMMAND_BACKUP = UINT64_C(1) << 12,
         COMMAND_BENCH = UINT64_C(1) << 13,
         COMMAND_HELP = UINT64_C(1) << 14,
-        COMMAND_LIST = UINT64_C(1) << 15,    /* also history */
+        COMMAND_LIST = UINT64_C(1) << 15,
+        COMMAND_HISTORY = UINT64_C(1) << 40,
         COMMAND_STATUS = UINT64_C(1) << 16,
         COMMAND_RESET_PERIOD = UINT64_C(1) << 17,
         COMMAND_MEMBERS = UINT64_C(1) << 18,

@@ -7,8 +7,28 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/alloc.h"
 #include "base/id128.h"
+#include "base/name.h"
+#include "base/os/clock.h"
 #include "base/text.h"
+
+/* A command waits so long for one name, and for all of them. After that it shows numbers. */
+#define ASK_MS 700
+#define ALL_ASKS_MS 3000
+
+struct known_user {
+        char user[USER_TEXT_SIZE]; /* "uid:1000@web1" */
+        char name[80];             /* "": it has none */
+};
+
+/* Each name is looked up once. */
+static struct {
+        const struct tool *tool;
+        struct known_user *all;
+        size_t count, capacity;
+        uint64_t spent_ms;
+} names;
 
 static bool is_this_host(const char *host)
 {
@@ -17,18 +37,79 @@ static bool is_this_host(const char *host)
         return gethostname(self, sizeof(self) - 1) == 0 && strcmp(self, host) == 0;
 }
 
-/* The user database can be slow, and successive rows often have the same user. */
-static const char *name_of_uid(const char *user)
+void user_text_ask_servers(const struct tool *tool)
 {
-        static char last_user[80], last_name[80];
+        names.tool = tool;
+}
+
+/* The caller's handle has the answer that is being printed, so this needs its own. */
+static void ask_node(struct known_user *known)
+{
+        const struct dlock_request request = { .operation = DLOCK_OP_USER_NAME,
+                                               .lock = known->user,
+                                               .timeout_ms = ASK_MS };
+        uint64_t begin_ms = clock_monotonic_ms();
+        struct dlock_answer answer;
+        struct dlock *dlock;
+        char error[256];
+
+        if (!names.tool || names.spent_ms >= ALL_ASKS_MS ||
+            tool_make_handle(names.tool, names.tool->client, &dlock, error, sizeof(error)) < 0)
+                return;
+        if (dlock_ask(dlock, &request, &answer) == 0 && answer.outcome == DLOCK_YES && answer.data)
+                (void)snprintf(known->name, sizeof(known->name), "%.*s", (int)strcspn(answer.data, "\n"),
+                               (const char *)answer.data);
+        (void)dlock_free(dlock);
+        names.spent_ms += clock_monotonic_ms() - begin_ms;
+}
+
+/* Debian gives the numbers below 100, and that of nobody, to the same users on all hosts. */
+static void find_name(struct known_user *known, const char *user, const char *host)
+{
+        unsigned long uid = strtoul(user + 4, NULL, 10);
         const struct passwd *entry;
 
-        if (strcmp(user, last_user) != 0) {
-                entry = getpwuid((uid_t)strtoul(user + 4, NULL, 10));
-                (void)snprintf(last_user, sizeof(last_user), "%s", user);
-                (void)snprintf(last_name, sizeof(last_name), "%s", entry ? entry->pw_name : user);
+        if (uid < 100 || uid == 65534 || is_this_host(host)) {
+                entry = getpwuid((uid_t)uid);
+                (void)snprintf(known->name, sizeof(known->name), "%s", entry ? entry->pw_name : "");
+        } else if (node_name_is_valid(host, strlen(host))) {
+                ask_node(known);
         }
-        return last_name;
+}
+
+const char *user_text_name(const char *user, const char *host)
+{
+        struct known_user wanted = { .name = "" };
+        size_t i = 0;
+
+        if (strcmp(user, "uid:0") == 0)
+                return "root";
+        if (strncmp(user, "uid:", 4) != 0)
+                return user;
+        (void)snprintf(wanted.user, sizeof(wanted.user), "%s@%s", user, host);
+        while (i < names.count && strcmp(names.all[i].user, wanted.user) != 0)
+                i++;
+        if (i == names.count) {
+                find_name(&wanted, user, host);
+                ARRAY_RESERVE(names.all, names.capacity, names.count + 1);
+                names.all[names.count++] = wanted;
+        }
+        return *names.all[i].name ? names.all[i].name : user;
+}
+
+const char *user_text_name_in(const char *text, char *buffer, size_t size)
+{
+        const char *begin = strstr(text, "uid:");
+        size_t length = begin ? 4 + strspn(begin + 4, "0123456789") : 0;
+        char user[24], host[80];
+
+        if (length <= 4 || sscanf(begin + length, " on %79[^:, ]", host) != 1) {
+                (void)snprintf(buffer, size, "%s", text);
+                return buffer;
+        }
+        (void)snprintf(user, sizeof(user), "%.*s", (int)length, begin);
+        (void)snprintf(buffer, size, "%.*s%s%s", (int)(begin - text), text, user_text_name(user, host), begin + length);
+        return buffer;
 }
 
 const char *user_text_host(const char *host, int is_verified, char buffer[USER_TEXT_SIZE])
@@ -57,11 +138,7 @@ void user_text_put_host(struct json_object *object, const char *host)
 
 const char *user_text_format(const char *user, const char *host, char buffer[USER_TEXT_SIZE])
 {
-        if (strcmp(user, "uid:0") == 0)
-                user = "root";
-        else if (strncmp(user, "uid:", 4) == 0 && is_this_host(host))
-                user = name_of_uid(user);
-        (void)snprintf(buffer, USER_TEXT_SIZE, "%s%s%s", user, *host ? "@" : "", host);
+        (void)snprintf(buffer, USER_TEXT_SIZE, "%s%s%s", user_text_name(user, host), *host ? "@" : "", host);
         return buffer;
 }
 

@@ -4,7 +4,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#include "report/json.h"
+#include "dlockctl/tool.h"
 
 #define USER_TEXT_SIZE 160
 
@@ -19,8 +19,14 @@ struct user_text {
 const char *user_text_host(const char *host, int is_verified, char buffer[USER_TEXT_SIZE]);
 /* Adds such a host to a JSON object. */
 void user_text_put_host(struct json_object *object, const char *host);
-/* "root@web1", "uid:1000@web1". host: as user_text_host. The names of other users are known only on their own host. "":
- * neither is known. Returns buffer. */
+/* From now on, the servers of these options are asked for the names of other hosts' users. */
+void user_text_ask_servers(const struct tool *tool);
+/* "ann" for "uid:1000". Returns user if its host does not tell a name. host: as user_text_host. The text is valid until
+ * the next call. It may wait for a node, but leaves the answers of other handles alone. */
+const char *user_text_name(const char *user, const char *host);
+/* Copies a text of the history, with "ann on web1" for its first "uid:1000 on web1". Returns buffer. */
+const char *user_text_name_in(const char *text, char *buffer, size_t size);
+/* "ann@web1", by user_text_name. "": neither is known. Returns buffer. */
 const char *user_text_format(const char *user, const char *host, char buffer[USER_TEXT_SIZE]);
 /* On a terminal, adds a client id that a person chose to the text of user_text_format: "root@web1 as alice". Returns
  * who. */

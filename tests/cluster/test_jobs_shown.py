@@ -48,14 +48,14 @@ def test_a_run_of_another_user_in_a_job_of_root_names_that_user():
     with Cluster(followers=0, settings=STEADY) as cluster:
         run(cluster, "--once-for", "v1", "migrate", "false")
         for name in ("migrate", "own"):
-            assert tool(cluster, "run", "--once-for", "v1", name, "true", user=1000)[0] == 0
-        assert [row[-1] for row in cells(tool(cluster, "jobs")[1])[1:]] == ["ok, by uid:1000", "ok"]
+            assert tool(cluster, "run", "--once-for", "v1", name, "true", user=33)[0] == 0
+        assert [row[-1] for row in cells(tool(cluster, "jobs")[1])[1:]] == ["ok, by www-data", "ok"]
         cluster.leader.stop()
         cluster.leader.start()
         wait_until(lambda: tool(cluster, "jobs", "--check")[0] == 0, "the node is back")
         rows = cells(tool(cluster, "jobs", "migrate")[1])
-        assert [row[-1] for row in rows[1:3]] == ["ok, by uid:1000", "failed, status 1"]
-        assert [each["user"] for each in jobs(cluster)["migrate"]["runs"]] == ["uid:1000", "uid:0"]
+        assert [row[-1] for row in rows[1:3]] == ["ok, by www-data", "failed, status 1"]
+        assert [each["user"] for each in jobs(cluster)["migrate"]["runs"]] == ["uid:33", "uid:0"]
 
 
 @needs_root

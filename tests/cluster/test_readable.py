@@ -7,6 +7,7 @@ import re
 import struct
 import subprocess
 import termios
+import time
 
 from commands import tool, variables_of
 from kinds import needs_root
@@ -14,14 +15,19 @@ from nodes import DLOCKCTL, PATIENCE, Cluster, wait_until
 
 RED = "\033[31m{}\033[0m"
 HOSTS = {"leader": "web1", "follower-1": "web2", "follower-2": "a-host-with-a-long-name.example"}
+UID = 4321
+USERS = {"leader": "ann", "follower-1": "bob", "follower-2": "cid"}
 
 
 class NamedHosts(Cluster):
-    """Each node has a host name of its own."""
+    """Each node has a host name and users of its own."""
 
     def node(self, name, join):
         node = super().node(name, join)
-        node.prefix = ["unshare", "--uts", "sh", "-c", 'hostname "$0" && exec "$@"', HOSTS[name]]
+        passwd = self.directory / f"{name}.passwd"
+        passwd.write_text(f"root:x:0:0::/:/bin/sh\n{USERS[name]}:x:{UID}:{UID}::/:/bin/sh\n")
+        script = f'hostname "$0" && mount --bind {passwd} /etc/passwd && exec "$@"'
+        node.prefix = ["unshare", "--uts", "--mount", "sh", "-c", script, HOSTS[name]]
         return node
 
 
@@ -84,3 +90,59 @@ def test_a_narrow_terminal_shows_a_bad_state_whole_and_red():
         assert colored == plain.replace("not connected", RED.format("not connected")), colored
         assert "\033" not in on_terminal(cluster, "members", node=leader, TERM="dumb")
         assert "\033" not in tool(cluster, "members", server=leader.address, TERM="xterm")[1]
+
+
+@needs_root
+def test_a_user_has_the_name_that_its_own_host_gives_it():
+    with NamedHosts() as cluster:
+        leader, second, third = cluster.nodes
+        wait_for_names(cluster, third, HOSTS)
+        assert tool(cluster, "lock", "--note", "disk 3", "db", server=second.address, user=UID)[0] == 0
+        assert tool(cluster, "lock", "own", server=leader.address, user=UID)[0] == 0
+        assert tool(cluster, "lock", "web", server=second.address, user=33)[0] == 0
+        cluster.wait_until_equal()
+        for node in cluster.nodes:
+            assert tool(cluster, "check", "db", server=node.address)[1].endswith("; held by bob@web2: disk 3\n")
+        assert "held by bob@web2" in tool(cluster, "run", "db", "true")[2]
+        assert f"  user    uid:{UID}\n  login   bob\n" in tool(cluster, "show", "db")[1]
+        assert json.loads(tool(cluster, "--json", "show", "db")[1])["user"] == f"uid:{UID}"
+        for command in (["list"], ["history"], ["top", "--once"]):
+            shown = on_terminal(cluster, *command, node=leader, columns=200)
+            assert "bob@web2" in shown and "ann@web1" in shown and "www-data@web2" in shown and "uid:" not in shown, shown
+        assert "  user    bob\n" in on_terminal(cluster, "show", "db", node=leader)
+        second.kill()
+        assert f"held by uid:{UID}@web2" in tool(cluster, "check", "db", server=leader.address)[1]
+
+
+def test_history_shows_the_last_entries_those_since_a_time_or_a_screenful():
+    with Cluster(followers=0) as cluster:
+        node = cluster.leader
+
+        def locks(*options):
+            status, output, error = tool(cluster, "--json", "history", *options)
+            assert status == 0, error
+            return [row["lock"] for row in map(json.loads, output.splitlines()) if row["kind"] == "preempt"]
+
+        names = [f"lock-{number}" for number in range(1100)]  # more than a page
+        with node.client() as client:
+            for name in names:
+                client.preempt(name)
+        assert locks() == locks("--last", "5000") == locks("--since", "1h") == locks("--since", "yesterday") == names
+        for count in (1, 3, 1050):
+            assert locks("--last", str(count)) == names[-count:]
+        assert locks("--last", "3", "lock-7") == ["lock-7"] and locks("--since", "1h", "--last", "2") == names[-2:]
+        assert len(tool(cluster, "history", "--last", "3")[1].splitlines()) == 3
+
+        second = int(time.time()) + 1
+        wait_until(lambda: time.time() >= second + 0.01, "the next second")
+        assert tool(cluster, "lock", "later")[0] == 0
+        assert locks("--since", time.strftime("%F %T", time.localtime(second))) == ["later"]
+        assert locks("--since", "2999-01-01") == []
+        for wrong in ("soon", "2027-02-30", "25:00"):
+            status, _, error = tool(cluster, "history", "--since", wrong)
+            assert status == 2 and f"invalid --since {wrong}: expected" in error, error
+
+        screen = on_terminal(cluster, "history", node=node, lines=20).splitlines()
+        assert len(screen) == 18 and screen[0].startswith("TIME") and " later " in screen[-2], screen
+        assert "--all" in screen[-1] and "lock-0 " in on_terminal(cluster, "history", "--all", node=node)
+        assert "not shown" not in on_terminal(cluster, "history", "later", node=node)

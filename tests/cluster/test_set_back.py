@@ -1,4 +1,5 @@
 """A voter comes back with an older database."""
+import re
 import shutil
 
 from commands import tool
@@ -7,6 +8,14 @@ from nodes import Cluster, wait_until
 
 def wait_for_words(node, words):
     wait_until(lambda: words in node.log(), lambda: f"{node.name} says {words!r}\n{node.log()[-2000:]}")
+
+
+def read_status(cluster, node):
+    return " ".join(tool(cluster, "status", server=node.address)[1].split())
+
+
+def wait_for_reason(cluster, node, pattern):
+    wait_until(lambda: re.search(pattern, read_status(cluster, node)), lambda: read_status(cluster, node))
 
 
 def lose_grant(cluster, as_snapshot):
@@ -49,11 +58,19 @@ def test_a_voter_that_was_set_back_hears_of_it_and_catches_up():
 
 def test_a_copy_of_a_voter_waits_for_a_leader_or_for_all_other_voters():
     with Cluster() as cluster:
-        leader, second, _ = cluster.nodes
+        leader, second, third = cluster.nodes
         lose_grant(cluster, as_snapshot=False)
         leader.kill()
         second.start()
+        third.start()
+        for node in (second, third):
+            wait_for_reason(cluster, node,
+                            r"2 of 3 voters are connected, but the state directory of follower-1 on \S+ is a copy")
+            assert re.search(r"Start leader on \S+\.", read_status(cluster, node))
+        third.kill()
+        wait_until(lambda: "voters are connected, but" not in read_status(cluster, second), "one voter is too few")
         assert_grant_survives(cluster)
+        assert "is a copy" not in read_status(cluster, second)
         assert "the database is a copy" in second.log()
         wait_for_words(second, "the copied database is up to date now")
         second.kill()
@@ -71,3 +88,19 @@ def test_a_node_stops_if_the_cluster_has_lost_what_it_has_committed():
         wait_until(second.is_ready, "the others elect a leader")
         leader.launch()
         assert leader.wait_for_exit() == 1 and "the cluster has lost entries that this node has committed" in leader.log()
+
+
+def test_the_advice_of_status_lets_a_copy_vote():
+    with Cluster() as cluster:
+        _, second, third = cluster.nodes
+        cluster.wait_until_equal()
+        cluster.kill()
+        shutil.copytree(second.data, cluster.directory / "copy")
+        shutil.rmtree(second.data)
+        (cluster.directory / "copy").rename(second.data)
+        second.start()
+        third.start()
+        wait_for_reason(cluster, second, 'remove the file "origin" from that directory, and restart that node')
+        second.kill()
+        (second.data / "origin").unlink()
+        second.bring_up()

@@ -112,7 +112,7 @@ def test_top_ends_with_its_terminal_and_tells_when_no_node_answers():
             picture(terminal, "NODE")
             cluster.leader.kill()
             lines = picture(terminal, "no answer: ")
-            assert any(re.match("leader +[0-9.]+ +-( +-)+$", line) for line in lines), lines
+            assert any(re.match(r"leader +\S+ +-( +-)+$", line) for line in lines), lines
             cluster.leader.launch()
             picture(terminal, "leads in term")
             with open(f"/proc/{terminal.pid}/task/{terminal.pid}/children", encoding="utf-8") as file:

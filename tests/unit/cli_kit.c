@@ -429,6 +429,14 @@ struct dlock *__wrap_dlock_free(struct dlock *freed)
         return __real_dlock_free(freed);
 }
 
+void __wrap_user_text_ask_servers(const void *tool);
+
+/* The node serves one handle, and the names of other hosts' users need a second one. So they stay numbers here. */
+void __wrap_user_text_ask_servers(const void *tool)
+{
+        (void)tool;
+}
+
 static _Noreturn void run_child(const wordexp_t *words, int out, int err)
 {
         static const int numbers[] = { SIGTERM, SIGINT, SIGALRM, SIGHUP };

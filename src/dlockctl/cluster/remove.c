@@ -31,6 +31,7 @@ const char remove_details[] =
 
 /* The cluster without the node. */
 struct outlook {
+        char host_name[LIMIT_HOST_BYTES + 1]; /* of the removed node; "": not known */
         bool is_member, votes;
         int voters, connected, servers; /* the other voters; those that are connected; those that serve clients */
         int spare;                      /* how many of them may fail; -1: they have no majority */
@@ -74,6 +75,7 @@ static int look_ahead(struct tool *tool, const char *name, struct outlook *ret_o
                 if (&members->all[i] != removed)
                         count_other(&members->all[i], ret_outlook);
         ret_outlook->is_member = removed;
+        (void)strcpy(ret_outlook->host_name, removed ? removed->link.host_name : "");
         ret_outlook->votes = removed && removed->voter;
         ret_outlook->spare = ret_outlook->servers > 0 ? members_spare(members, removed) : -1;
         if (ret_outlook->votes && members->knows_links && is_no_operator(tool))
@@ -93,6 +95,15 @@ static const char *describe(const struct outlook *outlook, char text[256])
                         outlook->has_successor ? "a learner gets the vote" : "more hosts join");
 }
 
+static void print_host(const char *name, const struct outlook *outlook)
+{
+        if (!*outlook->host_name)
+                return;
+        (void)printf("The host of %s is ", name);
+        tool_print(stdout, outlook->host_name);
+        (void)printf(".\n");
+}
+
 static int print_dry_run(const struct tool *tool, const char *name, const struct outlook *outlook)
 {
         struct json_object *object;
@@ -102,6 +113,7 @@ static int print_dry_run(const struct tool *tool, const char *name, const struct
                 return tool_fail(EXIT_USAGE, "no member has this name; \"dlockctl members\" lists the members");
         if (!tool->json) {
                 (void)printf("without %s, %s. Nothing was removed.\n", name, describe(outlook, text));
+                print_host(name, outlook);
                 return EXIT_YES;
         }
         object = json_object_new_object();
@@ -199,6 +211,7 @@ static int remove_node(struct tool *tool, char **operands, const struct outlook 
                 print_rest(tool, operands[0]);
                 (void)printf("%s%s. It is cut off, and cannot come back with its key.\n", *kept->reason ? ". " : "",
                              kept->reason);
+                print_host(operands[0], outlook);
                 print_next_steps(operands[0]);
                 if (outlook->spare >= 0)
                         (void)printf("Now %s.\n", describe(outlook, text));

@@ -7,6 +7,7 @@
 #include "dlockctl/service/service.h"
 #include "dlockctl/table.h"
 #include "report/problems.h"
+#include "report/no_leader.h"
 
 /* The nodes must fit on the screen, too. */
 #define PROBLEMS_SHOWN 7
@@ -26,7 +27,8 @@ const char status_details[] =
         "--json: node, role (leader, candidate, follower, learner, joining, removed),\n"
         "term, commit, applied, leader, leader_age_ms, cluster, log_first, log_last,\n"
         "locks, voters, members, version, server, majority, voters_connected, no_grants,\n"
-        "host, leader_host, guest, may_fail, warnings, rules, drained.\n"
+        "host, leader_host, guest, may_fail, warnings, rules, drained, no_leader,\n"
+        "host_name, leader_host_name.\n"
         "With --problems: count, and problems with kind, subject, since_wall_ms, text,\n"
         "command, may_heal.\n";
 
@@ -70,7 +72,7 @@ static void print_role(const struct dlock_status *status, bool guest)
 static void print_health(const struct dlock_status *status, const struct members *members)
 {
         int spare = MAX(members_spare(members, NULL), 0);
-        char text[MISSING_LINK_TEXT_BYTES];
+        char text[MISSING_LINK_TEXT_BYTES], reason[NO_LEADER_TEXT_BYTES];
 
         (void)printf("%-9s%s", "majority", *status->leader ? "yes" : "no: no lock can be acquired or released now");
         if (*status->leader && members->connected >= 0) {
@@ -81,6 +83,8 @@ static void print_health(const struct dlock_status *status, const struct members
                         (void)printf("and %d more may fail without stopping the cluster", spare);
         }
         (void)printf("\n");
+        if (no_leader_explain(members, reason))
+                print_text("why", reason);
         for (size_t at = 0; members_next_gap(members, &at, text);)
                 print_text("warning", text);
         if (members->no_grants && *members->no_grants)
@@ -155,8 +159,11 @@ static int show_status(struct tool *tool)
         members = members_ask(tool->dlock);
         if (tool->json) {
                 struct json_object *object = tool_json_status(kept, members ? members : &members_none);
+                char reason[NO_LEADER_TEXT_BYTES];
+                bool is_explained = members && no_leader_explain(members, reason);
 
                 json_object_object_add(object, "drained", json_object_new_boolean(is_drained));
+                json_object_object_add(object, "no_leader", tool_json_text(is_explained ? reason : NULL));
                 allow_show_names(tool, kept->status, object);
                 tool_put_json(object);
         } else {

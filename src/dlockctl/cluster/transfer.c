@@ -7,6 +7,19 @@ const char transfer_details[] =
         "and the user that a node runs as may do this, through a node on their own host.\n"
         "--json: leader.\n";
 
+static void print_leader(const struct tool *tool, const char *name)
+{
+        _cleanup_members_ struct members *members = members_ask(tool->dlock);
+        const struct member *member = members ? members_find(members, name) : NULL;
+
+        (void)printf("%s is the leader now, until it stops", name);
+        if (member && *member->link.host_name) {
+                (void)printf("; its host is ");
+                tool_print(stdout, member->link.host_name);
+        }
+        (void)printf("\n");
+}
+
 int command_transfer(struct tool *tool, char **operands)
 {
         struct json_object *object;
@@ -16,7 +29,7 @@ int command_transfer(struct tool *tool, char **operands)
         if (code != EXIT_YES)
                 return code;
         if (!tool->json) {
-                (void)printf("%s is the leader now, until it stops\n", operands[0]);
+                print_leader(tool, operands[0]);
                 return EXIT_YES;
         }
         object = json_object_new_object();

@@ -8,6 +8,7 @@
 #include "base/text.h"
 #include "dlockctl/table.h"
 #include "dlockctl/alarm/alarm.h"
+#include "dlockctl/user_text.h"
 #include "jobs.h"
 #include "report/jobs_json.h"
 
@@ -29,6 +30,7 @@ const char jobs_details[] =
         "next_wall_ms, grace_ms.\n";
 
 struct row {
+        bool has_failed;
         char name[LIMIT_LOCK_NAME_BYTES + 1], schedule[DLOCK_SCHEDULE_MAX + 1], host[LIMIT_HOST_BYTES + 1];
         char next[JOBS_WORDS_SIZE], since[JOBS_WORDS_SIZE], took[JOBS_WORDS_SIZE], result[2 * JOBS_WORDS_SIZE];
         bool late;
@@ -59,6 +61,22 @@ static const char *host_of(const struct job_run *run)
         return *run->host ? run->host : "-";
 }
 
+/* As jobs_result, but with the name of the user. */
+static const char *describe_result(const struct job *job, const struct job_run *run, char text[JOBS_WORDS_SIZE])
+{
+        char *user = strstr(jobs_result(job, run, text), ", by uid:");
+
+        if (!user)
+                return text;
+        *user = 0;
+        return text_add(text, JOBS_WORDS_SIZE, ", by %s", user_text_name(run->user, run->host));
+}
+
+static bool has_failed(const struct job_run *run)
+{
+        return run->result == JOB_FAILED || run->result == JOB_LOST || run->result == JOB_STOPPED;
+}
+
 /* --- one job --- */
 
 /* A row for each due time, newest first. The last row also stands for those that times does not have. */
@@ -71,6 +89,7 @@ static void add_missed(struct table *table, const uint64_t *times, size_t count,
                 if (i + 1 == count && missed > count)
                         text_add(result, sizeof(result), ", and %" PRIu64 " more", missed - count);
                 table_add(table, (const char *const[]){ "-", tool_time(times[i], when), "-", "-", result });
+                table_mark_bad(table, 5);
         }
 }
 
@@ -89,7 +108,9 @@ static void print_runs(const struct job *job)
                 (void)snprintf(token, sizeof(token), "%" PRIu64, run->token);
                 table_add(&table,
                           (const char *const[]){ token, tool_time(run->since_wall_ms, since), host_of(run),
-                                                 jobs_took(run->took_ms, took), jobs_result(job, run, result) });
+                                                 jobs_took(run->took_ms, took), describe_result(job, run, result) });
+                if (has_failed(run))
+                        table_mark_bad(&table, 5);
                 if (run->missed > 0) {
                         size_t count = jobs_due_times(job, run->missed_wall_ms, run->due_wall_ms - 1, times);
 
@@ -187,7 +208,8 @@ static void fill_row(struct row *row, const struct job *job)
                 (void)snprintf(row->since, sizeof(row->since), "%s",
                                run->result == JOB_RUNS ? "now" : jobs_when(run->since_wall_ms, words));
                 (void)jobs_took(run->took_ms, row->took);
-                (void)jobs_result(job, run, row->result);
+                row->has_failed = has_failed(run);
+                (void)describe_result(job, run, row->result);
         }
         if (job->trouble == JOB_MISSED)
                 (void)snprintf(row->result, sizeof(row->result), "missed %s", jobs_missed(job, words));
@@ -202,8 +224,11 @@ static void add_rows(struct table *table, const struct listing *listing, bool la
                                             row->host, row->took,     row->result };
                 const char *const few[] = { row->name, row->since, row->host, row->took, row->result };
 
-                if (row->late == late)
-                        table_add(table, listing->has_schedules ? all : few);
+                if (row->late != late)
+                        continue;
+                table_add(table, listing->has_schedules ? all : few);
+                if (late || row->has_failed)
+                        table_mark_bad(table, table->whole);
         }
 }
 

@@ -2,12 +2,13 @@
 #include <string.h>
 
 #include "dlockctl/lease/waiting.h"
+#include "dlockctl/user_text.h"
 #include "locks.h"
 
 const char check_details[] =
         "\n"
         "Asks one node, which can be behind the cluster for a moment. If several clients\n"
-        "share the lock, one of them is shown.\n"
+        "share the lock, one of them is shown, with its user, host and note.\n"
         "\n"
         "  --consistent            include all earlier changes; needs a majority\n"
         "  --max-age TIME          exit with 3 if the node has not heard from the leader\n"
@@ -19,11 +20,31 @@ const char check_details[] =
         "how long that takes.\n"
         "--json: lock, owner, token, slots, holders, free_in_ms, index, leader_age_ms.\n";
 
+/* The answer has come already, so the holder is not worth a long wait. */
+#define HOLDER_MS 1000
+
+/* The answer to a check has only the client id. It is invalid after this. */
+static void print_holder(const struct tool *tool, const struct dlock_answer *checked)
+{
+        char lock[DLOCK_NAME_MAX + 1], who[USER_TEXT_SIZE], host[USER_TEXT_SIZE];
+        const struct dlock_request request = { .operation = DLOCK_OP_SHOW, .lock = lock, .after_token = checked->token - 1, .limit = 1, .timeout_ms = HOLDER_MS };
+        struct dlock_answer answer;
+
+        (void)snprintf(lock, sizeof(lock), "%s", checked->lock);
+        if (dlock_ask(tool->dlock, &request, &answer) < 0 || answer.outcome != DLOCK_YES || answer.count == 0 ||
+            answer.rows->token != request.after_token + 1)
+                return;
+        (void)printf("; held by ");
+        tool_print(stdout, user_text_format(answer.rows->user, user_text_host(answer.rows->host, answer.rows->host_verified, host), who));
+        (void)printf("%s", *answer.rows->note ? ": " : "");
+        tool_print(stdout, answer.rows->note);
+}
+
+/* Scripts read this line, so the holder follows at its end. */
 void tool_print_check(const struct tool *tool, const struct dlock_answer *answer)
 {
         char age[64], words[80], others[32], mode[24];
 
-        (void)tool;
         tool_print(stdout, answer->lock);
         if (answer->owner) {
                 (void)printf(": owner ");
@@ -33,7 +54,10 @@ void tool_print_check(const struct tool *tool, const struct dlock_answer *answer
         } else {
                 (void)printf(": %s", tool_free(answer, words));
         }
-        (void)printf(" (as of entry %" PRIu64 ", %s)\n", answer->index, tool_age(answer->leader_age_ms, age));
+        (void)printf(" (as of entry %" PRIu64 ", %s)", answer->index, tool_age(answer->leader_age_ms, age));
+        if (answer->owner)
+                print_holder(tool, answer);
+        (void)printf("\n");
 }
 
 static void put_answer(const struct tool *tool, const struct dlock_answer *answer)

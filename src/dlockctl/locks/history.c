@@ -6,13 +6,17 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "dlockctl/lease/waiting.h"
+#include "base/alloc.h"
+#include "base/cleanup.h"
+#include "base/text.h"
 #include "dlockctl/table.h"
 #include "dlockctl/user_text.h"
 #include "locks.h"
 
 /* A node without any grant to report answers after this time. */
 #define GRANTS_PATIENCE_MS 300
+/* The command, the titles, the hint and the next prompt share the screen with the rows. */
+#define LINES_AROUND 4
 
 const char history_details[] =
         "\n"
@@ -21,7 +25,12 @@ const char history_details[] =
         "Each line shows when a request came, its kind, the lock, the user and the host.\n"
         "On a terminal, a client id that somebody chose follows: root@web1 as alice.\n"
         "A waiter that gets the lock has a line of its own, \"granted\".\n"
+        "A terminal gets the last screenful, and a pipe gets all.\n"
         "\n"
+        "  --last N                show only the newest N changes\n"
+        "  --since TIME            show the changes from then on: 2h, today, yesterday,\n"
+        "                          14:30, 2027-01-31 or '2027-01-31 14:30'\n"
+        "  --all                   show all changes, also on a terminal\n"
         "  --wide                  show long texts whole, as on a very wide terminal\n"
         "\n"
         "--json: index, term, kind, lock, client, token, detail, cluster_ms, wall_ms,\n"
@@ -38,8 +47,26 @@ struct grant {
 struct grants {
         struct grant *all; /* by index */
         size_t count;
-        struct dlock_answer *page; /* of the history; it is kept while an older node is asked for grants */
-        bool waited;               /* a client waited, in this page or an earlier one */
+};
+
+struct page {
+        struct dlock_answer *answer;
+        struct grants grants;
+        uint64_t weight; /* see weigh */
+};
+
+/* Nodes give the oldest page first. So the newest ones are kept until the last has come. */
+struct history {
+        const struct tool *tool;
+        struct table table;
+        int columns;        /* of the terminal; 0: there is none */
+        bool fills_screen;  /* limit counts lines, and not entries */
+        uint64_t limit;     /* UINT64_MAX: none */
+        struct page *pages; /* oldest first */
+        size_t count, capacity;
+        uint64_t weight; /* of these pages */
+        bool is_cut;     /* the limit has left an entry out */
+        bool has_waits;  /* a client waited, in any page so far */
 };
 
 static void add_grant(struct grants *grants, const struct dlock_change *change)
@@ -157,10 +184,11 @@ static const char *name_client(const struct dlock_answer *answer, size_t at, con
 static void add_event(struct table *table, const struct dlock_answer *answer, size_t at)
 {
         const struct dlock_event *event = &answer->events[at];
-        char when[48], token[24] = "", buffer[USER_TEXT_SIZE];
-        struct user_text who = { .note = event->detail };
+        char when[48], token[24] = "", buffer[USER_TEXT_SIZE], detail[1024];
+        struct user_text who;
 
-        (void)user_text_read_event(event, &who);
+        if (!user_text_read_event(event, &who))
+                who.note = user_text_name_in(event->detail, detail, sizeof(detail));
         if (event->token != 0)
                 (void)snprintf(token, sizeof(token), "%" PRIu64, event->token);
         table_add(table, (const char *const[]){ tool_time(event->wall_ms, when), event->kind, event->lock,
@@ -213,7 +241,7 @@ static struct json_object *describe_event(const struct dlock_event *event)
         return object;
 }
 
-/* --- the command --- */
+/* --- pages --- */
 
 /* Returns the next waiter that got a lock by this entry, or NULL. *next is the position in grants. */
 static const struct grant *next_grant(const struct grants *grants, const struct dlock_event *event, size_t *next)
@@ -226,106 +254,164 @@ static const struct grant *next_grant(const struct grants *grants, const struct 
         return &grants->all[(*next)++];
 }
 
-static void put_page(const struct dlock_answer *answer, const struct grants *grants)
+static bool is_wanted(const struct history *history, const struct dlock_event *event)
 {
-        const struct grant *grant;
-        size_t next = 0;
-
-        for (size_t i = 0; i < answer->count; i++) {
-                struct json_object *object = describe_event(&answer->events[i]);
-
-                while ((grant = next_grant(grants, &answer->events[i], &next)))
-                        (void)json_object_array_add(json_object_object_get(object, "granted"), describe_grant(grant));
-                tool_put_json(object);
-        }
+        return event->wall_ms >= history->tool->history.since_wall_ms;
 }
 
-static void print_page(const struct tool *tool, const struct dlock_answer *answer, const struct grants *grants)
+/* What an event counts against the limit. *next is as for next_grant. */
+static size_t weigh(const struct history *history, const struct page *page, const struct dlock_event *event, size_t *next)
 {
-        static const char *const titles[] = { "TIME", "EVENT", "LOCK", "WHO", "TOKEN", "NOTE", NULL };
-        struct table table = { .titles = titles, .whole = 1 };
-        int columns = table_terminal_columns();
-        bool is_for_people = tool->wide || columns > 0;
-        const struct grant *grant;
-        size_t next = 0;
+        size_t lines = 1;
 
-        for (size_t i = 0; i < answer->count; i++) {
-                if (is_for_people)
-                        add_event(&table, answer, i);
+        while (history->fills_screen && next_grant(&page->grants, event, next))
+                lines++;
+        return is_wanted(history, event) ? lines : 0;
+}
+
+static void show_event(struct history *history, const struct page *page, size_t at, size_t next)
+{
+        const struct dlock_event *event = &page->answer->events[at];
+        struct json_object *object = history->tool->json ? describe_event(event) : NULL;
+        bool is_for_people = history->tool->wide || history->columns > 0;
+        const struct grant *grant;
+
+        if (!object && is_for_people)
+                add_event(&history->table, page->answer, at);
+        else if (!object)
+                print_event(event);
+        while ((grant = next_grant(&page->grants, event, &next))) {
+                if (object)
+                        (void)json_object_array_add(json_object_object_get(object, "granted"), describe_grant(grant));
+                else if (is_for_people)
+                        add_granted(&history->table, page->answer, at, grant);
                 else
-                        print_event(&answer->events[i]);
-                while ((grant = next_grant(grants, &answer->events[i], &next))) {
-                        if (is_for_people)
-                                add_granted(&table, answer, i, grant);
-                        else
-                                print_grant(&answer->events[i], grant);
+                        print_grant(event, grant);
+        }
+        if (object)
+                tool_put_json(object);
+}
+
+static void drop_first_page(struct history *history)
+{
+        struct page *page = history->pages;
+
+        free(page->grants.all);
+        (void)dlock_answer_free(page->answer);
+        (void)memmove(page, page + 1, --history->count * sizeof(*page));
+}
+
+/* Shows the newest events of the pages that are within the limit, and frees the pages. */
+static void show_pages(struct history *history)
+{
+        for (; history->count > 0; drop_first_page(history)) {
+                const struct page *page = history->pages;
+
+                for (size_t i = 0, next = 0; i < page->answer->count; i++) {
+                        size_t first = next, weight = weigh(history, page, &page->answer->events[i], &next);
+                        bool is_newest = weight == history->weight;
+
+                        if (weight > 0 && (history->weight <= history->limit || is_newest))
+                                show_event(history, page, i, first);
+                        else if (weight > 0)
+                                history->is_cut = true;
+                        history->weight -= weight;
                 }
         }
-        table_print(&table, tool->wide ? 0 : columns);
+        table_print(&history->table, history->tool->wide ? 0 : history->columns);
 }
 
-/* Reads a page, and the waiters that got a lock by its entries. */
-static int ask_page(const struct tool *tool, const char *lock, uint64_t after, struct grants *grants,
-                    struct dlock_answer *ret_answer)
+/* Takes over the answer that the handle has just returned. Drops the older pages that are beyond the limit. */
+static void keep_page(struct history *history, const char *lock, uint64_t after)
 {
-        const struct dlock_request request = {
-                .operation = DLOCK_OP_HISTORY, .lock = lock, .after_index = after, .exact = 1
-        };
+        struct page page = { .answer = dlock_answer_keep(history->tool->dlock) };
+        const struct dlock_answer *answer = page.answer;
 
-        if (waiting_ask(tool, &request, ret_answer) < 0)
-                return -1;
-        if (ret_answer->changes) {
-                for (const struct dlock_change *change = ret_answer->changes; change->index != 0; change++)
-                        add_grant(grants, change);
-                return 0;
+        for (const struct dlock_change *change = answer->changes; change && change->index != 0; change++)
+                add_grant(&page.grants, change);
+        for (size_t i = 0; i < answer->count; i++)
+                history->has_waits = history->has_waits || strcmp(answer->events[i].kind, "wait") == 0;
+        if (!answer->changes && history->has_waits && answer->count > 0)
+                find_grants(history->tool, lock, after, answer->events[answer->count - 1].index, &page.grants);
+        for (size_t i = 0, next = 0; i < answer->count; i++)
+                page.weight += weigh(history, &page, &answer->events[i], &next);
+        ARRAY_RESERVE(history->pages, history->capacity, history->count + 1);
+        history->pages[history->count++] = page;
+        history->weight += page.weight;
+        while (history->count > 1 && (history->pages->weight == 0 || history->weight - history->pages->weight >= history->limit)) {
+                history->is_cut = history->is_cut || history->pages->weight > 0;
+                history->weight -= history->pages->weight;
+                drop_first_page(history);
         }
-        for (size_t i = 0; i < ret_answer->count; i++)
-                grants->waited = grants->waited || strcmp(ret_answer->events[i].kind, "wait") == 0;
-        if (!grants->waited || ret_answer->count == 0)
-                return 0;
-        (void)dlock_answer_free(grants->page);
-        grants->page = dlock_answer_keep(tool->dlock);
-        find_grants(tool, lock, after, ret_answer->events[ret_answer->count - 1].index, grants);
-        return 0;
 }
 
-static void print_span(const struct dlock_answer *answer)
+/* --- the command --- */
+
+static void describe_span(const struct dlock_answer *answer, char *text, size_t size)
 {
         char when[48];
 
-        (void)printf("(entries before %" PRIu64 " are no longer in the log)\n", answer->log_first);
+        text_add(text, size, "(entries before %" PRIu64 " are no longer in the log)\n", answer->log_first);
         if (answer->changes)
-                (void)printf("(this node has what operators did since %s)\n", tool_time(answer->offset, when));
+                text_add(text, size, "(this node has what operators did since %s)\n", tool_time(answer->offset, when));
+}
+
+static void choose_limit(struct history *history)
+{
+        const struct tool *tool = history->tool;
+        int lines = table_terminal_lines();
+
+        history->fills_screen = lines > 0 && !tool->json && !tool->all && tool->history.last == 0 && tool->history.since_wall_ms == 0;
+        if (history->fills_screen)
+                history->limit = (uint64_t)MAX(lines - LINES_AROUND, 1);
+        else
+                history->limit = tool->history.last != 0 ? tool->history.last : UINT64_MAX;
+}
+
+/* Without a limit, each page is shown when it comes. Returns what to exit with. */
+static int read_pages(struct history *history, const char *lock, bool *ret_is_empty)
+{
+        struct dlock_request request = { .operation = DLOCK_OP_HISTORY, .lock = lock, .exact = 1 };
+        struct dlock_answer answer;
+        char span[256] = "";
+
+        do {
+                int code = tool_request(history->tool, &request, &answer);
+
+                if (code)
+                        return code;
+                if (request.after_index == 0 && answer.log_first > 1 && !history->tool->json)
+                        describe_span(&answer, span, sizeof(span));
+                *ret_is_empty = *ret_is_empty && answer.count == 0;
+                keep_page(history, lock, request.after_index);
+                request.after_index = answer.next_after;
+                if (history->limit != UINT64_MAX && answer.more)
+                        continue;
+                /* The start of the log matters only if the list goes back to it. */
+                if (!history->is_cut && history->weight <= history->limit)
+                        (void)fputs(span, stdout);
+                *span = 0;
+                show_pages(history);
+        } while (answer.more && !ferror(stdout));
+        return EXIT_YES;
 }
 
 int command_history(struct tool *tool, char **operands)
 {
-        struct grants grants = { .count = 0 };
-        struct dlock_answer answer;
-        uint64_t after = 0;
-        bool first = true, is_empty = true;
+        static const char *const titles[] = { "TIME", "EVENT", "LOCK", "WHO", "TOKEN", "NOTE", NULL };
+        struct history history = { .tool = tool, .table = { .titles = titles, .whole = 1, .state = 2 }, .columns = table_terminal_columns() };
+        bool is_empty = true;
         int code = tool_open(tool);
 
         if (code)
                 return code;
-        do {
-                grants.count = 0;
-                code = ask_page(tool, operands[0], after, &grants, &answer) < 0 ? tool_call_failed(tool)
-                                                                                : tool_outcome(&answer);
-                if (code)
-                        break;
-                if (first && answer.log_first > 1 && !tool->json)
-                        print_span(&answer);
-                first = false;
-                is_empty = is_empty && answer.count == 0;
-                if (tool->json)
-                        put_page(&answer, &grants);
-                else
-                        print_page(tool, &answer, &grants);
-                after = answer.next_after;
-        } while (answer.more && !ferror(stdout));
-        free(grants.all);
-        (void)dlock_answer_free(grants.page);
+        choose_limit(&history);
+        code = read_pages(&history, operands[0], &is_empty);
+        while (history.count > 0)
+                drop_first_page(&history);
+        free(history.pages);
+        if (code == EXIT_YES && history.fills_screen && history.is_cut)
+                (void)printf("(earlier changes are not shown: use --last N, --since TIME or --all)\n");
         /* Not on standard output, where scripts count lines. */
         if (code == EXIT_YES && is_empty && operands[0] && !tool->json)
                 (void)tool_fail(0, "%s: the log has no change of this lock; dlockctl history lists those of all locks",

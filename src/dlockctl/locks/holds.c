@@ -3,15 +3,18 @@
 #include <string.h>
 
 #include "base/text.h"
-#include "dlockctl/tool.h"
+#include "dlockctl/user_text.h"
 
 #define NAMED_MAX 16
 
 static void add_to_text(struct tool_holds *holds, const struct dlock_row *row, bool with_name)
 {
+        char who[USER_TEXT_SIZE], host[USER_TEXT_SIZE];
+
         text_add(holds->text, sizeof(holds->text), "%s%" PRIu64, *holds->text ? ", " : "", row->token);
         if (with_name)
-                text_add(holds->text, sizeof(holds->text), " of %.40s%s%.40s", row->user, *row->host ? "@" : "", row->host);
+                text_add(holds->text, sizeof(holds->text), " of %.80s",
+                         user_text_format(row->user, user_text_host(row->host, row->host_verified, host), who));
 }
 
 static void add_page(struct tool_holds *holds, const struct dlock_answer *answer, const char *client)

@@ -22,5 +22,8 @@ int command_reset_period(struct tool *tool, char **operands);
 int command_show(struct tool *tool, char **operands);
 int command_release(struct tool *tool, char **operands);
 
+/* Reads the value of --since into a struct tool. False: it is no time. */
+bool history_parse_since(const char *text, void *tool);
+
 extern const char bench_details[], break_details[], check_details[], evict_details[], fence_details[],
         history_details[], list_details[], reset_period_details[], show_details[];

@@ -1,5 +1,6 @@
 #include <inttypes.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "allow.h"
 #include "base/cleanup.h"
@@ -74,6 +75,17 @@ static void print_life(const struct dlock_row *row)
         (void)printf("\n");
 }
 
+/* Scripts read the number, so a pipe gets the name in a line of its own. */
+static void print_user(const struct dlock_row *row)
+{
+        char host[USER_TEXT_SIZE];
+        const char *name = user_text_name(row->user, user_text_host(row->host, row->host_verified, host));
+
+        print_line("user", isatty(STDOUT_FILENO) ? name : row->user);
+        if (!isatty(STDOUT_FILENO) && name != row->user)
+                print_line("login", name);
+}
+
 static void print_hold(const struct tool *tool, const struct dlock_row *row, const char *state)
 {
         char held[48], since[48], host[USER_TEXT_SIZE];
@@ -88,7 +100,7 @@ static void print_hold(const struct tool *tool, const struct dlock_row *row, con
                 (void)printf("\n");
                 break_print_command(tool, row, "          ");
         }
-        print_line("user", row->user);
+        print_user(row);
         print_line("host", user_text_host(row->host, row->host_verified, host));
         if (row->host_verified == DLOCK_HOST_REMOVED && row->session == 0)
                 (void)printf("  %-8sthe host was removed from the cluster, so only \"dlockctl break\" frees the lock\n", "");
@@ -176,7 +188,7 @@ static void put_page(struct json_object *object, const struct dlock_answer *answ
         }
 }
 
-/* "1.  bob, for 3.2 s, shared; uid:1000 on web1: what for" */
+/* "1.  bob, for 3.2 s, shared; ann on web1: what for" */
 static void print_waiter(size_t place, const struct dlock_row *row)
 {
         char since[48], host[USER_TEXT_SIZE];
@@ -189,10 +201,10 @@ static void print_waiter(size_t place, const struct dlock_row *row)
         else if (row->slots != 0)
                 (void)printf(", one of %" PRIu32 " slots", row->slots);
         (void)printf("; ");
-        tool_print(stdout, row->user);
+        tool_print(stdout, user_text_name(row->user, user_text_host(row->host, row->host_verified, host)));
         if (*row->host) {
                 (void)printf(" on ");
-                tool_print(stdout, user_text_host(row->host, row->host_verified, host));
+                tool_print(stdout, host);
         }
         if (*row->note) {
                 (void)printf(": ");

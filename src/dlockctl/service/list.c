@@ -45,10 +45,18 @@ static const char *name_states(const struct services *services, const struct ser
         return agree ? service_phase_name(holders->all->state.phase) : text;
 }
 
+static bool has_bad_state(const struct service_hosts *holders)
+{
+        for (size_t i = 0; i < holders->count; i++)
+                if (holders->all[i].state.phase == SERVICE_FAILING || holders->all[i].state.phase == SERVICE_STOPPED)
+                        return true;
+        return false;
+}
+
 static void print_table(const struct services *services)
 {
         struct table table = { .titles = (const char *const[]){ "SERVICE", "HOST", "STATE", "SINCE", "NEXT", NULL },
-                               .whole = 4 };
+                               .whole = 4, .state = 3 };
         char holders[SERVICE_TEXT_BYTES], states[SERVICE_TEXT_BYTES], hosts[SERVICE_TEXT_BYTES];
         char next[SERVICE_TEXT_BYTES], age[48];
 
@@ -65,6 +73,10 @@ static void print_table(const struct services *services)
                                   name_states(services, &service->holders, states),
                                   service->holders.count > 0 ? service_age(service->holders.all->held_ms, age) : "-",
                                   next });
+                if (service->holders.count == 0)
+                        table_mark_bad(&table, 2);
+                else if (services->unsure || has_bad_state(&service->holders))
+                        table_mark_bad(&table, 3);
         }
         table_print(&table, table_terminal_columns());
 }

@@ -91,7 +91,7 @@ static void print_nodes(const struct top *top, int columns, size_t most)
                                                          format_number(node->load->requests, requests),
                                                          format_times(&node->load->sync, sync),
                                                          format_times(&node->load->commit, commit) });
-                if (!node->linked)
+                if (!node->linked && !*top->trouble)
                         table_mark_bad(&table, 3);
         }
         table_print(&table, columns);

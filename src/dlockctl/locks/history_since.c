@@ -1,0 +1,66 @@
+/* history_since.c - the times that "dlockctl history --since" takes. */
+#include <string.h>
+#include <time.h>
+
+#include "base/cleanup.h"
+#include "base/os/clock.h"
+#include "base/parse.h"
+#include "locks.h"
+
+/* "2h", and as for journalctl "-2h" or "2h ago". */
+static bool parse_age(const char *text, uint64_t *ret_ms)
+{
+        size_t size = strlen(text);
+        char duration[64];
+
+        if (*text == '-')
+                return parse_duration_ms(text + 1, ret_ms);
+        if (size > 4 && strcmp(text + size - 4, " ago") == 0)
+                size -= 4;
+        (void)snprintf(duration, sizeof(duration), "%.*s", (int)size, text);
+        return size < sizeof(duration) && parse_duration_ms(duration, ret_ms);
+}
+
+/* Local time. Without a date it is of today, and without a time it is midnight. */
+static bool parse_moment(const char *text, time_t now, time_t *ret_time)
+{
+        static const char *const formats[] = { "%Y-%m-%d %H:%M:%S", "%Y-%m-%dT%H:%M:%S", "%Y-%m-%d %H:%M",
+                                               "%Y-%m-%dT%H:%M", "%Y-%m-%d", "%H:%M:%S", "%H:%M", "today", "yesterday" };
+
+        for (size_t i = 0; i < ARRAY_SIZE(formats); i++) {
+                struct tm fields;
+                const char *end;
+                int month;
+
+                (void)localtime_r(&now, &fields);
+                fields.tm_hour = fields.tm_min = fields.tm_sec = 0;
+                fields.tm_isdst = -1;
+                end = strptime(text, formats[i], &fields);
+                if (!end || *end)
+                        continue;
+                if (strcmp(text, "yesterday") == 0) {
+                        fields.tm_mday--;
+                        *ret_time = mktime(&fields);
+                        return true;
+                }
+                month = fields.tm_mon;
+                *ret_time = mktime(&fields);
+                return fields.tm_mon == month; /* there is no 30th of February */
+        }
+        return false;
+}
+
+bool history_parse_since(const char *text, void *tool)
+{
+        uint64_t now_ms = clock_wall_ms(), age_ms, since_ms;
+        time_t moment;
+
+        if (parse_age(text, &age_ms))
+                since_ms = now_ms - MIN(age_ms, now_ms);
+        else if (parse_moment(text, (time_t)(now_ms / 1000), &moment))
+                since_ms = moment > 0 ? (uint64_t)moment * 1000 : 0;
+        else
+                return false;
+        ((struct tool *)tool)->history.since_wall_ms = MAX(since_ms, (uint64_t)1);
+        return true;
+}
