@@ -72,10 +72,12 @@ def readme(heading):
 
 def prints(expected, output):
     """Whether the output is as expected. Numbers and random ids may differ, and web1 or web2 stands for any host.
+    The user in ann@web1 stands for any user.
 
     A test may put ... into the expected text, which stands for anything. A page may not.
     """
     def plain(text):
         return re.sub(r"\d+", "0", RANDOM_ID.sub("ID", " ".join(text.split())))
     pattern = ".*".join(re.escape(part.strip()) for part in plain(expected).split("..."))
+    pattern = re.sub(r"\bann@", r"[\\w.:-]+@", pattern)
     return re.fullmatch(re.sub(r"\bweb0\b", r"[\\w.-]+", pattern), plain(output)) is not None

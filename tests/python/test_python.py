@@ -19,7 +19,7 @@ def break_now(cluster, lock):
 def test_a_lock_is_held_by_one_and_the_others_learn_by_whom():
     with Cluster(settings=STEADY) as cluster:
         run(cluster, """
-            import dlock, os
+            import dlock, os, pwd
             with dlock.lock("backup", ttl=60, note="disk 3") as held:
                 held.check()
                 assert held.token > 0 and not held.lost and not held.wait(0), held
@@ -29,7 +29,10 @@ def test_a_lock_is_held_by_one_and_the_others_learn_by_whom():
                 try:
                     dlock.lock("backup").acquire()
                 except dlock.Held as error:
-                    assert (error.owner, error.token) == (holder.owner, held.token) and str(error) == f"backup: held by {holder.owner}", error
+                    assert (error.owner, error.token) == (holder.owner, held.token), error
+                    user, host = pwd.getpwuid(os.getuid()).pw_name, os.uname().nodename
+                    assert (error.user, error.host, error.note) == (user, host, "disk 3"), vars(error)
+                    assert str(error) == f"backup: held by {holder.owner} ({user}@{host}: disk 3)", error
                 else:
                     raise AssertionError("granted twice")
             assert dlock.check("backup") is None and held.lost

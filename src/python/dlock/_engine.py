@@ -13,7 +13,7 @@ import secrets
 import select
 import threading
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Generator
 from concurrent.futures import CancelledError, Future, InvalidStateError
 from contextlib import suppress
 from datetime import timedelta
@@ -108,6 +108,7 @@ class Engine:
 
     def ask(self, request: Request, read: Callable[[Answer], T], future: Future[T]) -> Future[T]:
         """read turns the answer into the result, or raises an exception for the caller. The thread calls it.
+        If it raises Inquiry, the caller gets that exception's error after some more requests.
 
         The future is of the caller, who can so abandon it even if this call is interrupted.
         """
@@ -178,7 +179,7 @@ class Engine:
         if number < 0:
             settle(future, self.fail, number)
             return
-        self.asked[number] = partial(settle, future, read)
+        self.asked[number] = partial(self.take, read, future)
 
         def withdraw(done: Future[T]) -> None:
             """A cancelled wait leaves the queue of its lock."""
@@ -186,6 +187,26 @@ class Engine:
                 self.post(partial(library.dlock_give_up, self.handle, number))
 
         future.add_done_callback(withdraw)
+
+    def take(self, read: Callable[[Answer], T], future: Future[T], answer: Answer) -> None:
+        try:
+            result = read(answer)
+        except Inquiry as inquiry:
+            self.inquire(inquiry.error, inquiry.steps, future, None)
+        except Exception as error:
+            settle(future, throw, error)
+        else:
+            settle(future, lambda: result)
+
+    def inquire(self, error: Error, steps: Generator[Request, Answer, None], future: Future[T], answer: Answer | None) -> None:
+        request = None
+        with suppress(StopIteration):
+            request = next(steps) if answer is None else steps.send(answer)
+        number = library.dlock_submit(self.handle, ctypes.byref(request)) if request and not self.ends else -1
+        if number < 0:
+            settle(future, throw, error)
+        else:
+            self.asked[number] = partial(self.inquire, error, steps, future)
 
     def fail(self, error: int) -> NoReturn:
         """Raises what a call has just returned as a negative number."""
@@ -202,6 +223,18 @@ class Engine:
             library.dlock_give_up(self.handle, number)
         if not self.asked and not self.inbox:
             self.left.set()
+
+
+class Inquiry(Exception):
+    """An error whose details need more requests. steps yields them, and is sent their answers."""
+
+    def __init__(self, error: Error, steps: Generator[Request, Answer, None]) -> None:
+        super().__init__()
+        self.error, self.steps = error, steps
+
+
+def throw(error: Exception) -> NoReturn:
+    raise error
 
 
 def settle(future: Future[T], find: Callable[..., T], *arguments: Any) -> None:

@@ -12,11 +12,15 @@ class Held(Error):
 
     `owner` is the client that holds the lock, and `token` its fencing token. They are None if no client was named: after a wait, and in the
     lock-delay after a loss.
+
+    `user`, `host` and `note` describe the holder, also after a wait. `user` is a name, or a text such as "uid:1000" if its host tells none.
+    All three are empty if the holder was gone before it was looked up.
     """
 
     def __init__(self, message: str, owner: str | None = None, token: int | None = None) -> None:
         super().__init__(message)
         self.owner, self.token = owner, token
+        self.user = self.host = self.note = ""
 
 
 class Refused(Error):

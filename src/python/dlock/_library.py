@@ -10,6 +10,7 @@ SHARED = 65535
 WAIT_FOREVER = 2**64 - 1
 YES, NO, UNKNOWN, UNREACHABLE, REJECTED, REENTERED = range(1, 7)
 PREEMPT, RELEASE, LIST, STATUS, SHOW, CLOSE, NOTE = 1, 2, 4, 6, 11, 13, 31
+USER_NAME = 44
 LOST = 3
 
 
@@ -18,6 +19,7 @@ class Row(ctypes.Structure):
         ("lock", c_char_p), ("owner", c_char_p), ("token", c_uint64), ("held_ms", c_uint64), ("since_wall_ms", c_uint64), ("session", c_uint64),
         ("ttl_ms", c_uint32), ("lock_delay_ms", c_uint32), ("lease", c_int), ("broken", c_int), ("waiting", c_uint32), ("slots", c_uint32),
         ("holders", c_uint32), ("expires_ms", c_int64), ("user", c_char_p), ("host", c_char_p), ("unit", c_char_p), ("note", c_char_p), ("pid", c_uint32),
+        ("host_verified", c_int),
     )
 
 

@@ -18,8 +18,9 @@ from typing import TYPE_CHECKING, Any, TypeVar, cast
 
 from . import _library
 from ._arguments import encode, integer, invalid, milliseconds, seconds
-from ._engine import Engine, Hold, abandon, get_engine, result_of
-from ._errors import Lost, failure
+from ._engine import Engine, Hold, Inquiry, abandon, get_engine, result_of
+from ._errors import Held, Lost, failure
+from ._holder import describe_holder
 from ._library import Answer, Request, slow_library
 from ._own import refuse_own, waiting_for
 
@@ -142,7 +143,8 @@ class Lock:
 
         def read(answer: Answer) -> Hold:
             if answer.outcome != _library.YES:
-                raise failure(answer, ", ".join(self._names))
+                error = failure(answer, ", ".join(self._names))
+                raise Inquiry(error, describe_holder(error, self._names)) if isinstance(error, Held) else error
             return Hold(engine, self._names, slots, answer, self._binds, self._on_lost)
 
         engine.ask(self._request, read, future)
