@@ -110,7 +110,7 @@ class StandIn:
         self.majority, self.no_grants, self.problem = True, None, None
         self.warnings, self.problems = [], []
         self.locks, self.queues = [], {}        # held locks by name; waiters of a lock
-        self.rules = []
+        self.rules, self.users = [], {}
         self.services = {"services": [], "drained": [], "incomplete": False}
         self.jobs = []                          # None: the node is of version 1.0.0
         self.times = {}                         # histograms: {name: {limit in seconds: count}}
@@ -194,6 +194,8 @@ class StandIn:
         if path == "/v1/problems":
             listed = self.problems if self.majority else [problem("no-majority", "cluster", "No majority: web2 is away")]
             return 200, {"problems": listed[: int(query["limit"])], "count": len(listed)}
+        if path == "/v1/user":
+            return 200, {"name": self.users.get(query["id"])}
         if path == "/v1/rules":
             return 200, {"rules": self.rules}
         if path == "/v1/services":

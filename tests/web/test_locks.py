@@ -70,6 +70,14 @@ def test_a_fixed_lease_shows_its_time():
         assert kind(web.acquire("endless")) == (409, "held")
 
 
+def test_a_user_has_a_name_only_on_the_host_of_a_member():
+    with Cluster(followers=0) as cluster, Web(cluster) as web:
+        host = socket.gethostname()
+        assert web.get(f"/v1/user?id=uid:33@{host}") == {"name": "www-data"}
+        for unknown in (f"uid:4000000123@{host}", f"uid:4294967329@{host}", "uid:33@elsewhere", "uid:33", "tcp", ""):
+            assert web.get(f"/v1/user?id={unknown}") == {"name": None}
+
+
 def test_a_holder_that_asks_again_has_one_lock():
     with Cluster(followers=0) as cluster, Web(cluster) as web:
         token = web.take("job", holder="cron-1", ttl_ms=ms(60))

@@ -44,11 +44,12 @@ def test_it_tells_for_whom_dlock_web_holds_locks():
     def change(web):
         web.locks = [hold("shop", waiting=1, owner="web-1a2b3c4d-1000-nightly", user="uid:998@web1.1a2b3c4d")]
         web.queues = {"shop": [waiter(2, owner="web-1a2b3c4d-1001", user="uid:998@web2.5e6f7a8b")]}
+        web.users = {"uid:998@web1": "dlock-web", "uid:1000@web1": "ann"}
 
     with opened(change) as (_, page):
-        page.wait_for("#blocked", "held by uid:998@web1 (uid:1000 nightly) for 1 min")
+        page.wait_for("#blocked", "held by dlock-web@web1 (ann nightly) for 1 min")
         page.wait_for("#blocked", "wanted by uid:998@web2 (uid:1001) for 30 s")
-        page.wait_for("#locks", "uid:998@web1\nuid:1000 nightly")
+        page.wait_for("#locks", "dlock-web@web1\nann nightly")
 
 
 @needs_browser

@@ -22,6 +22,7 @@ const struct server_route routes[] = {
         { "GET", "/v1/nodes", nodes_answer },
         { "GET", "/v1/services", services_answer },
         { "GET", "/v1/rules", rules_answer },
+        { "GET", "/v1/user", user_answer },
         { "GET", "/v1/events", events_answer },
         { "GET", "/v1/jobs", jobs_list },
         { "GET", "/v1/jobs/", jobs_show },

@@ -16,6 +16,8 @@ void here_answer(struct server_request *request);
 void services_answer(struct server_request *request);
 /* rules.c */
 void rules_answer(struct server_request *request);
+/* users.c */
+void user_answer(struct server_request *request);
 /* locks.c */
 void locks_list(struct server_request *request);
 void locks_show(struct server_request *request);

@@ -50,7 +50,7 @@ function runTook(run, at = jobs.at) {
 /** "ok", "failed, status 1", "runs, usually for 9 min". In a job of root, it names any other user. */
 function runResult(run, runs) {
     const usual = runs.filter((each) => each.result === 'ok').map((each) => each.took_ms).sort((a, b) => a - b);
-    const who = run.user !== 'uid:0' && runs.some((each) => each.user === 'uid:0') ? `, by ${run.user}` : '';
+    const who = run.user !== 'uid:0' && runs.some((each) => each.user === 'uid:0') ? `, by ${userName(run.user, run.host)}` : '';
     if (run.result === 'runs' && usual.length)
         return `runs, usually for ${duration(usual[usual.length >> 1])}${who}`;
     return `${run.result === 'failed' ? `failed, status ${run.status}` : run.result}${who}`;

@@ -51,17 +51,37 @@ function hostOf({ host, host_verified: isVerified }) {
     return host && `${host}${isVerified ? '' : '?'}`;
 }
 
+const userNames = new Map();        // by "uid:1000@web1"
+
+/** "ann" for "uid:1000". It is the number until the host has told the name. */
+function userName(number, host) {
+    const id = `${number}@${host}`;
+    if (number === 'uid:0')
+        return 'root';
+    if (host && number?.startsWith('uid:') && !userNames.has(id)) {
+        userNames.set(id, null);
+        const askAgainLater = () => setTimeout(() => userNames.delete(id), 60 * SECOND);
+        ask('v1/user', { id }).then(({ name }) => {
+            if (!name)
+                return askAgainLater();
+            userNames.set(id, name);
+            return changed();
+        }, askAgainLater);
+    }
+    return userNames.get(id) ?? number;
+}
+
 /** "root@web1", of a user such as "uid:0@web1.1a2b3c4d" */
 function who({ user, owner, ...holder }) {
     const number = user?.replace(/@.*/, '');
-    const name = number === 'uid:0' ? 'root' : number === 'tcp' ? '' : number;
+    const name = number === 'tcp' ? '' : userName(number, holder.host_verified && holder.host);
     return [name, hostOf(holder)].filter(Boolean).join('@') || owner || 'somebody';
 }
 
-/** "uid:1000 nightly": for whom dlock-web holds a lock or waits, by the client id. For the nodes, dlock-web is the user. */
-function principal({ owner }) {
+/** "ann nightly": for whom dlock-web holds a lock or waits, by the client id. For the nodes, dlock-web is the user. */
+function principal({ owner, host, host_verified: isVerified }) {
     const [, number, name] = /^web-[\da-f]{8}-(\d+)(?:-([\w.-]+))?$/.exec(owner) || [];
-    return number ? `uid:${number}${name ? ` ${name}` : ''}` : '';
+    return number ? `${userName(`uid:${number}`, isVerified && host)}${name ? ` ${name}` : ''}` : '';
 }
 
 /** The last word of a command line in a shell. It is no option, whatever it is. */

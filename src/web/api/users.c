@@ -1,0 +1,30 @@
+/* users.c - /v1/user. */
+#include <string.h>
+
+#include "report/json.h"
+#include "web/api/outcome.h"
+#include "web/api/routes.h"
+
+/* A node that rejects the question is too old to know the name. */
+static void on_answer(const struct dlock_answer *answer, void *context)
+{
+        struct json_object *object, *name = NULL;
+
+        if (answer->outcome != DLOCK_YES && answer->outcome != DLOCK_REJECTED) {
+                outcome_answer(context, answer);
+                return;
+        }
+        if (answer->outcome == DLOCK_YES && answer->data)
+                name = json_object_new_string_len(answer->data, (int)strcspn(answer->data, "\n"));
+        object = json_object_new_object();
+        json_object_object_add(object, "name", name);
+        server_json(context, 200, object);
+}
+
+void user_answer(struct server_request *request)
+{
+        const char *id = server_query(request, "id");
+
+        outcome_ask(request, &(struct dlock_request){ .operation = DLOCK_OP_USER_NAME, .lock = id && *id ? id : "-" },
+                    on_answer);
+}
