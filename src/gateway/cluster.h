@@ -17,8 +17,8 @@ struct loop;
 /* answer is valid until the handler returns. It is never NULL. */
 typedef void (*cluster_handler)(const struct dlock_answer *answer, void *context);
 
-/* Submits a request, whose texts are copied. client: the client id that changes a lock; NULL for questions. ret_call
- * may be NULL. Returns 0; -EAGAIN: too many requests are in flight; or what dlock_submit returned. */
+/* Submits a request, whose texts are copied. client: the client id that changes a lock; NULL: that of the settings.
+ * ret_call may be NULL. Returns 0; -EAGAIN: too many requests are in flight; or what dlock_submit returned. */
 int cluster_ask(struct cluster *cluster, const char *client, const struct dlock_request *request,
                 cluster_handler handler, void *context, struct cluster_call **ret_call);
 /* For a call whose handler was not called yet: it will not be called. A wait for a lock ends. Accepts NULL; returns
@@ -38,7 +38,7 @@ void cluster_undo(struct cluster *cluster, const char *client, const char *const
 /* --- for the program --- */
 
 struct cluster_settings {
-        const char *client;                     /* the client id of questions */
+        const char *client;                     /* the client id of questions, and the default */
         size_t clients_max, clients_of_one_max; /* other client ids with a connection: all, and those of one user */
         size_t undos_of_one_max;                /* with so many to undo, a user acquires no more locks */
         bool (*is_same_user)(const char *client, const char *other); /* NULL: all client ids are of one user */

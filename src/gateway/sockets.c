@@ -32,6 +32,8 @@ int gateway_open_sockets(const char *addresses, const char *defaults, uint16_t p
         char text[LIMIT_ADDRESS_BYTES + 16];
         int r = listen_adopt("clients", sockets);
 
+        if (r < 0)
+                diag_error("cannot use the sockets of systemd: %s", strerror(-r));
         while (r == 0 && !gateway_is_activated(sockets) && ini_list_next(&rest, text, sizeof(text)))
                 r = open_address(text, port, !addresses, sockets);
         if (r < 0 || sockets->count > 0)

@@ -88,7 +88,7 @@ void cluster_undo(struct cluster *cluster, const char *client, const char *const
                 count++;
         undo = alloc_zeroed(1, sizeof(*undo) + count * sizeof(undo->locks[0]));
         undo->cluster = cluster;
-        (void)snprintf(undo->client, sizeof(undo->client), "%s", client);
+        (void)snprintf(undo->client, sizeof(undo->client), "%s", client ? client : cluster->reader->client);
         for (; undo->left < count; undo->left++)
                 (void)snprintf(undo->locks[undo->left], sizeof(undo->locks[0]), "%s", locks[undo->left]);
         undo->handler = handler;
@@ -97,7 +97,7 @@ void cluster_undo(struct cluster *cluster, const char *client, const char *const
         undo->until_ms = clock_monotonic_ms() + DLOCK_TTL_MAX;
         undo->token = token;
         LIST_INSERT_HEAD(&cluster->undos, undo, link);
-        if ((token != 0 || cluster_get_doubt(cluster, client, &undo->doubt)) &&
+        if ((token != 0 || cluster_get_doubt(cluster, undo->client, &undo->doubt)) &&
             loop_add_timer(cluster->loop, attempt, undo, &undo->timer) == 0)
                 attempt(undo, 0);
         else
