@@ -54,7 +54,7 @@ TO_MACHINE_CODE := -flinker-output=nolto-rel
 endif
 endif
 ALL_CFLAGS = $(DIALECT) $(WARNINGS) $(HARDENING) $(CFLAGS) $(SANITIZE)
-ALL_CPPFLAGS = -D_GNU_SOURCE $(strip $(WIDE_FILES) $(WIDE_TIME)) -DDLOCK_VERSION='"$(VERSION)"' -Isrc -Iinclude $(CPPFLAGS)
+ALL_CPPFLAGS = -D_GNU_SOURCE $(strip $(WIDE_FILES) $(WIDE_TIME)) -DDLOCK_VERSION='"$(VERSION)"' -Isrc -Iinclude $(LUA_CPPFLAGS) $(CPPFLAGS)
 ALL_LDFLAGS = -pie -Wl,-z,relro,-z,now,--as-needed $(LDFLAGS) $(SANITIZE)
 
 # Asserts stay on in releases; -O0 builds cannot be fortified.
@@ -68,7 +68,7 @@ endif
 
 # --- rooms: one archive each; a program names the rooms it may use, so a wrong
 # dependency is a link error -------------------------------------------------
-ROOMS := base lock raft replica store wire net peer config dlockd libdlock report gateway reboot service
+ROOMS := base lock raft replica store wire net peer config dlockd libdlock report gateway redis reboot service
 sources = $(sort $(wildcard src/$(1)/*.c src/$(1)/*/*.c))
 define ROOM
 $(1)_OBJECTS := $$(patsubst src/%.c,$$(BUILD)/obj/%.o,$$(filter-out src/$(1)/main.c src/$(1)/main_%.c,$$(call sources,$(1))))
@@ -96,10 +96,12 @@ GNUTLS_LIBS := $(shell $(PKG_CONFIG) --libs gnutls)
 # built on one must install on the next.
 DLOCKCTL_LIBS := -l:libjson-c.a -l:libinih.a -l:libunistring.a -l:libmd.a
 WEB_LIBS := $(shell $(PKG_CONFIG) --libs libmicrohttpd json-c)
+LUA_CPPFLAGS := $(patsubst -I%,-isystem %,$(shell $(PKG_CONFIG) --cflags lua5.4))
+REDIS_LIBS := $(shell $(PKG_CONFIG) --libs lua5.4) $(SYSTEMD_LIBS) $(LIBDLOCK_LIBS)
 CHECK_LIBS = $(shell $(PKG_CONFIG) --libs check)
 
 SERVICE_PROGRAMS := $(BUILD)/dlock-address $(BUILD)/dlock-check
-PROGRAMS := $(BUILD)/dlockd $(BUILD)/dlockctl $(BUILD)/dlock-web $(BUILD)/dlock-generator $(BUILD)/dlock-reboot $(BUILD)/libdlock.so.0 $(BUILD)/libdlock.a \
+PROGRAMS := $(BUILD)/dlockd $(BUILD)/dlockctl $(BUILD)/dlock-web $(BUILD)/dlock-redis $(BUILD)/dlock-generator $(BUILD)/dlock-reboot $(BUILD)/libdlock.so.0 $(BUILD)/libdlock.a \
 	$(SERVICE_PROGRAMS)
 
 .PHONY: all help
@@ -187,6 +189,10 @@ $(BUILD)/dlock-web: $(WEB_OBJECTS) $(call rooms,gateway report libdlock config n
 	$(Q)$(CC) $(ALL_CFLAGS) $(ALL_LDFLAGS) -o $@ $^ $(WEB_LIBS) $(SYSTEMD_LIBS) $(LIBDLOCK_LIBS)
 # The compiler does not name files that are in the program as they are (web/embed.h).
 $(BUILD)/obj/web/api/routes.o: src/web/openapi.json
+
+$(BUILD)/dlock-redis: $(BUILD)/obj/redis/main.o $(call rooms,redis gateway libdlock config net wire base)
+	$(call say,LD,$@)
+	$(Q)$(CC) $(ALL_CFLAGS) $(ALL_LDFLAGS) -o $@ $^ $(REDIS_LIBS)
 
 $(BUILD)/libdlock.so.0: $(call rooms,libdlock config wire base) src/libdlock/libdlock.sym
 	$(call say,LD,$@)

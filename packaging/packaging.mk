@@ -25,7 +25,8 @@ $(BUILD)/man/dlock.7: README.md packaging/readme.sed packaging/links.sed packagi
 MANUALS := $(filter-out %.md,$(wildcard packaging/man/*)) $(if $(LOWDOWN),$(GUIDES))
 
 # A host learns of the new library, users, directories and units.
-PREPARE_HOST = ldconfig && systemd-sysusers $(sysusersdir)/dlock.conf $(sysusersdir)/dlock-hold.conf $(sysusersdir)/dlock-web.conf && \
+PREPARE_HOST = ldconfig && systemd-sysusers $(sysusersdir)/dlock.conf $(sysusersdir)/dlock-hold.conf $(sysusersdir)/dlock-web.conf \
+	$(sysusersdir)/dlock-redis.conf && \
 	systemd-tmpfiles --create $(tmpfilesdir)/dlock.conf && systemctl daemon-reload && journalctl --update-catalog
 
 # Existing settings stay. Units name the programs by their installed paths.
@@ -38,6 +39,7 @@ install: all $(MANUALS)
 	install -m 755 $(BUILD)/dlockd $(DESTDIR)$(sbindir)/dlockd
 	install -m 755 $(BUILD)/dlock-reboot $(DESTDIR)$(sbindir)/dlock-reboot
 	install -m 755 $(BUILD)/dlock-web $(DESTDIR)$(sbindir)/dlock-web
+	install -m 755 $(BUILD)/dlock-redis $(DESTDIR)$(sbindir)/dlock-redis
 	install -D -m 755 -t $(DESTDIR)$(libexecdir)/dlock $(SERVICE_PROGRAMS) src/dlockctl/alarm/alarm-*
 	install -m 755 $(BUILD)/dlock-generator $(DESTDIR)$(generatordir)/dlock-generator
 	install -m 644 $(BUILD)/libdlock.so.0 $(DESTDIR)$(libdir)/libdlock.so.0
@@ -55,6 +57,7 @@ install: all $(MANUALS)
 	install -m 644 systemd/dlock.sysusers $(DESTDIR)$(sysusersdir)/dlock.conf
 	install -m 644 systemd/dlock-hold.sysusers $(DESTDIR)$(sysusersdir)/dlock-hold.conf
 	install -m 644 systemd/dlock-web.sysusers $(DESTDIR)$(sysusersdir)/dlock-web.conf
+	install -m 644 systemd/dlock-redis.sysusers $(DESTDIR)$(sysusersdir)/dlock-redis.conf
 	install -m 644 systemd/dlock.tmpfiles $(DESTDIR)$(tmpfilesdir)/dlock.conf
 	install -m 644 systemd/*.catalog $(DESTDIR)$(catalogdir)/
 	install -m 644 packaging/completions/dlockctl $(DESTDIR)$(completionsdir)/dlockctl

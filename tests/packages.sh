@@ -77,7 +77,7 @@ apt-get -q -y --no-install-recommends --host-architecture arm64 --build-profiles
 DEB_BUILD_OPTIONS=nocheck dpkg-buildpackage -us -uc -b --host-arch arm64 --build-profiles=cross,nocheck
 cd ..
 apt-get -q -y --no-install-recommends install ./libdlock*_amd64.deb ./libdlock*_arm64.deb
-for package in dlockctl dlock-server dlock-reboot dlock-web; do
+for package in dlockctl dlock-server dlock-reboot dlock-redis dlock-web; do
         dpkg -x ${package}_*_arm64.deb arm64
 done
 for program in arm64/usr/bin/* arm64/usr/sbin/*; do

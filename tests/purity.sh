@@ -47,6 +47,7 @@ gnutls/ src/net/tls.c
 sqlite3.h src/store/
 ini.h src/config/reader.c
 microhttpd.h src/web/
+lua.h src/redis/sandbox.c
 END
 for file in $(grep -rl 'include <sys/pidfd.h' src tests --include='*.[ch]'); do
         echo "purity: $file includes sys/pidfd.h, which needs glibc 2.36: include base/os/pidfd.h"

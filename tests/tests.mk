@@ -24,6 +24,8 @@ ROOMS_config := config base
 ROOMS_problems := report libdlock config wire base
 LIBS_problems := $(LIBDLOCK_LIBS)
 ROOMS_reboot := reboot report config base
+ROOMS_redis := redis libdlock config net wire base
+LIBS_redis := $(REDIS_LIBS)
 ROOMS_client := libdlock config wire base
 ROOMS_failover := libdlock config wire base
 ROOMS_cancel := libdlock config wire base
@@ -173,6 +175,8 @@ FUZZ_ROOMS_entry := replica lock raft base
 FUZZ_ROOMS_ini := config base
 FUZZ_ROOMS_tls := net base
 FUZZ_ROOMS_calendar := base
+FUZZ_ROOMS_redis := redis base
+FUZZ_LIBS_redis := $(REDIS_LIBS)
 FUZZ_LIBS_tls := $(GNUTLS_LIBS)
 FUZZ_LIBS_ini := $(INIH_LIBS)
 FUZZ_SECONDS ?= 60
@@ -266,7 +270,7 @@ $(BUILD)/tests/mutated_sim: $(MUTATED:%.c=$(BUILD)/obj/mutations/%.o) $(BUILD)/o
 # Bugs outside the core, which these unit tests must find.
 UNIT_TABLES := $(wildcard tests/mutations/units/*.txt)
 UNIT_MUTATED := $(sort $(shell grep -hE '^src/' $(UNIT_TABLES)))
-MUTATED_UNITS := service service_group service_check cli_hold cli_service lock_rules problems replica_absence alarm
+MUTATED_UNITS := redis service service_group service_check cli_hold cli_service lock_rules problems replica_absence alarm
 $(BUILD)/mutations/units/planted: tests/mutations/plant.py $(UNIT_TABLES) $(wildcard $(UNIT_MUTATED))
 	@python3 $< $(@D) $(UNIT_TABLES)
 	@touch $@
@@ -347,7 +351,7 @@ released-dlockd released-deb released-3-deb released-3-programs released-4-deb r
 	@env -u MAKEFLAGS -u CPPFLAGS -u CFLAGS -u LDFLAGS -u SANITIZE DEB_BUILD_OPTIONS=nocheck \
 		make --no-print-directory -j$$(nproc) -C $(<D) BUILD=build $(if $(filter %-deb,$@),deb,build/dlockd $(if $(filter %-programs,$@),build/dlockctl))
 
-cluster: $(BUILD)/dlockd $(BUILD)/dlockctl $(BUILD)/dlock-web $(BUILD)/dlock-reboot $(SERVICE_PROGRAMS) $(BUILD)/tests/holder $(BUILD)/tests/client_1 $(BUILD)/tests/with_state $(BUILD)/tests/with_fixed $(BUILD)/tests/filtered $(FAULTS) next
+cluster: $(BUILD)/dlockd $(BUILD)/dlockctl $(BUILD)/dlock-web $(BUILD)/dlock-redis $(BUILD)/dlock-reboot $(SERVICE_PROGRAMS) $(BUILD)/tests/holder $(BUILD)/tests/client_1 $(BUILD)/tests/with_state $(BUILD)/tests/with_fixed $(BUILD)/tests/filtered $(FAULTS) next
 	BUILD=$(BUILD) python3 tests/cluster/run.py $(WORDS)
 
 # With a loopback of their own, so that the browser or Terraform reaches nothing else.

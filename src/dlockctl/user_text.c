@@ -149,13 +149,13 @@ static bool has_hex_after(const char *client, const char *prefix)
         return strncmp(client, prefix, size) == 0 && strspn(client + size, "0123456789abcdef") >= 8;
 }
 
-/* The leader, libdlock, dlock-web and dlock-reboot generate client ids. */
+/* The leader, libdlock, dlock-web, dlock-redis and dlock-reboot generate client ids. */
 static bool is_generated(const char *client)
 {
         struct id128 id;
 
-        return id128_parse(client, &id) || has_hex_after(client, "web-") || has_hex_after(client, "reboot-") ||
-               has_hex_after(client, "reboot-node-");
+        return id128_parse(client, &id) || has_hex_after(client, "web-") || has_hex_after(client, "redis-") ||
+               has_hex_after(client, "reboot-") || has_hex_after(client, "reboot-node-");
 }
 
 /* The id comes last: a client can choose any id, and a column that is cut must keep the user and the host. */

@@ -1,4 +1,4 @@
-"""Runs the tests of tests/cluster, tests/python and tests/web: every function test_* of every test_*.py, or those whose name contains an argument.
+"""Runs the tests of tests/cluster, tests/python, tests/redis and tests/web: every function test_* of every test_*.py, or those whose name contains an argument.
 
 SHARDS=n runs n of them at a time, whatever takes long first: most of them wait most of the time. Then the lines are in the order in which tests end.
 KINDS picks tests by where they belong (kinds.py): "test", "root", "long".
@@ -17,7 +17,7 @@ import traceback
 HERE = pathlib.Path(__file__).resolve().parent
 SHARDS = int(os.environ.get("SHARDS", "1"))
 KINDS = os.environ.get("KINDS", "test root long").split()
-PLACES = HERE, HERE.parent / "python", HERE.parent / "web"
+PLACES = HERE, HERE.parent / "python", HERE.parent / "redis", HERE.parent / "web"
 sys.path[:0] = map(str, PLACES)
 
 

@@ -17,6 +17,7 @@ POSTGRESQL = {"bookworm": "15", "trixie": "17"}.get(SUITE)
 LAYERS = {
     "nginx": ("nginx", "nginx"),
     "ansible": ("ansible-core openssh-server sudo", "ssh"),
+    "redis": ("adduser liblua5.4-0 python3-redis redis-server", "redis-server"),
     "mail": ("cron exim4-daemon-light bsd-mailx", "cron exim4"),
     "msmtp": ("msmtp-mta curl", "msmtpd"),
     "servers": (f"postgresql postgresql-common postgresql-{POSTGRESQL} haproxy nginx mariadb-server postfix dnsmasq "

@@ -1,7 +1,10 @@
 """Hosts that are clones of an image with all packages."""
+import layer
 from dlock import BUILD, LEADER, wait_for_voters
 
 REBOOT_UNITS = {"dlock-reboot.path", "dlock-reboot.service"}
+# Their packages do nothing without them.
+ENABLED = REBOOT_UNITS | {"dlock-redis.socket"}
 
 
 def all_packages(build=BUILD):
@@ -20,19 +23,21 @@ def boot_as_clone(host, forget_id):
     assert host.read("/etc/machine-id") != before
 
 
+@layer.needs("redis")
 def test_a_first_boot_enables_nothing(labs):
     (a,) = labs.boot("a").hosts
     a.install_debs(all_packages())
-    assert enabled(a) == REBOOT_UNITS and a.is_active("dlock-reboot.path")
+    assert enabled(a) == ENABLED and a.is_active("dlock-reboot.path")
     a.write("/usr/lib/systemd/system/other.service", "[Service]\nExecStart=true\n[Install]\nWantedBy=multi-user.target\n")
     # Only a missing id makes a first boot. An empty one gives the clone another id too.
     for forget_id in "rm /etc/machine-id", ": >/etc/machine-id":
         boot_as_clone(a, forget_id)
         assert a.ok("systemctl is-enabled other"), "that was no first boot"
-        assert enabled(a) == REBOOT_UNITS, enabled(a)
+        assert enabled(a) == ENABLED, enabled(a)
         assert not a.ok("pidof dlockd") and not a.ok("ls /var/lib/dlock/*/dlock.db")
 
 
+@layer.needs("redis")
 def test_a_first_boot_and_an_upgrade_keep_what_was_enabled(labs):
     (a,) = labs.boot("a").hosts
     a.install_debs(all_packages(BUILD / "released-4/build"))
@@ -40,6 +45,7 @@ def test_a_first_boot_and_an_upgrade_keep_what_was_enabled(labs):
     before = enabled(a)
     assert before > REBOOT_UNITS
     a.install_debs(all_packages())
+    before.add("dlock-redis.socket")
     assert enabled(a) == before, enabled(a)
     boot_as_clone(a, "rm /etc/machine-id")
     assert enabled(a) == before, enabled(a)

@@ -1,0 +1,75 @@
+/* command.h - what each command does.
+ *
+ * A command never waits. It reads and changes copies of its keys, and request.h does the rest. */
+#pragma once
+
+#include "redis/key.h"
+#include "redis/resp.h"
+
+#define ERROR_INTEGER "ERR value is not an integer or out of range"
+#define ERROR_SYNTAX "ERR syntax error"
+
+/* What a connection remembers. */
+struct session {
+        uint64_t id;
+        unsigned database;
+        bool is_resp3;
+        bool has_quit;
+        bool is_in_multi; /* the commands that came in one piece with a MULTI must not run one by one */
+};
+
+/* One command of a client or of a script. */
+struct call {
+        struct session *session;
+        const struct words *words;
+        struct keys *keys;
+        struct reply *reply;
+        bool is_in_script;
+        /* Set by command_prepare: */
+        const struct command *command;
+        struct script *script; /* of EVAL and EVALSHA */
+};
+
+/* Finds the command, checks the number of its words, and adds its keys. In a script, the keys must be there already.
+ * False: the reply has the error. */
+bool command_prepare(struct call *call);
+/* Writes the reply, and changes the copies. It may be called again with new copies. */
+void command_run(struct call *call);
+/* Frees what command_prepare took. */
+void command_done(struct call *call);
+/* The command is SETNX or SET NX. It changes its key only if that is free, and a preempt finds this out. */
+bool command_only_acquires(const struct call *call);
+
+/* --- for the table of commands --- */
+
+struct command {
+        const char *name;
+        void (*run)(struct call *call);
+        uint8_t words_min, words_max; /* with the name */
+        enum { NO_KEYS, ONE_KEY, ALL_KEYS, KEYS_WITH_VALUES, SCRIPT_KEYS } keys;
+        bool is_for_scripts;
+        int64_t unit_ms; /* of its time */
+};
+
+/* command_keys.c */
+void command_get(struct call *call);
+void command_mget(struct call *call);
+void command_exists(struct call *call);
+void command_getrange(struct call *call);
+void command_ttl(struct call *call);
+void command_set(struct call *call);
+void command_setex(struct call *call);
+void command_mset(struct call *call);
+void command_msetnx(struct call *call);
+void command_expire(struct call *call);
+void command_del(struct call *call);
+
+/* command_session.c */
+void command_hello(struct call *call);
+void command_ping(struct call *call);
+void command_select(struct call *call);
+void command_quit(struct call *call);
+void command_info(struct call *call);
+void command_client(struct call *call);
+void command_auth(struct call *call);
+void command_script(struct call *call);

@@ -1,0 +1,170 @@
+#include "redis/key.h"
+
+#include <sha2.h>
+#include <string.h>
+
+#include "base/name.h"
+#include "base/sanitize.h"
+
+/* Stands between a name that was cut and its digest. No other name has it, because a key's own '%' becomes "%25". */
+#define CUT_MARK "%-"
+
+/* Writes whole characters and escapes into text[size], and a zero. False: not all of the word fits. */
+static bool escape(struct word word, char *text, size_t size)
+{
+        *text = '\0';
+        for (size_t used = 0; word.size > 0;) {
+                uint32_t code;
+                size_t length = sanitize_decode(word.data, word.size, &code);
+                bool is_plain = length > 0 && code != '%' && name_is_clean_utf8(word.data, length);
+
+                if (used + (is_plain ? length : 3) >= size)
+                        return false;
+                if (is_plain) {
+                        memcpy(text + used, word.data, length);
+                        used += length;
+                        text[used] = '\0';
+                } else {
+                        length = 1;
+                        used += (size_t)snprintf(text + used, size - used, "%%%02X", (uint8_t)*word.data);
+                }
+                word = (struct word){ word.data + length, word.size - length };
+        }
+        return true;
+}
+
+static void name_lock(unsigned database, struct word name, char lock[DLOCK_NAME_MAX + 1])
+{
+        const size_t prefix = (size_t)snprintf(lock, DLOCK_NAME_MAX + 1, KEY_PREFIX "%u/", database);
+        const size_t room = DLOCK_NAME_MAX + 1 - prefix;
+
+        if (escape(name, lock + prefix, room))
+                return;
+        (void)escape(name, lock + prefix, room - strlen(CUT_MARK) - 2 * SHA256_DIGEST_LENGTH);
+        (void)SHA256Data((const uint8_t *)name.data, name.size, stpcpy(lock + strlen(lock), CUT_MARK));
+}
+
+struct key *keys_find(struct keys *keys, struct word name)
+{
+        for (size_t i = 0; i < keys->count; i++)
+                if (keys->at[i].name.size == name.size && memcmp(keys->at[i].name.data, name.data, name.size) == 0)
+                        return &keys->at[i];
+        return NULL;
+}
+
+bool keys_add(struct keys *keys, unsigned database, struct word name)
+{
+        if (keys_find(keys, name))
+                return true;
+        if (keys->count == DLOCK_LOCKS_MAX)
+                return false;
+        keys->at[keys->count] = (struct key){ .name = name };
+        name_lock(database, name, keys->at[keys->count++].lock);
+        return true;
+}
+
+/* --- values --- */
+
+bool key_value_set(struct key_value *ret_value, struct word word)
+{
+        char note[DLOCK_NOTE_MAX + 1];
+
+        if (!escape(word, note, sizeof(note)))
+                return false;
+        ret_value->size = word.size;
+        memcpy(ret_value->data, word.data, word.size);
+        return true;
+}
+
+bool key_value_equal(const struct key_value *a, const struct key_value *b)
+{
+        return a->size == b->size && memcmp(a->data, b->data, a->size) == 0;
+}
+
+const char *key_value_to_note(const struct key_value *value, char note[DLOCK_NOTE_MAX + 1])
+{
+        (void)escape((struct word){ value->data, value->size }, note, DLOCK_NOTE_MAX + 1);
+        return note;
+}
+
+/* A note of dlockctl may have a '%' that begins no escape. */
+static void read_note(const char *note, struct key_value *value)
+{
+        for (value->size = 0; *note && value->size < sizeof(value->data); note++) {
+                char byte = *note;
+
+                if (byte == '%' && strspn(note + 1, "0123456789ABCDEF") >= 2) {
+                        byte = (char)strtoul((char[]){ note[1], note[2], '\0' }, NULL, 16);
+                        note += 2;
+                }
+                value->data[value->size++] = byte;
+        }
+}
+
+void key_load(struct key *key, const struct dlock_row *row)
+{
+        key->exists = key->read.is_held = row;
+        key->is_time_set = key->is_time_read = false;
+        if (!row)
+                return;
+        key->read.is_fixed = row->lease == DLOCK_LEASE_FIXED;
+        key->read.is_broken = row->broken;
+        key->read.token = row->token;
+        read_note(row->note, &key->read.value);
+        key->value = key->read.value;
+        /* A lease whose time is over is held until its end is committed. */
+        key->left_ms = row->expires_ms < 0 ? KEY_NEVER : MAX(row->expires_ms, INT64_C(1));
+}
+
+/* --- plans --- */
+
+static bool plan_preempt(const struct keys *keys, struct plan *plan, struct reply *reply)
+{
+        const struct key *first = &keys->at[0];
+
+        for (const struct key *key = first; key < first + keys->count; key++)
+                if (key->read.is_held || !key->exists || key->left_ms != first->left_ms ||
+                    !key_value_equal(&key->value, &first->value))
+                        return reply_fail(reply,
+                                          "ERR a command must acquire all of its keys, with one value and one time");
+        plan->steps[plan->count++] = (struct plan_step){ DLOCK_OP_PREEMPT, first };
+        return true;
+}
+
+/* Why a held key cannot become what its copy is; NULL: it can. */
+static const char *find_refusal(const struct key *key)
+{
+        if (key->exists && !key->is_time_set)
+                return NULL;
+        if (!key->read.is_fixed)
+                return "was not acquired through dlock-redis: only its holder can change it";
+        if (!key->exists)
+                return key->is_time_read ? "cannot be released by a script that has read its time" : NULL;
+        if (!key_value_equal(&key->value, &key->read.value))
+                return "is held with another value: nobody overwrites a holder";
+        return key->read.is_broken ? "was broken by an operator: it cannot be extended" : NULL;
+}
+
+bool keys_plan(const struct keys *keys, struct plan *plan, struct reply *reply)
+{
+        const struct key *const end = keys->at + keys->count;
+
+        plan->count = 0;
+        for (const struct key *key = keys->at; key < end; key++) {
+                const char *refusal = key->read.is_held ? find_refusal(key) : NULL;
+
+                if (refusal)
+                        return reply_fail(reply, "ERR %s %s", key->lock, refusal);
+        }
+        for (const struct key *key = keys->at; key < end; key++)
+                if (!key->read.is_held && key->exists)
+                        return plan_preempt(keys, plan, reply);
+        /* A command cannot begin again after a release, so the extensions come first. */
+        for (const struct key *key = keys->at; key < end; key++)
+                if (key->exists && key->is_time_set)
+                        plan->steps[plan->count++] = (struct plan_step){ DLOCK_OP_EXTEND, key };
+        for (const struct key *key = keys->at; key < end; key++)
+                if (key->read.is_held && !key->exists)
+                        plan->steps[plan->count++] = (struct plan_step){ DLOCK_OP_RELEASE, key };
+        return true;
+}

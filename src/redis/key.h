@@ -1,0 +1,63 @@
+/* key.h - keys as locks, and the copies of them on which a command runs. No I/O. */
+#pragma once
+
+#include "dlock.h"
+#include "redis/resp.h"
+
+/* All locks of keys begin so, and a rule with this name must exist. */
+#define KEY_PREFIX "redis-key/"
+/* For left_ms: the key does not expire. */
+#define KEY_NEVER (-1)
+
+struct key_value {
+        size_t size;
+        char data[DLOCK_NOTE_MAX];
+};
+
+struct key {
+        struct word name;
+        char lock[DLOCK_NAME_MAX + 1];
+        struct {
+                bool is_held;
+                bool is_fixed; /* false: it was not acquired through a gateway, so no gateway changes it */
+                bool is_broken;
+                uint64_t token;
+                struct key_value value;
+        } read;
+        /* The copy, which commands change. */
+        bool exists;
+        struct key_value value;
+        int64_t left_ms;
+        bool is_time_set, is_time_read;
+};
+
+/* The keys that one command names, each once. */
+struct keys {
+        size_t count;
+        struct key at[DLOCK_LOCKS_MAX];
+};
+
+/* Adds a free key, unless it is there. False: there are too many. */
+bool keys_add(struct keys *keys, unsigned database, struct word name);
+/* NULL: it is not there. */
+struct key *keys_find(struct keys *keys, struct word name);
+/* Sets the key to what a show has found. row NULL: the lock is free. */
+void key_load(struct key *key, const struct dlock_row *row);
+
+/* False: the value does not fit into a note, and *ret_value is untouched. */
+bool key_value_set(struct key_value *ret_value, struct word word);
+bool key_value_equal(const struct key_value *a, const struct key_value *b);
+/* Returns note. */
+const char *key_value_to_note(const struct key_value *value, char note[DLOCK_NOTE_MAX + 1]);
+
+/* The requests that make the locks equal to the copies: one preempt of all keys, or extensions and then releases. */
+struct plan {
+        size_t count;
+        struct plan_step {
+                enum dlock_operation operation;
+                const struct key *key;
+        } steps[DLOCK_LOCKS_MAX];
+};
+
+/* False: the change is refused, and the reply says why. */
+bool keys_plan(const struct keys *keys, struct plan *plan, struct reply *reply);

@@ -1,0 +1,34 @@
+/* limits.h - every limit of dlock-redis, each with its reason. */
+#pragma once
+
+/* Each connection has one request in flight, and a node takes 1,024 of one user. */
+#define REDIS_CONNECTIONS_MAX 1024
+/* Connections of users who are not served. They wait for their error, and the oldest one is closed first. */
+#define REDIS_STRANGERS_MAX 16
+/* A command with its framing. It has room for the longest script with its keys and arguments. */
+#define REDIS_WORDS_MAX 64
+#define REDIS_COMMAND_BYTES_MAX (32 * 1024)
+/* With so many unread bytes, a client's next command waits. A pipeline of 10,000 acquisitions fits. */
+#define REDIS_UNSENT_BYTES_MAX (64 * 1024)
+/* Redis has as many by default. */
+#define REDIS_DATABASES 16
+
+/* From the start of a command to its reply. It covers an election. */
+#define REDIS_TIMEOUT_MS 5000
+/* How often a command begins again after a no. Each no means that another client has made progress. */
+#define REDIS_RETRIES_MAX 20
+/* Acquisitions that are still to be undone. Above this number, new ones wait. */
+#define REDIS_UNDOS_MAX 256
+/* How long the gateway believes that the rule for its locks exists. */
+#define REDIS_RULE_KEPT_MS 100
+
+/* One run of a script. The scripts of lock libraries need less than a twentieth of each. */
+#define REDIS_SCRIPT_MEMORY_BYTES_MAX (1024 * 1024)
+#define REDIS_SCRIPT_INSTRUCTIONS_MAX 100000
+#define REDIS_SCRIPT_PROCESSOR_MS_MAX 20
+/* The reply of a script. A table can contain itself, or one long string many times. */
+#define REDIS_SCRIPT_REPLY_BYTES_MAX (64 * 1024)
+#define REDIS_SCRIPT_REPLY_DEPTH_MAX 16
+/* The scripts that are remembered: 4 MiB at most. */
+#define REDIS_SCRIPTS_MAX 256
+#define REDIS_SCRIPT_BYTES_MAX (16 * 1024)

@@ -1,0 +1,339 @@
+#include "redis/request.h"
+
+#include <errno.h>
+#include <pwd.h>
+#include <string.h>
+
+#include "base/alloc.h"
+#include "base/os/clock.h"
+#include "gateway/cluster.h"
+#include "net/loop.h"
+
+/* A request that finds the gateway busy looks again after this time. */
+#define PAUSE_MS 10
+
+struct request {
+        LIST_ENTRY(request) link;
+        struct requests *requests;
+        struct sender *sender; /* NULL: it has its reply, and the preempt is being undone */
+        struct loop_source *timer;
+        void (*after_pause)(struct request *request);
+        uint64_t deadline_ms;
+        unsigned retries;
+        size_t keys_read, steps_done;
+        bool is_blind;  /* the key was not read, and counts as free */
+        bool is_untold; /* a preempt is in flight, or is being undone */
+        bool has_released;
+        struct call call;
+        struct words words;
+        struct keys keys;
+        struct plan plan;
+        struct reply reply;
+        char data[];
+};
+
+static void begin(struct request *request);
+static void read_next_key(struct request *request);
+static void take_next_step(struct request *request);
+
+static void request_free(struct request *request)
+{
+        LIST_REMOVE(request, link);
+        loop_source_free(request->timer);
+        command_done(&request->call);
+        bytes_done(&request->reply.bytes);
+        free(request);
+}
+
+static void finish(struct request *request)
+{
+        request->sender->take_reply(request->sender, &request->reply.bytes);
+        request_free(request);
+}
+
+static void fail(struct request *request, const char *reason)
+{
+        reply_fail(&request->reply, "ERR %s", reason);
+        finish(request);
+}
+
+static void fail_by_rule(struct request *request, const char *reason)
+{
+        const struct passwd *user = getpwuid(geteuid());
+
+        reply_fail(&request->reply, "ERR %s. Run as root: dlockctl allow " KEY_PREFIX " %s", reason,
+                   user && user->pw_uid != 0 ? user->pw_name : "dlock-redis");
+        finish(request);
+}
+
+/* Ends the request unless the answer is yes or no. */
+static bool is_decided(struct request *request, const struct dlock_answer *answer)
+{
+        if (answer->outcome == DLOCK_YES || answer->outcome == DLOCK_NO)
+                return true;
+        if (DLOCK_IS_FORBIDDEN(answer)) {
+                fail_by_rule(request, answer->reason);
+        } else {
+                reply_fail(&request->reply, "ERR %s: %s", dlock_outcome_name(answer->outcome), answer->reason);
+                finish(request);
+        }
+        return false;
+}
+
+static void on_pause_over(void *context, _unused_ uint32_t events)
+{
+        struct request *request = context;
+
+        request->after_pause(request);
+}
+
+static void pause_request(struct request *request, void (*after_pause)(struct request *request), const char *reason)
+{
+        const uint64_t at_ms = clock_monotonic_ms() + PAUSE_MS;
+
+        if (at_ms >= request->deadline_ms ||
+            (!request->timer && loop_add_timer(request->requests->loop, on_pause_over, request, &request->timer) < 0)) {
+                fail(request, reason);
+                return;
+        }
+        request->after_pause = after_pause;
+        loop_timer_set(request->timer, at_ms);
+}
+
+/* again: the caller, which is called again if the gateway is busy. */
+static void ask(struct request *request, struct dlock_request *question, cluster_handler handler,
+                void (*again)(struct request *request))
+{
+        const uint64_t now = clock_monotonic_ms();
+        int r = -ETIMEDOUT;
+
+        if (now < request->deadline_ms) {
+                question->timeout_ms = (uint32_t)(request->deadline_ms - now);
+                r = cluster_ask(request->requests->cluster, NULL, question, handler, request, NULL);
+        }
+        if (r == 0)
+                request->is_untold = question->operation == DLOCK_OP_PREEMPT;
+        else if (r == -EAGAIN)
+                pause_request(request, again, "too many requests wait for the cluster");
+        else
+                fail(request, r == -ETIMEDOUT ? "the cluster did not answer in time" : strerror(-r));
+}
+
+/* --- changing the locks --- */
+
+static void begin_again(struct request *request, const struct dlock_answer *answer)
+{
+        if (request->retries++ < REDIS_RETRIES_MAX)
+                begin(request);
+        else
+                fail(request, *answer->reason ? answer->reason : "other clients change the keys too often: try again");
+}
+
+/* locks ends with NULL. */
+static void list_locks(const struct keys *keys, const char *locks[DLOCK_LOCKS_MAX + 1])
+{
+        for (size_t i = 0; i <= keys->count; i++)
+                locks[i] = i < keys->count ? keys->at[i].lock : NULL;
+}
+
+static void on_undone(bool is_undone, void *context)
+{
+        if (is_undone)
+                request_free(context);
+}
+
+/* The client gets an error, so it must not hold the lock (Z3). */
+static void undo_preempt(struct request *request, const struct dlock_answer *answer)
+{
+        const bool is_granted = answer->outcome == DLOCK_YES;
+        struct sender *sender = TAKE_POINTER(request->sender);
+        const char *locks[DLOCK_LOCKS_MAX + 1];
+
+        reply_fail(&request->reply, "ERR unknown: %s", is_granted ? "the client has left" : answer->reason);
+        sender->take_reply(sender, &request->reply.bytes);
+        list_locks(&request->keys, locks);
+        cluster_undo(request->requests->cluster, NULL, locks, is_granted ? answer->token : 0, on_undone, request);
+}
+
+static void on_preempt(const struct dlock_answer *answer, void *context)
+{
+        struct request *request = context;
+
+        if (answer->outcome == DLOCK_UNKNOWN ||
+            (answer->outcome == DLOCK_YES && request->sender->has_left(request->sender))) {
+                undo_preempt(request, answer);
+                return;
+        }
+        request->is_untold = false;
+        if (!is_decided(request, answer))
+                return;
+        if (answer->outcome == DLOCK_YES) {
+                finish(request);
+        } else if (request->is_blind) {
+                command_run(&request->call); /* the copy exists now, so this writes the refusal */
+                finish(request);
+        } else {
+                begin_again(request, answer);
+        }
+}
+
+static void on_step(const struct dlock_answer *answer, void *context)
+{
+        struct request *request = context;
+
+        if (!is_decided(request, answer))
+                return;
+        if (answer->outcome == DLOCK_NO && !request->has_released) {
+                begin_again(request, answer);
+                return;
+        }
+        request->has_released = answer->operation == DLOCK_OP_RELEASE;
+        request->steps_done++;
+        take_next_step(request);
+}
+
+static void take_next_step(struct request *request)
+{
+        const struct plan_step *step = &request->plan.steps[request->steps_done];
+        const char *locks[DLOCK_LOCKS_MAX + 1];
+        char note[DLOCK_NOTE_MAX + 1];
+        struct dlock_request question;
+
+        if (request->steps_done == request->plan.count) {
+                finish(request);
+                return;
+        }
+        question = (struct dlock_request){ .operation = step->operation, .lock = step->key->lock };
+        if (step->operation != DLOCK_OP_RELEASE)
+                question.fixed_ms = step->key->left_ms == KEY_NEVER ? DLOCK_FIXED_NEVER : (uint64_t)step->key->left_ms;
+        if (step->operation != DLOCK_OP_PREEMPT) {
+                question.token = step->key->read.token; /* Z1 */
+                ask(request, &question, on_step, take_next_step);
+                return;
+        }
+        list_locks(&request->keys, locks);
+        question.further = locks + 1;
+        question.further_count = request->keys.count - 1;
+        question.note = key_value_to_note(&step->key->value, note);
+        ask(request, &question, on_preempt, take_next_step);
+}
+
+static void run_command(struct request *request)
+{
+        request->steps_done = 0;
+        command_run(&request->call);
+        if (reply_has_failed(&request->reply) || !keys_plan(&request->keys, &request->plan, &request->reply))
+                finish(request);
+        else
+                take_next_step(request);
+}
+
+/* --- reading the locks --- */
+
+static bool knows_rule(const struct request *request)
+{
+        return request->keys.count == 0 || clock_monotonic_ms() < request->requests->rule_until_ms;
+}
+
+static void on_rule(const struct dlock_answer *answer, void *context)
+{
+        struct request *request = context;
+
+        if (!is_decided(request, answer))
+                return;
+        if (answer->size == 0) {
+                fail_by_rule(request, "no rule says who may acquire the locks below " KEY_PREFIX);
+                return;
+        }
+        request->requests->rule_until_ms = clock_monotonic_ms() + REDIS_RULE_KEPT_MS;
+        run_command(request);
+}
+
+/* The hold may come from a preempt that will be undone. A client that saw its value would rely on it (Z3). */
+static bool may_be_undone(const struct requests *requests, const struct key *key)
+{
+        const struct request *other;
+
+        LIST_FOREACH(other, &requests->running, link)
+                for (size_t i = 0; other->is_untold && i < other->keys.count; i++)
+                        if (key_value_equal(&other->keys.at[i].value, &key->value) &&
+                            strcmp(other->keys.at[i].lock, key->lock) == 0 &&
+                            (!other->sender || other->sender->has_left(other->sender)))
+                                return true;
+        return false;
+}
+
+static void on_key(const struct dlock_answer *answer, void *context)
+{
+        struct request *request = context;
+        struct key *key = &request->keys.at[request->keys_read];
+        /* Nobody can acquire a lock in its lock-delay, so it looks held. */
+        const struct dlock_row delayed = { .note = "", .expires_ms = answer->free_in_ms };
+
+        if (!is_decided(request, answer))
+                return;
+        key_load(key, answer->count > 0 ? answer->rows : answer->free_in_ms > 0 ? &delayed : NULL);
+        if (key->exists && may_be_undone(request->requests, key)) {
+                pause_request(request, begin,
+                              "unknown: the cluster has not yet undone an earlier command for this key");
+                return;
+        }
+        request->keys_read++;
+        read_next_key(request);
+}
+
+/* The rule comes after the keys: a node that has answered a consistent read has the newest rules. */
+static void read_next_key(struct request *request)
+{
+        struct dlock_request question = { .operation = DLOCK_OP_SHOW, .consistent = true };
+
+        if (request->keys_read < request->keys.count) {
+                question.lock = request->keys.at[request->keys_read].lock;
+                ask(request, &question, on_key, read_next_key);
+        } else if (!knows_rule(request)) {
+                question = (struct dlock_request){ .operation = DLOCK_OP_RULES, .lock = KEY_PREFIX };
+                ask(request, &question, on_rule, read_next_key);
+        } else {
+                run_command(request);
+        }
+}
+
+static void begin(struct request *request)
+{
+        request->keys_read = 0;
+        read_next_key(request);
+}
+
+void request_start(struct requests *requests, struct sender *sender, const void *data, size_t size)
+{
+        struct request *request = alloc_zeroed(1, sizeof(*request) + size);
+
+        request->requests = requests;
+        request->sender = sender;
+        request->deadline_ms = clock_monotonic_ms() + REDIS_TIMEOUT_MS;
+        request->reply.is_resp3 = sender->session.is_resp3;
+        request->call = (struct call){
+                .session = &sender->session, .words = &request->words, .keys = &request->keys, .reply = &request->reply
+        };
+        LIST_INSERT_HEAD(&requests->running, request, link);
+        (void)resp_parse(memcpy(request->data, data, size), size, &request->words);
+        if (!command_prepare(&request->call)) {
+                finish(request);
+                return;
+        }
+        request->is_blind = command_only_acquires(&request->call) && knows_rule(request);
+        if (request->is_blind)
+                run_command(request);
+        else
+                begin(request);
+}
+
+void requests_done(struct requests *requests)
+{
+        struct request *request, *next;
+
+        for (request = LIST_FIRST(&requests->running); request; request = next) {
+                next = LIST_NEXT(request, link);
+                request_free(request);
+        }
+}

@@ -1,0 +1,404 @@
+#include "redis/sandbox.h"
+
+#include <assert.h>
+#include <lauxlib.h>
+#include <lua.h>
+#include <lualib.h>
+#include <string.h>
+#include <time.h>
+
+#include "base/os/clock.h"
+#include "redis/script.h"
+
+/* The limits are checked so often. One instruction can take milliseconds, when it compares long strings. */
+#define HOOK_INSTRUCTIONS 4
+
+struct run {
+        struct call *call;
+        struct reply inner; /* of the script's last command */
+        size_t memory_bytes;
+        unsigned instructions;
+        uint64_t begin_ms, begin_processor_ms;
+        bool has_code; /* the error begins with a code such as "ERR" */
+};
+
+/* The functions of Lua's libraries that scripts get. A library that is not opened cannot be reached by mistake. */
+static struct function {
+        lua_CFunction open;
+        const char *table; /* NULL: it is global */
+        const char *name;
+        lua_CFunction function;
+} functions[] = {
+        { luaopen_base, NULL, "ipairs", NULL },    { luaopen_base, NULL, "pairs", NULL },
+        { luaopen_base, NULL, "tonumber", NULL },  { luaopen_base, NULL, "tostring", NULL },
+        { luaopen_base, NULL, "type", NULL },      { luaopen_base, NULL, "error", NULL },
+        { luaopen_table, NULL, "unpack", NULL },   { luaopen_string, "string", "sub", NULL },
+        { luaopen_string, "string", "len", NULL }, { luaopen_math, "math", "floor", NULL },
+        { luaopen_math, "math", "min", NULL },     { luaopen_math, "math", "max", NULL },
+};
+
+/* With these, strings count as numbers in arithmetic. Scripts get all their arguments as strings. */
+static luaL_Reg arithmetic[] = {
+        { "__add", NULL }, { "__sub", NULL }, { "__mul", NULL }, { "__div", NULL },
+        { "__mod", NULL }, { "__pow", NULL }, { "__unm", NULL }, { NULL, NULL },
+};
+
+/* --- limits --- */
+
+static struct run *get_run(lua_State *lua)
+{
+        void *run;
+
+        (void)lua_getallocf(lua, &run);
+        return run;
+}
+
+static void *allocate(void *context, void *old, size_t old_size, size_t size)
+{
+        struct run *run = context;
+        const size_t others = run->memory_bytes - (old ? old_size : 0);
+        void *memory = NULL;
+
+        if (size == 0)
+                free(old);
+        else if (size > REDIS_SCRIPT_MEMORY_BYTES_MAX - others || !(memory = realloc(old, size)))
+                return NULL;
+        run->memory_bytes = others + size;
+        return memory;
+}
+
+static uint64_t get_processor_ms(void)
+{
+        struct timespec time;
+
+        (void)clock_gettime(CLOCK_THREAD_CPUTIME_ID, &time);
+        return (uint64_t)time.tv_sec * 1000 + (uint64_t)time.tv_nsec / 1000000;
+}
+
+static void count_instructions(lua_State *lua, _unused_ lua_Debug *where)
+{
+        struct run *run = get_run(lua);
+
+        run->instructions += HOOK_INSTRUCTIONS;
+        if (run->instructions > REDIS_SCRIPT_INSTRUCTIONS_MAX)
+                (void)luaL_error(lua, "the script has used its %d instructions", REDIS_SCRIPT_INSTRUCTIONS_MAX);
+        /* The first clock needs no system call. */
+        if (clock_monotonic_ms() - run->begin_ms > REDIS_SCRIPT_PROCESSOR_MS_MAX &&
+            get_processor_ms() - run->begin_processor_ms > REDIS_SCRIPT_PROCESSOR_MS_MAX)
+                (void)luaL_error(lua, "the script has used its %d ms", REDIS_SCRIPT_PROCESSOR_MS_MAX);
+}
+
+/* --- functions for scripts --- */
+
+/* Lua's own table.insert obeys no limit. A table of 60 items can have the length 2^60, and it would move them all. */
+static int insert_item(lua_State *lua)
+{
+        lua_Integer end, place;
+
+        luaL_checktype(lua, 1, LUA_TTABLE);
+        end = luaL_len(lua, 1);
+        luaL_argcheck(lua, end < REDIS_SCRIPT_INSTRUCTIONS_MAX, 1, "the table is too long");
+        luaL_argcheck(lua, lua_gettop(lua) == 2 || lua_gettop(lua) == 3, 2, "wrong number of arguments");
+        end++;
+        place = lua_gettop(lua) == 3 ? luaL_checkinteger(lua, 2) : end;
+        luaL_argcheck(lua, place >= 1 && place <= end, 2, "position out of bounds");
+        for (; end > place; end--) {
+                (void)lua_rawgeti(lua, 1, end - 1);
+                lua_rawseti(lua, 1, end);
+        }
+        lua_rawseti(lua, 1, place);
+        return 0;
+}
+
+/* Replaces the text on top of the stack by a table that has it in this field. */
+static int wrap_text(lua_State *lua, const char *field)
+{
+        lua_createtable(lua, 0, 1);
+        lua_insert(lua, -2);
+        lua_setfield(lua, -2, field);
+        return 1;
+}
+
+static int make_status(lua_State *lua)
+{
+        (void)lua_pushstring(lua, luaL_checkstring(lua, 1));
+        return wrap_text(lua, "ok");
+}
+
+/* As in Redis, the first of several words is the code. */
+static int make_error(lua_State *lua)
+{
+        const char *text = luaL_checkstring(lua, 1);
+
+        (void)lua_pushfstring(lua, "%s%s", strchr(text, ' ') ? "" : "ERR ", text + (*text == '-'));
+        return wrap_text(lua, "err");
+}
+
+/* Pushes a reply that a command has written, and returns its end. An error is raised. */
+static const char *push_reply(lua_State *lua, const char *reply)
+{
+        const char *end = rawmemchr(reply, '\r'), *next = end + 2;
+        const long long number = strtoll(reply + 1, NULL, 10);
+
+        if (*reply == '-' || *reply == '+') {
+                (void)lua_pushlstring(lua, reply + 1, (size_t)(end - reply - 1));
+                get_run(lua)->has_code = *reply == '-';
+                (void)(*reply == '-' ? lua_error(lua) : wrap_text(lua, "ok"));
+        } else if (*reply == ':') {
+                lua_pushinteger(lua, number);
+        } else if (*reply == '*') {
+                lua_newtable(lua);
+                for (lua_Integer i = 1; i <= number; i++) {
+                        next = push_reply(lua, next);
+                        lua_rawseti(lua, -2, i);
+                }
+        } else if (number < 0) {
+                lua_pushboolean(lua, false);
+        } else {
+                (void)lua_pushlstring(lua, next, (size_t)number);
+                next += number + 2;
+        }
+        return next;
+}
+
+/* Lua 5.4 would write the result of 3000 / 2 as "1500.0", which is no time. */
+static struct word get_word(lua_State *lua, int index)
+{
+        struct word word;
+        char text[32];
+
+        if (lua_type(lua, index) == LUA_TNUMBER && !lua_isinteger(lua, index)) {
+                (void)snprintf(text, sizeof(text), "%.17g", lua_tonumber(lua, index));
+                (void)lua_pushstring(lua, text);
+                lua_replace(lua, index);
+        }
+        word.data = luaL_checklstring(lua, index, &word.size);
+        return word;
+}
+
+static int call_command(lua_State *lua)
+{
+        struct run *run = get_run(lua);
+        struct words words = { .count = (size_t)lua_gettop(lua) };
+        struct call call = { .session = run->call->session,
+                             .words = &words,
+                             .keys = run->call->keys,
+                             .reply = &run->inner,
+                             .is_in_script = true };
+
+        if (words.count == 0 || words.count > REDIS_WORDS_MAX)
+                return luaL_error(lua, "a command has 1 to %d arguments", REDIS_WORDS_MAX);
+        for (size_t i = 0; i < words.count; i++)
+                words.at[i] = get_word(lua, (int)i + 1);
+        if (command_prepare(&call))
+                command_run(&call);
+        (void)push_reply(lua, (const char *)run->inner.bytes.data);
+        return 1;
+}
+
+/* --- the state --- */
+
+/* Opens the libraries once, in a state of their own. None of the chosen functions has upvalues. */
+static void find_functions(void)
+{
+        lua_State *lua = luaL_newstate();
+
+        assert(lua);
+        for (struct function *each = functions; each < functions + ARRAY_SIZE(functions); each++) {
+                lua_pushcfunction(lua, each->open);
+                lua_call(lua, 0, 1);
+                (void)lua_getfield(lua, -1, each->name);
+                each->function = lua_tocfunction(lua, -1);
+                assert(each->function);
+                lua_settop(lua, 0);
+        }
+        (void)lua_pushstring(lua, "");
+        for (luaL_Reg *each = arithmetic; each->name; each++) {
+                (void)luaL_getmetafield(lua, 1, each->name);
+                each->func = lua_tocfunction(lua, -1);
+                assert(each->func);
+                lua_settop(lua, 1);
+        }
+        lua_close(lua);
+}
+
+static void set_function(lua_State *lua, const char *table, const char *name, lua_CFunction function)
+{
+        lua_pushglobaltable(lua);
+        if (table)
+                (void)luaL_getsubtable(lua, -1, table);
+        lua_pushcfunction(lua, function);
+        lua_setfield(lua, -2, name);
+        lua_pop(lua, table ? 2 : 1);
+}
+
+static void set_list(lua_State *lua, const char *name, const struct word *words, size_t count)
+{
+        lua_createtable(lua, (int)count, 0);
+        for (size_t i = 0; i < count; i++) {
+                (void)lua_pushlstring(lua, words[i].data, words[i].size);
+                lua_rawseti(lua, -2, (lua_Integer)i + 1);
+        }
+        lua_setglobal(lua, name);
+}
+
+static void set_globals(lua_State *lua, const struct words *words)
+{
+        int64_t key_count = 0;
+
+        for (const struct function *each = functions; each < functions + ARRAY_SIZE(functions); each++)
+                set_function(lua, each->table, each->name, each->function);
+        set_function(lua, "table", "insert", insert_item);
+        set_function(lua, "redis", "call", call_command);
+        set_function(lua, "redis", "pcall", call_command);
+        set_function(lua, "redis", "status_reply", make_status);
+        set_function(lua, "redis", "error_reply", make_error);
+        (void)lua_pushstring(lua, "");
+        lua_createtable(lua, 0, ARRAY_SIZE(arithmetic));
+        luaL_setfuncs(lua, arithmetic, 0);
+        (void)lua_getglobal(lua, "string");
+        lua_setfield(lua, -2, "__index");
+        (void)lua_setmetatable(lua, -2);
+        lua_pop(lua, 1);
+        (void)word_to_integer(words->at[2], &key_count);
+        set_list(lua, "KEYS", words->at + 3, (size_t)key_count);
+        set_list(lua, "ARGV", words->at + 3 + key_count, words->count - 3 - (size_t)key_count);
+}
+
+/* --- the result --- */
+
+/* The text in a field of the table on top of the stack; NULL: there is none. It lives as long as the table. */
+static const char *get_text(lua_State *lua, const char *field)
+{
+        const char *text = lua_getfield(lua, -1, field) == LUA_TSTRING ? lua_tostring(lua, -1) : NULL;
+
+        lua_pop(lua, 1);
+        return text;
+}
+
+static void write_value(lua_State *lua, struct reply *reply, unsigned depth);
+
+/* An array ends at its first nil. */
+static void write_table(lua_State *lua, struct reply *reply, unsigned depth)
+{
+        const char *error = get_text(lua, "err"), *status = get_text(lua, "ok");
+        lua_Integer count = 0;
+
+        if (error || status) {
+                reply_line(reply, error ? '-' : '+', error ? error : status);
+                return;
+        }
+        for (; lua_rawgeti(lua, -1, count + 1) != LUA_TNIL; count++)
+                lua_pop(lua, 1);
+        lua_pop(lua, 1);
+        reply_array(reply, (size_t)count);
+        for (lua_Integer i = 1; i <= count; i++) {
+                (void)lua_rawgeti(lua, -1, i);
+                write_value(lua, reply, depth + 1);
+        }
+}
+
+/* Takes the value from the top of the stack. */
+static void write_value(lua_State *lua, struct reply *reply, unsigned depth)
+{
+        const int type = lua_type(lua, -1);
+        lua_Integer integer = LUA_MININTEGER; /* for a number that is out of range */
+        struct word word;
+
+        luaL_checkstack(lua, 4, NULL);
+        if (type == LUA_TNUMBER) {
+                if (lua_isinteger(lua, -1))
+                        integer = lua_tointeger(lua, -1);
+                else
+                        (void)lua_numbertointeger(lua_tonumber(lua, -1), &integer);
+                reply_integer(reply, integer);
+        } else if (type == LUA_TSTRING) {
+                word.data = lua_tolstring(lua, -1, &word.size);
+                reply_string(reply, word.data, word.size);
+        } else if (type == LUA_TBOOLEAN && lua_toboolean(lua, -1)) {
+                reply_integer(reply, 1);
+        } else if (type != LUA_TTABLE) {
+                reply_nil(reply);
+        } else if (depth < REDIS_SCRIPT_REPLY_DEPTH_MAX) {
+                write_table(lua, reply, depth);
+        } else {
+                (void)luaL_error(lua, "the reply has more than %d levels", REDIS_SCRIPT_REPLY_DEPTH_MAX);
+        }
+        if (reply->bytes.size > REDIS_SCRIPT_REPLY_BYTES_MAX)
+                (void)luaL_error(lua, "the reply has more than %d bytes", REDIS_SCRIPT_REPLY_BYTES_MAX);
+        lua_pop(lua, 1);
+}
+
+/* --- runs --- */
+
+/* Bytecode is refused, because Lua does not verify it. */
+static int load_text(lua_State *lua, struct word text)
+{
+        return luaL_loadbufferx(lua, text.data, text.size, "@user_script", "t");
+}
+
+bool sandbox_compile(struct word text, struct reply *reply)
+{
+        struct run run = { 0 };
+        lua_State *lua = lua_newstate(allocate, &run);
+        bool is_lua;
+
+        if (!lua)
+                return reply_fail(reply, "ERR not enough memory");
+        is_lua = load_text(lua, text) == LUA_OK;
+        if (!is_lua)
+                reply_fail(reply, "ERR Error compiling script (new function): %s", lua_tostring(lua, -1));
+        lua_close(lua);
+        return is_lua;
+}
+
+static int run_script(lua_State *lua)
+{
+        const struct call *call = get_run(lua)->call;
+
+        set_globals(lua, call->words);
+        if (load_text(lua, (struct word){ call->script->text, call->script->size }) != LUA_OK)
+                return lua_error(lua);
+        lua_sethook(lua, count_instructions, LUA_MASKCOUNT, HOOK_INSTRUCTIONS);
+        lua_call(lua, 0, 1);
+        write_value(lua, call->reply, 0);
+        return 0;
+}
+
+/* Writes the error as Redis does, while the stack still has the line of the script. */
+static int write_error(lua_State *lua)
+{
+        const struct run *run = get_run(lua);
+        const char *code = run->has_code || lua_istable(lua, 1) ? "" : "ERR ";
+        const char *text = lua_istable(lua, 1) ? get_text(lua, "err") : lua_tostring(lua, 1);
+        lua_Debug where = { .currentline = 0 };
+
+        for (int level = 1; where.currentline <= 0 && lua_getstack(lua, level, &where); level++)
+                (void)lua_getinfo(lua, "l", &where);
+        reply_fail(run->call->reply, "%s%s script: %s, on @user_script:%d.", text ? code : "ERR ",
+                   text ? text : "unknown error", run->call->script->digest, MAX(where.currentline, 0));
+        return 1;
+}
+
+void sandbox_run(struct call *call)
+{
+        struct run run = { .call = call };
+        lua_State *lua;
+        int status = LUA_ERRMEM;
+
+        if (!functions[0].function)
+                find_functions();
+        run.begin_ms = clock_monotonic_ms();
+        run.begin_processor_ms = get_processor_ms();
+        lua = lua_newstate(allocate, &run);
+        if (lua) {
+                lua_pushcfunction(lua, write_error);
+                lua_pushcfunction(lua, run_script);
+                status = lua_pcall(lua, 0, 0, 1);
+                lua_close(lua);
+        }
+        if (status != LUA_OK && status != LUA_ERRRUN)
+                reply_fail(call->reply, "ERR the script has used its %d bytes of memory",
+                           REDIS_SCRIPT_MEMORY_BYTES_MAX);
+        bytes_done(&run.inner.bytes);
+}

@@ -1,0 +1,52 @@
+"""redis-py's Lock while leaders and gateways are killed."""
+import collections
+import itertools
+import random
+import subprocess
+
+from gateways import CLIENTS, DEBIAN_PYTHON, two_gateways
+from kinds import needs_more_packages, takes_long
+from nodes import PATIENCE, wait_until
+
+
+def kill_leader(cluster):
+    leader = wait_until(lambda: next((node for node in cluster.nodes if (node.status() or {}).get("role") == "leader"), None), "a leader")
+    leader.kill()
+    leader.bring_up()
+
+
+def run_sections(count, between_kills):
+    with two_gateways(settings="") as (cluster, *gateways):
+        path, kills = cluster.directory / "sections", collections.Counter()
+        command = [DEBIAN_PYTHON, CLIENTS / "sections.py", *(str(gateway.port) for gateway in gateways)]
+        with open(path, "wb") as file, subprocess.Popen(command, stdin=subprocess.PIPE, stdout=file):
+            for done in range(between_kills, count + 1, between_kills):
+                wait_until(lambda done=done: path.read_bytes().count(b"section") >= done, f"{done} sections", 2 * PATIENCE)
+                victim = "leaders" if kills["leaders"] <= kills["gateways"] else "gateways"
+                kills[victim] += 1
+                if victim == "leaders":
+                    kill_leader(cluster)
+                else:
+                    random.choice(gateways).kill_and_start()
+            wait_until(lambda: path.read_bytes().count(b"section") > count + 10, "sections after the last kill", 2 * PATIENCE)
+        lines = [line.split() for line in path.read_text().split("\n")[:-1]]
+    assert not [line for line in lines if line[0] == "lost"], "a lock was gone before its time"
+    for kind in "section", "expires":
+        holds = sorted(tuple(map(float, line[1:])) for line in lines if line[0] == kind)
+        # A holder that outlives its time is not protected. On a busy machine, a few do.
+        kept = [hold for hold in holds if hold[0] < hold[2]]
+        for (_, end, promised), (begin, *_) in itertools.pairwise(kept):
+            assert min(end, promised) <= begin, f"{kind}: a holder began {min(end, promised) - begin:.4f} s too early"
+        late = sum(end > promised for _, end, promised in holds)
+        print(f"      {kind}: {len(holds)} holds, {late} of them beyond their time; kills: {dict(kills)}")
+        assert len(kept) > len(holds) / 2 and (kind == "expires" or late < len(holds) / 20)
+
+
+@needs_more_packages
+def test_200_sections():
+    run_sections(200, 100)
+
+
+@takes_long
+def test_10000_sections():
+    run_sections(10000, 200)

@@ -1,0 +1,288 @@
+/* Commands of dlock-redis, with a cluster that gives the answers which the test names. */
+#include <inttypes.h>
+#include <string.h>
+
+#include "base/text.h"
+#include "gateway/cluster.h"
+#include "net/loop.h"
+#include "redis/request.h"
+#include "redis/script.h"
+#include "unit/suite.h"
+
+#define RELEASE "if redis.call('get', KEYS[1]) == ARGV[1] then return redis.call('del', KEYS[1]) end return 0"
+#define SEND(...) send_words((const char *const[]){ __VA_ARGS__, NULL })
+
+static struct requests requests;
+static struct sender sender;
+static bool is_gone;
+static char asked[1024], replied[1024], undone[256];
+static enum dlock_operation operation;
+static cluster_handler handler;
+static void *handler_context;
+
+/* Notes the request as "extend a token=7 ms=500". */
+int cluster_ask(_unused_ struct cluster *cluster, _unused_ const char *client, const struct dlock_request *request,
+                cluster_handler new_handler, void *context, _unused_ struct cluster_call **ret_call)
+{
+        static const char *const names[] = { [DLOCK_OP_PREEMPT] = "preempt",
+                                             [DLOCK_OP_RELEASE] = "release",
+                                             [DLOCK_OP_EXTEND] = "extend",
+                                             [DLOCK_OP_SHOW] = "show" };
+        const size_t prefix = strlen(KEY_PREFIX "0/");
+
+        ck_assert_str_eq(asked, "");
+        ck_assert(request->operation != DLOCK_OP_SHOW || request->consistent);
+        text_add(asked, sizeof(asked), "%s %s", names[request->operation], request->lock + prefix);
+        for (size_t i = 0; i < request->further_count; i++)
+                text_add(asked, sizeof(asked), " %s", request->further[i] + prefix);
+        if (request->token != 0)
+                text_add(asked, sizeof(asked), " token=%" PRIu64, request->token);
+        if (request->fixed_ms != 0)
+                text_add(asked, sizeof(asked), " ms=%" PRId64, (int64_t)request->fixed_ms);
+        operation = request->operation;
+        handler = new_handler;
+        handler_context = context;
+        return 0;
+}
+
+/* It never ends. */
+void cluster_undo(_unused_ struct cluster *cluster, _unused_ const char *client, const char *const locks[],
+                  uint64_t token, _unused_ cluster_undo_handler undo_handler, _unused_ void *context)
+{
+        text_add(undone, sizeof(undone), "%s token=%" PRIu64, locks[0], token);
+}
+
+static bool has_left(_unused_ struct sender *each)
+{
+        return is_gone;
+}
+
+static void take_reply(_unused_ struct sender *each, const struct bytes *reply)
+{
+        (void)snprintf(replied, sizeof(replied), "%.*s", (int)reply->size - 2, reply->data);
+}
+
+static void set_up(void)
+{
+        requests = (struct requests){ .rule_until_ms = UINT64_MAX };
+        sender = (struct sender){ .has_left = has_left, .take_reply = take_reply };
+        *asked = *undone = '\0';
+        is_gone = false;
+        ck_assert_int_eq(loop_new(&requests.loop), 0);
+}
+
+static void tear_down(void)
+{
+        ck_assert_str_eq(asked, "");
+        requests_done(&requests);
+        scripts_forget();
+        loop_free(requests.loop);
+}
+
+FIXTURE(set_up, tear_down)
+
+static void send_words(const char *const words[])
+{
+        struct reply command = { 0 };
+        size_t count = 0;
+
+        while (words[count])
+                count++;
+        reply_array(&command, count);
+        for (size_t i = 0; i < count; i++)
+                reply_string(&command, words[i], strlen(words[i]));
+        *replied = '\0';
+        request_start(&requests, &sender, command.bytes.data, command.bytes.size);
+        bytes_done(&command.bytes);
+}
+
+static void give(const char *request, struct dlock_answer given)
+{
+        ck_assert_str_eq(asked, request);
+        ck_assert_str_eq(replied, "");
+        *asked = '\0';
+        given.operation = operation;
+        given.reason = given.outcome == DLOCK_YES || given.outcome == DLOCK_NO ? "" : "the reason";
+        handler(&given, handler_context);
+}
+
+static void answer(const char *request, enum dlock_outcome outcome)
+{
+        give(request, (struct dlock_answer){ .outcome = outcome, .token = 9 });
+}
+
+/* Its time is over, but its end is not committed. */
+static void held(const char *request, const char *value, uint64_t token)
+{
+        const struct dlock_row row = { .note = value, .token = token, .lease = DLOCK_LEASE_FIXED };
+
+        give(request, (struct dlock_answer){ .outcome = DLOCK_YES, .rows = &row, .count = 1 });
+}
+
+#define ck_assert_fails(text) ck_assert_msg(*replied == '-' && strstr(replied, text), "the reply is %s", replied)
+
+TEST(set_nx_is_one_request)
+{
+        SEND("SET", "a", "me", "NX", "EX", "3456000");
+        answer("preempt a ms=3456000000", DLOCK_YES);
+        ck_assert_str_eq(replied, "+OK");
+        SEND("SET", "a", "me", "PX", "3456000001", "NX");
+        answer("preempt a ms=-1", DLOCK_NO);
+        ck_assert_str_eq(replied, "$-1");
+        SEND("SET", "a", "you", "EX", "NX", "EX", "5");
+        held("show a", "me", 7);
+        ck_assert_fails("nobody overwrites a holder");
+}
+
+TEST(a_lock_that_changes_its_holder_after_the_read_is_not_released)
+{
+        SEND("EVAL", RELEASE, "1", "a", "me");
+        held("show a", "me", 7);
+        answer("release a token=7", DLOCK_NO);
+        held("show a", "you", 8);
+        ck_assert_str_eq(replied, ":0");
+}
+
+TEST(a_command_begins_again_20_times)
+{
+        SEND("PEXPIRE", "a", "500");
+        for (int i = 0; i <= 20; i++) {
+                held("show a", "me", 7);
+                answer("extend a token=7 ms=500", DLOCK_NO);
+        }
+        ck_assert_fails("too often");
+}
+
+TEST(extensions_come_before_releases_and_a_no_after_a_release_counts_as_done)
+{
+        SEND("EVAL", "return redis.call('del', 'a', 'b') + redis.call('expire', 'c', 3 / 1.5)", "3", "a", "b", "c");
+        held("show a", "me", 5);
+        held("show b", "me", 6);
+        held("show c", "me", 7);
+        answer("extend c token=7 ms=2000", DLOCK_YES);
+        answer("release a token=5", DLOCK_YES);
+        answer("release b token=6", DLOCK_NO);
+        ck_assert_str_eq(replied, ":3");
+}
+
+TEST(several_keys_are_acquired_all_or_none)
+{
+        SEND("MSETNX", "b", "me", "a", "me", "b", "me");
+        answer("show b", DLOCK_NO);
+        answer("show a", DLOCK_NO);
+        answer("preempt b a ms=-1", DLOCK_NO);
+        answer("show b", DLOCK_NO);
+        give("show a", (struct dlock_answer){ .outcome = DLOCK_NO, .free_in_ms = 500 });
+        ck_assert_str_eq(replied, ":0");
+}
+
+/* The key a is held with the value "me", and b is free. */
+static const char *const refused[][2] = {
+        { "redis.call('set', 'a', 'you')", "nobody overwrites a holder" },
+        { "redis.call('del', 'a') redis.call('setnx', 'a', 'you')", "nobody overwrites a holder" },
+        { "if redis.call('pttl', 'a') == 1 then redis.call('del', 'a') end", "has read its time" },
+        { "redis.call('set', 'b', 'me')", "must acquire all of its keys" },
+        { "redis.call('del', 'a') redis.call('get', 'c')", "only the keys in KEYS" },
+        { "redis.call('select', 0) redis.call('del', 'a') redis.call('select', 1)", "only the database" },
+        { "redis.call('del', 'a') redis.pcall('flushdb') return 1", "-ERR unknown command" },
+        { "redis.call('del', 'a') redis.call('eval', 'return 1', 0)", "not allowed from script" },
+        { "redis.call('del', 'a') return redis.error_reply('NO way')", "-NO way" },
+        { "redis.call('del', 'a') error({})", "unknown error" },
+        { "redis.call('del', {})", "string expected" },
+        { "redis.call()", "1 to 64 arguments" },
+        { "redis.call(unpack({}, 1, 65))", "1 to 64 arguments" },
+        { "redis.call('del', 'a') while true do end", "the script has used its" },
+        { "local function f() return 1 + f() end f()", "the script has used its" },
+        { "local s = 'x' while true do s = s .. s end", "bytes of memory" },
+        { "local t = {} for i = 1, 1e9 do t[i] = {i, i, i, i} end", "the script has used its" },
+        { "local s = '\\0' for i = 1, 18 do s = s .. s end while s <= s do end", "its 20 ms" },
+        { "local t = {} for i = 1, 70 do t[i + 0.5] = 1 end for i = 0, 50 do t[1 << i] = 1 end table.insert(t, 1, 1)",
+          "too long" },
+        { "return unpack({}, 1, 1e9)", "too many results" },
+        { "local t = {} t[1] = t return t", "levels" },
+        { "local t = {1} for i = 1, 15 do t = {t, t, t, t, t, t, t, t} end return t", "the reply has more than" },
+        { "return ('x'):rep(10)", "nil value" },
+        { "return ('x'):find('x')", "nil value" },
+};
+
+TEST_LOOP(a_script_that_fails_or_is_refused_changes_nothing, 0, ARRAY_SIZE(refused))
+{
+        SEND("EVAL", refused[_i][0], "2", "a", "b");
+        held("show a", "me", 7);
+        answer("show b", DLOCK_NO);
+        ck_assert_fails(refused[_i][1]);
+}
+
+TEST(a_script_has_only_the_functions_of_the_manual_and_a_new_state)
+{
+        SEND("EVAL", "left = 1 string.rep = 1", "0");
+        SEND("EVAL",
+             "local n = 0 for _, v in pairs(_ENV) do n = n + 1 "
+             "if type(v) == 'table' then for _ in pairs(v) do n = n + 100 end end end return n",
+             "0");
+        ck_assert_str_eq(replied, ":1013");
+}
+
+TEST(bytecode_and_long_scripts_are_refused)
+{
+        static char text[REDIS_SCRIPT_BYTES_MAX + 2];
+
+        SEND("EVAL", "\x1bLuaT", "0");
+        ck_assert_fails("attempt to load a binary chunk");
+        SEND("SCRIPT", "LOAD", memset(text, ' ', REDIS_SCRIPT_BYTES_MAX + 1));
+        ck_assert_fails("at most 16384 bytes");
+        SEND("EVAL", text + 1, "0");
+        ck_assert_str_eq(replied, "$-1");
+        SEND("EVAL", (char *)memset(text, '(', REDIS_SCRIPT_BYTES_MAX + 1) + 1, "0");
+        ck_assert_fails("compiling");
+}
+
+TEST(the_least_recently_used_script_is_forgotten_but_not_while_it_runs)
+{
+        char digests[REDIS_SCRIPTS_MAX + 1][41], text[32];
+
+        for (int i = 0; i <= REDIS_SCRIPTS_MAX; i++) {
+                (void)snprintf(text, sizeof(text), "return %d", i);
+                SEND("SCRIPT", "LOAD", text);
+                (void)snprintf(digests[i], sizeof(digests[i]), "%.40s", replied + strlen("$40\r\n"));
+                SEND("EVALSHA", digests[0], "0");
+        }
+        SEND("SCRIPT", "EXISTS", digests[0], digests[1], digests[2]);
+        ck_assert_str_eq(replied, "*3\r\n:1\r\n:0\r\n:1");
+        SEND("EVALSHA", digests[2], "1", "a");
+        scripts_forget();
+        answer("show a", DLOCK_NO);
+        ck_assert_str_eq(replied, ":2");
+        SEND("EVALSHA", digests[2], "1", "a");
+        ck_assert_fails("-NOSCRIPT");
+}
+
+TEST(any_other_outcome_is_an_error_with_its_reason)
+{
+        SEND("GET", "a");
+        answer("show a", DLOCK_UNREACHABLE);
+        ck_assert_str_eq(replied, "-ERR unreachable: the reason");
+        SEND("DEL", "a");
+        held("show a", "me", 7);
+        answer("release a token=7", DLOCK_UNKNOWN);
+        ck_assert_str_eq(replied, "-ERR unknown: the reason");
+        SEND("SETNX", "a", "me");
+        answer("preempt a ms=-1", DLOCK_REJECTED);
+        ck_assert_str_eq(replied, "-ERR rejected: the reason");
+        ck_assert_str_eq(undone, "");
+}
+
+TEST_LOOP(an_acquisition_that_nobody_hears_of_is_undone_and_its_value_is_not_shown, 0, 2)
+{
+        is_gone = _i;
+        SEND("SETNX", "a", "me");
+        answer("preempt a ms=-1", is_gone ? DLOCK_YES : DLOCK_UNKNOWN);
+        ck_assert_fails("unknown");
+        ck_assert_str_eq(undone, is_gone ? "redis-key/0/a token=9" : "redis-key/0/a token=0");
+        SEND("GET", "a");
+        held("show a", "you", 8);
+        ck_assert_str_eq(replied, "$3\r\nyou");
+        SEND("GET", "a");
+        held("show a", "me", 9);
+        ck_assert_str_eq(replied, "");
+}
