@@ -457,7 +457,7 @@ $(BUILD)/tests/least: $(BUILD)/obj/tests/bench/least.o $(call rooms,libdlock con
 # The same load on dlock and on other services: tests/bench/README.md.
 .PHONY: bench-peers
 BENCH_ROUNDS ?= 5
-PEERS ?= redis zookeeper etcd copies
+PEERS ?= gateway redis zookeeper etcd copies
 LOADS := $(patsubst tests/bench/load_%.c,$(BUILD)/tests/load_%,$(wildcard tests/bench/load_*.c))
 LIBS_load_zookeeper := -lzookeeper_st
 LIBS_load_etcd := -lnghttp2
@@ -468,7 +468,7 @@ $(LOADS): $(BUILD)/tests/load_%: $(BUILD)/obj/tests/bench/load_%.o $(BUILD)/obj/
 $(BUILD)/tests/copies: $(BUILD)/obj/tests/bench/copies.o
 	@mkdir -p $(@D)
 	$(Q)$(CC) $(ALL_CFLAGS) $(ALL_LDFLAGS) -o $@ $^ $(SQLITE_LIBS)
-bench-peers: $(BUILD)/dlockd
+bench-peers: $(BUILD)/dlockd $(BUILD)/dlockctl $(BUILD)/dlock-redis
 	@python3 tests/bench/services.py $(PEERS)
 	@$(MAKE) --no-print-directory --silent $(BUILD)/tests/copies \
 		$(filter $(addprefix %_,dlock redis $(PEERS)),$(LOADS))

@@ -11,8 +11,13 @@
 
 #include "bench/load.h"
 
+#ifndef AS_LIBRARY
+#define AS_LIBRARY false
+#endif
+#define RELEASE "if redis.call('get', KEYS[1]) ~= ARGV[1] then return 0 end return redis.call('del', KEYS[1])"
+
 struct exchange {
-        char question[128], answer[128];
+        char question[256], answer[128];
 };
 
 struct client {
@@ -90,6 +95,10 @@ struct client *client_new(const char *server, const char *lock, unsigned number,
                 set_exchange(&client->release, (const char *const[]){ "RPUSH", lock, "1", NULL }, ":1");
                 if (number == 0)
                         make_list(client, lock);
+        } else if (AS_LIBRARY) {
+                set_exchange(&client->acquire, (const char *const[]){ "SET", lock, "1", "NX", "PX", "60000", NULL },
+                             "+OK");
+                set_exchange(&client->release, (const char *const[]){ "EVAL", RELEASE, "1", lock, "1", NULL }, ":1");
         } else {
                 set_exchange(&client->acquire, (const char *const[]){ "SET", lock, "1", "NX", NULL }, "+OK");
                 set_exchange(&client->release, (const char *const[]){ "DEL", lock, NULL }, ":1");

@@ -1,4 +1,4 @@
-"""make bench-peers: the same load on dlock, Redis, ZooKeeper and etcd. Prints tables for README.md, and plots them.
+"""make bench-peers: the same load on dlock, dlock-redis, Redis, ZooKeeper and etcd. Prints tables for README.md, and plots them.
 
 peers.py SECONDS ROUNDS PLOT.svg PEER...
 
@@ -58,6 +58,8 @@ def measure_all(services: list, seconds: int, rounds: int) -> tuple[dict[tuple[s
             for title, clients, kind in LOADS:
                 first = number % len(services)
                 for service in services[first:] + services[:first]:
+                    if kind == "contended" and service.name == "gateway":
+                        continue  # it has no queue
                     if number <= rounds:
                         results[title, service.name].append(measure(service, clients, kind, seconds, state, False))
                     elif service.name in LEADERS:
@@ -68,6 +70,16 @@ def measure_all(services: list, seconds: int, rounds: int) -> tuple[dict[tuple[s
 
 def median(results: list[Result], field: str) -> float:
     return statistics.median(getattr(result, field) for result in results)
+
+
+def show_gateway(results: dict[tuple[str, str], list[Result]], services: list) -> None:
+    others = [service.name for service in services if service.name in ("dlock", "etcd")]
+    print(f"\nOperations through dlock-redis, as a multiple:\n\n| clients | of {' | of '.join(others)} |\n|---|{'---|' * len(others)}")
+    for load in map(str, CLIENTS):
+        ratios = [statistics.median(own.rate / other.rate for own, other in zip(results[load, "gateway"], results[load, name])) for name in others]
+        print(f"| {load} | {' | '.join(f'{ratio:.2f}' for ratio in ratios)} |")
+    gateway = next(service for service in services if service.name == "gateway")
+    print(f"\nThe idle gateway has {gateway.idle_mib:.1f} MiB before the load, and {gateway.gateway.memory_mib():.1f} MiB after it.")
 
 
 def table(title: str, names: list[str], cell) -> None:
@@ -88,10 +100,13 @@ def show(results: dict[tuple[str, str], list[Result]], names: list[str], seconds
     def processor(load, name):
         return f"{median(results[load, name], 'server'):.1f} + {median(results[load, name], 'load'):.1f} ({100 * median(results[load, name], 'busy'):.0f} %)"
 
+    def if_measured(cell):
+        return lambda load, name: cell(load, name) if (load, name) in results else "-"
+
     print(f"{os.cpu_count()} cores, medians of {rounds} rounds of {seconds} s.")
-    table("Operations per second (in brackets: dlock's as a multiple of them):", names, rate)
-    table("Time of an operation in us, median / 99th percentile:", names, latency)
-    table("Processor time of an operation in us, all servers + the load (in brackets: the part of one core that the load used):", names, processor)
+    table("Operations per second (in brackets: dlock's as a multiple of them):", names, if_measured(rate))
+    table("Time of an operation in us, median / 99th percentile:", names, if_measured(latency))
+    table("Processor time of an operation in us, all servers + the load (in brackets: the part of one core that the load used):", names, if_measured(processor))
 
 
 def show_leader(results: dict[tuple[str, str], list[Result]], calls: dict, names: list[str]) -> None:
@@ -133,7 +148,9 @@ def main() -> None:
         services = [stack.enter_context(service()) for service in (Dlock, *(PEERS[peer] for peer in sys.argv[4:]))]
         names = [service.name for service in services]
         results, calls = measure_all(services, seconds, rounds)
-    show(results, names, seconds, rounds)
+        show(results, names, seconds, rounds)
+        if "gateway" in names:
+            show_gateway(results, services)
     if "Redis" in names:
         show_leader(results, calls, names)
     if shutil.which("gnuplot"):

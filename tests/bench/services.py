@@ -13,6 +13,8 @@ import tempfile
 import urllib.request
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "cluster"))
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "redis"))
+from gateways import Gateway, allow_gateways
 from nodes import BUILD, Cluster, Port, wait_until
 
 LOAD_PROGRAMS = BUILD / "tests"
@@ -22,6 +24,7 @@ PACKAGES = {
     "zookeeper": {"zookeeper": ZOOKEEPER_JAR, "libzookeeper-st-dev": "/usr/include/zookeeper/zookeeper.h"},
     "etcd": {"etcd-server": "/usr/bin/etcd", "libnghttp2-dev": "/usr/include/nghttp2/nghttp2.h"},
     "copies": {},
+    "gateway": {},
 }
 
 
@@ -45,6 +48,32 @@ class Dlock:
     def leader_pid(self) -> int:
         leader = self.leader()
         return next(node.process.pid for node in self.cluster.nodes if node.tcp == leader)
+
+
+class DlockRedis(Dlock):
+    """Three more nodes, and dlock-redis beside their leader."""
+    name = load = "gateway"
+
+    def __enter__(self):
+        with contextlib.ExitStack() as stack:
+            self.cluster = stack.enter_context(Cluster())
+            allow_gateways(self.cluster)
+            self.gateway = stack.enter_context(Gateway(self.cluster, self.cluster.nodes))
+            self.idle_mib = self.gateway.memory_mib()
+            self.stack = stack.pop_all()
+        return self
+
+    def __exit__(self, *error):
+        self.stack.__exit__(*error)
+
+    def pids(self) -> list[int]:
+        return [*super().pids(), self.leader_pid()]
+
+    def leader(self) -> str:
+        return f"127.0.0.1:{self.gateway.port}"
+
+    def leader_pid(self) -> int:
+        return self.gateway.process.pid
 
 
 class Service:
@@ -165,7 +194,7 @@ class Etcd(Service):
         return status.get("leader") == status["header"]["member_id"]
 
 
-PEERS = {peer.name.lower(): peer for peer in (Redis, ZooKeeper, Etcd, Copies)}
+PEERS = {peer.name.lower(): peer for peer in (DlockRedis, Redis, ZooKeeper, Etcd, Copies)}
 
 
 def main() -> None:
