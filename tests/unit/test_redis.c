@@ -6,6 +6,7 @@
 #include "gateway/cluster.h"
 #include "net/loop.h"
 #include "redis/request.h"
+#include "redis/sandbox.h"
 #include "redis/script.h"
 #include "unit/suite.h"
 
@@ -226,7 +227,9 @@ TEST(a_script_has_only_the_functions_of_the_manual_and_a_new_state)
 TEST(bytecode_and_long_scripts_are_refused)
 {
         static char text[REDIS_SCRIPT_BYTES_MAX + 2];
+        struct reply reply = { 0 };
 
+        ck_assert(sandbox_compile((struct word){ "return", 6 }, &reply));
         SEND("EVAL", "\x1bLuaT", "0");
         ck_assert_fails("attempt to load a binary chunk");
         SEND("SCRIPT", "LOAD", memset(text, ' ', REDIS_SCRIPT_BYTES_MAX + 1));
