@@ -261,3 +261,16 @@ def test_a_guest_loses_what_it_took_before_the_upgrade():
         tool(cluster, "run", "--every", "1d", "backup", "false", server=leader)
         assert alarms.subjects(DLOCK_SERVER=leader) == [f"backup failed on {HOST}: status 1"]
         assert tool(cluster, "--client=guest", *taken, server=guest)[0] == 125
+
+
+@takes_long
+def test_a_removed_guest_keeps_no_lock_of_the_alarm():
+    with Hosts(followers=0, spare=1, program=programs_of_level_4() / "dlockd") as cluster:
+        guest = cluster.add_by_code(2, cluster.invite("--guest", "web1"))
+        alarms, leader = Alarms(cluster, SEND), cluster.leader.address
+        assert tool(cluster, "--client=guest", "lock", "dlock/alarm/mail", server=guest)[0] == 0
+        assert tool(cluster, "remove", "web1", server=leader)[0] == 0
+        assert tool(cluster, "check", "dlock/alarm/mail", server=leader)[0] == 0
+        tool(cluster, "run", "--every", "1d", "backup", "false", server=leader)
+        assert alarms.subjects(DLOCK_SERVER=leader) == [f"backup failed on {HOST}: status 1"]
+        assert alarms.look(DLOCK_SERVER=leader) == []

@@ -41,7 +41,7 @@ enum alarm_role alarm_find_role(struct dlock *dlock);
 /* --- told.c --- */
 
 /* Reads the problems that the cluster remembers for the program with this lock. It takes such locks away from
- * the guests among the members. */
+ * guests, and from hosts that were removed or are not verified. */
 int told_read(const struct tool *tool, const char *lock, const struct members *members, struct told_list *list);
 /* Makes the cluster remember the problems that began, and forget those that ended. */
 int told_write(const struct tool *tool, const char *lock, const struct news *news);

@@ -7,6 +7,7 @@
 
 #include "alarm.h"
 #include "base/alloc.h"
+#include "base/name.h"
 #include "base/os/random.h"
 #include "base/parse.h"
 #include "base/text.h"
@@ -22,30 +23,31 @@ static const struct folder {
         { "user-job/", TOPIC_JOB, true },     { "reboots/", TOPIC_REBOOTS, false },
 };
 
-static void add_row(struct told_list *list, const struct dlock_row *row, const char *rest)
+static void add_row(struct told_list *list, const struct dlock_row *row, const char *rest, const char *here)
 {
-        char here[LIMIT_HOST_BYTES + 1] = "";
         struct told *told;
 
         for (const struct folder *folder = folders; folder < folders + ARRAY_SIZE(folders); folder++) {
                 if (strncmp(rest, folder->name, strlen(folder->name)) != 0)
                         continue;
-                (void)gethostname(here, sizeof(here) - 1);
                 ARRAY_RESERVE(list->all, list->capacity, list->count + 1);
                 told = &list->all[list->count++];
                 *told = (struct told){ .topic = folder->topic, .is_of_user = folder->is_of_user, .token = row->token };
-                told->is_from_elsewhere = row->host_verified != DLOCK_HOST_REMOVED && strcmp(row->host, here) != 0;
+                told->is_from_elsewhere = strcmp(row->host, here) != 0;
                 (void)snprintf(told->subject, sizeof(told->subject), "%s", row->note);
                 (void)snprintf(told->lock, sizeof(told->lock), "%s", row->lock);
                 (void)snprintf(told->owner, sizeof(told->owner), "%s", row->owner);
         }
 }
 
-/* A guest's holds have the name of its node as their host. Another member's host may have that name too. */
-static bool is_of_guest(const struct members *members, const struct dlock_row *row)
+/* A guest can verify only the name of its node as its host. Another member's host may have that name too. */
+static bool may_be_of_guest(const struct members *members, const struct dlock_row *row, const char *here)
 {
         const struct member *named = members_find(members, row->host);
 
+        /* A host with an invalid name has no verified holds, and must not break its own. */
+        if (!row->host_verified || row->host_verified == DLOCK_HOST_REMOVED)
+                return node_name_is_valid(here, strlen(here));
         if (!named || !named->link.guest)
                 return false;
         for (size_t i = 0; i < members->count; i++)
@@ -58,7 +60,7 @@ static bool is_of_guest(const struct members *members, const struct dlock_row *r
 static int break_guest(const struct tool *tool, const struct dlock_row *row)
 {
         const struct dlock_request request =
-                request_break(row->lock, row->token, true, "a guest may not hold the lock of an alarm", 0);
+                request_break(row->lock, row->token, true, "only a trusted member may hold the lock of an alarm", 0);
         struct dlock_answer answer;
         int code = tool_request(tool, &request, &answer);
 
@@ -67,10 +69,11 @@ static int break_guest(const struct tool *tool, const struct dlock_row *row)
 
 int told_read(const struct tool *tool, const char *lock, const struct members *members, struct told_list *list)
 {
-        char after[DLOCK_NAME_MAX + 1] = "";
+        char after[DLOCK_NAME_MAX + 1] = "", here[LIMIT_HOST_BYTES + 1] = "";
         struct dlock_request request = { .operation = DLOCK_OP_LIST, .lock = lock };
         size_t size = strlen(lock);
 
+        (void)gethostname(here, sizeof(here) - 1);
         for (;;) {
                 _cleanup_answer_ struct dlock_answer *page = NULL;
                 struct dlock_answer answer;
@@ -81,10 +84,10 @@ int told_read(const struct tool *tool, const char *lock, const struct members *m
                 page = dlock_answer_keep(tool->dlock);
                 code = EXIT_YES;
                 for (const struct dlock_row *row = page->rows; !code && row < page->rows + page->count; row++)
-                        if (is_of_guest(members, row))
+                        if (may_be_of_guest(members, row, here))
                                 code = break_guest(tool, row);
                         else if (row->lock[size] == '/')
-                                add_row(list, row, row->lock + size + 1);
+                                add_row(list, row, row->lock + size + 1, here);
                 if (code || !page->more || page->count == 0)
                         return code;
                 (void)snprintf(after, sizeof(after), "%s", page->rows[page->count - 1].lock);
