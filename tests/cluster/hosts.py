@@ -135,16 +135,3 @@ class Hosts(Encrypted):
 
     def capture(self, node, *texts):
         return Capture(on_host(self.network, node.number, packets), *texts)
-
-
-def join(cluster, number, code):
-    """The socket of a new node on that host."""
-    out, error = cluster.join(number, address(cluster.leader.number), code).communicate(timeout=2 * PATIENCE)
-    said = dict(line.split("=", 1) for line in out.splitlines())
-    assert said, error
-    node = cluster.node(f"follower-{number}", [said["join"]], number)
-    node.data = cluster.directory / f"host-{number}/state/follower-1"
-    node.configure([said["join"]], f"[node]\nname = {said['name']}\n")
-    cluster.nodes.append(node.start())
-    wait_until(node.is_ready, node.log)
-    return node.address

@@ -10,7 +10,7 @@ import programs
 from asking import Waiter, history
 from commands import tool
 from exchanges import info
-from hosts import Hosts, join
+from hosts import Hosts
 from kinds import needs_root
 from nodes import DLOCKCTL, PATIENCE, STEADY, Cluster, empty, lasting, wait_until
 from reboot_host import Host

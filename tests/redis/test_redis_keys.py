@@ -5,9 +5,10 @@ import signal
 import time
 
 from gateways import RELEASE, USERS, Client, Error, Gateway, allow_gateways, dlockctl, two_gateways
-from hosts import Hosts, join
+from hosts import Hosts
 from kinds import needs_root, takes_long
 from nodes import STEADY, Cluster, go_on, pause, wait_until
+from sites import join
 
 HOUR_MS = 3600000
 
@@ -98,14 +99,14 @@ def test_a_client_that_left_before_the_reply_holds_no_lock():
 @needs_root
 def test_a_gateway_on_a_guest_needs_the_rule_of_the_manual():
     with Hosts(followers=0, spare=1) as cluster:
-        join(cluster, 2, cluster.invite("--guest", "web1"))
+        join(cluster, 2, "--guest", "follower-1")
         leader = cluster.leader.address
         with Gateway(cluster, [cluster.leader]) as first, Gateway(cluster, cluster.followers) as second:
             a, b = first.client(), second.client()
             dlockctl(cluster, "--server", leader, "allow", "redis-key/", USERS[0])
             assert a("SET", "job", "me") == "OK"
             for words in ("SETNX", "other", "you"), ("EXPIRE", "job", 1), ("DEL", "job"):
-                b.fails("web1", *words)
+                b.fails("may not take it", *words)
             dlockctl(cluster, "--server", leader, "allow", "redis-key/", f"{USERS[0]}@*")
             assert b("SETNX", "other", "you") == b("EXPIRE", "job", 600) == b("DEL", "job") == a("DEL", "other") == 1
 
