@@ -171,6 +171,16 @@ def test_a_refusal_says_that_the_numbers_of_slots_differ():
         with Waiter(cluster, "hold", "--slots", "4", "pool") as hold:
             assert differ in hold.process.stderr.readline()
         assert "the modes differ" in tool(cluster, "run", "--shared", "pool", "true")[2]
+        refusals = programs.run(cluster, """
+            import dlock
+            for more in dict(slots=4), dict(slots=4, wait=0.05), dict(shared=True), dict():
+                try:
+                    dlock.lock("pool", **more).acquire()
+                except dlock.Held as error:
+                    print(str(error).partition("differ: ")[2] or "-")
+        """)
+        assert refusals == [f"you ask with {mode}, and it is held with slots=2"
+                            for mode in ("slots=4", "slots=4", "shared=True")] + ["-"], refusals
         with Web(cluster) as web:
             answer = web.acquire("pool", slots=4)
             assert (answer.status, answer.json()["owner"]) == (409, "first")

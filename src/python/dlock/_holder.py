@@ -23,7 +23,16 @@ def find_name(user: str, host: str) -> Generator[Request, Answer, str]:
     return names.get(key, user)
 
 
-def describe_holder(error: Held, locks: tuple[str, ...]) -> Generator[Request, Answer, None]:
+def compare_slots(asked: int, held: int) -> str:
+    """Says why the two cannot share a lock. Empty: their slots are the same, or one of them is exclusive."""
+    if asked <= 1 or held <= 1 or asked == held:
+        return ""
+    what = "modes" if _library.SHARED in (asked, held) else "numbers of slots"
+    mine, theirs = ("shared=True" if slots == _library.SHARED else f"slots={slots}" for slots in (asked, held))
+    return f"; the {what} differ: you ask with {mine}, and it is held with {theirs}"
+
+
+def describe_holder(error: Held, locks: tuple[str, ...], slots: int) -> Generator[Request, Answer, None]:
     """Adds the holder's user, host and note to the error. It yields requests, and is sent their answers."""
     for lock in locks:
         answer = yield Request(operation=_library.SHOW, lock=lock.encode(), limit=1,
@@ -34,7 +43,9 @@ def describe_holder(error: Held, locks: tuple[str, ...]) -> Generator[Request, A
         return
     row = answer.rows[0]
     error.host, error.note, is_verified = text(row.host), text(row.note), row.host_verified
+    # The row is valid only until the next request.
+    differ = compare_slots(slots, row.slots)
     error.user = yield from find_name(text(row.user), error.host if is_verified == 1 else "")
     who = error.user + (f"@{error.host}{'' if is_verified else '?'}" if error.host else "")
     what = f"{who}: {error.note}" if error.note else who
-    error.args = (f"{error} ({what})" if error.owner else f"{error}; held by {what}",)
+    error.args = (f"{error} ({what}){differ}" if error.owner else f"{error}; held by {what}{differ}",)

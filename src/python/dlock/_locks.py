@@ -144,7 +144,7 @@ class Lock:
         def read(answer: Answer) -> Hold:
             if answer.outcome != _library.YES:
                 error = failure(answer, ", ".join(self._names))
-                raise Inquiry(error, describe_holder(error, self._names)) if isinstance(error, Held) else error
+                raise Inquiry(error, describe_holder(error, self._names, slots)) if isinstance(error, Held) else error
             return Hold(engine, self._names, slots, answer, self._binds, self._on_lost)
 
         engine.ask(self._request, read, future)
