@@ -92,6 +92,25 @@ def test_a_loss_is_told_in_time():
             cluster.leader.process.send_signal(signal.SIGCONT)
 
 
+def test_a_late_renewal_prolongs_the_watchdog_at_once():
+    """The watchdog gets shorter while a renewal is missing. It must not end before the next regular ping."""
+    times = "--ttl", lasting(5), "--kill-after", "0"
+    with Cluster(followers=0) as cluster, Hold(cluster, *times, "job", notifies=True) as hold:
+        held, watchdogs = hold.wait_for("READY", "1")["STATUS"], []
+
+        def next_status():
+            while "STATUS" not in (told := hold.told()):
+                watchdogs.append(int(told["WATCHDOG_USEC"]))
+            return told["STATUS"]
+        cluster.leader.process.send_signal(signal.SIGSTOP)
+        try:
+            assert "may lose it" in next_status()
+        finally:
+            cluster.leader.process.send_signal(signal.SIGCONT)
+        assert next_status() == held
+        assert watchdogs[-1] > watchdogs[-2], watchdogs
+
+
 def test_systemd_is_told_when_it_is_held_and_when_not_any_more():
     with Cluster(followers=0) as cluster, Hold(cluster, "job") as one:
         one.line()
