@@ -83,7 +83,8 @@ def test_one_host_tells_the_beginning_and_the_end_of_each_problem():
         assert alarms.look() == []
         make_late(cluster, "$(import)", command="false")
         ((subject, text),) = alarms.look()
-        assert subject == listed(cluster)[0] and subject.startswith(f"$(import) failed on {HOST}: status 1"), subject
+        # Programs for 1.1.0 look for "is late" in the subject.
+        assert subject == listed(cluster)[0] == f"$(import) failed on {HOST}: status 1, and is late", subject
         assert re.findall(r"^(New|Still): (\S+)", text, re.M) == [("New", "$(import)"), ("Still", "backup")], text
         # Nothing says that the job that was reset is well.
         tool(cluster, "reset-period", "$(import)")
