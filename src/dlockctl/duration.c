@@ -7,7 +7,6 @@
 #include "base/cleanup.h"
 #include "base/parse.h"
 #include "base/text.h"
-#include "dlockctl/lease/lease.h"
 
 #define WORD_BYTES 64
 #define DIGITS "0123456789"
@@ -99,9 +98,8 @@ void duration_doubt(const struct value *value, const char *text, const char *nex
 
         if (value->min == 0 || value->max < WEEK_MS || text[strspn(text, DIGITS ".")] || !parse_duration_ms(text, &ms))
                 return;
-        doubt->is_likely = ms < MINUTE_MS;
         /* In "--every 1 month backup", the lock is called month. */
-        if (doubt->is_likely && next && isalpha((unsigned char)*next))
+        if (ms < MINUTE_MS && next && isalpha((unsigned char)*next))
                 (void)guess(value, text_add(both, sizeof(both), "%s%s", text, next), meant);
         if (!fits(value, meant))
                 (void)snprintf(meant, sizeof(meant), "%s%s", text, ms <= 48000 ? "h" : "min");
@@ -114,6 +112,6 @@ void duration_doubt(const struct value *value, const char *text, const char *nex
 
 void duration_warn(const struct duration_doubt *doubt)
 {
-        if (*doubt->text && (doubt->is_likely || lease_is_heard()))
+        if (*doubt->text)
                 (void)tool_fail(0, "%s", doubt->text);
 }

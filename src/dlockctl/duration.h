@@ -13,7 +13,6 @@ const char *duration_hint(const struct tool *tool, const struct value *value, co
 /* A value that was accepted, but may not be what was meant. */
 struct duration_doubt {
         char text[DURATION_HINT_BYTES]; /* "": there is none */
-        bool is_likely;                 /* a correct line hardly has this value, so cron may mail the warning */
 };
 
 /* Notes a number without a unit, if the option is usually given in hours or days. next: the word after it, or NULL. */

@@ -688,7 +688,7 @@ static int exit_code_of(const struct command *command, int code)
 int options_read(struct tool *tool, const struct command *commands, int argc, char **argv, char ***ret_operands)
 {
         _cleanup_free_ char **whole = alloc_zeroed((size_t)argc + 1, sizeof(*argv));
-        struct duration_doubt doubt = { .is_likely = false };
+        struct duration_doubt doubt = { .text = "" };
         struct reader reader = { .tool = tool, .commands = commands, .argc = argc, .argv = argv, .whole = whole, .doubt = &doubt };
         int count, code = -1;
         const char *name;

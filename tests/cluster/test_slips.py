@@ -15,7 +15,7 @@ from hosts import Hosts
 from job_runs import jobs
 from kinds import needs_root, takes_long
 from network import address
-from nodes import DLOCKCTL, DLOCKD, PATIENCE, STEADY, Cluster, wait_until
+from nodes import DLOCKCTL, DLOCKD, STEADY, Cluster, wait_until
 from serving import Web
 
 ME = pwd.getpwuid(os.geteuid()).pw_name
@@ -135,7 +135,7 @@ def test_a_program_in_the_place_of_the_name_gets_a_warning_also_when_it_is_skipp
         assert done.returncode == 0 and "dlockctl fence --token 1 FILE -- nice true" in done.stderr, done
 
 
-def test_weeks_work_and_cron_gets_a_warning_only_for_a_number_that_is_likely_wrong():
+def test_weeks_work_and_a_bare_number_gets_a_warning():
     with Cluster(followers=0, settings=STEADY) as cluster:
         assert warning(cluster, "run", "--every", "1w", "weekly", "true") == ""
         assert jobs(cluster)["weekly"]["expect_ms"] == 7 * 86400000
@@ -144,18 +144,13 @@ def test_weeks_work_and_cron_gets_a_warning_only_for_a_number_that_is_likely_wro
         assert "--once-per 12h?" in warning(cluster, "lock", "--once-per", "12", "b")
         assert "--every 30d?" in warning(cluster, "run", "--every", "1", "month", "true")
         assert "--every 1w?" in warning(cluster, "run", "--every", "1", "week", "true")
-        for number, words in enumerate((("--every", "86400"), ("--every", "24s"), ("--once-per", "3000"),
+        for number, words in enumerate((("--every", "86400s"), ("--every", "24s"), ("--once-per", "3000s"),
                                         ("-w", "10", "--ttl", "30", "--timeout", "20", "--kill-after", "2"))):
             assert warning(cluster, "run", *words, f"right-{number}", "true") == "", words
         assert warning(cluster, "run", "--ttl", "30", "w", "true") == ""
-        assert warning(cluster, "run", "--once-per", "3000", "hourly", "true") == ""
-        terminal, other_end = os.openpty()
-        with open(terminal, "rb", buffering=0) as screen, open(other_end, "wb") as stderr:
-            subprocess.run([DLOCKCTL, "run", "--once-per", "1440", "c", "true"], stderr=stderr, check=True,
-                           env=variables_of(cluster, cluster.directory), timeout=PATIENCE)
-            stderr.write(b"end\n")
-            stderr.flush()
-            assert b"--once-per 1440 means 1440 seconds" in screen.readline()
+        for option, number in ("--every", "60"), ("--every", "86400"), ("--once-per", "1440"):
+            error = warning(cluster, "run", option, number, f"bare-{number}", "true")
+            assert f"{option} {number} means {number} seconds" in error, error
 
 
 def test_a_refusal_says_that_the_numbers_of_slots_differ():
