@@ -58,7 +58,7 @@ show() {
         printf '%s\n' "$3" | sed '1s/^/   $ /; 2,$s/^/   > /'
         is_expected=true
         gives "$@" || is_expected=false
-        sed 's/^/   /' output
+        fold -s -w 77 output | sed 's/^/   /'
         $is_expected || fail "expected status $1 and the output '$2', but the status was $status."
 }
 
