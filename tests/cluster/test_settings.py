@@ -88,8 +88,8 @@ def test_a_node_that_moved_is_found_at_its_new_address_and_no_vote_changes():
             return leader.sql(f"SELECT idx, body FROM log WHERE kind = '{kind}'")
 
         def told():
-            """The addresses of all time; that a node is away, or back, says another byte."""
-            return {body[1:9] + body[10:] for _, body in rows("address")}
+            """The addresses of all time; that a node is away, or back, says another byte. The host's name follows."""
+            return {body[1:9] + body[10:12 + int.from_bytes(body[10:12], "little")] for _, body in rows("address")}
 
         def as_before():
             """No new address, and who votes is what it was."""
