@@ -14,13 +14,13 @@ struct table_cell {
 
 /* Columns are numbered from 1, and 0 is none. */
 struct table {
-        const char *const *titles; /* the last one is NULL */
-        struct table_cell *cells;  /* row by row */
-        size_t count, capacity;    /* of cells */
-        int whole;                 /* this column is never cut: a part of a time tells nothing */
-        int state;                 /* nor is this one */
+        const char *const *titles;  /* the last one is NULL */
+        struct table_cell *cells;   /* row by row */
+        size_t count, capacity;     /* of cells */
+        int whole;                  /* this column is never cut: a part of a time tells nothing */
+        int state;                  /* nor is this one */
         int spare[TABLE_SPARE_MAX]; /* these columns are left out, in this order, before any text is cut */
-        int extra_gap; /* spaces between columns, beyond the usual two */
+        int extra_gap;              /* spaces between columns, beyond the usual two */
 };
 
 /* Returns the width of the terminal, or 0 if standard output is none. */

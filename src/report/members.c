@@ -126,7 +126,8 @@ bool members_next_gap(const struct members *members, size_t *at, char text[MISSI
                 if (one < other && are_apart(one, other)) {
                         (void)missing_link_describe(one->name, one->address, other->name, other->address, text);
                         if (*one->link.host_name && *other->link.host_name)
-                                text_add(text, MISSING_LINK_TEXT_BYTES, " (the hosts %s and %s)", one->link.host_name, other->link.host_name);
+                                text_add(text, MISSING_LINK_TEXT_BYTES, " (the hosts %s and %s)", one->link.host_name,
+                                         other->link.host_name);
                         return true;
                 }
         }

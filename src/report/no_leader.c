@@ -38,19 +38,23 @@ bool no_leader_explain(const struct members *members, char text[NO_LEADER_TEXT_B
         *text = 0;
         text_add(text, NO_LEADER_TEXT_BYTES, "%d of %d voters are connected, but ", linked, voters);
         if (copy)
-                text_add(text, NO_LEADER_TEXT_BYTES,
-                         "the state directory of %s is a copy, which may be old. That node votes only after it has heard all other voters.",
-                         members_label(members, copy->name, label));
+                text_add(
+                        text, NO_LEADER_TEXT_BYTES,
+                        "the state directory of %s is a copy, which may be old. That node votes only after it has heard all other voters.",
+                        members_label(members, copy->name, label));
         else if (set_back)
-                text_add(text, NO_LEADER_TEXT_BYTES,
-                         "%s was set back to an older copy. That node votes only for a node that has the entries it lost.",
-                         members_label(members, set_back->name, label));
+                text_add(
+                        text, NO_LEADER_TEXT_BYTES,
+                        "%s was set back to an older copy. That node votes only for a node that has the entries it lost.",
+                        members_label(members, set_back->name, label));
         else
-                text_add(text, NO_LEADER_TEXT_BYTES,
-                         "they have not elected a leader yet. If this lasts, look for a slow disk or other errors in the journal of each node.");
+                text_add(
+                        text, NO_LEADER_TEXT_BYTES,
+                        "they have not elected a leader yet. If this lasts, look for a slow disk or other errors in the journal of each node.");
         advise_start(members, text);
         if (copy)
-                text_add(text, NO_LEADER_TEXT_BYTES,
-                         " If you know that the copy is the newest, remove the file \"origin\" from that directory, and restart that node.");
+                text_add(
+                        text, NO_LEADER_TEXT_BYTES,
+                        " If you know that the copy is the newest, remove the file \"origin\" from that directory, and restart that node.");
         return true;
 }

@@ -54,8 +54,8 @@ static void print_members(const struct members *members)
 {
         char number[24];
 
-        (void)printf("%-24s  %4s  %-7s  %-13s  %7s  %-21s  %-9s  %-9s  %-7s  %s\n", "NAME", "ID", "ROLE", "STATE", "BEHIND",
-                     "ADDRESS", "NOTE", "LINK", "VERSION", "HOST");
+        (void)printf("%-24s  %4s  %-7s  %-13s  %7s  %-21s  %-9s  %-9s  %-7s  %s\n", "NAME", "ID", "ROLE", "STATE",
+                     "BEHIND", "ADDRESS", "NOTE", "LINK", "VERSION", "HOST");
         for (const struct member *member = members->all; member < members->all + members->count; member++) {
                 tool_print_column(member->name, 24);
                 (void)printf("  %4" PRIu64 "  %-7s  %-13s  %7s  ", member->id, member->role, member->state,
@@ -98,18 +98,19 @@ static void choose_spare_columns(const struct members *members, struct table *ta
 
 void members_print_table(const struct members *members)
 {
-        const char *const titles[] = { "NAME",   "HOST", "ADDRESS", "ROLE", "STATE",
-                                       "BEHIND", "NOTE", "VERSION", members->has_links ? "LINK" : NULL,
+        const char *const titles[] = { "NAME", "HOST",    "ADDRESS",
+                                       "ROLE", "STATE",   "BEHIND",
+                                       "NOTE", "VERSION", members->has_links ? "LINK" : NULL,
                                        NULL };
         struct table table = { .titles = titles, .state = STATE };
         char number[24];
 
         choose_spare_columns(members, &table);
         for (const struct member *member = members->all; member < members->all + members->count; member++) {
-                table_add(&table, (const char *const[]){ member->name, or_dash(member->link.host_name),
-                                                         or_dash(member->host), member->duty, member->state,
-                                                         behind_of(member, number), note_of(member),
-                                                         or_dash(member->version), link_of(&member->link) });
+                table_add(&table,
+                          (const char *const[]){ member->name, or_dash(member->link.host_name), or_dash(member->host),
+                                                 member->duty, member->state, behind_of(member, number),
+                                                 note_of(member), or_dash(member->version), link_of(&member->link) });
                 if (!member->linked)
                         table_mark_bad(&table, STATE);
                 if (strcmp(member->link.kind, "plain") == 0)

@@ -249,7 +249,6 @@ int job_add(struct tool *tool, const char *name, const struct job_units *units, 
         tell(tool, &addition);
         if (!tool->print && fflush(stdout) == 0 && !has_alarm())
                 (void)tool_fail(
-                        0,
-                        "no alarm is set up on this host, so it tells nobody of a failure: dlockctl alarm add mail");
+                        0, "no alarm is set up on this host, so it tells nobody of a failure: dlockctl alarm add mail");
         return EXIT_YES;
 }

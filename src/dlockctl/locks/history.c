@@ -260,7 +260,8 @@ static bool is_wanted(const struct history *history, const struct dlock_event *e
 }
 
 /* What an event counts against the limit. *next is as for next_grant. */
-static size_t weigh(const struct history *history, const struct page *page, const struct dlock_event *event, size_t *next)
+static size_t weigh(const struct history *history, const struct page *page, const struct dlock_event *event,
+                    size_t *next)
 {
         size_t lines = 1;
 
@@ -338,7 +339,8 @@ static void keep_page(struct history *history, const char *lock, uint64_t after)
         ARRAY_RESERVE(history->pages, history->capacity, history->count + 1);
         history->pages[history->count++] = page;
         history->weight += page.weight;
-        while (history->count > 1 && (history->pages->weight == 0 || history->weight - history->pages->weight >= history->limit)) {
+        while (history->count > 1 &&
+               (history->pages->weight == 0 || history->weight - history->pages->weight >= history->limit)) {
                 history->is_cut = history->is_cut || history->pages->weight > 0;
                 history->weight -= history->pages->weight;
                 drop_first_page(history);
@@ -361,7 +363,8 @@ static void choose_limit(struct history *history)
         const struct tool *tool = history->tool;
         int lines = table_terminal_lines();
 
-        history->fills_screen = lines > 0 && !tool->json && !tool->all && tool->history.last == 0 && tool->history.since_wall_ms == 0;
+        history->fills_screen =
+                lines > 0 && !tool->json && !tool->all && tool->history.last == 0 && tool->history.since_wall_ms == 0;
         if (history->fills_screen)
                 history->limit = (uint64_t)MAX(lines - LINES_AROUND, 1);
         else
@@ -399,7 +402,9 @@ static int read_pages(struct history *history, const char *lock, bool *ret_is_em
 int command_history(struct tool *tool, char **operands)
 {
         static const char *const titles[] = { "TIME", "EVENT", "LOCK", "WHO", "TOKEN", "NOTE", NULL };
-        struct history history = { .tool = tool, .table = { .titles = titles, .whole = 1, .state = 2 }, .columns = table_terminal_columns() };
+        struct history history = { .tool = tool,
+                                   .table = { .titles = titles, .whole = 1, .state = 2 },
+                                   .columns = table_terminal_columns() };
         bool is_empty = true;
         int code = tool_open(tool);
 

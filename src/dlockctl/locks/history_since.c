@@ -24,8 +24,11 @@ static bool parse_age(const char *text, uint64_t *ret_ms)
 /* Local time. Without a date it is of today, and without a time it is midnight. */
 static bool parse_moment(const char *text, time_t now, time_t *ret_time)
 {
-        static const char *const formats[] = { "%Y-%m-%d %H:%M:%S", "%Y-%m-%dT%H:%M:%S", "%Y-%m-%d %H:%M",
-                                               "%Y-%m-%dT%H:%M", "%Y-%m-%d", "%H:%M:%S", "%H:%M", "today", "yesterday" };
+        static const char *const formats[] = {
+                "%Y-%m-%d %H:%M:%S", "%Y-%m-%dT%H:%M:%S", "%Y-%m-%d %H:%M", "%Y-%m-%dT%H:%M",
+                "%Y-%m-%d",          "%H:%M:%S",          "%H:%M",          "today",
+                "yesterday"
+        };
 
         for (size_t i = 0; i < ARRAY_SIZE(formats); i++) {
                 struct tm fields;

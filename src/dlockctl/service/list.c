@@ -56,7 +56,8 @@ static bool has_bad_state(const struct service_hosts *holders)
 static void print_table(const struct services *services)
 {
         struct table table = { .titles = (const char *const[]){ "SERVICE", "HOST", "STATE", "SINCE", "NEXT", NULL },
-                               .whole = 4, .state = 3 };
+                               .whole = 4,
+                               .state = 3 };
         char holders[SERVICE_TEXT_BYTES], states[SERVICE_TEXT_BYTES], hosts[SERVICE_TEXT_BYTES];
         char next[SERVICE_TEXT_BYTES], age[48];
 

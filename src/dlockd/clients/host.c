@@ -169,7 +169,8 @@ uint64_t host_find_node(const struct daemon *daemon, const char *host)
                 return self->id;
         if (!self || self->guest || members->level < LEVEL_NAMES)
                 return 0;
-        for (const struct raft_member *member = members->members; member < members->members + members->count; member++) {
+        for (const struct raft_member *member = members->members; member < members->members + members->count;
+             member++) {
                 const char *name = member->guest ? member->name : replica_host_name(daemon->replica, member->id);
 
                 if (!member->witness && strcmp(name, host) == 0 && daemon_is_connected(daemon, member->id))

@@ -52,7 +52,8 @@ void health_answer(struct server_request *request)
 static void show_nodes(const struct cluster_view *view, void *context)
 {
         /* These fields are only for dlockctl. */
-        static const char *const unused[] = { "applied", "log_first", "log_last", "members", "host", "leader_host", "guest", "host_name", "leader_host_name" };
+        static const char *const unused[] = { "applied",     "log_first", "log_last",  "members",         "host",
+                                              "leader_host", "guest",     "host_name", "leader_host_name" };
         struct json_object *object, *nodes;
 
         if (!view->status->status) {
