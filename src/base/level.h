@@ -32,6 +32,7 @@ enum {
         LEVEL_NAMES = LEVEL_1_2,  /* members tell the names of their hosts, and why they do not vote */
         LEVEL_AWAY = LEVEL_1_2,   /* voters tell for how long others have been absent (O2) */
         LEVEL_ALL = LEVEL_1_2,    /* a rule covers all names (G7) */
+        LEVEL_TOLD = LEVEL_1_2,   /* the first entry tells the level at which the cluster began (M8) */
 
         LEVEL_NEXT, /* stands for a later release, in tests of upgrades */
 };

@@ -105,16 +105,35 @@ void raft_open_term(struct raft *raft)
         qsort(raft->vote_ages, raft->vote_count, sizeof(raft->vote_ages[0]), compare_ages);
         if (raft_configuration(raft)->level >= LEVEL_AGE && raft->vote_ages[(raft->vote_count - 1) / 2] > 0)
                 bytes_put_u64(&body, raft->vote_ages[(raft->vote_count - 1) / 2]);
+        /* M8: the first configuration is in no entry. */
+        if (raft->log.last == 0 && raft_configuration(raft)->level >= LEVEL_TOLD) {
+                if (body.size == 0)
+                        bytes_put_u64(&body, 0);
+                bytes_put_u16(&body, (uint16_t)raft_configuration(raft)->level);
+        }
         (void)raft_propose(raft, RAFT_ENTRY_NOOP, body.data, body.size);
         bytes_done(&body);
 }
 
-uint64_t raft_entry_age_ms(const struct raft_entry *entry)
+bool raft_read_noop(const struct raft_entry *entry, struct raft_noop *ret_noop)
 {
         struct bytes_reader reader = bytes_reader_of(entry->body, entry->size);
-        uint64_t age_ms = bytes_get_u64(&reader);
+        struct raft_noop noop = { .age_ms = entry->size > 0 ? bytes_get_u64(&reader) : 0 };
+        bool valid = entry->size == 0 || noop.age_ms != 0;
 
-        return entry->kind == RAFT_ENTRY_NOOP && bytes_reader_finished(&reader) && age_ms < UINT64_MAX / 2 ? age_ms : 0;
+        if (entry->index == 1 && reader.left > 0) {
+                noop.level = bytes_get_u16(&reader);
+                valid = noop.level >= LEVEL_TOLD;
+        }
+        valid = valid && entry->kind == RAFT_ENTRY_NOOP && bytes_reader_finished(&reader) && noop.age_ms < UINT64_MAX / 2;
+        *ret_noop = valid ? noop : (struct raft_noop){ 0 };
+        return valid;
+}
+
+void raft_learn_first_level(struct raft *raft, unsigned level)
+{
+        if (raft->configurations[0]->count == 0)
+                raft->configurations[0]->level = level;
 }
 
 static void become_candidate(struct raft *raft, bool by_transfer)

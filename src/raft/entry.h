@@ -19,7 +19,7 @@
  * cluster's feature level is not proposed; a node that meets a kind it does
  * not know stops with a message. */
 enum raft_entry_kind {
-        RAFT_ENTRY_NOOP = 1,                 /* opens a term; empty body, or from LEVEL_1_1 on the age of the cluster (raft_entry_age_ms) */
+        RAFT_ENTRY_NOOP = 1,                 /* opens a term; empty body, or from LEVEL_1_1 on a struct raft_noop */
         RAFT_ENTRY_CONFIGURATION = 2,        /* the members, body by raft/configuration */
         RAFT_ENTRY_ADDRESS = 3,              /* where a member is reached, body by replica/directory */
         RAFT_ENTRY_CLIENT = 4,               /* an id assigned to a client, body by lock/change */

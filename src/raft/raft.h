@@ -244,8 +244,15 @@ uint64_t raft_cluster_ms(const struct raft *raft);
 void raft_set_age(struct raft *raft, uint64_t age_ms);
 /* A leader gives up its term. Only an election brings a higher age into the log. */
 void raft_resign(struct raft *raft);
-/* What the first entry of a term says. 0: nothing. */
-uint64_t raft_entry_age_ms(const struct raft_entry *entry);
+/* The body of the first entry of a term. 0: it does not say. */
+struct raft_noop {
+        uint64_t age_ms;
+        unsigned level;                      /* of the first configuration; only in the first entry of the log */
+};
+/* False: the entry is no valid RAFT_ENTRY_NOOP, and *ret_noop says nothing. */
+bool raft_read_noop(const struct raft_entry *entry, struct raft_noop *ret_noop);
+/* M8: a node that joined later lacks the first configuration, but replays the entries that were made under it. */
+void raft_learn_first_level(struct raft *raft, unsigned level);
 
 /* --- the replica tells what it has done with committed entries --- */
 /* Entries up to applied may leave memory, but for a cache for followers that are a little behind. */

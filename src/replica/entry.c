@@ -67,11 +67,12 @@ static bool describe_configuration(const struct raft_entry *entry)
 bool entry_describe(const struct raft_entry *entry, struct entry_columns *ret_columns)
 {
         struct directory_change address;
+        struct raft_noop noop;
 
         *ret_columns = (struct entry_columns){ .kind = raft_entry_kind_name(entry->kind) };
         switch (entry->kind) {
         case RAFT_ENTRY_NOOP:
-                return entry->size == 0 || raft_entry_age_ms(entry) != 0;
+                return raft_read_noop(entry, &noop);
         case RAFT_ENTRY_CONFIGURATION:
                 return describe_configuration(entry);
         case RAFT_ENTRY_ADDRESS:

@@ -69,6 +69,18 @@ static void apply_address(struct replica *replica, uint64_t index, const struct 
                 item->moved = 0;             /* older programs cannot read such a record */
 }
 
+static void apply_noop(struct replica *replica, const struct raft_entry *entry)
+{
+        struct raft_noop noop;
+
+        (void)raft_read_noop(entry, &noop);
+        if (noop.level != 0) {
+                raft_learn_first_level(replica->raft, noop.level);
+                replica_follow_level(replica, entry->index);
+        }
+        lock_table_grow_old(replica->table, entry->cluster_ms, noop.age_ms);
+}
+
 static void apply_entry(struct replica *replica, const struct raft_entry *entry)
 {
         struct lock_moment moment = { .index = entry->index, .cluster_ms = entry->cluster_ms, .wall_ms = entry->wall_ms };
@@ -82,7 +94,7 @@ static void apply_entry(struct replica *replica, const struct raft_entry *entry)
                 replica_follow_level(replica, entry->index);
                 break;
         case RAFT_ENTRY_NOOP:
-                lock_table_grow_old(replica->table, entry->cluster_ms, raft_entry_age_ms(entry));
+                apply_noop(replica, entry);
                 break;
 #ifdef RAFT_NEXT_LEVEL
         case RAFT_ENTRY_NEXT:

@@ -71,7 +71,7 @@ class Model:
 
     def grow_old(self, row):
         """Periods count the time without a leader (T8), so they end that much earlier in cluster time."""
-        gain = max(int.from_bytes(row.body, "little") - row.cluster_ms - self.leaderless_ms, 0)
+        gain = max(int.from_bytes(row.body[:8], "little") - row.cluster_ms - self.leaderless_ms, 0)
         self.leaderless_ms += gain
         self.periods = {lock: (since - gain, until - gain) for lock, (since, until) in self.periods.items()}
 

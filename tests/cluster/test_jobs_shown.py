@@ -109,6 +109,18 @@ def test_without_a_majority_the_list_says_so_and_a_check_does_not_pass():
         assert tool(cluster, "--timeout", "200ms", "jobs", "--check")[0] in (3, 4)
 
 
+def test_a_node_that_joins_later_keeps_the_jobs_that_the_first_node_keeps():
+    with Cluster(followers=0, settings=STEADY) as cluster:
+        tool(cluster, "run", "--once-per", "1s", "once", "--", "false")
+        # Below feature level 5, the cluster forgets that job after two periods.
+        run(cluster, "--once-per", "3s", "clock", "true")
+        wait_until(lambda: tool(cluster, "run", "--once-per", "3s", "clock", "--", "echo", "ran")[1], "three seconds have passed")
+        follower = cluster.add(1).start()
+        wait_until(follower.is_ready, "the follower has joined")
+        cluster.wait_until_equal()
+        assert "once" in tool(cluster, "jobs", server=follower.address)[1]
+
+
 @needs_root
 def test_another_user_cannot_change_a_schedule_and_rules_apply():
     yearly = ("--at", "@yearly")

@@ -361,11 +361,12 @@ void disk_done(struct disk *disk)
         bytes_done(&disk->spool_configuration);
 }
 
-static void put_configuration(struct sim *sim, unsigned voters, struct bytes *body)
+static void put_configuration(struct sim *sim, unsigned voters, unsigned level, struct bytes *body)
 {
         struct raft_configuration *configuration = raft_configuration_copy(NULL, voters);
 
         configuration->count = voters;
+        configuration->level = level;
         for (unsigned i = 0; i < voters; i++) {
                 configuration->members[i] = (struct raft_member){ .id = i + 1, .incarnation = sim->nodes[i].disk.incarnation, .standing = RAFT_VOTER,
                                                                   .preferred = i == 0 };
@@ -375,16 +376,18 @@ static void put_configuration(struct sim *sim, unsigned voters, struct bytes *bo
         free(configuration);
 }
 
-void disk_bootstrap(struct sim *sim, struct sim_node *node)
+void disk_bootstrap(struct sim *sim, struct sim_node *node, unsigned level)
 {
         struct bytes body = { 0 };
 
         node->disk.cluster = (struct id128){ { 0xc1 } };
         node->disk.node = node->number + 1;
-        put_configuration(sim, 1, &body);
+        put_configuration(sim, 1, level, &body);
         set_base(&node->disk.state, &(struct raft_base){ .configuration = body.data, .configuration_size = body.size });
         if (!sim->configuration)
                 sim->configuration = raft_configuration_get(0, body.data, body.size);
+        lock_table_set_level(sim->truth, level);
+        sim->first_level = level;
         bytes_done(&body);
 }
 
@@ -395,7 +398,7 @@ void disk_grow_cluster(struct sim *sim, unsigned voters)
                 struct raft_entry *entry;
 
                 if (index > 1)
-                        put_configuration(sim, (unsigned)index, &body);
+                        put_configuration(sim, (unsigned)index, 1, &body);
                 entry = raft_entry_new(index, 1, index > 1 ? RAFT_ENTRY_CONFIGURATION : RAFT_ENTRY_NOOP, 0, 0, body.data, body.size);
                 bytes_done(&body);
                 for (unsigned i = 0; i < voters; i++)

@@ -739,10 +739,12 @@ static void commit_configuration(struct sim *sim, const struct raft_entry *entry
 static void commit_age(struct sim *sim, const struct raft_entry *entry, const struct raft_entry *before)
 {
         uint64_t *ages = sim->history->ages;
+        struct raft_noop noop;
 
         ages[entry->index] = before ? ages[before->index] + entry->cluster_ms - before->cluster_ms : entry->cluster_ms;
-        ages[entry->index] = MAX(ages[entry->index], raft_entry_age_ms(entry));
-        lock_table_grow_old(sim->truth, entry->cluster_ms, raft_entry_age_ms(entry));
+        (void)raft_read_noop(entry, &noop);
+        ages[entry->index] = MAX(ages[entry->index], noop.age_ms);
+        lock_table_grow_old(sim->truth, entry->cluster_ms, noop.age_ms);
         wall_check_age(sim, entry);
 }
 

@@ -175,6 +175,15 @@ static void prepare_for_fixed(struct sim *sim, struct sim_node *node)
         sim->faults_until = sim->now + sim_between(sim, 3000, 12000) * MS;
 }
 
+/* M8: dlockd makes a cluster at its own level. The other runs rise to it by an entry. */
+static unsigned first_level(const struct sim *sim)
+{
+        for (unsigned i = 0; i < sim->node_count; i++)
+                if (sim->nodes[i].level < RAFT_FEATURE_LEVEL)
+                        return 1;
+        return sim->seed % 4 == 0 ? RAFT_FEATURE_LEVEL : 1;
+}
+
 static void begin(struct sim *sim)
 {
         static const unsigned counts[] = { 1, 2, 3, 3, 3, 4, 5, 5, 6, 7 };
@@ -210,7 +219,7 @@ static void begin(struct sim *sim)
                         node->sync_max = sim_between(sim, 5, 80) * MS;       /* a slow disk */
                 node->keep_entries = sim_chance(sim, 500) ? sim_random(sim, 8) : sim_random(sim, 200);
                 if (i == 0)
-                        disk_bootstrap(sim, node);
+                        disk_bootstrap(sim, node, first_level(sim));
                 if (i == 0 || i + 1 < sim->node_count || sim_chance(sim, 500))
                         node_start(sim, node);
                 else

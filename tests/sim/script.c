@@ -98,7 +98,7 @@ static bool begin_nodes(struct script *script, const char *text)
         for (unsigned i = 0; i < all; i++)
                 sim->nodes[i].keep_entries = 1000;
         for (unsigned i = 0; i < voters; i++)
-                disk_bootstrap(sim, &sim->nodes[i]);
+                disk_bootstrap(sim, &sim->nodes[i], 1);
         disk_grow_cluster(sim, voters);
         for (unsigned i = 0; i < voters; i++)
                 node_start(sim, &sim->nodes[i]);

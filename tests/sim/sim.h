@@ -248,6 +248,7 @@ struct sim {
         bool wants_due;                      /* this seed has them */
         struct fixed_world *fixed;           /* workers with fixed leases, in the same way */
         bool wants_fixed;
+        unsigned first_level;
         struct {
                 bool asked;
                 uint64_t number, until;      /* of the wish, and when it is forgotten */
@@ -307,7 +308,7 @@ void disk_crash(struct sim *sim, struct sim_node *node, uint64_t kept);
 /* What was not synced is gone. */
 void disk_lose_power(struct disk *disk);
 /* A node of a new cluster, as of its beginning; the first is its only voter. */
-void disk_bootstrap(struct sim *sim, struct sim_node *node);
+void disk_bootstrap(struct sim *sim, struct sim_node *node, unsigned level);
 /* The first so many became voters, one by one, in term 1. */
 void disk_grow_cluster(struct sim *sim, unsigned voters);
 struct replica *disk_load(struct sim *sim, struct sim_node *node);
