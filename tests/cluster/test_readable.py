@@ -123,6 +123,7 @@ def test_history_shows_the_last_entries_those_since_a_time_or_a_screenful():
             assert status == 0, error
             return [row["lock"] for row in map(json.loads, output.splitlines()) if row["kind"] == "preempt"]
 
+        wait_until(lambda: " address " in tool(cluster, "history")[1], "the node has told its address")
         names = [f"lock-{number}" for number in range(1100)]  # more than a page
         with node.client() as client:
             for name in names:
