@@ -166,8 +166,7 @@ static void detail_address(const struct raft_entry *entry, const struct raft_con
         else
                 (void)snprintf(name, sizeof(name), "node %" PRIu64, change.node);
         /* An address may be longer than there is room for. */
-        if (snprintf(detail, LIMIT_REASON_BYTES + 1, "%s at %s%s%s%s", name, change.address, *change.host_name ? " on " : "", change.host_name,
-                     change.away ? ", stopped" : "") > LIMIT_REASON_BYTES)
+        if (snprintf(detail, LIMIT_REASON_BYTES + 1, "%s at %s%s", name, change.address, change.away ? ", stopped" : "") > LIMIT_REASON_BYTES)
                 (void)snprintf(detail, LIMIT_REASON_BYTES + 1, "%s%s", name, change.away ? ", stopped" : "");
 }
 

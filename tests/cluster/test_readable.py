@@ -71,6 +71,8 @@ def test_each_node_knows_all_host_names_also_of_a_dead_node_and_after_a_rename()
         wait_for_names(cluster, second.bring_up(), HOSTS)
         assert re.search(r"^follower-1 .* web2$", tool(cluster, "members", server=second.address)[1], re.M)
         assert re.search(r"^follower-1 +web2 +127\.0\.0\.1 ", on_terminal(cluster, "members", node=leader), re.M)
+        assert f" follower-1 on web2 at {second.peer}\n" in on_terminal(cluster, "history", node=leader, columns=200)
+        assert " web2" not in tool(cluster, "history", server=leader.address)[1]
         second.stop()
         second.prefix[-1] = "renamed"
         second.bring_up()

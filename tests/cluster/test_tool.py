@@ -101,11 +101,9 @@ def test_history_tells_what_configurations_and_addresses_are_about():
         follower = cluster.followers[0]
         assert tool(cluster, "preempt", "x")[0] == 0
         follower.stop()
-        host = socket.gethostname()
         out = tool(cluster, "history", server=cluster.leader.address)[1]
         for kind, detail in (("configuration", r"level \d+: leader \(preferred\), follower-1 \(learner\)"), ("configuration", r"level \d+: leader \(preferred\), follower-1"),
-                             ("address", f"leader at {cluster.leader.peer} on {host}"), ("address", f"follower-1 at {follower.peer}"),
-                             ("address", f"follower-1 at {follower.peer}( on {host})?, stopped")):
+                             ("address", f"leader at {cluster.leader.peer}"), ("address", f"follower-1 at {follower.peer}"), ("address", f"follower-1 at {follower.peer}, stopped")):
             assert re.search(rf"^ *\d+  \S+ \S+  {kind} +{detail}$", out, re.M), (kind, detail, out)
         rows = [json.loads(line) for line in tool(cluster, "--json", "history", server=cluster.leader.address)[1].splitlines()]
         assert all((row["detail"] is not None) == (row["kind"] in ("configuration", "address")) for row in rows), rows

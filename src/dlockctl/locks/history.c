@@ -12,6 +12,7 @@
 #include "dlockctl/table.h"
 #include "dlockctl/user_text.h"
 #include "locks.h"
+#include "report/members.h"
 
 /* A node without any grant to report answers after this time. */
 #define GRANTS_PATIENCE_MS 300
@@ -67,6 +68,7 @@ struct history {
         uint64_t weight; /* of these pages */
         bool is_cut;     /* the limit has left an entry out */
         bool has_waits;  /* a client waited, in any page so far */
+        struct members *members; /* NULL: not read */
 };
 
 static void add_grant(struct grants *grants, const struct dlock_change *change)
@@ -181,18 +183,37 @@ static const char *name_client(const struct dlock_answer *answer, size_t at, con
         return user_text_add_client(buffer, client);
 }
 
-static void add_event(struct table *table, const struct dlock_answer *answer, size_t at)
+/* The detail of an address begins with the name of the node. People also get the name that its host has now. */
+static const char *add_host_name(struct history *history, const char *detail, char *text, size_t size)
+{
+        char name[LIMIT_NODE_NAME_BYTES + 1], label[MEMBER_LABEL_BYTES];
+        const struct member *member;
+
+        (void)snprintf(name, sizeof(name), "%.*s", (int)strcspn(detail, " ,"), detail);
+        if (!history->members)
+                history->members = members_ask(history->tool->dlock);
+        member = history->members ? members_find(history->members, name) : NULL;
+        if (!member || !*member->link.host_name)
+                return detail;
+        (void)snprintf(text, size, "%s%s", members_label(history->members, name, label), detail + strlen(name));
+        return text;
+}
+
+static void add_event(struct history *history, const struct dlock_answer *answer, size_t at)
 {
         const struct dlock_event *event = &answer->events[at];
         char when[48], token[24] = "", buffer[USER_TEXT_SIZE], detail[1024];
         struct user_text who;
 
-        if (!user_text_read_event(event, &who))
+        if (strcmp(event->kind, "address") == 0)
+                who.note = add_host_name(history, event->detail, detail, sizeof(detail));
+        else if (!user_text_read_event(event, &who))
                 who.note = user_text_name_in(event->detail, detail, sizeof(detail));
         if (event->token != 0)
                 (void)snprintf(token, sizeof(token), "%" PRIu64, event->token);
-        table_add(table, (const char *const[]){ tool_time(event->wall_ms, when), event->kind, event->lock,
-                                                name_client(answer, at + 1, event->client, buffer), token, who.note });
+        table_add(&history->table,
+                  (const char *const[]){ tool_time(event->wall_ms, when), event->kind, event->lock,
+                                         name_client(answer, at + 1, event->client, buffer), token, who.note });
 }
 
 static void add_granted(struct table *table, const struct dlock_answer *answer, size_t at, const struct grant *grant)
@@ -278,7 +299,7 @@ static void show_event(struct history *history, const struct page *page, size_t 
         const struct grant *grant;
 
         if (!object && is_for_people)
-                add_event(&history->table, page->answer, at);
+                add_event(history, page->answer, at);
         else if (!object)
                 print_event(event);
         while ((grant = next_grant(&page->grants, event, &next))) {
@@ -415,6 +436,7 @@ int command_history(struct tool *tool, char **operands)
         while (history.count > 0)
                 drop_first_page(&history);
         free(history.pages);
+        members_free(&history.members);
         if (code == EXIT_YES && history.fills_screen && history.is_cut)
                 (void)printf("(earlier changes are not shown: use --last N, --since TIME or --all)\n");
         /* Not on standard output, where scripts count lines. */
