@@ -1,4 +1,5 @@
 #include <inttypes.h>
+#include <string.h>
 
 #include "base/text.h"
 #include "dlockctl/color.h"
@@ -21,12 +22,23 @@ static const char *format_number(double value, char buffer[32])
         return buffer;
 }
 
-static const char *host_of(const struct top_node *node)
+static const char *or_dash(const char *text)
 {
-        return *node->host_name ? node->host_name : *node->host ? node->host : "-";
+        return *text ? text : "-";
 }
 
-static void print_summary(const struct top *top)
+static void print_leader(const struct top *top, int columns)
+{
+        tool_print(stdout, top->leader);
+        for (const struct top_node *node = top->nodes; node < top->nodes + top->node_count; node++)
+                if (columns >= COLUMNS_OF_ALL && strcmp(node->name, top->leader) == 0 && *node->host_name &&
+                    strcmp(node->host_name, node->name) != 0) {
+                        (void)printf(" on ");
+                        tool_print(stdout, node->host_name);
+                }
+}
+
+static void print_summary(const struct top *top, int columns)
 {
         char changes[32];
 
@@ -36,7 +48,7 @@ static void print_summary(const struct top *top)
         } else if (!*top->leader) {
                 color_print_bad("no majority: no lock can be acquired or released now");
         } else {
-                tool_print(stdout, top->leader);
+                print_leader(top, columns);
                 (void)printf(" leads in term %" PRIu64 ", %" PRIu64 " lock%s, %s changes/s", top->term, top->locks,
                              top->locks == 1 ? "" : "s", format_number(top->changes, changes));
         }
@@ -67,30 +79,31 @@ static void print_hidden(const struct top *top, int columns, size_t shown)
         (void)printf("%.*s\n", columns > 0 ? columns : (int)sizeof(line), line);
 }
 
-/* If not all nodes fit, the last of the rows says so. */
+/* If not all nodes fit, the last of the rows says so. Scripts read the address as HOST, so a pipe gets the name last. */
 static void print_nodes(const struct top *top, int columns, size_t most)
 {
-        const char *titles[] = {
-                "NODE", "HOST", "STATE", "BEHIND", "ANSWER MS", "REQ/S", "SYNC MS", "COMMIT MS", NULL
-        };
+        const char *titles[] = { "NODE",  "HOST",    "STATE",     "BEHIND",    "ANSWER MS",
+                                 "REQ/S", "SYNC MS", "COMMIT MS", "HOST NAME", NULL };
         struct table table = { .titles = titles, .whole = 1, .state = 3 };
         size_t shown = top->node_count <= most ? top->node_count : most - 1;
 
-        if (columns > 0 && columns < COLUMNS_OF_ALL)
-                titles[columns < COLUMNS_OF_MOST ? 3 : 5] = NULL;
+        if (columns > 0)
+                titles[columns < COLUMNS_OF_MOST ? 3 : columns < COLUMNS_OF_ALL ? 5 : 8] = NULL;
         for (size_t i = 0; i < shown; i++) {
                 const struct top_node *node = &top->nodes[i];
                 const char *state = *top->trouble ? "-" : node->linked || node->away ? node->state : "no link";
+                const char *host = columns > 0 && *node->host_name ? node->host_name : node->host;
                 char behind[32], answer[32], requests[32], sync[32], commit[32];
 
                 (void)snprintf(behind, sizeof(behind), "-");
                 if (node->behind_known && !*top->trouble)
                         (void)snprintf(behind, sizeof(behind), "%" PRIu64, node->behind);
-                table_add(&table, (const char *const[]){ node->name, host_of(node), state, behind,
+                table_add(&table, (const char *const[]){ node->name, or_dash(host), state, behind,
                                                          format_number(node->load->answer_ms, answer),
                                                          format_number(node->load->requests, requests),
                                                          format_times(&node->load->sync, sync),
-                                                         format_times(&node->load->commit, commit) });
+                                                         format_times(&node->load->commit, commit),
+                                                         or_dash(node->host_name) });
                 if (!node->linked && !*top->trouble)
                         table_mark_bad(&table, 3);
         }
@@ -137,7 +150,7 @@ void top_show(const struct top *top, int columns, int lines)
         size_t nodes = least(top->node_count, tables > 1 ? rows / 2 : rows),
                waited = tables < TABLES ? rows - nodes : least(top->waited.count, (rows - nodes) / 2);
 
-        print_summary(top);
+        print_summary(top, columns);
         print_nodes(top, columns, nodes);
         if (tables > 1) {
                 (void)printf("\n");
