@@ -1,5 +1,6 @@
 #include "links.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -45,6 +46,14 @@ bool links_next(const char **links, struct member_link *ret_link)
                 ret_link->absent_ms = (int64_t)(line_read_number(&line) & INT64_MAX);
         line_read_optional(&line, ret_link->doubt, sizeof(ret_link->doubt));
         return true;
+}
+
+const char *links_host_text(const struct member_link *link, const char *node, char text[LINKS_HOST_TEXT_BYTES])
+{
+        bool is_claimed = link->guest && *link->host_name && strcmp(link->host_name, node) != 0;
+
+        (void)snprintf(text, LINKS_HOST_TEXT_BYTES, "%s%s", link->host_name, is_claimed ? "?" : "");
+        return text;
 }
 
 void links_find(const char *links, uint64_t member, struct member_link *ret_link)

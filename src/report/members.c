@@ -54,6 +54,7 @@ void members_add_links(struct members *members, const char *links)
         members->has_links = links != NULL;
         for (struct member *member = members->all; member < members->all + members->count; member++) {
                 links_find(links, member->id, &member->link);
+                (void)links_host_text(&member->link, member->name, member->host_text);
                 if (*member->link.version)
                         member->version = member->link.version;
         }
@@ -94,7 +95,7 @@ const struct member *members_find(const struct members *members, const char *nam
 
 const char *member_host_name(const struct member *member)
 {
-        return *member->link.host_name ? member->link.host_name : member->host;
+        return *member->host_text ? member->host_text : member->host;
 }
 
 const char *members_label(const struct members *members, const char *name, char text[MEMBER_LABEL_BYTES])

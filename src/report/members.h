@@ -14,6 +14,8 @@ struct member {
         const char *version;            /* of its program; "": not known */
         int64_t behind;                 /* committed log entries that it lacks; -1: not known */
         char host[LIMIT_ADDRESS_BYTES]; /* its address without the port; "": not known */
+
+        char host_text[LINKS_HOST_TEXT_BYTES]; /* see links_host_text; "": not known */
 };
 
 struct members {

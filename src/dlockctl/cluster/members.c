@@ -63,7 +63,7 @@ static void print_members(const struct members *members)
                 tool_print_column(or_dash(member->address), 21);
                 (void)printf("  %-9s  %-9s  %-7s  ", or_dash(note_of(member)), link_of(&member->link),
                              or_dash(member->version));
-                tool_print_line(or_dash(member->link.host_name));
+                tool_print_line(or_dash(member->host_text));
         }
 }
 
@@ -108,7 +108,7 @@ void members_print_table(const struct members *members)
         choose_spare_columns(members, &table);
         for (const struct member *member = members->all; member < members->all + members->count; member++) {
                 table_add(&table,
-                          (const char *const[]){ member->name, or_dash(member->link.host_name), or_dash(member->host),
+                          (const char *const[]){ member->name, or_dash(member->host_text), or_dash(member->host),
                                                  member->duty, member->state, behind_of(member, number),
                                                  note_of(member), or_dash(member->version), link_of(&member->link) });
                 if (!member->linked)

@@ -31,7 +31,7 @@ const char remove_details[] =
 
 /* The cluster without the node. */
 struct outlook {
-        char host_name[LIMIT_HOST_BYTES + 1]; /* of the removed node; "": not known */
+        char host_name[LINKS_HOST_TEXT_BYTES]; /* of the removed node; "": not known */
         bool is_member, votes;
         int voters, connected, servers; /* the other voters; those that are connected; those that serve clients */
         int spare;                      /* how many of them may fail; -1: they have no majority */
@@ -75,7 +75,7 @@ static int look_ahead(struct tool *tool, const char *name, struct outlook *ret_o
                 if (&members->all[i] != removed)
                         count_other(&members->all[i], ret_outlook);
         ret_outlook->is_member = removed;
-        (void)strcpy(ret_outlook->host_name, removed ? removed->link.host_name : "");
+        (void)strcpy(ret_outlook->host_name, removed ? removed->host_text : "");
         ret_outlook->votes = removed && removed->voter;
         ret_outlook->spare = ret_outlook->servers > 0 ? members_spare(members, removed) : -1;
         if (ret_outlook->votes && members->knows_links && is_no_operator(tool))

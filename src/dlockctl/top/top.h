@@ -5,6 +5,7 @@
 #pragma once
 
 #include "dlockctl/tool.h"
+#include "report/links.h"
 #include "samples.h"
 
 #define TOP_HOLDS_MAX 20
@@ -72,7 +73,8 @@ struct top_server {
 
 struct top_node {
         char name[TOP_TEXT_BYTES], host[LIMIT_ADDRESS_BYTES];
-        char host_name[LIMIT_HOST_BYTES + 1]; /* "": not known */
+        char host_name[LIMIT_HOST_BYTES + 1];  /* "": not known */
+        char host_text[LINKS_HOST_TEXT_BYTES]; /* the same for people */
         uint64_t id;
         const char *state; /* "leads", "votes", "learns", "stopped" or "not connected" */
         bool linked, away;

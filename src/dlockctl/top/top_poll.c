@@ -190,9 +190,11 @@ static void take_host_names(struct top *top, const char *links)
         struct member_link link;
 
         while (links_next(&links, &link))
-                for (size_t i = 0; i < top->node_count; i++)
-                        if (top->nodes[i].id == link.id)
-                                copy_text(top->nodes[i].host_name, sizeof(top->nodes[i].host_name), link.host_name);
+                for (struct top_node *node = top->nodes; node < top->nodes + top->node_count; node++)
+                        if (node->id == link.id) {
+                                copy_text(node->host_name, sizeof(node->host_name), link.host_name);
+                                (void)links_host_text(&link, node->name, node->host_text);
+                        }
 }
 
 static void take_list(struct top *top, const struct dlock_answer *answer)

@@ -92,7 +92,7 @@ static void print_nodes(const struct top *top, int columns, size_t most)
         for (size_t i = 0; i < shown; i++) {
                 const struct top_node *node = &top->nodes[i];
                 const char *state = *top->trouble ? "-" : node->linked || node->away ? node->state : "no link";
-                const char *host = columns > 0 && *node->host_name ? node->host_name : node->host;
+                const char *host = columns > 0 && *node->host_text ? node->host_text : node->host;
                 char behind[32], answer[32], requests[32], sync[32], commit[32];
 
                 (void)snprintf(behind, sizeof(behind), "-");
@@ -103,7 +103,7 @@ static void print_nodes(const struct top *top, int columns, size_t most)
                                                          format_number(node->load->requests, requests),
                                                          format_times(&node->load->sync, sync),
                                                          format_times(&node->load->commit, commit),
-                                                         or_dash(node->host_name) });
+                                                         or_dash(node->host_text) });
                 if (!node->linked && !*top->trouble)
                         table_mark_bad(&table, 3);
         }

@@ -53,17 +53,22 @@ function duty(node) {
     return node.witness ? `${verb}, witness` : verb;
 }
 
+/** A guest may report any name, so a "?" follows unless it is the name of its node. */
+function hostName(node) {
+    return node?.guest && node.host_name && node.host_name !== node.name ? `${node.host_name}?` : node?.host_name;
+}
+
 /** "follower-1 on web2" */
 function nodeLabel(name) {
     const node = cluster.nodes.find((each) => each.name === name);
-    const host = node?.host_name ?? node?.host;
+    const host = hostName(node) ?? node?.host;
     return host && host !== name ? `${name} on ${host}` : name;
 }
 
 function nodeRow(node) {
     const name = element('th', foreign(node.name));
     name.scope = 'row';
-    const places = new Set([node.host_name, node.host].filter((place) => place && place !== node.name));
+    const places = new Set([hostName(node), node.host].filter((place) => place && place !== node.name));
     if (places.size)
         name.append(element('span.small', foreign([...places].join(', '))));
     return keyed(node.name, element('tr', name, element('td', duty(node)), element(`td.state.${node.state === 'connected' ? 'good' : 'bad'}`, node.state),
