@@ -76,6 +76,15 @@ static void on_removed(void *context, uint64_t node)
         daemon_want_turn(daemon);
 }
 
+/* A guest may report any name, and the name of its node is that of its host anyway. */
+static const char *find_host_name(void *context, uint64_t node)
+{
+        const struct daemon *daemon = context;
+        const struct raft_member *member = raft_configuration_find(replica_members(daemon->replica), node);
+
+        return member && !member->guest ? replica_host_name(daemon->replica, node) : "";
+}
+
 static void on_bye(void *context, uint64_t node)
 {
         struct daemon *daemon = context;
@@ -96,6 +105,7 @@ const struct peer_handler daemon_peer_handler = {
         .lost = on_lost,
         .raft = on_raft,
         .node = on_node,
+        .host_name = find_host_name,
         .bye = on_bye,
         .outdated = on_outdated,
         .removed = on_removed,

@@ -71,6 +71,8 @@ struct peer_handler {
         void (*crowded)(void *context);
         /* A link is about to be up: the local address of it, numeric. */
         void (*reached)(void *context, const char *local_host);
+        /* For the journal: the name of a member's host; "": not known. May be NULL. */
+        const char *(*host_name)(void *context, uint64_t node);
         /* A member stops cleanly. */
         void (*bye)(void *context, uint64_t node);
         /* A member refused this one with PEER_REASON_OLD, */

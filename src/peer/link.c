@@ -15,6 +15,15 @@ static bool is_logged(const struct member *member)
         return !member->refuses && peer_is_needed(member->need);
 }
 
+/* Scripts search the journal for these words, so the host follows at the end. */
+static void log_link(const struct peer_hub *hub, const struct member *member, const char *state, const char *reason)
+{
+        const char *host = hub->handler.host_name ? hub->handler.host_name(hub->handler.context, member->node) : "";
+
+        diag_info("link to %s is %s%s%s%s%s", member->name, state, reason ? ": " : "", reason ? reason : "",
+                  *host ? "; its host is " : "", host);
+}
+
 /* Tells who must know, then frees. */
 void hub_close_link(struct peer_link *link, const char *reason)
 {
@@ -36,7 +45,7 @@ void hub_close_link(struct peer_link *link, const char *reason)
                 member->links_up--;
                 hub->changes++;
                 if (reason && member->links_up == 0 && is_logged(member))
-                        diag_info("link to %s is down: %s", member->name, reason);
+                        log_link(hub, member, "down", reason);
                 hub_schedule_redial(hub, member);
                 if (member->links_up == 0)
                         hub->handler.linked(hub->handler.context, node, 0, false);
@@ -124,7 +133,7 @@ void hub_link_is_up(struct peer_link *link)
         stream_local_host(link->stream.fd, link->local_host, sizeof(link->local_host));
         hub->handler.reached(hub->handler.context, link->local_host);
         if (member->links_up++ == 0 && is_logged(member))
-                diag_info("link to %s is up", member->name);
+                log_link(hub, member, "up", NULL);
         else if (was_exposed && hub_link_rank(link) > 0)
                 diag_info("link to %s is encrypted from now on", member->name);
         hub_send_gossip(link);

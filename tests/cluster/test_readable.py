@@ -72,6 +72,8 @@ def test_each_node_knows_all_host_names_also_of_a_dead_node_and_after_a_rename()
         assert re.search(r"^follower-1 .* web2$", tool(cluster, "members", server=second.address)[1], re.M)
         assert re.search(r"^follower-1 +web2 +127\.0\.0\.1 ", on_terminal(cluster, "members", node=leader), re.M)
         assert f" follower-1 on web2 at {second.peer}\n" in on_terminal(cluster, "history", node=leader, columns=200)
+        assert re.search(r"link to follower-1 is down: .*; its host is web2$", leader.log(), re.M), leader.log()
+        assert "link to follower-1 is up; its host is web2\n" in leader.log(), leader.log()
         top = on_terminal(cluster, "top", "--once", node=leader, columns=120)
         assert re.match(r"\S+ on \S+ leads in term", top) and re.search(r"^follower-1 +web2 ", top, re.M), top
         assert " web2" not in tool(cluster, "history", server=leader.address)[1]
