@@ -65,9 +65,9 @@ struct history {
         uint64_t limit;     /* UINT64_MAX: none */
         struct page *pages; /* oldest first */
         size_t count, capacity;
-        uint64_t weight; /* of these pages */
-        bool is_cut;     /* the limit has left an entry out */
-        bool has_waits;  /* a client waited, in any page so far */
+        uint64_t weight;         /* of these pages */
+        bool is_cut;             /* the limit has left an entry out */
+        bool has_waits;          /* a client waited, in any page so far */
         struct members *members; /* NULL: not read */
 };
 

@@ -79,7 +79,8 @@ static void print_hidden(const struct top *top, int columns, size_t shown)
         (void)printf("%.*s\n", columns > 0 ? columns : (int)sizeof(line), line);
 }
 
-/* If not all nodes fit, the last of the rows says so. Scripts read the address as HOST, so a pipe gets the name last. */
+/* If not all nodes fit, the last of the rows says so.
+ * Scripts read the address as HOST, so a pipe gets the name of the host last. */
 static void print_nodes(const struct top *top, int columns, size_t most)
 {
         const char *titles[] = { "NODE",  "HOST",    "STATE",     "BEHIND",    "ANSWER MS",
@@ -98,12 +99,12 @@ static void print_nodes(const struct top *top, int columns, size_t most)
                 (void)snprintf(behind, sizeof(behind), "-");
                 if (node->behind_known && !*top->trouble)
                         (void)snprintf(behind, sizeof(behind), "%" PRIu64, node->behind);
-                table_add(&table, (const char *const[]){ node->name, or_dash(host), state, behind,
-                                                         format_number(node->load->answer_ms, answer),
-                                                         format_number(node->load->requests, requests),
-                                                         format_times(&node->load->sync, sync),
-                                                         format_times(&node->load->commit, commit),
-                                                         or_dash(node->host_text) });
+                table_add(&table,
+                          (const char *const[]){ node->name, or_dash(host), state, behind,
+                                                 format_number(node->load->answer_ms, answer),
+                                                 format_number(node->load->requests, requests),
+                                                 format_times(&node->load->sync, sync),
+                                                 format_times(&node->load->commit, commit), or_dash(node->host_text) });
                 if (!node->linked && !*top->trouble)
                         table_mark_bad(&table, 3);
         }
