@@ -127,10 +127,11 @@ def test_texts_from_outside_stay_texts():
     def change(web):
         web.locks = [hold(name, number, waiting=1, note=name, owner="<b>", host="<i>web</i>", unit=name) for number, name in enumerate(HOSTILE, 1)]
         web.queues = {name: [waiter(number, note=name)] for number, name in enumerate(HOSTILE, 1)}
-        web.nodes = [node("web1", "leader", host="<u>host</u>")]
+        web.nodes = [node("web1", "leader", host="<u>host</u>"), node("visitor", "learner", guest=True, host_name="web1")]
 
     with opened(change, width=360) as (web, page):
         page.wait_for("#locks", "[U+202E]txt.exe")
+        page.wait_for("body", "web1?")  # a guest may report any host name
         for number, name in enumerate(HOSTILE, 1):
             web.change("granted", name, number, note=name, host=name)
             seen = name.replace("\u202e", "[U+202E]").replace("\u200b", "[U+200B]")
