@@ -8,7 +8,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* What one start of a job has computed on its host. */
+/* The due times that one start of a job has computed on its host. */
 struct due_start {
         uint64_t before_wall_ms; /* the due time before the latest one */
         uint64_t due_wall_ms;    /* the latest due time */
@@ -17,7 +17,7 @@ struct due_start {
         bool until_success;
 };
 
-/* What the cluster knows of the job. All zero: the job is unknown. */
+/* The record of the job in the cluster. All zero: the job is unknown. */
 struct due_record {
         uint64_t done_wall_ms;      /* the last due time that was begun, or the time of the declaration */
         uint64_t next_wall_ms;      /* the due time after it; 0: the job has no schedule */

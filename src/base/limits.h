@@ -21,7 +21,7 @@
 #define LIMIT_IP_BYTES 45
 /* The longest name of a systemd unit. */
 #define LIMIT_UNIT_BYTES 255
-/* What a holder is doing: a word, and a reason that fits a line. */
+/* The state of a hold: a word, and a reason that fits a line. */
 #define LIMIT_STATE_BYTES 160
 /* Note, host, unit, pid and state as bytes: the texts with their sizes, four bytes, and one for the format. */
 #define LIMIT_HOLDER_BYTES 743

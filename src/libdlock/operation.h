@@ -7,7 +7,7 @@
 #include "dlock.h"
 #include "wire/wire.h"
 
-/* What the fields "lock", "after" and "node" of a struct dlock_request name. */
+/* The meaning of the fields "lock", "after" and "node" of a struct dlock_request. */
 enum operand {
         OPERAND_NONE,
         OPERAND_LOCK,

@@ -46,7 +46,7 @@ struct progress {
         uint64_t unsteady_ms;                /* when it was last not linked, or not pipelined to */
 };
 
-/* What this process knows of the log of another voter (rollback_guard.c). */
+/* This process's knowledge of the log of another voter (rollback_guard.c). */
 struct voter_memory {
         uint64_t node;
         struct raft_acked promise;         /* what it has acknowledged */

@@ -39,7 +39,7 @@ static uint64_t told_age_ms(const struct replica *replica)
         return lock_table_age_ms(replica->table, raft_cluster_ms(replica->raft));
 }
 
-/* What the leader has just told replaces the node's own count. If the leader is silent, the own clock goes on. */
+/* A recent age from the leader replaces the node's own count. If the leader is silent, the own clock goes on. */
 static uint64_t corrected_age_ms(const struct replica *replica)
 {
         const struct age *age = &replica->age;

@@ -59,7 +59,7 @@ void systemd_cancel(struct systemd *systemd, uint32_t job);
 
 /* The property has this value, or this item. */
 bool unit_has(struct systemd *systemd, const char *unit, const char *property, const char *value);
-/* Of a number or a boolean. */
+/* The property is a number or a boolean. */
 uint64_t unit_get_number(struct systemd *systemd, const char *unit, const char *property);
 /* suffix: such as ".mount". */
 bool unit_is_kind(const char *unit, const char *suffix);

@@ -28,7 +28,7 @@ static const char *name_hosts(const struct service_hosts *hosts, const char *non
         return hosts->count > 0 ? text : none;
 }
 
-/* Of several holders, each state unless they agree. */
+/* Lists the state of each holder, unless they all agree. */
 static const char *name_states(const struct services *services, const struct service_hosts *holders,
                                char text[SERVICE_TEXT_BYTES])
 {

@@ -156,8 +156,8 @@ void flow_forget(struct connection *connection);
 
 /* --- host.c --- */
 
-/* What tells the users of this host from those of others, also after it got another name. Hosts that were copied with
- * their machine id have the same. */
+/* The tag tells the users of this host from those of others, also after a change of its name. Hosts that were copied
+ * with their machine id have the same. */
 void host_find_tag(char tag[PRINCIPAL_TAG_BYTES]);
 /* Who is at the other end. */
 void host_find_user(struct connection *connection);
@@ -186,7 +186,7 @@ void rules_done(struct connection_table *table);
 
 /* --- dispatch.c --- */
 
-/* Who may send a request. */
+/* The users that may send a request. */
 enum dispatch_access {
         ACCESS_NOBODY,    /* the type is no request of this version */
         ACCESS_ANYONE,    /* the leader may still refuse it, for example by a rule */
@@ -201,7 +201,7 @@ void dispatch_write_page(const struct waiting *waiting, struct bytes *out);
 
 /* --- dispatch_waiting.c --- */
 
-/* keep: waiting->request gets a copy of the request. What that borrows from the frame is not copied. */
+/* keep: waiting->request gets a copy of the request. Its pointers into the frame do not stay valid. */
 struct waiting *dispatch_add_waiting(struct connection *connection, const struct wire_request *request, bool keep);
 void dispatch_forget(struct connection *connection, struct waiting *waiting);
 /* An await takes long, so it has limits of its own and holds up no renewal. False: one of these limits is reached. */
