@@ -32,7 +32,8 @@ def node(name, role="voter", **more):
 
 def hold(lock, token=1, held_ms=60000, **more):
     return {"lock": lock, "owner": f"client-{token}", "token": token, "held_ms": held_ms, "since_wall_ms": round(time.time() * 1000) - held_ms,
-            "session": token, "ttl_ms": 30000, "lock_delay_ms": None, "expires_ms": 25000, "lease": True, "fixed": False, "broken": False, "user": "uid:0@web1.1a2b3c4d",
+            "session": token, "ttl_ms": 30000, "lock_delay_ms": None, "expires_ms": 25000, "lease": True, "fixed": False, "broken": False,
+            "user": "uid:0@web1.1a2b3c4d",
             "host": "web1", "host_verified": True, "unit": None, "pid": 4711, "note": None, "waiting": 0, "slots": 1, "holders": 1, **more}
 
 
