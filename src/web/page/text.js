@@ -61,7 +61,7 @@ function userName(number, host) {
     if (host && number?.startsWith('uid:') && !userNames.has(id)) {
         userNames.set(id, null);
         const askAgainLater = () => setTimeout(() => userNames.delete(id), 60 * SECOND);
-        ask('v1/user', { id }).then(({ name }) => {
+        ask('v1/user', { id }, AbortSignal.timeout(PATIENCE)).then(({ name }) => {
             if (!name)
                 return askAgainLater();
             userNames.set(id, name);
