@@ -84,11 +84,16 @@ TEST(a_voter_that_another_voter_reaches_is_not_absent)
 TEST(the_word_of_a_node_without_a_vote_does_not_count)
 {
         const struct node_message claim = { .kind = NODE_REACH, .linked = { 2 } };
+        const struct node_message sighting = { .kind = NODE_REACH,
+                                               .absent_count = 1,
+                                               .absent = { { .node = 2, .for_ms = 1, .was_seen = true } } };
 
         replica_teardown();
         start_at_level(LEVEL_AWAY, 3);
         set_linked(2, false);
         run(2000);
         reach_message(nodes[1].replica, 3, &claim);
+        ck_assert_uint_eq(absent_s(1, 2), 2);
+        reach_message(nodes[1].replica, 3, &sighting);
         ck_assert_uint_eq(absent_s(1, 2), 2);
 }
