@@ -117,7 +117,7 @@ static bool are_apart(const struct member *one, const struct member *other)
         return false;
 }
 
-bool members_next_gap(const struct members *members, size_t *at, char text[MISSING_LINK_TEXT_BYTES])
+bool members_next_gap(const struct members *members, size_t *at, bool names_hosts, char text[MISSING_LINK_TEXT_BYTES])
 {
         while (*at < members->count * members->count) {
                 const struct member *one = &members->all[*at / members->count];
@@ -126,7 +126,7 @@ bool members_next_gap(const struct members *members, size_t *at, char text[MISSI
                 ++*at;
                 if (one < other && are_apart(one, other)) {
                         (void)missing_link_describe(one->name, one->address, other->name, other->address, text);
-                        if (*one->link.host_name && *other->link.host_name)
+                        if (names_hosts && *one->link.host_name && *other->link.host_name)
                                 text_add(text, MISSING_LINK_TEXT_BYTES, " (the hosts %s and %s)", one->link.host_name,
                                          other->link.host_name);
                         return true;

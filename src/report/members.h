@@ -51,8 +51,9 @@ const char *members_label(const struct members *members, const char *name, char 
 
 /* NULL: no member has this name. */
 const struct member *members_find(const struct members *members, const char *name);
-/* Describes the next two voters that run, but cannot reach each other. *at begins with 0. False: there are no more. */
-bool members_next_gap(const struct members *members, size_t *at, char text[MISSING_LINK_TEXT_BYTES]);
+/* Describes the next two voters that run, but cannot reach each other. *at begins with 0. False: there are no more.
+ * names_hosts: the text is for a person. Scripts get the text of version 1.1.0. */
+bool members_next_gap(const struct members *members, size_t *at, bool names_hosts, char text[MISSING_LINK_TEXT_BYTES]);
 /* How many connected voters can fail, whichever they are, so that the others still elect a leader. -1: they cannot
  * even now. without: a member that does not count; or NULL. */
 int members_spare(const struct members *members, const struct member *without);

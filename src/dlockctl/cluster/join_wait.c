@@ -153,7 +153,7 @@ static void warn_of_gaps(struct dlock *dlock)
 
                 if (!members || !members->has_links || members->count <= 2)
                         return;
-                for (size_t at = 0; members_next_gap(members, &at, text); warned = true)
+                for (size_t at = 0; members_next_gap(members, &at, true, text); warned = true)
                         (void)tool_fail(0, "%s; " MISSING_LINK_DANGER, text);
                 for (size_t i = 0; i < members->count; i++)
                         misses_voter |= members->all[i].voter && !members->all[i].linked && !members->all[i].away;

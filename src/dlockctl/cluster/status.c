@@ -77,7 +77,7 @@ static void print_health(const struct dlock_status *status, const struct members
         (void)printf("%-9s%s", "majority", *status->leader ? "yes" : "no: no lock can be acquired or released now");
         if (*status->leader && members->connected >= 0) {
                 (void)printf(": %d of %" PRIu64 " voters are connected, ", members->connected, status->voters);
-                if (spare == 0 && members_next_gap(members, &(size_t){ 0 }, text))
+                if (spare == 0 && members_next_gap(members, &(size_t){ 0 }, false, text))
                         (void)printf("but the loss of one can stop the cluster");
                 else
                         (void)printf("and %d more may fail without stopping the cluster", spare);
@@ -85,7 +85,7 @@ static void print_health(const struct dlock_status *status, const struct members
         (void)printf("\n");
         if (no_leader_explain(members, reason))
                 print_text("why", reason);
-        for (size_t at = 0; members_next_gap(members, &at, text);)
+        for (size_t at = 0; members_next_gap(members, &at, isatty(STDOUT_FILENO), text);)
                 print_text("warning", text);
         if (members->no_grants && *members->no_grants)
                 print_text("grants", members->no_grants);
