@@ -9,7 +9,7 @@
 #define ERROR_INTEGER "ERR value is not an integer or out of range"
 #define ERROR_SYNTAX "ERR syntax error"
 
-/* What a connection remembers. */
+/* The state of one connection. */
 struct session {
         uint64_t id;
         unsigned database;

@@ -9,7 +9,7 @@
 struct cluster;
 struct loop;
 
-/* What all requests share. The owner sets the first two fields, and zeroes the others. */
+/* All requests share this state. The owner sets the first two fields, and zeroes the others. */
 struct requests {
         struct loop *loop;
         struct cluster *cluster;

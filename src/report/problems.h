@@ -30,7 +30,7 @@ enum problem_kind {
         PROBLEM_KINDS
 };
 
-/* What a subject is. A subject has at most one problem, whose kind may change. So topic and subject identify it. */
+/* The type of a subject. A subject has at most one problem, whose kind may change. So topic and subject identify it. */
 enum problem_topic { TOPIC_MAJORITY, TOPIC_READING, TOPIC_SERVICE, TOPIC_VOTER, TOPIC_JOB, TOPIC_REBOOTS, TOPICS };
 
 /* The sentence and the command are fit for a terminal. The subject is the exact name. */
@@ -94,7 +94,7 @@ void problems_fail(struct problems *problems, const char *reason);
 /* Completes the reading. It cannot fail. The leader confirms that the answers are up to date. */
 void problems_ask(struct problems *problems, struct dlock *dlock);
 
-/* What has become of an earlier problem. */
+/* Tells whether an earlier problem lasts, is over, or cannot be judged. */
 enum problem_verdict problems_judge(const struct problems *problems, enum problem_topic topic, const char *subject);
 
 /* "no-majority", "unknown", "service-nowhere", "service-unhealthy", "voter-away", "job-failed", "job-lost",

@@ -35,7 +35,7 @@ int command_alarm(struct tool *tool, char **operands);
 enum alarm_role { ALARM_NO_NODE, ALARM_GUEST, ALARM_LEARNER, ALARM_VOTER };
 
 int alarm_look(struct tool *tool);
-/* Of the node that answers. */
+/* Finds the role of the node that answers. */
 enum alarm_role alarm_find_role(struct dlock *dlock);
 
 /* --- told.c --- */

@@ -29,7 +29,7 @@ struct look {
         char host[LIMIT_HOST_BYTES + 1];
         struct problems *problems; /* NULL: not read since the last program ran */
 
-        /* Of the program whose turn it is. */
+        /* These fields belong to the program whose turn it is. */
         const char *program;
         char lock[ALARM_LOCK_BYTES];
 };

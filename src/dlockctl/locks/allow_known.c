@@ -12,7 +12,7 @@
 #include "report/rules.h"
 #include "report/services.h"
 
-/* Of held locks, and of the log. A node keeps as many entries by default. */
+/* So many pages of held locks, and of the log, are read. A node keeps as many entries by default. */
 #define PAGES_MAX 100
 #define NAME_BYTES (LIMIT_LOCK_NAME_BYTES + 1)
 

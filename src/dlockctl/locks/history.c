@@ -280,7 +280,7 @@ static bool is_wanted(const struct history *history, const struct dlock_event *e
         return event->wall_ms >= history->tool->history.since_wall_ms;
 }
 
-/* What an event counts against the limit. *next is as for next_grant. */
+/* Returns how much an event counts against the limit. *next is as for next_grant. */
 static size_t weigh(const struct history *history, const struct page *page, const struct dlock_event *event,
                     size_t *next)
 {

@@ -11,7 +11,7 @@
 #include "marks.h"
 #include "service.h"
 
-/* What the group would do without its gate. */
+/* These parts of the group would start without its gate. */
 struct leftovers {
         char mount[UNIT_NAME_BYTES]; /* the first one that other hosts may share; "": none */
         struct drop_ins enabled;     /* the members that start at boot */
