@@ -9,6 +9,7 @@ A fenced block is an example for a shell, or a program in Python. A comment abov
     <!-- in a container -->     by root, in namespaces of its own: tests/cluster/test_container.py
 
 A "text" block is the whole output of the example before it, as a reader sees it: see prints().
+A "mail" block shows a message, and nobody runs it.
 
 A reference to a page of dlock links to its file: [dlock-locks(7)](dlock-locks.7.md), [dlockctl(1)](dlockctl.1).
 A reference to a page of other software is **crontab**(5). tests/cluster/test_pages.py checks both.
@@ -46,6 +47,8 @@ def examples(name, *places):
     for block in BLOCK.finditer(text_of(name)):
         if block["heading"]:
             heading = block["heading"]
+        elif block["language"] == "mail":
+            continue
         elif block["language"] == "text":
             assert found and found[-1].output is None, f"{name}: output without an example:\n{block['text']}"
             found[-1] = found[-1]._replace(output=block["text"])
