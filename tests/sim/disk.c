@@ -591,7 +591,7 @@ static void make_spool(struct sim *sim, struct sim_node *node)
         bytes_clear(&disk->spool);
         for (size_t i = 0; i < disk->state.count; i++) {
                 /* Two snapshots of one state may differ in their order. In seeds that happens by itself. */
-                size_t at = sim->script ? (i + sim->spool_next) % disk->state.count : i;
+                size_t at = sim->script ? (size_t)((i + sim->spool_next) % disk->state.count) : i;
                 const struct disk_record *record = &disk->state.records[at];
 
                 bytes_put_u8(&disk->spool, (uint8_t)record->table);
