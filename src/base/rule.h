@@ -22,7 +22,7 @@ struct rule_word {
 };
 
 bool rule_covers(const char *rule, const char *lock);
-/* All names that the rule covers begin with so many bytes of its own name. Of two rules, the greater size decides. */
+/* Returns the size of the prefix that all names of the rule share. The rule with the longer prefix decides. */
 size_t rule_prefix_size(const char *rule);
 bool rule_is_reserved(const char *name);
 

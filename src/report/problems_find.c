@@ -121,7 +121,7 @@ static enum problem_verdict judge_job(const struct job *job)
                                                                                                : VERDICT_GONE;
 }
 
-/* The end of the first run of those that have failed in a row. Of a lost run, only the start is known. */
+/* Returns when the first run in a series of failures ended. A lost run has no end, so its start counts. */
 static uint64_t find_first_failure(const struct job *job)
 {
         const struct job_run *run = job_last_ended(job);
