@@ -117,31 +117,30 @@ def test_a_guest_cannot_send_other_nodes_away():
                 assert node.status()["leader"], (node.name, node.log())
 
 
-def impersonate(key_of):
-    """Somebody else takes the address of a dead node. What the leader says of it."""
+def impersonate(key_of, warning):
+    """Somebody else takes the address of a dead node. The leader warns, and tells it nothing."""
     with Hosts() as cluster:
         cluster.wait_until_encrypted()
         leader, victim = cluster.nodes[:2]
         victim.kill()
-        said = len(leader.log())
         with Impostor(cluster.network, victim.number, key_of(cluster), hello(WELCOME, identity_of(victim), victim.name)) as impostor:
-            wait_until(lambda: impostor.met > 1, "the leader dials again")
+            # The other follower dials too, so the number of visits says nothing about the leader.
+            leader.wait_for_words(warning)
+            met = impostor.met
+            wait_until(lambda: impostor.met > met, "a node dials again")
             assert identity_of(leader)[0] not in impostor.heard and cluster.links(leader)[victim.name] == "none"
         victim.start()
         cluster.wait_for_voters(3)
-        return leader.log()[said:]
 
 
 @needs_root
 def test_a_node_tells_nothing_to_a_strange_key_at_the_address_of_a_member():
-    said = impersonate(lambda cluster: Key(cluster.directory))
-    assert "its key is not the expected one" in said, said
+    impersonate(lambda cluster: Key(cluster.directory), "its key is not the expected one")
 
 
 @needs_root
 def test_a_node_does_not_go_on_without_encryption_when_a_member_answers_so():
-    said = impersonate(lambda cluster: None)
-    assert "it does not answer with TLS" in said, said
+    impersonate(lambda cluster: None, "it does not answer with TLS")
 
 
 @needs_root
