@@ -5,9 +5,11 @@ import shutil
 import struct
 import subprocess
 import tarfile
+import time
 
 import wire
 from commands import tool
+from days import own_clock
 from nodes import BUILD, PATIENCE, ROOT, Cluster, empty, wait_until
 from rescues import RAISE, restore, take_locks
 from stranger import openssl
@@ -116,6 +118,21 @@ def test_keys_invites_and_revoked_keys_are_kept_when_the_members_change():
         for node in cluster.nodes:
             wait_until(lambda node=node: "follower-2" not in keys_and_invites(node)[0], f"{node.name} knows that follower-2 is gone")
             assert keys_and_invites(node) == ({name: keys[name] for name in ("leader", "follower-1")}, invites, [*revoked, keys["follower-2"]])
+
+
+def test_schedules_rules_and_fixed_leases_of_format_3_go_on():
+    directory = ROOT / "tests/formats/3"
+    cluster = cluster_of(directory)
+    # Nodes forget a job after 400 days. So their clocks show the time of the last entry.
+    then = lines((directory / "history.jsonl").read_text())[-1]["wall_ms"] // 1000
+    for node in cluster.nodes:
+        node.environment.update(own_clock(then - int(time.time())))
+    with cluster:
+        jobs = {job["job"]: (job.get("schedule"), job["result"]) for job in lines(tool(cluster, "--json", "jobs")[1])}
+        assert jobs == {"migrate": (None, "ok"), "weekdays": ("30 2 * * mon-fri", "failed"), "yearly": ("@yearly", "ok")}, jobs
+        assert [rule["locks"] for rule in lines(tool(cluster, "--json", "allow")[1])] == ["*", "fixed/"]
+        left_ms = lines(tool(cluster, "--json", "show", "fixed/extended")[1])[0]["expires_ms"]
+        assert 29 < left_ms / 86400000 <= 30, left_ms
 
 
 def test_backups_of_released_formats_become_a_new_cluster():
