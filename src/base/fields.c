@@ -59,6 +59,7 @@ void lock_fields_code_due(struct codec codec, struct lock_fields *fields)
 void lock_fields_code_extend(struct codec codec, struct lock_fields *fields)
 {
         codec_u32(codec, &fields->ttl_ms);
+        codec_bool(codec, &fields->only_longer);
         codec_check(codec, limit_fixed_is_valid(fields->ttl_ms));
         if (codec.in)
                 fields->fixed = true;

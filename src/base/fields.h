@@ -45,6 +45,7 @@ struct lock_fields {
         bool wait;                 /* in the queue, if need be. Only in a session or with a ttl */
         bool now;                  /* a lease is broken at once, although its holder may rely on it */
         bool fixed;                /* PREEMPT, EXTEND: the lease has a fixed end (X1). ttl_ms may be FIXED_NEVER */
+        bool only_longer;          /* EXTEND: a later end stays (X2) */
         struct holder_view holder; /* who wants it, or who breaks it and why. Borrowed */
         struct lock_due due;
 };
@@ -94,7 +95,7 @@ void lock_fields_code_end(struct codec codec, struct lock_fields *fields);
 /* The field due. It must fit the token and the holder, so these come first. */
 void lock_fields_code_due(struct codec codec, struct lock_fields *fields);
 bool lock_fields_due_is_valid(const struct lock_fields *fields);
-/* The new time of an EXTEND. */
+/* The new time of an EXTEND, and only_longer. */
 void lock_fields_code_extend(struct codec codec, struct lock_fields *fields);
 /* Can a lock be wanted like this? */
 bool lock_fields_agree(const struct lock_fields *fields);

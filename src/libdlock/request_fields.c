@@ -146,6 +146,7 @@ static int set_fixed(struct dlock *dlock, const struct dlock_request *asked, str
         if (asked->fixed_ms == 0 || (asked->fixed_ms > DLOCK_FIXED_MAX && asked->fixed_ms != DLOCK_FIXED_NEVER))
                 return set_error(dlock, -EINVAL, "invalid time of a fixed lease: expected 1 ms to 40 days, or never");
         request->fixed = true;
+        request->only_longer = asked->operation == DLOCK_OP_EXTEND && asked->only_longer;
         request->keeps = false;
         request->ttl_ms = asked->fixed_ms == DLOCK_FIXED_NEVER ? FIXED_NEVER : (uint32_t)asked->fixed_ms;
         if (asked->ttl_ms != 0 || !lock_fields_agree(&request->fields))

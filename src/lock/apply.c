@@ -713,7 +713,7 @@ static void apply_extend(struct lock_table *table, const struct lock_moment *mom
         uint64_t end_ms = lock_fixed_end_ms(moment->cluster_ms, change->ttl_ms);
 
         assert(lease && lease->fixed && !lease->broken);
-        if (lease->held > 1 && end_ms < lock_fixed_end_ms(lease->cluster_ms, lease->ttl_ms))
+        if ((lease->held > 1 || change->only_longer) && end_ms < lock_fixed_end_ms(lease->cluster_ms, lease->ttl_ms))
                 return;
         lease->cluster_ms = moment->cluster_ms;
         lease->ttl_ms = change->ttl_ms;

@@ -240,8 +240,8 @@ static void detail_time(const struct raft_entry *entry, char detail[LIMIT_REASON
         if (change.ttl_ms == FIXED_NEVER)
                 (void)strcpy(detail, "without an end");
         else
-                (void)snprintf(detail, LIMIT_REASON_BYTES + 1, "for %" PRIu32 ".%03" PRIu32 " s", change.ttl_ms / 1000,
-                               change.ttl_ms % 1000);
+                (void)snprintf(detail, LIMIT_REASON_BYTES + 1, "for %s%" PRIu32 ".%03" PRIu32 " s",
+                               change.only_longer ? "at least " : "", change.ttl_ms / 1000, change.ttl_ms % 1000);
 }
 
 void entry_detail(const struct raft_entry *entry, const struct raft_configuration *members, const struct lock_name *about, bool marks_hosts,

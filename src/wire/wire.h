@@ -144,7 +144,7 @@ struct wire_refusal {
  *                 PREEMPT
  *   run           BEGIN, RELEASE. A release that has it needs LEVEL_JOBS, and so does a period with PERIOD_AT_BEGIN
  *   NOTE and SET_STATE have the fields of KEEP, and holder. Of that, SET_STATE uses only the state
- *   EXTEND has the fields of KEEP, and ttl_ms
+ *   EXTEND has the fields of KEEP, ttl_ms and only_longer
  *   now           BREAK
  *   holder        PREEMPT, OPEN. BREAK, EVICT, RESET_PERIOD: who does it, with the reason as the note */
 struct wire_request {

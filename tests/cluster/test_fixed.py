@@ -62,6 +62,7 @@ def test_a_fixed_lease_is_extended_shortened_and_never_renewed():
         assert "fixed end" in run(follower, DLOCKCTL, "renew", token, status=2)
 
         assert ask(follower, "extend", token, HOUR, "key")[:2] == ("yes", token)
+        assert ask(follower, "prolong", token, 1, "key").outcome == "yes"
         for node in cluster.nodes:
             shown = show(node, "key")
             assert (shown["token"], shown["since_wall_ms"]) == (token, before["since_wall_ms"])
@@ -72,7 +73,8 @@ def test_a_fixed_lease_is_extended_shortened_and_never_renewed():
         wait_until(lambda: not held(follower), "the lease ends")
         assert ask(follower, "extend", token, HOUR, "key").outcome == "no"
         assert [(kind, detail) for kind, _, detail in history(follower, "key")[1:]] == [
-            ("extend", "for 3600.000 s"), ("extend", "without an end"), ("extend", "for 0.001 s"), ("expire", None)]
+            ("extend", "for 3600.000 s"), ("extend", "for at least 0.001 s"), ("extend", "without an end"),
+            ("extend", "for 0.001 s"), ("expire", None)]
 
         for time in (0, 40 * DAY + 1):
             assert "1 ms to 40 days" in ask(leader, "extend", token, time, "key").reason

@@ -1,5 +1,6 @@
-/* with_fixed SERVERS preempt|extend TOKEN MS LOCK...: sends one request about a fixed lease. MS may be "never".
+/* with_fixed SERVERS preempt|extend|prolong TOKEN MS LOCK...: sends one request about a fixed lease.
  *
+ * MS may be "never". "prolong" is an extension with only_longer.
  * Prints the outcome, the token, the milliseconds until the deadline of a yes, and the reason. */
 #include <inttypes.h>
 #include <stdio.h>
@@ -29,7 +30,8 @@ int main(int argc, char **argv)
         if (argc < 6 || dlock_new(&dlock, argv[1], NULL, 0) < 0)
                 return EXIT_FAILURE;
         request = (struct dlock_request){
-                .operation = strcmp(argv[2], "extend") == 0 ? DLOCK_OP_EXTEND : DLOCK_OP_PREEMPT,
+                .operation = strcmp(argv[2], "preempt") == 0 ? DLOCK_OP_PREEMPT : DLOCK_OP_EXTEND,
+                .only_longer = strcmp(argv[2], "prolong") == 0,
                 .token = strtoull(argv[3], NULL, 10),
                 .fixed_ms = strcmp(argv[4], "never") == 0 ? DLOCK_FIXED_NEVER : strtoull(argv[4], NULL, 10),
                 .lock = argv[5],

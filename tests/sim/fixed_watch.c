@@ -69,7 +69,7 @@ static void set_time(struct sim *sim, const struct raft_entry *entry, const stru
 
         if (sim->configuration->level < LEVEL_FIXED)
                 sim_fail(sim, "X1: entry %" PRIu64 " has a fixed lease, which some members cannot read", entry->index);
-        if (__builtin_popcount(find_locks(sim, token, entry->index - 1)) > 1) {
+        if (__builtin_popcount(find_locks(sim, token, entry->index - 1)) > 1 || change->only_longer) {
                 end_ms = MAX(end_ms, lease->end_cluster_ms);
                 until = MAX(until, lease->promised_until);
         }

@@ -179,6 +179,7 @@ static void begin_request(struct sim *sim, struct fixed_worker *worker)
                 (void)fixed_prepare(sim, worker, LOCK_CHANGE_RELEASE, lock);
         else
                 fixed_prepare(sim, worker, LOCK_CHANGE_EXTEND, lock)->ttl_ms = draw_time(sim);
+        worker->request.only_longer = dice >= 80 && worker->request.kind == LOCK_CHANGE_EXTEND;
         fixed_send(sim, worker, client_any_node(sim));
 }
 
