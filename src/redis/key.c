@@ -113,7 +113,7 @@ void key_load(struct key *key, const struct dlock_row *row)
         read_note(row->note, &key->read.value);
         key->value = key->read.value;
         /* A lease whose time is over is held until its end is committed. */
-        key->left_ms = row->expires_ms < 0 ? KEY_NEVER : MAX(row->expires_ms, INT64_C(1));
+        key->left_ms = key->read.left_ms = row->expires_ms < 0 ? KEY_NEVER : MAX(row->expires_ms, INT64_C(1));
 }
 
 /* --- plans --- */

@@ -22,6 +22,7 @@ struct key {
                 bool is_fixed; /* false: it was not acquired through a gateway, so no gateway changes it */
                 bool is_broken;
                 uint64_t token;
+                int64_t left_ms;
                 struct key_value value;
         } read;
         /* The copy, which commands change. */

@@ -8,8 +8,10 @@
 /* A command with its framing. It has room for the longest script with its keys and arguments. */
 #define REDIS_WORDS_MAX 64
 #define REDIS_COMMAND_BYTES_MAX (32 * 1024)
-/* With so many unread bytes, a client's next command waits. A pipeline of 10,000 acquisitions fits. */
+/* Unread replies of one client, and of all. If both are reached, its next command waits. Libraries send a whole
+ * pipeline before they read, so its replies must fit. */
 #define REDIS_UNSENT_BYTES_MAX (64 * 1024)
+#define REDIS_UNSENT_BYTES_OF_ALL_MAX (4 * 1024 * 1024)
 /* Redis has as many by default. */
 #define REDIS_DATABASES 16
 

@@ -71,7 +71,9 @@ static bool is_decided(struct request *request, const struct dlock_answer *answe
 {
         if (answer->outcome == DLOCK_YES || answer->outcome == DLOCK_NO)
                 return true;
-        if (DLOCK_IS_FORBIDDEN(answer)) {
+        if (DLOCK_IS_FORBIDDEN(answer) && strstr(answer->reason, "over TCP")) {
+                fail(request, "rules refuse clients over TCP: name the socket of a node in DLOCK_SERVER");
+        } else if (DLOCK_IS_FORBIDDEN(answer)) {
                 fail_by_rule(request, answer->reason);
         } else {
                 reply_fail(&request->reply, "ERR %s: %s", dlock_outcome_name(answer->outcome), answer->reason);
@@ -207,7 +209,8 @@ static void take_next_step(struct request *request)
         if (step->operation != DLOCK_OP_RELEASE)
                 question.fixed_ms = step->key->left_ms == KEY_NEVER ? DLOCK_FIXED_NEVER : (uint64_t)step->key->left_ms;
         if (step->operation != DLOCK_OP_PREEMPT) {
-                question.token = step->key->read.token; /* Z1 */
+                question.token = step->key->read.token;                                        /* Z1 */
+                question.only_longer = question.fixed_ms >= (uint64_t)step->key->read.left_ms; /* Z6 */
                 ask(request, &question, on_step, take_next_step);
                 return;
         }

@@ -34,7 +34,6 @@ static struct function {
         { luaopen_base, NULL, "type", NULL },      { luaopen_base, NULL, "error", NULL },
         { luaopen_table, NULL, "unpack", NULL },   { luaopen_string, "string", "sub", NULL },
         { luaopen_string, "string", "len", NULL }, { luaopen_math, "math", "floor", NULL },
-        { luaopen_math, "math", "min", NULL },     { luaopen_math, "math", "max", NULL },
 };
 
 /* With these, strings count as numbers in arithmetic. Scripts get all their arguments as strings. */
@@ -108,6 +107,42 @@ static int insert_item(lua_State *lua)
         }
         lua_rawseti(lua, 1, place);
         return 0;
+}
+
+/* Lua's own min and max would compare arguments as texts, and obey no limit meanwhile. */
+static int find_extreme(lua_State *lua, int sign)
+{
+        lua_Number best = luaL_checknumber(lua, 1);
+        lua_Integer whole;
+
+        for (int i = 2; i <= lua_gettop(lua); i++) {
+                const lua_Number number = luaL_checknumber(lua, i);
+
+                if (sign * number > sign * best)
+                        best = number;
+                count_instructions(lua, NULL);
+        }
+        if (lua_numbertointeger(best, &whole) && (lua_Number)whole == best)
+                lua_pushinteger(lua, whole);
+        else
+                lua_pushnumber(lua, best);
+        return 1;
+}
+
+static int find_min(lua_State *lua)
+{
+        return find_extreme(lua, -1);
+}
+
+static int find_max(lua_State *lua)
+{
+        return find_extreme(lua, 1);
+}
+
+/* As in Redis, a mistyped name is an error. */
+static int refuse_global(lua_State *lua)
+{
+        return luaL_error(lua, "Script attempted to access nonexistent global variable '%s'", luaL_checkstring(lua, 2));
 }
 
 /* Replaces the text on top of the stack by a table that has it in this field. */
@@ -249,6 +284,8 @@ static void set_globals(lua_State *lua, const struct words *words)
         for (const struct function *each = functions; each < functions + ARRAY_SIZE(functions); each++)
                 set_function(lua, each->table, each->name, each->function);
         set_function(lua, "table", "insert", insert_item);
+        set_function(lua, "math", "min", find_min);
+        set_function(lua, "math", "max", find_max);
         set_function(lua, "redis", "call", call_command);
         set_function(lua, "redis", "pcall", call_command);
         set_function(lua, "redis", "status_reply", make_status);
@@ -263,6 +300,10 @@ static void set_globals(lua_State *lua, const struct words *words)
         (void)word_to_integer(words->at[2], &key_count);
         set_list(lua, "KEYS", words->at + 3, (size_t)key_count);
         set_list(lua, "ARGV", words->at + 3 + key_count, words->count - 3 - (size_t)key_count);
+        lua_pushglobaltable(lua);
+        lua_createtable(lua, 0, 2);
+        luaL_setfuncs(lua, (luaL_Reg[]){ { "__index", refuse_global }, { "__newindex", refuse_global }, { 0 } }, 0);
+        (void)lua_setmetatable(lua, -2);
 }
 
 /* --- the result --- */

@@ -38,7 +38,7 @@ struct redis_server {
                 struct loop_source *io;
         } listeners[LISTEN_FDS_MAX];
         TAILQ_HEAD(, connection) connections; /* the oldest first */
-        size_t count, strangers, served_max;
+        size_t count, strangers, served_max, unsent_bytes;
         uint64_t accepted;
 };
 
@@ -47,6 +47,7 @@ static void connection_free(struct connection *connection)
         TAILQ_REMOVE(&connection->server->connections, connection, link);
         connection->server->count--;
         connection->server->strangers -= *connection->refusal != '\0';
+        connection->server->unsent_bytes -= connection->out.size;
         loop_source_free(connection->io);
         loop_source_free(connection->turn);
         (void)close(connection->fd);
@@ -81,10 +82,11 @@ static void send_replies(struct connection *connection)
 {
         ssize_t n = connection->out.size > 0 ? send(connection->fd, connection->out.data, connection->out.size, 0) : 0;
 
+        if (n < 0)
+                n = errno == EAGAIN ? 0 : (ssize_t)connection->out.size;
+        connection->server->unsent_bytes -= (size_t)n;
         if (n > 0)
                 drop_bytes(&connection->out, (size_t)n);
-        else if (n < 0 && errno != EAGAIN)
-                bytes_done(&connection->out);
 }
 
 /* A client that has only shut down its sending half still reads. Over TCP, only the owner of its socket shows this. */
@@ -102,6 +104,7 @@ static void take_reply(struct sender *sender, const struct bytes *reply)
         struct connection *connection = (struct connection *)sender;
 
         bytes_put(&connection->out, reply->data, reply->size);
+        connection->server->unsent_bytes += reply->size;
         send_replies(connection);
         connection->is_busy = false;
         loop_want_turn(connection->turn);
@@ -150,7 +153,9 @@ static void on_turn(void *context, _unused_ uint32_t events)
         bool reads;
 
         send_replies(connection);
-        if (!connection->is_busy && !session->has_quit && connection->out.size < REDIS_UNSENT_BYTES_MAX)
+        if (!connection->is_busy && !session->has_quit &&
+            (connection->out.size < REDIS_UNSENT_BYTES_MAX ||
+             connection->server->unsent_bytes < REDIS_UNSENT_BYTES_OF_ALL_MAX))
                 start_command(connection);
         if (!connection->is_busy && session->has_quit && connection->out.size == 0) {
                 connection_free(connection);

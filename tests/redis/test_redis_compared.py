@@ -36,6 +36,8 @@ SCRIPTS = [
     "return redis.status_reply(tostring(math.floor(ARGV[2] / 7)) .. ' ' .. math.max(#KEYS, #ARGV))",
     "return redis.error_reply(#ARGV[1] == 1 and 'single' or 'CODE and text')",
     "return redis.call('getrange', KEYS[1], ARGV[1], -1)",
+    "return {math.max(ARGV[2], '900'), math.min('900', ARGV[2], 1000), math.max('1.5', -2) .. ' ' .. math.min('7', 8)}",
+    "return mistyped",
     "error('stop')",
     "return (",
 ]

@@ -48,12 +48,15 @@ def test_pipelines_keep_their_order_and_unread_replies_take_little_memory():
         client = Client(gateway.socket)
         client.socket.sendall(b"".join(encode("SETNX", "k", n) + encode("GET", "k") + encode("DEL", "k") for n in range(50)))
         assert [[client.read() for _ in range(3)] for _ in range(50)] == [[1, b"%d" % n, 1] for n in range(50)]
+        # Libraries send a whole pipeline before they read.
+        client.socket.sendall(encode("ECHO", b"x" * 100) * 10000)
+        assert all(client.read() == b"x" * 100 for _ in range(10000))
         count, word, before = 1000, b"x" * 30000, gateway.memory_mib()
         sender = threading.Thread(target=client.socket.sendall, args=[encode("ECHO", word) * count])
         sender.start()
         other = gateway.client()
         assert all(other("PING") == "PONG" for _ in range(2 * count))
-        assert sender.is_alive() and (is_sanitized(gateway) or gateway.memory_mib() < before + 2)
+        assert sender.is_alive() and (is_sanitized(gateway) or gateway.memory_mib() < before + 10)
         assert all(client.read() == word for _ in range(count))
         sender.join()
 

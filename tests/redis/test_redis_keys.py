@@ -73,6 +73,24 @@ def test_without_a_rule_the_error_has_the_command_that_helps():
         wait_until(lambda: isinstance(client("GET", "k"), Error), "the gateway misses the rule")
 
 
+def test_a_gateway_that_asks_over_tcp_is_told_to_use_a_socket():
+    with two_gateways(followers=0) as (cluster, _, _):
+        gateway = Gateway(cluster, cluster.nodes)
+        gateway.environment["DLOCK_SERVER"] = cluster.leader.tcp
+        with gateway:
+            gateway.client().fails("name the socket of a node in DLOCK_SERVER", "SET", "k", "v", "NX")
+
+
+def test_a_late_prolongation_does_not_undo_a_longer_one():
+    with two_gateways() as (_, first, second):
+        one, other = first.client(), second.client()
+        for number in range(20):
+            assert one("SET", number, "me", "PX", HOUR_MS) == "OK"
+            for client, more in (one, 10 * HOUR_MS), (other, HOUR_MS):
+                client.send("EVAL", "return redis.call('pexpire', KEYS[1], redis.call('pttl', KEYS[1]) + ARGV[1])", 1, number, more)
+            assert (one.read(), other.read()) == (1, 1) and one("PTTL", number) > 10 * HOUR_MS
+
+
 def test_a_client_that_left_before_the_reply_holds_no_lock():
     with two_gateways(followers=0) as (cluster, gateway, _):
         watcher = gateway.client()

@@ -40,6 +40,8 @@ int cluster_ask(_unused_ struct cluster *cluster, _unused_ const char *client, c
                 text_add(asked, sizeof(asked), " token=%" PRIu64, request->token);
         if (request->fixed_ms != 0)
                 text_add(asked, sizeof(asked), " ms=%" PRId64, (int64_t)request->fixed_ms);
+        if (request->operation == DLOCK_OP_EXTEND && !request->only_longer)
+                text_add(asked, sizeof(asked), " shorter");
         operation = request->operation;
         handler = new_handler;
         handler_context = context;
@@ -154,6 +156,18 @@ TEST(a_command_begins_again_20_times)
         ck_assert_fails("too often");
 }
 
+TEST_LOOP(only_a_command_that_asks_for_less_time_may_shorten_a_lock, 0, 3)
+{
+        const struct dlock_row row = {
+                .note = "me", .token = 7, .lease = DLOCK_LEASE_FIXED, .expires_ms = (int64_t[]){ 500, 501, -1 }[_i]
+        };
+
+        SEND("PEXPIRE", "a", "500");
+        give("show a", (struct dlock_answer){ .outcome = DLOCK_YES, .rows = &row, .count = 1 });
+        answer(_i == 0 ? "extend a token=7 ms=500" : "extend a token=7 ms=500 shorter", DLOCK_YES);
+        ck_assert_str_eq(replied, ":1");
+}
+
 TEST(extensions_come_before_releases_and_a_no_after_a_release_counts_as_done)
 {
         SEND("EVAL", "return redis.call('del', 'a', 'b') + redis.call('expire', 'c', 3 / 1.5)", "3", "a", "b", "c");
@@ -199,6 +213,11 @@ static const char *const refused[][2] = {
         { "local s = '\\0' for i = 1, 18 do s = s .. s end while s <= s do end", "its 20 ms" },
         { "local t = {} for i = 1, 70 do t[i + 0.5] = 1 end for i = 0, 50 do t[1 << i] = 1 end table.insert(t, 1, 1)",
           "too long" },
+        { "local s = ' ' for i = 1, 18 do s = s .. s end s = s .. 1 "
+          "local t = {} for i = 1, 1000 do t[i] = s end math.max(unpack(t))",
+          "its 20 ms" },
+        { "redis.call('del', 'a') return mistyped", "nonexistent global variable 'mistyped'" },
+        { "redis.call('del', 'a') new = 1", "nonexistent global variable 'new'" },
         { "return unpack({}, 1, 1e9)", "too many results" },
         { "local t = {} t[1] = t return t", "levels" },
         { "local t = {1} for i = 1, 15 do t = {t, t, t, t, t, t, t, t} end return t", "the reply has more than" },
@@ -216,7 +235,7 @@ TEST_LOOP(a_script_that_fails_or_is_refused_changes_nothing, 0, ARRAY_SIZE(refus
 
 TEST(a_script_has_only_the_functions_of_the_manual_and_a_new_state)
 {
-        SEND("EVAL", "left = 1 string.rep = 1", "0");
+        SEND("EVAL", "string.rep = 1", "0");
         SEND("EVAL",
              "local n = 0 for _, v in pairs(_ENV) do n = n + 1 "
              "if type(v) == 'table' then for _ in pairs(v) do n = n + 100 end end end return n",
