@@ -51,12 +51,16 @@ def read_proc(host, path):
     return None
 
 
-def has_processes(host, cgroup):
+def pids_in(host, cgroup):
     for hierarchy in ("unified/", "", "systemd/"):
         text = read_proc(host, f"root/sys/fs/cgroup/{hierarchy}system.slice/{cgroup}/cgroup.procs")
         if text is not None:
-            return bool(text.strip())
-    return False
+            return text.split()
+    return []
+
+
+def has_processes(host, cgroup):
+    return bool(pids_in(host, cgroup))
 
 
 def runs(host, service):
@@ -111,7 +115,12 @@ def serves(host, service, ports=None):
 
 
 def is_supervised(host, service):
-    return has_processes(host, rf"system-dlock\x2dcheck.slice/{service.supervisor}")
+    """The commands before and after the supervisor do not count. Only its own line ends with the name of its unit."""
+    for pid in pids_in(host, rf"system-dlock\x2dcheck.slice/{service.supervisor}"):
+        with contextlib.suppress(OSError):
+            if pathlib.Path(f"/proc/{pid}/cmdline").read_text().endswith(f"{service.supervisor}\0"):
+                return True
+    return False
 
 
 def is_ready(host, service):
