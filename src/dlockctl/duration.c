@@ -96,7 +96,7 @@ void duration_doubt(const struct value *value, const char *text, const char *nex
         char both[WORD_BYTES] = "", meant[WORD_BYTES] = "";
         uint64_t ms;
 
-        if (value->min == 0 || value->max < WEEK_MS || text[strspn(text, DIGITS ".")] || !parse_duration_ms(text, &ms))
+        if (value->min == 0 || value->max < WEEK_MS || text[strspn(text, DIGITS ". ")] || !parse_duration_ms(text, &ms))
                 return;
         /* In "--every 1 month backup", the lock is called month. */
         if (ms < MINUTE_MS && next && isalpha((unsigned char)*next))

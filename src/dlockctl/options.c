@@ -377,15 +377,23 @@ static int lacks_name(const struct reader *reader)
                          reader->tool->command->kind == COMMAND_FENCE ? "fence's file" : "lock", line_with_name(reader));
 }
 
-/* In "run -- nice backup.sh", the lock is called nice. A second "--" shows that this is meant. */
+/* In "run -- nice backup.sh", the lock is called nice. A shell's line may also begin with a variable or with exec. */
 static bool may_be_command(const struct reader *reader, const char *name)
 {
-        char **rest = reader->argv + optind;
+        size_t variable = strspn(name, "ABCDEFGHIJKLMNOPQRSTUVWXYZ_");
 
-        for (char **word = rest; *word && **rest == '-'; word++)
-                if (strcmp(*word, "--") == 0)
-                        return false;
-        return !reader->tool->exact_name && suggest_is_program(name);
+        return !reader->tool->exact_name && ((variable > 0 && name[variable] == '=') || strcmp(name, "exec") == 0 ||
+                                             strcmp(name, "command") == 0 || suggest_is_program(name));
+}
+
+/* In "run -- sync -j -- true", the options before the second "--" are those of run. */
+static bool has_second_dashes(const struct reader *reader)
+{
+        size_t count = 0;
+
+        for (char **word = reader->whole; *word; word++)
+                count += strcmp(*word, "--") == 0;
+        return count > 1;
 }
 
 /* "run -- backup /usr/bin/backup" names the lock after its command. */
@@ -442,7 +450,7 @@ static int take_value(const struct reader *reader, const struct value *value)
                         duration_doubt(value, text, next, reader->doubt);
                 return -1;
         }
-        if (reader->program)
+        if (reader->program && !has_second_dashes(reader))
                 return lacks_name(reader);
         if (value->kind == VALUE_DURATION)
                 (void)duration_hint(reader->tool, value, text, hint);
@@ -539,7 +547,8 @@ static int take_code(const struct reader *reader, int code)
         const struct known_option *known = find_code(code);
 
         /* As in "sh -c" and "df -h": these are options of the program. */
-        if (reader->program && (!known || code == 'c' || code == 'h' || code == 'V' || code == 'j'))
+        if (reader->program &&
+            (!known || (!has_second_dashes(reader) && (code == 'c' || code == 'h' || code == 'V' || code == 'j'))))
                 return lacks_name(reader);
         if (known)
                 return known->take ? known->take(reader, known) : take_value(reader, &known->value);

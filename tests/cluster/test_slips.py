@@ -56,7 +56,8 @@ def test_a_rule_that_covers_nothing_names_the_near_miss():
         take(cluster, "redis/server")
         wait_until(lambda: history(cluster, "redis/server"), "the log is on disk")
         for typed, meant, lock in (("deploy", "deploy/", "deploy/shop"), ("/app/", "app/", "app/x"),
-                                   ("backup/", "backup", "backup"), ("redis-server", "redis/server", "redis/server"),
+                                   ("backup/", "backup", "backup"), ("backup.timer", "backup", "backup"),
+                                   ("redis-server", "redis/server", "redis/server"),
                                    ("Redis-Server.service", "redis/server", "redis/server"),
                                    ("dpeloy/", "deploy/", "deploy/shop"), ("queue", "mail/queue", "mail/queue")):
             error = warning(cluster, "allow", typed, ME)
@@ -96,6 +97,7 @@ def test_an_unknown_user_gets_a_warning():
             error = warning(cluster, "allow", "--yes", "x/", who)
             assert f"no user is called {who.split('@')[0]} on this host" in error and hint in error, error
         assert warning(cluster, "allow", "--yes", "x/", "daemon", "root@leader", "@*", "dlock-hold", "dlock-web") == ""
+        assert warning(cluster, "allow", "redis-key/", "dlock-redis") == warning(cluster, "allow", "reboot", "root@*") == ""
         error = warning(cluster, "allow", "remove", "backup")
         assert "dlockctl allow --remove backup; dlockctl allow --remove remove" in error, error
 
@@ -124,10 +126,12 @@ def test_a_program_in_the_place_of_the_name_gets_a_warning_also_when_it_is_skipp
             assert (status, out, error.count("\n")) == (0, output, 1), error
             assert f"dlockctl run --every 1d NAME -- nice echo {word}" in error, error
         assert list(jobs(cluster)) == ["nice"]
-        for words in (("nice", "--", "true"), ("nice", "true"), ("--", "nice", "--", "true"), ("--", "true", "true"),
-                      ("--", "nice", "--ttl", "5s", "--", "true"), ("--exact-name", "--", "nice", "true"),
+        for words in (("nice", "--", "true"), ("nice", "true"), ("--", "true", "true"), ("--", "true", "--", "true"),
+                      ("--", "no-program", "--ttl", "5s", "--", "true"), ("--exact-name", "--", "nice", "true"),
                       ("--", "no-program", "true")):
             assert warning(cluster, "run", *words) == "", words
+        for words in ("nice", "--", "true"), ("nice", "--ttl", "5s", "--", "true"), ("LANG=C", "true"), ("exec", "true"):
+            assert "dlockctl run NAME -- " in warning(cluster, "run", "--", *words), words
         assert "dlockctl run db -- echo hello" in warning(cluster, "lock", "db", "--", "echo", "hello")
         assert warning(cluster, "lock", "--", "sync", "cat") == ""
         done = subprocess.run([DLOCKCTL, "fence", "--token", "1", "--", "nice", "true"], cwd=cluster.directory,
@@ -148,7 +152,7 @@ def test_weeks_work_and_a_bare_number_gets_a_warning():
                                         ("-w", "10", "--ttl", "30", "--timeout", "20", "--kill-after", "2"))):
             assert warning(cluster, "run", *words, f"right-{number}", "true") == "", words
         assert warning(cluster, "run", "--ttl", "30", "w", "true") == ""
-        for option, number in ("--every", "60"), ("--every", "86400"), ("--once-per", "1440"):
+        for option, number in ("--every", "60"), ("--every", "86400"), ("--once-per", "1440"), ("--every", " 24"):
             error = warning(cluster, "run", option, number, f"bare-{number}", "true")
             assert f"{option} {number} means {number} seconds" in error, error
 
@@ -165,6 +169,8 @@ def test_a_refusal_says_that_the_numbers_of_slots_differ():
             assert result[0] == status and result[2].count(differ) == 1, (words, result)
         with Waiter(cluster, "hold", "--slots", "4", "pool") as hold:
             assert differ in hold.process.stderr.readline()
+        with Waiter(cluster, "run", "--wait", "--slots", "4", "pool", "true") as waiter:
+            assert differ in waiter.process.stderr.readline()
         assert "the modes differ" in tool(cluster, "run", "--shared", "pool", "true")[2]
         refusals = programs.run(cluster, """
             import dlock

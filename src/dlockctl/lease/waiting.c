@@ -82,11 +82,14 @@ static void look_at(struct waiting *waiting, size_t number)
 static void handle_answer(struct waiting *waiting, const struct dlock_answer *answer)
 {
         const char *trouble = waiting_is_watched(waiting->tool) ? waiting_find_trouble(answer) : NULL;
-        char text[1024], words[80];
+        char text[1024], words[80], differ[LEASE_SLOTS_BYTES];
+        /* Without a terminal, a wait is silent. But another number of slots is a slip, which keeps others waiting. */
+        bool is_told = waiting_is_watched(waiting->tool) || waiting->tells_at_once ||
+                       (answer->count > 0 && *lease_compare_slots(waiting->tool->slots, answer->rows->slots, differ));
 
         if (trouble) {
                 print_reason(waiting, trouble);
-        } else if (!waiting->queues) {
+        } else if (!waiting->queues || !is_told) {
                 return;
         } else if (answer->count > 0 && waiting->tool->run.until_success && lease_is_of_job(answer->owner)) {
                 tell_run(waiting, answer->rows);
@@ -131,7 +134,9 @@ int waiting_for(struct waiting *waiting, const struct dlock_request *request, st
         waiting->id = (uint64_t)id;
         waiting->queues = request->operation == DLOCK_OP_PREEMPT && request->wait_ms > 0;
         waiting->looked_at = 0;
-        waiting->look_ms = waiting_is_watched(waiting->tool) ? clock_boottime_ms() + SILENT_MS : UINT64_MAX;
+        waiting->look_ms = UINT64_MAX;
+        if (waiting_is_watched(waiting->tool) || (waiting->queues && waiting->tool->slots > 1))
+                waiting->look_ms = clock_boottime_ms() + SILENT_MS;
         if (waiting->tells_at_once)
                 waiting->look_ms = 0;
         while (r >= 0 && (r = dlock_process(waiting->dlock)) >= 0) {

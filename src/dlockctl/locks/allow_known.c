@@ -17,7 +17,7 @@
 #define NAME_BYTES (LIMIT_LOCK_NAME_BYTES + 1)
 
 /* How far a name is from the rule. The values between these are numbers of wrong letters. */
-enum { MISS_PUNCTUATION = 0, MISS_PART = 3, MISS_FAR };
+enum { MISS_PUNCTUATION = 0, MISS_PART = 3, MISS_MORE, MISS_FAR };
 
 struct search {
         const char *rule;
@@ -53,7 +53,9 @@ static int measure_miss(const struct search *search, const char *name)
         /* One wrong letter makes anything of a very short name. */
         if (guess.word && (guess.slips == 0 || strlen(search->plain) > 2))
                 return guess.slips;
-        return strlen(search->plain) > 2 && strstr(plain, search->plain) ? MISS_PART : MISS_FAR;
+        if (strlen(search->plain) <= 2 || strlen(plain) <= 2)
+                return MISS_FAR;
+        return strstr(plain, search->plain) ? MISS_PART : strstr(search->plain, plain) ? MISS_MORE : MISS_FAR;
 }
 
 /* Compares the rule with the name, and with each of its beginnings that ends with "/". */
@@ -206,12 +208,13 @@ static void add_command(char *text, size_t size, const char *name, const char *w
 bool allow_warn_of_name(const struct tool *tool, const char *name, const char *who)
 {
         struct search search = { .rule = name, .miss = MISS_FAR };
-        const char *verb = strchr(who, ' ') ? NULL : allow_verb_hint(name);
+        const char *verb = strpbrk(who, " @") ? NULL : allow_verb_hint(name);
         char meant[1024] = "", undo[1024] = "";
         bool is_root = strcmp(name, "/") == 0;
 
         (void)make_plain(name, search.plain);
-        if (strcmp(name, RULE_ALL) == 0)
+        /* The manuals of dlock-redis and dlock-reboot set their rules before the first lock. */
+        if (strcmp(name, RULE_ALL) == 0 || strcmp(name, "redis-key/") == 0 || strcmp(name, "reboot") == 0)
                 return false;
         if (!is_root &&
             (!look_at_held(&search, tool->dlock, name, 1) || !look_at_jobs(&search, tool->dlock) ||

@@ -68,8 +68,9 @@ void allow_warn_of_users(const struct tool *tool, const char *who)
 
         while (rule_take_word(&who, &word)) {
                 (void)snprintf(user, sizeof(user), "%.*s", (int)word.user_size, word.user);
-                /* The manual names these two, and only hosts with their packages have them. */
-                if (*user && strcmp(user, "dlock-hold") != 0 && strcmp(user, "dlock-web") != 0 && !getpwnam(user))
+                /* The manual names these, and only hosts with their packages have them. */
+                if (*user && strcmp(user, "dlock-hold") != 0 && strcmp(user, "dlock-web") != 0 &&
+                    strcmp(user, "dlock-redis") != 0 && !getpwnam(user))
                         warn_of_user(tool, user);
         }
 }
