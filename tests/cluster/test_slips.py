@@ -209,7 +209,7 @@ def test_python_takes_a_timedelta_and_raises_value_error_for_a_wrong_type():
                 calls = [(name, lambda name=name, value=value: dlock.lock("x", **{name: value}).acquire())
                          for name, values in dict(ttl=(None, "30s", [1]), wait=(None, "yes", -short), timeout=(None, "1"),
                                                   lock_delay=("1",), slots=(None, "2", 2.0), note=(None, 1, b"x"),
-                                                  on_lost=("stop",)).items() for value in values]
+                                                  on_lost=("stop",), shared=("no",)).items() for value in values]
                 calls += [("name", lambda name=name: dlock.lock(name)) for name in (None, 1, b"a", ["a"], pathlib.Path("a"))]
                 calls += [("name", lambda: dlock.check(None)), ("consistent", lambda: dlock.check("a", consistent=None)),
                           ("timeout", lambda: dlock.status(timeout=None)), ("prefix", lambda: list(dlock.locks(None))),
@@ -217,6 +217,7 @@ def test_python_takes_a_timedelta_and_raises_value_error_for_a_wrong_type():
                           ("after", lambda: dlock.watch(after=-1)), ("exact", lambda: dlock.watch("a", exact="no")),
                           ("server", lambda: dlock.use(["a"])), ("timeout", lambda: held.wait("1")),
                           ("note", lambda: held.set_note(None)), ("file", lambda: dlock.fence(None, 1).__enter__()),
+                          ("wait", lambda: dlock.fence("fence", 7, wait="no").__enter__()),
                           ("token", lambda: dlock.fence("fence", "7").__enter__())]
                 for name, call in calls:
                     try:

@@ -33,6 +33,15 @@ def seconds(value: Any, name: str, expected: str = "a number of seconds, or a ti
         return math.inf if value > 0 else -math.inf
 
 
+def seconds_to_wait(wait: Any) -> float:
+    """True is without a limit, and False is 0."""
+    expected = "True to wait without a limit, False, a number of seconds, or a timedelta"
+    time = math.inf if wait is True else seconds(wait, "wait", expected)
+    if not time >= 0:
+        raise invalid("wait", wait, expected)
+    return time
+
+
 def milliseconds(value: float | timedelta, name: str = "timeout") -> int:
     """At least 1, because 0 stands for a default. A time that does not fit becomes one that the library refuses."""
     time = seconds(value, name)

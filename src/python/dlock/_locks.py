@@ -4,7 +4,6 @@ import ctypes
 import errno
 import functools
 import inspect
-import math
 import os
 import sys
 import threading
@@ -17,7 +16,7 @@ from types import TracebackType
 from typing import TYPE_CHECKING, Any, TypeVar, cast
 
 from . import _library
-from ._arguments import encode, integer, invalid, milliseconds, seconds
+from ._arguments import encode, flag, integer, invalid, milliseconds, seconds_to_wait
 from ._engine import Engine, Hold, Inquiry, abandon, get_engine, result_of
 from ._errors import Held, Lost, failure
 from ._holder import describe_holder
@@ -30,7 +29,6 @@ if TYPE_CHECKING:
 F = TypeVar("F", bound=Callable[..., Any])
 
 SLOTS_MAX = 4096
-WAITS = "True to wait without a limit, False, a number of seconds, or a timedelta"
 # Between two attempts while another writer is at work.
 FENCE_S = 0.02
 
@@ -98,9 +96,7 @@ class Lock:
         if shared and slots:
             raise ValueError("conflicting shared and slots: expected only one of them")
         slots = integer(slots, "slots", 0, SLOTS_MAX)
-        wait_s = math.inf if wait is True else seconds(wait, "wait", WAITS)
-        if not wait_s >= 0:
-            raise invalid("wait", wait, WAITS)
+        shared, wait_s = flag(shared or False, "shared"), seconds_to_wait(wait)
         if on_lost and not callable(on_lost):
             raise invalid("on_lost", on_lost, "a function without arguments")
         first, *further = map(encode, names)
@@ -282,7 +278,7 @@ def refuse_unfinished(function: Callable[..., Any], result: Any) -> None:
 
 
 @contextmanager
-def fence(file: str | os.PathLike[str], token: int, wait: bool | timedelta = True) -> Iterator[None]:
+def fence(file: str | os.PathLike[str], token: int, wait: float | timedelta | bool = True) -> Iterator[None]:
     """Refuses former holders of a lock, so that they cannot write a resource when their process continues after a pause.
 
     >>> with dlock.lock("settings") as held, dlock.fence("settings.fence", held.token):
@@ -291,12 +287,12 @@ def fence(file: str | os.PathLike[str], token: int, wait: bool | timedelta = Tru
 
     `file` stores the highest token that was accepted. It is created if needed, and all writers must use the same one. A lower token raises `Lost`.
     During the block, no other writer is accepted: this call waits for the others, or raises `BlockingIOError` if `wait` is false.
-    A `timedelta` limits the wait.
+    A time limits the wait.
     """
     if not isinstance(file, str | bytes | os.PathLike) or b"\0" in os.fsencode(file):
         raise invalid("file", file, "a path")
     path, highest, token = os.fsencode(file), ctypes.c_uint64(), integer(token, "token", 1, 2**64 - 1)
-    end = time.monotonic() + wait.total_seconds() if isinstance(wait, timedelta) else math.inf if wait else 0
+    end = time.monotonic() + seconds_to_wait(wait)
     # The library can wait, too, but then a signal would not end the wait.
     while (accepted := slow_library.dlock_fence(path, token, False, ctypes.byref(highest))).value == -errno.EWOULDBLOCK and time.monotonic() < end:
         time.sleep(FENCE_S)
