@@ -7,6 +7,7 @@
 #include "base/parse.h"
 #include "base/text.h"
 #include "report/job_words.h"
+#include "report/no_leader.h"
 #include "report/problems_internal.h"
 
 /* An election takes a few seconds at most. */
@@ -42,14 +43,17 @@ void problems_find_no_majority(struct problems *problems)
                                    .subject = PROBLEM_CLUSTER,
                                    .command = "dlockctl members",
                                    .may_heal = status->leader_age_ms >= 0 && status->leader_age_ms < ELECTION_MS };
-        char missing[PROBLEM_TEXT_BYTES] = "";
+        const struct members *members = problems->members ? problems->members : &members_none;
+        char missing[PROBLEM_TEXT_BYTES] = "", label[MEMBER_LABEL_BYTES], reason[NO_LEADER_TEXT_BYTES];
         size_t count = name_missing_voters(problems, missing);
 
         if (status->leader_age_ms >= 0)
                 problem.since_wall_ms = wall_ms_before((uint64_t)status->leader_age_ms);
-        if (count > 0) {
-                problems_add(problems, problem, "No majority: %s %s away, so no lock can be acquired and no job runs",
-                             missing, count > 1 ? "are" : "is");
+        /* The others may have a majority of their own, which this node cannot see. */
+        if (count > 0 && !no_leader_explain(members, reason)) {
+                problems_add(problems, problem,
+                             "No majority: %s does not reach %s, so no lock can be acquired and no job runs there",
+                             members_label(members, status->node, label), missing);
                 return;
         }
         problem.command = "dlockctl status --verbose";
@@ -58,7 +62,7 @@ void problems_find_no_majority(struct problems *problems)
         else if (!*status->cluster)
                 problems_add(problems, problem, "No majority: %s has not joined a cluster yet", status->node);
         else
-                problems_add(problems, problem, "No majority: the voters are connected, but have elected no leader");
+                problems_add(problems, problem, "No majority: enough voters are connected, but have elected no leader");
 }
 
 bool problems_find_voter(struct problems *problems, const struct member *member)

@@ -145,7 +145,8 @@ static void write_item(const struct news *news, const struct news_item *item, ch
         describe(news, item, text_add(line, sizeof(line), "%s", labels[item->change]));
         text_add(text, NEWS_TEXT_BYTES, "%s\n", line);
         if (item->change == NEWS_GONE)
-                text_add(text, NEWS_TEXT_BYTES, "  It was removed or reset. Nobody saw the problem end.\n");
+                text_add(text, NEWS_TEXT_BYTES, "  It was removed%s. Nobody saw the problem end.\n",
+                         item->told->topic == TOPIC_SERVICE ? ", or its hosts are down" : " or reset");
         if (!item->problem)
                 return;
         if (localtime_r(&(time_t){ (time_t)(item->problem->since_wall_ms / 1000) }, &local))
