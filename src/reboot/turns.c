@@ -48,6 +48,8 @@
 #define PAUSE_S 10
 /* Nodes notice within 5 seconds that a host is lost (TCP_USER_TIMEOUT in net/stream.c). */
 #define LOSS_S 6
+/* It covers several looks, also if their requests time out. */
+#define LOOP_TTL_MS 120000
 /* After its last check, a host is in the queue for up to this time. */
 #define COMPLAINT_S 10
 /* A reason to wait may have the name of a host and of the lock. */
@@ -68,6 +70,7 @@ struct turns {
         char said[REASON_BYTES]; /* the last reason to wait, which is logged once */
         /* why this host was not healthy after its reboot; "": it was, or has not looked yet */
         char problem[HEALTH_TEXT_BYTES];
+        uint64_t loop_lease;                  /* of its lock below REBOOT_LOOP; 0: none */
         uint64_t jobs_since_ms, jobs_seen_ms; /* when a job first and last kept this host from rebooting; 0: never */
 };
 
@@ -355,6 +358,26 @@ static bool is_futile(const struct turns *turns, char reason[REASON_BYTES])
         return count > 0;
 }
 
+/* The list of problems shows the lock. It is a lease, so it does not outlast this process for long. */
+static void tell_loop(struct turns *turns, bool has_loop)
+{
+        char lock[DLOCK_NAME_MAX + 1] = REBOOT_LOOP;
+        struct dlock_request request = { .operation = has_loop ? DLOCK_OP_RENEW : DLOCK_OP_CLOSE,
+                                         .session = turns->loop_lease };
+        struct dlock_answer answer;
+
+        if (turns->loop_lease != 0 && (dlock_ask(turns->dlock, &request, &answer) < 0 || !has_loop ||
+                                       answer.outcome == DLOCK_NO || answer.outcome == DLOCK_REJECTED))
+                turns->loop_lease = 0;
+        if (!has_loop || turns->loop_lease != 0)
+                return;
+        request = (struct dlock_request){ .operation = DLOCK_OP_PREEMPT,
+                                          .lock = text_add(lock, sizeof(lock), "%s", turns->host),
+                                          .ttl_ms = LOOP_TTL_MS };
+        if (dlock_ask(turns->dlock, &request, &answer) == 0 && answer.outcome == DLOCK_YES)
+                turns->loop_lease = answer.token;
+}
+
 struct running {
         const char *host;
         char node[LIMIT_HOST_BYTES + 1];     /* the jobs of a guest have the name of its node */
@@ -399,7 +422,8 @@ static void find_obstacle(struct turns *turns, uint64_t token, char reason[REASO
         struct holds holds;
 
         *reason = 0;
-        if (is_futile(turns, reason) || !may_begin(turns->settings, reason) || !is_well(turns, reason))
+        tell_loop(turns, is_futile(turns, reason));
+        if (*reason || !may_begin(turns->settings, reason) || !is_well(turns, reason))
                 return;
         if (!find_holds(turns, &holds) || !find_complaint(turns, reason))
                 (void)snprintf(reason, REASON_BYTES, "%s", turns->said);
@@ -698,6 +722,8 @@ int reboot_take_turns(const struct settings *settings, char error[SETTINGS_ERROR
                 }
                 if (holds.own == 0 && !is_needed())
                         end_row(&turns.record);
+                if (!is_needed())
+                        tell_loop(&turns, false);
                 client = find_client(&turns, &holds);
                 if (strcmp(turns.client, client) != 0)
                         r = open_client(&turns, client, error);

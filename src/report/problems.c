@@ -274,8 +274,10 @@ static void take_services(struct problems *problems, const struct dlock_answer *
 {
         /* reboot.ini may name another lock. Every user can choose a client id, so only root's holds count here. */
         for (size_t i = 0; answer->operation == DLOCK_OP_LIST && i < answer->count; i++)
-                if (strcmp(answer->rows[i].unit, "dlock-reboot.service") == 0 &&
-                    strcmp(answer->rows[i].user, "uid:0") == 0)
+                if (strncmp(answer->rows[i].lock, REBOOT_LOOP, strlen(REBOOT_LOOP)) == 0)
+                        problems_find_reboot_loop(problems, &answer->rows[i]);
+                else if (strcmp(answer->rows[i].unit, "dlock-reboot.service") == 0 &&
+                         strcmp(answer->rows[i].user, "uid:0") == 0)
                         problems_find_reboot(problems, answer, i);
         services_take(problems->services, answer);
         if (problems->services->unsure)

@@ -7,6 +7,7 @@
  * in turn. */
 #pragma once
 
+#include "base/rule.h"
 #include "report/jobs.h"
 #include "report/members.h"
 #include "report/services.h"
@@ -14,6 +15,8 @@
 /* The client id of dlock-reboot begins so. The state of its hold is REBOOT_PATIENCE and a number. */
 #define REBOOT_CLIENT "reboot-"
 #define REBOOT_PATIENCE "patience_ms="
+/* A host that has stopped rebooting to prevent a loop holds this lock, with its name appended. */
+#define REBOOT_LOOP RULE_RESERVED "reboot-loop/"
 
 /* Worst first. Problems that may heal follow the others. */
 enum problem_kind {

@@ -280,3 +280,15 @@ void problems_find_reboot(struct problems *problems, const struct dlock_answer *
                      "Reboots are stopped: %s began its reboot %s ago, and has not come back healthy",
                      name_host(hold->host), jobs_span(hold->held_ms, span));
 }
+
+void problems_find_reboot_loop(struct problems *problems, const struct dlock_row *hold)
+{
+        if (problems_judge(problems, TOPIC_REBOOTS, hold->lock) == VERDICT_LASTS)
+                return;
+        problems_add(problems,
+                     (struct problem){ .kind = PROBLEM_REBOOTS_STOPPED,
+                                       .subject = hold->lock,
+                                       .command = "systemctl status dlock-reboot",
+                                       .since_wall_ms = hold->since_wall_ms },
+                     "Reboots are stopped on %s: it needs another one after each boot", name_host(hold->host));
+}
