@@ -103,7 +103,8 @@ const char *user_text_name_in(const char *text, char *buffer, size_t size)
         size_t length = begin ? 4 + strspn(begin + 4, "0123456789") : 0;
         char user[24], host[80];
 
-        if (length <= 4 || sscanf(begin + length, " on %79[^:, ]", host) != 1) {
+        if (length <= 4 ||
+            (sscanf(begin + length, " on %79[^:, ]", host) != 1 && sscanf(begin + length, "@%79[^:, ]", host) != 1)) {
                 (void)snprintf(buffer, size, "%s", text);
                 return buffer;
         }

@@ -24,7 +24,8 @@ void user_text_ask_servers(const struct tool *tool);
 /* "ann" for "uid:1000". Returns user if its host does not tell a name. host: as user_text_host. The text is valid until
  * the next call. It may wait for a node, but leaves the answers of other handles alone. */
 const char *user_text_name(const char *user, const char *host);
-/* Copies a text of the history, with "ann on web1" for its first "uid:1000 on web1". Returns buffer. */
+/* Copies a text of the history, with "ann" for the user in its first "uid:1000 on web1" or "uid:1000@web1". Returns
+ * buffer. */
 const char *user_text_name_in(const char *text, char *buffer, size_t size);
 /* "ann@web1", by user_text_name. "": neither is known. Returns buffer. */
 const char *user_text_format(const char *user, const char *host, char buffer[USER_TEXT_SIZE]);

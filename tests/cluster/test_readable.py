@@ -77,6 +77,10 @@ def test_each_node_knows_all_host_names_also_of_a_dead_node_and_after_a_rename()
         top = on_terminal(cluster, "top", "--once", node=leader, columns=120)
         assert re.match(r"\S+ on \S+ leads in term", top) and re.search(r"^follower-1 +web2 ", top, re.M), top
         assert " web2" not in tool(cluster, "history", server=leader.address)[1]
+        assert tool(cluster, "allow", "x/", "root", server=second.address)[0] == 0
+        assert "root@follower-1 on web2, " in on_terminal(cluster, "allow", node=leader)
+        assert tool(cluster, "invite", server=leader.address)[0] == 0
+        assert "uid:" not in on_terminal(cluster, "history", node=leader, columns=200)
         second.stop()
         second.prefix[-1] = "renamed"
         second.bring_up()

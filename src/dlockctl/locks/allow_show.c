@@ -1,9 +1,11 @@
 #include <string.h>
+#include <unistd.h>
 
 #include "allow.h"
 #include "base/cleanup.h"
 #include "base/text.h"
 #include "dlockctl/table.h"
+#include "report/members.h"
 #include "report/rules.h"
 
 /* The timeout of a question that the command can do without. */
@@ -24,17 +26,28 @@ static const char *ask_rules(const struct tool *tool, const char *lock, bool con
         return answer.data ? answer.data : "";
 }
 
-static void print_table(const char *text)
+/* "root@follower-1 on web2". members NULL: without the host. */
+static void describe_author(const struct members *members, const char *by, char *text, size_t size)
+{
+        const char *at = strrchr(by, '@');
+        char label[MEMBER_LABEL_BYTES];
+
+        (void)snprintf(text, size, "%.*s%s", at ? (int)(at + 1 - by) : 0, by,
+                       members_label(members ? members : &members_none, at ? at + 1 : by, label));
+}
+
+static void print_table(const struct members *members, const char *text)
 {
         static const char *const titles[] = { "LOCKS", "MAY BE TAKEN BY", "SET BY", NULL };
         struct table table = { .titles = titles, .extra_gap = 1 };
-        char who[RULE_WORDS_BYTES], by[RULE_BY_BYTES + 64], when[48];
+        char who[RULE_WORDS_BYTES], by[RULE_BY_BYTES + MEMBER_LABEL_BYTES + 64], when[48];
         struct reported_rule rule;
         bool covers_all = false;
 
         while (rules_next(&text, &rule)) {
                 covers_all |= strcmp(rule.name, RULE_ALL) == 0;
-                (void)snprintf(by, sizeof(by), "%s, %.10s", rule.by, tool_time(rule.wall_ms, when));
+                describe_author(members, rule.by, by, sizeof(by));
+                text_add(by, sizeof(by), ", %.10s", tool_time(rule.wall_ms, when));
                 table_add(&table, (const char *[]){ rule.name, rule_who_for_people(rule.who, who, sizeof(who)), by });
         }
         if (!covers_all)
@@ -45,6 +58,8 @@ static void print_table(const char *text)
 /* A consistent read includes a rule that another host has just set. Without a majority, the node's copy is listed. */
 int allow_list(struct tool *tool)
 {
+        _cleanup_members_ struct members *members =
+                !tool->json && isatty(STDOUT_FILENO) ? members_ask(tool->dlock) : NULL;
         const char *text = ask_rules(tool, NULL, true);
         struct dlock_answer answer;
         struct reported_rule rule;
@@ -57,7 +72,7 @@ int allow_list(struct tool *tool)
                 text = answer.data;
         }
         if (!tool->json)
-                print_table(text);
+                print_table(members, text);
         while (tool->json && rules_next(&text, &rule))
                 tool_put_json(rules_json_one(&rule));
         return EXIT_YES;
