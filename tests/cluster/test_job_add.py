@@ -57,7 +57,7 @@ def test_add_writes_the_units_runs_nothing_past_and_watches_the_job():
         days.go_to("01-02 03:31")
         assert days.is_late()
         # An unchanged schedule moves nothing, so the alarm stays and the night is caught up.
-        Host(days, "web2").add(at=" 30  2 * * * ")
+        Host(days, "web2").add(at=" 30  02 * * * ")
         assert days.is_late() and days.night("01-02 03:32") == 1
         host.add(at="0 1 * * *")
         assert "OnCalendar=*:" in host.read(UNITS[1])
@@ -113,7 +113,7 @@ def test_run_says_so_if_the_command_is_gone():
         host.add(command=(script,))
         script.unlink()
         status, _, error = host.job("run", "backup")
-        assert status == 1 and "did not run; to see why: journalctl -u dlock-job-backup.service" in error, error
+        assert status == 1 and "did not run" in error and "to see why: journalctl -u dlock-job-backup.service" in error, error
 
 
 @needs_root

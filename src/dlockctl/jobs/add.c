@@ -170,8 +170,21 @@ static int install(const struct addition *addition)
 
 /* --- the cluster, and people --- */
 
+/* The nodes compare texts. So "0 0 * * *" is sent as "@daily" if the job has that, and then moves nothing. */
+static void adopt_spelling(const struct job *job, void *context)
+{
+        struct calendar *own = context, other;
+        char problem[CALENDAR_PROBLEM_BYTES];
+
+        if (calendar_parse(job->schedule, &other, problem) &&
+            memcmp(own->values, other.values, sizeof(own->values)) == 0 &&
+            memcmp(own->has_star, other.has_star, sizeof(own->has_star)) == 0)
+                memcpy(own->text, other.text, sizeof(own->text));
+}
+
 static int declare(struct tool *tool, const struct addition *addition)
 {
+        struct calendar spelled = tool->run.schedule;
         struct dlock_answer answer;
         struct due_start start;
         struct dlock_due due;
@@ -179,9 +192,11 @@ static int declare(struct tool *tool, const struct addition *addition)
 
         if (code)
                 return code;
+        (void)jobs_ask(tool->dlock, addition->name, true, adopt_spelling, &spelled, &answer);
         if (!schedule_find_start(tool, &start))
                 return tool_fail(EXIT_USAGE, "no due time is near this host's clock");
         due = schedule_describe(tool, DLOCK_DUE_ADD, &start);
+        due.schedule = spelled.text;
         due.due_wall_ms = start.now_wall_ms;
         due.uid = addition->user->pw_uid;
         if (dlock_ask(tool->dlock,
@@ -191,7 +206,7 @@ static int declare(struct tool *tool, const struct addition *addition)
         return job_outcome(tool, addition->name, &answer);
 }
 
-static void tell(const struct tool *tool, const struct addition *addition)
+static void print_addition(const struct tool *tool, const struct addition *addition)
 {
         struct json_object *object = job_new_json(addition->name, addition->units), *times = json_object_new_array();
         int64_t due_s = (int64_t)(clock_wall_ms() / 1000);
@@ -246,7 +261,7 @@ int job_add(struct tool *tool, const char *name, const struct job_units *units, 
                 code = install(&addition);
         if (code)
                 return code;
-        tell(tool, &addition);
+        print_addition(tool, &addition);
         if (!tool->print && fflush(stdout) == 0 && !has_alarm())
                 (void)tool_fail(
                         0, "no alarm is set up on this host, so it tells nobody of a failure: dlockctl alarm add mail");

@@ -190,7 +190,8 @@ static int run_now(struct tool *tool, const char *name, const struct job_units *
         for (int i = 0; i < 2 && code == EXIT_YES && !find_run(&job, token); i++)
                 code = start_and_wait(tool, name, units->service, token, &job);
         if (code == EXIT_YES && !find_run(&job, token))
-                return tool_fail(EXIT_NO, "%s did not run; to see why: %s", name, look);
+                return tool_fail(EXIT_NO, "%s did not run, so its next start on any host repeats it; to see why: %s",
+                                 name, look);
         return code ? code : tell_result(tool, &job, find_run(&job, token), look);
 }
 
