@@ -158,9 +158,16 @@ size_t jobs_due_times(const struct job *job, uint64_t first_wall_ms, uint64_t la
 
 size_t jobs_missed_times(const struct job *job, uint64_t ret_wall_ms[JOBS_MISSED_MAX])
 {
-        uint64_t passed_ms = job->age_ms - job->due.next_age_ms - job->grace_ms;
+        uint64_t now_ms = job->due.next_wall_ms + job->age_ms - job->due.next_age_ms;
+        size_t found;
 
-        return jobs_due_times(job, job->due.next_wall_ms, job->due.next_wall_ms + passed_ms, ret_wall_ms);
+        if (!*job->schedule || job->age_ms < job->due.next_age_ms)
+                return 0;
+        found = jobs_due_times(job, job->due.next_wall_ms, now_ms, ret_wall_ms);
+        /* Only the latest due time can still get its run. */
+        if (job->trouble == JOB_MISSED && (found == 1 || ret_wall_ms[found - 1] + job->grace_ms <= now_ms))
+                return found;
+        return found == JOBS_MISSED_MAX ? found : found - 1;
 }
 
 const char *jobs_missed(const struct job *job, char buffer[JOBS_WORDS_SIZE])
@@ -168,7 +175,7 @@ const char *jobs_missed(const struct job *job, char buffer[JOBS_WORDS_SIZE])
         uint64_t times[JOBS_MISSED_MAX];
         size_t missed = jobs_missed_times(job, times);
 
-        (void)jobs_when(times[0], buffer);
+        (void)jobs_when(job->due.next_wall_ms, buffer);
         if (missed == JOBS_MISSED_MAX)
                 text_add(buffer, JOBS_WORDS_SIZE, " and many more");
         else if (missed > 1)

@@ -103,6 +103,24 @@ def test_after_an_outage_only_the_latest_due_time_is_caught_up():
         assert days.night("01-06 02:30") == 1 and days.job()["runs"][0]["missed"] == 0
 
 
+def test_the_rows_of_missed_due_times_are_true():
+    def missed():
+        return [line.split(None, 5)[2::3] for line in days.ctl("jobs", "backup")[1].splitlines() if line.startswith("- ")]
+
+    with Days() as days:
+        assert days.start(at="*/20 * * * *") == RAN
+        # The grace of 12:20 still lasts, but only 13:00 can get a run.
+        days.go_to("01-01 13:01")
+        assert missed() == [["12:40:00", "missed"], ["12:20:00", "missed"]]
+        assert days.start(at="*/20 * * * *") == RAN
+        # The new schedule says nothing about the old gap.
+        assert days.night("01-01 13:21", 1, at="* * * * *") == 1 and missed()[-1] == ["12:20:00", "missed, and 1 more"]
+        days.go_to("01-01 18:00")
+        assert missed()[0][1] == "missed, and many more"
+        assert days.ctl("job", "remove", "backup")[0] == 0
+        assert days.night("01-01 19:00", 1, at="* * * * *") == 1 and days.job()["runs"][0]["missed"] == 0
+
+
 def test_a_start_waits_for_a_long_run_and_then_runs_its_own_due_time():
     with Days() as days, running(days, "--ttl", "24h", at="0 * * * *") as long_run:
         days.go_to("01-01 15:00")

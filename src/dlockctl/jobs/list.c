@@ -5,6 +5,7 @@
 
 #include "base/alloc.h"
 #include "base/cleanup.h"
+#include "base/fields.h"
 #include "base/text.h"
 #include "dlockctl/table.h"
 #include "dlockctl/alarm/alarm.h"
@@ -79,14 +80,17 @@ static bool has_failed(const struct job_run *run)
 
 /* --- one job --- */
 
-/* A row for each due time, newest first. The last row also stands for those that times does not have. */
+/* A row for each due time, newest first. The last row also stands for those that times does not have.
+ * missed UINT64_MAX: their number is not known. */
 static void add_missed(struct table *table, const uint64_t *times, size_t count, uint64_t missed)
 {
         char when[JOBS_WORDS_SIZE], result[JOBS_WORDS_SIZE];
 
         for (size_t i = count; i-- > 0;) {
                 (void)snprintf(result, sizeof(result), "missed");
-                if (i + 1 == count && missed > count)
+                if (i + 1 == count && missed == UINT64_MAX)
+                        text_add(result, sizeof(result), ", and many more");
+                else if (i + 1 == count && missed > count)
                         text_add(result, sizeof(result), ", and %" PRIu64 " more", missed - count);
                 table_add(table, (const char *const[]){ "-", tool_time(times[i], when), "-", "-", result });
                 table_mark_bad(table, 5);
@@ -99,10 +103,10 @@ static void print_runs(const struct job *job)
         struct table table = { .titles = titles, .whole = 2 };
         char token[24], since[JOBS_WORDS_SIZE], took[JOBS_WORDS_SIZE], result[JOBS_WORDS_SIZE];
         uint64_t times[JOBS_MISSED_MAX];
+        size_t count = jobs_missed_times(job, times);
 
-        if (job->trouble == JOB_MISSED)
-                add_missed(&table, times, jobs_missed_times(job, times), 0);
-        else if (job->run_count == 0)
+        add_missed(&table, times, count, count == JOBS_MISSED_MAX ? UINT64_MAX : count);
+        if (count == 0 && job->run_count == 0)
                 tool_print_line("No run yet.");
         for (const struct job_run *run = job->runs; run < job->runs + job->run_count; run++) {
                 (void)snprintf(token, sizeof(token), "%" PRIu64, run->token);
@@ -111,11 +115,12 @@ static void print_runs(const struct job *job)
                                                  jobs_took(run->took_ms, took), describe_result(job, run, result) });
                 if (has_failed(run))
                         table_mark_bad(&table, 5);
-                if (run->missed > 0) {
-                        size_t count = jobs_due_times(job, run->missed_wall_ms, run->due_wall_ms - 1, times);
-
-                        add_missed(&table, times, (size_t)MIN((uint64_t)count, run->missed), run->missed);
-                }
+                if (run->missed == 0)
+                        continue;
+                /* If the schedule has changed since, only the first of the times is known. */
+                count = jobs_due_times(job, run->missed_wall_ms, run->due_wall_ms - 1, times);
+                add_missed(&table, times, count == MIN(run->missed, (uint64_t)JOBS_MISSED_MAX) ? count : 1,
+                           run->missed);
         }
         table_print(&table, 0);
 }
@@ -163,6 +168,11 @@ static void print_advice(const struct job *job)
         else if (*job->schedule)
                 (void)snprintf(line, sizeof(line), "%s: dlockctl job run %s", job->run_count ? "Repeat" : "Run now",
                                name);
+        else if (job->expect_ms != 0 && job->period_left_ms == 0)
+                (void)snprintf(
+                        line, sizeof(line),
+                        "Repeat: start it on any host. All hosts then skip it for %s, which may cancel its next run",
+                        jobs_span(run_period_ms(RUN_EVERY, job->expect_ms), command));
         else
                 (void)snprintf(line, sizeof(line), "Repeat: dlockctl reset-period %s, then start it on any host", name);
         tool_print_line(line);

@@ -186,7 +186,7 @@ bool run_at_begin(struct run_job *run, uint64_t token)
         if (step != STEP_GO)
                 return false;
         due = schedule_describe(lease->tool, DLOCK_DUE_RUN, &start);
-        due.missed = verdict == DUE_FIRST ? count_missed(lease->tool, &job, &start) : 0;
+        due.missed = verdict == DUE_FIRST && !job.removed ? count_missed(lease->tool, &job, &start) : 0;
         r = lease_ask(
                 lease,
                 &(struct dlock_request){ .operation = DLOCK_OP_DUE, .lock = lease->lock, .token = token, .due = &due },
