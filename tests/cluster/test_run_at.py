@@ -269,6 +269,12 @@ def test_the_rarer_of_two_intervals_for_one_name_warns_when_it_skips():
             assert [run(cluster, option, "1h", option[2:], *ECHO) for _ in range(2)] == [RAN, SKIPPED]
             status, out, error = run(cluster, option, "1d", option[2:], *ECHO)
             assert (status, out) == (0, "") and one_line(error) and f"another interval, {option} 60 min" in error, error
+    with Days() as days:
+        for name, often, rarely in (("a", ("--once-per", "12h"), ("--once-per", "20h")), ("b", ("--every", "1h"), ("--at", "0 12 * * *")),
+                                    ("c", ("--at", "@hourly"), ("--every", "1d"))):
+            assert days.ctl("run", *often, name, *ECHO) == RAN
+            status, out, error = days.ctl("run", *rarely, name, *ECHO)
+            assert (status, out) == (0, "") and f"another interval, {often[0]} " in error, (name, out, error)
 
 
 def test_on_a_terminal_every_says_until_when_it_will_skip():

@@ -51,12 +51,15 @@ static void skip(struct lease *lease, const struct job *job, const struct due_st
                                 "expected the same schedule, time zone and clock on all hosts",
                                 lease->label, here, tool->run.schedule.text,
                                 format_time(tool, job->due.next_wall_ms, there), job->schedule);
+        if (!*job->schedule && job->expect_ms != 0 && 2 * job->expect_ms <= start->next_wall_ms - start->due_wall_ms &&
+            2 * job->expect_ms <= start->due_wall_ms - start->before_wall_ms)
+                run_job_warn_of_interval(lease, "--every", tool_duration(job->expect_ms, there));
         run_job_conclude(lease, EXIT_SUCCESS, "%s: skipped: the next due time is %s", lease->label, here);
 }
 
 /* STEP_GO: a run is needed, or may be needed soon. Otherwise the lease has the code and the text. */
-static enum step look(struct run_job *run, struct job *ret_job, struct due_start *ret_start,
-                      enum due_verdict *ret_verdict)
+static enum step judge_start(struct run_job *run, struct job *ret_job, struct due_start *ret_start,
+                             enum due_verdict *ret_verdict)
 {
         struct lease *lease = run->lease;
         enum dlock_outcome outcome = run_job_read(run, false, 0, ret_job);
@@ -134,7 +137,7 @@ static enum step try_once(struct run_job *run, struct dlock_answer *ret_answer)
         enum due_verdict verdict = DUE_SKIP;
         struct due_start start;
         struct job job;
-        enum step step = look(run, &job, &start, &verdict);
+        enum step step = judge_start(run, &job, &start, &verdict);
 
         if (step != STEP_GO)
                 return step;
@@ -179,7 +182,7 @@ bool run_at_begin(struct run_job *run, uint64_t token)
         struct due_start start;
         struct dlock_due due;
         struct job job;
-        enum step step = look(run, &job, &start, &verdict);
+        enum step step = judge_start(run, &job, &start, &verdict);
         int r;
 
         run->tries_again = step == STEP_AGAIN;

@@ -284,6 +284,15 @@ static bool begin(struct run_job *run, uint64_t token)
         return true;
 }
 
+void run_job_warn_of_interval(const struct lease *lease, const char *option, const char *value)
+{
+        (void)tool_fail(
+                0,
+                "%s: skipped, but the last run had another interval, %s %s; the rarer of two lines may never run, "
+                "so give each its own name: see dlock-jobs(7)",
+                lease->label, option, value);
+}
+
 /* After a skip. A line that runs more often renews the period again and again, so this line may never run. */
 static void look_for_other_interval(struct run_job *run)
 {
@@ -300,15 +309,18 @@ static void look_for_other_interval(struct run_job *run)
                 return;
         }
         period_ms = job.period_passed_ms + job.period_left_ms;
-        if (*job.schedule || job.once_for)
+        if (job.once_for)
                 return;
-        if (tool->run.every_ms != 0 && job.expect_ms != 0 ? job.expect_ms != tool->run.every_ms
-                                                          : job.period_left_ms > 0 && 2 * period_ms <= tool->period_ms)
-                (void)tool_fail(0,
-                                "%s: skipped, but the last run had another interval, %s %s; the rarer of two lines may "
-                                "never run, so give each its own name: see dlock-jobs(7)",
-                                skipped.label, job.expect_ms != 0 ? "--every" : "--once-per",
-                                tool_duration(job.expect_ms != 0 ? job.expect_ms : period_ms, other));
+        /* The period of a schedule is shorter than that of --every with the same rhythm. */
+        if (*job.schedule) {
+                if (job.period_left_ms > 0 && 2 * period_ms <= tool->period_ms)
+                        run_job_warn_of_interval(run->lease, "--at", job.schedule);
+        } else if (tool->run.every_ms != 0 && job.expect_ms != 0
+                           ? job.expect_ms != tool->run.every_ms
+                           : job.period_left_ms > 0 && period_ms + period_ms / 4 <= tool->period_ms) {
+                run_job_warn_of_interval(run->lease, job.expect_ms != 0 ? "--every" : "--once-per",
+                                         tool_duration(job.expect_ms != 0 ? job.expect_ms : period_ms, other));
+        }
 }
 
 bool run_job_acquire(struct run_job *run, struct dlock_answer *ret_answer)

@@ -43,3 +43,5 @@ bool run_at_begin(struct run_job *job, uint64_t token);
 /* The command cannot start. If the job is unknown, this declares it with the latest due time open, so it will be late.
  */
 void run_at_declare(const struct tool *tool, const char *lock, const char *client);
+/* Says that a start is skipped because of a line with this option. */
+void run_job_warn_of_interval(const struct lease *lease, const char *option, const char *value);
