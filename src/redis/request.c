@@ -103,8 +103,8 @@ static void pause_request(struct request *request, void (*after_pause)(struct re
 }
 
 /* again: the caller, which is called again if the gateway is busy. */
-static void ask(struct request *request, struct dlock_request *question, cluster_handler handler,
-                void (*again)(struct request *request))
+static void ask_cluster(struct request *request, struct dlock_request *question, cluster_handler handler,
+                        void (*again)(struct request *request))
 {
         const uint64_t now = clock_monotonic_ms();
         int r = -ETIMEDOUT;
@@ -211,14 +211,14 @@ static void take_next_step(struct request *request)
         if (step->operation != DLOCK_OP_PREEMPT) {
                 question.token = step->key->read.token;                                        /* Z1 */
                 question.only_longer = question.fixed_ms >= (uint64_t)step->key->read.left_ms; /* Z6 */
-                ask(request, &question, on_step, take_next_step);
+                ask_cluster(request, &question, on_step, take_next_step);
                 return;
         }
         list_locks(&request->keys, locks);
         question.further = locks + 1;
         question.further_count = request->keys.count - 1;
         question.note = key_value_to_note(&step->key->value, note);
-        ask(request, &question, on_preempt, take_next_step);
+        ask_cluster(request, &question, on_preempt, take_next_step);
 }
 
 static void run_command(struct request *request)
@@ -292,10 +292,10 @@ static void read_next_key(struct request *request)
 
         if (request->keys_read < request->keys.count) {
                 question.lock = request->keys.at[request->keys_read].lock;
-                ask(request, &question, on_key, read_next_key);
+                ask_cluster(request, &question, on_key, read_next_key);
         } else if (!knows_rule(request)) {
                 question = (struct dlock_request){ .operation = DLOCK_OP_RULES, .lock = KEY_PREFIX };
-                ask(request, &question, on_rule, read_next_key);
+                ask_cluster(request, &question, on_rule, read_next_key);
         } else {
                 run_command(request);
         }

@@ -14,7 +14,8 @@
 /* Lists the due times of the job from first_wall_ms to last_wall_ms. Returns their number, which is at least 1. */
 size_t jobs_due_times(const struct job *job, uint64_t first_wall_ms, uint64_t last_wall_ms,
                       uint64_t ret_wall_ms[JOBS_MISSED_MAX]);
-/* For JOB_MISSED: the same for those whose grace is over. */
+/* Lists the due times since the last run that can no longer run. With JOB_MISSED, the latest one also counts when its
+ * grace is over. */
 size_t jobs_missed_times(const struct job *job, uint64_t ret_wall_ms[JOBS_MISSED_MAX]);
 /* The next due time that has not passed; 0: none is known. */
 uint64_t jobs_next_wall_ms(const struct job *job);

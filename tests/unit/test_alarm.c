@@ -1,15 +1,15 @@
-/* dlockctl/alarm/news: what a message says. tests/cluster/test_alarm.py has the rest of the alarm. */
+/* dlockctl/alarm/changes: what a message says. tests/cluster/test_alarm.py has the rest of the alarm. */
 #include <stdio.h>
 #include <string.h>
 
 #include "base/alloc.h"
-#include "dlockctl/alarm/news.h"
+#include "dlockctl/alarm/changes.h"
 #include "unit/suite.h"
 
 static struct problem listed[100];
 static struct problem_subject others[4];
 static struct problems problems = { .all = listed, .others = others };
-static struct news news = { .problems = &problems };
+static struct changes changes = { .problems = &problems };
 static struct message message;
 
 static struct problem *list(enum problem_topic topic, char *subject)
@@ -23,8 +23,8 @@ static struct told *tell(enum problem_topic topic, const char *subject)
 {
         struct told *told;
 
-        ARRAY_RESERVE(news.told.all, news.told.capacity, news.told.count + 1);
-        told = &news.told.all[news.told.count++];
+        ARRAY_RESERVE(changes.told.all, changes.told.capacity, changes.told.count + 1);
+        told = &changes.told.all[changes.told.count++];
         *told = (struct told){ .topic = topic };
         (void)snprintf(told->subject, sizeof(told->subject), "%s", subject);
         return told;
@@ -40,16 +40,16 @@ static void see(enum problem_topic topic, const char *name, enum problem_verdict
 /* "": nothing has changed. */
 static const char *subject(void)
 {
-        news_find(&news, false);
-        if (!news_has_change(&news))
+        changes_find(&changes, false);
+        if (!changes_exist(&changes))
                 return "";
-        news_write(&news, "web1", &message);
+        changes_write(&changes, "web1", &message);
         return message.subject;
 }
 
 static void forget_all(void)
 {
-        news_done(&news);
+        changes_done(&changes);
         problems = (struct problems){ .all = listed, .others = others };
 }
 
@@ -65,7 +65,7 @@ TEST(told_problem_is_no_news_and_one_that_may_heal_waits)
         tell(TOPIC_JOB, "b");
         tell(TOPIC_SERVICE, "a");
         ck_assert_str_eq(subject(), "");
-        news_write(&news, "web1", &message);
+        changes_write(&changes, "web1", &message);
         ck_assert_str_eq(message.subject, "Reminder: b (and 1 more problem)");
 }
 

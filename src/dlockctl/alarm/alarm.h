@@ -3,7 +3,7 @@
  *   command.c   dlockctl alarm: sets up a shipped program, tests it, removes it
  *   look.c      dlockctl jobs --alarm, which the timer starts: decides who sends, and when
  *   told.c      the problems that a program has told
- *   news.c      compares these with the list of problems, and writes the message
+ *   changes.c   compares these with the list of problems, and writes the message
  *   deliver.c   finds the programs, and runs one
  *   trial.c     passes a test message through the unit
  *
@@ -15,7 +15,7 @@
 #include <limits.h>
 
 #include "dlockctl/tool.h"
-#include "news.h"
+#include "changes.h"
 
 #define ALARM_LOCKS "dlock/alarm/"
 #define ALARM_LOCK_BYTES (sizeof(ALARM_LOCKS) + NAME_MAX)
@@ -44,7 +44,7 @@ enum alarm_role alarm_find_role(struct dlock *dlock);
  * guests, and from hosts that were removed or are not verified. */
 int told_read(const struct tool *tool, const char *lock, const struct members *members, struct told_list *list);
 /* Makes the cluster remember the problems that began, and forget those that ended. */
-int told_write(const struct tool *tool, const char *lock, const struct news *news);
+int told_write(const struct tool *tool, const char *lock, const struct changes *changes);
 int told_forget_all(const struct tool *tool, const char *lock);
 /* When this host last told of the present outage; 0: it has not. Setting 0 forgets the outage. */
 uint64_t told_get_outage(const char *program);

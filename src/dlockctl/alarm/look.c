@@ -1,4 +1,4 @@
-/* look.c - dlockctl jobs --alarm: one look at the problems, and a message by each program that has news.
+/* look.c - dlockctl jobs --alarm: one look at the problems, and a message by each program that has changes.
  *
  * N1: a host takes the program's lock, compares the list with what was told, sends, and records that. So one host
  * sends a message, the next one stands in if that fails, and the messages of a program follow each other. */
@@ -81,19 +81,19 @@ static void keep_job(const struct job *job, void *copy)
 }
 
 /* Each message names the problems that last, so a reminder is due a day after any message. */
-static int read_news(const struct look *look, struct news *news, bool *ret_is_due)
+static int read_changes(const struct look *look, struct changes *changes, bool *ret_is_due)
 {
         const struct members *members = look->problems->members;
         struct job job = { .run_count = 0 };
         int code;
 
-        news->problems = look->problems;
-        code = told_read(look->tool, look->lock, members ? members : &members_none, &news->told);
+        changes->problems = look->problems;
+        code = told_read(look->tool, look->lock, members ? members : &members_none, &changes->told);
         if (code)
                 return code;
-        news_find(news, false);
-        *ret_is_due = news_has_change(news);
-        if (*ret_is_due || news->count == 0)
+        changes_find(changes, false);
+        *ret_is_due = changes_exist(changes);
+        if (*ret_is_due || changes->count == 0)
                 return EXIT_YES;
         code = jobs_read(look->tool, look->lock, false, keep_job, &job);
         *ret_is_due = job.succeeded_wall_ms == 0 || job.unsuccessful_ms >= REMINDER_MS;
@@ -103,11 +103,11 @@ static int read_news(const struct look *look, struct news *news, bool *ret_is_du
 /* --- sending --- */
 
 /* Returns the status of the program. */
-static int send_news(const struct look *look, const struct news *news, struct delivery delivery)
+static int send_changes(const struct look *look, const struct changes *changes, struct delivery delivery)
 {
         static struct message message;
 
-        news_write(news, look->host, &message);
+        changes_write(changes, look->host, &message);
         delivery.program = look->program;
         delivery.message = &message;
         return alarm_deliver(&delivery);
@@ -116,45 +116,46 @@ static int send_news(const struct look *look, const struct news *news, struct de
 /* No lock can choose a sender without a majority, so each voter tells of the outage and of its end. */
 static int tell_outage(struct look *look)
 {
-        _cleanup_news_ struct news news = { .problems = look->problems };
+        _cleanup_changes_ struct changes changes = { .problems = look->problems };
         uint64_t told_ms = told_get_outage(look->program), now_ms = clock_wall_ms();
         bool is_over;
 
         if (told_ms == 0 && !look->is_voter)
                 return EXIT_YES;
         if (told_ms != 0) {
-                ARRAY_RESERVE(news.told.all, news.told.capacity, ++news.told.count);
-                *news.told.all = (struct told){ .topic = TOPIC_MAJORITY, .subject = "cluster" };
+                ARRAY_RESERVE(changes.told.all, changes.told.capacity, ++changes.told.count);
+                *changes.told.all = (struct told){ .topic = TOPIC_MAJORITY, .subject = "cluster" };
         }
-        news_find(&news, true);
+        changes_find(&changes, true);
         /* The clock may have been set back. */
-        if (!news_has_change(&news) && (news.count == 0 || MAX(now_ms, told_ms) - MIN(now_ms, told_ms) < REMINDER_MS))
+        if (!changes_exist(&changes) &&
+            (changes.count == 0 || MAX(now_ms, told_ms) - MIN(now_ms, told_ms) < REMINDER_MS))
                 return EXIT_YES;
-        is_over = news.items->told;
-        if (send_news(look, &news, (struct delivery){ 0 }) != 0)
+        is_over = changes.items->told;
+        if (send_changes(look, &changes, (struct delivery){ 0 }) != 0)
                 return EXIT_NO;
         return told_set_outage(look->program, is_over ? 0 : now_ms);
 }
 
 /* Holds the lock. A message is a run of the job of that name, so "dlockctl jobs" shows who sent it. */
-static int tell_news(struct look *look, const struct delivery *delivery, struct run_end *ret_end)
+static int report_changes(struct look *look, const struct delivery *delivery, struct run_end *ret_end)
 {
         const struct run_rhythm rhythm = { .period_ms = DLOCK_PERIOD_MAX, .once_for = true };
         const struct dlock_request begin = request_begin_run(look->lock, delivery->token, &rhythm);
-        _cleanup_news_ struct news news = { 0 };
+        _cleanup_changes_ struct changes changes = { 0 };
         struct dlock_answer answer;
         bool is_due = false;
         int code;
 
         read_problems(look);
-        code = read_news(look, &news, &is_due);
+        code = read_changes(look, &changes, &is_due);
         if (code || !is_due)
                 return code;
         code = tool_request(look->tool, &begin, &answer);
         if (code)
                 return code == EXIT_NO ? tool_fail(code, "%s: the lock was lost", look->lock) : code;
-        *ret_end = (struct run_end){ RUN_END_EXITED, (uint8_t)send_news(look, &news, *delivery) };
-        return ret_end->status != 0 ? EXIT_NO : told_write(look->tool, look->lock, &news);
+        *ret_end = (struct run_end){ RUN_END_EXITED, (uint8_t)send_changes(look, &changes, *delivery) };
+        return ret_end->status != 0 ? EXIT_NO : told_write(look->tool, look->lock, &changes);
 }
 
 static int take_turn(struct look *look)
@@ -178,7 +179,7 @@ static int take_turn(struct look *look)
         delivery.token = answer.token;
         if (dlock_hold_new(&delivery.hold, delivery.dlock, &answer, 0, NULL, NULL) < 0)
                 return tool_call_failed(look->tool);
-        code = tell_news(look, &delivery, &end);
+        code = report_changes(look, &delivery, &end);
         (void)dlock_hold_free(delivery.hold);
         request = request_release(look->lock, delivery.token, end);
         (void)tool_request(look->tool, &request, &answer);
@@ -188,7 +189,7 @@ static int take_turn(struct look *look)
 
 static int serve_program(struct look *look, const char *program)
 {
-        _cleanup_news_ struct news news = { 0 };
+        _cleanup_changes_ struct changes changes = { 0 };
         const struct problem *outage, *unread;
         bool is_due = false;
         int code;
@@ -209,7 +210,7 @@ static int serve_program(struct look *look, const char *program)
         /* The end of an outage goes before the next message. */
         if (code || outage)
                 return code;
-        code = read_news(look, &news, &is_due);
+        code = read_changes(look, &changes, &is_due);
         return code || !is_due ? code : take_turn(look);
 }
 

@@ -128,12 +128,13 @@ static int forget(const struct tool *tool, const struct told *told)
         return code;
 }
 
-int told_write(const struct tool *tool, const char *lock, const struct news *news)
+int told_write(const struct tool *tool, const char *lock, const struct changes *changes)
 {
         int code = EXIT_YES;
 
-        for (const struct news_item *item = news->items; code <= EXIT_NO && item < news->items + news->count; item++)
-                if (item->change == NEWS_BEGAN)
+        for (const struct change *item = changes->items; code <= EXIT_NO && item < changes->items + changes->count;
+             item++)
+                if (item->kind == CHANGE_BEGAN)
                         code = remember(tool, lock, item->problem);
                 else if (item->told)
                         code = forget(tool, item->told);

@@ -83,7 +83,7 @@ static void look_at(struct search *search, const char *lock)
 
 /* --- the known names. Each returns false if the node gave no answer --- */
 
-static bool ask(struct dlock *dlock, const struct dlock_request *request, struct dlock_answer *ret_answer)
+static bool ask_node(struct dlock *dlock, const struct dlock_request *request, struct dlock_answer *ret_answer)
 {
         return dlock_ask(dlock, request, ret_answer) == 0 && ret_answer->outcome <= DLOCK_NO;
 }
@@ -95,7 +95,7 @@ static bool look_at_held(struct search *search, struct dlock *dlock, const char 
         struct dlock_answer answer = { .more = true };
 
         while (pages-- > 0 && answer.more && !search->is_covered) {
-                if (!ask(dlock, &request, &answer))
+                if (!ask_node(dlock, &request, &answer))
                         return false;
                 for (size_t i = 0; i < answer.count; i++) {
                         look_at(search, answer.rows[i].lock);
@@ -157,13 +157,13 @@ static bool look_at_log(struct search *search, struct dlock *dlock)
         struct dlock_answer answer;
         uint64_t last;
 
-        if (!ask(dlock, &request, &answer))
+        if (!ask_node(dlock, &request, &answer))
                 return false;
         last = answer.index;
         request.limit = 0;
         request.after_index = last - MIN(last, (uint64_t)PAGES_MAX * DLOCK_PAGE_MAX);
         do {
-                if (!ask(dlock, &request, &answer))
+                if (!ask_node(dlock, &request, &answer))
                         return false;
                 for (size_t i = 0; i < answer.count; i++)
                         look_at_event(search, &answer.events[i]);

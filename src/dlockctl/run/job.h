@@ -35,6 +35,8 @@ bool run_job_acquire(struct run_job *job, struct dlock_answer *ret_answer);
 bool run_job_begin(struct run_job *job, uint64_t token);
 /* YES: ret_job is the job, or all zero if there is none. Otherwise the lease has the code and the text. */
 enum dlock_outcome run_job_read(struct run_job *job, bool consistent, uint32_t timeout_ms, struct job *ret_job);
+/* Says that a start is skipped because of a line with this option. */
+void run_job_warn_of_interval(const struct lease *lease, const char *option, const char *value);
 
 /* --- at.c --- */
 
@@ -43,5 +45,3 @@ bool run_at_begin(struct run_job *job, uint64_t token);
 /* The command cannot start. If the job is unknown, this declares it with the latest due time open, so it will be late.
  */
 void run_at_declare(const struct tool *tool, const char *lock, const char *client);
-/* Says that a start is skipped because of a line with this option. */
-void run_job_warn_of_interval(const struct lease *lease, const char *option, const char *value);

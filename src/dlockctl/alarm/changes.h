@@ -1,4 +1,4 @@
-/* news.h - the difference between the list of problems and what a program has told, and the message about it.
+/* changes.h - the difference between the list of problems and what a program has told, and the message about it.
  *
  * It reads no file and sends no request. */
 #pragma once
@@ -6,10 +6,10 @@
 #include "report/problems.h"
 
 /* A message names so many problems of root, and as many of other users. */
-#define NEWS_NAMED_MAX 20
-#define NEWS_LINE_BYTES 1400
+#define MESSAGE_NAMED_MAX 20
+#define MESSAGE_LINE_BYTES 1400
 /* The kernel passes no variable of more than 128 KiB to a program. */
-#define NEWS_TEXT_BYTES (120 * 1024)
+#define MESSAGE_TEXT_BYTES (120 * 1024)
 
 /* A problem whose beginning was told, and whose end was not. */
 struct told {
@@ -30,34 +30,34 @@ struct told_list {
 };
 
 /* In the order of a message. */
-enum news_change { NEWS_BEGAN, NEWS_OVER, NEWS_GONE, NEWS_LASTS, NEWS_CHANGES };
+enum change_kind { CHANGE_BEGAN, CHANGE_OVER, CHANGE_GONE, CHANGE_LASTS, CHANGE_KINDS };
 
-struct news_item {
-        enum news_change change;
+struct change {
+        enum change_kind kind;
         bool is_of_user;
         const struct problem *problem; /* BEGAN, LASTS */
         const struct told *told;       /* OVER, GONE */
 };
 
-struct news {
+struct changes {
         const struct problems *problems;
         struct told_list told;
-        struct news_item *items;
+        struct change *items;
         size_t count, capacity;
-        size_t counts[NEWS_CHANGES];
+        size_t counts[CHANGE_KINDS];
 };
 
 struct message {
-        char subject[NEWS_LINE_BYTES];
-        char text[NEWS_TEXT_BYTES];
+        char subject[MESSAGE_LINE_BYTES];
+        char text[MESSAGE_TEXT_BYTES];
 };
 
-/* Fills in the items from news->problems and news->told. With of_outage it looks only at the majority, and otherwise
- * at all other topics. */
-void news_find(struct news *news, bool of_outage);
+/* Fills in the items from changes->problems and changes->told. With of_outage it looks only at the majority, and
+ * otherwise at all other topics. */
+void changes_find(struct changes *changes, bool of_outage);
 /* A problem has begun or ended. */
-bool news_has_change(const struct news *news);
+bool changes_exist(const struct changes *changes);
 /* There must be an item. Without a change, the message is a reminder. host: the sender. */
-void news_write(const struct news *news, const char *host, struct message *ret_message);
-void news_done(struct news *news);
-#define _cleanup_news_ _cleanup_(news_done)
+void changes_write(const struct changes *changes, const char *host, struct message *ret_message);
+void changes_done(struct changes *changes);
+#define _cleanup_changes_ _cleanup_(changes_done)

@@ -1,0 +1,187 @@
+#include "changes.h"
+
+#include <assert.h>
+#include <string.h>
+#include <time.h>
+
+#include "base/alloc.h"
+#include "base/sanitize.h"
+#include "base/text.h"
+
+/* --- comparing --- */
+
+static int compare_told(const void *one, const void *other)
+{
+        const struct told *a = one, *b = other;
+
+        return a->topic != b->topic ? (int)a->topic - (int)b->topic : strcmp(a->subject, b->subject);
+}
+
+static bool was_told(const struct told_list *told, const struct problem *problem)
+{
+        struct told key = { .topic = problem->topic };
+
+        (void)snprintf(key.subject, sizeof(key.subject), "%s", problem->subject);
+        return told->count > 0 && bsearch(&key, told->all, told->count, sizeof(key), compare_told);
+}
+
+static void add_item(struct changes *changes, struct change item)
+{
+        ARRAY_RESERVE(changes->items, changes->capacity, changes->count + 1);
+        changes->items[changes->count++] = item;
+        changes->counts[item.kind]++;
+}
+
+static void add_listed(struct changes *changes, const struct problem *problem)
+{
+        enum change_kind change = was_told(&changes->told, problem) ? CHANGE_LASTS : CHANGE_BEGAN;
+
+        if (change == CHANGE_LASTS || !problem->may_heal)
+                add_item(changes, (struct change){ change, problem->is_of_user, .problem = problem });
+}
+
+/* N2: a problem that has left the list may only be out of sight. A host that lacks a service cannot see it at all. */
+static void add_ended(struct changes *changes, const struct told *told)
+{
+        enum problem_verdict verdict = problems_judge(changes->problems, told->topic, told->subject);
+        bool may_lack = told->topic == TOPIC_SERVICE && told->is_from_elsewhere;
+
+        if (verdict == VERDICT_WELL)
+                add_item(changes, (struct change){ CHANGE_OVER, told->is_of_user, .told = told });
+        else if (verdict == VERDICT_GONE && !may_lack)
+                add_item(changes, (struct change){ CHANGE_GONE, told->is_of_user, .told = told });
+}
+
+void changes_find(struct changes *changes, bool of_outage)
+{
+        const struct problems *problems = changes->problems;
+
+        if (changes->told.count > 0)
+                qsort(changes->told.all, changes->told.count, sizeof(struct told), compare_told);
+        for (const struct problem *problem = problems->all; problem < problems->all + problems->count; problem++)
+                if (problem->topic != TOPIC_READING && (problem->topic == TOPIC_MAJORITY) == of_outage)
+                        add_listed(changes, problem);
+        for (size_t i = 0; i < changes->told.count; i++)
+                add_ended(changes, &changes->told.all[i]);
+}
+
+bool changes_exist(const struct changes *changes)
+{
+        return changes->count > changes->counts[CHANGE_LASTS];
+}
+
+void changes_done(struct changes *changes)
+{
+        free(changes->told.all);
+        free(changes->items);
+        *changes = (struct changes){ .problems = changes->problems };
+}
+
+/* --- words --- */
+
+static void describe_end(const struct changes *changes, const struct change *item, char line[MESSAGE_LINE_BYTES])
+{
+        const char *name = item->told->subject;
+        const struct members *members = changes->problems->members ? changes->problems->members : &members_none;
+        char label[MEMBER_LABEL_BYTES];
+        bool is_over = item->kind == CHANGE_OVER;
+
+        text_add(line, MESSAGE_LINE_BYTES, "%s", is_over ? "Over: " : "");
+        switch (item->told->topic) {
+        case TOPIC_MAJORITY:
+                text_add(line, MESSAGE_LINE_BYTES, "the cluster has a majority again");
+                break;
+        case TOPIC_SERVICE:
+                text_add(line, MESSAGE_LINE_BYTES, "service %s %s", name,
+                         is_over ? "runs again" : "is no longer watched");
+                break;
+        case TOPIC_VOTER:
+                text_add(line, MESSAGE_LINE_BYTES, "%s %s", members_label(members, name, label),
+                         is_over ? "is connected again" : "is no longer a voter");
+                break;
+        case TOPIC_JOB:
+                text_add(line, MESSAGE_LINE_BYTES, "%s %s", name, is_over ? "is well again" : "is no longer watched");
+                break;
+        case TOPIC_REBOOTS:
+                text_add(line, MESSAGE_LINE_BYTES, "reboots are no longer %s", is_over ? "stopped" : "watched");
+                break;
+        case TOPIC_READING:
+        case TOPICS:
+                abort();
+        }
+}
+
+/* Appends the item's sentence to line. */
+static void describe(const struct changes *changes, const struct change *item, char line[MESSAGE_LINE_BYTES])
+{
+        if (item->problem)
+                text_add(line, MESSAGE_LINE_BYTES, "%s", item->problem->sentence);
+        else
+                describe_end(changes, item, line);
+        sanitize_text(line);
+}
+
+static void write_subject(const struct changes *changes, char subject[MESSAGE_LINE_BYTES])
+{
+        const struct change *first = changes->items;
+        size_t more = changes_exist(changes) ? changes->count - changes->counts[CHANGE_LASTS] - 1 : changes->count - 1;
+
+        for (const struct change *item = changes->items; item < changes->items + changes->count; item++)
+                if (item->kind < first->kind || (item->kind == first->kind && item->is_of_user < first->is_of_user))
+                        first = item;
+        (void)snprintf(subject, MESSAGE_LINE_BYTES, "%s", changes_exist(changes) ? "" : "Reminder: ");
+        describe(changes, first, subject);
+        if (more > 0)
+                text_add(subject, MESSAGE_LINE_BYTES, " (and %zu more %s%s)", more,
+                         changes_exist(changes) ? "change" : "problem", more > 1 ? "s" : "");
+}
+
+static void write_item(const struct changes *changes, const struct change *item, char *text)
+{
+        static const char *const labels[CHANGE_KINDS] = { "New: ", "", "", "Still: " };
+        char line[MESSAGE_LINE_BYTES] = "", since[32] = "";
+        struct tm local;
+
+        describe(changes, item, text_add(line, sizeof(line), "%s", labels[item->kind]));
+        text_add(text, MESSAGE_TEXT_BYTES, "%s\n", line);
+        if (item->kind == CHANGE_GONE)
+                text_add(text, MESSAGE_TEXT_BYTES, "  It was removed%s. Nobody saw the problem end.\n",
+                         item->told->topic == TOPIC_SERVICE ? ", or its hosts are down" : " or reset");
+        if (!item->problem)
+                return;
+        if (localtime_r(&(time_t){ (time_t)(item->problem->since_wall_ms / 1000) }, &local))
+                (void)strftime(since, sizeof(since), "%F %R %Z", &local);
+        (void)snprintf(line, sizeof(line), "%s", item->problem->command);
+        sanitize_text(line);
+        text_add(text, MESSAGE_TEXT_BYTES, "  Since: %s\n  Next step: %s\n", since, line);
+}
+
+/* N3: root's problems have a limit of their own. They come first, because a chat may cut the text. */
+static void write_items(const struct changes *changes, bool of_users, char *text)
+{
+        size_t count = 0;
+
+        for (enum change_kind change = CHANGE_BEGAN; change < CHANGE_KINDS; change++)
+                for (const struct change *item = changes->items; item < changes->items + changes->count; item++)
+                        if (item->kind == change && item->is_of_user == of_users && ++count <= MESSAGE_NAMED_MAX)
+                                write_item(changes, item, text);
+        if (count > MESSAGE_NAMED_MAX)
+                text_add(text, MESSAGE_TEXT_BYTES, "And %zu more%s.\n", count - MESSAGE_NAMED_MAX,
+                         of_users ? " about jobs of users" : "");
+}
+
+void changes_write(const struct changes *changes, const char *host, struct message *ret_message)
+{
+        char *text = ret_message->text;
+        /* The end of an outage knows nothing of the other problems that were told. */
+        bool is_all_over = changes->problems->count == 0 && changes->counts[CHANGE_OVER] == changes->told.count &&
+                           changes->told.all->topic != TOPIC_MAJORITY;
+
+        assert(changes->count > 0);
+        write_subject(changes, ret_message->subject);
+        *text = 0;
+        write_items(changes, false, text);
+        write_items(changes, true, text);
+        text_add(text, MESSAGE_TEXT_BYTES, "\n%sSent by %s. The whole list: dlockctl status --problems",
+                 is_all_over ? "No problem is left.\n" : "", host);
+}
