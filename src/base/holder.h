@@ -1,7 +1,7 @@
 /* holder.h - who holds a lock and what for, so that people know whom to call.
  *
- * The lock table decides one thing by it: for --once-for, lock/job.c compares the
- * note with the key of the last run.
+ * The lock table decides two things by its note, both in lock/job.c. In a run with
+ * --once-for, the note is the key. In a DUE, it is the schedule.
  *
  * The client reports the holder, and its node writes the name of its own host into
  * it. Nodes then carry it as these bytes, through the log into the table.
