@@ -88,7 +88,10 @@ def test_one_job_shows_its_runs_and_a_command_that_repeats_it():
         assert [int(newer[0]), int(older[0])] == [each["token"] for each in jobs(cluster)[name]["runs"]], out
         assert (newer[4], older[4]) == ("failed, status 1", "ok") and output.startswith(f"Output: on {HOST}, "), out
         assert re.fullmatch(r"Late: no success for \d+ s, expected every 2 s", late), out
-        assert repeat == "Repeat: dlockctl reset-period -- '-it'\\''s late', then start it on any host"
+        assert repeat.startswith("Repeat: start it on any host. All hosts then skip it for "), out
+        run(cluster, "--once-per", "1d", "--", f"{name} too", "true")
+        repeat = tool(cluster, "jobs", "--", f"{name} too")[1].splitlines()[-1]
+        assert repeat == "Repeat: dlockctl reset-period -- '-it'\\''s late too', then start it on any host"
         status, out, _ = tool(cluster, "jobs", "--check")
         assert status == 1 and "failed, status 1; late\n" in out, out
         assert tool(cluster, "jobs", "--check", "other")[0] == 0

@@ -79,12 +79,13 @@ def test_each_node_knows_all_host_names_also_of_a_dead_node_and_after_a_rename()
         assert " web2" not in tool(cluster, "history", server=leader.address)[1]
         assert tool(cluster, "allow", "x/", "root", server=second.address)[0] == 0
         assert "root@follower-1 on web2, " in on_terminal(cluster, "allow", node=leader)
-        assert tool(cluster, "invite", server=leader.address)[0] == 0
-        assert "uid:" not in on_terminal(cluster, "history", node=leader, columns=200)
         second.stop()
         second.prefix[-1] = "renamed"
         second.bring_up()
         wait_for_names(cluster, leader, {**HOSTS, "follower-1": "renamed"})
+        assert tool(cluster, "remove", third.name, server=leader.address)[0] == 0
+        wait_until(lambda: " removed follower-2" in tool(cluster, "history", server=leader.address)[1], "it is in the log")
+        assert "uid:" not in on_terminal(cluster, "history", node=leader, columns=200)
 
 
 def test_a_narrow_terminal_shows_a_bad_state_whole_and_red():

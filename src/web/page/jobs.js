@@ -140,6 +140,8 @@ function jobDetails(job, at) {
 function jobRepeat(job, word) {
     if (job.schedule)
         return ['Run it now; its next due time stays:', `dlockctl job run ${word}`];
+    if (job.expect_ms && job.late)
+        return ['Allow a repeat, then start it on any host. That may cancel its next run:', `dlockctl reset-period ${word}`];
     return ['Allow a repeat, then start it on any host:', `dlockctl reset-period ${word}`];
 }
 
