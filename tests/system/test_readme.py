@@ -2,6 +2,7 @@
 import re
 import sys
 
+import layer
 from dlock import AT, NODES, ROOT, debs, wait_for_voters
 from lab import wait_until
 from test_guides import CODE, here
@@ -61,6 +62,7 @@ def test_one_host(labs):
         assert prints(expected, output), f"{command}\n{output}\nis not\n{expected}"
 
 
+@layer.needs("mail")
 def test_what_you_get(labs):
     host = one_host(labs)
     for name in ("deploy.sh", "backup.sh"):
@@ -79,6 +81,8 @@ def test_what_you_get(labs):
     assert type_in(host, commands.pop("elections")) == "10.0.0.1\n"
     type_in(host, commands.pop("libraries"))
     assert " preempt " in host.out("dlockctl history db")
+    type_in(host, commands.pop("alarms"))
+    wait_until(lambda: host.ok("grep -r 'Test of the alarm on web1' /var/mail"), "the mail")
     type_in(host, commands.pop("monitoring"))
     for path, words in (("", "<title>"), ("metrics", "dlock_job_late"), ("v1/locks", '"myapp"')):
         assert words in host.out(f"wget -qO- http://127.0.0.1:7480/{path}")
