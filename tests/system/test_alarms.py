@@ -380,6 +380,7 @@ def test_each_kind_of_problem_has_one_message_at_its_start_and_one_at_its_end(la
         lab.each(lambda host: set_up(host, chat))
         assert len(chat.posts) == 3 and all(len(mailbox(host)) == 1 for host in lab.hosts)
         browser.open(web.url)
+        browser.wait_for("body", "follower-1")
         story = Story(lab, chat, browser, web.url)
         story.compare()
         for step in (story.a_host_dies_during_a_job_and_stays_away, story.a_job_fails_while_the_webhook_is_down,
