@@ -105,14 +105,16 @@ def a_restart_of_a_waiting_hold_returns(_, hosts):
     done, took = timed(standby, f"systemctl restart {PG.hold}")
     assert done.returncode == 1 and "canceled" in done.stderr, done
     within("the restart", took, 2)
-    assert settle(hosts, PG)[2] is standby and is_calm(standby)
+    assert settle(hosts, PG)[2] is standby
+    wait_until(lambda: is_calm(standby), "no job and no failed unit")
 
 
 def apt_leaves_it_where_it_is(watcher, hosts):
     holder, standby, _ = settle(hosts, PG)
     token, begin = listed(holder, PG)["token"], time.time()
     apt_upgrade(standby, *PACKAGES)
-    assert not started(watcher, PG, begin) and is_calm(standby)
+    assert not started(watcher, PG, begin)
+    wait_until(lambda: is_calm(standby), "no job and no failed unit")
     apt_upgrade(holder, *PACKAGES)
     assert settle_with_data(hosts)[0] is holder and listed(holder, PG)["token"] == token
 
@@ -264,7 +266,9 @@ def no_boot_mounts_the_disk_after_remove(_, hosts):
         said = host.out("dlockctl service remove postgresql")
         assert "is stopped here. It is disabled now" in said and MOUNT in said and "/etc/fstab" in said, said
         host.reboot()
-        assert settle_with_data(others)[0] is others[0] and not uses(host, PG) and is_calm(host)
+        assert settle_with_data(others)[0] is others[0]
+        wait_until(lambda host=host: is_calm(host), "no job and no failed unit")
+        assert not uses(host, PG)
     one.run(said.split('"')[1])
     assert one.unit("postgresql", "UnitFileState") == "enabled"
 

@@ -122,7 +122,8 @@ def follow(host, said, service):
 
 def boots_without_them(host, services):
     host.reboot()
-    assert not any(uses(host, service) for service in services) and is_calm(host)
+    wait_until(lambda: is_calm(host), "no job and no failed unit")
+    assert not any(uses(host, service) for service in services)
 
 
 @layer.needs("servers")
