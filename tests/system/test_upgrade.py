@@ -14,7 +14,7 @@ from dlock import AT, BUILD, FOLLOWER_1, FOLLOWER_2, LEADER, NODES, PATIENCE, RO
 from lab import wait_until
 from next_debs import SUFFIX, next_debs
 from pace import paced
-from services import REDIS, REDIS_PACKAGES, listed, refused, settle
+from services import REDIS, REDIS_PACKAGES, listed, settle
 from test_failover import RETURN_S, VANISHED_S, is_led
 from test_guides import links
 from test_hold import Watch, holder, prepare, wait_for_holder
@@ -209,7 +209,9 @@ def test_a_cluster_of_version_1_1_is_upgraded_under_load_while_jobs_and_a_servic
 
     # The cluster has feature level 5.
     c.run("dlockctl job add tidy @daily -- /bin/true && dlockctl job run tidy && dlockctl status --problems")
-    runner.run(refused(runner, f"dlockctl service move {REDIS.name}", 1, "A hold of 1.1.0 needs").split('"')[1])
+    done = runner.run(f"dlockctl service move {REDIS.name}", check=False)
+    assert done.returncode == 1 and "A hold of 1.1.0 needs" in done.stdout, done
+    runner.run(done.stdout.split('"')[1])
     wait_until(lambda: settle(hosts, REDIS)[0] is not runner, "the service to move", PATIENCE)
 
 
