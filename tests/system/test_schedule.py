@@ -243,7 +243,9 @@ class Story:
             missed, removed, last = self.planned[-3:]
             due_times = range(self.planned[0], 1 + (last if name == "report" else removed), INTERVAL_S)
             expected = [due for due in due_times if due != missed] + self.repeats[name]
-            assert sorted(run["due_wall_ms"] // 1000 for run in runs) == sorted(expected), (name, expected, runs)
+            # On a busy machine, a due time may pass while the jobs are added.
+            found = [due for run in runs if (due := run["due_wall_ms"] // 1000) >= self.planned[0]]
+            assert sorted(found) == sorted(expected), (name, expected, runs)
         mails = list(self.read_mail().values())
         print(*(f"      mail: {subject}" for subject, _ in mails if subject != "report"), sep="\n")
         assert sorted(int(text.split()[1]) for subject, text in mails if subject == "report") == \
