@@ -94,7 +94,7 @@ static int conclude_move(const struct move *move, const struct service_host *hol
         if (holder && holder->token == move->from.token)
                 text_add(problem, sizeof(problem),
                          "stays on %s, because its hold does not give it up. A hold of 1.1.0 "
-                         "needs \"systemctl restart dlock-hold@%s\" there",
+                         "needs \"systemctl restart --no-block dlock-hold@%s\" there",
                          holder->name, move->service->name);
         else if (holder && service_phase_serves(holder->state.phase) &&
                  (host ? strcmp(holder->name, host) != 0 : strcmp(holder->name, move->from.name) == 0))
