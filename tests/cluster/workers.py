@@ -99,8 +99,8 @@ class Worker(threading.Thread):
                 self.connection.close()
 
 
-def check_history(cluster, recorder):
-    """The log of every node is one history in which all that was answered happened."""
+def check_history(cluster, recorder, prefix=""):
+    """The log of every node is one history in which all that was answered happened. Only locks with the prefix count."""
     cluster.wait_until_equal()
     logs = []
 
@@ -113,6 +113,8 @@ def check_history(cluster, recorder):
     wait_until(equal, "the logs are equal")
     owner, granted, released = {}, collections.defaultdict(dict), collections.defaultdict(set)
     for _, _, kind, lock, client, token in min(logs, key=lambda log: log[0][0]):
+        if not (lock or "").startswith(prefix):
+            continue
         if kind == "preempt":
             assert lock not in owner, f"{lock} was granted twice"
             owner[lock] = (client, token)
@@ -129,7 +131,7 @@ def check_history(cluster, recorder):
     held = sorted((lock, client, token) for lock, (client, token) in owner.items())
     for node in cluster.nodes:
         with node.client() as connection:
-            assert sorted(connection.list()) == held, f"the map of {node.name} is not what its log says"
+            assert sorted(row for row in connection.list() if row[0].startswith(prefix)) == held, f"the map of {node.name} is not what its log says"
 
 
 def run_load(cluster, addresses, workers, until, locks):

@@ -111,7 +111,7 @@ def contended(hosts):
     finish(threads)
     print(f"      contended locks: {dict(recorder.counts)}", flush=True)
     assert recorder.counts["yes"] > 1000 and recorder.counts["no"] > 100 and not recorder.unknown
-    check_history(cluster, recorder)
+    check_history(cluster, recorder, "contended/")
 
 
 def upgrade_without_a_question(host, node):
