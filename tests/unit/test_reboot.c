@@ -110,7 +110,7 @@ TEST(command_that_does_not_end_is_killed_with_its_children)
         ck_assert_int_eq(run("sleep 1000 & echo $!; wait", 500, last), -ETIMEDOUT);
         (void)snprintf(line, sizeof(line), "while kill -0 %s; do sleep 0.01; done 2>/dev/null", last);
         ck_assert_int_eq(run(line, 60000, last), 0);
-        ck_assert_int_eq(run("yes", 100, last), -ETIMEDOUT);
+        ck_assert_int_eq(run("yes", 500, last), -ETIMEDOUT);
         ck_assert_str_eq(last, "y");
 }
 
