@@ -418,14 +418,17 @@ struct dlock *__wrap_dlock_free(struct dlock *freed);
 int __wrap_dlock_new(struct dlock **ret_dlock, const char *servers, char *error, size_t error_size)
 {
         waits_for_others = false;
-        node_start(0);
+        /* A test without the kit's fixture has no directory, and wants no node. */
+        if (*directory)
+                node_start(0);
         return __real_dlock_new(ret_dlock, servers, error, error_size);
 }
 
 struct dlock *__wrap_dlock_free(struct dlock *freed)
 {
         waits_for_others = true;
-        node_stop(0);
+        if (*directory)
+                node_stop(0);
         return __real_dlock_free(freed);
 }
 
