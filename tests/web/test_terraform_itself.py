@@ -66,7 +66,6 @@ class Project:
         self.directory.mkdir()
         (self.directory / "main.tf").write_text(CONFIGURATION % (f"http://127.0.0.1:{states.server_port}/", web.port, web.port))
         self.gate = self.directory / "gate"
-        os.mkfifo(self.gate)
         self.environment = {"PATH": os.environ["PATH"], "HOME": str(self.directory), "CHECKPOINT_DISABLE": "1", "TF_IN_AUTOMATION": "1"}
 
     def start(self, *words):
@@ -81,6 +80,9 @@ class Project:
     @contextlib.contextmanager
     def applying(self):
         """An apply that holds the lock. It goes on after the context."""
+        # The command of the last apply may still have the old gate open.
+        self.gate.unlink(missing_ok=True)
+        os.mkfifo(self.gate)
         process = self.start("apply", "-auto-approve", "-no-color")
 
         def open_gate():
