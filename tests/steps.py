@@ -81,7 +81,7 @@ def ci():
 
 
 def long():
-    minutes = {"NEMESIS_SECONDS": 240, "SHARDS": CORES}
+    minutes = {"NEMESIS_SECONDS": 240, "SHARDS": 2 * CORES}
     return [[
         ("every mutation", make("mutations")),
         ("10,000 seeds", make("sim", SEEDS=5000)),
@@ -89,7 +89,7 @@ def long():
         ("processes of all kinds", make("cluster", **minutes)),
         ("dashboard in Chromium", make("browser", PATIENCE=90)),
         ("OpenTofu and Terraform", make("terraform", PATIENCE=90)),
-        ("processes under sanitizers", make("sanitize-cluster", SHARDS=CORES)),
+        ("processes under sanitizers", make("sanitize-cluster", SHARDS=2 * CORES)),
         ("clang's build and unit tests", make("BUILD=build/clang", "CC=clang", "all", "test-programs", "check")),
         ("link-time optimization", make("lto")),
         ("32 bits", make("i386", DEB_BUILD_OPTIONS="nocheck")),

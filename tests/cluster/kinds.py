@@ -19,6 +19,12 @@ def takes_long(test):
     return test
 
 
+def needs_idle_machine(test):
+    """It takes long, and asserts a speed that needs all cores. It runs alone, after the other tests."""
+    test.runs_alone = True
+    return takes_long(test)
+
+
 def needs_browser(test):
     """It looks at a page in Chromium: `make browser`, which CI runs."""
     test.kind = "browser"

@@ -53,10 +53,13 @@ def attempts(functions):
         yield from (attempt(*each) for each in functions)
         return
     longest_first = sorted(functions, key=lambda each: getattr(each[1], "kind", "test") != "long")
+    alone = [each for each in longest_first if hasattr(each[1], "runs_alone")]
     with concurrent.futures.ProcessPoolExecutor(SHARDS, initializer=begin_worker) as workers:
         try:
-            for done in concurrent.futures.as_completed([workers.submit(attempt, *each) for each in longest_first]):
+            for done in concurrent.futures.as_completed([workers.submit(attempt, *each) for each in longest_first if each not in alone]):
                 yield done.result()
+            for each in alone:
+                yield workers.submit(attempt, *each).result()
         except KeyboardInterrupt:
             workers.shutdown(wait=False, cancel_futures=True)
             for worker in multiprocessing.active_children():

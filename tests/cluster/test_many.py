@@ -7,7 +7,7 @@ import wire
 from asking import metrics, take
 from commands import tool
 from hosts import Hosts
-from kinds import needs_root, takes_long
+from kinds import needs_idle_machine, needs_root
 from many import Many, proc
 from memory import is_sanitized
 from network import Network
@@ -153,7 +153,7 @@ def cost_when_idle(cluster):
     return (processor_seconds(cluster.nodes) - begin[1]) / seconds, (packets(cluster.leader) - begin[2]) / seconds
 
 
-@takes_long
+@needs_idle_machine
 def test_128_nodes_have_a_leader_soon_and_cost_little_when_idle():
     network, cluster = Network(NETWORK, [1]), Many(NODES, voters=5)
     try:

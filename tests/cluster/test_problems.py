@@ -10,7 +10,7 @@ import time
 import wire
 from commands import tool
 from days import Days, own_clock
-from kinds import needs_root, takes_long
+from kinds import needs_idle_machine, needs_root, takes_long
 from many import Many, proc
 from memory import is_sanitized
 from nodes import DLOCKCTL, PATIENCE, Cluster, wait_until
@@ -228,7 +228,7 @@ def measure(cluster, node, jobs):
     return min(times)
 
 
-@takes_long
+@needs_idle_machine
 def test_the_list_of_10000_jobs_and_128_nodes_takes_less_than_a_second():
     """RUNS=30 gives each job all the runs that the cluster keeps."""
     jobs = [f"job/{number:05}" for number in range(10000 if os.geteuid() == 0 else 2500)]
