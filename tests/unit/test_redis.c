@@ -5,6 +5,8 @@
 #include "base/text.h"
 #include "gateway/cluster.h"
 #include "net/loop.h"
+#include "net/owner.h"
+#include "redis/access.h"
 #include "redis/request.h"
 #include "redis/sandbox.h"
 #include "redis/script.h"
@@ -53,6 +55,13 @@ void cluster_undo(_unused_ struct cluster *cluster, _unused_ const char *client,
                   uint64_t token, _unused_ cluster_undo_handler undo_handler, _unused_ void *context)
 {
         text_add(undone, sizeof(undone), "%s token=%" PRIu64, locks[0], token);
+}
+
+/* The descriptor is the uid. A negative one is on another host, and claims to be root. */
+enum owner_kind owner_of_peer(int fd, uid_t *ret_uid)
+{
+        *ret_uid = (uid_t)MAX(fd, 0);
+        return fd < 0 ? OWNER_REMOTE : OWNER_LOCAL;
 }
 
 static bool has_left(_unused_ struct sender *each)
@@ -307,4 +316,16 @@ TEST_LOOP(an_acquisition_that_nobody_hears_of_is_undone_and_its_value_is_not_sho
         SEND("GET", "a");
         held("show a", "me", 9);
         ck_assert_str_eq(replied, "");
+}
+
+/* Z4. tests/system/test_redis.py has the members of the group. */
+TEST(other_users_and_other_hosts_are_refused)
+{
+        char refusal[160];
+
+        ck_assert(access_allows(0, refusal, sizeof(refusal)));
+        ck_assert(!access_allows(1, refusal, sizeof(refusal)));
+        ck_assert_ptr_nonnull(strstr(refusal, "is not in the group dlock-redis"));
+        ck_assert(!access_allows(-1, refusal, sizeof(refusal)));
+        ck_assert_str_eq(refusal, "dlock-redis serves only users of its own host");
 }
