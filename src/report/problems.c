@@ -137,7 +137,15 @@ enum problem_verdict problems_judge(const struct problems *problems, enum proble
                         return problems->others[i].verdict;
         if (!problems->seen[topic])
                 return VERDICT_UNKNOWN;
+        /* The lock of a loop also ends when its host dies. */
+        if (topic == TOPIC_REBOOTS && problems_host_in_loop(subject))
+                return VERDICT_GONE;
         return topic == TOPIC_SERVICE || topic == TOPIC_VOTER || topic == TOPIC_JOB ? VERDICT_GONE : VERDICT_WELL;
+}
+
+const char *problems_host_in_loop(const char *lock)
+{
+        return strncmp(lock, REBOOT_LOOP, strlen(REBOOT_LOOP)) == 0 ? lock + strlen(REBOOT_LOOP) : NULL;
 }
 
 /* The order depends on no clock, so it is the same on all nodes. */
@@ -274,7 +282,7 @@ static void take_services(struct problems *problems, const struct dlock_answer *
 {
         /* reboot.ini may name another lock. Every user can choose a client id, so only root's holds count here. */
         for (size_t i = 0; answer->operation == DLOCK_OP_LIST && i < answer->count; i++)
-                if (strncmp(answer->rows[i].lock, REBOOT_LOOP, strlen(REBOOT_LOOP)) == 0)
+                if (problems_host_in_loop(answer->rows[i].lock))
                         problems_find_reboot_loop(problems, &answer->rows[i]);
                 else if (strcmp(answer->rows[i].unit, "dlock-reboot.service") == 0 &&
                          strcmp(answer->rows[i].user, "uid:0") == 0)

@@ -53,7 +53,7 @@ enum problem_verdict {
         VERDICT_UNKNOWN, /* it could not be looked at, or it is too early to say */
         VERDICT_LASTS,   /* it is in the list */
         VERDICT_WELL,    /* seen: the voter is connected, the service runs, the job's last run succeeded */
-        VERDICT_GONE,    /* it was removed, or is watched anew and has had no success yet */
+        VERDICT_GONE,    /* it was removed, is no longer reported, or is watched anew and has had no success yet */
 };
 
 /* A subject without a problem. */
@@ -99,6 +99,8 @@ void problems_ask(struct problems *problems, struct dlock *dlock);
 
 /* Tells whether an earlier problem lasts, is over, or cannot be judged. */
 enum problem_verdict problems_judge(const struct problems *problems, enum problem_topic topic, const char *subject);
+/* The host's name in a lock below REBOOT_LOOP. NULL: it is another lock. */
+const char *problems_host_in_loop(const char *lock);
 
 /* "no-majority", "unknown", "service-nowhere", "service-unhealthy", "voter-away", "job-failed", "job-lost",
  * "job-missed", "job-late" or "reboots-stopped". */

@@ -91,6 +91,15 @@ TEST(end_says_what_was_seen)
         ck_assert_ptr_null(strstr(message.text, "No problem is left"));
 }
 
+/* O1: the lock of a loop also ends when its host dies. */
+TEST(reboot_loop_that_is_no_longer_reported_is_not_over)
+{
+        problems.seen[TOPIC_REBOOTS] = true;
+        tell(TOPIC_REBOOTS, REBOOT_LOOP "web2");
+        ck_assert_str_eq(subject(), "web2 no longer reports a reboot loop");
+        ck_assert_int_eq(problems_judge(&problems, TOPIC_REBOOTS, "reboot"), VERDICT_WELL);
+}
+
 /* N3 */
 TEST(new_problems_of_a_user_follow_all_of_root)
 {

@@ -103,7 +103,11 @@ static void describe_end(const struct changes *changes, const struct change *ite
                 text_add(line, MESSAGE_LINE_BYTES, "%s %s", name, is_over ? "is well again" : "is no longer watched");
                 break;
         case TOPIC_REBOOTS:
-                text_add(line, MESSAGE_LINE_BYTES, "reboots are no longer %s", is_over ? "stopped" : "watched");
+                if (is_over)
+                        text_add(line, MESSAGE_LINE_BYTES, "reboots are no longer stopped");
+                else
+                        text_add(line, MESSAGE_LINE_BYTES, "%s no longer reports a reboot loop",
+                                 problems_host_in_loop(name));
                 break;
         case TOPIC_READING:
         case TOPICS:
