@@ -101,6 +101,15 @@ static void read_note(const char *note, struct key_value *value)
         }
 }
 
+static int64_t find_left_ms(const struct dlock_row *row)
+{
+        /* A lease whose time is over is held until its end is committed. */
+        if (row->expires_ms >= 0)
+                return MAX(row->expires_ms, INT64_C(1));
+        /* Only the leader knows the rest of an ordinary lease. */
+        return row->ttl_ms > 0 ? (int64_t)row->ttl_ms : KEY_NEVER;
+}
+
 void key_load(struct key *key, const struct dlock_row *row)
 {
         key->exists = key->read.is_held = row;
@@ -112,8 +121,7 @@ void key_load(struct key *key, const struct dlock_row *row)
         key->read.token = row->token;
         read_note(row->note, &key->read.value);
         key->value = key->read.value;
-        /* A lease whose time is over is held until its end is committed. */
-        key->left_ms = key->read.left_ms = row->expires_ms < 0 ? KEY_NEVER : MAX(row->expires_ms, INT64_C(1));
+        key->left_ms = key->read.left_ms = find_left_ms(row);
 }
 
 /* --- plans --- */

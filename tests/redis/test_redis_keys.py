@@ -47,6 +47,9 @@ def test_keys_are_locks_that_dlockctl_shows_and_breaks():
         for words in ("DEL", "job"), ("EXPIRE", "job", 1), ("EVAL", RELEASE, 1, "job", "100%"):
             a.fails("not acquired through dlock-redis", *words)
         assert "redis-key/0/job" in notes(cluster)
+        # Only the leader knows the rest of an ordinary lease.
+        dlockctl(cluster, "preempt", "--ttl", "1h", "redis-key/0/lease")
+        assert 3000 < a("TTL", "lease") <= 3600 and 3000 < b("TTL", "lease") <= 3600
 
 
 def test_a_lock_outlives_its_gateway_and_ends_after_its_time():
