@@ -57,11 +57,13 @@ static void fail(struct request *request, const char *reason)
         finish(request);
 }
 
-static void fail_by_rule(struct request *request, const char *reason)
+/* The command replaces a rule that exists. */
+static void fail_by_rule(struct request *request, const char *reason, bool has_rule)
 {
         const struct passwd *user = getpwuid(geteuid());
 
-        reply_fail(&request->reply, "ERR %s. Run as root: dlockctl allow " KEY_PREFIX " %s", reason,
+        reply_fail(&request->reply, "ERR %s. Run as root%s: dlockctl allow " KEY_PREFIX " %s", reason,
+                   has_rule ? ", and append those who must stay allowed" : "",
                    user && user->pw_uid != 0 ? user->pw_name : "dlock-redis");
         finish(request);
 }
@@ -74,7 +76,7 @@ static bool is_decided(struct request *request, const struct dlock_answer *answe
         if (DLOCK_IS_FORBIDDEN(answer) && strstr(answer->reason, "over TCP")) {
                 fail(request, "rules refuse clients over TCP: name the socket of a node in DLOCK_SERVER");
         } else if (DLOCK_IS_FORBIDDEN(answer)) {
-                fail_by_rule(request, answer->reason);
+                fail_by_rule(request, answer->reason, true);
         } else {
                 reply_fail(&request->reply, "ERR %s: %s", dlock_outcome_name(answer->outcome), answer->reason);
                 finish(request);
@@ -245,7 +247,7 @@ static void on_rule(const struct dlock_answer *answer, void *context)
         if (!is_decided(request, answer))
                 return;
         if (answer->size == 0) {
-                fail_by_rule(request, "no rule says who may acquire the locks below " KEY_PREFIX);
+                fail_by_rule(request, "no rule says who may acquire the locks below " KEY_PREFIX, false);
                 return;
         }
         request->requests->rule_until_ms = clock_monotonic_ms() + REDIS_RULE_KEPT_MS;

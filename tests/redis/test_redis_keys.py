@@ -69,8 +69,8 @@ def test_without_a_rule_the_error_has_the_command_that_helps():
         for words in ("GET", "k"), ("SET", "k", "v", "NX"), ("DEL", "k"), ("EVAL", "return 1", 1, "k"):
             advice = client.fails("dlockctl allow redis-key/", *words).partition("dlockctl ")[2]
         dlockctl(cluster, "allow", "redis-key/", "games")
-        assert client.fails("dlockctl allow", "SET", "k", "v", "NX").endswith(advice) and notes(cluster) == {}
-        dlockctl(cluster, *advice.split())
+        assert client.fails("allows: games. Run as root, and append those", "SET", "k", "v", "NX").endswith(advice) and notes(cluster) == {}
+        dlockctl(cluster, *advice.split(), "games")
         assert client("SET", "k", "v", "NX") == "OK"
         dlockctl(cluster, "allow", "--remove", "redis-key/")
         wait_until(lambda: isinstance(client("GET", "k"), Error), "the gateway misses the rule")
