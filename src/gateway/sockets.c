@@ -22,7 +22,8 @@ static int open_address(const char *text, uint16_t port, bool may_lack_ipv6, str
         if (may_lack_ipv6 && strchr(address.host, ':') && (r == -EAFNOSUPPORT || r == -EADDRNOTAVAIL))
                 return 0;
         if (r < 0)
-                diag_error("cannot listen on %s: %s", text, strerror(-r));
+                diag_error("cannot listen on %s: %s", text,
+                           r == -EINVAL ? "expected a socket path or a numeric address" : strerror(-r));
         return r;
 }
 

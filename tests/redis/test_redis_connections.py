@@ -93,3 +93,5 @@ def test_wrong_usage_gets_one_line():
     for words, status in (["--nonsense"], 2), (["word"], 2), (["--listen=no address"], 1), (["--listen="], 1), (["--version"], 0):
         done = subprocess.run([BUILD / "dlock-redis", *words], capture_output=True, text=True, check=False)
         assert done.returncode == status and (done.stdout + done.stderr).count("\n") == 1, done
+    done = subprocess.run([BUILD / "dlock-redis", "--listen=localhost:1"], capture_output=True, text=True, check=False)
+    assert done.returncode == 1 and "expected a socket path or a numeric address" in done.stderr, done
