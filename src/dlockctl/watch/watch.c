@@ -6,7 +6,7 @@
 const char watch_details[] =
         "\n"
         "Prints the locks that are held, then a line for each change: granted, released,\n"
-        "expired (the lease was not renewed), closed (the client ended its session) or\n"
+        "expired (the lease has run out), closed (the client ended its session) or\n"
         "broken. It reports each change once, in log order, across server failures. If\n"
         "it missed changes, it says so and lists the locks again. Reports can lag.\n"
         "\n"

@@ -66,7 +66,7 @@ function changeItem(change) {
     if (change.missed)
         return keyed(change.key, element('li.small', 'Some changes were missed here.'));
     const lasted = change.since && change.kind !== 'granted' ? ` after ${duration(Math.max(0, change.wall_ms - change.since))}` : '';
-    const why = change.kind === 'expired' ? ', because its lease was not renewed' : '';
+    const why = change.kind === 'expired' ? ', because its lease ran out' : '';
     const text = element('span.small', `${verbs[change.kind] || 'free'} ${change.host ? 'on' : 'by'} `, foreign(change.host || change.owner), `${lasted}${why}`);
     return keyed(change.key, element(`li.${change.kind}`, element('time', clock(change.wall_ms)), element('span', linkTo(change.lock), text)));
 }
