@@ -36,7 +36,8 @@ def end(process):
 
 def outcome(process):
     output = process.communicate(timeout=PATIENCE)[0]
-    return process.returncode, output
+    # The linker warns of functions in the sanitizer's library.
+    return process.returncode, re.sub(r"(?m)^.*/libasan\.so.*: warning: .*\n", "", output)
 
 
 def prepare(cluster, source):
