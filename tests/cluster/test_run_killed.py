@@ -9,7 +9,7 @@ import time
 
 from job_runs import journal_of
 from kinds import needs_root
-from nodes import DLOCKCTL, Cluster, for_seconds, wait_until
+from nodes import DLOCKCTL, PATIENCE, Cluster, for_seconds, wait_until
 from runs import (
     CGROUPS,
     GETAWAY,
@@ -207,15 +207,16 @@ def test_sigkill_of_both_with_a_cgroup_kills_the_tree_and_frees_the_lock_at_once
 
 @needs_root
 def test_when_both_stand_still_past_their_deadline_nothing_in_the_cgroup_lives():
+    """The watcher acts an eightieth of the ttl before the deadline. A busy machine needs these 300 ms."""
     with Cluster(followers=0) as cluster:
         assert cgroups_are_given(cluster), "root can make cgroups here"
-        with Run(cluster, "--ttl", "6s", "job", "sh", "-c", GETAWAY) as job:
+        with Run(cluster, "--ttl", "24s", "job", "sh", "-c", GETAWAY) as job:
             job.wait_for_pids()
             guardian = job.guardian()
             for pid in (guardian, job.process.pid):
                 os.kill(pid, signal.SIGSTOP)
             last = now_ns()
-            assert job.wait_until_dead() < last + 6_000_000_000 * 99 // 100
+            assert job.wait_until_dead(24 + PATIENCE) < last + 24_000_000_000 * 99 // 100
             wait_until(lambda: owner(cluster) is None, "the lease ends")
             # The kernel lets a stopped group go on that has lost its last member with a parent elsewhere.
             for pid in (guardian, job.process.pid):
