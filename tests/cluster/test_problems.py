@@ -240,9 +240,10 @@ def test_the_list_of_10000_jobs_and_128_nodes_takes_less_than_a_second():
                 begin = time.monotonic()
                 lose_runs(client, jobs)
                 time.sleep(max(0, begin + 1.1 - time.monotonic()))  # their period
-        for node in nodes[1:]:
+        # With sanitizers, each node keeps 250 MiB that it has freed.
+        for node in nodes[1:8] if is_sanitized(cluster.leader) else nodes[1:]:
             cluster.nodes.append(node.start())
             wait_until(node.is_ready, f"{node.name} has joined")
         cluster.wait_until_equal()
-        best = [measure(cluster, node, jobs) for node in (nodes[0], nodes[1], nodes[-1])]
+        best = [measure(cluster, node, jobs) for node in (nodes[0], nodes[1], cluster.nodes[-1])]
         assert max(best) < 1 or is_sanitized(cluster.leader), best
