@@ -86,7 +86,9 @@ def test_addresses_move_with_a_service_whose_check_fails(labs):
         assert not floating(b)
         wait_until(lambda: serves(c, a), "a serves both addresses")
 
-    a.run("dlockctl service remove my-app")
+    # On a busy host, the stop can take too long. Then it fails too.
+    a.write("/run/systemd/system/dlock-address@my-app.service.d/fails.conf", "[Service]\nExecStopPost=/bin/false\n")
+    a.run("systemctl daemon-reload && dlockctl service remove my-app")
     assert not floating(a) and not a.out("systemctl list-units --plain --no-legend 'dlock-address@*' 'dlock-check@*'")
 
 

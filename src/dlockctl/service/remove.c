@@ -79,6 +79,10 @@ static int unbind(const struct setup *setup, const struct drop_ins *files)
         int code = SYSTEMCTL("stop", setup->units[PART_CHECK], setup->units[PART_ADDRESS]);
         char path[PATH_MAX];
 
+        /* A slow stop leaves a unit failed, and nothing would start it again. */
+        for (enum part part = PART_CHECK; code == EXIT_YES && part <= PART_ADDRESS; part++)
+                if (systemctl_is(setup->units[part], "failed"))
+                        code = SYSTEMCTL("reset-failed", setup->units[part]);
         (void)unlink(mark_path(setup->name, "", path));
         (void)unlink(mark_path(setup->name, ".state", path));
         if (code == EXIT_YES)
