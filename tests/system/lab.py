@@ -295,11 +295,12 @@ class Lab:
         subprocess.run(["nft", "flush", "set", "bridge", "lab", "cuts"], check=True, stdin=subprocess.DEVNULL)
 
     def report(self):
-        """For a failed test: the end of what each host has said."""
+        """For a failed test: the last messages of dlock on each host, and those of its failed units."""
+        command = "journalctl -b --no-pager -o short-precise -n 60 -u 'dlock*'; systemctl status --failed --full --no-pager"
         lines = []
         for host in self.hosts:
             try:
-                text = host.run("journalctl -b --no-pager -o short-precise -n 60 -u 'dlock*'", check=False, bound=10).stdout if host.is_up() else "(off)"
+                text = host.run(command, check=False, bound=10).stdout if host.is_up() else "(off)"
             except (subprocess.SubprocessError, OSError) as error:
                 text = str(error)
             lines.append(f"--- {host.name}\n{text}")
