@@ -173,7 +173,8 @@ def a_bad_configuration_moves_it(watcher, hosts):
     within("the move", moved(watcher, PG, begin, holder)[0] - begin, 20)
     settle_with_data(hosts, ill=[holder])
     wait_until(lambda: is_calm(holder), "the old host not to be degraded")
-    holder.run(f"sed -i /^nonsense/d {SETTINGS}")
+    # This host loses power in a later step.
+    holder.run(f"sed -i /^nonsense/d {SETTINGS} && sync")
     forgive(hosts, PG)
 
 
