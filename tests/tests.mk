@@ -344,12 +344,17 @@ $(BUILD)/released/Makefile $(BUILD)/released-3/Makefile $(BUILD)/released-4/Make
 	@mkdir -p $(@D)
 	@git archive $(COMMIT) | tar -x -m -C $(@D)
 .PHONY: released-dlockd released-deb released-3-deb released-3-programs released-4-deb released-4-programs
-released-dlockd released-deb: $(BUILD)/released/Makefile
-released-3-deb released-3-programs: $(BUILD)/released-3/Makefile
-released-4-deb released-4-programs: $(BUILD)/released-4/Makefile
-released-dlockd released-deb released-3-deb released-3-programs released-4-deb released-4-programs:
-	@env -u MAKEFLAGS -u CPPFLAGS -u CFLAGS -u LDFLAGS -u SANITIZE DEB_BUILD_OPTIONS=nocheck \
-		make --no-print-directory -j$$(nproc) -C $(<D) BUILD=build $(if $(filter %-deb,$@),deb,build/dlockd $(if $(filter %-programs,$@),build/dlockctl))
+IN_RELEASED = env -u MAKEFLAGS -u CPPFLAGS -u CFLAGS -u LDFLAGS -u SANITIZE DEB_BUILD_OPTIONS=nocheck \
+	make --no-print-directory -j$$(nproc) -C $(<D) BUILD=build
+released-dlockd: $(BUILD)/released/Makefile
+	@$(IN_RELEASED) build/dlockd
+released-3-programs released-4-programs: %-programs: $(BUILD)/%/Makefile
+	@$(IN_RELEASED) build/dlockd build/dlockctl
+# Their source never changes, so their packages are built once.
+released-deb released-3-deb released-4-deb: %-deb: $(BUILD)/%/packaged
+$(BUILD)/%/packaged: $(BUILD)/%/Makefile
+	@$(IN_RELEASED) deb
+	@touch $@
 
 cluster: $(BUILD)/dlockd $(BUILD)/dlockctl $(BUILD)/dlock-web $(BUILD)/dlock-redis $(BUILD)/dlock-reboot $(SERVICE_PROGRAMS) $(BUILD)/tests/holder $(BUILD)/tests/client_1 $(BUILD)/tests/with_state $(BUILD)/tests/with_fixed $(BUILD)/tests/filtered $(FAULTS) next
 	BUILD=$(BUILD) python3 tests/cluster/run.py $(WORDS)
