@@ -209,6 +209,10 @@ class Node:
         assert form == 2 or at == len(body)
         return level, members
 
+    def level(self):
+        """The feature level in its log. It is 0 while a new or trimmed log has no entry of members."""
+        return (self.configuration() or [0])[0]
+
 
 def pause(nodes):
     for node in nodes:

@@ -258,7 +258,7 @@ def test_a_guest_loses_what_it_took_before_the_upgrade():
             node.stop()
             node.program = DLOCKD
             node.bring_up()
-        wait_until(lambda: cluster.leader.configuration()[0] >= 5, "the level rises")
+        wait_until(lambda: cluster.leader.level() >= 5, "the level rises")
         tool(cluster, "run", "--every", "1d", "backup", "false", server=leader)
         assert alarms.subjects(DLOCK_SERVER=leader) == [f"backup failed on {HOST}: status 1"]
         assert tool(cluster, "--client=guest", *taken, server=guest)[0] == 125

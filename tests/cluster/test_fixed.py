@@ -180,7 +180,7 @@ def test_fixed_leases_wait_for_the_last_upgrade_and_old_clients_see_them():
                 answer = ask(node, operation, 1, HOUR, "key")
                 assert answer.outcome == "rejected" and words in answer.reason, answer
         upgrade(first)
-        wait_until(lambda: all(node.configuration()[0] >= LEVEL_FIXED for node in cluster.nodes), "the level rises")
+        wait_until(lambda: all(node.level() >= LEVEL_FIXED for node in cluster.nodes), "the level rises")
         take(second, 30 * DAY, "long")
         take(second, "never", "endless")
         assert 29 * DAY < show(second, "long", old / "dlockctl")["expires_ms"] <= 30 * DAY
@@ -215,7 +215,7 @@ def test_the_dlockd_of_1_1_0_says_that_a_newer_version_wrote_a_database_of_level
         node.program = DLOCKD
         for lock in ("in-log", "in-base"):
             node.bring_up()
-            wait_until(lambda: node.configuration()[0] >= LEVEL_FIXED, "the level rises")
+            wait_until(lambda: node.level() >= LEVEL_FIXED, "the level rises")
             run(node, BUILD / "tests/with_state", node.address, "preempt", f"{lock}/state", 0, "running")
             run(node, DLOCKCTL, "run", "--at", "30 2 * * *", f"{lock}/job", "true")
             assert ask(node, "extend", take(node, HOUR, f"{lock}/fixed"), "never", f"{lock}/fixed").outcome == "yes"

@@ -342,7 +342,7 @@ def test_an_upgrade_loses_no_run_and_doubles_none():
                 node.program = DLOCKD
                 node.start()
                 wait_until(node.is_ready, f"{node.name} is back")
-            wait_until(lambda: all(node.configuration()[0] >= 4 for node in cluster.nodes), "all know level 4")
+            wait_until(lambda: all(node.level() >= 4 for node in cluster.nodes), "all know level 4")
             wait_for_nights()
         finally:
             stop.set()

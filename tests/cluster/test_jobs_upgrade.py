@@ -56,7 +56,7 @@ def test_no_run_is_lost_or_doubled_and_old_readers_see_the_alarm_of_a_schedule()
             skip_to(cluster, 24 * night)
             assert count_runs(cluster) == sorted(LINES)
             assert count_runs(cluster) == []
-        wait_until(lambda: all(node.configuration()[0] >= LEVEL_DUE for node in cluster.nodes), "the level rises")
+        wait_until(lambda: all(node.level() >= LEVEL_DUE for node in cluster.nodes), "the level rises")
         assert [len(jobs(cluster)[name]["runs"]) for name in LINES] == [4, 4]
 
         # A repeat in the morning costs no night.

@@ -36,7 +36,7 @@ def test_nodes_of_the_released_version_use_up_the_period_when_they_grant_the_loc
             wait_until(node.is_ready, f"{node.name} is back")
             assert run(cluster, "--once-per", "20h", f"before-{node.name}", "echo", "done") == SKIPPED
             assert run(cluster, *JOB) == SKIPPED
-        wait_until(lambda: cluster.leader.configuration()[0] >= 4, "all know level 4")
+        wait_until(lambda: cluster.leader.level() >= 4, "all know level 4")
         assert run(cluster, "--once-per", "20h", "after", "echo", "done") == DONE
         assert cluster.leader.sql("SELECT count(*) FROM log WHERE kind = 'begin'") == [(1,)]
         assert run(cluster, *JOB) == SKIPPED

@@ -113,7 +113,7 @@ def test_a_hold_gets_its_state_when_the_last_node_is_upgraded_and_old_clients_go
         upgrade(cluster, third)
         check_mixed_cluster(cluster, second, token)      # an old node and a new one forward to a new leader
         upgrade(cluster, first)
-        wait_until(lambda: all(node.configuration()[0] >= LEVEL_STATE for node in cluster.nodes), "the level rises")
+        wait_until(lambda: all(node.level() >= LEVEL_STATE for node in cluster.nodes), "the level rises")
 
         for node in cluster.nodes:
             assert ask(node, "state", f"running on {node.name}", token) == ("yes", token)

@@ -50,12 +50,12 @@ def rolling_upgrade(order):
         try:
             for node in order(cluster):
                 assert not any(next_rows(each) for each in cluster.nodes), "the new kind is used before all nodes know it"
-                assert {each.configuration()[0] for each in cluster.nodes} == {NOW}
+                assert {each.level() for each in cluster.nodes} == {NOW}
                 before = recorder.counts["yes"]
                 upgrade(node)
                 wait_until(lambda: recorder.counts["yes"] > before + 50 or any(thread.error for thread in threads), f"the cluster goes on with {node.name} upgraded")
             for node in cluster.nodes:
-                wait_until(lambda: node.configuration()[0] == THEN and next_rows(node), lambda: f"{node.name} has what is new\n{node.log()[-2000:]}")
+                wait_until(lambda: node.level() == THEN and next_rows(node), lambda: f"{node.name} has what is new\n{node.log()[-2000:]}")
             # Another leader makes use of it too.
             terms = {term for _, term in next_rows(cluster.leader)}
             with cluster.leader.client("operator") as operator:
@@ -85,10 +85,10 @@ def test_what_is_new_waits_for_a_node_that_is_away():
         with first.client("alice") as alice:
             for number in range(20):
                 assert alice.preempt(f"meanwhile/{number}").outcome == wire.YES
-        assert cluster.leader.configuration()[0] == NOW and not next_rows(cluster.leader), "nobody knows about the third"
+        assert cluster.leader.level() == NOW and not next_rows(cluster.leader), "nobody knows about the third"
         second.start()
         cluster.wait_until_equal()
-        assert cluster.leader.configuration()[0] == NOW and not next_rows(cluster.leader)
+        assert cluster.leader.level() == NOW and not next_rows(cluster.leader)
         upgrade(second)
         wait_until(lambda: all(next_rows(node) for node in cluster.nodes), "all have what is new")
         # A row is on a disk before it is committed, and told then.
@@ -143,7 +143,7 @@ def test_an_old_program_is_refused_by_a_newer_cluster_as_a_member_and_as_one_tha
             upgrade(old.followers[0])
             with old.leader.client("operator") as operator:
                 assert operator.remove(behind.name).outcome == wire.YES
-            wait_until(lambda: old.leader.configuration()[0] == THEN, "the level rises without it")
+            wait_until(lambda: old.leader.level() == THEN, "the level rises without it")
             behind.launch()                  # it may end before it has answered anybody
             assert behind.wait_for_exit() == 1
             assert f"refused this node: {TOO_OLD}" in behind.log() and behind.log().endswith("upgrade dlock-server on this host\n"), behind.log()
@@ -182,7 +182,7 @@ def test_a_backup_of_an_old_cluster_is_taken_by_a_newer_program():
         assert restore(leader, file, "--accept-loss")[0] == 0
         assert leader.sql("SELECT substr(configuration, 2, 2) FROM meta") == [(struct.pack("<H", NOW),)]
         leader.start()
-        wait_until(lambda: next_rows(leader) and leader.configuration()[0] == THEN, "the level rises when it runs")
+        wait_until(lambda: next_rows(leader) and leader.level() == THEN, "the level rises when it runs")
 
 
 def upgrade_of_the_released_version(order):

@@ -93,7 +93,7 @@ def test_a_client_that_connected_before_its_node_joined_is_a_user_of_its_host_an
             there = follower.client("shared")
         cluster.leader.start()
         cluster.wait_for_voters(2)
-        wait_until(lambda: all(node.configuration()[0] >= 2 for node in cluster.nodes), "all members know that users have a host")
+        wait_until(lambda: all(node.level() >= 2 for node in cluster.nodes), "all members know that users have a host")
         token = there.preempt("a").token
         with acting_as(998), cluster.leader.client("shared") as here:
             refused = here.release("a", token=token)

@@ -27,7 +27,7 @@ def where(answer):
 
 def test_a_local_user_cannot_appear_as_one_of_another_host():
     with Cluster(followers=1) as cluster:
-        wait_until(lambda: all((node.configuration() or [0])[0] >= 4 for node in cluster.nodes), "all nodes can read verified hosts")
+        wait_until(lambda: all(node.level() >= 4 for node in cluster.nodes), "all nodes can read verified hosts")
         for node in cluster.nodes:
             for verified in (False, True):
                 name = f"{node.name}/{verified}"
@@ -53,7 +53,7 @@ def test_a_user_who_reports_the_unit_of_a_hold_is_marked():
 @needs_root
 def test_a_host_that_only_its_client_names_is_marked():
     with Hosts(followers=1) as cluster:
-        wait_until(lambda: all((node.configuration() or [0])[0] >= 4 for node in cluster.nodes), "all nodes can read verified hosts")
+        wait_until(lambda: all(node.level() >= 4 for node in cluster.nodes), "all nodes can read verified hosts")
         cluster.leader.address, local = cluster.leader.tcp, cluster.leader.address
         cluster.outside(lambda: take_from(cluster.leader, "job", "db1", verified=True))
         cluster.leader.address = local
@@ -71,7 +71,7 @@ def test_a_guest_has_the_name_that_the_cluster_gave_it():
     with Hosts(followers=0, spare=1) as cluster:
         guest = cluster.grow("--guest")
         wait_until(guest.is_ready, "the guest knows the leader")
-        wait_until(lambda: (guest.configuration() or [0])[0] >= 4, "the guest knows that all can read verified hosts")
+        wait_until(lambda: guest.level() >= 4, "the guest knows that all can read verified hosts")
         take_from(guest, "job", "db1")
         assert where(shown(cluster, "job")) == (guest.name, True)
         give_back(cluster, take(cluster, "other", server=guest.address), "other", server=guest.address)
