@@ -122,17 +122,22 @@ def with_clocks_that_skip(settings=""):
     return cluster, skipped
 
 
+def skip(file, seconds):
+    """The file only grows. If it were empty for a moment, the monotonic clocks would run backwards."""
+    with open(file, "ab") as skipped:
+        skipped.write(bytes(seconds))
+
+
 @takes_long
 def test_a_voter_that_stands_still_is_away_although_it_keeps_its_links():
     def is_listed():
-        skipped.write_bytes(bytes(skipped.stat().st_size + 1))
+        skip(skipped, 1)
         return all(names(listed(cluster, node)) == [("voter-away", frozen.name)] for node in others)
 
     cluster, skipped = with_clocks_that_skip("[election]\ntimeout = 5s\n")
     with cluster:
         *others, frozen = cluster.nodes
         frozen.process.send_signal(signal.SIGSTOP)
-        skipped.touch()
         wait_until(is_listed, "both list it", 10 * PATIENCE)
         assert skipped.stat().st_size > 100
         frozen.process.send_signal(signal.SIGCONT)
@@ -147,9 +152,9 @@ def test_a_voter_is_away_after_five_minutes_also_for_a_node_that_has_just_starte
         third.kill()
         wait_until(lambda: all("not connected" in tool(cluster, "members", server=node.address)[1]
                                for node in (first, second)), "both have noticed it")
-        skipped.write_bytes(bytes(200))
+        skip(skipped, 200)
         expect(cluster, ("job-failed", "job"), nodes=[first, second])
-        skipped.write_bytes(bytes(301))
+        skip(skipped, 101)
         both = [("voter-away", third.name), ("job-failed", "job")]
         expect(cluster, *both, nodes=[first, second])
         second.kill()
