@@ -145,6 +145,13 @@ def test_a_voter_that_stands_still_is_away_although_it_keeps_its_links():
 
 
 def test_a_voter_is_away_after_five_minutes_also_for_a_node_that_has_just_started_and_then_the_majority_is_lost():
+    def skip_until_listed():
+        """A report that is in flight during a skip makes the absence shorter. So the skips may need to go on."""
+        lists = [listed(cluster, node) for node in (first, second)]
+        if both[1:] in map(names, lists):
+            skip(skipped, 20)
+        return all(names(each) == both for each in lists) and [each[0]["text"] for each in lists]
+
     cluster, skipped = with_clocks_that_skip()
     with cluster:
         first, second, third = cluster.nodes
@@ -156,12 +163,15 @@ def test_a_voter_is_away_after_five_minutes_also_for_a_node_that_has_just_starte
         expect(cluster, ("job-failed", "job"), nodes=[first, second])
         skip(skipped, 101)
         both = [("voter-away", third.name), ("job-failed", "job")]
-        expect(cluster, *both, nodes=[first, second])
+        texts = wait_until(skip_until_listed, "both list it", 3 * PATIENCE)
+        assert any("has been away for 5 min" in text for text in texts), texts
         second.kill()
         (problem,) = expect(cluster, ("no-majority", "cluster"), nodes=[first])
         assert second.name in problem["text"] and third.name in problem["text"], problem
         second.start()
-        assert "has been away for 5 min" in expect(cluster, *both, nodes=[second, first])[0]["text"]
+        expect(cluster, *both, nodes=[second, first])
+        learnt, known = (listed(cluster, node)[0]["since_wall_ms"] for node in (second, first))
+        assert abs(learnt - known) < PATIENCE * 1000
         third.start()
         expect(cluster, ("job-failed", "job"))
         cluster.kill()
