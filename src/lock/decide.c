@@ -67,18 +67,27 @@ static void accept_change(const struct lock_request *request, enum lock_change_k
 }
 
 /* A5: what waits is sent away by the same entry that says that the request shall not happen. */
-static void cancel_wait(const struct lock_table *table, const struct lock_request *request, const struct lock_result_view *result, struct lock_decision *decision)
+static void cancel_wait(const struct lock_table *table, const struct lock_flight *flight,
+                        const struct lock_request *request, uint64_t id, struct lock_decision *decision)
 {
         struct lock_waiter_view waiter;
+        struct lock_view hold;
+        uint64_t session = 0;
 
-        if (lock_table_find_waiter(table, result->index, &waiter) || lock_table_granted(table, &request->name, result->index) != 0)
-                accept_change(request, LOCK_CHANGE_CANCEL, result->index, decision);
+        if (lock_table_find_waiter(table, id, &waiter))
+                session = waiter.session;
+        else if (lock_table_find_waited(table, &request->name, id, &hold))
+                session = hold.session;
         else
-                accept_change(request, LOCK_CHANGE_CANCEL, 0, decision);
+                id = 0;
+        if (lock_flight_is_ending(flight, table, session))
+                decision->outcome = LOCK_LATER; /* T7 */
+        else
+                accept_change(request, LOCK_CHANGE_CANCEL, id, decision);
 }
 
 /* A1: a request that was accepted before gets the same answer again. True: decided. */
-static bool decide_repeated(const struct lock_table *table, const struct lock_request *request, struct lock_decision *decision)
+static bool decide_repeated(const struct lock_table *table, const struct lock_flight *flight, const struct lock_request *request, struct lock_decision *decision)
 {
         struct lock_result_view result;
 
@@ -96,7 +105,7 @@ static bool decide_repeated(const struct lock_table *table, const struct lock_re
                 return true;
         }
         if (request->kind == LOCK_CHANGE_CANCEL && result.kind == LOCK_CHANGE_WAIT && result.token == 0) {
-                cancel_wait(table, request, &result, decision);
+                cancel_wait(table, flight, request, result.index, decision);
                 return true;
         }
         decision->outcome = LOCK_REPEATED;
@@ -177,11 +186,9 @@ static void accept_if_there_is_room(const struct lock_table *table, const struct
 /* T7: also what a session held that has ended. The leader frees it by entries of its own. */
 static bool hold_may_change(const struct lock_table *table, const struct lock_flight *flight, const struct lock_view *hold)
 {
-        struct lock_session_view session;
-
         if (lock_flight_gives_up(flight, hold->token) || (hold->waiter != 0 && lock_flight_gives_up(flight, hold->waiter)))
                 return true;
-        return hold->session != 0 && (lock_flight_ends(flight, hold->session) || (lock_table_find_session(table, hold->session, &session) && session.ended));
+        return lock_flight_is_ending(flight, table, hold->session);
 }
 
 /* So many holders of a lock are looked at to find one that keeps it. */
@@ -794,7 +801,7 @@ void lock_decide(const struct lock_table *table, struct lock_flight *flight, con
                 refuse(LOCK_LATER, NULL, ret_decision);
         else if (!request->inherits && client_is_foreign(table, request))
                 refuse(LOCK_FOREIGN_CLIENT, NULL, ret_decision);
-        else if (request->kind == LOCK_RENEW || !decide_repeated(table, request, ret_decision))
+        else if (request->kind == LOCK_RENEW || !decide_repeated(table, flight, request, ret_decision))
                 decide(table, flight, request, ret_decision);
         if (ret_decision->outcome == LOCK_ACCEPTED && is_closed(flight, request))
                 refuse(LOCK_LATER, NULL, ret_decision);

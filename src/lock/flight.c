@@ -304,6 +304,15 @@ bool lock_flight_ends_some(const struct lock_flight *flight)
         return flight->last_end > flight->applied;
 }
 
+bool lock_flight_is_ending(const struct lock_flight *flight, const struct lock_table *table, uint64_t session)
+{
+        struct lock_session_view view;
+
+        if (session == 0)
+                return false;
+        return lock_flight_ends(flight, session) || (lock_table_find_session(table, session, &view) && view.ended);
+}
+
 bool lock_flight_delays_some(const struct lock_flight *flight)
 {
         return flight->last_delay > flight->applied;

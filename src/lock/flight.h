@@ -38,6 +38,8 @@ bool lock_flight_resets(const struct lock_flight *flight, uint64_t token);
 /* End this session; end any session. */
 bool lock_flight_ends(const struct lock_flight *flight, uint64_t session);
 bool lock_flight_ends_some(const struct lock_flight *flight);
+/* T7: the same for this session, or it has ended and the leader still frees what it held. 0 is no session. */
+bool lock_flight_is_ending(const struct lock_flight *flight, const struct lock_table *table, uint64_t session);
 /* End something that has a lock-delay, so that nobody gets the lock for a while. */
 bool lock_flight_delays_some(const struct lock_flight *flight);
 /* Make this client id somebody's. If the table has forgotten the id since, every entry of that client does. */

@@ -620,13 +620,13 @@ static void order_locks(struct session_record *session)
         free(all);
 }
 
-/* What its kind promises: a lease has its locks, or its waiter, with its id, and no other, one that has ended something to free, and all are of one client. */
+/* What its kind promises: a lease has its locks, or its waiter, with its id, and no other, and all are of one client. */
 static bool session_is_whole(const struct session_record *session)
 {
         const struct lock_record *lock;
         const struct waiter_record *waiter;
 
-        if (!session->client || (session->lease && (session->held == 0 || session->held > LIMIT_LOCKS_AT_ONCE || session->ended)) || (session->ended && session->held == 0))
+        if (!session->client || (session->lease && (session->held == 0 || session->held > LIMIT_LOCKS_AT_ONCE || session->ended)))
                 return false;
         if (session->fixed && (!TAILQ_EMPTY(&session->waiters) || TAILQ_FIRST(&session->locks)->token != session->id))
                 return false;

@@ -54,12 +54,10 @@ static bool is_evicted(const struct eviction *eviction, const char *principal, u
         return principal && id <= eviction->until && principal_is_meant(eviction->change.evicted.text, principal);
 }
 
-/* The leader frees what a session held that has ended, by entries of its own. */
+/* T7: the leader frees what a session held that has ended, by entries of its own. */
 static bool is_being_freed(const struct replica *replica, struct eviction *eviction, uint64_t session)
 {
-        struct lock_session_view view;
-
-        if (session == 0 || !lock_table_find_session(replica->table, session, &view) || !view.ended)
+        if (!lock_flight_is_ending(replica->flight, replica->table, session))
                 return false;
         eviction->from = raft_last(replica->raft);
         return true;

@@ -172,7 +172,8 @@ static void propose_end(struct replica *replica, const struct lock_session_view 
         replica->own_last = replica_append(replica, &change);
 }
 
-/* The rest of one that held more than an entry may free, whoever ended it. */
+/* The rest of one that held more than an entry may free, whoever ended it.
+ * T7: a leader of version 1.2.0 or older may have left one that holds nothing. Only an EXPIRE removes it. */
 static void free_ended(struct replica *replica)
 {
         struct lock_session_view session = { .id = 0 };
@@ -181,7 +182,7 @@ static void free_ended(struct replica *replica)
         for (; looked < END_PER_TURN && proposed < END_PER_TURN && lock_table_next_ended(replica->table, session.id, &session); looked++) {
                 if (lock_flight_ends(replica->flight, session.id))
                         continue;
-                for (uint64_t i = 0; i < FREE_PER_TURN && i * LOCK_FREED_PER_ENTRY < session.held; i++, proposed++)
+                for (uint64_t i = 0; i < FREE_PER_TURN && i * LOCK_FREED_PER_ENTRY < MAX(session.held, UINT64_C(1)); i++, proposed++)
                         propose_end(replica, &session);
         }
 }

@@ -170,3 +170,30 @@ TEST(eviction_is_done_when_all_of_a_session_is_free)
         ck_assert_uint_eq(all_in_table(1), 0);
         hold_disks(2, 3, false);
 }
+
+/* The session is root's, and the locks in it are the user's. */
+TEST(eviction_waits_for_the_end_of_a_session)
+{
+        struct lock_request open = about_session(LOCK_CHANGE_OPEN, 2, 1, "alice");
+        struct lock_request close = about_session(LOCK_CHANGE_CLOSE, 3, 1, "alice");
+        const struct raft *raft;
+
+        start_anew_at_level_2();
+        raft = replica_raft(nodes[1].replica);
+        ask(1, 5, LOCK_CHANGE_CANCEL, 1, 1, "alice", "first");
+        ck_assert(principal_set(&open.principal, "uid:0", 5));
+        open.ttl_ms = 60000;
+        submit(1, 6, &open);
+        close.session = granted(1, 6);
+        /* More than the eviction ends in one iteration. */
+        hold_many(close.session, "alice", 1, 300);
+        hold_disks(2, 3, true);
+        evict(1, 50, "uid:1", 5000);
+        replica_request(nodes[1].replica, &(struct replica_origin){ .connection = 1, .tag = 7 }, &close, now + 5000);
+        run(100);
+        ck_assert_int_eq(raft_entry_at(raft, raft_last(raft))->kind, RAFT_ENTRY_CLOSE);
+        hold_disks(2, 3, false);
+        run(1000);
+        ck_assert_int_eq(answer_of(1, 50)->admin, ADMIN_DONE);
+        ck_assert_uint_eq(all_in_table(3), 0);
+}

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "replica/internal.h"
 #include "unit/replica_kit.h"
 #include "unit/suite.h"
 
@@ -153,4 +154,47 @@ TEST(many_wait_for_what_is_being_freed)
         while (first)
                 deliver();
         ck_assert_int_eq(answer_of(1, 8)->outcome, LOCK_YES);
+}
+
+/* Leaves a CLOSE in flight that frees all locks of its session, but not its waiter. Returns a CANCEL of that wait. */
+static struct lock_request close_all_but_a_waiter(void)
+{
+        struct lock_request close = about_session(LOCK_CHANGE_CLOSE, 2, 1, "alice");
+        struct lock_request wait = request_of(LOCK_CHANGE_PREEMPT, 3, 1, "alice", "busy");
+
+        close.session = wait.session = open_session(1, 6, 1, "alice", 60000);
+        hold_many(close.session, "alice", 1, LOCK_FREED_PER_ENTRY);
+        ask(1, 7, LOCK_CHANGE_PREEMPT, 4, 1, "bob", "busy");
+        wait.wait = true;
+        submit(1, 8, &wait);
+        hold_disks(2, 3, true);
+        submit(1, 9, &close);
+        return request_of(LOCK_CHANGE_CANCEL, 3, 1, "alice", "busy");
+}
+
+TEST(cancel_waits_for_the_end_of_its_session)
+{
+        const struct lock_request cancel = close_all_but_a_waiter();
+        uint64_t last = raft_last(nodes[1].replica->raft);
+
+        submit(1, 10, &cancel);
+        ck_assert_uint_eq(raft_last(nodes[1].replica->raft), last);
+        hold_disks(2, 3, false);
+        ck_assert_uint_eq(granted(1, 10), 0);
+}
+
+/* A leader of version 1.2.0 appends the CANCEL at once. */
+TEST(ended_session_that_holds_nothing_gets_one_expire)
+{
+        const struct lock_request cancel = close_all_but_a_waiter();
+        struct lock_change change = { .kind = cancel.kind, .fields = cancel.fields, .principal = cancel.principal };
+        uint64_t last;
+
+        change.token = answer_of(1, 8)->token;
+        last = replica_append(nodes[1].replica, &change);
+        settle(1);
+        hold_disks(2, 3, false);
+        run(200);
+        ck_assert_uint_eq(lock_table_session_count(nodes[1].replica->table), 0);
+        ck_assert_uint_eq(raft_last(nodes[1].replica->raft), last + 1);
 }
