@@ -4,9 +4,10 @@
 #include <string.h>
 
 #include "base/cleanup.h"
-#include "base/rule.h"
 #include "lock/job.h"
+#include "lock/quota.h"
 #include "lock/record.h"
+#include "lock/repeat.h"
 
 /* Root of a member's host may act for everybody, and that of a guest's for the users of its host; over insecure TCP nobody can be told apart. */
 static bool may_speak_for(const char *first_user, const struct principal *principal)
@@ -25,96 +26,11 @@ static bool client_is_foreign(const struct lock_table *table, const struct lock_
                !may_speak_for(view.principal, &request->principal);
 }
 
-/* What was decided of a request is not always called as it is. */
-static enum lock_change_kind asked_kind(enum lock_change_kind kind)
-{
-        switch ((int)kind) {
-        case LOCK_CHANGE_WAIT:
-                return LOCK_CHANGE_PREEMPT;
-        case LOCK_CHANGE_LEAVE:
-                return LOCK_CHANGE_RELEASE;
-        }
-        return kind;
-}
-
-static bool same_request(const struct lock_result_view *result, const struct lock_request *request)
-{
-        bool same_kind = asked_kind(result->kind) == request->kind || (request->kind == LOCK_CHANGE_CANCEL && result->kind != LOCK_CHANGE_CLIENT);
-
-        if (lock_change_names_hold(request->kind) && result->token != request->token)
-                return false;
-        if (request->kind == LOCK_CHANGE_CLOSE && result->token != request->session)
-                return false;
-        return same_kind && result->name_size == request->name.size &&
-               memcmp(result->name, request->name.text, request->name.size) == 0 &&
-               (request->kind == LOCK_CHANGE_CLIENT || client_id_equal(&result->client, &request->client));
-}
-
 static void copy_owner(struct client_id *owner, const char *text)
 {
         bool valid = client_id_set(owner, text, strlen(text));
 
         assert(valid);
-}
-
-static void accept_change(const struct lock_request *request, enum lock_change_kind kind, uint64_t token, struct lock_decision *decision)
-{
-        decision->outcome = LOCK_ACCEPTED;
-        decision->change = (struct lock_change){ .kind = kind, .fields = request->fields, .principal = request->principal };
-        decision->change.token = token;
-        decision->change.node = request->asker.node;
-        decision->change.over_tcp = request->asker.over_tcp;
-}
-
-/* A5: what waits is sent away by the same entry that says that the request shall not happen. */
-static void cancel_wait(const struct lock_table *table, const struct lock_flight *flight,
-                        const struct lock_request *request, uint64_t id, struct lock_decision *decision)
-{
-        struct lock_waiter_view waiter;
-        struct lock_view hold;
-        uint64_t session = 0;
-
-        if (lock_table_find_waiter(table, id, &waiter))
-                session = waiter.session;
-        else if (lock_table_find_waited(table, &request->name, id, &hold))
-                session = hold.session;
-        else
-                id = 0;
-        if (lock_flight_is_ending(flight, table, session))
-                decision->outcome = LOCK_LATER; /* T7 */
-        else
-                accept_change(request, LOCK_CHANGE_CANCEL, id, decision);
-}
-
-/* A1: a request that was accepted before gets the same answer again. True: decided. */
-static bool decide_repeated(const struct lock_table *table, const struct lock_flight *flight, const struct lock_request *request, struct lock_decision *decision)
-{
-        struct lock_result_view result;
-
-        if (!lock_table_find_result(table, request->handle, &result)) {
-                if (request->seq == 1)
-                        return false;
-                /* An accepted seq 1 was once remembered here and is forgotten: this may be its retry. */
-                decision->outcome = LOCK_UNKNOWN;
-                return true;
-        }
-        if (request->seq > result.seq)
-                return false;
-        if (request->seq < result.seq || !same_request(&result, request)) {
-                decision->outcome = LOCK_UNKNOWN;
-                return true;
-        }
-        if (request->kind == LOCK_CHANGE_CANCEL && result.kind == LOCK_CHANGE_WAIT && result.token == 0) {
-                cancel_wait(table, flight, request, result.index, decision);
-                return true;
-        }
-        decision->outcome = LOCK_REPEATED;
-        decision->token = result.token;
-        decision->index = result.index;
-        decision->waits = result.kind == LOCK_CHANGE_WAIT;
-        if (lock_change_wants(result.kind) || result.kind == LOCK_CHANGE_CLIENT || result.kind == LOCK_CHANGE_OPEN)
-                decision->owner = result.client;
-        return true;
 }
 
 static void refuse(enum lock_outcome outcome, const struct lock_view *view, struct lock_decision *decision)
@@ -126,55 +42,13 @@ static void refuse(enum lock_outcome outcome, const struct lock_view *view, stru
         copy_owner(&decision->owner, view->owner);
 }
 
-static bool is_over(const struct lock_change *change, enum lock_limit limit, bool of_user, size_t count)
-{
-        size_t most = lock_limit_most(limit, of_user);
-
-        return count > (change->kind == LOCK_CHANGE_CANCEL ? most + most / LIMIT_CANCELS : most);
-}
-
-/* Only an entry forgets expired records. A full table that refused every entry would stay full, so it accepts one at a time. */
-static bool will_forget(const struct lock_table *table, const struct lock_flight *flight, enum lock_limit limit, uint64_t cluster_ms)
-{
-        return lock_flight_adds(flight, LOCK_LIMIT_RESULTS) == 0 && lock_table_has_old((struct lock_table *)table, limit, cluster_ms);
-}
-
-/* had: what the user has in the table; comes: and in flight. NULL: nothing. */
-static bool is_over_bytes(const struct lock_change *change, const struct lock_account *had, const struct lock_account *comes)
-{
-        size_t bytes = lock_change_adds_bytes(change);
-        size_t used = (had ? had->counts[LOCK_LIMIT_BYTES] : 0) + (comes ? comes->counts[LOCK_LIMIT_BYTES] : 0);
-
-        return bytes > 0 && used + bytes > LIMIT_USER_BYTES;
-}
-
-/* The limit that keeps the decided change from being made; 0: none. */
-static uint64_t find_limit(const struct lock_table *table, const struct lock_flight *flight, const struct lock_change *change, uint64_t cluster_ms)
-{
-        const struct principal payer = principal_account(&change->principal);
-        const struct lock_account *had = lock_account_find(&table->accounts, &payer);
-        const struct lock_account *comes = lock_flight_account(flight, &payer);
-        bool is_root = principal_is_root(change->principal.text) && !principal_is_guest(change->principal.text);
-
-        for (enum lock_limit limit = LOCK_LIMIT_LOCKS; limit <= LOCK_LIMIT_RESULTS; limit++) {
-                size_t count = lock_change_adds(change, limit);
-                bool is_users = !is_root && is_over(change, limit, true, count + (had ? had->counts[limit] : 0) + (comes ? comes->counts[limit] : 0));
-
-                if (count == 0 || (!is_users && !is_over(change, limit, false, count + lock_table_count(table, limit) + lock_flight_adds(flight, limit))))
-                        continue;
-                if (!will_forget(table, flight, limit, cluster_ms))
-                        return is_users ? LOCK_LIMIT_OF_USER | limit : limit;
-        }
-        return !is_root && is_over_bytes(change, had, comes) ? LOCK_LIMIT_OF_USER | LOCK_LIMIT_BYTES : 0;
-}
-
 static void accept_if_there_is_room(const struct lock_table *table, const struct lock_flight *flight, const struct lock_request *request, enum lock_change_kind kind,
                                     uint64_t token, struct lock_decision *decision)
 {
         uint64_t limit;
 
-        accept_change(request, kind, token, decision);
-        limit = find_limit(table, flight, &decision->change, request->cluster_ms);
+        lock_accept(request, kind, token, decision);
+        limit = lock_quota_find_limit(table, flight, &decision->change, request->cluster_ms);
         if (limit == 0)
                 return;
         decision->outcome = LOCK_FULL;
@@ -248,7 +122,7 @@ static void decide_close(const struct lock_table *table, const struct lock_fligh
         struct lock_session_view session;
 
         if (find_living(table, flight, request, &session, decision))
-                accept_change(request, request->kind, 0, decision);
+                lock_accept(request, request->kind, 0, decision);
 }
 
 static void decide_renew(const struct lock_table *table, const struct lock_flight *flight, const struct lock_request *request, struct lock_decision *decision)
@@ -507,7 +381,7 @@ static void decide_release_of_other(const struct lock_table *table, const struct
 
         if (!find_of_other(table, flight, request, &view, decision))
                 return;
-        accept_change(request, LOCK_CHANGE_RELEASE, view.token, decision);
+        lock_accept(request, LOCK_CHANGE_RELEASE, view.token, decision);
         decision->change.by_other = true;
 }
 
@@ -522,9 +396,9 @@ static void decide_release(const struct lock_table *table, const struct lock_fli
         else if (hold_may_change(table, flight, &view))
                 refuse(LOCK_LATER, NULL, decision);
         else if (is_hold)
-                accept_change(request, LOCK_CHANGE_RELEASE, view.token, decision);
+                lock_accept(request, LOCK_CHANGE_RELEASE, view.token, decision);
         else
-                accept_change(request, LOCK_CHANGE_LEAVE, request->token, decision);
+                lock_accept(request, LOCK_CHANGE_LEAVE, request->token, decision);
 }
 
 /* The hold that was meant, if no entry in flight changes it. False: decided. */
@@ -574,7 +448,7 @@ static void decide_break(const struct lock_table *table, const struct lock_fligh
         if (view.session != 0 && !request->now && (!view.lease || !is_alone(table, &view))) {
                 refuse(LOCK_NOT_ALONE, &view, decision);
         } else {
-                accept_change(request, LOCK_CHANGE_BREAK, view.token, decision);
+                lock_accept(request, LOCK_CHANGE_BREAK, view.token, decision);
                 /* At once, the whole lease ends: its holder is told by that. */
                 decision->change.session = request->now && view.lease ? view.session : 0;
         }
@@ -600,30 +474,14 @@ static const struct principal *user_of(const struct lock_table *table, const str
         return &lock_table_get_hold(table, &request->name, request->token)->account->principal;
 }
 
-/* The limit that a new job would exceed; 0: none. more: the number of new jobs that may be in flight. */
-static uint64_t find_job_limit(const struct lock_table *table, const struct lock_request *request, size_t more)
-{
-        const struct period_record *period = lock_table_get_period(table, &request->name);
-        const struct principal payer = principal_account(user_of(table, request));
-        const struct lock_account *account = lock_account_find(&table->accounts, &payer);
-        const char *user = user_of(table, request)->text;
-        bool is_root = principal_is_root(user) && !principal_is_guest(user);
-
-        /* An alarm is a job, and other jobs must not crowd it out. */
-        if ((period && period->job) || (is_root && rule_is_reserved(request->name.text)))
-                return 0;
-        if (!is_root && (account ? account->counts[LOCK_LIMIT_JOBS] : 0) + more >= LIMIT_JOBS / LIMIT_USERS)
-                return LOCK_LIMIT_OF_USER | LOCK_LIMIT_JOBS;
-        return table->job_count + more >= LIMIT_JOBS ? LOCK_LIMIT_JOBS : 0;
-}
-
 /* Beyond the limit, a run is not recorded. A key and a due time are refused, because only the record knows them. */
 static void accept_begin(const struct lock_table *table, const struct lock_flight *flight,
                          const struct lock_request *request, struct lock_decision *decision)
 {
-        uint64_t limit = find_job_limit(table, request, 0);
+        const struct principal *user = user_of(table, request);
+        uint64_t limit = lock_quota_find_job_limit(table, request, user, 0);
 
-        if (limit == 0 && find_job_limit(table, request, lock_flight_adds(flight, LOCK_LIMIT_PERIODS)) != 0) {
+        if (limit == 0 && lock_quota_find_job_limit(table, request, user, lock_flight_adds(flight, LOCK_LIMIT_PERIODS)) != 0) {
                 refuse(LOCK_LATER, NULL, decision);
         } else if (limit != 0 && ((request->run & RUN_ONCE_FOR) || request->kind == LOCK_CHANGE_DUE)) {
                 refuse(LOCK_FULL, NULL, decision);
@@ -801,7 +659,7 @@ void lock_decide(const struct lock_table *table, struct lock_flight *flight, con
                 refuse(LOCK_LATER, NULL, ret_decision);
         else if (!request->inherits && client_is_foreign(table, request))
                 refuse(LOCK_FOREIGN_CLIENT, NULL, ret_decision);
-        else if (request->kind == LOCK_RENEW || !decide_repeated(table, flight, request, ret_decision))
+        else if (request->kind == LOCK_RENEW || !lock_repeat_decide(table, flight, request, ret_decision))
                 decide(table, flight, request, ret_decision);
         if (ret_decision->outcome == LOCK_ACCEPTED && is_closed(flight, request))
                 refuse(LOCK_LATER, NULL, ret_decision);

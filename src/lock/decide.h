@@ -50,4 +50,15 @@ struct lock_decision {
         bool waits;                          /* REPEATED: index is that of a waiter, who may have the lock by now: token, unless that is 0 */
 };
 
+/* For lock/: the request becomes a change of this kind. */
+static inline void lock_accept(const struct lock_request *request, enum lock_change_kind kind, uint64_t token,
+                               struct lock_decision *decision)
+{
+        decision->outcome = LOCK_ACCEPTED;
+        decision->change = (struct lock_change){ .kind = kind, .fields = request->fields, .principal = request->principal };
+        decision->change.token = token;
+        decision->change.node = request->asker.node;
+        decision->change.over_tcp = request->asker.over_tcp;
+}
+
 void lock_decide(const struct lock_table *table, struct lock_flight *flight, const struct lock_request *request, struct lock_decision *ret_decision);
