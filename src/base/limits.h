@@ -89,7 +89,9 @@ static inline uint16_t slots_capacity(uint16_t slots)
 /* Locks of which it is remembered when they were granted last: some 300 bytes each. */
 #define LIMIT_PERIODS 1000000
 /* Periods that keep the last runs of their job: about 1 KiB each. A further job has only its period. */
-#define LIMIT_JOBS 10000
+#define LIMIT_JOBS 20000
+/* A plain --once-per gets no record from this many jobs on. The rest is for watched jobs (L11). */
+#define LIMIT_JOBS_PLAIN (LIMIT_JOBS / 2)
 /* A month of a daily job. */
 #define LIMIT_JOB_RUNS 30
 /* A job is forgotten 40 days after its last run, or after 400 days if it can be late or ran for a word. */

@@ -487,8 +487,10 @@ static void accept_begin(const struct lock_table *table, const struct lock_fligh
                 refuse(LOCK_FULL, NULL, decision);
                 decision->token = limit;
         } else {
-                accept_if_there_is_room(table, flight, request, request->kind, request->token, decision);
-                decision->change.run = (uint16_t)((request->run & ~RUN_UNRECORDED) | (limit != 0 ? RUN_UNRECORDED : 0));
+                struct lock_request begin = *request;
+
+                begin.run = (uint16_t)((request->run & ~RUN_UNRECORDED) | (limit != 0 ? RUN_UNRECORDED : 0));
+                accept_if_there_is_room(table, flight, &begin, request->kind, request->token, decision);
         }
 }
 

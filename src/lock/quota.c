@@ -31,6 +31,22 @@ static bool will_forget(const struct lock_table *table, const struct lock_flight
                lock_table_has_old((struct lock_table *)table, limit, cluster_ms);
 }
 
+/* A watched job needs its record: for its due times, its alarm, or its key. */
+static bool is_watched(enum lock_change_kind kind, uint16_t run)
+{
+        return kind == LOCK_CHANGE_DUE || (kind == LOCK_CHANGE_BEGIN && (run & (RUN_EVERY | RUN_ONCE_FOR)));
+}
+
+/* L11: the limit of jobs bounds the periods of watched jobs. A grant before a BEGIN makes no period. */
+static bool is_exempt(const struct lock_change *change, enum lock_limit limit)
+{
+        if (limit != LOCK_LIMIT_PERIODS)
+                return false;
+        if (lock_change_wants(change->kind))
+                return (change->period_ms & PERIOD_AT_BEGIN) != 0;
+        return is_watched(change->kind, change->run) && !(change->run & RUN_UNRECORDED);
+}
+
 uint64_t lock_quota_find_limit(const struct lock_table *table, const struct lock_flight *flight,
                                const struct lock_change *change, uint64_t cluster_ms)
 {
@@ -44,7 +60,7 @@ uint64_t lock_quota_find_limit(const struct lock_table *table, const struct lock
                 size_t added = lock_change_adds(change, limit), of_user, of_all;
                 bool user_is_over;
 
-                if (added == 0)
+                if (added == 0 || is_exempt(change, limit))
                         continue;
                 of_user = added + count_used(applied, limit) + count_used(in_flight, limit);
                 of_all = added + lock_table_count(table, limit) + lock_flight_adds(flight, limit);
@@ -66,12 +82,13 @@ uint64_t lock_quota_find_job_limit(const struct lock_table *table, const struct 
         const struct period_record *period = lock_table_get_period(table, &request->name);
         const struct principal payer = principal_account(user);
         size_t of_user = count_used(lock_account_find(&table->accounts, &payer), LOCK_LIMIT_JOBS);
+        size_t most = is_watched(request->kind, request->run) ? LIMIT_JOBS : LIMIT_JOBS_PLAIN;
         bool is_root = is_trusted_root(user);
 
         /* An alarm is a job, and other jobs must not crowd it out. */
         if ((period && period->job) || (is_root && rule_is_reserved(request->name.text)))
                 return 0;
-        if (!is_root && of_user + in_flight >= LIMIT_JOBS / LIMIT_USERS)
+        if (!is_root && of_user + in_flight >= most / LIMIT_USERS)
                 return LOCK_LIMIT_OF_USER | LOCK_LIMIT_JOBS;
-        return table->job_count + in_flight >= LIMIT_JOBS ? LOCK_LIMIT_JOBS : 0;
+        return table->job_count + in_flight >= most ? LOCK_LIMIT_JOBS : 0;
 }

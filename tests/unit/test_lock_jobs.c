@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "lock/job.h"
+#include "lock/record.h"
 #include "unit/lock_kit.h"
 #include "unit/suite.h"
 
@@ -205,7 +206,7 @@ TEST(job_is_not_forgotten_while_it_runs)
 
 TEST_LOOP(jobs_beyond_the_limits_have_only_a_period, 0, 2)
 {
-        const unsigned most = _i == 0 ? 2500 : 10000;
+        const unsigned most = _i == 0 ? 5000 : 20000;
         uint64_t token = 0;
         char name[16];
 
@@ -227,6 +228,46 @@ TEST_LOOP(jobs_beyond_the_limits_have_only_a_period, 0, 2)
         user = "uid:0";
         run("dlock/alarm/mail", DAY_MS, RUN_ONCE_FOR | RUN_UNTIL_SUCCESS, RUN_EXITED);
         ck_assert(is_job("dlock/alarm/mail"));
+}
+
+static void expect_capacity_for_watched_jobs(void)
+{
+        struct lock_request add = request_of(LOCK_CHANGE_DUE, "c", "added");
+
+        add.due = (struct lock_due){ { 0, 1, 1, 1, false }, .grace_ms = HOUR_MS, .kind = LOCK_DUE_ADD };
+        lock_table_set_level(table, LEVEL_DUE);
+        ck_assert_int_eq(try(add).outcome, LOCK_ACCEPTED);
+        run("every", DAY_MS, RUN_EVERY, RUN_EXITED);
+        run("once-for", DAY_MS, RUN_ONCE_FOR, RUN_EXITED);
+        ck_assert(is_job("every") && is_job("once-for"));
+}
+
+/* Version 1.2.0 recorded as many plain names. */
+TEST_LOOP(plain_names_leave_capacity_for_watched_jobs, 0, 2)
+{
+        const unsigned most = _i == 0 ? 2500 : 10000;
+        char name[16];
+
+        user = _i == 0 ? "uid:1000" : "uid:0";
+        for (unsigned i = 0; i <= most; i++) {
+                (void)snprintf(name, sizeof(name), "event/%05u", i);
+                ck_assert_int_eq(begin(name, acquire(name), DAY_MS, 0).outcome, LOCK_ACCEPTED);
+                ck_assert(is_job(name) == (i < most));
+        }
+        expect_capacity_for_watched_jobs();
+}
+
+TEST(limit_of_periods_refuses_no_watched_job)
+{
+        struct lock_request request = request_of(LOCK_CHANGE_PREEMPT, "c", "event");
+
+        table->period_count = LIMIT_PERIODS;
+        request.period_ms = DAY_MS | PERIOD_AT_BEGIN;
+        ck_assert_int_eq(try(request).outcome, LOCK_ACCEPTED);
+        ck_assert_int_eq(begin("event", index_next - 1, DAY_MS, 0).outcome, LOCK_FULL);
+        expect_capacity_for_watched_jobs();
+        table->job_count = LIMIT_JOBS;
+        ck_assert_int_eq(begin("unrecorded", acquire("unrecorded"), DAY_MS, RUN_EVERY).outcome, LOCK_FULL);
 }
 
 static void take_period(struct lock_image *image)

@@ -56,7 +56,7 @@
 #undef LIMIT_PERIODS
 #define LIMIT_PERIODS 8
 #undef LIMIT_JOBS
-#define LIMIT_JOBS 4
+#define LIMIT_JOBS 8
 #undef LIMIT_JOB_RUNS
 #define LIMIT_JOB_RUNS 4
 #undef LIMIT_CLIENTS_IDLE
