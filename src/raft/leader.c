@@ -198,6 +198,8 @@ void raft_leader_tick(struct raft *raft)
         const struct raft_configuration *configuration = raft_configuration(raft);
         size_t heard = 0;
 
+        /* T9: like its followers, it keeps this time until it hears another leader. */
+        raft->heard_cluster_ms = raft_cluster_ms(raft);
         for (size_t i = 0; i < configuration->count; i++) {
                 const struct raft_member *member = &configuration->members[i];
                 const struct progress *progress;
