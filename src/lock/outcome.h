@@ -53,6 +53,10 @@ enum lock_outcome {
         LOCK_RENEWED = 66, /* RENEW: the session lives */
 };
 
+/* A1: the token of a LOCK_NO_LEADER for a client of this node. This copy had no effect, and only cluster time calls it
+ * too old. The client's clock decides whether it sends a new one. */
+#define LOCK_SEND_AGAIN 1
+
 /* An outcome with what it names. The rest is zero. */
 struct lock_answer {
         enum lock_outcome outcome;

@@ -13,7 +13,7 @@ struct pending {
         struct lock_request request;
         uint64_t arrived;
         uint64_t asked_cluster_ms;           /* cluster time when it came, as the node that it came to knew it */
-        bool sent;                           /* it has left this node or entered its log: it may have happened */
+        unsigned copies;                     /* that have left this node or entered its log, and may take effect */
         union {
                 struct lock_answer;
                 struct lock_answer told;
@@ -214,7 +214,7 @@ static void append_change(struct replica *replica, struct pending *pending, cons
 {
         uint64_t index = replica_append(replica, change);
 
-        pending->sent = true;
+        pending->copies++;
         pending->token = lock_change_token(change, index);
         if (lock_change_wants(change->kind) || change->kind == LOCK_CHANGE_CLIENT || change->kind == LOCK_CHANGE_OPEN)
                 pending->owner = change->client;
@@ -370,7 +370,7 @@ static void forward(struct replica *replica, struct question *question)
         if (raft_configuration(replica->raft)->level < LEVEL_RULES)
                 pending->request.asker = (struct lock_asker){ .node = 0 };   /* older nodes cannot read it */
         drop_early_state(replica, &pending->request);
-        pending->sent = true;
+        pending->copies++;
         replica_send(replica, replica->leader, &(struct node_message){
                 .kind = NODE_FORWARD,
                 .id = question_queue(replica, question, FOR_REPLY),
@@ -391,13 +391,22 @@ static void wake(struct replica *replica, struct question *question)
         answer(replica, pending);
 }
 
+/* A1: cluster time has jumped since the request came. Either this node knew only an old time, as after a boot, or it
+ * was suspended. The node cannot always tell these apart, but the client knows how old its request is. */
+static bool is_given_up_early(const struct replica *replica, const struct pending *pending)
+{
+        return replica->now < MIN(pending->question.deadline, pending->arrived + LIMIT_RESEND_MS);
+}
+
 static void give_up(struct replica *replica, struct question *question)
 {
         struct pending *pending = (struct pending *)question;
 
-        pending->told = (struct lock_answer){ .outcome = pending->sent ? LOCK_UNKNOWN : question->waits == FOR_CHANGE ? LOCK_LATER : LOCK_NO_LEADER };
+        pending->told = (struct lock_answer){ .outcome = pending->copies > 0 ? LOCK_UNKNOWN : question->waits == FOR_CHANGE ? LOCK_LATER : LOCK_NO_LEADER };
         if (question->waits == FOR_NAME)
                 pending->outcome = LOCK_NAMELESS;
+        if (pending->outcome == LOCK_NO_LEADER && question->node == 0 && is_given_up_early(replica, pending))
+                pending->token = LOCK_SEND_AGAIN;
         answer(replica, pending);
 }
 
@@ -465,6 +474,11 @@ void replica_forward_reply(struct replica *replica, const struct node_message *m
         }
         if (message->outcome == LOCK_NAMELESS) {
                 ask_name(replica, pending);
+                return;
+        }
+        if (message->outcome == LOCK_NO_LEADER) {
+                pending->copies--;           /* the leader has dropped this one undecided */
+                give_up(replica, question);
                 return;
         }
         pending->told = message->told;

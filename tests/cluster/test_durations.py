@@ -1,12 +1,14 @@
 """How long a lock is held or waited for includes the time in which the cluster had no leader."""
+import itertools
 import json
 import re
 
-from asking import Waiter, give_back, shown, take, wait_for_queue
+from asking import Waiter, give_back, metrics, shown, take, wait_for_queue
 from commands import tool
 from job_runs import DONE, SKIPPED, jobs, shifted
-from nodes import Cluster, wait_until
+from nodes import Cluster, go_on, pause, wait_until
 from rescues import restore
+from runs import Run, environment_of
 
 HOUR = 3600000
 
@@ -98,3 +100,24 @@ def test_the_time_of_a_suspend_counts_for_jobs():
             suspended.truncate(3 * 86400)
         wait_until(lambda: jobs(cluster)["backup"]["late"], "the job is late")
         assert (tool(cluster, *line), tool(cluster, *line)) == (DONE, SKIPPED)
+
+
+def test_the_first_job_after_a_long_stop_waits_for_the_leader():
+    """Only the leader's clocks skip ten minutes. So the other host is like one without a clock battery."""
+    def count_requests():
+        return metrics(cluster, node)["dlock_requests_total"]
+
+    cluster = Cluster(followers=1)
+    node, skipped = cluster.followers[0], cluster.directory / "skipped"
+    cluster.leader.environment |= {**shifted(0), "SKIPPED": str(skipped)}
+    with cluster:
+        node.stop()
+        skipped.write_bytes(bytes(600))
+        pause([cluster.leader])
+        node.start()
+        readings = itertools.count(count_requests() + 1)  # each reading counts itself
+        with Run(cluster, "--every", "1d", "backup", "echo", "done",
+                 environment=environment_of(cluster, DLOCK_SERVER=node.address)) as job:
+            wait_until(lambda: count_requests() > next(readings), "the node has the job's request")
+            go_on([cluster.leader])
+            assert job.finish() == DONE

@@ -82,10 +82,35 @@ TEST(request_that_grew_old_without_a_leader_is_not_decided_any_more)
         run(LIMIT_RESEND_MS + 1000);
         ck_assert_ptr_nonnull(answer_of(1, 1));
         ck_assert_int_eq(answer_of(1, 1)->outcome, LOCK_NO_LEADER);
+        ck_assert_uint_eq(answer_of(1, 1)->token, 0);
         set_linked(1, true);
         run(5000);
         ck_assert_int_eq(raft_role(replica_raft(nodes[1].replica)), RAFT_LEADER);
         ck_assert_ptr_null(owner_at(1, "a"));
+}
+
+/* 0: the node hears the time first. 1: it forwards first, as during a snapshot. 2: a forwarded copy got no reply. */
+TEST_LOOP(request_with_an_old_cluster_time_is_sent_again_if_it_had_no_effect, 0, 3)
+{
+        cut[2] = true;
+        for (uint64_t end = now + LIMIT_REQUEST_KEPT_MS; now < end; now += 100) {
+                replica_tick(nodes[1].replica, now, now);
+                settle(1);
+        }
+        replica_tick(nodes[2].replica, now, now);
+        if (_i == 0)
+                set_linked(2, false);
+        cut[2] = _i != 1;
+        ask(2, 7, LOCK_CHANGE_PREEMPT, 1, 1, "alice", "a");
+        if (cut[2]) {
+                set_linked(2, false);
+                set_linked(2, true);
+                settle(1);
+        }
+        run(300);
+        ck_assert_ptr_null(owner_at(1, "a"));
+        ck_assert_int_eq(answer_of(2, 7)->outcome, _i == 2 ? LOCK_UNKNOWN : LOCK_NO_LEADER);
+        ck_assert_uint_eq(answer_of(2, 7)->token, _i == 2 ? 0 : LOCK_SEND_AGAIN);
 }
 
 TEST(request_that_was_cancelled_never_happens)

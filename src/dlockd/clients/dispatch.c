@@ -192,6 +192,12 @@ static void finish_change(struct waiting *waiting, const struct replica_answer *
 {
         struct wire_result result;
 
+        /* A1: clients of every version connect again, and repeat the requests that are not too old. */
+        if (answer->outcome == LOCK_NO_LEADER && answer->token == LOCK_SEND_AGAIN) {
+                if (!waiting->connection->closing)
+                        connection_refuse(waiting->connection, WIRE_REFUSAL_BUSY, "the node is catching up");
+                return;
+        }
         outcome_of_change(daemon_of(waiting), waiting->type, answer, &result);
         daemon_of(waiting)->metrics.answers[answer->outcome]++;
         if (waiting->wants && answer->outcome == LOCK_WAITING)
