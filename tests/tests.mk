@@ -18,6 +18,7 @@ ROOMS_replica := replica raft lock base
 ROOMS_admission := replica raft lock base
 ROOMS_guest := replica raft lock base
 ROOMS_log := replica raft lock base
+ROOMS_reload := replica raft lock base
 ROOMS_store := store base
 ROOMS_wire := wire base
 ROOMS_config := config base
@@ -92,6 +93,7 @@ KIT_quota := lock_kit
 KIT_orders := lock_kit orders_twin
 KIT_orders_pairs := lock_kit
 KIT_result := lock_kit
+KIT_reload := lock_kit reload_kit
 KIT_watchers := lock_kit
 KIT_store := store_kit
 KIT_hub := hub_kit
@@ -271,7 +273,7 @@ $(BUILD)/tests/mutated_sim: $(MUTATED:%.c=$(BUILD)/obj/mutations/%.o) $(BUILD)/o
 UNIT_TABLES := $(wildcard tests/mutations/units/*.txt)
 UNIT_MUTATED := $(sort $(shell grep -hE '^src/' $(UNIT_TABLES)))
 MUTATED_UNITS := redis service service_group service_check cli_hold cli_service lock_rules problems replica_absence alarm \
-	replica_sessions replica_evict lock_jobs replica
+	replica_sessions replica_evict lock_jobs replica reload
 $(BUILD)/mutations/units/planted: tests/mutations/plant.py $(UNIT_TABLES) $(wildcard $(UNIT_MUTATED))
 	@python3 $< $(@D) $(UNIT_TABLES)
 	@touch $@
@@ -398,7 +400,7 @@ sanitize-programs:
 	$(MAKE) BUILD=$(BUILD)/asan $(ASAN) unit-programs $(BUILD)/asan/tests/sim sim-small
 	$(MAKE) BUILD=$(BUILD)/tsan $(TSAN) UNIT_TESTS='$(STORE_TESTS)' unit-programs
 sanitize-unit:
-	ORDERS_SEEDS=10 $(MAKE) BUILD=$(BUILD)/asan $(ASAN) unit replay sim
+	ORDERS_SEEDS=10 RELOAD_SEEDS=10 $(MAKE) BUILD=$(BUILD)/asan $(ASAN) unit replay sim
 	$(MAKE) BUILD=$(BUILD)/tsan $(TSAN) UNIT_TESTS='$(STORE_TESTS)' unit
 sanitize-cluster:
 	PATIENCE=90 NEMESIS_SECONDS=70 MANY_LOCKS=100000 $(MAKE) BUILD=$(BUILD)/asan $(ASAN) cluster
