@@ -283,9 +283,13 @@ $(UNIT_MUTATED:%=$(BUILD)/mutations/units/%): $(BUILD)/mutations/units/planted ;
 # The copies stand in an archive before the originals, so each program takes those that it needs.
 $(BUILD)/mutations/units.a: $(UNIT_MUTATED:%.c=$(BUILD)/obj/mutations/units/%.o)
 	$(Q)rm -f $@ && $(AR) rcs $@ $^
+# A module takes its own files before those of that archive. So the copies of the core are linked by name.
+mutated_core = $(patsubst %.c,$(BUILD)/obj/mutations/units/%.o,\
+	$(filter $(patsubst %,src/%/%,$(filter lock replica,$(1))),$(UNIT_MUTATED)))
 $(BUILD)/tests/mutated_unit_%: $(BUILD)/tests/unit_% $(BUILD)/mutations/units.a $(BUILD)/obj/tests/mutations/switch.o
 	$(Q)$(CC) $(ALL_CFLAGS) $(ALL_LDFLAGS) -o $@ $(patsubst %,$(BUILD)/obj/tests/unit/%.o,test_$* suite marks $(KIT_$*)) \
 		$(patsubst %,$(BUILD)/obj/%.o,$(filter-out $(UNIT_MUTATED:src/%.c=%),$(OBJECTS_$*))) $(lastword $^) \
+		$(call mutated_core,$(ROOMS_$*)) \
 		$(BUILD)/mutations/units.a $(call rooms,$(ROOMS_$*)) $(LIBS_$*) $(CHECK_LIBS) -Wl,--wrap=_mark_point
 .PHONY: unit-mutations
 unit-mutations: $(MUTATED_UNITS:%=$(BUILD)/tests/mutated_unit_%)
