@@ -27,21 +27,15 @@ static bool is_result_of(const struct lock_result_view *result, const struct loc
                (request->kind == LOCK_CHANGE_CLIENT || client_id_equal(&result->client, &request->client));
 }
 
-/* A5: the entry that cancels the request also removes its waiter, or frees the locks that the waiter got. */
+/* A5: the entry that cancels the request also removes its waiter, or frees the locks that it gets meanwhile. */
 static void cancel_wait(const struct lock_table *table, const struct lock_flight *flight,
                         const struct lock_request *request, uint64_t id, struct lock_decision *decision)
 {
         struct lock_waiter_view waiter;
-        struct lock_view hold;
-        uint64_t session = 0;
 
-        if (lock_table_find_waiter(table, id, &waiter))
-                session = waiter.session;
-        else if (lock_table_find_waited(table, &request->name, id, &hold))
-                session = hold.session;
-        else
-                id = 0;
-        if (lock_flight_is_ending(flight, table, session))
+        if (!lock_table_find_waiter(table, id, &waiter))
+                lock_accept(request, LOCK_CHANGE_CANCEL, 0, decision);
+        else if (lock_flight_is_ending(flight, table, waiter.session))
                 decision->outcome = LOCK_LATER; /* T7 */
         else
                 lock_accept(request, LOCK_CHANGE_CANCEL, id, decision);
