@@ -1,6 +1,7 @@
 """Do the unit tests find every bug of the tables in units/? find_in_units.py PROGRAM...
 
 Each program is a unit test with the copies that plant.py wrote. All must pass without a bug, and one must fail with each.
+If the description of a bug names a test, as in "(test_reload.c)", only that test runs.
 """
 import os
 import pathlib
@@ -22,7 +23,8 @@ def main():
     missed = 0
     mutations = plant.read(sorted(pathlib.Path(__file__).parent.glob("units/*.txt")))
     for mutation in mutations:
-        is_missed = all(passes(program, mutation.name) for program in programs)
+        named = [program for program in programs if f"(test_{program.rpartition('unit_')[2]}.c)" in mutation.what]
+        is_missed = all(passes(program, mutation.name) for program in named or programs)
         print(f"{'MISSED' if is_missed else 'found'}: {mutation.name}: {mutation.what}", flush=True)
         missed += is_missed
     print(f"mutations: {len(mutations) - missed} passed, {missed} failed")
