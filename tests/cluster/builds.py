@@ -1,6 +1,7 @@
 """Runs make, and builds released versions."""
 import fcntl
 import os
+import re
 import subprocess
 
 from nodes import BUILD, PATIENCE, ROOT
@@ -12,6 +13,15 @@ def make(*words, shell="exec make \"$@\"", **variables):
                           stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=10 * PATIENCE, check=False)
     assert done.returncode == 0, done.stdout
     return done.stdout
+
+
+def own_level():
+    """The feature level of this tree. It is the highest number in level.h, where LEVEL_NEXT has none."""
+    return max(map(int, re.findall(r"^ +LEVEL_\w+ = (\d+),", (ROOT / "src/base/level.h").read_text(encoding="utf-8"), re.M)))
+
+
+def own_version():
+    return re.search(r"^VERSION := (\S+)", (ROOT / "Makefile").read_text(encoding="utf-8"), re.M)[1]
 
 
 def released():

@@ -5,7 +5,7 @@ import threading
 
 import wire
 from asking import members
-from builds import released
+from builds import own_level, own_version, released
 from hosts import Hosts
 from kinds import takes_long
 from nodes import BUILD, DLOCKD, Cluster, empty, picture, wait_until
@@ -14,7 +14,7 @@ from workers import check_history, finish, run_load
 
 NEXT = BUILD / "next/dlockd"
 # Feature levels: of this program, and of build/next.
-NOW, THEN = 5, 6
+NOW, THEN = own_level(), own_level() + 1
 TOO_OLD = "the refused node's program is older than what the cluster uses by now: upgrade dlock-server on its host"
 
 
@@ -194,7 +194,7 @@ def upgrade_of_the_released_version(order):
             for node in order(cluster):
                 before = recorder.counts["yes"]
                 upgrade(node, DLOCKD)
-                expected = {each.name: "1.2.0" if each.program is DLOCKD else "1.0.0" for each in cluster.nodes}
+                expected = {each.name: own_version() if each.program is DLOCKD else "1.0.0" for each in cluster.nodes}
                 wait_until(lambda: {name: member["version"] for name, member in members(cluster, node).items()} == expected, "members tells who is upgraded")
                 wait_until(lambda: recorder.counts["yes"] > before + 50 or any(thread.error for thread in threads), f"the cluster goes on with {node.name} upgraded")
             cluster.wait_until_encrypted()
