@@ -47,3 +47,11 @@ def programs_of_level_4():
         fcntl.flock(lock, fcntl.LOCK_EX)
         make("released-4-programs")
     return BUILD / "released-4/build"
+
+
+def dlockd_of_level_5():
+    """The daemon of version 1.2.0."""
+    with open(BUILD / "released.lock", "w", encoding="utf-8") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        make("released-5-dlockd")
+    return BUILD / "released-5/build/dlockd"

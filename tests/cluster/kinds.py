@@ -13,6 +13,12 @@ def needs_more_packages(test):
     return test
 
 
+def needs_history(test):
+    """It builds the last release from git, which a tarball cannot do. It runs with those that need root, which CI does."""
+    test.kind = "root"
+    return test
+
+
 def takes_long(test):
     """It needs minutes, or much of the machine: `make long`."""
     test.kind = "long"
