@@ -61,16 +61,18 @@ def part_of_mutations():
 
 
 def ci():
+    without_simulator = ",".join(name for name, command in TEST[0] if "sim" not in command)
     return [
-        # What a contributor runs, on both Debians, each with seeds of its own.
-        [("make test", make("test", cores=1, FIRST=1001))],
-        [("README's test line, Debian 13", make("newcomer", PARTS="test", SUITE="trixie"))],
+        # What a contributor runs, on both Debians. The simulator hardly uses the system, so it runs only once.
+        [("make test", make("test", cores=1))],
+        [("README's test line, Debian 13", make("newcomer", PARTS="test", SUITE="trixie", STEPS=without_simulator))],
         # Work without a timeout takes the processor time that the tests leave.
         [("build with sanitizers", make("sanitize-programs", nice=IDLE)), ("linters", make("lint", nice=IDLE))],
         None,
         # A browser needs both cores to be quick.
         [("dashboard in Chromium", make("browser", PATIENCE=90))],
         [("build with mutations", make("mutated-programs", cores=1, nice=IDLE))],
+        [("build the last release", make("released-5-dlockd", nice=IDLE))],
         None,
         [("Debian 12 and 13, booted", make("smoke", DEB_BUILD_OPTIONS="nocheck"))],
         [("as root", processes("root"))],
