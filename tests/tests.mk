@@ -328,11 +328,16 @@ check: history
 # SHARDS=n runs n of them at a time.
 .PHONY: cluster sanitize sanitize-programs sanitize-unit sanitize-cluster
 FAULTS := $(BUILD)/tests/network $(BUILD)/tests/disk.so $(BUILD)/tests/last_call.so $(BUILD)/tests/moment.so $(BUILD)/tests/wall_clock.so $(BUILD)/tests/calls.so
-# Programs of users: one that holds a lease, one of the first release, and one that sets states.
+# Programs of users: one that holds a lease, and one that sets states.
 # They have the library as others have it.
-$(BUILD)/tests/holder $(BUILD)/tests/client_1 $(BUILD)/tests/with_state $(BUILD)/tests/with_fixed: $(BUILD)/tests/%: $(BUILD)/obj/tests/cluster/%.o $(BUILD)/libdlock.so.0
+$(BUILD)/tests/holder $(BUILD)/tests/with_state $(BUILD)/tests/with_fixed: $(BUILD)/tests/%: $(BUILD)/obj/tests/cluster/%.o $(BUILD)/libdlock.so.0
 	@mkdir -p $(@D)
 	$(Q)$(CC) $(ALL_CFLAGS) $(ALL_LDFLAGS) -o $@ $^ -Wl,-rpath,'$$ORIGIN/..'
+# A program of the first release, compiled with this tree's header and with each released one.
+OLD_CLIENTS := $(patsubst %,$(BUILD)/tests/client_%,tree $(notdir $(wildcard tests/formats/headers/*)))
+$(OLD_CLIENTS): $(BUILD)/tests/client_%: tests/formats/client.c $(BUILD)/libdlock.so.0
+	@mkdir -p $(@D)
+	$(Q)$(CC) -Itests/formats/headers/$* $(ALL_CPPFLAGS) $(ALL_CFLAGS) -O0 -U_FORTIFY_SOURCE $(ALL_LDFLAGS) -o $@ $^ -Wl,-rpath,'$$ORIGIN/..'
 $(BUILD)/tests/network $(BUILD)/tests/filtered: $(BUILD)/tests/%: $(BUILD)/obj/tests/cluster/%.o
 	@mkdir -p $(@D)
 	$(Q)$(CC) $(ALL_CFLAGS) $(ALL_LDFLAGS) -o $@ $^
@@ -371,7 +376,7 @@ $(BUILD)/%/packaged: $(BUILD)/%/Makefile
 	@$(IN_RELEASED) deb
 	@touch $@
 
-cluster: $(BUILD)/dlockd $(BUILD)/dlockctl $(BUILD)/dlock-web $(BUILD)/dlock-redis $(BUILD)/dlock-reboot $(SERVICE_PROGRAMS) $(BUILD)/tests/holder $(BUILD)/tests/client_1 $(BUILD)/tests/with_state $(BUILD)/tests/with_fixed $(BUILD)/tests/filtered $(FAULTS) next
+cluster: $(BUILD)/dlockd $(BUILD)/dlockctl $(BUILD)/dlock-web $(BUILD)/dlock-redis $(BUILD)/dlock-reboot $(SERVICE_PROGRAMS) $(BUILD)/tests/holder $(OLD_CLIENTS) $(BUILD)/tests/with_state $(BUILD)/tests/with_fixed $(BUILD)/tests/filtered $(FAULTS) next
 	BUILD=$(BUILD) python3 tests/cluster/run.py $(WORDS)
 
 # With a loopback of their own, so that the browser or Terraform reaches nothing else.
@@ -445,7 +450,7 @@ $(BUILD)/planted/dlockd: tests/cluster/planted.txt $(DLOCKD_PARTS)
 test long:
 	@BUILD=$(BUILD) STEPS='$(STEPS)' python3 tests/steps.py $@
 
-test-programs: $(UNIT_PROGRAMS) $(REPLAYS) $(BUILD)/tests/sim $(BUILD)/tests/holder $(BUILD)/tests/client_1 $(BUILD)/tests/with_state $(BUILD)/tests/with_fixed $(FAULTS) next
+test-programs: $(UNIT_PROGRAMS) $(REPLAYS) $(BUILD)/tests/sim $(BUILD)/tests/holder $(OLD_CLIENTS) $(BUILD)/tests/with_state $(BUILD)/tests/with_fixed $(FAULTS) next
 
 # Booted hosts.
 -include tests/system/*.mk

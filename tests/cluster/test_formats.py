@@ -14,7 +14,7 @@ from nodes import BUILD, PATIENCE, ROOT, Cluster, empty, wait_until
 from rescues import RAISE, restore, take_locks
 from stranger import openssl
 
-FORMATS = sorted(path for path in (ROOT / "tests/formats").iterdir() if path.is_dir())
+FORMATS = sorted(path for path in (ROOT / "tests/formats").iterdir() if path.name.isdigit())
 # What changes with time, or with the node that answers.
 MOVES = {"held_ms", "waiting_ms", "expires_ms", "free_in_ms", "once_per_free_in_ms", "index", "leader_age_ms"}
 
@@ -150,9 +150,10 @@ def test_backups_of_released_formats_become_a_new_cluster():
             assert take_locks(leader, "new", client="newcomer")["new"] > RAISE
 
 
-def test_a_program_of_the_first_release_is_served():
+def test_a_program_of_the_first_release_is_served_with_each_released_header():
     with Cluster(followers=1) as cluster:
         servers = ",".join(node.address for node in cluster.nodes)
-        done = subprocess.run([BUILD / "tests/client_1", servers], capture_output=True, text=True, timeout=10 * PATIENCE, check=False,
-                              env={"XDG_STATE_HOME": str(cluster.directory)})
-        assert done.returncode == 0, done
+        for header in "tree", *sorted(path.name for path in (ROOT / "tests/formats/headers").iterdir()):
+            done = subprocess.run([BUILD / f"tests/client_{header}", servers], capture_output=True, text=True, timeout=10 * PATIENCE, check=False,
+                                  env={"XDG_STATE_HOME": str(cluster.directory)})
+            assert done.returncode == 0, done
