@@ -1,6 +1,6 @@
 # dlock - "make help" lists the targets.
 
-VERSION := 1.2.0
+VERSION := 1.3.0
 .DEFAULT_GOAL := all
 
 prefix ?= $(or $(PREFIX),/usr)
