@@ -86,7 +86,7 @@ def long():
     minutes = {"NEMESIS_SECONDS": 240, "SHARDS": 2 * CORES}
     return [[
         ("every mutation", make("mutations")),
-        ("10,000 seeds", make("sim", SEEDS=5000)),
+        ("20,000 seeds", make("sim", SEEDS=10000, ALL_PATHS=1)),
         ("simulator's coverage", make("sim-coverage")),
         ("processes of all kinds", make("cluster", **minutes)),
         ("dashboard in Chromium", make("browser", PATIENCE=90)),

@@ -231,7 +231,7 @@ SEEDS ?= 300
 FIRST ?= 1
 # DUE=1: only the runs with a job that has a schedule. FIXED=1: only those with fixed leases.
 ONLY_RUNS = $(if $(DUE),--due)$(if $(FIXED),--fixed)
-RUNS = $(ONLY_RUNS) --first $(FIRST) --seeds $(SEEDS)
+RUNS = $(ONLY_RUNS) --first $(FIRST) --seeds $(SEEDS) $(if $(ALL_PATHS),--all-paths)
 sim: $(BUILD)/tests/sim sim-small $(if $(SEED),,scenarios)
 	@$(if $(SEED),$(BUILD)/$(LIMITS)/tests/sim $(ONLY_RUNS) --seed $(SEED),$(BUILD)/tests/sim $(RUNS) && $(BUILD)/small/tests/sim $(RUNS))
 # Until it is told to stop, from a first seed that nobody else has.
@@ -277,7 +277,7 @@ $(BUILD)/tests/mutated_sim: $(MUTATED:%.c=$(BUILD)/obj/mutations/%.o) $(BUILD)/o
 UNIT_TABLES := $(wildcard tests/mutations/units/*.txt)
 UNIT_MUTATED := $(sort $(shell grep -hE '^src/' $(UNIT_TABLES)))
 MUTATED_UNITS := redis service service_group service_check cli_hold cli_service lock_rules problems replica_absence alarm \
-	replica_sessions replica_evict lock_jobs replica reload
+	replica_sessions replica_evict lock_jobs replica reload store_refused
 $(BUILD)/mutations/units/planted: tests/mutations/plant.py $(UNIT_TABLES) $(wildcard $(UNIT_MUTATED))
 	@python3 $< $(@D) $(UNIT_TABLES)
 	@touch $@
@@ -287,9 +287,9 @@ $(UNIT_MUTATED:%=$(BUILD)/mutations/units/%): $(BUILD)/mutations/units/planted ;
 # The copies stand in an archive before the originals, so each program takes those that it needs.
 $(BUILD)/mutations/units.a: $(UNIT_MUTATED:%.c=$(BUILD)/obj/mutations/units/%.o)
 	$(Q)rm -f $@ && $(AR) rcs $@ $^
-# A module takes its own files before those of that archive. So the copies of the core are linked by name.
+# A module takes its own files before those of that archive. So the copies of these modules are linked by name.
 mutated_core = $(patsubst %.c,$(BUILD)/obj/mutations/units/%.o,\
-	$(filter $(patsubst %,src/%/%,$(filter lock replica,$(1))),$(UNIT_MUTATED)))
+	$(filter $(patsubst %,src/%/%,$(filter lock replica store,$(1))),$(UNIT_MUTATED)))
 $(BUILD)/tests/mutated_unit_%: $(BUILD)/tests/unit_% $(BUILD)/mutations/units.a $(BUILD)/obj/tests/mutations/switch.o
 	$(Q)$(CC) $(ALL_CFLAGS) $(ALL_LDFLAGS) -o $@ $(patsubst %,$(BUILD)/obj/tests/unit/%.o,test_$* suite marks $(KIT_$*)) \
 		$(patsubst %,$(BUILD)/obj/%.o,$(filter-out $(UNIT_MUTATED:src/%.c=%),$(OBJECTS_$*))) $(lastword $^) \

@@ -34,5 +34,9 @@ enum {
         LEVEL_ALL = LEVEL_1_2,    /* a rule covers all names (G7) */
         LEVEL_TOLD = LEVEL_1_2,   /* the first entry tells the level at which the cluster began (M8) */
 
+        /* Version 1.3.0. */
+        LEVEL_1_3 = 6,
+        LEVEL_SUM = LEVEL_1_3, /* nodes store and compare the sums of their tables (U1, U3) */
+
         LEVEL_NEXT, /* stands for a later release, in tests of upgrades */
 };

@@ -159,6 +159,8 @@ static inline uint16_t slots_capacity(uint16_t slots)
 #define LIMIT_MEMBERS 128
 /* Questions of one guest that a leader keeps: some 2 KiB each. The guest's node asks again when there is room. */
 #define LIMIT_GUEST_QUESTIONS 4096
+/* A leader repairs the table of a guest once in this time, because each repair makes it copy its own table. */
+#define LIMIT_GUEST_REPAIR_MS 60000
 /* Open invites, each of which may let many nodes join; and for how long one may last. */
 #define LIMIT_INVITES 16
 #define LIMIT_INVITE_MS UINT64_C(2592000000)
@@ -169,6 +171,8 @@ static inline uint16_t slots_capacity(uint16_t slots)
 /* A voter that is away for so long needs a person, and so does a service that starts or stops for so long. A reboot
  * takes less. */
 #define LIMIT_AWAY_MS 300000
+/* A repaired table is listed as a problem for so long. Somebody who looks once a day sees it. */
+#define LIMIT_REPAIR_SHOWN_MS (UINT64_C(24) * 60 * 60 * 1000)
 /* The default of dlock-reboot: a host that has its turn for longer stops all reboots. */
 #define LIMIT_REBOOT_PATIENCE_MS 1800000
 

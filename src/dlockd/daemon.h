@@ -101,6 +101,8 @@ struct daemon {
         uint64_t named;                              /* changes up to here were named in the journal */
         struct raft_configuration *named_members;    /* as the journal has them; NULL: not yet */
         uint64_t logged_term, logged_leader, logged_target, logged_gap_ms;
+        uint64_t logged_repairs;
+        bool has_logged_damage;
         struct id128 logged_guests[8];
         unsigned logged_guest_next;
         uint64_t journal_second;

@@ -11,6 +11,7 @@
 #include "base/message.h"
 #include "base/text.h"
 #include "dlockd/daemon.h"
+#include "replica/damage.h"
 #include "replica/entry.h"
 #include "replica/reach.h"
 
@@ -188,6 +189,28 @@ static void log_gaps(struct daemon *daemon)
         }
 }
 
+static void log_damage(struct daemon *daemon)
+{
+        static const char *const signs[] = {
+                [DAMAGE_ROWS] = "the rows on disk do not have their sum",
+                [DAMAGE_ENTRY] = "the next entry does not fit it",
+                [DAMAGE_OUTVOTED] = "a majority of the voters has another one",
+        };
+        enum damage damage = replica_damage(daemon->replica);
+
+        if (daemon->logged_repairs != replica_repair_count(daemon->replica)) {
+                diag_explained(DIAG_WARNING, MESSAGE_MAP_DAMAGED, "this node's map of locks was repaired with the leader's"
+                               " map: check the disk and the memory of this host");
+                daemon->logged_repairs = replica_repair_count(daemon->replica);
+                daemon->has_logged_damage = false;
+        }
+        if (damage == DAMAGE_NONE || daemon->has_logged_damage)
+                return;
+        diag_explained(DIAG_WARNING, MESSAGE_MAP_DAMAGED, "this node's map of locks is damaged at entry %" PRIu64 ": %s;"
+                       " its clients wait until another voter has sent a new map", replica_applied(daemon->replica), signs[damage]);
+        daemon->has_logged_damage = true;
+}
+
 void journal_start(struct daemon *daemon)
 {
         daemon->named = replica_applied(daemon->replica);
@@ -196,6 +219,7 @@ void journal_start(struct daemon *daemon)
 
 void journal_turn(struct daemon *daemon)
 {
+        log_damage(daemon);
         log_changes(daemon);
         log_members(daemon);
         log_transfer(daemon);

@@ -7,6 +7,8 @@
 #include "base/os/clock.h"
 #include "dlockd/clients/clients.h"
 #include "dlockd/clients/page.h"
+#include "replica/compare.h"
+#include "replica/damage.h"
 
 /* --- while the node works --- */
 
@@ -198,6 +200,18 @@ static void put_peers(const struct daemon *daemon, struct exposition *text)
                 daemon->metrics.messages);
 }
 
+static void put_maps(const struct daemon *daemon, struct exposition *text)
+{
+        const struct table_report *own = compare_report_of(daemon->replica, raft_id(replica_raft(daemon->replica)));
+
+        put_one(text, "dlock_maps_equal_index", "gauge",
+                "Log entry at which a majority and all connected voters last had the node's map of locks. 0: not yet.",
+                own->equal_index);
+        put_one(text, "dlock_map_repairs_total", "counter",
+                "Times that the leader has replaced the node's damaged map of locks.",
+                replica_repair_count(daemon->replica));
+}
+
 /* --- locks and clients --- */
 
 static void put_locks(const struct daemon *daemon, struct exposition *text)
@@ -302,6 +316,7 @@ void metrics_write(const struct daemon *daemon, const struct wire_request *reque
         put_leadership(daemon, &text);
         put_majority(daemon, &text);
         put_peers(daemon, &text);
+        put_maps(daemon, &text);
         put_log(daemon, &text);
         put_locks(daemon, &text);
         put_clients(daemon, &text);

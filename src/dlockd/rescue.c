@@ -19,6 +19,7 @@
 #include "dlockd/clients/host.h"
 #include "dlockd/daemon.h"
 #include "dlockd/replaced.h"
+#include "replica/damage.h"
 #include "store/backup.h"
 
 #define EXIT_NOT_ACCEPTED 2
@@ -40,6 +41,7 @@ struct work {
         struct replica *replica;
         struct store_content content;        /* of the old cluster */
         unsigned level;                      /* what all its nodes knew */
+        bool has_right_sum;
         uint64_t last_term;                  /* of its last entry */
         struct raft_base base;               /* of the new one, with what follows */
         struct store_identity identity;
@@ -97,7 +99,8 @@ static bool load_entry(void *context, const struct raft_entry *entry)
 
 static int load(struct work *work, const char *path)
 {
-        const struct store_loader loader = { .context = work, .begin = load_begin, .record = load_record, .entry = load_entry };
+        const struct store_loader loader = { .context = work, .begin = load_begin, .record = load_record, .entry = load_entry, .rescues = true,
+                                             .skips_malformed = !work->rescue->backup };
         char error[512];
 
         if (store_load(work->store, &loader, &work->content, error) < 0) {
@@ -110,7 +113,14 @@ static int load(struct work *work, const char *path)
                 return fail("%s: its state tables contradict each other", path);
         if (work->content.identity.node == 0 || work->content.log_last == 0)
                 return fail("%s holds no data of a cluster yet", path);
+        work->has_right_sum = replica_has_right_sum(work->replica);
+        replica_replay_log(work->replica);
         return EXIT_SUCCESS;
+}
+
+static bool is_damaged(const struct work *work)
+{
+        return !work->has_right_sum || work->content.has_wrong_checksum || replica_applied(work->replica) < work->content.log_last;
 }
 
 static int open_backup(struct work *work)
@@ -234,6 +244,22 @@ static const char *const checksum_words[] = {
         [STORE_CHECKSUM_EDITED] = "not compared: somebody changed this backup with SQLite. Damage may go unnoticed",
 };
 
+static void tell_damage(const struct work *work)
+{
+        uint64_t applied = replica_applied(work->replica);
+
+        if (!work->has_right_sum)
+                (void)printf("Damaged:  its map of locks has a wrong sum. A lock may be missing or wrong; the new cluster gets a new sum.\n");
+        if (work->content.has_wrong_checksum)
+                (void)printf("Damaged:  a row of its log, or its meta row, is changed or lost.\n");
+        if (applied < work->content.log_last)
+                (void)printf("Damaged:  entry %" PRIu64 " %s. The entries from there to %" PRIu64 " are left out.\n", applied + 1,
+                             applied < raft_last(replica_raft(work->replica)) ? "does not fit the map" : "cannot be trusted",
+                             work->content.log_last);
+        if (is_damaged(work))
+                (void)printf("          Prefer another node or backup, if you have one.\n");
+}
+
 static void tell_what(const struct work *work)
 {
         const struct config *config = work->rescue->config;
@@ -243,7 +269,8 @@ static void tell_what(const struct work *work)
                      work->rescue->backup ? "" : "/dlock.db", work->content.identity.name, id128_format(work->content.identity.cluster, cluster));
         if (work->rescue->backup)
                 (void)printf("Checksum: %s\n", checksum_words[store_restore_checksum(work->store)]);
-        (void)printf("Holds:    everything up to entry %" PRIu64 " of term %" PRIu64 ": %zu held locks, %zu clients\n", work->content.log_last,
+        tell_damage(work);
+        (void)printf("Holds:    everything up to entry %" PRIu64 " of term %" PRIu64 ": %zu held locks, %zu clients\n", replica_applied(work->replica),
                      work->last_term, lock_table_lock_count(replica_table(work->replica)), lock_table_client_count(replica_table(work->replica)));
         (void)printf("Lost:     every grant and release acknowledged after that entry. A request that was answered \"unknown\" may turn\n"
                      "          out to have happened. A client that was granted a lock after that entry still works under it, and the new\n"
@@ -292,7 +319,7 @@ static int write_anew(struct work *work)
 {
         const struct replica_effects *effects = replica_effects(work->replica);
         const struct directory *directory = replica_directory(work->replica);
-        struct raft_record *records = alloc_zeroed(effects->record_count + LIMIT_MEMBERS, sizeof(*records));
+        struct raft_record *records = alloc_zeroed(effects->record_count + LIMIT_MEMBERS + 1, sizeof(*records));
         const struct raft_hard_state hard = { .term = FIRST_TERM };
         char (*keys)[24] = alloc_zeroed(LIMIT_MEMBERS, sizeof(*keys));
         struct store_batch batch = { .identity = &work->identity, .hard = &hard, .clear_log = true, .base = &work->base, .records = records };
@@ -305,6 +332,7 @@ static int write_anew(struct work *work)
                 (void)snprintf(keys[i], sizeof(keys[i]), "%" PRIu64, directory->items[i].change.node);
                 records[batch.record_count++] = (struct raft_record){ .table = RAFT_TABLE_ADDRESS, .key = keys[i] };
         }
+        batch.record_count += replica_sum_anew(work->replica, &work->base, &records[batch.record_count]);
         r = write_batch(work, &batch);
         free(records);
         free(keys);
@@ -409,7 +437,7 @@ static int run(struct work *work)
         r = rescue->backup ? open_backup(work) : open_survivor(work);
         if (r != EXIT_SUCCESS)
                 return r;
-        if (!rescue->backup && is_only_voter(work))
+        if (!rescue->backup && is_only_voter(work) && !is_damaged(work))
                 return change_quiet(work);
         r = prepare(work);
         if (r != EXIT_SUCCESS)

@@ -110,10 +110,42 @@ static void forget_old(struct lock_table *table, const struct lock_moment *momen
 
 /* --- events --- */
 
+/* M8 does not cover clusters from before 1.2.0. There, a period may name its user on the first node and not on those
+ * that joined. That is no damage, so all nodes name the user before they compare their tables. */
+static void name_users_of_periods(struct lock_table *table)
+{
+        for (struct period_record *period = NULL; (period = lock_table_next_period(table, period));) {
+                const struct client_record *client = lock_table_get_client(table, &period->client);
+
+                if (period->names_user || !client)
+                        continue;
+                lock_table_charge(table, &period->account, &client->account->principal, LOCK_LIMIT_PERIODS);
+                period->names_user = true;
+                lock_table_mark_dirty(table, &period->record);
+        }
+}
+
+/* In the same way, only the first node may have forgotten these. */
+static void forget_surplus_clients(struct lock_table *table)
+{
+        for (struct client_record *client = TAILQ_FIRST(&table->idle), *next; client; client = next) {
+                next = TAILQ_NEXT(client, idle);
+                if (has_too_many_idle(table, client))
+                        forget_client(table, client);
+        }
+}
+
 void lock_table_set_level(struct lock_table *table, unsigned level)
 {
+        /* A table that was just loaded has no level yet. */
+        bool begins_sums = table->level != 0 && table->level < LEVEL_SUM && level >= LEVEL_SUM;
+
         table->level = level;
         table->rules.guards_alarms = level >= LEVEL_ALARMS;
+        if (begins_sums) {
+                name_users_of_periods(table);
+                forget_surplus_clients(table);
+        }
 }
 
 void lock_table_set_events(struct lock_table *table, struct lock_events *events)

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/alloc.h"
+#include "base/hash.h"
 #include "lock/record.h"
 
 /* First byte of every body. */
@@ -207,14 +208,9 @@ size_t lock_table_dirty_count(const struct lock_table *table)
         return table->dirty.count + table->rules.dirty_count;
 }
 
-bool lock_table_take_image(struct lock_table *table, struct lock_image *image)
+/* U3: the image depends only on the record. Nodes take it at different times, so not even the level may change it. */
+static void make_image(const struct lock_table *table, const struct record *record, struct lock_image *image)
 {
-        struct record *record = lock_table_take_dirty(table);
-
-        if (!record)
-                return lock_rules_take_image(&table->rules, image);
-        record->persisted = true;
-
         image->kind = (enum lock_image_kind)record->kind;
         image->deleted = record->deleted;
         image->label[0] = 0;
@@ -223,9 +219,53 @@ bool lock_table_take_image(struct lock_table *table, struct lock_image *image)
         if (!image->deleted)
                 bytes_put_u8(&image->body, IMAGE_FORMAT);
         image_record(table, record, image);
+}
+
+static uint32_t hash_image(const struct lock_image *image)
+{
+        return hash_row(image->kind, image->key, image->label, image->number, image->body.data, image->body.size);
+}
+
+static void mark_persisted(struct lock_table *table, struct record *record, uint32_t hash)
+{
+        record->persisted = true;
+        record->hash = hash;
+        table->clean_sum += hash;
+}
+
+bool lock_table_take_image(struct lock_table *table, struct lock_image *image)
+{
+        struct record *record = lock_table_take_dirty(table);
+
+        if (!record)
+                return lock_rules_take_image(&table->rules, image);
+        make_image(table, record, image);
         if (image->deleted)
                 free(record);
+        else
+                mark_persisted(table, record, hash_image(image));
         return true;
+}
+
+uint64_t lock_table_sum(const struct lock_table *table)
+{
+        struct lock_image image = { 0 };
+        uint64_t sum = table->clean_sum;
+
+        for (size_t i = table->dirty.first; i < table->dirty.end; i++) {
+                const struct record *record = table->dirty.records[i];
+
+                if (!record || record->deleted)
+                        continue;
+                make_image(table, record, &image);
+                sum += hash_image(&image);
+        }
+        for (size_t i = 0; i < table->rules.count; i++) {
+                lock_rules_make_image(&table->rules, table->rules.sorted[i]->slot, &image);
+                sum += hash_image(&image);
+        }
+        bytes_done(&image.body);
+        return sum;
 }
 
 /* --- loading --- */
@@ -544,7 +584,7 @@ bool lock_table_load(struct lock_table *table, enum lock_image_kind kind, const 
         }
         if (!record || !bytes_reader_finished(&reader) || !columns_agree(table, record, key, label, number))
                 return false;
-        record->persisted = true;
+        mark_persisted(table, record, hash_row(kind, key, label, number, body, body_size));
         return true;
 }
 

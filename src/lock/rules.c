@@ -292,7 +292,6 @@ static void code_record(struct codec codec, struct lock_rule *rule)
 
 bool lock_rules_take_image(struct lock_rules *rules, struct lock_image *image)
 {
-        struct lock_rule *rule;
         unsigned slot = 0;
 
         if (rules->dirty_count == 0)
@@ -301,8 +300,15 @@ bool lock_rules_take_image(struct lock_rules *rules, struct lock_image *image)
                 slot++;
         rules->dirty[slot] = false;
         rules->dirty_count--;
-        rule = rules->slots[slot];
-        rules->persisted[slot] = rule != NULL;
+        rules->persisted[slot] = rules->slots[slot] != NULL;
+        lock_rules_make_image(rules, slot, image);
+        return true;
+}
+
+void lock_rules_make_image(const struct lock_rules *rules, unsigned slot, struct lock_image *image)
+{
+        struct lock_rule *rule = rules->slots[slot];
+
         image->kind = LOCK_IMAGE_PROMISE;
         image->deleted = !rule;
         image->number = rule ? rule->index : 0;
@@ -311,7 +317,6 @@ bool lock_rules_take_image(struct lock_rules *rules, struct lock_image *image)
         bytes_clear(&image->body);
         if (rule)
                 code_record((struct codec){ .out = &image->body }, rule);
-        return true;
 }
 
 bool lock_rules_load(struct lock_rules *rules, const char *key, const char *label, uint64_t number, const void *body,

@@ -67,5 +67,6 @@ void lock_table_apply_rule(struct lock_table *table, const struct lock_moment *m
 
 #define LOCK_RULE_KEY "rule "
 bool lock_rules_take_image(struct lock_rules *rules, struct lock_image *image);
+void lock_rules_make_image(const struct lock_rules *rules, unsigned slot, struct lock_image *image);
 bool lock_rules_load(struct lock_rules *rules, const char *key, const char *label, uint64_t number, const void *body,
                      size_t size);

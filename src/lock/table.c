@@ -178,20 +178,23 @@ void lock_table_mark_dirty(struct lock_table *table, struct record *record)
 {
         struct dirty_list *dirty = &table->dirty;
 
-        if (record->dirty != 0)
+        if (record->is_dirty)
                 return;
+        table->clean_sum -= record->hash;
+        record->is_dirty = true;
+        record->place = (uint32_t)dirty->end;
         ARRAY_RESERVE(dirty->records, dirty->capacity, dirty->end + 1);
         dirty->records[dirty->end++] = record;
         dirty->count++;
-        record->dirty = (uint32_t)dirty->end;
 }
 
 static void mark_clean(struct lock_table *table, struct record *record)
 {
         struct dirty_list *dirty = &table->dirty;
 
-        dirty->records[record->dirty - 1] = NULL;
-        record->dirty = 0;
+        dirty->records[record->place] = NULL;
+        record->is_dirty = false;
+        record->hash = 0;
         dirty->count--;
         if (dirty->count == 0)
                 dirty->first = dirty->end = 0;
@@ -214,8 +217,9 @@ struct record *lock_table_take_dirty(struct lock_table *table)
 void lock_table_bury(struct lock_table *table, struct record *record)
 {
         if (!record->persisted) {
-                if (record->dirty != 0)
+                if (record->is_dirty)
                         mark_clean(table, record);
+                table->clean_sum -= record->hash;
                 free(record);
                 return;
         }

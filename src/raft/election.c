@@ -6,11 +6,11 @@
 #include "base/cleanup.h"
 #include "raft/internal.h"
 
-static bool is_witness(const struct raft *raft)
+static bool avoids_leading(const struct raft *raft)
 {
         const struct raft_member *member = raft_configuration_find(raft_configuration(raft), raft->id);
 
-        return member && member->witness;
+        return raft->is_damaged || (member && member->witness);
 }
 
 /* E4: a randomized timeout in [T, 1.5T). A witness leaves the first try to the others. Half a timeout of chance is enough, since votes that
@@ -19,7 +19,7 @@ void raft_election_arm(struct raft *raft)
 {
         uint64_t timeout = raft->settings.election_timeout_ms;
 
-        raft->election_deadline = raft->now + (is_witness(raft) ? 2 * timeout : timeout) + raft_random(raft, timeout / 2);
+        raft->election_deadline = raft->now + (avoids_leading(raft) ? 2 * timeout : timeout) + raft_random(raft, timeout / 2);
         raft->election_deadline += raft->told.pause_ms;      /* C7: it has asked for this silence */
 }
 
@@ -27,7 +27,7 @@ void raft_election_arm(struct raft *raft)
 void raft_election_hurry(struct raft *raft)
 {
         uint64_t span = MIN(raft->settings.election_timeout_ms / 10, (uint64_t)50);
-        uint64_t soon = raft->now + (is_witness(raft) ? 2 * span : 0) + raft_random(raft, span);
+        uint64_t soon = raft->now + (avoids_leading(raft) ? 2 * span : 0) + raft_random(raft, span);
 
         if (raft->election_deadline > soon)
                 raft->election_deadline = soon;

@@ -219,7 +219,7 @@ void raft_append_request(struct raft *raft, const struct raft_message *message)
         assert(raft->verified <= raft->log.last || raft->verified <= raft->commit);
         raft_commit_to(raft, MIN(message->commit, raft->verified));      /* C6; it never moves back */
         raft_hear_commit(raft, message->commit);
-        if (raft->commit >= raft->receiving.index)
+        if (!raft_snapshot_is_needed(raft, raft->receiving.index))
                 raft_snapshot_give_up(raft);
 
         /* An append is acknowledged by the disk; a heartbeat at once, with what the disk has. */

@@ -44,6 +44,9 @@ struct progress {
         bool caught_up;                      /* the last round took less than T */
         uint64_t learns_until_ms;            /* it was demoted on purpose: not promoted before (M5) */
         uint64_t unsteady_ms;                /* when it was last not linked, or not pipelined to */
+        uint64_t damaged_until_ms;           /* it has reported damage, so it gets no vote and no leadership before */
+        uint64_t repair_index;               /* it needs a snapshot of at least this index, whatever its log has; 0: no */
+        uint64_t next_repair_ms;             /* a guest gets no other repair before */
 };
 
 /* This process's knowledge of the log of another voter (rollback_guard.c). */
@@ -109,6 +112,7 @@ struct raft {
         struct raft_acked promised;        /* P10: more than this node's log had when it heard of it */
         uint64_t promised_to;
         bool doubts_log;                     /* P11 */
+        bool is_damaged;                     /* repair.h */
 
         /* candidates */
         uint64_t votes[LIMIT_MEMBERS];
@@ -236,7 +240,12 @@ void raft_hear_commit(struct raft *raft, uint64_t commit);
 /* A log that ends there has everything that this node may have lost. */
 bool raft_may_elect(struct raft *raft, uint64_t log_term, uint64_t index);
 
+/* repair.c: begins the snapshot of a damaged member, if that is due. */
+void raft_repair_flush(struct raft *raft, struct progress *progress);
+
 /* snapshot.c */
+/* S2: a snapshot of this index would bring this node forward. */
+bool raft_snapshot_is_needed(const struct raft *raft, uint64_t index);
 void raft_snapshot_flush(struct raft *raft, struct progress *progress);
 void raft_snapshot_request(struct raft *raft, const struct raft_message *message);
 void raft_snapshot_reply(struct raft *raft, const struct raft_message *message);

@@ -434,6 +434,7 @@ void raft_log_read(struct raft *raft, uint64_t node, uint64_t from, struct raft_
         if (from + skip != progress->next)
                 return;                      /* it has more by now: asked again from there */
         if (count <= skip) {
+                progress->repair_index = MAX(progress->repair_index, progress->next);    /* U2: a row may be damaged */
                 progress->state = PROGRESS_SNAPSHOT;
                 progress->snapshot = 0;
                 return;
@@ -457,6 +458,7 @@ static void flush_progress(struct raft *raft, struct progress *progress)
 {
         if (!progress->link_up)
                 return;
+        raft_repair_flush(raft, progress);
         if (progress->state == PROGRESS_FETCH && progress->next >= raft->log.first && !progress->reading)
                 progress->state = PROGRESS_REPLICATE;
         if (progress->state == PROGRESS_PROBE)
@@ -546,7 +548,8 @@ void raft_append_reply(struct raft *raft, const struct raft_message *message)
         }
         if (progress->state == PROGRESS_PROBE && message->index >= progress->next - 1)
                 progress->state = PROGRESS_REPLICATE;
-        if (progress->state == PROGRESS_SNAPSHOT && raft->snapshot.id != 0 && progress->match >= raft->snapshot.base.index) {
+        if (progress->state == PROGRESS_SNAPSHOT && progress->repair_index == 0 && raft->snapshot.id != 0 &&
+            progress->match >= raft->snapshot.base.index) {
                 raft_snapshot_is_there(raft, progress);
                 raft_progress_probe(progress, progress->match + 1);
         }

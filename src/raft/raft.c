@@ -299,7 +299,7 @@ void raft_append_own(struct raft *raft, struct raft_entry *entry)
 
 bool raft_may_propose(const struct raft *raft)
 {
-        return raft_is_ready(raft) && raft->transfer.target == 0 && raft->log.last - raft->commit < LIMIT_UNCOMMITTED;
+        return !raft->is_damaged && raft_is_ready(raft) && raft->transfer.target == 0 && raft->log.last - raft->commit < LIMIT_UNCOMMITTED;
 }
 
 uint64_t raft_cluster_ms(const struct raft *raft)
@@ -486,7 +486,7 @@ bool raft_leader_contact(const struct raft *raft, uint64_t *ret_ms)
 bool raft_has_quorum(const struct raft *raft)
 {
         if (raft->role == RAFT_LEADER)
-                return raft_is_ready(raft);
+                return raft_is_ready(raft) && !raft->is_damaged;
         return raft->leader != 0 && !raft->leader_link_lost &&
                raft->now - raft->leader_contact_ms < 2 * raft->settings.election_timeout_ms;
 }

@@ -14,7 +14,11 @@
 /* S1: one spool file serves every follower in need, as long as the log reaches back to it. */
 void raft_snapshot_flush(struct raft *raft, struct progress *progress)
 {
-        if (raft->snapshot.id != 0 && raft->snapshot.base.index + 1 < raft->log_first) {
+        bool is_too_old = raft->snapshot.base.index + 1 < raft->log_first || raft->snapshot.base.index < progress->repair_index;
+
+        if (raft->is_damaged || raft->base_index < progress->repair_index)
+                return;
+        if (raft->snapshot.id != 0 && is_too_old) {
                 raft->effects.drop_snapshot = raft->snapshot.id;
                 raft->snapshot.id = 0;
         }
@@ -108,6 +112,7 @@ void raft_snapshot_reply(struct raft *raft, const struct raft_message *message)
         if (progress->state != PROGRESS_SNAPSHOT)
                 return;
         if (message->granted) {              /* it has as much: find out how much more */
+                progress->repair_index = 0;
                 if (raft->snapshot.id != 0 && message->index == raft->snapshot.base.index)
                         raft_snapshot_is_there(raft, progress);
                 raft_progress_probe(progress, MIN(message->index, raft->log.last) + 1);
@@ -142,6 +147,11 @@ uint64_t raft_wants_log_from(const struct raft *raft)
 }
 
 /* --- the receiver --- */
+
+bool raft_snapshot_is_needed(const struct raft *raft, uint64_t index)
+{
+        return index > (raft->is_damaged ? raft->applied : raft->commit);
+}
 
 static void reply(struct raft *raft, const struct raft_message *message, bool have_it, uint64_t wanted)
 {
@@ -212,7 +222,7 @@ void raft_snapshot_request(struct raft *raft, const struct raft_message *message
                 return;
         if (receiving->staging)
                 return;                      /* one chunk at a time; the reply to this one follows */
-        if (message->index <= raft->commit) {
+        if (!raft_snapshot_is_needed(raft, message->index)) {
                 reply(raft, message, true, 0);           /* S2: never backwards */
                 return;
         }
@@ -270,7 +280,7 @@ static void finish_install(struct raft *raft)
         struct raft_configuration *configuration;
         uint64_t term;
 
-        assert(receiving->index > raft->commit);
+        assert(raft_snapshot_is_needed(raft, receiving->index));
         configuration = raft_configuration_get(receiving->configuration_index, receiving->configuration.data, receiving->configuration.size);
         assert(configuration);
         if (receiving->index <= raft->log.last && raft_log_term(&raft->log, receiving->index, &term) && term == receiving->log_term)
@@ -290,7 +300,9 @@ static void finish_install(struct raft *raft)
                 raft->configurations[i] = raft->configurations[i - 1];
                 raft->configurations[i - 1] = configuration;
         }
-        raft->base_index = raft->commit = raft->applied = raft->installed = receiving->index;
+        raft->base_index = raft->applied = raft->installed = receiving->index;
+        raft->commit = MAX(raft->commit, receiving->index);
+        raft->is_damaged = false;
         raft->base_term = receiving->log_term;
         raft->base_cluster_ms = receiving->cluster_ms;
         raft->log_first = receiving->index + 1;
@@ -309,7 +321,8 @@ void raft_staged(struct raft *raft)
                 finish_install(raft);
                 receiving->active = receiving->installing = false;
                 reply(raft, &answer, true, 0);
-        } else if (receiving->from != raft->leader || raft->commit >= receiving->index) {
+        } else if (receiving->term != raft->hard.term || receiving->from != raft->leader ||
+                   !raft_snapshot_is_needed(raft, receiving->index)) {
                 raft_snapshot_give_up(raft);
         } else {
                 reply(raft, &answer, false, receiving->offset);

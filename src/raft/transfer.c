@@ -15,7 +15,8 @@ static bool is_full_voter(const struct raft_member *member)
 
 bool raft_keeps_up(const struct raft *raft, const struct progress *progress)
 {
-        return progress && progress->link_up && progress->state == PROGRESS_REPLICATE && raft->log.last - progress->match <= LIMIT_APPEND_ENTRIES;
+        return progress && progress->link_up && progress->state == PROGRESS_REPLICATE && raft->log.last - progress->match <= LIMIT_APPEND_ENTRIES &&
+               raft->now >= progress->damaged_until_ms;
 }
 
 static bool begin(struct raft *raft, uint64_t target, bool holds, bool returns)
@@ -23,7 +24,10 @@ static bool begin(struct raft *raft, uint64_t target, bool holds, bool returns)
         const struct raft_member *member = raft_configuration_find(raft_configuration(raft), target);
         const struct progress *progress = raft->role == RAFT_LEADER ? raft_progress_of(raft, target) : NULL;
 
-        if (!raft_is_ready(raft) || raft->transfer.target != 0 || !member || member->standing != RAFT_VOTER || !raft_keeps_up(raft, progress))
+        /* U6: a damaged leader sends no snapshot, so it may never commit its first entry. */
+        if (!raft_is_ready(raft) && !raft->is_damaged)
+                return false;
+        if (raft->transfer.target != 0 || !member || member->standing != RAFT_VOTER || !raft_keeps_up(raft, progress))
                 return false;
         raft->transfer.target = target;
         raft->transfer.give_up_ms = raft->now + raft->settings.election_timeout_ms;
@@ -118,6 +122,8 @@ void raft_timeout_now(struct raft *raft, const struct raft_message *message)
 {
         if (message->term != raft->hard.term || raft->role != RAFT_FOLLOWER || raft->leader != message->node || message->index != raft->log.last)
                 return;
+        if (raft->is_damaged)
+                return;
         raft->asked_to_lead = message->term;
         raft->asked_to_hold = message->transfer;
         raft->asked_ms = raft->now;
@@ -205,5 +211,8 @@ void raft_transfer_tick(struct raft *raft)
                         give_up(raft);
                 return;
         }
-        return_leadership(raft);
+        if (raft->is_damaged)
+                (void)raft_transfer_to_best(raft, NULL, 0);
+        else
+                return_leadership(raft);
 }

@@ -31,7 +31,8 @@ void replica_keep_time(struct replica *replica)
 /* The leader's count is right from its first committed entry on: that has the time before. */
 static bool leader_is_settled(const struct replica *replica)
 {
-        return raft_leader(replica->raft) != 0 && replica->applied_term == raft_term(replica->raft);
+        return raft_leader(replica->raft) != 0 && replica->applied_term == raft_term(replica->raft) &&
+               replica->damage == DAMAGE_NONE;
 }
 
 static uint64_t told_age_ms(const struct replica *replica)
@@ -106,5 +107,6 @@ bool replica_write_born(struct replica *replica, struct raft_record *ret_record)
                                             .number = age->born_ms,
                                             .body = (const uint8_t *)BORN_BODY,
                                             .body_size = 1 };
+        replica->stored.born_hash = base_hash_row(ret_record);
         return true;
 }

@@ -23,6 +23,7 @@ struct directory_item {
         uint64_t index;                              /* of the entry */
         uint64_t moved;                              /* of the entry that last changed the address; 0: none did */
         bool dirty, persisted;                       /* PERSISTED: the database has a record of the node */
+        uint32_t hash;                       /* of its row, unless it is dirty */
 };
 
 struct directory {

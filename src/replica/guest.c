@@ -135,6 +135,7 @@ bool replica_takes(struct replica *replica, uint64_t node, const struct node_mes
                 return has_capacity(replica, node, message);
         case NODE_LEAVE:
         case NODE_ANNOUNCE:
+        case NODE_SUM:
                 return true;
         case NODE_FORWARD_REPLY:
         case NODE_LEAVE_REPLY:

@@ -5,6 +5,8 @@
 #include "lock/events.h"
 #include "lock/flight.h"
 #include "lock/rules.h"
+#include "replica/compare.h"
+#include "replica/damage.h"
 #include "replica/entry.h"
 #include "replica/question.h"
 #include "replica/reach.h"
@@ -80,6 +82,10 @@ struct replica {
         struct member_process processes[LIMIT_MEMBERS];
         uint64_t heard_commit;               /* the highest index that a leader has called committed */
         struct reach reach;
+        struct comparison comparison;
+        enum damage damage;
+        bool must_spoil_sum;                 /* the disk does not show the damage yet */
+        uint64_t repair_count;
         struct {
                 struct bytes body;           /* as the database has it */
                 char cluster[ID128_TEXT_BYTES];
@@ -130,7 +136,9 @@ struct replica {
         /* the base */
         uint64_t base_index, log_first, last_flush_ms;
         struct bytes base_configuration;
-        struct raft_base base;
+        struct raft_base base;               /* as it was loaded, or last taken */
+        struct stored_rows stored;
+        struct bytes sum_body;
         struct lock_image *images;
         size_t image_capacity;
         struct raft_record *records;
@@ -140,6 +148,8 @@ struct replica {
         /* a snapshot being received */
         struct lock_table *staged_table;
         struct directory staged_directory;
+        struct stored_rows staged_rows;
+        const struct raft_base *staged_base; /* complete with the last chunk */
         uint64_t installed;
 
 #ifdef RAFT_NEXT_LEVEL

@@ -37,6 +37,8 @@ enum node_message_kind {
         NODE_REACH = 16,                     /* a voter to all members: to which voters it is linked */
         NODE_PROMISED = 17,                  /* to a member that links again: what the sender remembers of it (P10) */
         NODE_USER = 18,                      /* to a member: what is the name of your user? With the name, it is the reply */
+        /* to programs of LEVEL_1_3 */
+        NODE_SUM = 19,                       /* a member to all linked ones: the sum of its table, or its damage */
 };
 
 enum join_outcome {
@@ -115,6 +117,12 @@ struct node_absence {
         bool was_seen;
 };
 
+struct node_sum {
+        uint64_t index, sum;                 /* index 0: none. A damaged node has no sum, and sends its applied index */
+        uint64_t repaired_ago_ms;            /* 0: it was not repaired lately */
+        bool is_damaged;
+};
+
 /* Fields that a kind does not name are zero. */
 struct node_message {
         enum node_message_kind kind;
@@ -155,6 +163,7 @@ struct node_message {
         struct node_absence absent[LIMIT_VOTERS];    /* REACH, from LEVEL_AWAY on */
         size_t absent_count;
         struct raft_acked promise;         /* PROMISED */
+        struct node_sum sum;                 /* SUM */
         uint64_t configuration_index;        /* MEMBERS, ENTER_REPLY WELCOME */
         const uint8_t *configuration;        /* the same: the body; read: a part of the message */
         size_t configuration_size;

@@ -204,7 +204,7 @@ static bool has_capacity(struct replica *replica, const struct question *questio
 
 void questions_ask(struct replica *replica)
 {
-        bool leads = raft_is_ready(replica->raft);
+        bool leads = raft_is_ready(replica->raft) && replica->damage == DAMAGE_NONE;
         bool may_forward = replica->leader != 0 && replica->leader != raft_id(replica->raft) && replica->leader_linked;
         struct question *question, *next;
 
@@ -236,6 +236,11 @@ void questions_wake(struct replica *replica)
 {
         bool is_fresh = replica->settled && raft_heartbeat_due(replica->raft) == 0;
 
+        /* U5: only the reply to a renewal is based on no index. */
+        if (replica->damage != DAMAGE_NONE) {
+                wake(replica, FOR_INDEX, 0);
+                return;
+        }
         wake(replica, FOR_INDEX, replica->applied);
         wake(replica, FOR_ROUND, raft_round_confirmed(replica->raft));
         wake(replica, FOR_COMMIT, replica->applied);

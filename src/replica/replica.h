@@ -85,7 +85,9 @@ void replica_rest(struct replica *replica);
 bool replica_load_record(struct replica *replica, const struct raft_record *record);
 bool replica_load_entry(struct replica *replica, const struct raft_entry *entry);
 bool replica_load_finish(struct replica *replica);
-/* Without a cluster, after loading: all of the log counts as committed. The effects have the base as of its last entry and the
+/* Without a cluster, after loading: applies the log as if it were committed, up to an entry that does not fit the table. */
+void replica_replay_log(struct replica *replica);
+/* Does the same, and takes a base snapshot. The effects have the base as of the last applied entry and the
  * records that differ from the old base's. No event and no turn may follow. The cluster that goes on from there grants nothing for so
  * long, which is returned: quiet_ms, or when that is below 0 the longest time to live of a lease that was ever taken. */
 uint64_t replica_apply_log(struct replica *replica, int64_t quiet_ms);

@@ -77,5 +77,6 @@ bool replica_write_acked(struct replica *replica, struct raft_record *ret_record
                 .body = written->data,
                 .body_size = written->size,
         };
+        replica->stored.acked_hash = base_hash_row(ret_record);
         return true;
 }

@@ -81,7 +81,8 @@ static void apply_noop(struct replica *replica, const struct raft_entry *entry)
         lock_table_grow_old(replica->table, entry->cluster_ms, noop.age_ms);
 }
 
-static void apply_entry(struct replica *replica, const struct raft_entry *entry)
+/* False: the entry does not fit the table, and nothing has changed. */
+static bool apply_entry(struct replica *replica, const struct raft_entry *entry)
 {
         struct lock_moment moment = { .index = entry->index, .cluster_ms = entry->cluster_ms, .wall_ms = entry->wall_ms };
         struct directory_change address;
@@ -131,20 +132,25 @@ static void apply_entry(struct replica *replica, const struct raft_entry *entry)
         case RAFT_ENTRY_REMOVE_JOB:
         case RAFT_ENTRY_EXTEND:
                 valid = lock_change_get((enum lock_change_kind)entry->kind, entry->body, entry->size, &change);
+                if (valid && !lock_table_fits(replica->table, &change))
+                        return false;
                 if (valid)
                         apply_change(replica, &moment, &change);
                 break;
         }
         assert(valid);                       /* checked before it was appended */
+        return true;
 }
 
+/* NULL: the entry does not fit the table. */
 static const struct raft_entry *apply_next(struct replica *replica)
 {
         const struct raft_entry *entry = raft_entry_at(replica->raft, replica->applied + 1);
 
         assert(entry);
         assert(entry->index == replica->applied + 1);
-        apply_entry(replica, entry);
+        if (!apply_entry(replica, entry))
+                return NULL;
         replica->applied = entry->index;
         replica->applied_term = entry->term;
         replica->applied_cluster_ms = entry->cluster_ms;
@@ -155,9 +161,15 @@ void replica_apply_committed(struct replica *replica)
 {
         uint64_t commit = raft_commit(replica->raft);
 
-        for (unsigned i = 0; i < LIMIT_APPLY_PER_TURN && replica->applied < commit; i++) {
+        for (unsigned i = 0; i < LIMIT_APPLY_PER_TURN && replica->applied < commit && replica->damage == DAMAGE_NONE; i++) {
+                uint64_t previous_ms = replica->applied_cluster_ms;
                 const struct raft_entry *entry = apply_next(replica);
 
+                if (!entry) {
+                        damage_begin(replica, DAMAGE_ENTRY);
+                        break;
+                }
+                compare_after_entry(replica, entry, previous_ms);
                 lock_flight_applied(replica->flight, entry->index);
                 if (entry->term == raft_term(replica->raft) && raft_leader(replica->raft) != 0)
                         replica->settled = true;
@@ -192,6 +204,7 @@ static void image_address(struct directory_item *item, struct lock_image *image,
                 .body = image->body.data,
                 .body_size = image->body.size,
         };
+        item->hash = base_hash_row(record);
 }
 
 static void image_gone_address(uint64_t node, struct lock_image *image, struct raft_record *record)
@@ -235,7 +248,7 @@ static size_t take_images(struct replica *replica)
 {
         size_t count = 0;
 
-        reserve_images(replica, lock_table_dirty_count(replica->table) + replica->directory.gone_count + replica->directory.count + 2);
+        reserve_images(replica, lock_table_dirty_count(replica->table) + replica->directory.gone_count + replica->directory.count + 3);
         for (size_t i = 0; i < replica->directory.gone_count; i++, count++)
                 image_gone_address(replica->directory.gone[i], &replica->images[count], &replica->records[count]);
         replica->directory.gone_count = 0;
@@ -251,7 +264,7 @@ static size_t take_images(struct replica *replica)
                 count++;
         }
         assert(lock_table_dirty_count(replica->table) == 0);
-        return count;
+        return count + damage_write_sum(replica, &replica->records[count]);
 }
 
 /* S4: behind the base the log keeps a window, and what a follower with a snapshot on its way will need. */
@@ -311,12 +324,18 @@ static void take_base(struct replica *replica)
         replica->effects.records = replica->records;
 }
 
+void replica_replay_log(struct replica *replica)
+{
+        while (replica->applied < raft_last(replica->raft))
+                if (!apply_next(replica))
+                        return;
+}
+
 uint64_t replica_apply_log(struct replica *replica, int64_t quiet_ms)
 {
         uint64_t wanted;
 
-        while (replica->applied < raft_last(replica->raft))
-                (void)apply_next(replica);
+        replica_replay_log(replica);
         lock_table_grow_old(replica->table, replica->applied_cluster_ms, replica->age.ms);
         wanted = quiet_ms < 0 ? lock_table_longest_ttl_ms(replica->table) : (uint64_t)quiet_ms;
         if (wanted > 0 || lock_table_quiet_until(replica->table) > replica->applied_cluster_ms)
@@ -330,7 +349,10 @@ void replica_flush_base(struct replica *replica)
         bool busy = is_busy(replica);
         bool is_due = replica->applied != replica->base_index && (busy || replica->now - replica->last_flush_ms >= FLUSH_MS);
 
-        if ((!is_due && !replica->promises.is_due) || raft_is_receiving_snapshot(replica->raft))
+        is_due = is_due || replica->promises.is_due;
+        if (replica->damage != DAMAGE_NONE)
+                is_due = replica->must_spoil_sum;
+        if (!is_due || raft_is_receiving_snapshot(replica->raft))
                 return;
         replica->last_flush_ms = replica->now;
         take_base(replica);
@@ -359,6 +381,7 @@ static bool load_address(struct directory *directory, const struct raft_record *
                 return false;
         item = directory_apply(directory, index, &change);
         item->moved = moved;
+        item->hash = base_hash_row(record);
         item->dirty = false;
         item->persisted = true;
         return true;
@@ -366,6 +389,8 @@ static bool load_address(struct directory *directory, const struct raft_record *
 
 static bool load_record(struct lock_table *table, struct directory *directory, const struct raft_record *record)
 {
+        if (base_is_sum_row(record))
+                return true;
         switch (record->table) {
         case RAFT_TABLE_LOCK:
         case RAFT_TABLE_CLIENT:
@@ -386,6 +411,9 @@ static bool load_record(struct lock_table *table, struct directory *directory, c
 
 bool replica_load_record(struct replica *replica, const struct raft_record *record)
 {
+        damage_count_row(&replica->stored, record);
+        if (replica->damage != DAMAGE_NONE && record->table != RAFT_TABLE_ADDRESS)
+                return true;                 /* a malformed row has left the table unusable */
         if (replica_is_born(record))
                 replica_load_born(replica, record);
         else if (replica_is_acked_row(record))
@@ -414,13 +442,15 @@ bool replica_staged_record(struct replica *replica, const struct raft_record *re
 {
         if (!replica->staged_table)
                 return false;
+        damage_count_row(&replica->staged_rows, record);
         return replica_is_born(record) || replica_is_acked_row(record) ||
                load_record(replica->staged_table, &replica->staged_directory, record);
 }
 
 bool replica_staged_finish(struct replica *replica)
 {
-        return replica->staged_table && lock_table_load_finish(replica->staged_table);
+        return replica->staged_table && base_sum_is_right(&replica->staged_rows.sum, replica->staged_base) &&
+               lock_table_load_finish(replica->staged_table);
 }
 
 /* S2: the records of a snapshot gather beside the state in force until all are on disk. */
@@ -434,6 +464,8 @@ void replica_take_stages(struct replica *replica)
                 lock_table_free(replica->staged_table);
                 replica->staged_table = lock_table_new();
                 replica->staged_directory = (struct directory){ 0 };
+                replica->staged_rows = (struct stored_rows){ 0 };
+                replica->staged_base = effects->stages[i].base;
         }
 }
 
@@ -457,5 +489,7 @@ void replica_staged(struct replica *replica)
         replica->log_first = replica->base_index + 1;
         replica->age.written_ms = 0;         /* the database has what the sender's had */
         bytes_clear(&replica->promises.body);
+        replica->stored = replica->staged_rows;
+        damage_end(replica);
         replica_look_at_awaits(replica, 0, UINT64_MAX, false);
 }

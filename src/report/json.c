@@ -1,4 +1,5 @@
 #include "json.h"
+#include "report/maps.h"
 
 struct json_object *tool_json_text(const char *text)
 {
@@ -125,6 +126,7 @@ struct json_object *tool_json_status(const struct dlock_answer *answer, const st
         const struct member *node = members_find(members, status->node);
         const struct member *leader = members_find(members, status->leader);
         struct json_object *object = json_object_new_object(), *warnings = json_object_new_array();
+        uint64_t equal_index = maps_equal_index(members, status->node);
         int spare = members->connected >= 0 ? MAX(members_spare(members, NULL), 0) : -1;
         char text[MISSING_LINK_TEXT_BYTES];
 
@@ -154,6 +156,8 @@ struct json_object *tool_json_status(const struct dlock_answer *answer, const st
         json_object_object_add(object, "leader_host_name", tool_json_text(leader ? leader->link.host_name : NULL));
         json_object_object_add(object, "guest", json_object_new_boolean(node && node->link.guest));
         json_object_object_add(object, "may_fail", tool_json_age(spare));
+        json_object_object_add(object, "maps_equal_index",
+                               equal_index != 0 ? json_object_new_uint64(equal_index) : NULL);
         json_object_object_add(object, "warnings", warnings);
         return object;
 }

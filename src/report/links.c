@@ -45,6 +45,9 @@ bool links_next(const char **links, struct member_link *ret_link)
         if (line_has_field(&line))
                 ret_link->absent_ms = (int64_t)(line_read_number(&line) & INT64_MAX);
         line_read_optional(&line, ret_link->doubt, sizeof(ret_link->doubt));
+        line_read_optional(&line, ret_link->map_fault, sizeof(ret_link->map_fault));
+        ret_link->map_equal_index = line_read_number(&line);
+        ret_link->map_repaired_ago_ms = line_read_number(&line);
         return true;
 }
 

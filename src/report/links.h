@@ -17,6 +17,10 @@ struct member_link {
         char host_name[LIMIT_HOST_BYTES + 1]; /* as the member reports it; "": not known */
         int64_t absent_ms; /* of a voter: for so long it has not answered; 0: it does; -1: not known */
         char doubt[16];    /* why it withholds its vote: "copy" (P11), "set-back" (P10) or "" */
+
+        char map_fault[16];           /* "damaged", "differs" or "" */
+        uint64_t map_equal_index;     /* where its map last equalled the answering node's; 0: not seen */
+        uint64_t map_repaired_ago_ms; /* 0: it was not repaired lately */
 };
 
 /* Asks for DLOCK_OP_LINKS, which nodes below LEVEL_KEYS refuse. Returns the text, which is valid until the next

@@ -41,6 +41,8 @@ static const struct {
 } kinds[PROBLEM_KINDS] = {
         [PROBLEM_NO_MAJORITY] = { "no-majority", TOPIC_MAJORITY },
         [PROBLEM_UNKNOWN] = { "unknown", TOPIC_READING },
+        [PROBLEM_MAPS_DIFFER] = { "maps-differ", TOPIC_AGREEMENT },
+        [PROBLEM_MAP_DAMAGED] = { "map-damaged", TOPIC_MAP },
         [PROBLEM_SERVICE_NOWHERE] = { "service-nowhere", TOPIC_SERVICE },
         [PROBLEM_SERVICE_UNHEALTHY] = { "service-unhealthy", TOPIC_SERVICE },
         [PROBLEM_VOTER_AWAY] = { "voter-away", TOPIC_VOTER },
@@ -49,6 +51,7 @@ static const struct {
         [PROBLEM_JOB_MISSED] = { "job-missed", TOPIC_JOB },
         [PROBLEM_JOB_LATE] = { "job-late", TOPIC_JOB },
         [PROBLEM_REBOOTS_STOPPED] = { "reboots-stopped", TOPIC_REBOOTS },
+        [PROBLEM_MAP_REPAIRED] = { "map-repaired", TOPIC_MAP },
 };
 
 const char *problem_kind_name(enum problem_kind kind)
@@ -140,7 +143,9 @@ enum problem_verdict problems_judge(const struct problems *problems, enum proble
         /* The lock of a loop also ends when its host dies. */
         if (topic == TOPIC_REBOOTS && problems_host_in_loop(subject))
                 return VERDICT_GONE;
-        return topic == TOPIC_SERVICE || topic == TOPIC_VOTER || topic == TOPIC_JOB ? VERDICT_GONE : VERDICT_WELL;
+        if (topic == TOPIC_SERVICE || topic == TOPIC_VOTER || topic == TOPIC_JOB || topic == TOPIC_MAP)
+                return VERDICT_GONE;
+        return VERDICT_WELL;
 }
 
 const char *problems_host_in_loop(const char *lock)
@@ -175,6 +180,7 @@ static void finish_reading(struct problems *problems)
                                                .command = problems->status ? "dlockctl members"
                                                                            : "systemctl status 'dlock-*'" },
                              "It is not known whether all is well: %s", reading->failure);
+        problems_find_maps(problems);
         problems->seen[TOPIC_READING] = !*reading->failure && problems->seen[TOPIC_JOB];
         if (problems->count > 1)
                 qsort(problems->all, problems->count, sizeof(*problems->all), compare_problems);

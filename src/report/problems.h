@@ -22,6 +22,8 @@
 enum problem_kind {
         PROBLEM_NO_MAJORITY,
         PROBLEM_UNKNOWN, /* no node answers, or a part of the reading has failed */
+        PROBLEM_MAPS_DIFFER,
+        PROBLEM_MAP_DAMAGED,
         PROBLEM_SERVICE_NOWHERE,
         PROBLEM_SERVICE_UNHEALTHY,
         PROBLEM_VOTER_AWAY,
@@ -30,11 +32,22 @@ enum problem_kind {
         PROBLEM_JOB_MISSED,
         PROBLEM_JOB_LATE, /* no success for too long, or a run hangs */
         PROBLEM_REBOOTS_STOPPED,
+        PROBLEM_MAP_REPAIRED,
         PROBLEM_KINDS
 };
 
 /* The type of a subject. A subject has at most one problem, whose kind may change. So topic and subject identify it. */
-enum problem_topic { TOPIC_MAJORITY, TOPIC_READING, TOPIC_SERVICE, TOPIC_VOTER, TOPIC_JOB, TOPIC_REBOOTS, TOPICS };
+enum problem_topic {
+        TOPIC_MAJORITY,
+        TOPIC_READING,
+        TOPIC_SERVICE,
+        TOPIC_VOTER,
+        TOPIC_JOB,
+        TOPIC_REBOOTS,
+        TOPIC_MAP,       /* of one node */
+        TOPIC_AGREEMENT, /* of the maps of all voters */
+        TOPICS
+};
 
 /* The sentence and the command are fit for a terminal. The subject is the exact name. */
 struct problem {
@@ -102,8 +115,7 @@ enum problem_verdict problems_judge(const struct problems *problems, enum proble
 /* The host's name in a lock below REBOOT_LOOP. NULL: it is another lock. */
 const char *problems_host_in_loop(const char *lock);
 
-/* "no-majority", "unknown", "service-nowhere", "service-unhealthy", "voter-away", "job-failed", "job-lost",
- * "job-missed", "job-late" or "reboots-stopped". */
+/* The word in JSON and metrics, such as "no-majority". dlock-operations(7) lists them. */
 const char *problem_kind_name(enum problem_kind kind);
 
 /* problems_json.c: {"problems": [{"kind", "subject", "since_wall_ms", "text", "command", "may_heal"}], "count": N}.

@@ -177,6 +177,11 @@ static void answer_make(struct store *store, const struct read_job *job)
         int r;
 
         spool->fd = -1;
+        if (snapshot_finds_damage(store->path)) {
+                spool_free(spool);
+                snapshot_post_damage(store, job->cookie);
+                return;
+        }
         r = make(store, spool, &last, error);
         if (r < 0) {
                 spool_free(spool);

@@ -6,14 +6,31 @@
 #include "store/internal.h"
 #include "store/schema.h"
 
-static int set_identity(struct database *database, const struct store_identity *identity)
+static int set_identity(struct writer *writer, const struct store_identity *identity)
 {
         char cluster[ID128_TEXT_BYTES], incarnation[ID128_TEXT_BYTES];
 
-        return database_run_with(database, STATEMENT_META_SET_IDENTITY, SQL_WITH(
+        writer->meta_hashes.identity = verify_hash_identity(identity);
+        writer->is_meta_changed = true;
+        return database_run_with(&writer->database, STATEMENT_META_SET_IDENTITY, SQL_WITH(
                 SQL_TEXT(id128_is_null(identity->cluster) ? NULL : id128_format(identity->cluster, cluster)),
                 SQL_TEXT(id128_format(identity->incarnation, incarnation)), SQL_NUMBER(identity->node),
                 SQL_TEXT(identity->name)));
+}
+
+static int set_hard_state(struct writer *writer, const struct raft_hard_state *hard)
+{
+        writer->meta_hashes.hard = verify_hash_hard_state(hard);
+        writer->is_meta_changed = true;
+        return database_run_with(&writer->database, STATEMENT_META_SET_HARD_STATE,
+                                 SQL_WITH(SQL_NUMBER(hard->term), SQL_NUMBER(hard->vote)));
+}
+
+/* U2: the last row of the log says what follows it. */
+static int set_next_term(struct writer *writer, uint64_t term)
+{
+        return database_run_with(&writer->database, STATEMENT_LOG_SET_NEXT_TERM,
+                                 SQL_WITH(SQL_NUMBER(writer->log_last), SQL_NUMBER(term)));
 }
 
 static int truncate_log(struct writer *writer, uint64_t from)
@@ -38,16 +55,20 @@ static int clear_log(struct writer *writer, const struct raft_base *base)
 }
 
 /* dlock 1.0.0 would call a configuration of format 2 damaged. It refuses a database of version 2 as too new for it.
- * dlock 1.1.0 does so with version 3, before it reads anything that feature level 5 has written. */
+ * dlock 1.1.0 does so with version 3, before it reads anything that feature level 5 has written.
+ * dlock 1.2.0 does so with version 4. */
 static int raise_version(struct writer *writer, const uint8_t *configuration, size_t size)
 {
         int version = raft_configuration_format(configuration, size) < 2 ? 1 : 2;
 
         if (version == 2 && raft_configuration_level(configuration, size) >= LEVEL_1_2)
                 version = 3;
+        if (version == 3 && raft_configuration_level(configuration, size) >= LEVEL_SUM)
+                version = SCHEMA_CHECKSUM_VERSION;
         if (version <= writer->version)
                 return SQLITE_OK;
         writer->version = version;
+        writer->is_meta_changed = true;
         return schema_set_version(&writer->database, version);
 }
 
@@ -80,7 +101,8 @@ static int append_entries(struct store *store, const struct raft_entry *const *e
                 for (size_t i = 0; rc == SQLITE_OK && i < count; i++)
                         rc = prepare_entry(store, entries[i], &columns[i]);
                 if (rc == SQLITE_OK)
-                        rc = row_append_entries(&store->writer.database, entries, columns, count);
+                        rc = row_append_entries(&store->writer.database, entries, columns, count,
+                                                count < left ? entries[count]->term : 0);
                 entries += count;
                 left -= count;
         }
@@ -93,6 +115,8 @@ int batch_set_base(struct writer *writer, const struct raft_base *base)
 
         assert(base->index >= writer->base_index);
         writer->base_index = base->index;
+        writer->meta_hashes.base = verify_hash_base(base);
+        writer->is_meta_changed = true;
         rc = database_run_with(&writer->database, STATEMENT_META_SET_BASE, SQL_WITH(
                 SQL_NUMBER(base->index), SQL_NUMBER(base->term), SQL_NUMBER(base->cluster_ms),
                 SQL_NUMBER(base->configuration_index),
@@ -141,14 +165,15 @@ int batch_carry_out(struct store *store, const struct write_job *job)
         int rc = SQLITE_OK;
 
         if (batch->identity)
-                rc = set_identity(&writer->database, batch->identity);
+                rc = set_identity(writer, batch->identity);
         if (rc == SQLITE_OK && batch->hard)
-                rc = database_run_with(&writer->database, STATEMENT_META_SET_HARD_STATE,
-                                       SQL_WITH(SQL_NUMBER(batch->hard->term), SQL_NUMBER(batch->hard->vote)));
+                rc = set_hard_state(writer, batch->hard);
         if (rc == SQLITE_OK && batch->clear_log)
                 rc = clear_log(writer, batch->base);
         if (rc == SQLITE_OK && batch->truncate_from)
                 rc = truncate_log(writer, batch->truncate_from);
+        if (rc == SQLITE_OK && (batch->truncate_from || batch->entry_count > 0))
+                rc = set_next_term(writer, batch->entry_count > 0 ? batch->entries[0]->term : 0);
         if (rc == SQLITE_OK)
                 rc = append_entries(store, batch->entries, batch->entry_count);
         if (rc == SQLITE_OK)

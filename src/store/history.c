@@ -90,6 +90,8 @@ static int collect(const struct page *page, enum statement which, uint64_t until
                 if (!entry)
                         return SQLITE_CORRUPT;
                 row_list_add(&page->event->rows, entry);
+                if (!verify_row(statement, entry, page->reason))
+                        return SQLITE_CORRUPT;
                 *looked_until = entry->index;
                 rc = page->job->exact ? collect_grants(page, entry->index) : SQLITE_OK;
         }

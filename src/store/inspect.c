@@ -27,14 +27,12 @@ static int refuse(char error[512], int number, const char *format, ...)
 
 static int refuse_damaged(char error[512], const char *path, const char *how)
 {
-        return refuse(error, -EBADMSG, "%.180s is damaged (%.120s); it was left as it is: restore a backup, or move it away"
-                      " and let this node join again as a new one", path, how);
+        return refuse(error, -EBADMSG, "%.180s is damaged (%.120s); it was left as it is: " STORE_ADVICE, path, how, "NODE");
 }
 
 static int refuse_not_a_database(char error[512], const char *path)
 {
-        return refuse(error, -EBADMSG, "%.180s is not an SQLite database; it was left as it is: restore a backup, or move it away"
-                      " and let this node join again as a new one", path);
+        return refuse(error, -EBADMSG, "%.180s is not an SQLite database; it was left as it is: " STORE_ADVICE, path, "NODE");
 }
 
 /* 1: a side file with something in it is there. */
@@ -87,8 +85,7 @@ static int check_wal(const char *path, char error[512])
         r = fd < 0 ? -errno : wal_check(fd, &frame);
         if (r == -EBADMSG)
                 return refuse(error, r, "%.180s is damaged at frame %llu, and changes that were acknowledged come after it; it was left as it is:"
-                              " restore a backup, or move it and the database away and let this node join again as a new one",
-                              side, (unsigned long long)frame);
+                              " " STORE_ADVICE, side, (unsigned long long)frame, "NODE");
         return r < 0 ? refuse(error, r, "%.300s cannot be read: %s: check the disk", side, strerrordesc_np(-r)) : 0;
 }
 
@@ -181,7 +178,7 @@ static int check_name(struct database *database, const char *path, const char *n
                 r = refuse_damaged(error, path, "it does not name its node");
         else if (strcmp(name, node_name) != 0)
                 r = refuse(error, -EPERM, "%.180s is the database of node '%.64s', not of '%.64s'; it was left as it is:"
-                           " correct the node's name or the state directory", path, name, node_name);
+                           " correct the node's name or the state directory; if both are right, " STORE_ADVICE, path, name, node_name, node_name);
         (void)sqlite3_finalize(statement);
         return r;
 }

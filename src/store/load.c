@@ -14,6 +14,9 @@ struct load {
         struct database database;
         struct row_meta meta;
         struct row_bounds bounds;
+        struct log_chain chain;
+        bool has_wrong_checksum;
+        bool skips_entries;                  /* a rescue has met a damaged row after the base */
         char reason[ROW_REASON_BYTES];
 };
 
@@ -21,6 +24,15 @@ static int corrupt(struct load *load, const char *reason)
 {
         (void)snprintf(load->reason, sizeof(load->reason), "%s", reason);
         return SQLITE_CORRUPT;
+}
+
+/* True: the loader goes on in spite of this wrong checksum. */
+static bool is_tolerated(struct load *load)
+{
+        load->has_wrong_checksum = true;
+        if (load->loader->rescues)
+                load->reason[0] = 0;
+        return load->loader->rescues;
 }
 
 static int load_table(struct load *load, const struct state_table *table)
@@ -49,11 +61,14 @@ static int load_entry(struct load *load, sqlite3_stmt *statement, uint64_t index
         _cleanup_free_ struct raft_entry *entry = NULL;
 
         entry = row_read_entry(statement, load->store->describe, load->reason);
-        if (!entry)
+        if (!entry && !load->loader->skips_malformed)
                 return SQLITE_CORRUPT;
-        if (entry->index != index) {
-                (void)snprintf(load->reason, sizeof(load->reason), "log row %llu is missing", (unsigned long long)index);
-                return SQLITE_CORRUPT;
+        /* A rescue needs no row of the base, so these do not discredit the next one. */
+        if (load->loader->rescues && index == base->index + 1)
+                load->chain = (struct log_chain){ 0 };
+        if (!entry || !verify_next_row(&load->chain, statement, entry, load->reason)) {
+                load->skips_entries = index > base->index;
+                return is_tolerated(load) ? SQLITE_OK : SQLITE_CORRUPT;
         }
         if (index == base->index && entry->term != base->term)
                 return corrupt(load, "the log and the state were not written by the same node");
@@ -68,16 +83,17 @@ static int load_log(struct load *load)
 {
         _cleanup_reset_ sqlite3_stmt *statement = database_statement(&load->database, STATEMENT_LOG_READ,
                 SQL_WITH(SQL_NUMBER(load->bounds.first), SQL_NUMBER(INT64_MAX)));
-        uint64_t index = load->bounds.first;
         int rc;
 
         if (load->bounds.first > load->meta.base.index + 1 || load->bounds.last < load->meta.base.index)
                 return corrupt(load, "the log does not reach the state");
         while ((rc = database_step(&load->database, statement)) == SQLITE_ROW) {
-                rc = load_entry(load, statement, index++);
-                if (rc != SQLITE_OK)
+                rc = load_entry(load, statement, column_u64(statement, 0));
+                if (rc != SQLITE_OK || load->skips_entries)
                         return rc;
         }
+        if (rc == SQLITE_DONE && !verify_log_end(&load->chain, load->reason) && !is_tolerated(load))
+                return SQLITE_CORRUPT;
         return rc == SQLITE_DONE ? SQLITE_OK : rc;
 }
 
@@ -89,6 +105,7 @@ static struct store_content content_of(const struct load *load)
                 .base = load->meta.base,
                 .log_first = load->bounds.first,
                 .log_last = load->bounds.last,
+                .has_wrong_checksum = load->has_wrong_checksum,
         };
 }
 
@@ -101,6 +118,9 @@ static int load_meta(struct load *load)
         rc = row_read_meta(&load->database, &load->meta, &load->store->configuration);
         if (rc == SQLITE_CORRUPT && sqlite3_errcode(load->database.handle) != SQLITE_CORRUPT)
                 return corrupt(load, "its meta row is not one that dlock wrote");
+        if (rc == SQLITE_OK && !verify_meta(&load->database, &load->meta) && !is_tolerated(load))
+                return corrupt(load, "its meta row has a wrong checksum");
+        load->store->writer.meta_hashes = verify_hash_meta(&load->meta);
         if (rc == SQLITE_OK)
                 rc = row_read_bounds(&load->database, &load->bounds);
         if (rc != SQLITE_OK || !load->loader->begin)
@@ -137,9 +157,9 @@ int store_load(struct store *store, const struct store_loader *loader, struct st
                 (void)snprintf(error, 512, "%.150s cannot be read: %s: check the disk and try again", store->path,
                                database_explain(&load.database, words, sizeof(words)));
         else if (rc != SQLITE_OK)
-                (void)snprintf(error, 512, "%.150s cannot be loaded: %s; restore a backup, or move it away and let this node"
-                               " join again as a new one", store->path,
-                               *load.reason ? load.reason : database_explain(&load.database, words, sizeof(words)));
+                (void)snprintf(error, 512, "%.120s cannot be loaded: %.140s; " STORE_ADVICE, store->path,
+                               *load.reason ? load.reason : database_explain(&load.database, words, sizeof(words)),
+                               *load.meta.identity.name ? load.meta.identity.name : "NODE");
         else
                 *ret_content = content_of(&load);
         database_rollback(&load.database);

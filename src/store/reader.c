@@ -1,5 +1,4 @@
 /* The reader thread: old log entries and snapshots, for followers that are behind. */
-#include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -28,9 +27,11 @@ void reader_post_failure(struct store *store, struct database *database, uint64_
                         database_explain(database, words, sizeof(words)));
 }
 
-/* Entries from the first index on, without a gap. Nothing when the first is not there. */
+/* Entries from the first index on, without a gap. Nothing when the first is not there.
+ * It also reads the row after them, which vouches for the last one (U2). */
 static int collect(struct store *store, sqlite3_stmt *statement, const struct read_job *job, struct row_list *rows, char reason[ROW_REASON_BYTES])
 {
+        struct log_chain chain = { 0 };
         struct raft_entry *entry;
         int rc;
 
@@ -38,13 +39,14 @@ static int collect(struct store *store, sqlite3_stmt *statement, const struct re
                 if (rows->count == 0 && column_u64(statement, 0) != job->from)
                         return SQLITE_DONE;
                 entry = row_read_entry(statement, store->describe, reason);
-                if (!entry)
+                if (!entry || !verify_next_row(&chain, statement, entry, reason)) {
+                        free(entry);
                         return SQLITE_CORRUPT;
-                if (rows->count > 0 && rows->bytes + sizeof(*entry) + entry->size > job->bytes_max) {
+                }
+                if (rows->count == job->count_max || (rows->count > 0 && rows->bytes + sizeof(*entry) + entry->size > job->bytes_max)) {
                         free(entry);
                         return SQLITE_DONE;
                 }
-                assert(entry->index == job->from + rows->count);
                 row_list_add(rows, entry);
         }
         return rc;
@@ -62,7 +64,7 @@ static int read_log(struct store *store, const struct read_job *job, struct even
                 return rc;
         event->event.log_first = bounds.first;
         statement = database_statement(database, STATEMENT_LOG_READ,
-                                       SQL_WITH(SQL_NUMBER(job->from), SQL_NUMBER(job->count_max)));
+                                       SQL_WITH(SQL_NUMBER(job->from), SQL_NUMBER(INT64_MAX)));
         if (!statement)
                 return sqlite3_extended_errcode(database->handle);
         rc = collect(store, statement, job, &event->rows, reason);

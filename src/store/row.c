@@ -6,10 +6,11 @@
 #include <string.h>
 
 #include "base/alloc.h"
+#include "store/verify.h"
 
 #define LABEL_BYTES_MAX 512
 #define KEY_BYTES_MAX 255
-#define LOG_COLUMN_COUNT 9
+#define LOG_COLUMN_COUNT 11
 
 static bool kind_of_text(const char *text, enum raft_entry_kind *ret_kind)
 {
@@ -32,7 +33,7 @@ bool row_describe_entry(const struct raft_entry *entry, store_describe describe,
 }
 
 int row_append_entries(struct database *database, const struct raft_entry *const *entries,
-                       const struct store_columns *columns, size_t count)
+                       const struct store_columns *columns, size_t count, uint64_t next_term)
 {
         struct parameter parameters[LOG_GROUP_ROWS * LOG_COLUMN_COUNT + 1];
 
@@ -51,6 +52,8 @@ int row_append_entries(struct database *database, const struct raft_entry *const
                         SQL_NUMBER(entry->cluster_ms),
                         SQL_NUMBER(entry->wall_ms),
                         SQL_BLOB(entry->body, entry->size),
+                        SQL_NUMBER(verify_hash_entry(entry)),
+                        SQL_NUMBER(i + 1 < count ? entries[i + 1]->term : next_term),
                 };
 
                 memcpy(&parameters[i * LOG_COLUMN_COUNT], row, sizeof(row));

@@ -12,9 +12,10 @@
 
 /* Fills the columns that people read. False: describe does not know the entry. */
 bool row_describe_entry(const struct raft_entry *entry, store_describe describe, struct store_columns *ret_columns);
-/* Runs one statement. count is 1 or LOG_GROUP_ROWS, and each entry has its columns at the same position. */
+/* Runs one statement. count is 1 or LOG_GROUP_ROWS, and each entry has its columns at the same position.
+ * next_term: of the entry that will follow them in this transaction; 0: none does. */
 int row_append_entries(struct database *database, const struct raft_entry *const *entries,
-                       const struct store_columns *columns, size_t count);
+                       const struct store_columns *columns, size_t count, uint64_t next_term);
 
 /* The entry of a row of LOG_COLUMNS; the caller frees. NULL: the row is not what dlock wrote, and why. */
 struct raft_entry *row_read_entry(sqlite3_stmt *statement, store_describe describe, char reason[ROW_REASON_BYTES]);

@@ -50,6 +50,17 @@ int schema_add_history(struct database *database)
                             NULL, NULL, NULL);
 }
 
+int schema_add_checksums(struct database *database)
+{
+        if (sqlite3_exec(database->handle, "SELECT checksum FROM meta", NULL, NULL, NULL) == SQLITE_OK)
+                return SQLITE_OK;
+        return sqlite3_exec(database->handle,
+                            "ALTER TABLE meta ADD COLUMN checksum INTEGER;"
+                            "ALTER TABLE log ADD COLUMN checksum INTEGER;"
+                            "ALTER TABLE log ADD COLUMN next_term INTEGER;",
+                            NULL, NULL, NULL);
+}
+
 int schema_claim(struct database *database)
 {
         return sqlite3_exec(database->handle, "PRAGMA application_id = " TEXT_OF(STORE_APPLICATION_ID), NULL, NULL, NULL);

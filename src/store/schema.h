@@ -8,6 +8,8 @@
  * Version 2 has the same tables, and configurations of format 2. The first one of these raises the version (batch.c), so that until
  * then dlock 1.0.0 can use the database again. In the same way, version 3 comes with feature level 5. */
 #define SCHEMA_TABLES_VERSION 1
+/* It comes with feature level 6. From then on, no program changes the meta row without its checksum. */
+#define SCHEMA_CHECKSUM_VERSION 4
 
 /* Brings an open database from an older version to SCHEMA_TABLES_VERSION in one transaction; 0 is an empty file. */
 int schema_upgrade(struct database *database, int version);
@@ -15,6 +17,9 @@ int schema_upgrade(struct database *database, int version);
 /* Adds the tables of history.h unless they are there, inside the caller's transaction. They change no version:
  * an older dlockd ignores them. */
 int schema_add_history(struct database *database);
+
+/* Adds the columns of verify.h in the same way. An older dlockd leaves them NULL. */
+int schema_add_checksums(struct database *database);
 
 /* Inside the caller's transaction. */
 int schema_set_version(struct database *database, int version);

@@ -12,6 +12,7 @@
 
 #include "base/alloc.h"
 #include "base/os/file.h"
+#include "raft/base_sum.h"
 #include "store/internal.h"
 
 #define HEAD_BYTES 4
@@ -92,8 +93,10 @@ static int open_spool(const struct store *store)
 
 struct copy {
         struct database *database;
-        struct spool *spool;
+        struct spool *spool;                 /* NULL: the rows are only checked */
         struct bytes bytes;
+        bool has_bad_meta;
+        struct base_sum sum;
         int error;                           /* of the file, not of the database */
 };
 
@@ -115,6 +118,9 @@ static int copy_table(struct copy *copy, const struct state_table *table)
         while ((rc = database_step(copy->database, statement)) == SQLITE_ROW) {
                 if (!row_read_record(statement, table->table, &record))
                         return SQLITE_CORRUPT;
+                base_sum_add(&copy->sum, &record);
+                if (!copy->spool)
+                        continue;
                 put_record(&copy->bytes, &record);
                 if (copy->bytes.size >= WRITE_BYTES && flush_copy(copy) != SQLITE_OK)
                         return SQLITE_IOERR;
@@ -122,21 +128,41 @@ static int copy_table(struct copy *copy, const struct state_table *table)
         return rc == SQLITE_DONE ? SQLITE_OK : rc;
 }
 
-static int copy_state(struct copy *copy, struct event *event)
+static int copy_state(struct copy *copy, struct bytes *configuration, struct raft_base *ret_base)
 {
         struct row_meta meta;
         int rc;
 
         rc = database_run(copy->database, STATEMENT_BEGIN_READ);
         if (rc == SQLITE_OK)
-                rc = row_read_meta(copy->database, &meta, &event->data);
+                rc = row_read_meta(copy->database, &meta, configuration);
+        if (rc == SQLITE_OK && !verify_meta(copy->database, &meta))
+                rc = SQLITE_CORRUPT;
+        copy->has_bad_meta = rc == SQLITE_CORRUPT;
         for (size_t i = 0; rc == SQLITE_OK && i < STATE_TABLE_COUNT; i++)
                 rc = copy_table(copy, &state_tables[i]);
-        if (rc == SQLITE_OK)
+        if (rc == SQLITE_OK && !base_sum_is_right(&copy->sum, &meta.base))
+                rc = SQLITE_CORRUPT;
+        if (rc == SQLITE_OK && copy->spool)
                 rc = flush_copy(copy);
         if (rc == SQLITE_OK)
-                event->event.base = meta.base;
+                *ret_base = meta.base;
         return rc;
+}
+
+bool snapshot_finds_damage(const char *path)
+{
+        struct database database = {};
+        struct bytes configuration = {};
+        struct raft_base base;
+        int rc = database_open_reader(&database, path);
+
+        if (rc == SQLITE_OK)
+                rc = copy_state(&(struct copy){ .database = &database }, &configuration, &base);
+        database_rollback(&database);
+        database_close(&database);
+        bytes_done(&configuration);
+        return rc == SQLITE_CORRUPT;
 }
 
 static void keep_spool(struct reader *reader, struct spool *spool, struct event *event)
@@ -148,11 +174,26 @@ static void keep_spool(struct reader *reader, struct spool *spool, struct event 
         event->event.total = spool->total;
 }
 
-static void fail_copy(struct store *store, const struct copy *copy, uint64_t cookie)
+void snapshot_post_damage(struct store *store, uint64_t cookie)
 {
+        static const char text[] = "this node's database is damaged, so it sends no snapshot or backup: see \"A map is damaged\" in dlock-operations(7)";
+        struct event *event = event_new(STORE_READ_FAILED, cookie);
+
+        event->event.is_damaged = true;
+        event->text = alloc_text(text, strlen(text));
+        event_post(store, event);
+}
+
+static void fail_copy(struct store *store, const struct copy *copy, int rc, uint64_t cookie)
+{
+        /* It has the term and the vote, which no snapshot repairs. */
+        if (copy->has_bad_meta)
+                store_fail(store, copy->database, rc, "its meta row is damaged");
         if (copy->error < 0)
                 event_post_text(store, STORE_READ_FAILED, cookie, "cannot keep a snapshot in %s: %s: make room there",
                                 store->directory, strerrordesc_np(-copy->error));
+        else if (rc == SQLITE_CORRUPT)
+                snapshot_post_damage(store, cookie);
         else
                 reader_post_failure(store, copy->database, cookie, "copied to a snapshot");
 }
@@ -168,12 +209,12 @@ void snapshot_make(struct store *store, const struct read_job *job)
         spool->fd = store->reader.spool_count < LIMIT_MEMBERS ? open_spool(store) : -EMFILE;
         copy.error = MIN(spool->fd, 0);
         if (spool->fd >= 0)
-                rc = copy_state(&copy, event);
+                rc = copy_state(&copy, &event->data, &event->event.base);
         if (rc == SQLITE_OK) {
                 keep_spool(&store->reader, spool, event);
                 event_post(store, event);
         } else {
-                fail_copy(store, &copy, job->cookie);
+                fail_copy(store, &copy, rc, job->cookie);
                 event_free(event);
                 spool_free(spool);
         }

@@ -10,6 +10,7 @@ from commands import tool
 from kinds import needs_root
 from nodes import Cluster, wait_until
 from rescues import backup, restore
+from sums import write_sum
 from users import acting_as
 
 NOBODY = 65534
@@ -37,6 +38,7 @@ def multiply_session(node, count):
         database.executemany("INSERT INTO session VALUES (?, ?, ?, ?)", (
             (str(each), client, each, body[:1] + struct.pack("<Q", each) + body[9:]) for each in range(FIRST_ID, FIRST_ID + count - 1)))
         database.commit()
+    write_sum(node)
 
 
 @needs_root

@@ -87,7 +87,7 @@ static void set_further(struct sim_client *client, unsigned locks)
 
         *further = (struct names_view){ .data = client->further };
         for (unsigned lock = (unsigned)(client->request.name.text[5] - 'a') + 1; lock < SIM_LOCKS; lock++)
-                if (locks & 1u << lock) {
+                if (locks & 1u << lock && further->count + 1u < LOCK_FREED_PER_ENTRY) {
                         uint8_t *name = client->further + further->size;
 
                         name[0] = 6;
@@ -117,7 +117,7 @@ static void set_preempt(struct sim *sim, struct sim_client *client, unsigned loc
         set_request(sim, client, LOCK_CHANGE_PREEMPT, lock, client->number);
         if (sim_chance(sim, 400))
                 client->request.slots = together[sim_random(sim, ARRAY_SIZE(together))];
-        if (client->opened.until > sim->now && sim_chance(sim, 500))
+        if (client->opened.until > sim->now && sim_chance(sim, 700))
                 client->request.session = client->opened.id;
         else if (client->former != 0 && sim_chance(sim, 200))
                 client->request.session = client->former;

@@ -5,11 +5,11 @@
 
 #include "base/alloc.h"
 #include "raft/log.h"
-#include "sim.h"
+#include "rare.h"
 
 /* --- tables --- */
 
-static void free_record(struct disk_record *record)
+void disk_free_row(struct disk_record *record)
 {
         free(record->key);
         free(record->label);
@@ -19,13 +19,14 @@ static void free_record(struct disk_record *record)
 static void clear_state(struct disk_state *state)
 {
         for (size_t i = 0; i < state->count; i++)
-                free_record(&state->records[i]);
+                disk_free_row(&state->records[i]);
+        disk_free_row(&state->replaced);
         free(state->records);
         bytes_done(&state->configuration);
         *state = (struct disk_state){ 0 };
 }
 
-static void set_base(struct disk_state *state, const struct raft_base *base)
+void disk_set_base(struct disk_state *state, const struct raft_base *base)
 {
         struct bytes configuration = { 0 };
 
@@ -53,28 +54,42 @@ static void add_record(struct disk_state *state, const struct raft_record *recor
         bytes_put(&added->body, record->body, record->body_size);
 }
 
-static struct raft_record view_of(const struct disk_record *record)
+struct raft_record disk_view_row(const struct disk_record *record)
 {
         return (struct raft_record){ .table = record->table, .key = record->key, .label = record->label, .number = record->number,
                                      .body = record->body.size ? record->body.data : NULL, .body_size = record->body.size };
 }
 
-/* The deletion of what is not there is a bug: the tables and the memory differ. */
-static void change_record(struct sim *sim, struct disk_state *state, const struct disk_record *change)
+bool disk_put_row(struct disk_state *state, const struct raft_record *row)
 {
-        const struct raft_record view = view_of(change);
         size_t at = 0;
+        bool found;
 
-        while (at < state->count && (state->records[at].table != change->table || strcmp(state->records[at].key, change->key) != 0))
+        while (at < state->count && (state->records[at].table != row->table || strcmp(state->records[at].key, row->key) != 0))
                 at++;
-        if (at < state->count) {
-                free_record(&state->records[at]);
+        found = at < state->count;
+        if (found) {
+                /* The row "sum" ends each write, and would always be the last one. */
+                if (base_is_sum_row(row)) {
+                        disk_free_row(&state->records[at]);
+                } else {
+                        disk_free_row(&state->replaced);
+                        state->replaced = state->records[at];
+                }
                 state->records[at] = state->records[--state->count];
-        } else if (!view.body) {
-                sim_fail(sim, "the deletion of %s, which is not in table %d on disk", change->key, (int)change->table);
         }
-        if (view.body)
-                add_record(state, &view);
+        if (row->body)
+                add_record(state, row);
+        return found;
+}
+
+/* The deletion of what is not there is a bug: the tables and the memory differ. */
+static void change_record(struct sim *sim, struct disk *disk, const struct disk_record *change)
+{
+        const struct raft_record view = disk_view_row(change);
+
+        if (!disk_put_row(&disk->state, &view) && !view.body && !disk->was_damaged)
+                sim_fail(sim, "the deletion of %s, which is not in table %d on disk", change->key, (int)change->table);
 }
 
 /* --- transactions --- */
@@ -136,7 +151,7 @@ void disk_queue(struct sim *sim, struct sim_node *node, const struct replica_eff
         }
         if (effects->base) {
                 write->has_base = true;
-                set_base(&write->change, effects->base);
+                disk_set_base(&write->change, effects->base);
                 for (size_t i = 0; i < effects->record_count; i++)
                         add_record(&write->change, &effects->records[i]);
         }
@@ -181,8 +196,8 @@ static void apply_base(struct sim *sim, struct disk *disk, const struct disk_wri
                 sim_fail(sim, "base %lu is beyond the log on disk, which ends at %lu", (unsigned long)write->change.base.index,
                          (unsigned long)disk->log_last);
         for (size_t i = 0; i < write->change.count; i++)
-                change_record(sim, &disk->state, &write->change.records[i]);
-        set_base(&disk->state, &write->change.base);
+                change_record(sim, disk, &write->change.records[i]);
+        disk_set_base(&disk->state, &write->change.base);
 }
 
 static void apply_stage(struct disk *disk, struct disk_write *write)
@@ -193,7 +208,7 @@ static void apply_stage(struct disk *disk, struct disk_write *write)
         if (write->begin)
                 clear_state(&disk->staged);
         for (size_t i = 0; i < write->change.count && !write->has_base; i++) {
-                const struct raft_record view = view_of(&write->change.records[i]);
+                const struct raft_record view = disk_view_row(&write->change.records[i]);
 
                 add_record(&disk->staged, &view);
         }
@@ -207,7 +222,7 @@ static void apply_stage(struct disk *disk, struct disk_write *write)
         clear_state(&disk->state);
         disk->state = disk->staged;
         disk->staged = (struct disk_state){ 0 };
-        set_base(&disk->state, base);
+        disk_set_base(&disk->state, base);
 }
 
 static void apply_write(struct sim *sim, struct disk *disk, struct disk_write *write)
@@ -272,16 +287,16 @@ void disk_sync(struct sim *sim, struct sim_node *node)
 static void copy_state(struct disk_state *copy, const struct disk_state *state)
 {
         *copy = (struct disk_state){ 0 };
-        set_base(copy, &state->base);
+        disk_set_base(copy, &state->base);
         for (size_t i = 0; i < state->count; i++) {
-                const struct raft_record view = view_of(&state->records[i]);
+                const struct raft_record view = disk_view_row(&state->records[i]);
 
                 add_record(copy, &view);
         }
 }
 
 /* Of what survives; nothing is staged or on its way. */
-static struct disk *copy_disk(const struct disk *disk)
+struct disk *disk_copy(const struct disk *disk)
 {
         struct disk *copy = alloc_zeroed(1, sizeof(*copy));
 
@@ -289,6 +304,7 @@ static struct disk *copy_disk(const struct disk *disk)
         copy->cluster = disk->cluster;
         copy->node = disk->node;
         copy->hard = disk->hard;
+        copy->was_damaged = disk->was_damaged;
         copy->log_first = disk->log_first;
         copy->log_last = disk->log_last;
         for (uint64_t index = disk->log_first; index <= disk->log_last; index++)
@@ -297,9 +313,31 @@ static struct disk *copy_disk(const struct disk *disk)
         return copy;
 }
 
+void disk_free_copy(struct disk *copy)
+{
+        if (copy)
+                disk_done(copy);
+        free(copy);
+}
+
+/* What the node has acknowledged before stays among the lost disks. */
+void disk_set_back(struct sim *sim, struct sim_node *node, struct disk *copy)
+{
+        struct disk *newer = disk_copy(&node->disk);
+
+        newer->next = sim->lost;
+        sim->lost = newer;
+        copy->voucher = node->disk.voucher;
+        disk_done(&node->disk);
+        node->disk = *copy;
+        node->disk.writes_end = &node->disk.writes;
+        node->runs_on_copy = true;
+        free(copy);
+}
+
 void disk_take_copy(struct sim_node *node, const struct sim_node *other)
 {
-        struct disk *copy = copy_disk(&other->disk);
+        struct disk *copy = disk_copy(&other->disk);
 
         disk_done(&node->disk);
         node->disk = *copy;
@@ -326,7 +364,7 @@ void disk_crash(struct sim *sim, struct sim_node *node, uint64_t kept)
         struct disk *disk = &node->disk;
 
         if (kept > 0 && disk->writes && !disk->synced)
-                disk->synced = copy_disk(disk);
+                disk->synced = disk_copy(disk);
         while (disk->writes) {
                 struct disk_write *write = pop(disk);
 
@@ -383,7 +421,7 @@ void disk_bootstrap(struct sim *sim, struct sim_node *node, unsigned level)
         node->disk.cluster = (struct id128){ { 0xc1 } };
         node->disk.node = node->number + 1;
         put_configuration(sim, 1, level, &body);
-        set_base(&node->disk.state, &(struct raft_base){ .configuration = body.data, .configuration_size = body.size });
+        disk_set_base(&node->disk.state, &(struct raft_base){ .configuration = body.data, .configuration_size = body.size });
         if (!sim->configuration)
                 sim->configuration = raft_configuration_get(0, body.data, body.size);
         lock_table_set_level(sim->truth, level);
@@ -428,18 +466,25 @@ struct replica *disk_load(struct sim *sim, struct sim_node *node)
                 (void)snprintf(settings.address, sizeof(settings.address), "10.0.0.%u:7402", node->number + 1);
         replica = replica_new(&settings, &start);
         clear_state(&disk->staged);
-        for (size_t i = 0; i < disk->state.count; i++) {
-                const struct raft_record view = view_of(&disk->state.records[i]);
+        if (!disk_fill(disk, replica))
+                sim_fail(sim, "node %u cannot load its own disk", node->number + 1);
+        if (node->runs_on_copy)
+                raft_doubt_log(replica_raft(replica));
+        return replica;
+}
 
-                if (!replica_load_record(replica, &view))
-                        sim_fail(sim, "node %u cannot read %s from its own table %d", node->number + 1, view.key, (int)view.table);
+bool disk_fill(const struct disk *disk, struct replica *replica)
+{
+        for (size_t i = 0; i < disk->state.count; i++) {
+                const struct raft_record view = disk_view_row(&disk->state.records[i]);
+
+                if (!replica_load_record(replica, &view) && !replica_skip_bad_row(replica))
+                        return false;
         }
         for (uint64_t index = disk->state.base.index + 1; index <= disk->log_last; index++)
                 if (!replica_load_entry(replica, disk->log[index]))
-                        sim_fail(sim, "node %u cannot read its own entry %lu", node->number + 1, (unsigned long)index);
-        if (!replica_load_finish(replica))
-                sim_fail(sim, "the tables of node %u contradict each other", node->number + 1);
-        return replica;
+                        return false;
+        return replica_verify_loaded(replica);
 }
 
 void disk_hurry(struct sim *sim, struct sim_node *node)
@@ -512,6 +557,24 @@ static bool stage_on_disk(void *context, const struct raft_record *record)
         return true;
 }
 
+static bool refuses_snapshot(struct sim *sim, struct sim_node *node)
+{
+        if (replica_staged_finish(node->replica))
+                return false;
+        if (sim->rare.kind != RARE_TRANSFER)
+                sim_fail(sim, "node %u refused a snapshot at its end", node->number + 1);
+        sim_trace(sim, "node %u refuses a snapshot", node->number + 1);
+        raft_snapshot_refused(replica_raft(node->replica));
+        rare_count(PATH_REFUSED_SNAPSHOT);
+        return true;
+}
+
+/* Only a sum reveals that, so it needs a node that has stored one. */
+static bool loses_rows(struct sim *sim, const struct sim_node *node)
+{
+        return sim->rare.kind == RARE_TRANSFER && sim->faults && base_has_sum(&node->disk.state.base) && sim_chance(sim, 100);
+}
+
 void disk_queue_stages(struct sim *sim, struct sim_node *node, const struct raft_effects *effects)
 {
         struct disk_write *write = NULL;
@@ -519,21 +582,23 @@ void disk_queue_stages(struct sim *sim, struct sim_node *node, const struct raft
         for (size_t i = 0; i < effects->stage_count; i++) {
                 const struct raft_stage *stage = &effects->stages[i];
 
+                if (stage->kind == RAFT_STAGE_INSTALL && refuses_snapshot(sim, node))
+                        return;
                 write = enqueue(sim, node);
                 switch (stage->kind) {
                 case RAFT_STAGE_BEGIN:
                         write->begin = true;
                         break;
                 case RAFT_STAGE_CHUNK:
+                        if (loses_rows(sim, node))
+                                break;
                         if (!read_records(stage->data, stage->size, node->replica, stage_in_memory))
                                 sim_fail(sim, "node %u refused a chunk of a snapshot", node->number + 1);
                         (void)read_records(stage->data, stage->size, &write->change, stage_on_disk);
                         break;
                 case RAFT_STAGE_INSTALL:
-                        if (!replica_staged_finish(node->replica))
-                                sim_fail(sim, "node %u refused a snapshot at its end", node->number + 1);
                         write->install = write->has_base = true;
-                        set_base(&write->change, stage->base);
+                        disk_set_base(&write->change, stage->base);
                         sim_trace(sim, "node %u has snapshot %lu, to be installed", node->number + 1, (unsigned long)stage->base->index);
                         sim->counts[COUNT_SNAPSHOTS]++;
                         break;
@@ -585,6 +650,12 @@ static void make_spool(struct sim *sim, struct sim_node *node)
         struct raft *raft = replica_raft(node->replica);
 
         if (sim_chance(sim, 50)) {
+                raft_snapshot_made(raft, 0, NULL, 0);
+                return;
+        }
+        if (!rows_have_their_sum(&disk->state)) {
+                rare_count(PATH_UNSENT_SNAPSHOT);
+                replica_distrust_disk(node->replica);
                 raft_snapshot_made(raft, 0, NULL, 0);
                 return;
         }
@@ -640,7 +711,9 @@ void disk_read_done(struct sim *sim, struct sim_node *node, void *what)
 
         switch (reading->kind) {
         case READING_LOG:
-                if (reading->from >= disk->log_first && reading->from <= disk->log_last)
+                if (sim->rare.kind == RARE_TRANSFER && sim->faults && sim_chance(sim, 200))
+                        rare_count(PATH_UNREAD_LOG);
+                else if (reading->from >= disk->log_first && reading->from <= disk->log_last)
                         count = (size_t)MIN(count_max, disk->log_last - reading->from + 1);
                 raft_log_read(raft, reading->node, reading->from, &disk->log[reading->from], (size_t)count);
                 return;

@@ -1,5 +1,5 @@
 /* fault.c - what goes wrong, and the end of it. */
-#include "sim.h"
+#include "rare.h"
 
 static struct sim_node *any_node(struct sim *sim)
 {
@@ -207,6 +207,7 @@ void fault_next(struct sim *sim)
                 break;
         case FAULT_COUNT: break;
         }
+        rare_next(sim);
         sim_at(sim, sim->now + sim_between(sim, 5, sim_chance(sim, 300) ? 2000 : 400) * MS, EVENT_FAULT, 0, 0, 0, NULL);
 }
 

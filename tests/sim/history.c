@@ -9,6 +9,7 @@
 #include "due.h"
 #include "fixed.h"
 #include "history.h"
+#include "rare.h"
 
 void history_init(struct sim *sim)
 {
@@ -192,7 +193,8 @@ static bool is_in_vain(const struct history *history, unsigned lock, const struc
 static const struct standing *first_of(const struct history *history, unsigned lock, const struct raft_entry *entry)
 {
         for (size_t i = 0; i < history->queued[lock] && entry->cluster_ms >= history->lost[lock].until; i++)
-                if (!is_in_vain(history, lock, &history->queue[lock][i], history->ages[entry->index]))
+                if (history->ended[history->queue[lock][i].session] == 0 &&
+                    !is_in_vain(history, lock, &history->queue[lock][i], history->ages[entry->index]))
                         return &history->queue[lock][i];
         return NULL;
 }
@@ -228,6 +230,9 @@ static void grant_next(struct sim *sim, const struct raft_entry *entry, unsigned
                         if (!other || other->id != next.id || !history_has_room(history, i, entry->index, next.slots))
                                 return;
                 }
+        if (history->granted + __builtin_popcount(next.locks) > LOCK_FREED_PER_ENTRY)
+                return;
+        history->granted += __builtin_popcount(next.locks);
         leave_queues(history, next.locks, next.id);
         for (unsigned i = 0; i < SIM_LOCKS; i++)
                 if (next.locks & 1u << i)
@@ -296,18 +301,18 @@ size_t history_queue_length(const struct sim *sim, unsigned lock)
         return sim->history->queued[lock];
 }
 
-static void forget_waiters(struct sim *sim, const struct raft_entry *entry, uint64_t session)
+/* The first waiter of the session leaves. Returns the number of locks that it waited for; 0: there is none. */
+static unsigned forget_waiter(struct sim *sim, const struct raft_entry *entry, uint64_t session)
 {
-        size_t before[SIM_LOCKS];
+        struct standing first = { .id = UINT64_MAX };
 
-        memcpy(before, sim->history->queued, sizeof(before));
         for (unsigned lock = 0; lock < SIM_LOCKS; lock++)
-                for (size_t i = before[lock]; i-- > 0;)
-                        if (sim->history->queue[lock][i].session == session)
-                                leave_queue(sim->history, lock, i);
-        for (unsigned lock = 0; lock < SIM_LOCKS; lock++)
-                if (sim->history->queued[lock] != before[lock])
-                        grant_next(sim, entry, lock);
+                for (size_t i = 0; i < sim->history->queued[lock]; i++)
+                        if (sim->history->queue[lock][i].session == session && sim->history->queue[lock][i].id < first.id)
+                                first = sim->history->queue[lock][i];
+        if (first.locks != 0)
+                commit_leave(sim, entry, (unsigned)__builtin_ctz(first.locks), first.id);
+        return (unsigned)__builtin_popcount(first.locks);
 }
 
 /* What is held in it since the longest. */
@@ -328,13 +333,14 @@ static struct holding *first_of_session(const struct history *history, uint64_t 
 static void commit_end(struct sim *sim, const struct raft_entry *entry, uint64_t session)
 {
         const struct raft_entry *end = entry;
+        struct lock_session_view view;
+        unsigned freed = 0, left;
 
         if (sim->history->ended[session] == 0)
                 sim->history->ended[session] = entry->index;
         else
                 end = sim->committed[sim->history->ended[session]];
-        forget_waiters(sim, entry, session);
-        for (unsigned freed = 0; freed < LOCK_FREED_PER_ENTRY; freed++) {
+        for (; freed < LOCK_FREED_PER_ENTRY; freed++) {
                 unsigned lock = 0;
                 struct holding *first = first_of_session(sim->history, entry->index, session, &lock);
 
@@ -345,6 +351,10 @@ static void commit_end(struct sim *sim, const struct raft_entry *entry, uint64_t
                 first->until = entry->index;
                 grant_next(sim, entry, lock);
         }
+        while (freed < LOCK_FREED_PER_ENTRY && (left = forget_waiter(sim, entry, session)) > 0)
+                freed += left;
+        if (lock_table_find_session(sim->truth, session, &view) && view.ended)
+                rare_count(PATH_LONG_END);
         for (unsigned i = 0; i < SIM_CLIENTS; i++) {
                 struct sim_client *client = &sim->clients[i];
 
@@ -759,6 +769,7 @@ void history_commit(struct sim *sim, const struct raft_entry *entry)
         sim->committed[entry->index] = raft_entry_new(entry->index, entry->term, entry->kind, entry->cluster_ms, entry->wall_ms, entry->body, entry->size);
         sim->committed_last = entry->index;
         sim->counts[COUNT_COMMITTED]++;
+        sim->history->granted = 0;
         commit_age(sim, entry, before);
         if (entry->kind == RAFT_ENTRY_CONFIGURATION)
                 commit_configuration(sim, entry);

@@ -42,6 +42,7 @@ struct once {
 struct history {
         struct standing queue[SIM_LOCKS][SIM_CLIENTS * 64];
         size_t queued[SIM_LOCKS];
+        int granted;                         /* locks that the present entry has given to waiters */
         struct holding *holdings[SIM_LOCKS];         /* by token, but for those that were kept */
         size_t count[SIM_LOCKS], capacity[SIM_LOCKS];
         struct {

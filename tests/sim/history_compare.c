@@ -65,10 +65,13 @@ static void compare_queue(struct sim *sim, const struct raft_entry *entry, unsig
         size_t at = 0;
 
         while (lock_table_next_waiting(sim->truth, name, waiting.token, &waiting)) {
-                const struct standing *expected = &sim->history->queue[lock][at];
+                const struct standing *expected;
 
                 if (is_being_freed(sim, waiting.session))
                         continue;
+                while (at < sim->history->queued[lock] && is_being_freed(sim, sim->history->queue[lock][at].session))
+                        at++;
+                expected = &sim->history->queue[lock][at];
                 if (at++ >= sim->history->queued[lock] || expected->id != waiting.token ||
                     expected->slots != waiting.slots)
                         sim_fail(sim, "%s: %" PRIu64 " waits at %" PRIu64 " where another should, or nobody",

@@ -1,6 +1,7 @@
 /* main.c - sim [--due | --fixed] [--seed N] [--seeds N] [--first N]: random runs; one seed alone prints its whole timeline.
  * Every tenth seed has a second run, with a job that has a schedule (due.h). With --due, each seed has only that run.
  * Another tenth has a second run with fixed leases (fixed.h), and --fixed chooses those.
+ * --all-paths prints how often each rare path ran (rare.h), and fails if one never did.
  * sim [--verbose] [--word WORD] --scenario FILE...: what they say. */
 #include <inttypes.h>
 #include <signal.h>
@@ -9,10 +10,10 @@
 #include <string.h>
 
 #include "base/parse.h"
-#include "sim.h"
+#include "rare.h"
 
 static struct sim *running;
-static bool only_due, only_fixed;
+static bool only_due, only_fixed, needs_all_paths;
 
 static void on_abort(int number)
 {
@@ -31,7 +32,7 @@ void main_watch(struct sim *sim)
 
 static int usage(void)
 {
-        (void)fprintf(stderr, "usage: sim [--due | --fixed] [--seed N | --seeds N [--first N] | [--verbose] [--word WORD] --scenario FILE...]\n");
+        (void)fprintf(stderr, "usage: sim [--due | --fixed] [--seed N | --seeds N [--first N] [--all-paths] | [--verbose] [--word WORD] --scenario FILE...]\n");
         return 2;
 }
 
@@ -80,7 +81,7 @@ static int run_seeds(uint64_t first, uint64_t seeds, bool verbose)
         (void)printf("sim: %" PRIu64 " seeds passed: %" PRIu64 " events, %" PRIu64 " entries, %" PRIu64 " yes, %" PRIu64 " no, %" PRIu64 " unknown, %" PRIu64
                      " crashes, %" PRIu64 " snapshots, %" PRIu64 " terms\n", seeds, counts[COUNT_EVENTS], counts[COUNT_COMMITTED],
                      counts[COUNT_YES], counts[COUNT_NO], counts[COUNT_UNKNOWN], counts[COUNT_CRASHES], counts[COUNT_SNAPSHOTS], counts[COUNT_TERMS]);
-        return EXIT_SUCCESS;
+        return needs_all_paths && !rare_print_counts() ? EXIT_FAILURE : EXIT_SUCCESS;
 }
 
 int main(int argc, char **argv)
@@ -102,6 +103,10 @@ int main(int argc, char **argv)
                 }
                 if (strcmp(option, "--fixed") == 0) {
                         only_fixed = true;
+                        continue;
+                }
+                if (strcmp(option, "--all-paths") == 0) {
+                        needs_all_paths = true;
                         continue;
                 }
                 if (strcmp(option, "--verbose") == 0) {

@@ -4,6 +4,7 @@
 #include "due.h"
 #include "fixed.h"
 #include "raft/internal.h"
+#include "rare.h"
 
 uint64_t node_clock(const struct sim *sim, const struct sim_node *node)
 {
@@ -138,7 +139,8 @@ void node_turn(struct sim *sim, struct sim_node *node)
         replica_apply(node->replica);
         watch_node(sim, node);
         carry_out(sim, node);
-        lease_check_told(sim, node);
+        if (!node_is_damaged(node))
+                lease_check_told(sim, node);
         if (sim->fixed)
                 fixed_check_timers(sim, node);
         if (sim->programs)

@@ -169,6 +169,8 @@ void operator_next(struct sim *sim)
         case 0: case 1: case 2: wish(sim, ADMIN_TRANSFER); break;
         /* Who takes out a node while another has lost its disk has lost two. */
         case 3:
+                if (sim->rare.keeps_members)
+                        break;
                 if (sim->disks_get_lost)
                         lose_disk(sim);
                 else

@@ -7,6 +7,7 @@
 #include "due.h"
 #include "fixed.h"
 #include "raft/internal.h"
+#include "rare.h"
 
 /* After the faults stop, everything is expected to be well within this time. */
 #define PEACE_MS 60000
@@ -234,6 +235,7 @@ static void begin(struct sim *sim)
         else
                 client_begin(sim);
         fault_begin(sim);
+        rare_begin(sim);
         sim_at(sim, sim->now + sim_random(sim, 4000) * MS, EVENT_OPERATOR, 0, 0, 0, NULL);
 }
 
@@ -258,6 +260,7 @@ void run_free(struct sim *sim)
                 disk_done(lost);
                 free(lost);
         }
+        disk_free_copy(sim->rare.copy);
         history_done(sim);
         watch_done(sim);
         follower_end(sim);
@@ -360,7 +363,7 @@ static const char *what_is_wrong(struct sim *sim)
                 return "learners do not become voters";
         if (something_is_left_over(sim))
                 return "a session that nobody renews lives on";
-        return NULL;
+        return rare_what_is_wrong(sim);
 }
 
 bool run_step(struct sim *sim)
@@ -369,7 +372,8 @@ bool run_step(struct sim *sim)
 
         if (!sim_next(sim, &event))
                 return false;
-        dispatch(sim, &event);
+        if (!rare_puts_off(sim, &event))
+                dispatch(sim, &event);
         sim->stepped = event.kind;
         return true;
 }
@@ -380,6 +384,8 @@ void run_seed(struct sim *sim)
 
         begin(sim);
         while (run_step(sim)) {
+                if (sim->rare.quiet_until != 0)
+                        continue;
                 if (sim->faults && sim->now >= sim->faults_until) {
                         fault_heal(sim);
                         peace_until = sim->now + PEACE_MS * MS + (sim->due ? sim->due->interval_ms * MS : 0);

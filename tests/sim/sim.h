@@ -40,6 +40,7 @@ struct disk_state {
         struct bytes configuration;
         struct disk_record *records;
         size_t count, capacity;
+        struct disk_record replaced;         /* the row that was overwritten or deleted last */
 };
 
 struct disk_write {
@@ -68,6 +69,7 @@ struct disk {
         struct disk_write *writes, **writes_end;
         uint64_t stalled_until;
         bool syncing, held;                  /* HELD: by a scenario */
+        bool was_damaged;
         struct disk *next;                   /* of those that were lost */
         struct disk *synced;                 /* what a power cut leaves, when a killed process wrote more than it synced; or NULL */
         struct bytes spool;                  /* a snapshot being sent */
@@ -102,6 +104,9 @@ struct sim_node {
         uint64_t reader_free, join_at;
         unsigned join_through;
         uint64_t told[SIM_NODES];            /* what it believes of its links: the other's id, 0: down */
+        bool runs_on_copy;                   /* P11: it doubts its log at each start */
+        bool hides_damage;                   /* in a scenario: its table is wrong, and it cannot know */
+        bool was_damaged;                    /* after its last turn */
         /* watch.c */
         uint64_t commit_seen, commit_before, hashed, lead_term;
 };
@@ -197,6 +202,13 @@ struct sim_event {
         void *what;                          /* owned: a message, a read */
 };
 
+/* rare.h. TRANSFER: snapshots lose a row on their way, and rows of the log cannot be read. */
+enum rare_fault { RARE_NONE, RARE_ROW, RARE_HIDDEN_ROW, RARE_SET_BACK, RARE_QUIET, RARE_RECOVERY, RARE_TRANSFER };
+enum rare_path {
+        PATH_LONG_END, PATH_QUIET, PATH_SET_BACK, PATH_RECOVERY, PATH_REFUSED_SNAPSHOT, PATH_UNSENT_SNAPSHOT, PATH_UNREAD_LOG,
+        PATH_WRONG_ROWS, PATH_OUTVOTED, PATH_DAMAGED_LEADER, PATH_REPAIR, PATHS,
+};
+
 struct sim {
         uint64_t seed, random;
         uint64_t now;
@@ -221,6 +233,15 @@ struct sim {
                 uint64_t born_ms;            /* true time at which the cluster began */
                 uint64_t excused_ms;         /* age that the wrong clock added while its node was the only voter */
         } wall;
+        struct {
+                enum rare_fault kind;
+                struct sim_node *victim;
+                bool keeps_members;          /* nobody is removed or loses a disk, because the victim needs the others */
+                bool has_two_tables;
+                struct disk *copy;           /* of the victim's disk; or NULL */
+                uint64_t quiet_until;        /* 0: the cluster is not quiet */
+                uint64_t damaged_term;       /* the last that a damaged node led */
+        } rare;
 
         unsigned node_count;
         struct sim_node nodes[SIM_NODES];
@@ -312,6 +333,18 @@ void disk_bootstrap(struct sim *sim, struct sim_node *node, unsigned level);
 /* The first so many became voters, one by one, in term 1. */
 void disk_grow_cluster(struct sim *sim, unsigned voters);
 struct replica *disk_load(struct sim *sim, struct sim_node *node);
+/* Loads all rows and entries into a new replica, as dlockd does. False: the node would not start. */
+bool disk_fill(const struct disk *disk, struct replica *replica);
+struct raft_record disk_view_row(const struct disk_record *record);
+void disk_free_row(struct disk_record *record);
+/* A row without a body is deleted. True: there was a row of that key. */
+bool disk_put_row(struct disk_state *state, const struct raft_record *row);
+void disk_set_base(struct disk_state *state, const struct raft_base *base);
+struct disk *disk_copy(const struct disk *disk);
+/* Accepts NULL. */
+void disk_free_copy(struct disk *copy);
+/* The node is down, and gets an older copy of its own disk. Takes the copy. */
+void disk_set_back(struct sim *sim, struct sim_node *node, struct disk *copy);
 /* It stalls no longer. */
 void disk_hurry(struct sim *sim, struct sim_node *node);
 /* A scenario lets nothing become durable for a while. */

@@ -5,7 +5,7 @@
 
 #include "base/alloc.h"
 #include "raft/internal.h"
-#include "sim.h"
+#include "rare.h"
 
 #define TERMS_PER_INDEX 6
 
@@ -235,8 +235,8 @@ static void watch_majority(struct sim *sim, struct sim_node *node, const struct 
                 for (unsigned other = 0; other < sim->node_count && !disk; other++)
                         if (id128_equal(sim->nodes[other].disk.incarnation, configuration->members[i].incarnation))
                                 disk = &sim->nodes[other].disk;
-                /* It had acknowledged the entry before it was lost. */
-                for (const struct disk *lost = sim->lost; lost && !disk; lost = lost->next)
+                /* It had acknowledged the entry before it was lost, or set back. */
+                for (const struct disk *lost = sim->lost; lost && !(disk && disk_has(disk, entry->index, entry->term)); lost = lost->next)
                         if (id128_equal(lost->incarnation, configuration->members[i].incarnation))
                                 disk = lost;
                 copies += disk && disk_has(disk, entry->index, entry->term);
@@ -334,6 +334,9 @@ void watch_node(struct sim *sim, struct sim_node *node)
         watch_status(sim, node);
         watch_configurations(sim, node);
         watch_leader(sim, node);
+        rare_watch(sim, node);
+        if (node_is_damaged(node) || node->hides_damage)
+                return;
         watch_table(sim, node);
         follower_turn(sim, node);
 }

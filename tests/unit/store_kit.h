@@ -11,7 +11,7 @@
 
 #define NODE "alpha"
 /* What stands for a configuration of format 1. */
-#define MEMBERS "\1members"
+#define MEMBERS "\1\1\0members" /* format and feature level come first */
 
 extern char directory[64];
 extern char error[512];

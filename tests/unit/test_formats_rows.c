@@ -238,6 +238,24 @@ static void expect_grant(void)
         expect_both("grant", "", &written, &again);
 }
 
+static void expect_checksums(void)
+{
+        const struct row_meta meta = {
+                .identity = { .cluster = { { 11 } }, .incarnation = { { 12 } }, .node = 13, .name = "name" },
+                .hard = { .term = 14, .vote = 15 },
+                .base = { 16, 17, 18, 19, (const uint8_t *)"members", 7 },
+        };
+        struct raft_entry *entry = raft_entry_new(UINT64_C(11) << 40, 12, RAFT_ENTRY_OPEN, 13, 14, "a body", 6);
+        struct meta_hashes hashes = verify_hash_meta(&meta);
+        struct bytes written = { 0 };
+
+        bytes_put_u64(&written, verify_meta_checksum(&hashes));
+        bytes_put_u32(&written, verify_hash_entry(entry));
+        expect_bytes("checksums", "", &written);
+        bytes_done(&written);
+        free(entry);
+}
+
 static bool is_sample_row(void *context, const struct raft_record *row)
 {
         const struct raft_record *sample = context;
@@ -275,6 +293,8 @@ TEST(rows_have_their_released_bytes)
         expect_rows(LEVEL_FIRST, add_log_of_level_1);
         expect_rows(LEVEL_1_1, add_log_of_level_4);
         expect_rows(LEVEL_1_2, add_log_of_level_5);
+        expect_rows(LEVEL_1_3, add_log_of_level_1);
+        expect_checksums();
         expect_job("", false, false);
         expect_job("undo", false, true);
         expect_job("due", true, false);

@@ -77,6 +77,7 @@ static void store_rows(struct node *node)
 static void reload(struct node *node)
 {
         size_t first = pick(ROWS);
+        unsigned stored_level = node->table->level;
 
         store_rows(node);
         lock_table_free(node->table);
@@ -88,12 +89,17 @@ static void reload(struct node *node)
                               "entry %" PRIu64 ": row %s of kind %d does not load", applied, row->key, row->kind);
         }
         ck_assert_msg(lock_table_load_finish(node->table), "entry %" PRIu64 ": the table does not load", applied);
+        lock_table_set_level(node->table, stored_level);
 }
 
 static void compare_tables(void)
 {
+        uint64_t sum = lock_table_sum(leader.table);
+
+        ck_assert_uint_eq(lock_table_sum(reloaded.table), sum);
         store_rows(&leader);
         store_rows(&reloaded);
+        ck_assert_uint_eq(lock_table_sum(leader.table), sum);
         for (size_t i = 0; i < MIN(leader.count, reloaded.count); i++) {
                 const struct lock_image *a = leader.rows[i], *b = reloaded.rows[i];
 
@@ -120,6 +126,7 @@ static void apply_to(struct lock_table *to, const struct entry *entry)
         } else if (entry->kind != RAFT_ENTRY_NOOP) {
                 ck_assert(lock_change_get((enum lock_change_kind)entry->kind, entry->body.data, entry->body.size,
                                           &change));
+                ck_assert(lock_table_fits(to, &change));
                 lock_table_apply(to, &moment, &change);
         }
 }
@@ -163,7 +170,8 @@ static bool declares_on_period_of_level_1(const struct lock_request *request)
 {
         const struct period_record *period = lock_table_get_period(table, &request->name);
 
-        return request->kind == LOCK_CHANGE_DUE && request->token == 0 && period && !period->names_user;
+        return level < LEVEL_SUM && request->kind == LOCK_CHANGE_DUE && request->token == 0 && period &&
+               !period->names_user;
 }
 
 /* The decoder of forwarded requests drops the malformed ones. */

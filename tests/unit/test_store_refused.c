@@ -16,7 +16,7 @@
 FIXTURE(make_directory, remove_directory)
 
 static const struct { const char *sql; int number; const char *words; } edits[] = {
-        { "PRAGMA user_version = 4", -ENOTSUP, "schema version 4" },
+        { "PRAGMA user_version = 5", -ENOTSUP, "schema version 5" },
         { "PRAGMA application_id = 4711", -EPERM, "another program" },
         { "DROP TABLE stage_request", -EBADMSG, "no such table: stage_request" },
         { "ALTER TABLE log DROP COLUMN wall_ms", -EBADMSG, "wall_ms" },
@@ -35,12 +35,12 @@ TEST(newer_schema_that_only_the_wal_tells_is_refused_and_the_wal_untouched)
         char path[128];
 
         make_database(10);
-        crash_after(run_sql_and_leave_it_open, "PRAGMA user_version = 4");
+        crash_after(run_sql_and_leave_it_open, "PRAGMA user_version = 5");
         ck_assert_int_gt(size_of("dlock.db-wal"), 0);
-        assert_refused(NODE, -ENOTSUP, "schema version 4");
+        assert_refused(NODE, -ENOTSUP, "schema version 5");
         /* Also when the index of the WAL is gone, or there never was a rest of it. */
         ck_assert_int_eq(unlink(path_of("dlock.db-shm", path)), 0);
-        assert_refused(NODE, -ENOTSUP, "schema version 4");
+        assert_refused(NODE, -ENOTSUP, "schema version 5");
 }
 
 TEST(rollback_journal_database_of_another_program_is_refused)
@@ -216,6 +216,9 @@ TEST(log_that_does_not_fit_its_bodies_or_its_base_is_refused)
                 { "UPDATE log SET cluster_ms = -1 WHERE idx = 5", "log row 5: a number in it is negative" },
                 { "UPDATE log SET wall_ms = -1 WHERE idx = 5", "log row 5: a number in it is negative" },
                 { "UPDATE log SET body = zeroblob(70000) WHERE idx = 5", "log row 5: its body is too long" },
+                { "UPDATE log SET wall_ms = wall_ms + 1 WHERE idx = 5", "log row 5 has a wrong checksum" },
+                { "UPDATE log SET next_term = 9 WHERE idx = 4", "log row 5 does not belong to the row before it" },
+                { "DELETE FROM log WHERE idx = (SELECT max(idx) FROM log)", "is missing" },
                 { "DELETE FROM log WHERE idx = 5", "log row 5 is missing" },
                 { "DELETE FROM log WHERE idx <= 5", "does not reach" },
                 { "UPDATE meta SET base_index = 4, base_term = 9", "not written by the same node" },

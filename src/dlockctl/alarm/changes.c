@@ -109,6 +109,13 @@ static void describe_end(const struct changes *changes, const struct change *ite
                         text_add(line, MESSAGE_LINE_BYTES, "%s no longer reports a reboot loop",
                                  problems_host_in_loop(name));
                 break;
+        case TOPIC_MAP:
+                text_add(line, MESSAGE_LINE_BYTES, "%s %s", members_label(members, name, label),
+                         is_over ? "has the same map as the others" : "is no longer a member");
+                break;
+        case TOPIC_AGREEMENT:
+                text_add(line, MESSAGE_LINE_BYTES, "the maps of all voters are equal again");
+                break;
         case TOPIC_READING:
         case TOPICS:
                 abort();

@@ -20,7 +20,8 @@ static const struct folder {
         bool is_of_user;
 } folders[] = {
         { "service/", TOPIC_SERVICE, false }, { "voter/", TOPIC_VOTER, false },     { "job/", TOPIC_JOB, false },
-        { "user-job/", TOPIC_JOB, true },     { "reboots/", TOPIC_REBOOTS, false },
+        { "user-job/", TOPIC_JOB, true },     { "reboots/", TOPIC_REBOOTS, false }, { "map/", TOPIC_MAP, false },
+        { "maps/", TOPIC_AGREEMENT, false },
 };
 
 static void add_row(struct told_list *list, const struct dlock_row *row, const char *rest, const char *here)

@@ -6,6 +6,7 @@
 #include "dlockctl/service/marks.h"
 #include "dlockctl/service/service.h"
 #include "dlockctl/table.h"
+#include "report/maps.h"
 #include "report/problems.h"
 #include "report/no_leader.h"
 
@@ -21,14 +22,15 @@ const char status_details[] =
         "\n"
         "  --problems              list only what needs a person, worst first, and\n"
         "                          exit with 1 unless all is well\n"
-        "  --verbose               on a terminal, also show the term and log indexes\n"
+        "  --verbose               also show the term, the log indexes, and the entry\n"
+        "                          at which the nodes' maps were last seen equal\n"
         "  --check                 exit with 1 if there is no majority\n"
         "\n"
         "--json: node, role (leader, candidate, follower, learner, joining, removed),\n"
         "term, commit, applied, leader, leader_age_ms, cluster, log_first, log_last,\n"
         "locks, voters, members, version, server, majority, voters_connected, no_grants,\n"
         "host, leader_host, guest, may_fail, warnings, rules, drained, no_leader,\n"
-        "host_name, leader_host_name.\n"
+        "host_name, leader_host_name, maps_equal_index.\n"
         "With --problems: count, and problems with kind, subject, since_wall_ms, text,\n"
         "command, may_heal.\n";
 
@@ -171,6 +173,8 @@ static int show_status(struct tool *tool)
                         print_for_people(tool, kept, members ? members : &members_none);
                 else
                         print_status(kept->status, kept->server, members ? members : &members_none);
+                if (tool->verbose && members)
+                        print_text("maps", maps_describe(members, kept->status->node, (char[MAPS_TEXT_BYTES]){ 0 }));
                 allow_show_names(tool, kept->status, NULL);
                 if (is_drained)
                         print_drained(&mark);

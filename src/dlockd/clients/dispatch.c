@@ -18,6 +18,7 @@
 #include "dlockd/clients/outcome.h"
 #include "dlockd/clients/page.h"
 #include "net/owner.h"
+#include "replica/damage.h"
 #include "replica/entry.h"
 
 #define DEADLINE_DEFAULT_MS 10000
@@ -249,7 +250,9 @@ static void finish_page(struct waiting *waiting, const struct replica_answer *an
 
 void dispatch_write_page(const struct waiting *waiting, struct bytes *out)
 {
-        find_handler(waiting->type)->write_page(daemon_of(waiting), out, waiting->request, waiting->fresh);
+        bool is_usable = waiting->fresh && replica_damage(daemon_of(waiting)->replica) == DAMAGE_NONE;
+
+        find_handler(waiting->type)->write_page(daemon_of(waiting), out, waiting->request, is_usable);
 }
 
 static void answer_text(struct connection *connection, const struct wire_request *request)

@@ -7,10 +7,13 @@
 #include "base/cleanup.h"
 #include "base/os/clock.h"
 #include "dlockd/clients/outcome.h"
+#include "replica/damage.h"
 #include "replica/users.h"
 
 const char *page_why_not(const struct daemon *daemon, bool consistent)
 {
+        if (replica_damage(daemon->replica) != DAMAGE_NONE)
+                return "this node's map of locks is damaged, and no leader has repaired it yet";
         if (consistent)
                 return "no leader with a majority confirmed the answer in time";
         if (replica_applied(daemon->replica) == 0)

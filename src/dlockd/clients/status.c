@@ -9,6 +9,7 @@
 #include "dlockd/clients/outcome.h"
 #include "dlockd/clients/page.h"
 #include "dlockd/join/copy_check.h"
+#include "replica/compare.h"
 #include "replica/reach.h"
 
 const char *page_role(const struct daemon *daemon)
@@ -145,6 +146,22 @@ static const char *doubt_of(const struct daemon *daemon, uint64_t node)
         return news && news->is_copy ? "copy" : news && news->is_set_back ? "set-back" : "-";
 }
 
+static void write_map(const struct daemon *daemon, struct bytes *text, uint64_t node)
+{
+        static const struct table_report unknown;
+        const struct table_report *report = compare_report_of(daemon->replica, node);
+        const char *fault = "-";
+
+        if (!report)
+                report = &unknown;
+        if (report->is_damaged)
+                fault = "damaged";
+        else if (report->differs)
+                fault = "differs";
+        line_printf(text, " %s %" PRIu64 " %" PRIu64, fault, report->equal_index,
+                    compare_repaired_ago_ms(daemon->replica, report));
+}
+
 void page_write_links(const struct daemon *daemon, const struct wire_request *request, struct bytes *text)
 {
         const struct raft_configuration *configuration = raft_configuration(replica_raft(daemon->replica));
@@ -161,8 +178,10 @@ void page_write_links(const struct daemon *daemon, const struct wire_request *re
                             member->guest ? "guest" : "-", version_of(daemon, member->id));
                 write_gaps(text, member->id, gaps, gap_count);
                 write_host_name(daemon, text, member->id);
-                line_printf(text, " %" PRIu64 " %s\n", reach_absent_ms(daemon->replica, member->id),
+                line_printf(text, " %" PRIu64 " %s", reach_absent_ms(daemon->replica, member->id),
                             doubt_of(daemon, member->id));
+                write_map(daemon, text, member->id);
+                line_printf(text, "\n");
         }
 }
 

@@ -46,6 +46,10 @@
 #undef LIMIT_TRIM_PER_BATCH
 #define LIMIT_TRIM_PER_BATCH 4
 
+/* One entry frees or grants two locks. */
+#undef LIMIT_ENTRY_RECORDS
+#define LIMIT_ENTRY_RECORDS 16
+
 /* Records. One user has a quarter of each. */
 #undef LIMIT_LOCKS
 #define LIMIT_LOCKS 12

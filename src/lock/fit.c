@@ -1,0 +1,70 @@
+/* fit.c - whether a table has all that a change needs (U4).
+ *
+ * The leader has decided the change on its own table (F1). If the change does not fit here, the two tables differ. */
+#include "lock/record.h"
+
+static bool has_session(const struct lock_table *table, const struct lock_change *change)
+{
+        const struct session_record *session = lock_table_get_session(table, change->session);
+
+        return session && !session->ended && !session->lease && client_id_equal(&session->client->id, &change->client);
+}
+
+static bool has_capacity(const struct lock_table *table, const struct lock_change *change)
+{
+        struct names_view further = change->further;
+        struct lock_name name;
+
+        while (names_view_take(&further, &name))
+                if (!lock_table_has_room(table, &name, change->slots))
+                        return false;
+        return lock_table_has_room(table, &change->name, change->slots);
+}
+
+static bool has_hold(const struct lock_table *table, const struct lock_change *change)
+{
+        const struct lock_record *hold = lock_table_get_hold(table, &change->name, change->token);
+        bool is_fixed = hold && hold->session && hold->session->fixed;
+
+        if (!hold)
+                return false;
+        if (change->kind == LOCK_CHANGE_BREAK)
+                return change->now || !hold->session || hold->session->lease;
+        if (change->kind == LOCK_CHANGE_EXTEND)
+                return is_fixed && !hold->session->broken;
+        if (change->kind == LOCK_CHANGE_RELEASE && is_fixed)
+                return true; /* X5 */
+        return client_id_equal(&hold->owner->id, &change->client);
+}
+
+bool lock_table_fits(const struct lock_table *table, const struct lock_change *change)
+{
+        switch (change->kind) {
+        case LOCK_CHANGE_PREEMPT:
+                return has_capacity(table, change) && (change->session == 0 || has_session(table, change));
+        case LOCK_CHANGE_WAIT:
+                return change->ttl_ms != 0 || has_session(table, change);
+        case LOCK_CHANGE_DUE:
+                return change->token == 0 || has_hold(table, change);
+        case LOCK_CHANGE_RELEASE:
+        case LOCK_CHANGE_KEEP:
+        case LOCK_CHANGE_BREAK:
+        case LOCK_CHANGE_BEGIN:
+        case LOCK_CHANGE_NOTE:
+        case LOCK_CHANGE_STATE:
+        case LOCK_CHANGE_EXTEND:
+                return has_hold(table, change);
+        case LOCK_CHANGE_CLIENT:
+        case LOCK_CHANGE_CANCEL:
+        case LOCK_CHANGE_OPEN:
+        case LOCK_CHANGE_CLOSE:
+        case LOCK_CHANGE_EXPIRE:
+        case LOCK_CHANGE_LEAVE:
+        case LOCK_CHANGE_GRANT:
+        case LOCK_CHANGE_EVICT:
+        case LOCK_CHANGE_RESET_PERIOD:
+        case LOCK_CHANGE_REMOVE_JOB:
+                break;
+        }
+        return true;
+}

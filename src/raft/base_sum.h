@@ -1,0 +1,53 @@
+/* base_sum.h - whether the rows of a base snapshot are those that were written (U1). Shared by replica and store.
+ *
+ * From LEVEL_SUM on, the table "promise" has a row "sum". Its number adds up the hashes of all other rows.
+ * Its body is a format byte and the index of the base snapshot. */
+#pragma once
+
+#include <string.h>
+
+#include "base/bytes.h"
+#include "base/hash.h"
+#include "raft/configuration.h"
+#include "raft/entry.h"
+
+#define BASE_SUM_KEY "sum"
+#define BASE_SUM_FORMAT 1
+
+/* Begin with zeros, and add all rows in any order. */
+struct base_sum {
+        uint64_t counted;
+        uint64_t stored, index; /* from the row "sum"; 0: it is missing or malformed */
+};
+
+static inline bool base_has_sum(const struct raft_base *base)
+{
+        return base->index != 0 && raft_configuration_level(base->configuration, base->configuration_size) >= LEVEL_SUM;
+}
+
+static inline bool base_is_sum_row(const struct raft_record *row)
+{
+        return row->table == RAFT_TABLE_PROMISE && strcmp(row->key, BASE_SUM_KEY) == 0;
+}
+
+static inline uint32_t base_hash_row(const struct raft_record *row)
+{
+        return hash_row(row->table, row->key, row->label, row->number, row->body, row->body_size);
+}
+
+static inline void base_sum_add(struct base_sum *sum, const struct raft_record *row)
+{
+        if (!base_is_sum_row(row)) {
+                sum->counted += base_hash_row(row);
+        } else if (row->body_size == 1 + sizeof(sum->index) && row->body[0] == BASE_SUM_FORMAT) {
+                sum->stored = row->number;
+                sum->index = bytes_load_u64(row->body + 1);
+        }
+}
+
+static inline bool base_sum_is_right(const struct base_sum *sum, const struct raft_base *base)
+{
+        if (!base_has_sum(base))
+                return sum->index == 0;
+        return sum->index == base->index && sum->stored == sum->counted;
+}

@@ -1,0 +1,51 @@
+#include "raft/repair.h"
+
+#include "base/cleanup.h"
+#include "raft/internal.h"
+
+void raft_mark_damaged(struct raft *raft)
+{
+        raft->is_damaged = true;
+        raft->asked_to_lead = 0;
+}
+
+bool raft_is_damaged(const struct raft *raft)
+{
+        return raft->is_damaged;
+}
+
+/* K4: a repair costs an entry and a copy of the table, and it restarts the transfer of an older snapshot. */
+static bool may_repair(const struct raft *raft, const struct progress *progress)
+{
+        if (progress->repair_index != 0 || !raft_may_propose(raft))
+                return false;
+        if (!raft_configuration_find(raft_configuration(raft), progress->node)->guest)
+                return true;
+        return raft->now >= progress->next_repair_ms && raft_wants_log_from(raft) == UINT64_MAX;
+}
+
+void raft_repair_member(struct raft *raft, uint64_t node, uint64_t applied)
+{
+        struct progress *progress = raft_progress_of(raft, node);
+
+        if (!progress || applied > raft->log.last)
+                return;
+        progress->damaged_until_ms = raft->now + raft->settings.election_timeout_ms;
+        if (!may_repair(raft, progress))
+                return;
+        progress->repair_index = applied + 1;
+        progress->next_repair_ms = raft->now + LIMIT_GUEST_REPAIR_MS;
+        if (raft->log.last < progress->repair_index)
+                (void)raft_propose(raft, RAFT_ENTRY_NOOP, NULL, 0);
+}
+
+/* The member gets entries until the base snapshot is new enough, because the commit may need its acknowledgement. */
+void raft_repair_flush(struct raft *raft, struct progress *progress)
+{
+        if (progress->repair_index == 0 || raft->base_index < progress->repair_index ||
+            progress->state == PROGRESS_SNAPSHOT)
+                return;
+        raft_progress_probe(progress, progress->next);
+        progress->state = PROGRESS_SNAPSHOT;
+        progress->snapshot = 0;
+}

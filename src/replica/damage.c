@@ -1,0 +1,147 @@
+#include "replica/damage.h"
+
+#include "raft/repair.h"
+#include "replica/internal.h"
+
+static bool is_only_voter(const struct replica *replica)
+{
+        const struct raft_configuration *configuration = raft_configuration(replica->raft);
+
+        return raft_configuration_voters(configuration) == 1 &&
+               raft_configuration_votes(configuration, raft_id(replica->raft));
+}
+
+enum damage replica_damage(const struct replica *replica)
+{
+        return replica->damage;
+}
+
+bool replica_is_beyond_repair(const struct replica *replica)
+{
+        return replica->damage != DAMAGE_NONE && is_only_voter(replica);
+}
+
+uint64_t replica_repair_count(const struct replica *replica)
+{
+        return replica->repair_count;
+}
+
+void damage_begin(struct replica *replica, enum damage damage)
+{
+        if (replica->damage != DAMAGE_NONE)
+                return;
+        replica->damage = damage;
+        replica->must_spoil_sum = damage != DAMAGE_ROWS;
+        raft_mark_damaged(replica->raft);
+        compare_reset(replica);
+        /* F3: the next leader decides again what this one has not answered. */
+        if (raft_role(replica->raft) == RAFT_LEADER)
+                questions_leader_changed(replica, true);
+}
+
+void damage_end(struct replica *replica)
+{
+        if (replica->damage != DAMAGE_NONE) {
+                replica->repair_count++;
+                replica->comparison.own.repaired_until_ms = replica->now + LIMIT_REPAIR_SHOWN_MS;
+        }
+        replica->damage = DAMAGE_NONE;
+        replica->must_spoil_sum = false;
+        compare_reset(replica);
+}
+
+void replica_distrust_disk(struct replica *replica)
+{
+        if (!is_only_voter(replica))
+                damage_begin(replica, DAMAGE_ROWS);
+}
+
+/* --- loading --- */
+
+void damage_count_row(struct stored_rows *stored, const struct raft_record *row)
+{
+        base_sum_add(&stored->sum, row);
+        if (replica_is_born(row))
+                stored->born_hash = base_hash_row(row);
+        else if (replica_is_acked_row(row))
+                stored->acked_hash = base_hash_row(row);
+}
+
+bool replica_has_right_sum(const struct replica *replica)
+{
+        return base_sum_is_right(&replica->stored.sum, &replica->base);
+}
+
+/* Below LEVEL_SUM, the leader may be too old to repair this node. */
+bool replica_skip_bad_row(struct replica *replica)
+{
+        if (!base_has_sum(&replica->base) || is_only_voter(replica))
+                return false;
+        damage_begin(replica, DAMAGE_ROWS);
+        return true;
+}
+
+/* Any row may be the wrong one. Addresses stay, because the node must find the leader. */
+static void forget_rows(struct replica *replica)
+{
+        lock_table_free(replica->table);
+        replica->table = lock_table_new();
+        replica->age.born_ms = 0;
+        for (size_t i = 0; i < LIMIT_VOTERS; i++)
+                raft_restore_acked(replica->raft, i, 0, &(struct raft_acked){ 0 });
+}
+
+bool replica_verify_loaded(struct replica *replica)
+{
+        bool is_well_formed = replica->damage == DAMAGE_NONE && replica_load_finish(replica);
+
+        if (is_well_formed && replica_has_right_sum(replica))
+                return true;
+        /* The index of the base snapshot is old. The same row has the term and the vote, which nobody can repair. */
+        if (replica->stored.sum.index > replica->base.index)
+                return false;
+        if (!is_well_formed && !replica_skip_bad_row(replica))
+                return false;
+        damage_begin(replica, DAMAGE_ROWS);
+        forget_rows(replica);
+        return !is_only_voter(replica);
+}
+
+/* --- writing --- */
+
+static bool write_sum(struct replica *replica, const struct raft_base *base, uint64_t more, struct raft_record *ret_row)
+{
+        struct bytes *body = &replica->sum_body;
+
+        if (!base_has_sum(base))
+                return false;
+        bytes_clear(body);
+        bytes_put_u8(body, BASE_SUM_FORMAT);
+        bytes_put_u64(body, base->index);
+        *ret_row = (struct raft_record){
+                .table = RAFT_TABLE_PROMISE,
+                .key = BASE_SUM_KEY,
+                .label = "",
+                .number =
+                        lock_table_sum(replica->table) + replica->stored.born_hash + replica->stored.acked_hash + more,
+                .body = body->data,
+                .body_size = body->size,
+        };
+        return true;
+}
+
+/* U5: a damaged node stores a wrong sum, so that it is still damaged after a restart. */
+bool damage_write_sum(struct replica *replica, struct raft_record *ret_row)
+{
+        uint64_t more = replica->must_spoil_sum ? 1 : 0;
+
+        replica->must_spoil_sum = false;
+        for (size_t i = 0; i < replica->directory.count; i++)
+                more += replica->directory.items[i].hash;
+        return write_sum(replica, &replica->base, more, ret_row);
+}
+
+bool replica_sum_anew(struct replica *replica, const struct raft_base *base, struct raft_record *ret_row)
+{
+        return write_sum(replica, base, 0, ret_row);
+}

@@ -1,0 +1,107 @@
+#include "report/maps.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/os/clock.h"
+#include "report/job_words.h"
+#include "report/problems_internal.h"
+
+static bool is_damaged(const struct member *member)
+{
+        return strcmp(member->link.map_fault, "damaged") == 0;
+}
+
+/* A member whose map differs from the answering node's. NULL: none does. */
+static const struct member *find_differing(const struct members *members)
+{
+        for (const struct member *member = members->all; member < members->all + members->count; member++)
+                if (!member->link.guest && strcmp(member->link.map_fault, "differs") == 0)
+                        return member;
+        return NULL;
+}
+
+uint64_t maps_equal_index(const struct members *members, const char *node)
+{
+        const struct member *own = members_find(members, node);
+
+        return own ? own->link.map_equal_index : 0;
+}
+
+const char *maps_describe(const struct members *members, const char *node, char text[MAPS_TEXT_BYTES])
+{
+        const struct member *own = members_find(members, node);
+        uint64_t index = maps_equal_index(members, node);
+        size_t count = 0;
+
+        if (own && is_damaged(own))
+                return "this node's map is damaged, and waits for its repair";
+        if (find_differing(members))
+                return "they differ: see \"dlockctl status --problems\"";
+        if (index == 0)
+                return "not compared yet";
+        for (size_t i = 0; i < members->count; i++)
+                count += members->all[i].link.map_equal_index >= index;
+        (void)snprintf(text, MAPS_TEXT_BYTES, "equal at entry %" PRIu64 " on %zu of %zu node%s", index, count,
+                       members->count, members->count == 1 ? "" : "s");
+        return text;
+}
+
+/* --- problems --- */
+
+static void judge_map(struct problems *problems, const struct member *member)
+{
+        struct problem problem = { .subject = member->name, .command = "journalctl -x -p warning -u 'dlock-*'" };
+        uint64_t ago_ms = member->link.map_repaired_ago_ms;
+        char label[MEMBER_LABEL_BYTES], span[JOBS_WORDS_SIZE];
+        const char *name = members_label(problems->members, member->name, label);
+
+        if (is_damaged(member)) {
+                problem.kind = PROBLEM_MAP_DAMAGED;
+                problems_add(problems, problem, "The map of %s is damaged, so its clients wait for a repair", name);
+        } else if (ago_ms != 0) {
+                problem.kind = PROBLEM_MAP_REPAIRED;
+                problem.since_wall_ms = clock_wall_ms() - ago_ms;
+                problems_add(problems, problem, "The map of %s was repaired %s ago: check that host's disk and memory",
+                             name, jobs_span(ago_ms, span));
+        } else {
+                bool is_equal = member->link.map_equal_index != 0 && !*member->link.map_fault;
+
+                problems_add_other(problems, TOPIC_MAP, member->name, is_equal ? VERDICT_WELL : VERDICT_UNKNOWN);
+        }
+}
+
+static void judge_agreement(struct problems *problems)
+{
+        const struct members *members = problems->members;
+        const struct member *other = find_differing(members);
+        const struct problem problem = { .kind = PROBLEM_MAPS_DIFFER,
+                                         .subject = PROBLEM_CLUSTER,
+                                         .command = "man dlock-operations" };
+        char own_label[MEMBER_LABEL_BYTES], other_label[MEMBER_LABEL_BYTES];
+
+        problems->seen[TOPIC_AGREEMENT] = true;
+        for (size_t i = 0; i < members->count; i++)
+                if (members->all[i].voter && members->all[i].link.map_equal_index == 0)
+                        problems->seen[TOPIC_AGREEMENT] = false;
+        if (other)
+                problems_add(problems, problem,
+                             "The maps differ between %s and %s, and no majority says which is right",
+                             members_label(members, problems->status->status->node, own_label),
+                             members_label(members, other->name, other_label));
+}
+
+/* A guest may report anything, so it must not raise an alarm on other hosts. */
+void problems_find_maps(struct problems *problems)
+{
+        const struct members *members = problems->members;
+
+        if (!members || !problems->status)
+                return;
+        problems->seen[TOPIC_MAP] = problems->seen[TOPIC_VOTER];
+        for (size_t i = 0; i < members->count; i++)
+                if (!members->all[i].link.guest)
+                        judge_map(problems, &members->all[i]);
+        judge_agreement(problems);
+}
