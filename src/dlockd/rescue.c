@@ -110,7 +110,7 @@ static int load(struct work *work, const char *path)
                 return fail("%s", error);
         }
         if (!replica_load_finish(work->replica))
-                return fail("%s: its state tables contradict each other", path);
+                return fail("%s: its state tables contradict each other: use another node or backup", path);
         if (work->content.identity.node == 0 || work->content.log_last == 0)
                 return fail("%s holds no data of a cluster yet", path);
         work->has_right_sum = replica_has_right_sum(work->replica);
