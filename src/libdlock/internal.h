@@ -17,6 +17,7 @@
 #include "dlock.h"
 #include "libdlock/operation.h"
 #include "libdlock/servers.h"
+#include "libdlock/state.h"
 #include "wire/wire.h"
 
 #define SERVER_BYTES (LIMIT_ADDRESS_BYTES + 16)
@@ -159,10 +160,11 @@ struct dlock {
         struct address shunned;              /* that was silent while a renewal waited, and is passed over once; no host: none */
 
         bool was_welcomed;                   /* by a node, ever */
-        bool client_known, client_assign, cluster_read, cluster_kept, submitted;
+        bool client_known, client_assign, cluster_read, cluster_kept, mixes_clusters, submitted;
         struct client_id client;
         char client_text[LIMIT_CLIENT_ID_BYTES + 1];
         struct id128 cluster;                /* null: none pinned */
+        struct id128 generation;             /* of this host, when the cluster was pinned */
         uint64_t min_index;
         struct holder holder;                /* that the last lock was asked for; pid 0: none */
 
@@ -269,7 +271,12 @@ int set_error(struct dlock *dlock, int error, const char *format, ...) _printf_(
 
 /* identity.c */
 int identity_load_client(struct dlock *dlock);
+
+/* --- known_cluster.c --- */
+
 int identity_load_cluster(struct dlock *dlock);
+/* True: the user knows different clusters at the addresses of this handle. problem then gets one line. */
+bool identity_mixes_clusters(struct dlock *dlock, char problem[STATE_ERROR_BYTES]);
 /* True: another process of this user has forgotten the cluster since, or has met another one, and this handle now goes by that. A handle with
  * leases stays with the cluster that granted them. */
 bool identity_reread_cluster(struct dlock *dlock);

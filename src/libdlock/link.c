@@ -110,6 +110,18 @@ void link_fail_silent(struct dlock *dlock, const char *text)
         link_fail(dlock, LINK_BUSY, "%s", text);
 }
 
+/* The reason replaces those of the other servers, which often would repeat it. */
+static void refuse_cluster(struct dlock *dlock, struct id128 cluster)
+{
+        char theirs[ID128_TEXT_BYTES], ours[ID128_TEXT_BYTES];
+
+        if (dlock->wrong > 0)
+                dlock->why[0] = 0;
+        link_fail(dlock, LINK_WRONG, "belongs to cluster %s, this client to cluster %s: %srun \"dlockctl forget-cluster\" if that change is planned",
+                  id128_format(cluster, theirs), id128_format(dlock->cluster, ours),
+                  dlock->servers.wanted_count > 1 ? "name the nodes of one cluster, or " : "");
+}
+
 /* The conversation is over. While nobody waits for anything that is no failure. */
 static void lose(struct dlock *dlock, const char *text)
 {
@@ -267,6 +279,7 @@ static const struct address *choose(struct dlock *dlock)
 static void begin(struct dlock *dlock, uint64_t now)
 {
         struct link *link = &dlock->link;
+        char problem[STATE_ERROR_BYTES];
 
         if (dlock->failures == 0 || dlock->round_over) {
                 if (servers_find(&dlock->servers) < 0) {
@@ -276,6 +289,11 @@ static void begin(struct dlock *dlock, uint64_t now)
         }
         if (dlock->servers.found_count == 0) {
                 link_fail(dlock, LINK_NO_SOCKET, "there is no socket in " SERVERS_DIRECTORY "; expected dlockd to run on this host, or the address of another host in DLOCK_SERVER or " SERVERS_INI_PATH);
+                return;
+        }
+        if (identity_mixes_clusters(dlock, problem)) {
+                dlock->why[0] = 0;
+                link_fail(dlock, LINK_WRONG, "%s", problem);
                 return;
         }
         link->address = *choose(dlock);
@@ -326,12 +344,10 @@ static void advance_connect(struct dlock *dlock, uint64_t now)
 static void on_welcome(struct dlock *dlock, const struct wire_welcome *welcome)
 {
         struct link *link = &dlock->link;
-        char theirs[ID128_TEXT_BYTES], ours[ID128_TEXT_BYTES];
         bool member = !id128_is_null(welcome->cluster);
 
         if (member && !identity_is_cluster(dlock, welcome->cluster)) {
-                link_fail(dlock, LINK_WRONG, "belongs to cluster %s, this client to cluster %s (dlockctl forget-cluster would make it forget that)",
-                          id128_format(welcome->cluster, theirs), id128_format(dlock->cluster, ours));
+                refuse_cluster(dlock, welcome->cluster);
                 return;
         }
         if (link->assign && welcome->client.size == 0) {
@@ -357,8 +373,6 @@ static void on_welcome(struct dlock *dlock, const struct wire_welcome *welcome)
 
 static void on_refusal(struct dlock *dlock, const struct wire_refusal *refusal)
 {
-        char theirs[ID128_TEXT_BYTES], ours[ID128_TEXT_BYTES];
-
         switch (refusal->code) {
         case WIRE_REFUSAL_CLUSTER:
                 if (identity_reread_cluster(dlock)) {
@@ -366,8 +380,7 @@ static void on_refusal(struct dlock *dlock, const struct wire_refusal *refusal)
                         link_close(dlock);           /* the next hello names the other cluster, or none */
                         return;
                 }
-                link_fail(dlock, LINK_WRONG, "belongs to cluster %s, this client to cluster %s (dlockctl forget-cluster would make it forget that)",
-                          id128_format(refusal->cluster, theirs), id128_format(dlock->cluster, ours));
+                refuse_cluster(dlock, refusal->cluster);
                 return;
         case WIRE_REFUSAL_PROTOCOL:
                 if (request_reject_unknown(dlock)) {

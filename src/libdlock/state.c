@@ -1,9 +1,11 @@
 #include "libdlock/state.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
 #include <pwd.h>
+#include <sha2.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -14,10 +16,15 @@
 #include "base/cleanup.h"
 #include "base/os/file.h"
 #include "base/os/random.h"
+#include "base/text.h"
+
+/* In the place of a key: the newest file of any key. */
+static const char any_key[] = "*";
 
 struct place {
         char directory[PATH_MAX];
-        char path[PATH_MAX + NAME_MAX];
+        char stem[NAME_MAX];                 /* the name of the file, without a key */
+        char path[PATH_MAX + NAME_MAX + 1];
 };
 
 static int _printf_(3, 4) fail(int error, char text[STATE_ERROR_BYTES], const char *format, ...)
@@ -70,14 +77,47 @@ static void machine_name(char name[MACHINE_ID_BYTES + HOST_NAME_MAX + 8])
         (void)sprintf(name, "host-%s", host);
 }
 
-static int set_place(enum state_kind kind, const char *state, struct place *place, char error[STATE_ERROR_BYTES])
+/* Returns the name of the next file that is called stem, with or without a key. */
+static const char *next_file(DIR *directory, const char *stem)
 {
-        char name[MACHINE_ID_BYTES + HOST_NAME_MAX + 8];
+        size_t size = strlen(stem);
+
+        for (const struct dirent *item; (item = readdir(directory));)
+                if (strncmp(item->d_name, stem, size) == 0 && (item->d_name[size] == 0 || item->d_name[size] == '@'))
+                        return item->d_name;
+        return NULL;
+}
+
+static void choose_newest(struct place *place)
+{
+        DIR *directory = opendir(place->directory);
+        struct stat status;
+        time_t newest = 0;
+
+        if (!directory)
+                return;
+        for (const char *name; (name = next_file(directory, place->stem));) {
+                if (fstatat(dirfd(directory), name, &status, 0) < 0 || status.st_mtime < newest)
+                        continue;
+                newest = status.st_mtime;
+                (void)snprintf(place->path, sizeof(place->path), "%s/%s", place->directory, name);
+        }
+        (void)closedir(directory);
+}
+
+static int set_place(enum state_kind kind, const char *key, const char *state, struct place *place, char error[STATE_ERROR_BYTES])
+{
+        char name[MACHINE_ID_BYTES + HOST_NAME_MAX + 8], digest[SHA256_DIGEST_STRING_LENGTH];
 
         if (snprintf(place->directory, sizeof(place->directory), "%s/dlock", state) >= (int)sizeof(place->directory))
                 return fail(-ENOENT, error, "the path of this user's home directory is too long");
         machine_name(name);
-        (void)snprintf(place->path, sizeof(place->path), "%s/%s-%s", place->directory, kind == STATE_CLIENT ? "client" : "cluster", name);
+        (void)snprintf(place->stem, sizeof(place->stem), "%s-%s", kind == STATE_CLIENT ? "client" : "cluster", name);
+        (void)snprintf(place->path, sizeof(place->path), "%s/%s", place->directory, place->stem);
+        if (key == any_key)
+                choose_newest(place);
+        else if (key)
+                text_add(place->path, sizeof(place->path), "@%.32s", SHA256Data((const uint8_t *)key, strlen(key), digest));
         return 0;
 }
 
@@ -101,13 +141,13 @@ static bool is_anothers(enum state_kind kind, const char *state, const struct pl
 }
 
 /* 0 or -ENOENT. */
-static int find_place(enum state_kind kind, struct place *place, char error[STATE_ERROR_BYTES])
+static int find_place(enum state_kind kind, const char *key, struct place *place, char error[STATE_ERROR_BYTES])
 {
         const char *state = secure_getenv("XDG_STATE_HOME");
         char home[PATH_MAX], below_home[PATH_MAX + sizeof("/.local/state")];
 
         if (state && state[0] == '/') {
-                int r = set_place(kind, state, place, error);
+                int r = set_place(kind, key, state, place, error);
 
                 if (r < 0 || !is_anothers(kind, state, place))
                         return r;
@@ -115,7 +155,7 @@ static int find_place(enum state_kind kind, struct place *place, char error[STAT
         if (!home_of_user(home))
                 return fail(-ENOENT, error, "this user has no home directory of its own");
         (void)snprintf(below_home, sizeof(below_home), "%s/.local/state", home);
-        return set_place(kind, below_home, place, error);
+        return set_place(kind, key, below_home, place, error);
 }
 
 /* --- reading --- */
@@ -144,12 +184,38 @@ static int read_file(const char *path, struct id128 *ret_id, char error[STATE_ER
         return 0;
 }
 
-int state_read(enum state_kind kind, struct id128 *ret_id, char error[STATE_ERROR_BYTES])
+static int read_id(enum state_kind kind, const char *key, struct id128 *ret_id, char error[STATE_ERROR_BYTES])
 {
         struct place place;
-        int r = find_place(kind, &place, error);
+        int r = find_place(kind, key, &place, error);
 
         return r < 0 ? r : read_file(place.path, ret_id, error);
+}
+
+int state_read(enum state_kind kind, struct id128 *ret_id, char error[STATE_ERROR_BYTES])
+{
+        return read_id(kind, NULL, ret_id, error);
+}
+
+int state_read_cluster(const char *key, struct id128 *ret_id, char error[STATE_ERROR_BYTES])
+{
+        return read_id(STATE_CLUSTER, key, ret_id, error);
+}
+
+int state_read_last_cluster(struct id128 *ret_id, char error[STATE_ERROR_BYTES])
+{
+        return read_id(STATE_CLUSTER, any_key, ret_id, error);
+}
+
+struct id128 state_read_generation(void)
+{
+        const char *directory = secure_getenv("DLOCK_CONFIG_DIR");
+        char path[PATH_MAX], error[STATE_ERROR_BYTES];
+        struct id128 id = { 0 };
+
+        (void)snprintf(path, sizeof(path), "%s/generation", directory && *directory ? directory : "/etc/dlock");
+        (void)read_file(path, &id, error);
+        return id;
 }
 
 /* --- writing --- */
@@ -217,12 +283,12 @@ static int write_file(const struct place *place, struct id128 id)
         return r;
 }
 
-int state_keep(enum state_kind kind, struct id128 id, struct id128 *ret_id, char error[STATE_ERROR_BYTES])
+static int keep_id(enum state_kind kind, const char *key, struct id128 id, struct id128 *ret_id, char error[STATE_ERROR_BYTES])
 {
         struct place place;
         int r;
 
-        r = find_place(kind, &place, error);
+        r = find_place(kind, key, &place, error);
         if (r < 0)
                 return r;
         r = make_directory(place.directory);
@@ -235,17 +301,33 @@ int state_keep(enum state_kind kind, struct id128 id, struct id128 *ret_id, char
         return read_file(place.path, ret_id, error);
 }
 
+int state_keep(enum state_kind kind, struct id128 id, struct id128 *ret_id, char error[STATE_ERROR_BYTES])
+{
+        return keep_id(kind, NULL, id, ret_id, error);
+}
+
+int state_keep_cluster(const char *key, struct id128 id, struct id128 *ret_id, char error[STATE_ERROR_BYTES])
+{
+        return keep_id(STATE_CLUSTER, key, id, ret_id, error);
+}
+
 int state_forget(enum state_kind kind, char error[STATE_ERROR_BYTES])
 {
         struct place place;
-        int r = find_place(kind, &place, error);
+        DIR *directory;
+        int r = find_place(kind, any_key, &place, error);
 
         if (r == -ENOENT)
                 return 0;
-        if (unlink(place.path) < 0 && errno != ENOENT && errno != ENOTDIR) {
-                r = -errno;
-                return fail(r, error, "%s cannot be removed: %s", place.path, strerror(-r));
-        }
-        (void)file_sync_directory_of(place.path);
-        return 0;
+        directory = opendir(place.directory);
+        if (!directory && (errno == ENOENT || errno == ENOTDIR))
+                return 0;
+        if (!directory)
+                return fail(-errno, error, "%s cannot be read: %m", place.directory);
+        for (const char *name; (name = next_file(directory, place.stem));)
+                if (unlinkat(dirfd(directory), name, 0) < 0 && errno != ENOENT)
+                        r = fail(-errno, error, "%s/%s cannot be removed: %m", place.directory, name);
+        (void)fsync(dirfd(directory));
+        (void)closedir(directory);
+        return r;
 }

@@ -64,20 +64,41 @@ struct id128 id128_timed(uint64_t wall_ms)
 
 /* --- files --- */
 
-int state_read(enum state_kind kind, struct id128 *ret_id, char error[STATE_ERROR_BYTES])
+int state_read(_unused_ enum state_kind kind, _unused_ struct id128 *ret_id, char error[STATE_ERROR_BYTES])
 {
         *error = 0;
-        if (kind != STATE_CLUSTER || id128_is_null(running->cluster))
+        return -ENOENT;
+}
+
+int state_keep(enum state_kind kind, _unused_ struct id128 id, struct id128 *ret_id, char error[STATE_ERROR_BYTES])
+{
+        return state_read(kind, ret_id, error);
+}
+
+int state_read_last_cluster(struct id128 *ret_id, char error[STATE_ERROR_BYTES])
+{
+        *error = 0;
+        if (id128_is_null(running->cluster))
                 return -ENOENT;
         *ret_id = running->cluster;
         return 0;
 }
 
-int state_keep(enum state_kind kind, struct id128 id, struct id128 *ret_id, char error[STATE_ERROR_BYTES])
+int state_read_cluster(_unused_ const char *key, struct id128 *ret_id, char error[STATE_ERROR_BYTES])
+{
+        return state_read_last_cluster(ret_id, error);
+}
+
+int state_keep_cluster(const char *key, struct id128 id, struct id128 *ret_id, char error[STATE_ERROR_BYTES])
 {
         if (id128_is_null(running->cluster))
                 running->cluster = id;
-        return state_read(kind, ret_id, error);
+        return state_read_cluster(key, ret_id, error);
+}
+
+struct id128 state_read_generation(void)
+{
+        return (struct id128){ .bytes = { 0 } };
 }
 
 int state_forget(enum state_kind kind, char error[STATE_ERROR_BYTES])

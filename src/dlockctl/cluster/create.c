@@ -18,6 +18,7 @@
 #include "base/text.h"
 #include "cluster.h"
 #include "fields.h"
+#include "generation.h"
 #include "join.h"
 #include "program.h"
 
@@ -288,6 +289,8 @@ static int wait_for_leader(const struct tool *tool, const char *socket)
                 }
                 (void)poll(NULL, 0, LOOK_MS);
         }
+        if (code == EXIT_YES)
+                generation_write(answer.status->cluster);
         (void)dlock_free(dlock);
         return code;
 }

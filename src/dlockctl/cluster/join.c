@@ -11,6 +11,7 @@
 #include "cluster.h"
 #include "confirm.h"
 #include "fields.h"
+#include "generation.h"
 #include "program.h"
 
 #define CODE_BYTES 256
@@ -261,8 +262,10 @@ static int join_cluster(struct join *join)
                 r = enter_cluster(join);
         if (r == EXIT_YES)
                 r = run_node(join);
-        if (r == EXIT_YES)
-                r = join_wait(join);
+        if (r != EXIT_YES)
+                return r;
+        generation_write(join->cluster);
+        r = join_wait(join);
         if (r != EXIT_YES)
                 return r;
         print_result(join);
@@ -290,6 +293,7 @@ int command_join(struct tool *tool, char **operands)
                 return tool_fail(EXIT_USAGE, "only root can let this host join: run this command with sudo");
         switch (join_look_here(&join, &code)) {
         case JOIN_HERE_MEMBER:
+                generation_write(join.cluster_here);
                 print_member(&join);
                 return EXIT_YES;
         case JOIN_HERE_TRIAL:

@@ -1,0 +1,224 @@
+/* known_cluster.c - which cluster a handle may talk to.
+ *
+ * A new cluster would grant locks that are held in the old one. So each user remembers the cluster that has answered
+ * at an address, and a handle expects that cluster at all its addresses. The sockets in /run/dlock are one address.
+ *
+ * Root cannot reach the files of all users. So the addresses of this host are remembered together with the host's
+ * generation, and a new generation makes them unknown to everybody. */
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/text.h"
+#include "libdlock/internal.h"
+#include "libdlock/state.h"
+
+#define KEY_BYTES (LIMIT_ADDRESS_BYTES + 16 + ID128_TEXT_BYTES)
+
+/* --- what the user remembers --- */
+
+static bool is_on_this_host(const struct address *address)
+{
+        return address->kind == ADDRESS_UNIX || address_is_local(address);
+}
+
+static const char *format_address(const struct address *address, char text[KEY_BYTES])
+{
+        bool is_local = strncmp(address->host, SERVERS_DIRECTORY "/", strlen(SERVERS_DIRECTORY "/")) == 0 &&
+                        servers_is_usual_socket(address->host);
+
+        if (*address->host && !is_local)
+                return address_format(address, text);
+        (void)snprintf(text, KEY_BYTES, "local");
+        return text;
+}
+
+static const char *make_key(const struct address *address, struct id128 generation, char key[KEY_BYTES])
+{
+        char text[ID128_TEXT_BYTES];
+
+        (void)format_address(address, key);
+        if (is_on_this_host(address))
+                text_add(key, KEY_BYTES, " %s", id128_format(generation, text));
+        return key;
+}
+
+/* Null: the host has none, or the handle has no address on this host. */
+static struct id128 read_generation(const struct servers *servers)
+{
+        for (size_t i = 0; i < servers->wanted_count; i++)
+                if (is_on_this_host(&servers->wanted[i]))
+                        return state_read_generation();
+        return (struct id128){ 0 };
+}
+
+/* Up to version 1.2.0, a user remembered one cluster, without its address. That cluster is expected everywhere until
+ * it has answered somewhere. Its file stays for older programs, so a file with its id as the key marks that answer. */
+static int recall_unplaced(struct id128 *ret_id, char problem[STATE_ERROR_BYTES])
+{
+        char key[ID128_TEXT_BYTES];
+        struct id128 id;
+        int r = state_read(STATE_CLUSTER, &id, problem);
+
+        if (r < 0)
+                return r;
+        if (state_read_cluster(id128_format(id, key), &id, problem) == 0) {
+                (void)snprintf(problem, STATE_ERROR_BYTES, "no cluster is known at these addresses");
+                return -ENOENT;
+        }
+        *ret_id = id;
+        return 0;
+}
+
+/* 0; -ENOENT: no address is known; -EXDEV: the addresses have different clusters; the errors of state_read. */
+static int recall(const struct servers *servers, struct id128 generation, struct id128 *ret_id,
+                  char problem[STATE_ERROR_BYTES])
+{
+        const struct address *known = NULL;
+        char key[KEY_BYTES], other[KEY_BYTES];
+        struct id128 cluster = { 0 }, id;
+
+        for (size_t i = 0; i < servers->wanted_count; i++) {
+                const struct address *address = &servers->wanted[i];
+                int r = state_read_cluster(make_key(address, generation, key), &id, problem);
+
+                if (r == -ENOENT)
+                        continue;
+                if (r < 0)
+                        return r;
+                if (known && !id128_equal(id, cluster)) {
+                        (void)snprintf(problem, STATE_ERROR_BYTES,
+                                       "%.150s and %.150s have answered for different clusters: name the nodes of one "
+                                       "cluster, or run \"dlockctl forget-cluster\" if they are in one now",
+                                       format_address(known, other), format_address(address, key));
+                        return -EXDEV;
+                }
+                known = address;
+                cluster = id;
+        }
+        if (!known)
+                return id128_is_null(generation) ? recall_unplaced(ret_id, problem) : -ENOENT;
+        *ret_id = cluster;
+        return 0;
+}
+
+/* Writes down that the cluster has answered at the address of the link. Nothing else writes a cluster's file.
+ * Returns the cluster of that address, because another process of this user may have met another one first. */
+static struct id128 remember(struct dlock *dlock, struct id128 id)
+{
+        char key[KEY_BYTES], problem[STATE_ERROR_BYTES];
+        struct id128 kept, unplaced;
+
+        dlock->generation = read_generation(&dlock->servers);
+        (void)make_key(&dlock->link.address, dlock->generation, key);
+        if (state_read_cluster(key, &kept, problem) < 0 && state_keep_cluster(key, id, &kept, problem) < 0)
+                return id;
+        dlock->cluster_kept = true;
+        if (recall_unplaced(&unplaced, problem) == 0 && id128_equal(unplaced, kept))
+                (void)state_keep_cluster(id128_format(kept, key), kept, &unplaced, problem);
+        return kept;
+}
+
+/* --- the handle --- */
+
+static int load(struct dlock *dlock, char problem[STATE_ERROR_BYTES])
+{
+        int r;
+
+        dlock->generation = read_generation(&dlock->servers);
+        r = recall(&dlock->servers, dlock->generation, &dlock->cluster, problem);
+        /* A user without a home remembers nothing between programs. */
+        if (r < 0 && r != -ENOENT && r != -EACCES && r != -EXDEV)
+                return r;
+        dlock->cluster_kept = r == 0;
+        dlock->mixes_clusters = r == -EXDEV;
+        dlock->cluster_read = true;
+        return 0;
+}
+
+int identity_load_cluster(struct dlock *dlock)
+{
+        char problem[STATE_ERROR_BYTES];
+        int r = dlock->cluster_read ? 0 : load(dlock, problem);
+
+        return r < 0 ? set_error(dlock, r, "cannot read the cluster id of this user: %s", problem) : 0;
+}
+
+bool identity_mixes_clusters(struct dlock *dlock, char problem[STATE_ERROR_BYTES])
+{
+        if (dlock->mixes_clusters)
+                (void)load(dlock, problem);
+        return dlock->mixes_clusters;
+}
+
+bool identity_reread_cluster(struct dlock *dlock)
+{
+        struct id128 generation = read_generation(&dlock->servers), id = { 0 };
+        char problem[STATE_ERROR_BYTES];
+        int r;
+
+        /* Where nothing can be kept, a missing file does not mean that the cluster was forgotten. */
+        if (holds_any(dlock) || (!dlock->cluster_kept && id128_equal(generation, dlock->generation)))
+                return false;
+        r = recall(&dlock->servers, generation, &id, problem);
+        if (r == -EACCES && !dlock->cluster_kept)
+                r = -ENOENT;
+        if ((r < 0 && r != -ENOENT) || id128_equal(id, dlock->cluster))
+                return false;
+        dlock->cluster = id;
+        dlock->generation = generation;
+        dlock->cluster_kept = r == 0;
+        dlock->min_index = 0;
+        return true;
+}
+
+bool identity_is_cluster(struct dlock *dlock, struct id128 id)
+{
+        /* Later connections write nothing, because a renewal must not wait for the disk. */
+        if (id128_is_null(dlock->cluster))
+                dlock->cluster = remember(dlock, id);
+        else if (!dlock->was_welcomed && id128_equal(dlock->cluster, id))
+                (void)remember(dlock, id);
+        return id128_equal(dlock->cluster, id);
+}
+
+int dlock_get_cluster(struct dlock *dlock, char *buffer, size_t size)
+{
+        char problem[STATE_ERROR_BYTES], text[ID128_TEXT_BYTES];
+        struct id128 id;
+        int r;
+
+        if (is_forked(dlock))
+                return -ECHILD;
+        if (size < ID128_TEXT_BYTES)
+                return set_error(dlock, -EINVAL, "buffer too small for a cluster id: expected %d bytes",
+                                 ID128_TEXT_BYTES);
+        r = recall(&dlock->servers, read_generation(&dlock->servers), &id, problem);
+        if ((r == -ENOENT || r == -EXDEV) && !dlock->submitted)
+                r = state_read_last_cluster(&id, problem);
+        if (r < 0)
+                return set_error(dlock, r, "%s", problem);
+        (void)memcpy(buffer, id128_format(id, text), ID128_TEXT_BYTES);
+        return 0;
+}
+
+int dlock_forget_cluster(struct dlock *dlock)
+{
+        char problem[STATE_ERROR_BYTES];
+        int r;
+
+        if (is_forked(dlock))
+                return -ECHILD;
+        r = state_forget(STATE_CLUSTER, problem);
+        if (r < 0)
+                return set_error(dlock, r, "%s", problem);
+        dlock->cluster = (struct id128){ 0 };
+        dlock->cluster_read = true;
+        dlock->min_index = 0;
+        /* Whatever is asked from here on begins with a hello that names no cluster. */
+        if (dlock->link.state != LINK_NONE) {
+                request_requeue_sent(dlock);
+                link_close(dlock);
+        }
+        return 0;
+}
