@@ -76,8 +76,8 @@ static const char whoami_details[] =
 
 static const char forget_cluster_details[] =
         "\n"
-        "dlockctl remembers the first cluster that answers, and refuses all others. After\n"
-        "this command, the next cluster that answers is the first. --json: forgotten.\n";
+        "dlockctl remembers the first cluster that answers at an address, and refuses all\n"
+        "others there. This command forgets all addresses. --json: forgotten.\n";
 
 static const char help_details[] =
         "\n"
