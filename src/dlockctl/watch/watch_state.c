@@ -121,6 +121,9 @@ int watch_state_begin(struct watch_state *state, bool *ret_anew)
                 return tool_fail(EXIT_USAGE, "cannot read %s: %s", state->path, strerror(errno));
         if (!is_state(line, (size_t)size))
                 return tool_fail(EXIT_USAGE, "%s is not a state of dlockctl watch: expected another file", state->path);
+        /* The state belongs to one cluster, and at a new address only an answer tells which one is there. */
+        if (size > 0)
+                (void)dlock_ask(state->dlock, &(struct dlock_request){ .operation = DLOCK_OP_STATUS }, NULL);
         (void)format(state, own);
         if (is_whole(line, own)) {
                 state->after = strtoull(line, &rest, 10);
