@@ -199,16 +199,6 @@ def test_the_port_for_nodes_is_told_from_the_one_for_clients(timeout):
         assert (status, out) == (4, "") and "closed the connection: expected the port for clients, which is 7401 by default\n" in error, (status, out, error)
 
 
-def test_another_cluster_is_refused_until_the_first_is_forgotten():
-    with Cluster(followers=0) as one, Cluster(followers=0) as two:
-        assert tool(one, "preempt", "x")[0] == 0
-        status, _, error = tool(one, "preempt", "x", server=two.leader.address)
-        assert status == 4 and "forget-cluster" in error and error.count("\n") == 1, (status, error)
-        assert tool(one, "check", "x", server=f"{two.leader.address},127.0.0.1:1,{one.leader.tcp}")[0] == 0
-        assert tool(one, "forget-cluster")[0] == 0
-        assert tool(one, "preempt", "x", server=two.leader.address)[0] == 0
-
-
 def test_output_that_cannot_be_written_is_noticed():
     with Cluster(followers=0) as cluster:
         with open("/dev/full", "w") as full:

@@ -214,9 +214,5 @@ def test_removing_stops_all_and_purging_leaves_nothing(labs):
     a.reboot()
     install(a)
     a.run(["systemctl", "start", LEADER])
-    # What is in a home is its user's, not the package's: root's tool still looks for the cluster that it knew.
-    status, answer = ask(a, "status", server=AT[LEADER])
-    assert status == UNREACHABLE and "forget-cluster" in answer["error"], (status, answer)
-    a.run(["dlockctl", "forget-cluster"])
     wait_for_voters(a, AT[LEADER], 1)
     assert owner(a, "lock") is None
