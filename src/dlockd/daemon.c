@@ -37,6 +37,11 @@
 #define STOP_MS 2000
 /* A node that was up for as long is well: the failures before are past. */
 #define WELL_MS 60000
+/* How long clients wait for a node that has just started and knows no leader. The other voters dial it within a second.
+ * With a majority of them, an election may follow, and dlock-web waits for 3 s. A new cluster begins after 3 s. */
+#define START_ALONE_MS (PEER_REDIAL_MS_MAX + 200)
+#define START_LINKED_MS 2800
+#define START_EMPTY_MS 4500
 
 void daemon_want_turn(struct daemon *daemon)
 {
@@ -162,10 +167,23 @@ static bool replicate(struct daemon *daemon, bool may_write)
         return writes_here;
 }
 
+/* A node that has heard nobody yet would tell its clients that a working cluster has no majority. */
+static bool expects_leader(const struct daemon *daemon)
+{
+        uint64_t age_ms = daemon->now - daemon->started_at;
+
+        if (raft_has_quorum(replica_raft(daemon->replica)) || daemon_is_removed(daemon))
+                return false;
+        if (daemon->started_empty)
+                return age_ms < START_EMPTY_MS;
+        return age_ms < (daemon_has_majority_linked(daemon) ? START_LINKED_MS : START_ALONE_MS);
+}
+
 /* An empty leader may find a cluster yet. A guest's users have names of their own, so a new node first learns whether it is one. */
 static void hold_clients(struct daemon *daemon)
 {
-        connection_hold(daemon->connections, daemon->stopping || daemon_may_bootstrap(daemon) || !daemon_knows_itself(daemon));
+        daemon->is_starting = daemon->is_starting && expects_leader(daemon);
+        connection_hold(daemon->connections, daemon->stopping || daemon->is_starting || daemon_may_bootstrap(daemon) || !daemon_knows_itself(daemon));
 }
 
 static void apply(struct daemon *daemon)
@@ -450,6 +468,9 @@ static int start(struct daemon *daemon, struct listen_sockets *clients, struct l
         handler.context = daemon;
         daemon->now = clock_monotonic_ms();  /* the database may have taken its time: nobody was waited for meanwhile */
         daemon->boottime_ahead_ms = (int64_t)(clock_boottime_ms() - daemon->now);
+        daemon->started_at = daemon->now;
+        daemon->started_empty = daemon->identity.node == 0;
+        daemon->is_starting = true;
         daemon_members_start(daemon);
         daemon_self(daemon, &self);
         r = peer_hub_new(daemon->loop, &handler, &self, daemon->key, peers, &daemon->hub);

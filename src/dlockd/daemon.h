@@ -97,6 +97,9 @@ struct daemon {
                 uint64_t returned;                   /* when memory was given back */
                 size_t connections;                  /* the most since it was given back */
         } memory;
+        uint64_t started_at;
+        bool started_empty;                          /* it was in no cluster then */
+        bool is_starting;                            /* its clients wait while it looks for its first leader */
         uint64_t well_at;                            /* 0: it is */
         uint64_t named;                              /* changes up to here were named in the journal */
         struct raft_configuration *named_members;    /* as the journal has them; NULL: not yet */
@@ -194,6 +197,7 @@ bool daemon_is_connected(const struct daemon *daemon, uint64_t node);
 bool daemon_is_removed(const struct daemon *daemon);
 /* It knows which member it is, or that it is none. */
 bool daemon_knows_itself(const struct daemon *daemon);
+bool daemon_has_majority_linked(const struct daemon *daemon);
 void daemon_self(const struct daemon *daemon, struct peer_hello *ret_self);
 /* This node has become a member: tells the hub. */
 void daemon_tell_hub(struct daemon *daemon);

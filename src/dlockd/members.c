@@ -109,7 +109,7 @@ static size_t linked_voters(const struct daemon *daemon, const struct raft_confi
         return count;
 }
 
-static bool has_majority_linked(const struct daemon *daemon)
+bool daemon_has_majority_linked(const struct daemon *daemon)
 {
         const struct raft_configuration *configuration = raft_configuration(replica_raft(daemon->replica));
 
@@ -120,7 +120,7 @@ static bool has_majority_linked(const struct daemon *daemon)
  * them: who was stopped before it and started after it knows only that it was away, and is away to it. */
 static uint64_t patience(const struct daemon *daemon)
 {
-        return has_majority_linked(daemon) ? LEADERLESS_MS + 3 * daemon->config.timeout_ms : LEADERLESS_MS;
+        return daemon_has_majority_linked(daemon) ? LEADERLESS_MS + 3 * daemon->config.timeout_ms : LEADERLESS_MS;
 }
 
 /* What one look at the members finds out for all of them. */
@@ -161,7 +161,7 @@ static void take_view(const struct daemon *daemon, struct view *ret_view)
         gossip_collect(daemon, &ret_view->gossip);
         ret_view->in_vain = daemon->now - daemon->led_at >= patience(daemon);
         ret_view->self_votes = votes_or_leads(daemon, &ret_view->gossip, daemon->identity.node);
-        ret_view->searched = ret_view->in_vain && !has_majority_linked(daemon) ? next_to_search(daemon) : 0;
+        ret_view->searched = ret_view->in_vain && !daemon_has_majority_linked(daemon) ? next_to_search(daemon) : 0;
 }
 
 /* Any voter may lead next, so it is linked with all members (D1). Older programs dial all members, and tell no news. */
@@ -201,7 +201,7 @@ static bool shall_dial(const struct daemon *daemon, const struct view *view, con
         if (replica_is_away(daemon->replica, member->id) && replica_is_left_behind(daemon->replica, member->id))
                 return true;
         if (replica_said_bye(daemon->replica, member->id))
-                return view->in_vain && (has_majority_linked(daemon) || gossip_leads(&view->gossip, member->id));
+                return view->in_vain && (daemon_has_majority_linked(daemon) || gossip_leads(&view->gossip, member->id));
         return view->in_vain || !replica_is_away(daemon->replica, member->id);
 }
 

@@ -8,7 +8,8 @@
 #include "join.h"
 #include "program.h"
 
-#define ANSWER_MS 3000
+/* A node without a cluster lets its clients wait for some seconds after its start. */
+#define ANSWER_MS 8000
 #define UNIT_TEXT_BYTES 32768
 
 /* The answer of dlockd --known. */
