@@ -97,6 +97,8 @@ def test_a_narrow_terminal_shows_a_bad_state_whole_and_red():
             plain = on_terminal(cluster, "members", node=leader, columns=columns, NO_COLOR="1")
             assert "not connected" in plain and "\033" not in plain, plain
             assert columns < 60 or max(map(len, plain.splitlines())) <= columns, plain
+        shown = on_terminal(cluster, "status", node=leader, NO_COLOR="1")
+        assert shown.startswith(f"The voter {third.name} ") and "No problems" not in shown, shown
         colored = on_terminal(cluster, "members", node=leader)
         assert colored == plain.replace("not connected", RED.format("not connected")), colored
         assert "\033" not in on_terminal(cluster, "members", node=leader, TERM="dumb")

@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "cluster.h"
+#include "dlockctl/color.h"
 #include "dlockctl/locks/allow.h"
 #include "dlockctl/service/marks.h"
 #include "dlockctl/service/service.h"
@@ -127,12 +128,35 @@ static void print_drained(const struct mark *mark)
         print_text("services", text);
 }
 
+/* A missing voter becomes a problem only after minutes, but a person wants to see it now. Returns their number. */
+static size_t print_missing_voters(const struct members *members)
+{
+        char label[MEMBER_LABEL_BYTES];
+        size_t count = 0;
+
+        for (const struct member *member = members->all; member < members->all + members->count; member++) {
+                if (!member->voter || strcmp(member->state, "connected") == 0 ||
+                    member->link.absent_ms >= LIMIT_AWAY_MS)
+                        continue;
+                color_begin_bad();
+                (void)printf("The voter ");
+                tool_print(stdout, members_label(members, member->name, label));
+                (void)printf(" is %s.", member->state);
+                color_end();
+                (void)printf("\n");
+                count++;
+        }
+        return count;
+}
+
 static void print_for_people(const struct tool *tool, const struct dlock_answer *answer, const struct members *members)
 {
         _cleanup_problems_ struct problems *problems = problems_new();
+        size_t missing = *answer->status->leader ? print_missing_voters(members) : 0;
 
         problems_ask(problems, tool->dlock);
-        problems_print(problems, PROBLEMS_SHOWN);
+        if (problems->count > 0 || missing == 0)
+                problems_print(problems, PROBLEMS_SHOWN);
         (void)printf("\n");
         if (members->count > 0) {
                 members_print_table(members);
