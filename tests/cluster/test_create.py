@@ -7,7 +7,7 @@ import sys
 from kinds import needs_root
 from machines import Machines
 from network import address
-from nodes import PATIENCE
+from nodes import DLOCKCTL, PATIENCE
 
 
 def join_words(created):
@@ -79,6 +79,22 @@ def test_create_refuses_what_is_wrong():
             other.communicate(b"\n", PATIENCE)
 
         host.lead(is_trial=True)
-        refuses(host, address(1), "end this trial first")
+        refuses(host, address(1), "end it first with")
         host.cut_power()
-        refuses(host, address(1), "end this trial first")
+        refuses(host, address(1), "end it first with")
+
+
+@needs_root
+def test_create_offers_to_end_a_trial_and_keeps_its_files():
+    with Machines(1) as (host,):
+        host.lead(is_trial=True)
+        host.systemctl("enable", "--now", "dlock-follower@1")
+        host.wait_for_voters("leader", "follower-1")
+        other_user = host.command("env", f"XDG_STATE_HOME={host.top}/other", DLOCKCTL, "lock", "--quiet", "x")
+        subprocess.run(other_user, check=True, capture_output=True)
+        screen = host.at_terminal("y", "create", address(1))
+        assert "End it" in screen and "Created a cluster" in screen, screen
+        assert host.enabled() == host.running() == ["dlock-leader"] and list(host.members()) == ["leader"]
+        assert len(list(host.state.glob("*.before-create-*/dlock.db"))) == 2
+        assert host.tool("check", "x", check=False).returncode == 1
+        subprocess.run(other_user, check=True, capture_output=True)

@@ -59,8 +59,7 @@ def test_the_play_creates_a_cluster_and_leaves_no_code(labs):
     assert open_codes(a) == []
 
     # The next run adds it, and keeps the code of somebody else.
-    (end_trial,) = section("dlock-cluster", "End the trial")
-    c.run(end_trial)
+    c.run(re.search(r"systemctl disable --now [\w@. -]+", said)[0])
     other = json.loads(a.out("dlockctl --json invite --guest"))
     said, changed, failed = play(a)
     assert (changed, failed) == ([0, 0, 1], [0, 0, 0]), said[-4000:]

@@ -54,11 +54,11 @@ def test_one_host(labs):
     assert a.is_active(*NODES, *ALL_SOCKETS)
     for node in NODES:
         wait_for_voters(a, AT[node], 3)
-    (end,) = section("dlock-cluster", "End the trial")
-    type_in(a, end)
+    refused = a.run(["dlockctl", "create", a.address], check=False)
+    a.run(re.search(r'"(systemctl .*)"', refused.stderr)[1])
     assert not any(a.is_active(unit) for unit in (*NODES, *ALL_SOCKETS))
     # Nothing is left of the trial.
-    a.run(["systemctl", "start", LEADER])
+    a.run(["dlockctl", "create", a.address])
     wait_for_voters(a, AT[LEADER], 1)
     assert type_in(a, "dlockctl run backup -- echo working").splitlines()[-1] == "working"
 

@@ -7,7 +7,6 @@ from lab import wait_until
 from test_guides import create, edit, here, invite, section, three_hosts_as_printed, type_in
 
 (TRIAL,) = section("dlock-cluster", "ONE HOST")
-(END_TRIAL,) = section("dlock-cluster", "End the trial")
 RESTART_LEADER, RESTART_FOLLOWER = section("dlock-cluster", "CHANGE ADDRESSES")
 (NEW_ADDRESS,) = section("dlock-cluster", "Move a host")
 ADD = section("dlock-operations", "ADD A HOST")[0]
@@ -106,7 +105,7 @@ def test_nodes_that_were_only_stopped_come_back_if_they_are_members_and_else_nev
     a, b, c = lab.hosts
     lab.each(install)
     lab.each(start_trial)
-    type_in(a, END_TRIAL)
+    say_yes(a, f"dlockctl create {a.address}")
     stop_only(b, *NODES)
     join = create(a)
     b.run("sync")
@@ -159,6 +158,5 @@ def test_the_trial_of_the_first_host_and_a_host_that_is_installed_anew(labs):
     c.run("systemctl kill --signal=KILL 'dlock-follower*.service'")
     c.run("systemctl stop 'dlock-follower*.socket' && systemctl stop 'dlock-follower*'")
     c.run("rm -r /var/lib/dlock/* /etc/dlock/follower-*.ini /etc/systemd/system/*.wants/dlock-*")
-    c.run("dlockctl forget-cluster")
     assert "is removed from the cluster" in say_yes(c, invite(a, ADD))
     reboot_all(lab, lab.hosts, token)

@@ -1,7 +1,7 @@
 /* create.c - sets up the first host of a cluster, and invites the others.
  *
  * All checks come before the first change. The node itself decides whether it makes a cluster: it listens for an
- * existing one first, see dlockd/join/discovery.c. No file of a node is ever moved or deleted. */
+ * existing one first, see dlockd/join/discovery.c. No file of a node is ever deleted. */
 #include <arpa/inet.h>
 #include <errno.h>
 #include <ifaddrs.h>
@@ -21,6 +21,7 @@
 #include "generation.h"
 #include "join.h"
 #include "program.h"
+#include "trial.h"
 
 #define ANSWER_MS 1000
 #define LOOK_MS 200
@@ -33,6 +34,7 @@ const char create_details[] =
         "hosts reach it, with a port if that is not 7402. The command writes it to\n"
         "/etc/dlock/leader.ini, starts dlock-leader, and prints the command for the other\n"
         "hosts. If you repeat it, it keeps the cluster and prints a new code.\n"
+        "If this host runs a trial, it offers to end that, and renames its directories.\n"
         "\n"
         "  --uses N                how many hosts can use the code (default: 2)\n"
         "  --for TIME              how long the code can be used (default: 1h)\n"
@@ -43,9 +45,11 @@ const char create_details[] =
 
 /* A node of this host, as its settings and its directory describe it. */
 struct node {
-        char peers[ADDRESS_BYTES], join[ADDRESS_BYTES], socket[JOIN_PATH_BYTES];
+        char peers[ADDRESS_BYTES], join[ADDRESS_BYTES], socket[JOIN_PATH_BYTES], directory[JOIN_PATH_BYTES];
         bool has_database;
 };
+
+enum trial_state { TRIAL_NONE, TRIAL_DISABLED, TRIAL_IN_USE };
 
 /* --- the address --- */
 
@@ -156,7 +160,7 @@ static bool has_database(const char *directory)
 
 static int read_node(unsigned number, struct node *ret_node)
 {
-        char text[16384], directory[JOIN_PATH_BYTES], usual[UNITS_PATH_BYTES];
+        char text[16384], usual[UNITS_PATH_BYTES];
         int code = run_dlockd("--check-config", number, text, sizeof(text));
 
         if (code != EXIT_YES)
@@ -165,35 +169,46 @@ static int read_node(unsigned number, struct node *ret_node)
         (void)fields_get(text, "join", ret_node->join, sizeof(ret_node->join));
         (void)fields_get(text, "clients", ret_node->socket, sizeof(ret_node->socket));
         ret_node->socket[ret_node->socket[0] == '/' ? strcspn(ret_node->socket, ",") : 0] = 0;
-        (void)fields_get(text, "directory", directory, sizeof(directory));
-        ret_node->has_database = has_database(directory) || has_database(units_directory(number, usual));
+        (void)fields_get(text, "directory", ret_node->directory, sizeof(ret_node->directory));
+        if (!has_database(ret_node->directory))
+                (void)snprintf(ret_node->directory, sizeof(ret_node->directory), "%s", units_directory(number, usual));
+        ret_node->has_database = has_database(ret_node->directory);
         return EXIT_YES;
 }
 
-static int refuse_node(unsigned number, const struct node *node)
+static bool is_on_this_host(const char *text)
 {
         struct address address;
-        bool is_trial = address_parse(node->peers, JOIN_PORT, &address) && address_is_local(&address);
 
-        return tool_fail(EXIT_USAGE, "this host has a node already, %s on %s: %s", units_of(number).service,
-                         node->peers,
-                         is_trial ? "end this trial first, as man dlock-cluster shows"
-                                  : "run \"dlockctl invite\" to add hosts to its cluster");
+        return address_parse(text, JOIN_PORT, &address) && (address.kind == ADDRESS_UNIX || address_is_local(&address));
 }
 
-static int refuse_followers(void)
+/* Refuses every node that is not part of a trial. */
+static int find_trial(enum trial_state *ret_trial)
 {
+        enum trial_state trial = TRIAL_NONE;
         struct node node;
-        int code = EXIT_YES;
 
-        for (unsigned number = 1; number < UNITS_NODES && code == EXIT_YES; number++) {
+        for (unsigned number = 0; number < UNITS_NODES; number++) {
+                int code;
+
                 if (!units_may_run(number))
                         continue;
                 code = read_node(number, &node);
-                if (code == EXIT_YES && (node.has_database || units_is_enabled(number)))
-                        code = refuse_node(number, &node);
+                if (code != EXIT_YES)
+                        return code;
+                if (!node.has_database && (number == 0 || !units_is_enabled(number)))
+                        continue;
+                if (!is_on_this_host(node.peers) || (strcmp(node.join, "none") != 0 && !is_on_this_host(node.join)))
+                        return tool_fail(EXIT_USAGE,
+                                         "this host has a node already, %s on %s: run \"dlockctl invite\" to add "
+                                         "hosts to its cluster",
+                                         units_of(number).service, node.peers);
+                if (trial != TRIAL_IN_USE)
+                        trial = units_is_enabled(number) || units_is_active(number) ? TRIAL_IN_USE : TRIAL_DISABLED;
         }
-        return code;
+        *ret_trial = trial;
+        return EXIT_YES;
 }
 
 /* A leader that has lost its database still knows the other members, from its settings or from its own note. */
@@ -222,7 +237,7 @@ static int refuse_former_cluster(const struct node *leader)
 }
 
 /* Clients that use a cluster already would get locks from the new one that are held in the old one. */
-static int refuse_used_cluster(const struct tool *tool)
+static int refuse_used_cluster(const struct tool *tool, enum trial_state trial)
 {
         const struct dlock_request request = { .operation = DLOCK_OP_STATUS, .timeout_ms = ANSWER_MS };
         struct dlock_answer answer;
@@ -231,7 +246,8 @@ static int refuse_used_cluster(const struct tool *tool)
 
         if (code != EXIT_YES)
                 return code;
-        if (dlock_ask(dlock, &request, &answer) == 0 && answer.outcome == DLOCK_YES)
+        if (dlock_ask(dlock, &request, &answer) == 0 && answer.outcome == DLOCK_YES &&
+            !(trial == TRIAL_IN_USE && is_on_this_host(answer.server)))
                 code = tool_fail(EXIT_USAGE,
                                  "this host uses the cluster at %s already: run \"dlockctl invite\" on one "
                                  "of its nodes to add this host",
@@ -240,22 +256,42 @@ static int refuse_used_cluster(const struct tool *tool)
         return code;
 }
 
-static int check_host(const struct tool *tool, const struct node *leader, const struct address *address)
+static int move_trial_away(void)
 {
-        int code;
+        struct node node;
+        int code = EXIT_YES;
 
-        if (!leader->socket[0])
-                return tool_fail(EXIT_USAGE, "leader.ini: expected the path of a socket at the start of clients");
-        if (leader->has_database)
-                return listens_at(leader, address) ? EXIT_YES : refuse_node(0, leader);
-        code = refuse_followers();
+        for (unsigned number = 0; number < UNITS_NODES && code == EXIT_YES; number++) {
+                if (!units_may_run(number))
+                        continue;
+                code = read_node(number, &node);
+                if (code == EXIT_YES && node.has_database &&
+                    !units_move_away(number, node.directory, NULL, "before-create"))
+                        code = EXIT_USAGE;
+        }
+        units_sync();
+        return code;
+}
+
+/* Makes sure that the new cluster is the only one of this host. */
+static int clear_host(const struct tool *tool, const struct node *leader, const struct address *address)
+{
+        enum trial_state trial = TRIAL_NONE;
+        int code = find_trial(&trial);
+
         if (code == EXIT_YES)
                 code = refuse_former_cluster(leader);
         /* After an interruption, the sockets of the leader may be open already. */
-        if (code != EXIT_YES || listens_at(leader, address))
-                return code;
-        code = check_port(address);
-        return code == EXIT_YES ? refuse_used_cluster(tool) : code;
+        if (code == EXIT_YES && !listens_at(leader, address)) {
+                code = check_port(address);
+                if (code == EXIT_YES)
+                        code = refuse_used_cluster(tool, trial);
+        }
+        if (code == EXIT_YES && trial == TRIAL_IN_USE)
+                code = trial_end(tool);
+        if (code == EXIT_YES && trial != TRIAL_NONE)
+                code = move_trial_away();
+        return code;
 }
 
 /* --- the node --- */
@@ -300,6 +336,7 @@ int command_create(struct tool *tool, char **operands)
         char text[ADDRESS_BYTES];
         struct address address;
         static struct node leader; /* tool keeps its socket */
+        bool is_repeated;
         int code = read_address(operands[0], &address);
 
         if (code != EXIT_YES)
@@ -309,8 +346,13 @@ int command_create(struct tool *tool, char **operands)
         if (access("/run/systemd/system", F_OK) < 0 && !getenv("DLOCK_SYSTEMCTL"))
                 return tool_fail(EXIT_USAGE, "systemd does not run on this host, but the node needs it");
         code = read_node(0, &leader);
-        if (code == EXIT_YES)
-                code = check_host(tool, &leader, &address);
+        if (code != EXIT_YES)
+                return code;
+        if (!leader.socket[0])
+                return tool_fail(EXIT_USAGE, "leader.ini: expected the path of a socket at the start of clients");
+        is_repeated = leader.has_database && listens_at(&leader, &address);
+        if (!is_repeated)
+                code = clear_host(tool, &leader, &address);
         if (code == EXIT_YES && !listens_at(&leader, &address))
                 code = write_address(&address);
         if (code == EXIT_YES)
@@ -321,7 +363,7 @@ int command_create(struct tool *tool, char **operands)
                 return code;
         if (!tool->json && !tool->quiet)
                 (void)printf("%s; its node listens on %s.\n",
-                             leader.has_database ? "This host has a cluster already" : "Created a cluster",
+                             is_repeated ? "This host has a cluster already" : "Created a cluster",
                              address_format(&address, text));
         tool->servers = leader.socket;
         tool->invite.uses = tool->invite.uses ? tool->invite.uses : 2;

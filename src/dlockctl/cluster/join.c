@@ -9,10 +9,10 @@
 #include "base/parse.h"
 #include "base/text.h"
 #include "cluster.h"
-#include "confirm.h"
 #include "fields.h"
 #include "generation.h"
 #include "program.h"
+#include "trial.h"
 
 #define CODE_BYTES 256
 
@@ -102,25 +102,6 @@ static int refuse_other_cluster(const struct join *join)
                 EXIT_USAGE,
                 "this host runs a node of another cluster, which its clients use: run \"%s\", and this command again",
                 command_to_end_all(join, command));
-}
-
-/* Its directories are moved away when the host has joined. */
-static int end_trial(struct join *join)
-{
-        char command[UNITS_COMMAND_BYTES] = "";
-        int code = EXIT_YES;
-
-        if (!confirm(join->tool, "This host runs a cluster of its own. End it, with all its locks?"))
-                return tool_fail(
-                        EXIT_USAGE,
-                        "this host runs a cluster of its own, which its clients use: end it first with \"%s\", "
-                        "and run this command again",
-                        command_to_end_all(join, command));
-        for (unsigned number = 0; number < UNITS_NODES && code == EXIT_YES; number++)
-                if (units_may_run(number))
-                        code = units_end(number, NULL, NULL);
-        join->cluster_here[0] = 0;
-        return code;
 }
 
 int join_run_dlockd(const struct join *join, char *const words[], char *text, size_t size)
@@ -297,7 +278,9 @@ int command_join(struct tool *tool, char **operands)
                 print_member(&join);
                 return EXIT_YES;
         case JOIN_HERE_TRIAL:
-                r = end_trial(&join);
+                /* Its directories are moved away when the host has joined. */
+                r = trial_end(tool);
+                join.cluster_here[0] = 0;
                 break;
         case JOIN_HERE_UNKNOWN:
                 break;

@@ -115,3 +115,25 @@ void trial_offer_end(const struct tool *tool, const struct dlock_answer *members
                 if (remove_node(tool, trial.nodes[i].name, trial.nodes[i].number) != EXIT_YES)
                         return;
 }
+
+int trial_end(const struct tool *tool)
+{
+        bool agrees = confirm(tool, "This host runs a cluster of its own. End it, with all its locks?");
+        char command[UNITS_COMMAND_BYTES] = "";
+        int code = EXIT_YES;
+
+        for (unsigned number = 0; number < UNITS_NODES && code == EXIT_YES; number++) {
+                if (!units_may_run(number))
+                        continue;
+                if (agrees)
+                        code = units_end(number, NULL, NULL);
+                else
+                        (void)units_add_to_command(number, command);
+        }
+        if (agrees)
+                return code;
+        return tool_fail(EXIT_USAGE,
+                         "this host runs a cluster of its own, which its clients use: end it first with \"%s\", "
+                         "and run this command again",
+                         command);
+}

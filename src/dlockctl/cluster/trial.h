@@ -1,4 +1,4 @@
-/* trial.h - the nodes of a trial that are still in a cluster which other hosts are invited to. */
+/* trial.h - ends a trial, which is a cluster whose nodes listen on loopback. */
 #pragma once
 
 #include "dlockctl/tool.h"
@@ -6,3 +6,7 @@
 /* Names the members that listen on loopback only. Offers to end them, or says how. The locks stay either way.
  * members: the last answer of tool->dlock, which this makes invalid. */
 void trial_offer_end(const struct tool *tool, const struct dlock_answer *members);
+
+/* Stops and disables all nodes of this host, if a person agrees. Otherwise it says how to do that. Their directories
+ * stay. Returns 0, or what to exit with. */
+int trial_end(const struct tool *tool);

@@ -53,10 +53,34 @@ bool units_is_enabled(unsigned number)
         bool has_link;
 
         (void)snprintf(names, sizeof(names), "*.wants/dlock-follower*@%u.*", number);
-        find_links(names, &found);
+        find_links(number == 0 ? "*.wants/dlock-leader*" : names, &found);
         has_link = found.gl_pathc > 0;
         globfree(&found);
         return has_link;
+}
+
+bool units_is_active(unsigned number)
+{
+        struct units units = units_of(number);
+        char *systemctl = (char *)join_systemctl();
+        char *argv[] = { systemctl, "--quiet", "is-active", units.clients, units.peers, units.service, NULL };
+
+        return program_run(argv, NULL, NULL, 0) == 0;
+}
+
+void units_warn_of_disabled(void)
+{
+        char names[UNITS_COMMAND_BYTES] = "", directory[UNITS_PATH_BYTES];
+
+        for (unsigned number = 0; number < UNITS_NODES; number++)
+                if (access(units_directory(number, directory), F_OK) == 0 && !units_is_enabled(number) &&
+                    units_is_active(number))
+                        text_add(names, sizeof(names), " %s", units_of(number).service);
+        if (*names && fflush(stdout) == 0)
+                (void)tool_fail(0,
+                                "nodes of this host are not enabled, so they stay down after a reboot: "
+                                "run \"systemctl enable%s\"",
+                                names);
 }
 
 static void sync_directory(const char *path)
@@ -146,25 +170,26 @@ int units_start(unsigned number, const char *done)
         return code;
 }
 
-/* A directory that cannot be moved away does no harm while its units are disabled. */
-static void move_away(unsigned number, const char *directory, const char *spared)
+bool units_move_away(unsigned number, const char *directory, const char *spared, const char *why)
 {
         struct units units = units_of(number);
         char kept[RETIRE_STATE_PATH_BYTES];
-        int r = retire_state_directory(directory, spared, "before-join", kept);
+        int r = retire_state_directory(directory, spared, why, kept);
 
         if (r == 0)
                 (void)tool_fail(0, "disabled %s, and kept its state directory as %s", units.service, kept);
         else if (r != -ENOENT)
                 (void)tool_fail(0, "disabled %s, but cannot move %s away: %s", units.service, directory, strerror(-r));
+        return r == 0 || r == -ENOENT;
 }
 
+/* A directory that cannot be moved away does no harm while its units are disabled. */
 int units_end(unsigned number, const char *directory, const char *spared)
 {
         int code = run_systemctl(number, true);
 
         if (code == EXIT_YES && directory)
-                move_away(number, directory, spared);
+                (void)units_move_away(number, directory, spared, "before-join");
         units_sync();
         return code;
 }

@@ -20,8 +20,13 @@ struct units units_of(unsigned number);
 const char *units_directory(unsigned number, char buffer[UNITS_PATH_BYTES]);
 /* Whether the node may run now or after a boot: it is the leader, is enabled, or has a directory or settings. */
 bool units_may_run(unsigned number);
-/* For followers only. */
+/* These ask about the service and its sockets. One of them is enough. */
 bool units_is_enabled(unsigned number);
+bool units_is_active(unsigned number);
+/* Warns of nodes that run now, but would not run after a boot. */
+void units_warn_of_disabled(void);
+/* Renames the directory of a disabled node to DIRECTORY.WHY-TIME, and says so. False: it is still there. */
+bool units_move_away(unsigned number, const char *directory, const char *spared, const char *why);
 
 /* Writes to disk which units are enabled. systemctl does not, so a power cut would bring the old nodes back. */
 void units_sync(void);
