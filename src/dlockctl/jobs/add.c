@@ -15,6 +15,7 @@
 #include "base/text.h"
 #include "dlockctl/cluster/join.h"
 #include "dlockctl/cluster/program.h"
+#include "dlockctl/cluster/units.h"
 #include "dlockctl/lease/spawn.h"
 #include "dlockctl/run/run.h"
 #include "dlockctl/service/service.h"
@@ -262,6 +263,8 @@ int job_add(struct tool *tool, const char *name, const struct job_units *units, 
         if (code)
                 return code;
         print_addition(tool, &addition);
+        if (!tool->print)
+                units_warn_of_disabled();
         if (!tool->print && fflush(stdout) == 0 && !has_alarm())
                 (void)tool_fail(
                         0, "no alarm is set up on this host, so it tells nobody of a failure: dlockctl alarm add mail");

@@ -11,6 +11,7 @@
 #include "base/alloc.h"
 #include "base/os/clock.h"
 #include "base/text.h"
+#include "dlockctl/cluster/units.h"
 #include "marks.h"
 #include "service.h"
 
@@ -464,7 +465,11 @@ static int add_anew(struct add *add)
                 code = start_hold(add);
         if (code == EXIT_YES)
                 code = put_in_force(add);
-        return code ? code : conclude_add(add);
+        if (code)
+                return code;
+        code = conclude_add(add);
+        units_warn_of_disabled();
+        return code;
 }
 
 static int check_request(struct add *add)
