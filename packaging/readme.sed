@@ -7,13 +7,13 @@ dlock - distributed lock service, also for cron jobs and services on one of seve
 \
 ## DESCRIPTION
 /^## Run it/,/^## /{/^## One/!d}
-s/^As root, build and install the packages\. Then start/As root, start/
+s/^From here on, be root .* Then start/As root, start/
 /^    make deb /d
 /^    apt-get /d
 /^!\[/d
 # A table would break its commands into several lines.
 /^| for |/,/^|-/d
-s/^| \([a-z]*\) | `\([^`]*\)` | \(.*\) |$/**\u\1:** \3.\n\n    \2\n/
+s/^| \([A-Za-z]*\) | `\([^`]*\)` | \(.*\) |$/**\u\1:** \3.\n\n    \2\n/
 /^\[The manual/,$d
 s/: see \[the [a-z]*\]([^)]*)//
 s/^## More$/## See also/

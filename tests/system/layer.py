@@ -20,6 +20,7 @@ LAYERS = {
     "redis": ("adduser liblua5.4-0 python3-redis redis-server", "redis-server"),
     "mail": ("cron exim4-daemon-light bsd-mailx", "cron exim4"),
     "msmtp": ("msmtp-mta curl", "msmtpd"),
+    "readme": ("sudo bsd-mailx python3-redis adduser liblua5.4-0", "exim4"),
     "servers": (f"postgresql postgresql-common postgresql-{POSTGRESQL} haproxy nginx mariadb-server postfix dnsmasq "
                 "needrestart libc6 e2fsprogs psmisc",
                 "postgresql haproxy nginx mariadb postfix dnsmasq"),

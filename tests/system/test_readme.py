@@ -1,9 +1,9 @@
-"""The commands of README.md, by the letter, as root on a terminal. tests/newcomer.sh runs those that call make."""
+"""The commands of README.md, by the letter, on a terminal. tests/newcomer.sh runs those that call make."""
 import re
 import sys
 
 import layer
-from dlock import AT, NODES, ROOT, debs, wait_for_voters
+from dlock import AT, NODES, ROOT, debs, install, wait_for_voters
 from lab import wait_until
 from test_guides import CODE, here
 
@@ -14,34 +14,26 @@ TEXT = (ROOT / "README.md").read_text(encoding="utf-8")
 ONE_HOST, THREE_HOSTS = readme("One host with systemd"), readme("Three hosts")
 TABLE = dict(re.findall(r"^\| (\w+) \| `([^`]*)` \|", TEXT, re.M))
 PROMPT = re.compile(r"^\$ ((?:.*\\\n)*.*)\n((?:[^$].*\n)*)", re.M)
-SOURCE = "/root/dlock"
-# A program of the reader: it notes its runs.
-PROGRAM = '#!/bin/sh\necho "$0" >>/var/log/runs\n'
+SOURCE = "/home/alice/dlock"
+_, INSTALL, START = ONE_HOST[0].splitlines()
+(PURGE,) = re.findall(r"`(apt-get purge .*?)`", TEXT)
 
 
-def type_in(host, command, status=0):
-    """What the terminal shows."""
-    terminal = ["env", f"--chdir={SOURCE}", "SHELL=/bin/bash", "script", "-qec", command, "/dev/null"]
-    done = host.run(terminal, check=False, bound=300)
+def type_in(host, command, status=0, answer=None):
+    """What the terminal shows. Where sudo is set up, alice types the command into a shell of sudo."""
+    has_sudo = host.ok("test -e /etc/sudoers.d/alice")
+    shell = ["env", f"--chdir={SOURCE}", "sudo"] if has_sudo else []
+    terminal = [*shell, "env", "SHELL=/bin/bash", "script", "-qec", command, "/dev/null"]
+    done = host.run(terminal, check=False, bound=300, user="alice" if has_sudo else None, stdin=answer)
     assert done.returncode == status, f"{command}: status {done.returncode}\n{done.stdout}{done.stderr}"
     return done.stdout.replace("\r", "")
 
 
-def install(host):
-    """The packages are where "make deb" leaves them. Returns the command that starts the nodes."""
-    _, install_packages, start_nodes = ONE_HOST[0].splitlines()
-    for deb in debs(names=["dlockctl", "dlock-server", "dlock-web"]):
+def prepare(host):
+    """The packages are where "make deb" leaves them."""
+    host.write("/etc/sudoers.d/alice", "Defaults !fqdn\nalice ALL=(ALL) NOPASSWD: ALL\n", 0o440)
+    for deb in debs()[0].parent.glob("*.deb"):
         host.push(deb, f"{SOURCE}/build/deb/{deb.name}")
-    type_in(host, install_packages)
-    return start_nodes
-
-
-def one_host(labs):
-    (host,) = labs.boot("web1").hosts
-    type_in(host, install(host))
-    for node in NODES:
-        wait_for_voters(host, AT[node], 3)
-    return host
 
 
 def wait_until_it_reads(host, command, expected):
@@ -49,67 +41,98 @@ def wait_until_it_reads(host, command, expected):
     wait_until(lambda: prints(expected, host.run(command, check=False).stdout), f"{command} to print\n{expected}")
 
 
-def runs(*hosts):
-    return [line for host in hosts for line in host.run("cat /var/log/runs", check=False).stdout.split()]
-
-
-def test_one_host(labs):
-    host = one_host(labs)
+def follow_one_host(host):
+    assert "No majority" not in type_in(host, f"{START} && dlockctl")
+    for node in NODES:
+        wait_for_voters(host, AT[node], 3)
     for command, expected in PROMPT.findall(ONE_HOST[1]):
         if " check " in command or "sqlite3" in command:
             wait_until_it_reads(host, command, expected)
         output = type_in(host, command, status=1 if "bob" in command else 0)
         assert prints(expected, output), f"{command}\n{output}\nis not\n{expected}"
+    shown = type_in(host, f"stty cols 100; {ONE_HOST[2]}")
+    assert re.search(r"The voter leader .*is stopped", shown) and re.search(r"follower-\d .* leads", shown), shown
+    for verb in ("stop", "restart"):
+        type_in(host, f"systemctl {verb} dlock-leader && dlockctl status --check")
 
 
-@layer.needs("mail")
-def test_what_you_get(labs):
-    host = one_host(labs)
-    for name in ("deploy.sh", "backup.sh"):
-        host.write(f"{SOURCE}/{name}", PROGRAM, 0o755)
-    host.write(f"{SOURCE}/app", "#!/bin/sh\ndlockctl observe --once --note primary\n", 0o755)
-    host.write("/etc/systemd/system/myapp.service", "[Service]\nExecStart=sleep infinity\n")
-    host.install_debs(debs(names=["libdlock0", "python3-dlock"]))
-    commands = dict(TABLE)
-
-    type_in(host, commands.pop("locks"))
-    type_in(host, commands.pop("jobs"))
-    type_in(host, "dlockctl job run backup")
-    assert runs(host) == ["./deploy.sh", f"{SOURCE}/backup.sh"]
-    type_in(host, commands.pop("services"))
-    assert host.is_active("myapp.service") and host.ok("dlockctl check myapp")
-    assert type_in(host, commands.pop("elections")) == "10.0.0.1\n"
-    type_in(host, commands.pop("libraries"))
-    assert " preempt " in host.out("dlockctl history db")
-    type_in(host, commands.pop("alarms"))
+def follow_table(host):
+    said = {row: type_in(host, command) for row, command in TABLE.items()}
+    assert said.pop("locks") == "deploying\n"
+    assert "not enabled" not in said.pop("jobs") + said.pop("services")
+    assert host.is_active("demo.service", "dlock-job-backup.timer") and host.ok("dlockctl check demo")
+    assert said.pop("elections") == "10.0.0.1\n"
+    assert int(said.pop("libraries")) > 0
+    assert said.pop("Redis").endswith("True\n")
+    assert set(said) == {"alarms", "monitoring"}, f"nobody looks at {said}"
     wait_until(lambda: host.ok("grep -r 'Test of the alarm on web1' /var/mail"), "the mail")
-    type_in(host, commands.pop("monitoring"))
-    for path, words in (("", "<title>"), ("metrics", "dlock_job_late"), ("v1/locks", '"myapp"')):
+    for path, words in (("", "<title>"), ("metrics", "dlock_job_late"), ("v1/locks", '"demo"')):
         assert words in host.out(f"wget -qO- http://127.0.0.1:7480/{path}")
-    assert not commands, f"nobody runs {commands}"
 
 
-def test_three_hosts(labs):
-    """ten_minutes.py lets the timers start the same job."""
-    lab = labs.boot("web1", "web2", "web3")
+def follow_three_hosts(lab):
+    """ten_minutes.py lets the timers start such a job."""
     first, *others = lab.hosts
-    lab.each(install)
     create, join = here(THREE_HOSTS[0]).splitlines()
-    (code,) = CODE.findall(printed := type_in(first, create))
+    (code,) = CODE.findall(printed := type_in(first, create, answer="y\n"))
     join = CODE.sub(code, join)
-    assert join in printed
+    assert "End it" in printed and join in printed, printed
     for host in others:
         type_in(host, join)
     for host in lab.hosts:
-        host.write("/usr/local/sbin/backup.sh", PROGRAM, 0o755)
-        type_in(host, THREE_HOSTS[1])
+        type_in(host, TABLE["jobs"])
     type_in(first, "dlockctl job run backup")
     lab.each(lambda host: host.run("systemctl start dlock-job-backup"))
-    assert len(runs(*lab.hosts)) == 1
-    ((command, table),) = PROMPT.findall(THREE_HOSTS[2])
-    wait_until_it_reads(first, command, table.replace("12 min", "...").replace("tomorrow", "..."))
+    ((command, table),) = PROMPT.findall(THREE_HOSTS[1])
+    wait_until_it_reads(first, command, table.replace("12 ms", "...").replace("tomorrow", "..."))
+
+
+def lock_as_alice(host):
+    host.run("dlockctl run --wait hers -- true && dlockctl --server 127.0.0.1 status --check", user="alice")
+
+
+def test_one_host(labs):
+    (host,) = labs.boot("web1").hosts
+    install(host)
+    follow_one_host(host)
+
+
+@layer.needs("readme")
+def test_a_user_with_sudo_follows_it_purges_and_follows_it_again(labs):
+    lab = labs.boot("web1", "web2", "web3")
+    first = lab.hosts[0]
+    lab.each(prepare)
+    for rounds in (1, 2):
+        lab.each(lambda host: type_in(host, INSTALL))
+        follow_one_host(first)
+        lock_as_alice(first)
+        follow_table(first)
+        follow_table(first)
+        follow_three_hosts(lab)
+        assert sum(len(host.journal("MESSAGE=backup")) for host in lab.hosts) == rounds
+
+        # All that knew the trial goes on in the new cluster.
+        lock_as_alice(first)
+        type_in(first, "dlockctl job add --user alice her-job '0 3 * * *' -- true && dlockctl job run her-job")
+        wait_until(lambda: first.ok("dlockctl check demo") and first.is_active("demo.service"), "the service")
+        follow_table(first)
+        lab.each(lambda host: host.run("dlockctl status --check", user="alice"))
+        lab.each(lambda host: type_in(host, PURGE))
+        assert not first.ok("test -e /etc/dlock || test -e /var/lib/dlock")
+
+
+def test_adding_a_job_or_service_names_the_nodes_that_are_not_enabled(labs):
+    (host,) = labs.boot("web1").hosts
+    install(host)
+    host.run(["systemctl", "start", *NODES])
+    wait_for_voters(host, None, 3)
+    (advice,) = {re.search(r'not enabled.*"(.*)"', type_in(host, TABLE[row]))[1] for row in ("jobs", "services")}
+    type_in(host, advice)
+    assert "not enabled" not in type_in(host, TABLE["jobs"])
+    host.reboot()
+    wait_until(lambda: host.is_active("demo.service"), "the service after the reboot")
 
 
 def test_it_has_no_other_commands(_):
     blocks = {heading: len(readme(heading)) for heading in re.findall(r"^## (.*)", TEXT, re.M) if readme(heading)}
-    assert blocks == {"Run it, test it": 1, "One host with systemd": 2, "How it works": 1, "Three hosts": 3}, blocks
+    assert blocks == {"Run it, test it": 1, "One host with systemd": 3, "How it works": 1, "Three hosts": 2}, blocks
