@@ -114,6 +114,7 @@ struct request {
 struct slot {
         struct request *request;
         struct id128 handle;
+        struct id128 cluster;                /* only its nodes know the handle */
         uint64_t seq;                        /* of the last request; 0: none yet */
         uint64_t accepted;                   /* when the last request that was granted was sent; 0: none, or not known */
         uint32_t next_free;

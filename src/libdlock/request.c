@@ -52,9 +52,10 @@ static int grow_slots(struct dlock *dlock)
 
 /* Nodes know a handle by its last accepted request, and for ten minutes: when that is
  * not certain any more, a higher sequence number of it could not be judged. */
-static void next_request_id(struct slot *slot, uint64_t now)
+static void next_request_id(struct slot *slot, struct id128 cluster, uint64_t now)
 {
-        if (slot->accepted == 0 || now - slot->accepted > HANDLE_KEPT_MS) {
+        if (!id128_equal(slot->cluster, cluster) || slot->accepted == 0 || now - slot->accepted > HANDLE_KEPT_MS) {
+                slot->cluster = cluster;
                 slot->handle = id128_timed(clock_wall_ms());
                 slot->seq = 0;
                 slot->accepted = 0;
@@ -252,7 +253,7 @@ void request_send(struct dlock *dlock, struct request *request, uint64_t now)
         }
         /* Not before: it may have waited for longer than the nodes know a handle. */
         if (request_changes(request) && !request->finding && !request->cancelling && request->first_sent == 0)
-                next_request_id(slot, now);
+                next_request_id(slot, dlock->cluster, now);
         request->type = choose_type(request);
         request->tag = request->id << SLOT_BITS | request->slot;
         request->deadline_ms = patience_for_node(dlock, request, now);

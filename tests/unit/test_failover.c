@@ -280,6 +280,18 @@ TEST(cluster_that_another_program_has_forgotten_is_forgotten_at_the_next_refusal
         (void)answered_by(0, &request, WIRE_YES, 4);
 }
 
+TEST(request_ids_begin_anew_in_another_cluster)
+{
+        struct wire_request request = first_request(1, DLOCK_OP_PREEMPT);
+
+        (void)answered_by(0, &request, WIRE_YES, 30);
+        ck_assert_int_eq(dlock_forget_cluster(dlock), 0);
+        node_hang_up(0);
+        cluster = id128_random();
+        (void)ask(DLOCK_OP_PREEMPT, "y");
+        ck_assert_uint_eq(node_is_asked(0).seq, 1);
+}
+
 TEST(node_without_a_cluster_is_asked_for_status_only_once_a_cluster_is_known)
 {
         struct wire_request request = first_request(1, DLOCK_OP_CHECK);
