@@ -70,6 +70,11 @@ def follow_table(host):
         assert words in host.out(f"wget -qO- http://127.0.0.1:7480/{path}")
 
 
+def count_runs(lab):
+    wait_until(lambda: not any(host.is_active("dlock-job-backup.service") for host in lab.hosts), "the job to end")
+    return sum(len(host.journal("MESSAGE=backup")) for host in lab.hosts)
+
+
 def follow_three_hosts(lab):
     """ten_minutes.py lets the timers start such a job."""
     first, *others = lab.hosts
@@ -81,8 +86,10 @@ def follow_three_hosts(lab):
         type_in(host, join)
     for host in lab.hosts:
         type_in(host, TABLE["jobs"])
+    before = count_runs(lab)  # The timer of the trial may have run the job in the new cluster.
     type_in(first, "dlockctl job run backup")
     lab.each(lambda host: host.run("systemctl start dlock-job-backup"))
+    assert count_runs(lab) == before + 1
     ((command, table),) = PROMPT.findall(THREE_HOSTS[1])
     wait_until_it_reads(first, command, table.replace("12 ms", "...").replace("tomorrow", "..."))
 
@@ -102,14 +109,13 @@ def test_a_user_with_sudo_follows_it_purges_and_follows_it_again(labs):
     lab = labs.boot("web1", "web2", "web3")
     first = lab.hosts[0]
     lab.each(prepare)
-    for rounds in (1, 2):
+    for _ in range(2):
         lab.each(lambda host: type_in(host, INSTALL))
         follow_one_host(first)
         lock_as_alice(first)
         follow_table(first)
         follow_table(first)
         follow_three_hosts(lab)
-        assert sum(len(host.journal("MESSAGE=backup")) for host in lab.hosts) == rounds
 
         # All that knew the trial goes on in the new cluster.
         lock_as_alice(first)
