@@ -1,7 +1,8 @@
 """Lints the files that are younger than the linters: lint.py COMPILER-FLAG...
 
-clang-format, clang-tidy, shellcheck and ruff read all of them, mypy the Python outside tests/. Files that existed
-before are exempt, except from the warnings of clang. "lint.py --format" formats the C files, and checks nothing.
+clang-format, clang-tidy, shellcheck and ruff read all of them, mypy the Python outside tests/. The files in exempt.txt
+get only the warnings of clang. "lint.py --format" formats the C files, and checks nothing.
+Without the right clang-format, the other linters still run. NEEDS_FORMAT=1 makes that a failure.
 """
 import concurrent.futures
 import json
@@ -16,8 +17,11 @@ import tomllib
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
 BUILD = pathlib.Path(os.environ.get("BUILD", "build")).resolve()
-# The last commit before the linters.
-BEFORE = "847d499"
+SOURCES = ".ci", "etc", "include", "packaging", "src", "systemd", "tests"
+# Python and pip leave these among the sources.
+GENERATED = {"__pycache__", "build"}
+EXEMPT = ".ci/exempt.txt"
+EXEMPT_MAX = 320
 RUFF = "@astral-sh/ruff-wasm-nodejs@0.17.4"
 # How many states clang's analyzer visits in one function. Its own limit, 225000, takes three times as long.
 ANALYZER_NODES = os.environ.get("ANALYZER_NODES", "30000")
@@ -28,12 +32,21 @@ COLUMNS = 120
 ONLY_STRING = re.compile(r'\s*(return |[?:] )?"([^"\\]|\\.)*"[ )},;\\]*')
 
 
+def exempt_files() -> set[str]:
+    return {line for line in pathlib.Path(EXEMPT).read_text(encoding="utf-8").splitlines() if not line.startswith("#")}
+
+
 def young_files() -> list[str]:
-    """The files added since, also those that git does not know yet. A file that only moved is as old as it was."""
-    added = ["git", "diff", "--name-only", "--diff-filter=A", "--find-renames=40%", BEFORE, "--"]
-    unknown = ["git", "ls-files", "--others", "--exclude-standard"]
-    listed = [name for command in (added, unknown) for name in subprocess.run(command, stdout=subprocess.PIPE, text=True, check=True).stdout.splitlines()]
-    return [name for name in listed if pathlib.Path(name).is_file()]
+    paths = (path for top in SOURCES for path in pathlib.Path(top).rglob("*"))
+    return sorted({str(path) for path in paths if path.is_file() and GENERATED.isdisjoint(path.parts)} - exempt_files())
+
+
+def faults_of_exemptions() -> list[str]:
+    names = exempt_files()
+    faults = [f"{EXEMPT}: there is no {name}: delete its line" for name in sorted(names) if not pathlib.Path(name).is_file()]
+    if len(names) > EXEMPT_MAX:
+        faults.append(f"{EXEMPT}: the list may only shrink")
+    return faults
 
 
 def is_shell(name: str) -> bool:
@@ -47,17 +60,19 @@ def ruff(files: list[str]) -> list[str]:
     home = BUILD / "ruff"
     if not (home / "node_modules").exists():
         home.mkdir(parents=True, exist_ok=True)
-        subprocess.run(["npm", "install", "--silent", "--no-audit", "--no-fund", "--prefix", str(home), RUFF], check=True, stdin=subprocess.DEVNULL)
+        if (done := lint(["npm", "install", "--no-audit", "--no-fund", "--prefix", str(home), RUFF])).returncode:
+            sys.exit(f"{done.stdout}lint: error: npm cannot install ruff")
     options = tomllib.loads(pathlib.Path(".ruff.toml").read_text(encoding="utf-8"))
     return ["node", ".ci/ruff.cjs", str(home), json.dumps(options), *files]
 
 
-def clang_format() -> str:
-    """The program. Exits if it is missing, or has another version."""
+def clang_format() -> str | None:
+    """The program. If it is missing or has another version, this says so."""
     program = shutil.which(f"clang-format-{FORMAT_VERSION}") or shutil.which("clang-format")
     found = subprocess.run([program, "--version"], stdout=subprocess.PIPE, text=True, check=True).stdout.strip() if program else "none"
     if not program or f"version {FORMAT_VERSION}." not in found:
-        sys.exit(f"lint: error: the format needs clang-format {FORMAT_VERSION}, as in Debian 12. Found: {found}")
+        print(f"lint: the format is left out, because it needs clang-format {FORMAT_VERSION}, as in Debian 12. Found: {found}", flush=True)
+        return None
     return program
 
 
@@ -84,8 +99,11 @@ def main() -> int:
     flags = sys.argv[1:]
     files = young_files()
     formatted = [name for name in files if name.endswith((".c", ".h"))]
+    formatter = clang_format()
     if flags == ["--format"]:
-        return subprocess.run([clang_format(), "-i", *formatted], check=False).returncode
+        return subprocess.run([formatter, "-i", *formatted], check=False).returncode if formatter else 1
+    if missing := [name for name in ("clang", "clang-tidy", "mypy", "npm", "shellcheck") if not shutil.which(name)]:
+        sys.exit(f"lint: error: programs are missing: apt-get install {' '.join(missing)}")
     code = [name for name in files if name.endswith(".c")]
     all_code = sorted(str(path) for top in ("src", "tests") for path in pathlib.Path(top).rglob("*.c"))
     scripts = [name for name in files if is_shell(name)]
@@ -94,17 +112,21 @@ def main() -> int:
     depth = ["-Xclang", "-analyzer-config", "-Xclang", f"max-nodes={ANALYZER_NODES}"]
     # Each command, with the files that it reads.
     runs = [
-        ([clang_format(), "--dry-run", "--Werror", "--ferror-limit=1", *formatted], formatted),
         *((["clang-tidy", "--quiet", name, "--", *flags, *depth], [name]) for name in code),
         *((["clang", "-fsyntax-only", *flags, *other_word_size(), name], [name]) for name in all_code),
         (["shellcheck", *scripts], scripts),
         (ruff(python), python),
         (["mypy", "--strict", "--cache-dir", str(BUILD / "mypy"), *typed], typed),
     ]
-    wide = [place for name in formatted for place in wide_lines(name)]
-    for place in wide:
-        print(f"FAIL  {place}: the line is wider than {COLUMNS} columns")
-    passed, failed = 0, len(wide)
+    faults = faults_of_exemptions()
+    faults += [f"{place}: the line is wider than {COLUMNS} columns" for name in formatted for place in wide_lines(name)]
+    if formatter:
+        runs.insert(0, ([formatter, "--dry-run", "--Werror", "--ferror-limit=1", *formatted], formatted))
+    elif os.environ.get("NEEDS_FORMAT"):
+        faults.append("the format was not checked")
+    for fault in faults:
+        print(f"FAIL  {fault}")
+    passed, failed = 0, len(faults)
     with concurrent.futures.ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:
         for (command, some), done in zip(runs, pool.map(lint, [command for command, _ in runs]), strict=True):
             if done.returncode:

@@ -56,7 +56,7 @@ TEST = [[
 
 def part_of_mutations():
     """Chosen by the commit, so that some runs have had them all."""
-    commit = subprocess.run(["git", "rev-parse", "HEAD"], capture_output=True, text=True, check=True).stdout
+    commit = subprocess.run(["git", "rev-parse", "HEAD"], capture_output=True, text=True, check=False).stdout or "0"
     return f"{int(commit, 16) % PART_OF_MUTATIONS}/{PART_OF_MUTATIONS}"
 
 
@@ -67,7 +67,7 @@ def ci():
         [("make test", make("test", cores=1))],
         [("README's test line, Debian 13", make("newcomer", PARTS="test", SUITE="trixie", STEPS=without_simulator))],
         # Work without a timeout takes the processor time that the tests leave.
-        [("build with sanitizers", make("sanitize-programs", nice=IDLE)), ("linters", make("lint", nice=IDLE))],
+        [("build with sanitizers", make("sanitize-programs", nice=IDLE)), ("linters", make("lint", nice=IDLE, NEEDS_FORMAT=1))],
         None,
         # A browser needs both cores to be quick.
         [("dashboard in Chromium", make("browser", PATIENCE=90))],
