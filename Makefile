@@ -31,7 +31,8 @@ BUILD ?= build
 PKG_CONFIG ?= pkg-config
 OBJCOPY ?= $(shell $(CC) -print-prog-name=objcopy)
 
-WARNINGS := -Wall -Wextra -Wshadow -Wconversion -Wstrict-prototypes -Wmissing-prototypes -Wvla -Wformat=2 -Wundef -Wswitch-enum -Werror
+# A newer compiler has new warnings, so only WERROR=1 makes them errors. CI and "make lint" set it.
+WARNINGS = -Wall -Wextra -Wshadow -Wconversion -Wstrict-prototypes -Wmissing-prototypes -Wvla -Wformat=2 -Wundef -Wswitch-enum $(if $(filter-out 0,$(WERROR)),-Werror)
 HARDENING := -fPIC -fstack-protector-strong -fstack-clash-protection -fvisibility=hidden -U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=2
 CFLAGS ?= -O2 -g
 # The extension lets a struct embed the fields of another one (src/base/fields.h).
@@ -47,7 +48,7 @@ endif
 ifneq ($(filter -flto%,$(CFLAGS)),)
 ifeq ($(findstring =__clang__=,$(MACROS)),)
 override CFLAGS += -ffat-lto-objects
-# Across files, GCC guesses wrongly which variables are set. Each file was compiled with -Werror.
+# Across files, GCC guesses wrongly which variables are set. The compiler has checked each file.
 override LDFLAGS += -Wno-error -Wno-maybe-uninitialized
 WITHOUT_LTO := -fno-lto
 TO_MACHINE_CODE := -flinker-output=nolto-rel

@@ -195,6 +195,8 @@ def run_all(chains, words):
 def main():
     os.chdir(ROOT)
     LOGS.mkdir(parents=True, exist_ok=True)
+    if sys.argv[1] != "test":
+        os.environ["WERROR"] = "1"
     chains = {"test": lambda: TEST, "ci": ci, "long": long}[sys.argv[1]]()
     begin = time.monotonic()
     results = run_all(chains, [word.strip() for word in os.environ.get("STEPS", "").split(",") if word.strip()])

@@ -457,6 +457,7 @@ test-programs: $(UNIT_PROGRAMS) $(REPLAYS) $(BUILD)/tests/sim $(BUILD)/tests/hol
 
 # The linters read the files that are younger than they are. Clang's warnings are for all files.
 .PHONY: lint
+lint: WERROR := 1
 lint:
 	@BUILD=$(BUILD) python3 .ci/lint.py $(DIALECT) $(WARNINGS) $(ALL_CPPFLAGS) -Itests
 

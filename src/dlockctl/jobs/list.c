@@ -65,11 +65,11 @@ static const char *host_of(const struct job_run *run)
 /* As jobs_result, but with the name of the user. */
 static const char *describe_result(const struct job *job, const struct job_run *run, char text[JOBS_WORDS_SIZE])
 {
-        char *user = strstr(jobs_result(job, run, text), ", by uid:");
+        const char *user = strstr(jobs_result(job, run, text), ", by uid:");
 
         if (!user)
                 return text;
-        *user = 0;
+        text[user - text] = 0;
         return text_add(text, JOBS_WORDS_SIZE, ", by %s", user_text_name(run->user, run->host));
 }
 
