@@ -6,8 +6,8 @@
 #include "base/diag.h"
 #include "config/reader.h"
 
-/* may_lack_ipv6: as some hosts do. */
-static int open_address(const char *text, uint16_t port, bool may_lack_ipv6, struct listen_sockets *sockets)
+/* A default address may be left out: some hosts lack IPv6, and only root can write to /run. */
+static int open_address(const char *text, uint16_t port, bool is_default, struct listen_sockets *sockets)
 {
         struct address address;
         const char *problem = ini_address(text, port, &address);
@@ -19,8 +19,12 @@ static int open_address(const char *text, uint16_t port, bool may_lack_ipv6, str
                 return -EINVAL;
         }
         r = listen_bind(&address, sockets);
-        if (may_lack_ipv6 && strchr(address.host, ':') && (r == -EAFNOSUPPORT || r == -EADDRNOTAVAIL))
+        if (is_default && strchr(address.host, ':') && (r == -EAFNOSUPPORT || r == -EADDRNOTAVAIL))
                 return 0;
+        if (is_default && address.kind == ADDRESS_UNIX && (r == -EACCES || r == -EROFS)) {
+                diag_notice("uses only port %u, because it cannot listen on %s: %s", port, text, strerror(-r));
+                return 0;
+        }
         if (r < 0)
                 diag_error("cannot listen on %s: %s", text,
                            r == -EINVAL ? "expected a socket path or a numeric address" : strerror(-r));

@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <libgen.h>
 #include <netdb.h>
 #include <netinet/in.h>
 #include <stdio.h>
@@ -14,6 +15,7 @@
 #include <unistd.h>
 
 #include "base/cleanup.h"
+#include "base/os/file.h"
 
 #define BACKLOG 4096
 
@@ -53,7 +55,11 @@ static int bind_unix(const struct address *address, int *ret_fd)
 {
         struct sockaddr_un path = { .sun_family = AF_UNIX };
         _cleanup_close_ int fd = -1;
+        struct address copy = *address;
+        int r = file_make_directory(dirname(copy.host), 0755);
 
+        if (r < 0)
+                return r;
         (void)snprintf(path.sun_path, sizeof(path.sun_path), "%.*s", (int)sizeof(path.sun_path) - 1, address->host);
         fd = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
         if (fd < 0)

@@ -5,6 +5,7 @@
 #include <libgen.h>
 #include <limits.h>
 #include <stdio.h>
+#include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -32,6 +33,33 @@ int file_sync_directory_of(const char *path)
         fd = open(dirname(copy), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
         /* Some file systems have nothing to sync there. */
         return fd < 0 || (fsync(fd) < 0 && errno != EINVAL) ? -errno : 0;
+}
+
+static int make_one_directory(const char *path, mode_t mode)
+{
+        struct stat status;
+
+        if (stat(path, &status) == 0)
+                return S_ISDIR(status.st_mode) ? 0 : -ENOTDIR;
+        if (mkdir(path, mode) < 0 && errno != EEXIST)
+                return -errno;
+        (void)file_sync_directory_of(path);
+        return 0;
+}
+
+int file_make_directory(const char *path, mode_t mode)
+{
+        char parent[PATH_MAX];
+        int r = 0;
+
+        if (strlen(path) >= sizeof(parent))
+                return -ENAMETOOLONG;
+        for (int i = 0; r == 0 && path[i]; i++)
+                if (path[i] == '/' && path[i + 1] != '/' && path[i + 1]) {
+                        (void)snprintf(parent, sizeof(parent), "%.*s", i + 1, path);
+                        r = make_one_directory(parent, 0755);
+                }
+        return r < 0 ? r : make_one_directory(path, mode);
 }
 
 int file_replace(const char *directory, const char *name, const void *data, size_t size, mode_t mode)
