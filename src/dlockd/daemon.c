@@ -13,6 +13,7 @@
 #include "base/diag.h"
 #include "dlockd/clients/backup.h"
 #include "dlockd/clients/clients.h"
+#include "dlockd/dev.h"
 #include "dlockd/failure.h"
 #include "dlockd/join/copy_check.h"
 #include "dlockd/journal.h"
@@ -296,6 +297,8 @@ static void take_turn(struct daemon *daemon, bool may_write)
                         return;
         }
         apply(daemon);
+        if (daemon->config.is_dev)
+                dev_announce(daemon);
         notify_watchdog(daemon->now);
         if (daemon->stopping)
                 stop_when_done(daemon);
@@ -440,6 +443,15 @@ static void on_reload(void *context, uint32_t events)
         notify_ready();
 }
 
+/* A node of --dev has no settings to reload. It ends with its terminal, except under nohup(1). */
+static void on_hangup(void *context, uint32_t events)
+{
+        struct sigaction action;
+
+        if (sigaction(SIGHUP, NULL, &action) == 0 && action.sa_handler != SIG_IGN)
+                on_stop(context, events);
+}
+
 static int add_sources(struct daemon *daemon)
 {
         int r = loop_add_turn(daemon->loop, on_turn, daemon, &daemon->turn);
@@ -453,7 +465,7 @@ static int add_sources(struct daemon *daemon)
         if (r >= 0)
                 r = loop_add_signal(daemon->loop, SIGUSR2, on_host_stops, daemon, &daemon->signals[3]);
         if (r >= 0)
-                r = loop_add_signal(daemon->loop, SIGHUP, on_reload, daemon, &daemon->signals[2]);
+                r = loop_add_signal(daemon->loop, SIGHUP, daemon->config.is_dev ? on_hangup : on_reload, daemon, &daemon->signals[2]);
         return r;
 }
 

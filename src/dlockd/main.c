@@ -17,6 +17,7 @@
 #include "base/text.h"
 #include "config/reader.h"
 #include "dlockd/daemon.h"
+#include "dlockd/dev.h"
 #include "dlockd/failure.h"
 #include "dlockd/join/join.h"
 #include "dlockd/join/member_query.h"
@@ -31,8 +32,12 @@ static const char usage[] =
         "Usage: dlockd [OPTION...] leader\n"
         "       dlockd [OPTION...] follower N\n"
         "       dlockd [OPTION...] --join=ADDRESS\n"
+        "       dlockd --dev [DIR]\n"
         "Run one node of a dlock cluster in the foreground.\n"
         "\n"
+        "      --dev [DIR]          run a lone node for tests, as any user, and print\n"
+        "                           DLOCK_SERVER=PATH when it is ready; without DIR, its\n"
+        "                           locks end with it; see dlock-programming(7)\n"
         "  -c, --config-dir=DIR     read leader.ini, or follower.ini and follower-N.ini,\n"
         "                           from DIR (default /etc/dlock)\n"
         "      --check-config       check the settings, print them, and exit\n"
@@ -70,6 +75,8 @@ struct arguments {
         enum config_role role;
         unsigned instance;
         bool check_only, quiet;
+        bool dev;
+        const char *dev_directory;
         const char *join;                    /* the address of a member */
         const char *state_directory;
         bool known;
@@ -105,12 +112,23 @@ static int read_operands(int argc, char **argv, struct arguments *arguments)
         if (argc > 1 && argv[argc - 1][0] == '-')
                 return misused("an option follows the node: expected options before leader or follower N");
         if (argc != 2 || strcmp(argv[0], "follower") != 0)
-                return misused("no node to run: expected leader or follower N");
+                return misused("no node to run: expected leader or follower N, or --dev");
         /* With leading zeros, two units could run the same follower. */
         if (!parse_u64(argv[1], &instance) || instance < 1 || instance > CONFIG_INSTANCE_MAX || argv[1][0] == '0')
                 return misused_value("follower", argv[1], "a number from 1 to 250 without leading zeros");
         arguments->role = CONFIG_FOLLOWER;
         arguments->instance = (unsigned)instance;
+        return -1;
+}
+
+static int read_dev_operands(int argc, char **argv, unsigned option_count, struct arguments *arguments)
+{
+        if (option_count > 1 || argc > (arguments->dev_directory ? 0 : 1))
+                return misused("--dev with other arguments: expected at most a directory");
+        if (argc == 1)
+                arguments->dev_directory = argv[0];
+        if (arguments->dev_directory && !*arguments->dev_directory)
+                return misused("--dev with an empty name: expected a directory, or nothing");
         return -1;
 }
 
@@ -125,11 +143,12 @@ static int check_join(const struct arguments *arguments)
 
 static int read_arguments(int argc, char **argv, struct arguments *arguments)
 {
-        enum { CHECK_CONFIG = 256, JOIN, STATE_DIR, KNOWN, PEERS, RESTORE, RECOVER, TOKENS_ABOVE, GRANTS_AFTER, ACCEPT_LOSS, VERSION };
+        enum { CHECK_CONFIG = 256, DEV, JOIN, STATE_DIR, KNOWN, PEERS, RESTORE, RECOVER, TOKENS_ABOVE, GRANTS_AFTER, ACCEPT_LOSS, VERSION };
         static const struct option options[] = {
                 { "config-dir", required_argument, NULL, 'c' },
                 { "check-config", no_argument, NULL, CHECK_CONFIG },
                 { "quiet", no_argument, NULL, 'q' },
+                { "dev", optional_argument, NULL, DEV },
                 { "join", required_argument, NULL, JOIN },
                 { "state-dir", required_argument, NULL, STATE_DIR },
                 { "known", no_argument, NULL, KNOWN },
@@ -143,9 +162,10 @@ static int read_arguments(int argc, char **argv, struct arguments *arguments)
                 { "version", no_argument, NULL, VERSION },
                 { 0 },
         };
+        unsigned option_count = 0;
         int option;
 
-        while ((option = getopt_long(argc, argv, "+c:qh", options, NULL)) >= 0)
+        for (; (option = getopt_long(argc, argv, "+c:qh", options, NULL)) >= 0; option_count++)
                 switch (option) {
                 case 'c':
                         arguments->directory = optarg;
@@ -156,6 +176,10 @@ static int read_arguments(int argc, char **argv, struct arguments *arguments)
                         break;
                 case 'q':
                         arguments->quiet = true;
+                        break;
+                case DEV:
+                        arguments->dev = true;
+                        arguments->dev_directory = optarg;
                         break;
                 case JOIN:
                         arguments->join = optarg;
@@ -196,6 +220,8 @@ static int read_arguments(int argc, char **argv, struct arguments *arguments)
                 default:
                         return EXIT_USAGE;   /* getopt said what */
                 }
+        if (arguments->dev)
+                return read_dev_operands(argc - optind, argv + optind, option_count, arguments);
         if (arguments->check_only + arguments->recover + (arguments->restore != NULL) + (arguments->join != NULL) > 1)
                 return misused("--check-config, --join, --restore and --recover exclude each other: expected one of them");
         if (arguments->quiet && !arguments->check_only)
@@ -233,7 +259,7 @@ static const char *explain(int r)
                 return "this host has no such address: set one of its own";
         case EACCES:
         case EROFS:
-                return "this user has no permission: set another path or port";
+                return "this user has no permission: set another path or port, or run \"dlockd --dev\" for a test";
         default:
                 return strerror(-r);
         }
@@ -427,11 +453,13 @@ int main(int argc, char **argv)
         (void)signal(SIGXFSZ, SIG_IGN);      /* a file over its size limit is then a failed write like any other */
         if (arguments.restore || arguments.recover)
                 return rescue(&arguments);
+        take_all_descriptors();
+        if (arguments.dev)
+                return dev_run(arguments.dev_directory);
         r = load_or_wait(&arguments, &config);
         if (r >= 0)
                 return r;
         diag_set_level((enum diag_level)config.log_level);
-        take_all_descriptors();
         r = open_sockets(&config, &clients, &peers) < 0 ? EXIT_FAILURE : daemon_run(&config, arguments.directory, &clients, &peers);
         listen_close(&clients);
         listen_close(&peers);

@@ -56,6 +56,8 @@ const char *invite_problem(const struct daemon *daemon, const struct wire_reques
         char example[INET_ADDRSTRLEN], file[24] = "leader.ini";
         struct address address;
 
+        if (config->is_dev)
+                return "this node runs with --dev, so no other node can join it";
         if (!self)
                 return "this node is not a member of a cluster yet";
         if (request->witness && !request->is_stem && is_for_leader(daemon, request->node))

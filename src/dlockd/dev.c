@@ -1,0 +1,158 @@
+#include "dlockd/dev.h"
+
+#include <errno.h>
+#include <ftw.h>
+#include <limits.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/cleanup.h"
+#include "base/diag.h"
+#include "base/os/file.h"
+#include "config/settings.h"
+#include "dlockd/daemon.h"
+
+#define SOCKET "/dlock.sock"
+/* The state has a directory of its own. So it replaces no file of the user, and is never that of a real node. */
+#define STATE "/dlock.state"
+#define SCRATCH "/dlock-dev-XXXXXX"
+
+/* With these peers, the node claims no address. It does not listen there. */
+#define SETTINGS                       \
+        "[node]\nname = dev\n"         \
+        "[listen]\npeers = 0.0.0.0\n"  \
+        "[cluster]\nbootstrap = now\n" \
+        "[diagnostics]\nlevel = warning\n"
+
+static int load_settings(struct config *config)
+{
+        char text[] = SETTINGS, error[512];
+        int r = config_settings_try("", 0, "--dev", text, config, error);
+
+        if (r < 0)
+                diag_error("%s", error);
+        config->is_dev = true;
+        config->clients.count = 1;
+        return r;
+}
+
+/* False: the path is too long for a socket, or a list of servers cannot name it. */
+static bool place_socket(const char *directory, struct address *address)
+{
+        char path[PATH_MAX + sizeof(SOCKET)];
+
+        (void)snprintf(path, sizeof(path), "%s" SOCKET, directory);
+        return *path == '/' && !strchr(path, ',') && !ini_address(path, 0, address);
+}
+
+static int refuse_directory(const char *path, int r)
+{
+        diag_error("cannot use the directory %s: %s", path, strerror(-r));
+        return r;
+}
+
+static int make_scratch(char ret_scratch[PATH_MAX], struct address *address)
+{
+        const char *parent = getenv("TMPDIR");
+        char path[PATH_MAX] = "";
+
+        if (parent && *parent)
+                (void)snprintf(path, sizeof(path), "%s" SCRATCH, parent);
+        if (!*path || !place_socket(path, address))
+                (void)strcpy(path, "/tmp" SCRATCH);
+        if (!mkdtemp(path))
+                return refuse_directory(path, -errno);
+        (void)place_socket(path, address);
+        (void)strcpy(ret_scratch, path);
+        return 0;
+}
+
+/* scratch gets a new temporary directory if the state or the socket needs one. */
+static int make_directories(const char *directory, char scratch[PATH_MAX], struct config *config)
+{
+        struct address *address = &config->clients.items[0];
+        char kept[PATH_MAX];
+        int r = 0;
+
+        if (directory) {
+                r = file_make_directory(directory, 0755);
+                if (r < 0)
+                        return refuse_directory(directory, r);
+                if (!realpath(directory, kept))
+                        return refuse_directory(directory, -errno);
+        }
+        if (!directory || !place_socket(kept, address))
+                r = make_scratch(scratch, address);
+        if (r < 0)
+                return r;
+        if (snprintf(config->directory, sizeof(config->directory), "%s" STATE, directory ? kept : scratch) >=
+            (int)sizeof(config->directory))
+                return refuse_directory(config->directory, -ENAMETOOLONG);
+        r = file_make_directory(config->directory, 0700);
+        return r < 0 ? refuse_directory(config->directory, r) : 0;
+}
+
+static int serve(const struct config *config)
+{
+        const struct address *address = &config->clients.items[0];
+        struct listen_sockets clients = { 0 }, peers = { 0 };
+        int r = listen_bind(address, &clients);
+
+        if (r < 0) {
+                diag_error("cannot listen on %s: %s", address->host,
+                           r == -EADDRINUSE ? "another process listens there: stop it, or name another directory"
+                                            : strerror(-r));
+                return EXIT_FAILURE;
+        }
+        diag_set_level((enum diag_level)config->log_level);
+        r = daemon_run(config, config->directory, &clients, &peers);
+        listen_close(&clients);
+        return r;
+}
+
+static int remove_file(const char *path, _unused_ const struct stat *status, _unused_ int type, _unused_ struct FTW *at)
+{
+        if (remove(path) < 0)
+                diag_warning("cannot remove %s: %s", path, strerror(errno));
+        return 0;
+}
+
+/* The event loop takes them later. So an early signal leaves no directory behind. */
+static void block_signals(void)
+{
+        sigset_t signals;
+
+        (void)sigemptyset(&signals);
+        (void)sigaddset(&signals, SIGTERM);
+        (void)sigaddset(&signals, SIGINT);
+        (void)sigaddset(&signals, SIGHUP);
+        (void)sigprocmask(SIG_BLOCK, &signals, NULL);
+}
+
+int dev_run(const char *directory)
+{
+        char scratch[PATH_MAX] = "";
+        struct config config;
+        int status = EXIT_FAILURE;
+
+        block_signals();
+        if (load_settings(&config) == 0 && make_directories(directory, scratch, &config) == 0)
+                status = serve(&config);
+        if (*scratch)
+                (void)nftw(scratch, remove_file, 4, FTW_DEPTH | FTW_PHYS);
+        return status;
+}
+
+void dev_announce(struct daemon *daemon)
+{
+        const struct raft *raft = replica_raft(daemon->replica);
+
+        if (daemon->is_announced || daemon->stopping || raft_role(raft) != RAFT_LEADER ||
+            replica_applied(daemon->replica) < raft_last(raft))
+                return;
+        daemon->is_announced = true;
+        (void)printf("DLOCK_SERVER=%s\n", daemon->config.clients.items[0].host);
+        (void)fflush(stdout);
+}

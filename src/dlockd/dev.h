@@ -1,0 +1,12 @@
+/* dev.h - "dlockd --dev": a lone node for tests and development.
+ *
+ * It reads no settings, and has one socket file and no port. */
+#pragma once
+
+struct daemon;
+
+/* Runs the node until it is told to stop. Without a directory, its state ends with it. Returns the exit status. */
+int dev_run(const char *directory);
+
+/* Prints the line DLOCK_SERVER=PATH once, when the node can grant locks. */
+void dev_announce(struct daemon *daemon);
