@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/dev_cluster.h"
 #include "base/text.h"
 #include "libdlock/internal.h"
 #include "libdlock/state.h"
@@ -110,6 +111,8 @@ static struct id128 remember(struct dlock *dlock, struct id128 id)
         struct id128 kept, unplaced;
 
         dlock->generation = read_generation(&dlock->servers);
+        if (dev_cluster_is_marked(id))
+                return id;
         (void)make_key(&dlock->link.address, dlock->generation, key);
         if (state_read_cluster(key, &kept, problem) < 0 && state_keep_cluster(key, id, &kept, problem) < 0)
                 return id;
