@@ -3,7 +3,19 @@
 VERSION := 1.3.0
 .DEFAULT_GOAL := all
 
-prefix ?= $(or $(PREFIX),/usr)
+# Not every shell expands the ~ in PREFIX=~/.local.
+at_home = $(patsubst ~/%,$(HOME)/%,$(1))
+prefix ?= $(call at_home,$(or $(PREFIX),/usr))
+# An installation for one user stays below its prefix, and has no units and settings.
+ifeq ($(DESTDIR)$(sysconfdir)$(filter /usr,$(prefix)),)
+FOR_USER := $(shell [ -w /etc ] && [ "$(prefix:/=)" != "$$HOME/.local" ] || echo 1)
+endif
+ifneq ($(FOR_USER),)
+sbindir ?= $(bindir)
+libdir ?= $(prefix)/lib
+fishdir ?= $(prefix)/share/fish/vendor_completions.d
+pythondir ?= $(prefix)/lib/python3$(PYTHON_MINOR)/site-packages
+endif
 bindir ?= $(prefix)/bin
 sbindir ?= $(prefix)/sbin
 libexecdir ?= $(prefix)/libexec
@@ -25,7 +37,8 @@ zshdir ?= $(prefix)/share/zsh/$(if $(filter /usr,$(prefix)),vendor-completions,s
 fishdir ?= $(if $(filter /usr,$(prefix)),/usr/share/fish/vendor_completions.d,$(sysconfdir)/fish/completions)
 examplesdir ?= $(prefix)/share/doc/dlockctl/examples
 # Where Debian's Python looks: outside /usr, each version has a directory of its own.
-pythondir ?= $(prefix)/lib/python3$(if $(filter-out /usr,$(prefix)),$(shell python3 -c 'import sys; print(f".{sys.version_info.minor}")'))/dist-packages
+pythondir ?= $(prefix)/lib/python3$(if $(filter-out /usr,$(prefix)),$(PYTHON_MINOR))/dist-packages
+PYTHON_MINOR = $(shell python3 -c 'import sys; print(f".{sys.version_info.minor}")')
 
 BUILD ?= build
 PKG_CONFIG ?= pkg-config
@@ -113,7 +126,7 @@ help:
 	@echo 'make run        start three nodes in a scratch directory, use a lock, and kill the leader'
 	@echo 'make test       run the tests for a commit: some minutes, no root'
 	@echo 'make deb        build the Debian packages in $(BUILD)/deb'
-	@echo 'make install    install; PREFIX=, DESTDIR= and every directory variable work'
+	@echo 'make install    install; PREFIX=, DESTDIR= and every directory variable work; PREFIX=~/.local needs no root'
 	@echo 'make uninstall  remove what make install installed; databases and changed settings stay'
 	@echo 'make clean      remove $(BUILD)/'
 	@echo

@@ -29,60 +29,72 @@ PREPARE_HOST = ldconfig && systemd-sysusers $(sysusersdir)/dlock.conf $(sysusers
 	$(sysusersdir)/dlock-redis.conf && \
 	systemd-tmpfiles --create $(tmpfilesdir)/dlock.conf && systemctl daemon-reload && journalctl --update-catalog
 
+# A directory as a word for the shell.
+to = "$(call at_home,$(DESTDIR))$(call at_home,$($(1)))"
+
 # Existing settings stay. Units name the programs by their installed paths.
+# The loader does not search the directories of a user, so Python's module gets a link to the library.
 .PHONY: install deb
 install: all $(MANUALS)
-	install -d $(DESTDIR)$(bindir) $(DESTDIR)$(sbindir) $(DESTDIR)$(libdir)/pkgconfig $(DESTDIR)$(includedir) $(DESTDIR)$(sysconfdir)/dlock/watch.d \
-		$(DESTDIR)$(sysconfdir)/dlock/alarm.d $(DESTDIR)$(unitdir) $(DESTDIR)$(generatordir) $(DESTDIR)$(sysusersdir) $(DESTDIR)$(tmpfilesdir) $(DESTDIR)$(catalogdir) $(DESTDIR)$(completionsdir) \
-		$(DESTDIR)$(examplesdir)
-	install -m 755 $(BUILD)/dlockctl $(DESTDIR)$(bindir)/dlockctl
-	install -m 755 $(BUILD)/dlockd $(DESTDIR)$(sbindir)/dlockd
-	install -m 755 $(BUILD)/dlock-reboot $(DESTDIR)$(sbindir)/dlock-reboot
-	install -m 755 $(BUILD)/dlock-web $(DESTDIR)$(sbindir)/dlock-web
-	install -m 755 $(BUILD)/dlock-redis $(DESTDIR)$(sbindir)/dlock-redis
-	install -D -m 755 -t $(DESTDIR)$(libexecdir)/dlock $(SERVICE_PROGRAMS) src/dlockctl/alarm/alarm-*
-	install -m 755 $(BUILD)/dlock-generator $(DESTDIR)$(generatordir)/dlock-generator
-	install -m 644 $(BUILD)/libdlock.so.0 $(DESTDIR)$(libdir)/libdlock.so.0
-	ln -sf libdlock.so.0 $(DESTDIR)$(libdir)/libdlock.so
-	install -m 644 $(BUILD)/libdlock.a $(DESTDIR)$(libdir)/libdlock.a
-	install -D -m 644 -t $(DESTDIR)$(pythondir)/dlock src/python/dlock/*.py src/python/dlock/py.typed
-	$(PC_FILE) | install -m 644 /dev/stdin $(DESTDIR)$(libdir)/pkgconfig/libdlock.pc
-	install -m 644 include/dlock.h $(DESTDIR)$(includedir)/dlock.h
-	for file in etc/*.ini; do \
-		[ -e $(DESTDIR)$(sysconfdir)/dlock/$${file#etc/} ] || install -m 644 $$file $(DESTDIR)$(sysconfdir)/dlock/ || exit 1; \
-	done
-	install -D -m 644 etc/needrestart.conf $(DESTDIR)$(sysconfdir)/needrestart/conf.d/dlock.conf
-	install -m 644 systemd/*.service systemd/*.socket systemd/*.path systemd/*.target systemd/*.timer $(DESTDIR)$(unitdir)/
-	for file in systemd/*.preset; do install -D -m 644 $$file $(DESTDIR)$(presetdir)/90-$${file#systemd/} || exit 1; done
-	install -m 644 systemd/dlock.sysusers $(DESTDIR)$(sysusersdir)/dlock.conf
-	install -m 644 systemd/dlock-hold.sysusers $(DESTDIR)$(sysusersdir)/dlock-hold.conf
-	install -m 644 systemd/dlock-web.sysusers $(DESTDIR)$(sysusersdir)/dlock-web.conf
-	install -m 644 systemd/dlock-redis.sysusers $(DESTDIR)$(sysusersdir)/dlock-redis.conf
-	install -m 644 systemd/dlock.tmpfiles $(DESTDIR)$(tmpfilesdir)/dlock.conf
-	install -m 644 systemd/*.catalog $(DESTDIR)$(catalogdir)/
-	install -m 644 packaging/completions/dlockctl $(DESTDIR)$(completionsdir)/dlockctl
-	install -D -m 644 packaging/completions/_dlockctl $(DESTDIR)$(zshdir)/_dlockctl
-	install -D -m 644 packaging/completions/dlockctl.fish $(DESTDIR)$(fishdir)/dlockctl.fish
-	install -m 644 packaging/examples/* $(DESTDIR)$(examplesdir)/
-	sed -i -e 's|/usr/bin/dlockctl|$(bindir)/dlockctl|; s|/usr/sbin/dlock|$(sbindir)/dlock|' \
-		-e 's|/usr/libexec/dlock|$(libexecdir)/dlock|' \
-		$(patsubst systemd/%,$(DESTDIR)$(unitdir)/%,$(wildcard systemd/*.service))
+	install -d $(call to,bindir) $(call to,sbindir) $(call to,libdir)/pkgconfig $(call to,includedir) $(call to,completionsdir) \
+		$(call to,examplesdir)
+	install -m 755 $(BUILD)/dlockctl $(call to,bindir)/dlockctl
+	install -m 755 $(BUILD)/dlockd $(call to,sbindir)/dlockd
+	install -m 755 $(BUILD)/dlock-web $(call to,sbindir)/dlock-web
+	install -m 755 $(BUILD)/dlock-redis $(call to,sbindir)/dlock-redis
+	install -m 644 $(BUILD)/libdlock.so.0 $(call to,libdir)/libdlock.so.0
+	ln -sf libdlock.so.0 $(call to,libdir)/libdlock.so
+	install -m 644 $(BUILD)/libdlock.a $(call to,libdir)/libdlock.a
+	install -D -m 644 -t $(call to,pythondir)/dlock src/python/dlock/*.py src/python/dlock/py.typed
+	$(PC_FILE) | install -m 644 /dev/stdin $(call to,libdir)/pkgconfig/libdlock.pc
+	install -m 644 include/dlock.h $(call to,includedir)/dlock.h
+	install -m 644 packaging/completions/dlockctl $(call to,completionsdir)/dlockctl
+	install -D -m 644 packaging/completions/_dlockctl $(call to,zshdir)/_dlockctl
+	install -D -m 644 packaging/completions/dlockctl.fish $(call to,fishdir)/dlockctl.fish
+	install -m 644 packaging/examples/* $(call to,examplesdir)/
 	for manual in $(MANUALS); do \
-		install -D -m 644 $$manual $(DESTDIR)$(mandir)/man$${manual##*.}/$${manual##*/} || exit 1; \
+		install -D -m 644 $$manual $(call to,mandir)/man$${manual##*.}/$${manual##*/} || exit 1; \
 	done
 	@$(if $(LOWDOWN),,echo 'install: dlock-jobs(7) and the other guides are missing: install lowdown, and run this again')
+ifneq ($(FOR_USER),)
+	ln -sfr $(call to,libdir)/libdlock.so.0 $(call to,pythondir)/dlock/libdlock.so.0
+	@echo 'install: the programs are in $(bindir), without units and settings. "dlockd --dev" runs a node: see dlock-programming(7)'
+else
+	install -d $(call to,sysconfdir)/dlock/watch.d $(call to,sysconfdir)/dlock/alarm.d $(call to,unitdir) $(call to,generatordir) \
+		$(call to,sysusersdir) $(call to,tmpfilesdir) $(call to,catalogdir)
+	install -m 755 $(BUILD)/dlock-reboot $(call to,sbindir)/dlock-reboot
+	install -D -m 755 -t $(call to,libexecdir)/dlock $(SERVICE_PROGRAMS) src/dlockctl/alarm/alarm-*
+	install -m 755 $(BUILD)/dlock-generator $(call to,generatordir)/dlock-generator
+	for file in etc/*.ini; do \
+		[ -e $(call to,sysconfdir)/dlock/$${file#etc/} ] || install -m 644 $$file $(call to,sysconfdir)/dlock/ || exit 1; \
+	done
+	install -D -m 644 etc/needrestart.conf $(call to,sysconfdir)/needrestart/conf.d/dlock.conf
+	install -m 644 systemd/*.service systemd/*.socket systemd/*.path systemd/*.target systemd/*.timer $(call to,unitdir)/
+	for file in systemd/*.preset; do install -D -m 644 $$file $(call to,presetdir)/90-$${file#systemd/} || exit 1; done
+	install -m 644 systemd/dlock.sysusers $(call to,sysusersdir)/dlock.conf
+	install -m 644 systemd/dlock-hold.sysusers $(call to,sysusersdir)/dlock-hold.conf
+	install -m 644 systemd/dlock-web.sysusers $(call to,sysusersdir)/dlock-web.conf
+	install -m 644 systemd/dlock-redis.sysusers $(call to,sysusersdir)/dlock-redis.conf
+	install -m 644 systemd/dlock.tmpfiles $(call to,tmpfilesdir)/dlock.conf
+	install -m 644 systemd/*.catalog $(call to,catalogdir)/
+	sed -i -e 's|/usr/bin/dlockctl|$(bindir)/dlockctl|; s|/usr/sbin/dlock|$(sbindir)/dlock|' \
+		-e 's|/usr/libexec/dlock|$(libexecdir)/dlock|' \
+		$(patsubst systemd/%,$(call to,unitdir)/%,$(wildcard systemd/*.service))
 	@if [ -z '$(DESTDIR)' ] && [ "$$(id -u)" = 0 ] && [ -d /run/systemd/system ]; then \
 		set -x; $(PREPARE_HOST); \
 	else \
 		echo 'install: now run as root on the host: $(PREPARE_HOST)'; \
 	fi
+endif
 
 # What install puts there, with the same variables.
+# With $(MAKE) in the recipe itself, --dry-run would run it.
+LIST_INSTALLED = $(MAKE) --no-print-directory install FOR_USER=$(FOR_USER)
 .PHONY: uninstall
 uninstall:
-	rm -rf $(BUILD)/installed
-	@$(MAKE) --no-print-directory install DESTDIR=$(abspath $(BUILD)/installed) >/dev/null
-	@packaging/uninstall.sh $(BUILD)/installed $(DESTDIR)
+	@tree=$$(mktemp -d) && trap 'rm -rf "$$tree"' EXIT && \
+		$(LIST_INSTALLED) DESTDIR="$$tree" >/dev/null && \
+		FOR_USER=$(FOR_USER) packaging/uninstall.sh "$$tree" "$(call at_home,$(DESTDIR))"
 
 # From a copy of what is in the tree, so that the tree stays clean.
 DEB_TREE = $(BUILD)/deb/dlock-$(VERSION)

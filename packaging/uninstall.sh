@@ -4,7 +4,7 @@
 set -eu
 tree=$1 root=${2:-}
 running=
-if [ -z "$root" ] && [ "$(id -u)" = 0 ] && [ -d /run/systemd/system ]; then
+if [ -z "$root${FOR_USER:-}" ] && [ "$(id -u)" = 0 ] && [ -d /run/systemd/system ]; then
         running=yes
         # Sockets first, or the next connection starts a service again.
         systemctl stop 'dlock-*.socket' 'dlock-*.path' 'dlock-*.timer'
@@ -21,6 +21,7 @@ done
         rm -rf "$root/$directory/__pycache__"
         rmdir "$root/$directory" 2>/dev/null || true
 done
+[ -z "${FOR_USER:-}" ] || exit 0
 # These are empty unless needrestart is installed.
 rmdir "$root/etc/needrestart/conf.d" "$root/etc/needrestart" 2>/dev/null || true
 for file in "$root"/etc/systemd/system/dlock-job-*; do
