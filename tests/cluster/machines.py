@@ -127,7 +127,7 @@ class Machines:
     def __init__(self, count):
         self.directory = pathlib.Path(tempfile.mkdtemp(prefix="dlock-machines-"))
         self.directory.chmod(0o755)         # for the user of the nodes, if there is one
-        (self.directory / "systemctl").write_text(f'#!/bin/sh\nexec {sys.executable} -IS {HERE}/systemctl.py "$@"\n')
+        (self.directory / "systemctl").write_text(f'#!/bin/sh\nexec {sys.executable} -IS "{HERE}/systemctl.py" "$@"\n')
         (self.directory / "systemctl").chmod(0o755)
         self.network = Network(NETWORK, range(1, count + 1))
         self.hosts = [Machine(self, number) for number in range(1, count + 1)]

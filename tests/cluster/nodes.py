@@ -1,9 +1,11 @@
 """Real daemons on loopback, in a scratch directory of their own."""
+import atexit
 import contextlib
 import functools
 import os
 import pathlib
 import random
+import re
 import resource
 import shutil
 import signal
@@ -16,10 +18,20 @@ import time
 
 import wire
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
-BUILD = pathlib.Path(os.environ.get("BUILD", ROOT / "build"))
-if not BUILD.is_absolute():
-    BUILD = ROOT / BUILD
+
+def plainly_named(directory):
+    """The directory, or a link to it. LD_PRELOAD and make cannot quote a space, and PATH cannot quote a colon."""
+    if re.fullmatch(r"[\w./+-]+", str(directory), re.ASCII):
+        return directory
+    link = pathlib.Path(tempfile.mkdtemp(prefix="dlock-link-")) / "tree"
+    atexit.register(shutil.rmtree, link.parent, ignore_errors=True)
+    link.parent.chmod(0o755)
+    link.symlink_to(directory)
+    return link
+
+
+ROOT = plainly_named(pathlib.Path(__file__).resolve().parents[2])
+BUILD = plainly_named(ROOT / os.environ.get("BUILD", "build"))
 DLOCKD, DLOCKCTL = BUILD / "dlockd", BUILD / "dlockctl"
 NETWORK, DISK = BUILD / "tests/network", BUILD / "tests/disk.so"
 FILTERED = BUILD / "tests/filtered"

@@ -29,7 +29,7 @@ def test_each_link_leads_to_the_page_that_it_names():
             file = (path.parent / (target.partition("#")[0] or path.name)).resolve()
             assert file.exists(), f"{path.name}: there is no {target}"
             if re.fullmatch(r"\S+\(\d\)", text):
-                assert file == file_of(text), f"{path.name}: {text} leads to {target}"
+                assert file_of(text) and file.samefile(file_of(text)), f"{path.name}: {text} leads to {target}"
 
 
 def test_each_reference_to_a_page_of_dlock_is_a_link():
