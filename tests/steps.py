@@ -7,10 +7,13 @@ import concurrent.futures
 import os
 import pathlib
 import re
+import signal
 import subprocess
 import sys
 import threading
 import time
+
+from time_limit import kill_descendants
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
 BUILD = pathlib.Path(os.environ.get("BUILD", "build"))
@@ -30,6 +33,12 @@ FAILURE = re.compile(r"^(FAIL|MISSED|not ok|error:|sim: seed|make(\[\d+\])?: \*\
 NAMED_MAX = 40
 # A step that failed shows so many lines from each such line on. It also shows its last lines: a reason stands before make's error.
 EXCERPT_LINES = 16
+# The same for a failed test in Python, which has a traceback and variables.
+TRACEBACK_LINES = 120
+PASSED = re.compile(r"^(ok |100%: Checks|Running suite)")
+# A step of "make test" or of CI hangs if it runs for so long, and one of "make long" after the second time.
+LIMIT_SECONDS, LONG_LIMIT_SECONDS = 2 * 3600, 12 * 3600
+ERASE_LINE = "\r\033[K"
 
 
 def make(*words, cores=CORES, nice=0, **environment):
@@ -40,7 +49,7 @@ def make(*words, cores=CORES, nice=0, **environment):
 
 def processes(kinds, **environment):
     """Tests with real daemons: they wait more than they compute."""
-    return make("cluster", KINDS=kinds, SHARDS=4 * CORES, **environment)
+    return make("--output-sync=none", "cluster", KINDS=kinds, SHARDS=4 * CORES, **environment)
 
 
 # Each list is a chain: its steps run one after the other. Chains of one group run side by side.
@@ -114,7 +123,28 @@ telling = threading.Lock()
 
 def tell(*lines):
     with telling:
+        show_progress("")
         print(*lines, sep="\n", flush=True)
+
+
+def show_progress(text):
+    """Replaces the last line of a terminal."""
+    if sys.stdout.isatty():
+        print(ERASE_LINE + text, end="", flush=True)
+
+
+def watch(name, process, lines, ended):
+    """Shows how far a step is, and ends it at its time limit."""
+    limit = LONG_LIMIT_SECONDS if sys.argv[1:] == ["long"] else LIMIT_SECONDS
+    for seconds in range(limit):
+        passed, failed = (sum(line.startswith(word) for line in lines) for word in ("ok ", "FAIL "))
+        with telling:
+            show_progress(f"...   {name:28} {seconds:5} s" + (f", {passed} passed, {failed} failed" if passed or failed else ""))
+        if ended.wait(1):
+            return
+    lines.append(f"error: the step did not end within {limit} s")
+    kill_descendants(process.pid)
+    os.kill(process.pid, signal.SIGKILL)
 
 
 def run(name, command):
@@ -125,12 +155,17 @@ def run(name, command):
     environment = {key: value for key, value in os.environ.items() if key not in ("MAKEFLAGS", "MFLAGS", "MAKELEVEL", "STEPS")}
     lines = []
     pipe = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, errors="replace", env=environment)
-    with open(path, "w", encoding="utf-8") as log, pipe as process:
+    ended = threading.Event()
+    watcher = threading.Thread(target=watch, args=(name, pipe, lines, ended), daemon=True)
+    watcher.start()
+    with open(path, "w", buffering=1, encoding="utf-8") as log, pipe as process:
         for line in process.stdout:
             lines.append(line.rstrip())
             log.write(line)
             if name == "make test":
                 tell(line.rstrip("\n"))
+        ended.set()
+        watcher.join()
         _, status, usage = os.wait4(process.pid, 0)
         process.returncode = os.waitstatus_to_exitcode(status)
     passed, failed = counted(lines)
@@ -148,8 +183,11 @@ def run(name, command):
 
 def excerpt(lines):
     found = [number for number, line in enumerate(lines) if FAILURE.search(line)][:NAMED_MAX]
-    shown = {each for number in found for each in range(number, number + EXCERPT_LINES)}
-    return [line for number, line in enumerate(lines) if number in shown or number >= len(lines) - EXCERPT_LINES]
+    shown = set(range(len(lines) - EXCERPT_LINES, len(lines)))
+    for number in found:
+        has_traceback = "Traceback" in "".join(lines[number : number + 2])
+        shown.update(range(number, number + (TRACEBACK_LINES if has_traceback else EXCERPT_LINES)))
+    return [line for number, line in enumerate(lines) if number in shown and not PASSED.match(line)]
 
 
 def counted(lines):

@@ -13,6 +13,7 @@ import threading
 import time
 
 import run
+from kinds import takes_long
 from lab import Lab
 from load import Client
 from nodes import DLOCKCTL, Cluster, wait_until
@@ -120,7 +121,7 @@ def test_full_load_makes_no_election():
 
 
 def main():
-    return run.run_all("failover", [(name[5:].replace("_", " "), test) for name, test in list(globals().items()) if name.startswith("test_")])
+    return run.run_all("failover", [(name[5:].replace("_", " "), takes_long(test)) for name, test in list(globals().items()) if name.startswith("test_")])
 
 
 if __name__ == "__main__":

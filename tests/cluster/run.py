@@ -2,6 +2,7 @@
 
 SHARDS=n runs n of them at a time, whatever takes long first: most of them wait most of the time. Then the lines are in the order in which tests end.
 KINDS picks tests by where they belong (kinds.py): "test", "root", "long".
+A test fails after five minutes, and a long one after an hour. PATIENCE stretches both.
 """
 import concurrent.futures
 import ctypes
@@ -9,6 +10,7 @@ import importlib
 import multiprocessing
 import os
 import pathlib
+import reprlib
 import signal
 import sys
 import time
@@ -19,6 +21,10 @@ SHARDS = int(os.environ.get("SHARDS", "1"))
 KINDS = os.environ.get("KINDS", "test root long").split()
 PLACES = HERE, HERE.parent / "python", HERE.parent / "redis", HERE.parent / "web"
 sys.path[:0] = map(str, PLACES)
+sys.path.append(str(HERE.parent))
+
+from time_limit import TooLong, time_limit
+from wire import PATIENCE
 
 
 def tests(words):
@@ -30,14 +36,32 @@ def tests(words):
                 yield f"{file.stem[5:]}: {name[5:].replace('_', ' ')}", function
 
 
+def describe_locals(error):
+    """The variables of the test, and of the last function of these tests that it called. Most assertions have no message."""
+    short = reprlib.Repr()
+    short.maxstring = short.maxother = 400
+    short.maxdict = short.maxlist = short.maxtuple = short.maxset = 20
+    frames = [frame for frame, _ in traceback.walk_tb(error.__traceback__.tb_next)]
+    ours = [frame for frame in frames if pathlib.Path(frame.f_code.co_filename).parent in PLACES]
+    named = [frame for frame in frames if frame.f_code.co_name.startswith("test_")]
+    lines = []
+    for frame in dict.fromkeys(named + ours[-1:]):
+        lines.append(f"  variables of {frame.f_code.co_name}:")
+        # An environment may hold secrets of the user.
+        lines += [f"    {name} = {short.repr(value):.800}" for name, value in frame.f_locals.items()
+                  if not (isinstance(value, dict) and "PATH" in value)]
+    return "\n".join(lines)
+
+
 def attempt(name, function):
     """(it passed, what to say about it)"""
     begin = time.monotonic()
     try:
-        function()
+        with time_limit(PATIENCE * (120 if getattr(function, "kind", "test") == "long" else 10)):
+            function()
         return True, f"ok    {name} ({time.monotonic() - begin:.1f} s)"
-    except Exception:
-        return False, f"FAIL  {name} ({time.monotonic() - begin:.1f} s)\n{traceback.format_exc()}"
+    except (Exception, TooLong) as error:
+        return False, f"FAIL  {name} ({time.monotonic() - begin:.1f} s)\n{traceback.format_exc()}{describe_locals(error)}"
 
 
 def begin_worker():

@@ -1,7 +1,11 @@
-"""What tests/steps.py shows of a step that failed."""
+"""What tests/steps.py shows of a step, and run.py of a test that failed."""
+import os
+import pty
+import subprocess
 import sys
+import tempfile
 
-from nodes import ROOT
+from nodes import PATIENCE, ROOT
 
 sys.path.append(str(ROOT / "tests"))
 from steps import excerpt
@@ -11,3 +15,32 @@ def test_a_failed_step_shows_what_stands_before_the_error_of_make():
     reason = "packages: piuparts is missing"
     shown = excerpt(["FAIL early", *["noise"] * 100, reason, "make: *** [packages] Error 1"])
     assert shown[0] == "FAIL early" and reason in shown and len(shown) < 50, shown
+
+
+def test_a_failed_step_shows_the_whole_failure_and_no_passed_test():
+    failure = ["FAIL  one", "Traceback (most recent call last):", *["  File"] * 30, "AssertionError"]
+    assert excerpt(["ok    before", *failure, *["ok    after"] * 200]) == failure
+
+
+def test_a_test_that_hangs_fails_with_its_variables_and_leaves_no_process():
+    program = """import run, subprocess
+def test_hang():
+    answer = 42
+    subprocess.call(["sh", "-c", "sleep 1000; true"])
+run.PATIENCE = 0.05
+print(run.attempt("hang", test_hang)[1])"""
+    said = subprocess.check_output([sys.executable, "-c", program], cwd=ROOT / "tests/cluster", text=True, timeout=PATIENCE)
+    assert said.startswith("FAIL  hang") and "did not end within 0.5 s" in said and "    answer = 42\n" in said
+
+
+def test_a_terminal_shows_the_progress_of_a_step_until_its_time_limit():
+    program = """import steps
+steps.LOGS.mkdir()
+steps.LIMIT_SECONDS = 3
+steps.run("slow", ["sh", "-c", "echo ok first; sleep 1000"])"""
+    screen, terminal = pty.openpty()
+    with tempfile.TemporaryDirectory() as build, open(screen, "rb") as shown, open(terminal, "wb") as output:
+        subprocess.run([sys.executable, "-c", program], cwd=ROOT / "tests", env=os.environ | {"BUILD": build},
+                       stdout=output, timeout=PATIENCE, check=True)
+        first = shown.readline()
+        assert b" s, 1 passed, 0 failed\r" in first and b"FAIL  slow" in first
