@@ -1,0 +1,87 @@
+"""Nodes without systemd: "dlockd --dev", and the directories of the daemons."""
+import pathlib
+import shutil
+import signal
+import time
+
+from dev_nodes import Programmer, stop
+from kinds import needs_idle_machine
+from nodes import Cluster, open_files, wait_until
+
+
+def tcp_sockets(pid):
+    rows = [row.split() for table in pathlib.Path("/proc/net").glob("tcp*") for row in table.read_text().splitlines()]
+    return {f"socket:[{row[9]}]" for row in rows} & set(open_files(pid))
+
+
+def test_twenty_nodes_serve_one_user_without_a_port_and_leave_nothing():
+    with Programmer() as ann:
+        nodes = [ann.start("dlockd", "--dev") for _ in range(20)]
+        for number, node in enumerate(nodes):
+            ann.use(node)
+            assert "granted" in ann.run("dlockctl", "--client", f"client-{number}", "preempt", "db")
+        assert not tcp_sockets(nodes[0].pid)
+        ann.run("dlockctl", "status", "--check")
+        assert "--dev" in ann.run("dlockctl", "invite", status=2)
+        for number, node in enumerate(nodes):
+            stop(node, (signal.SIGTERM, signal.SIGINT, signal.SIGHUP)[number % 3])
+        assert not list(ann.tmp.iterdir())
+
+
+def test_a_directory_of_any_name_keeps_the_locks_and_has_one_node():
+    for name in ("new/a b", "a,b", "x" * 120):
+        with Programmer() as ann:
+            node = ann.start_node(name)
+            ann.run("dlockctl", "--client", "alice", "preempt", "db")
+            assert "another process" in ann.run("dlockd", f"--dev={name}", status=1)
+            ann.run("dlockctl", "status")
+            node.kill()
+            node.wait()
+            ann.start_node(name)
+            assert "owner alice" in ann.run("dlockctl", "--client", "bob", "preempt", "db", status=1)
+
+
+def test_clients_accept_a_new_cluster_in_the_same_directory():
+    with Programmer() as ann:
+        for client in ("alice", "bob"):
+            node = ann.start_node("here")
+            ann.run("dlockctl", "--client", client, "preempt", "db")
+            stop(node)
+            shutil.rmtree(ann.home / "here")
+
+
+def test_under_nohup_a_node_outlives_its_terminal():
+    with Programmer() as ann:
+        ann.use(ann.start("nohup", "dlockd", "--dev")).send_signal(signal.SIGHUP)
+        ann.run("dlockctl", "run", "db", "true")
+
+
+def test_wrong_arguments_get_one_line():
+    with Programmer() as ann:
+        for words, status in ((["a", "b"], 2), ([""], 2), (["--recover"], 2), (["-c", "."], 2), (["/dev/null"], 1)):
+            assert ann.run("dlockd", "--dev", *words, status=status).count("\n") == 1
+        assert list(ann.home.rglob("*")) == [ann.tmp]
+
+
+@needs_idle_machine
+def test_a_new_node_and_a_restarted_one_are_ready_within_300_ms():
+    with Programmer() as ann:
+        for words in ([], ["kept"], ["kept"]):
+            begin = time.monotonic()
+            node = ann.start_node(*words)
+            took = time.monotonic() - begin
+            assert took < 0.3
+            stop(node)
+
+
+def test_the_daemons_create_their_directories():
+    cluster = Cluster(followers=0)
+    cluster.leader.data = cluster.directory / "var/lib/leader"
+    cluster.leader.address = str(cluster.directory / "run/dlock/leader.sock")
+    cluster.leader.configure([])
+    with cluster, Programmer() as ann:
+        assert cluster.leader.data.stat().st_mode & 0o777 == 0o700
+        for gateway in ("dlock-web", "dlock-redis"):
+            path = ann.home / "run" / gateway / "socket"
+            ann.start(gateway, "--listen", path)
+            wait_until(path.is_socket, f"the socket of {gateway}")
