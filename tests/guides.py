@@ -6,7 +6,8 @@ A fenced block is an example for a shell, or a program in Python. A comment abov
     <!-- exits with 3 -->       the same, and the example fails with this status
     <!-- in the background -->  the same, and it goes on while the next examples run
     <!-- booted hosts -->       by root, on hosts with systemd: tests/system/test_guides.py
-    <!-- in a container -->     by root, in namespaces of its own: tests/cluster/test_container.py
+    <!-- in a container -->     by root, in namespaces of its own: tests/cluster/test_container.py, tests/tarball.sh
+    <!-- by a programmer -->    by any user, without a cluster: tests/cluster/test_programming.py
 
 A "text" block is the whole output of the example before it, as a reader sees it: see prints().
 A "mail" block shows a message, and nobody runs it.
@@ -20,6 +21,7 @@ from typing import NamedTuple
 
 ROOT = pathlib.Path(__file__).resolve().parents[1]
 HERE, BACKGROUND, HOSTS, CONTAINER = "", "in the background", "booted hosts", "in a container"
+PROGRAMMER = "by a programmer"
 BLOCK = re.compile(r"^(?:<!-- (?P<where>[^\n]*) -->\n)?```(?P<language>\w*)\n(?P<text>.*?)^```$|^#+ (?P<heading>[^\n]*)$", re.M | re.S)
 RANDOM_ID = re.compile(r"\b(?:[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}|[0-9a-f]{16})\b")
 
@@ -56,7 +58,7 @@ def examples(name, *places):
             found.append(Example(heading, HERE, block["text"], language=block["language"], status=int(failure[1])))
         else:
             where = block["where"] or HERE
-            assert where in (HERE, BACKGROUND, HOSTS, CONTAINER), f"{name}: nobody runs examples {where}"
+            assert where in (HERE, BACKGROUND, HOSTS, CONTAINER, PROGRAMMER), f"{name}: nobody runs examples {where}"
             found.append(Example(heading, where, block["text"], language=block["language"]))
     return [example for example in found if example.where in places]
 
@@ -64,6 +66,12 @@ def examples(name, *places):
 def section(name, heading):
     """The texts of the examples for booted hosts under that heading."""
     return [example.text for example in examples(name, HOSTS) if example.heading == heading]
+
+
+def for_programmers(heading):
+    """The text of the example under that heading of dlock-programming(7)."""
+    (text,) = (example.text for example in examples("dlock-programming", PROGRAMMER) if example.heading == heading)
+    return text
 
 
 def readme(heading):
