@@ -1,5 +1,5 @@
 #!/bin/sh
-# debian.sh DIRECTORY: makes a fresh minimal Debian there. SUITE is bookworm or trixie, and ARCHITECTURE may be i386.
+# debian.sh DIRECTORY: makes a fresh minimal Debian there. SUITE is bookworm, trixie or sid, and ARCHITECTURE may be i386.
 # Its packages come from where this machine has them from. Needs root and debootstrap.
 set -eu
 cd "$(dirname "$0")/.."

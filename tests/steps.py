@@ -113,6 +113,8 @@ def long():
         ("packages on Debian 13", make("packages", DEB_BUILD_OPTIONS="nocheck", SUITE="trixie", CHECKS="autopkgtest piuparts arm64")),
         ("newcomer on Debian 12", make("newcomer")),
         ("newcomer on Debian 13", make("newcomer", SUITE="trixie")),
+        ("tarball on Debian 12", make("tarball")),
+        ("tarball on Debian unstable", make("tarball", SUITE="sid")),
         ("ten minutes on Debian 12", make("ten-minutes")),
         ("ten minutes on Debian 13", make("ten-minutes", SUITE="trixie")),
     ]]

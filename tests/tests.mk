@@ -509,6 +509,11 @@ bench-scale: $(BUILD)/dlockd
 newcomer:
 	tests/newcomer.sh
 
+# A fresh Debian without systemd, a tarball, and an ordinary user (root).
+.PHONY: tarball
+tarball:
+	tests/tarball.sh
+
 # What Debian's own machines check, in a fresh Debian. CHECKS picks some (root).
 .PHONY: packages
 packages: deb released-deb
