@@ -9,6 +9,8 @@
 
 /* The names of dlock's own locks begin with this. Their rules are built in. */
 #define RULE_RESERVED "dlock/"
+/* The locks of dlock-redis begin with this. It needs a rule for them. */
+#define RULE_REDIS "redis-key/"
 /* From LEVEL_ALL on. */
 #define RULE_ALL "*"
 /* "root@db1": a user and a member. */

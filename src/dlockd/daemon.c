@@ -298,7 +298,7 @@ static void take_turn(struct daemon *daemon, bool may_write)
         }
         apply(daemon);
         if (daemon->config.is_dev)
-                dev_announce(daemon);
+                dev_iterate(daemon);
         notify_watchdog(daemon->now);
         if (daemon->stopping)
                 stop_when_done(daemon);

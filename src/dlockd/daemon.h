@@ -89,7 +89,7 @@ struct daemon {
         bool witness_compared, key_compared, key_shared, recommended, stranded, leaderless;  /* so it was logged */
 
         bool is_copy, is_set_back;           /* so was the database, as the journal knows (copy_check.c) */
-        bool is_announced;                   /* dev.c has printed its line */
+        bool dev_has_asked, dev_is_ready;    /* dev.c has asked for its rule, and printed its line */
         bool stopping, host_stops, may_leave, failed;
         uint64_t stop_by, status_next;
         struct {

@@ -7,17 +7,20 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/cleanup.h"
 #include "base/diag.h"
 #include "base/os/file.h"
 #include "config/settings.h"
 #include "dlockd/daemon.h"
+#include "lock/rules.h"
 
 #define SOCKET "/dlock.sock"
 /* The state has a directory of its own. So it replaces no file of the user, and is never that of a real node. */
 #define STATE "/dlock.state"
 #define SCRATCH "/dlock-dev-XXXXXX"
+#define RULE_TIMEOUT_MS 60000
 
 /* With these peers, the node claims no address. It does not listen there. */
 #define SETTINGS                       \
@@ -145,14 +148,33 @@ int dev_run(const char *directory)
         return status;
 }
 
-void dev_announce(struct daemon *daemon)
+/* No connection has this origin, so nobody gets the answer. */
+static void allow_redis(struct daemon *daemon)
+{
+        struct admin_request request = { .kind = ADMIN_RULE, .who = "@*" };
+        char user[24];
+
+        (void)snprintf(user, sizeof(user), "uid:%u", (unsigned)geteuid());
+        (void)principal_set(&request.by, user, strlen(user));
+        (void)lock_name_set(&request.lock, RULE_REDIS, strlen(RULE_REDIS));
+        replica_admin(daemon->replica, &(struct replica_origin){ 0 }, &request, daemon->now + RULE_TIMEOUT_MS);
+        daemon_want_turn(daemon);
+}
+
+void dev_iterate(struct daemon *daemon)
 {
         const struct raft *raft = replica_raft(daemon->replica);
 
-        if (daemon->is_announced || daemon->stopping || raft_role(raft) != RAFT_LEADER ||
+        if (daemon->dev_is_ready || daemon->stopping || raft_role(raft) != RAFT_LEADER ||
             replica_applied(daemon->replica) < raft_last(raft))
                 return;
-        daemon->is_announced = true;
+        if (!daemon->dev_has_asked &&
+            !lock_rules_find(lock_table_rules(replica_table(daemon->replica)), RULE_REDIS, NULL)) {
+                daemon->dev_has_asked = true;
+                allow_redis(daemon);
+                return;
+        }
+        daemon->dev_is_ready = true;
         (void)printf("DLOCK_SERVER=%s\n", daemon->config.clients.items[0].host);
         (void)fflush(stdout);
 }

@@ -8,5 +8,5 @@ struct daemon;
 /* Runs the node until it is told to stop. Without a directory, its state ends with it. Returns the exit status. */
 int dev_run(const char *directory);
 
-/* Prints the line DLOCK_SERVER=PATH once, when the node can grant locks. */
-void dev_announce(struct daemon *daemon);
+/* Sets the rule that dlock-redis needs, and then prints the line DLOCK_SERVER=PATH once. */
+void dev_iterate(struct daemon *daemon);

@@ -1,11 +1,12 @@
 /* key.h - keys as locks, and the copies of them on which a command runs. No I/O. */
 #pragma once
 
+#include "base/rule.h"
 #include "dlock.h"
 #include "redis/resp.h"
 
 /* All locks of keys begin so, and a rule with this name must exist. */
-#define KEY_PREFIX "redis-key/"
+#define KEY_PREFIX RULE_REDIS
 /* For left_ms: the key does not expire. */
 #define KEY_NEVER (-1)
 
