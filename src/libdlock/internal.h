@@ -281,6 +281,8 @@ bool identity_mixes_clusters(struct dlock *dlock, char problem[STATE_ERROR_BYTES
 /* True: another process of this user has forgotten the cluster since, or has met another one, and this handle now goes by that. A handle with
  * leases stays with the cluster that granted them. */
 bool identity_reread_cluster(struct dlock *dlock);
+/* True: id is a cluster of "dlockd --dev", and this handle now expects it instead of one that version 1.2.0 remembered without an address. */
+bool identity_accept_dev(struct dlock *dlock, struct id128 id);
 /* True: id is the cluster of this client, now at the latest. */
 bool identity_is_cluster(struct dlock *dlock, struct id128 id);
 

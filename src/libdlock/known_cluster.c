@@ -175,6 +175,19 @@ bool identity_reread_cluster(struct dlock *dlock)
         return true;
 }
 
+bool identity_accept_dev(struct dlock *dlock, struct id128 id)
+{
+        char problem[STATE_ERROR_BYTES];
+        struct id128 unplaced;
+
+        if (!dev_cluster_is_marked(id) || dlock->was_welcomed || dlock->servers.wanted_count != 1 ||
+            !dlock->cluster_kept || recall_unplaced(&unplaced, problem) < 0 || !id128_equal(unplaced, dlock->cluster))
+                return false;
+        dlock->cluster = id;
+        dlock->cluster_kept = false;
+        return true;
+}
+
 bool identity_is_cluster(struct dlock *dlock, struct id128 id)
 {
         /* Later connections write nothing, because a renewal must not wait for the disk. */

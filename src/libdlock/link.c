@@ -375,7 +375,7 @@ static void on_refusal(struct dlock *dlock, const struct wire_refusal *refusal)
 {
         switch (refusal->code) {
         case WIRE_REFUSAL_CLUSTER:
-                if (identity_reread_cluster(dlock)) {
+                if (identity_accept_dev(dlock, refusal->cluster) || identity_reread_cluster(dlock)) {
                         request_requeue_sent(dlock);
                         link_close(dlock);           /* the next hello names the other cluster, or none */
                         return;

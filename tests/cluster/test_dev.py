@@ -3,6 +3,7 @@ import pathlib
 import shutil
 import signal
 import time
+import uuid
 
 from dev_nodes import Programmer, stop
 from kinds import needs_idle_machine
@@ -48,6 +49,25 @@ def test_clients_accept_a_new_cluster_in_the_same_directory():
             ann.run("dlockctl", "--client", client, "preempt", "db")
             stop(node)
             shutil.rmtree(ann.home / "here")
+
+
+def test_a_user_who_knows_a_real_cluster_can_use_both():
+    with Cluster(followers=0) as cluster, Programmer() as ann:
+        ann.start_node()
+        for _ in range(2):
+            ann.run("dlockctl", "--server", cluster.leader.address, "status")
+            ann.run("dlockctl", "run", "db", "true")
+
+
+def test_a_cluster_that_an_older_version_remembered_is_no_obstacle():
+    with Programmer() as ann:
+        ann.start_node()
+        ann.run("dlockctl", "whoami")
+        (client,) = ann.home.glob(".local/state/dlock/client-*")
+        old = str(uuid.uuid4())
+        client.with_name(client.name.replace("client", "cluster")).write_text(f"{old}\n")
+        ann.run("dlockctl", "run", "db", "true")
+        assert old in ann.run("dlockctl", "forget-cluster")
 
 
 def test_under_nohup_a_node_outlives_its_terminal():
