@@ -13,7 +13,7 @@ shift
 cd /etc/systemd/system
 case $1 in
 show) echo inactive; exit ;;
-start) sh -c "$(sed -n 's/^ExecStart=-://p' "$2")" >>output 2>&1 ;;
+start) sh -c "$(sed -n 's/[\\]x20/" "/g; s/^ExecStart=-://p' "$2")" >>output 2>&1 ;;
 esac
 echo "$*" >>calls
 """

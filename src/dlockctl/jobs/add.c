@@ -89,6 +89,15 @@ static void add_word(char *text, const char *word)
         text_add(text, TEXT_BYTES, "\"");
 }
 
+static void add_program(char text[TEXT_BYTES], const char *path)
+{
+        for (; *path; path++)
+                if (*path == ' ')
+                        text_add(text, TEXT_BYTES, "\\x20");
+                else
+                        text_add(text, TEXT_BYTES, "%c", *path);
+}
+
 static void compose_timer(const struct tool *tool, char *text)
 {
         uint64_t minutes = calendar_utc_minutes(&tool->run.schedule, (int64_t)(clock_wall_ms() / 1000));
@@ -119,8 +128,10 @@ static void compose_service(const struct tool *tool, struct addition *addition, 
                  "[Unit]\nDescription=dlock job, if it is due\nDocumentation=man:dlock-jobs(7)\n"
                  "Wants=dlock-nodes.target\nAfter=network.target dlock-nodes.target\nConditionFileIsExecutable=%s\n"
                  "StartLimitIntervalSec=0\n\n"
-                 "[Service]\nType=exec\nUser=%s\nWorkingDirectory=-~\nDelegate=yes\nExecStart=-:%s run --at",
-                 self, addition->user->pw_name, self);
+                 "[Service]\nType=exec\nUser=%s\nWorkingDirectory=-~\nDelegate=yes\nExecStart=-:",
+                 self, addition->user->pw_name);
+        add_program(text, self);
+        text_add(text, TEXT_BYTES, " run --at");
         add_word(text, tool->run.schedule.text);
         if (servers && *servers)
                 add_word(text_add(text, TEXT_BYTES, " --server"), servers);
@@ -139,9 +150,9 @@ static int compose(const struct tool *tool, struct addition *addition)
 {
         _cleanup_free_ char *self = realpath("/proc/self/exe", NULL);
 
-        if (!self || strpbrk(self, " \t\n\"'\\%"))
+        if (!self || strpbrk(self, "\t\n\"'\\%"))
                 return tool_fail(EXIT_USAGE,
-                                 "a unit cannot name this dlockctl: expected a path without spaces and quotes");
+                                 "a unit cannot name this dlockctl: expected a path without quotes, \\ and %%");
         compose_timer(tool, addition->timer);
         compose_service(tool, addition, self);
         if (strlen(addition->service) == TEXT_BYTES - 1)
