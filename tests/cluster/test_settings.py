@@ -61,7 +61,7 @@ def test_an_address_that_cannot_be_had_is_named_with_its_key():
     cluster = Cluster(followers=0)
     file = cluster.leader.config / "leader.ini"
     # Of a block that is for documentation only, so no host has it; and a directory that is not there.
-    for key, address, words in (("peers", "192.0.2.1:7402", "has no such address"), ("clients", f"{cluster.directory}/none/x.sock", "directory does not exist")):
+    for key, address, words in (("peers", "192.0.2.1:7402", "has no such address"), ("clients", f"{cluster.directory}/leader.etc/leader.ini/x.sock", "Not a directory")):
         other = "" if key == "clients" else "clients = none\n"
         file.write_text(f"[node]\ndirectory = {cluster.leader.data}\n[listen]\nallow_insecure = yes\n{other}{key} = {address}\n")
         status, out, error = dlockd(cluster.leader, "leader")
