@@ -26,20 +26,26 @@ expect 'a node is stopped before its sockets' stops_sockets_first
 
 # --- dlockctl(1) ---
 "$build/dlockctl" help --all >"$scratch/help"
-for command in $(sed -n '/^  [a-z]/s/^  \([a-z-]*\) .*/\1/p' "$scratch/help"); do "$build/dlockctl" help --all $command; done >>"$scratch/help"
+for command in $(sed -n '/^  [a-z]/s/^  \([a-z-]*\)[ ,].*/\1/p' "$scratch/help"); do "$build/dlockctl" help --all $command; done >>"$scratch/help"
 is_short() { [ "$("$build/dlockctl" "$@" | tee -a "$scratch/screens" | wc -l)" -le 23 ]; }
 for words in help --help 'help run' 'run --help'; do
         expect "dlockctl $words and the prompt do not fit on 24 lines" is_short $words
 done
 while read -r word; do
-        expect "a short screen shows $word, but help --all does not" grep -qE -- "^  (-.*)?$word\\b" "$scratch/help"
+        expect "a short screen shows $word, but help --all does not" grep -qE -- "^  (-.*|[a-z]+, )?$word\\b" "$scratch/help"
 done < <(grep -oP -- '^  \K[a-z-]{3,}|--[a-z-]+' "$scratch/screens" | grep -vx dlockctl | sort -u)
 for command in check members; do
         expect "dlockctl help does not list $command" grep -q "^  $command " "$scratch/screens"
 done
+begins_with_locks() { "$build/dlockctl" "$@" | grep -m2 '^  [a-z]' | grep -owE 'preempt|release|(un)?lock' | sort -u | xargs | grep -x 'lock preempt release unlock'; }
+for words in help 'help --all'; do
+        expect "dlockctl $words does not begin with both names of lock and unlock" begins_with_locks $words
+done
+has_gaps() { ! "$build/dlockctl" help --all | grep -E '^  [a-z].*[^ ] ?[A-Z][a-z]'; }
+expect 'a summary in help --all touches its operands' has_gaps
 is_narrow() { ! grep -E '^.{81}' "$@"; }
 expect 'help of dlockctl is wider than 80 columns' is_narrow "$scratch/help" "$scratch/screens"
-for command in $(sed -n '/^  [a-z]/s/^  \([a-z-]*\) .*/\1/p' "$scratch/help"); do
+for command in $(sed -n '/^  [a-z]/s/^  \([a-z-]*\)[ ,].*/\1/p' "$scratch/help"); do
         expect "dlockctl(1) says nothing of $command" grep -qE "^\.Ss $command( |\$)" $man/dlockctl.1
 done
 for option in $(grep -oE -- '--[a-z]+(-[a-z]+)*' "$scratch/help" | sort -u); do

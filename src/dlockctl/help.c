@@ -1,7 +1,7 @@
 /* help.c - two short screens for newcomers, and the full help. */
 #include "help.h"
 
-#include <string.h>
+#define SUMMARY_COLUMN 27
 
 const char help_of_options[] =
         "Options of all commands:\n"
@@ -33,19 +33,18 @@ static const char exit_help[] =
 static const char first_screen[] =
         "Usage: dlockctl COMMAND [OPTIONS] [NAME...]\n"
         "\n"
-        "Type this on every host, and one of them runs the script each night at 02:30:\n"
-        "dlockctl job add backup '30 2 * * *' -- /usr/local/sbin/backup.sh\n"
-        "\n"
-        "Jobs and locks:\n"
-        "  job add|run|remove JOB  Add a job with a schedule, run it now, or remove it\n"
-        "  jobs [JOB]              Show when and where jobs ran, and how they ended\n"
-        "  run NAME COMMAND...     Run a command while holding a lock\n"
-        "  lock NAME...            Acquire a lock, or several at once\n"
-        "  unlock NAME...          Release locks that you hold\n"
+        "Locks:\n"
+        "  preempt, lock NAME      Acquire a lock, or several at once\n"
+        "  release, unlock NAME    Release locks that you hold\n"
         "  check NAME              Show who holds a lock\n"
         "  show NAME               Show all details of a lock, and who waits\n"
         "  list [PREFIX]           List the locks that are held\n"
-        "  service add UNIT        Run a systemd service on one host of several\n"
+        "  run NAME COMMAND...     Run a command while holding a lock\n"
+        "\n"
+        "Jobs and services, on one host of several:\n"
+        "  job add|run|remove JOB  Add a job with a schedule, run it now, or remove it\n"
+        "  jobs [JOB]              Show when and where jobs ran, and how they ended\n"
+        "  service add UNIT        Run a systemd service, and move it if its host fails\n"
         "\n"
         "The cluster:\n"
         "  status                  Show whether the cluster works (the default)\n"
@@ -79,6 +78,21 @@ static const char run_screen[] =
         "  122  no node could be reached, and COMMAND did not run: see dlockctl status\n"
         "All options: dlockctl help --all run. Details: man dlockctl.\n";
 
+/* A long usage gets a line of its own. */
+static void print_summary(const struct command *command)
+{
+        int width = printf("  %s", command->name);
+
+        if (command->other_name)
+                width += printf(", %s", command->other_name);
+        width += printf(" %s", command->operands);
+        if (width + 2 > SUMMARY_COLUMN) {
+                (void)putchar('\n');
+                width = 0;
+        }
+        (void)printf("%*s%s\n", SUMMARY_COLUMN - width, "", command->summary);
+}
+
 static void print_all_commands(const struct command *commands)
 {
         (void)printf(
@@ -88,8 +102,7 @@ static void print_all_commands(const struct command *commands)
         for (const struct command *command = commands; command->name; command++) {
                 if (command->group)
                         (void)printf("\n%s:\n", command->group);
-                (void)printf("  %s %-*s%s\n", command->name, 23 - (int)strlen(command->name), command->operands,
-                             command->summary);
+                print_summary(command);
         }
         (void)printf("\ndlockctl help --all COMMAND shows all options of a command.\n\n%s%s", help_of_options,
                      exit_help);

@@ -84,17 +84,14 @@ static const char help_details[] =
         "  --all                   list all commands, or all options of COMMAND\n";
 
 static const struct command commands[] = {
-        { "run", "NAME COMMAND...", 2, INT_MAX, "Run a command while holding a lock", run_details, command_run, COMMAND_RUN, .group = "Common commands" },
-        { "job", "VERB JOB [WORD...]", 0, INT_MAX, "Add a job with a schedule, run it now, or remove it", job_details,
-          command_job, COMMAND_JOB, .changes = true },
-        { "jobs", "[JOB]", 0, 1, "Show when and where jobs ran, and how they ended", jobs_details, command_jobs, .kind = COMMAND_JOBS },
-        { "lock", "NAME...", 1, INT_MAX, "Acquire a lock, or several at once", lock_details, command_preempt, COMMAND_LOCK, .changes = true, .other_name = "preempt" },
+        { "lock", "NAME...", 1, INT_MAX, "Acquire a lock, or several at once", lock_details, command_preempt, COMMAND_LOCK, .changes = true, .other_name = "preempt",
+          .group = "Locks" },
         { "unlock", "NAME...", 1, INT_MAX, "Release locks that you hold", unlock_details, command_release, COMMAND_UNLOCK, .changes = true, .other_name = "release" },
+        { "check", "NAME", 1, 1, "Show who holds a lock", check_details, command_check, .kind = COMMAND_CHECK },
         { "list", "[PREFIX]", 0, 1, "List the locks that are held", list_details, command_list, .kind = COMMAND_LIST },
-        { "status", "", 0, 0, "Show the state of a node and its cluster", status_details, command_status, .kind = COMMAND_STATUS },
+        { "run", "NAME COMMAND...", 2, INT_MAX, "Run a command while holding a lock", run_details, command_run, .kind = COMMAND_RUN },
 
-        { "check", "NAME", 1, 1, "Show who holds a lock", check_details, command_check, COMMAND_CHECK, .group = "More about locks" },
-        { "show", "NAME", 1, 1, "Show all details of a lock and its holders", show_details, command_show, .kind = COMMAND_SHOW },
+        { "show", "NAME", 1, 1, "Show all details of a lock and its holders", show_details, command_show, COMMAND_SHOW, .group = "More about locks" },
         { "renew", "TOKEN", 1, 1, "Renew a lease", renew_details, command_renew, COMMAND_RENEW, .changes = true },
         { "hold", "NAME", 1, 1, "Hold a lock for a service until stopped", hold_details, command_hold, COMMAND_HOLD, .changes = true },
         { "fence", "FILE [COMMAND...]", 1, INT_MAX, "Refuse former holders of a lock", fence_details, command_fence, COMMAND_FENCE, .changes = true },
@@ -103,13 +100,18 @@ static const struct command commands[] = {
         { "top", "", 0, 0, "Show nodes and busy locks, and refresh it", top_details, command_top, .kind = COMMAND_TOP },
         { "history", "[NAME]", 0, 1, "List past changes of locks", history_details, command_history, .kind = COMMAND_HISTORY },
 
+        { "job", "VERB JOB [WORD...]", 0, INT_MAX, "Add a job with a schedule, run it now, or remove it", job_details,
+          command_job, COMMAND_JOB, .changes = true, .group = "Jobs" },
+        { "jobs", "[JOB]", 0, 1, "Show when and where jobs ran, and how they ended", jobs_details, command_jobs, .kind = COMMAND_JOBS },
+
         { "service", "[VERB UNIT [HOST]]", 0, 3, "Run a service on one host of several, or list them", service_details,
           command_service, COMMAND_SERVICE, .group = "Services" },
         { "drain", "", 0, 0, "Move all services away from this host", drain_details, command_drain, COMMAND_DRAIN,
           .changes = true },
         { "undrain", "", 0, 0, "Let this host run services again", undrain_details, command_undrain, .changes = true },
 
-        { "members", "", 0, 0, "List the nodes of the cluster", members_details, command_members, COMMAND_MEMBERS, .group = "Administration" },
+        { "status", "", 0, 0, "Show the state of a node and its cluster", status_details, command_status, COMMAND_STATUS, .group = "Administration" },
+        { "members", "", 0, 0, "List the nodes of the cluster", members_details, command_members, .kind = COMMAND_MEMBERS },
         { "alarm", "VERB [NAME...]", 0, INT_MAX, "Set up messages about problems, or test them", alarm_details,
           command_alarm, .changes = true },
         { "metrics", "", 0, 0, "Show what a node counts, for monitoring", metrics_details, .run = command_metrics },

@@ -76,7 +76,7 @@ def options_of(text):
 
 def helped():
     """What the help shows: {command: its options}."""
-    commands = re.findall(r"^  ([a-z-]+) ", subprocess.run([DLOCKCTL, "help", "--all"], capture_output=True, text=True, check=True).stdout, re.M)
+    commands = re.findall(r"^  ([a-z][a-z-]*)[ ,]", subprocess.run([DLOCKCTL, "help", "--all"], capture_output=True, text=True, check=True).stdout, re.M)
     helps = {command: subprocess.run([DLOCKCTL, "help", "--all", command], capture_output=True, text=True, check=True).stdout for command in commands}
     # Options stand before the column of what is said of them.
     return {command: options_of("\n".join(line[:26].replace("[", " ") if line[25:26] == " " else line for line in text.splitlines() if line.startswith("  -")))
