@@ -282,6 +282,8 @@ static void offer_verbs(struct line *line)
         offer(line, "add", "let a unit run on only one host");
         offer(line, "remove", "undo that on this host");
         offer(line, "move", "move it to another host");
+        offer(line, "list", "show all services");
+        offer(line, "status", "show one service");
 }
 
 /* Without templates, and without ".service". */
@@ -303,7 +305,7 @@ static void offer_commands(struct line *line)
 {
         for (const struct command *command = line->commands; command->name; command++) {
                 offer(line, command->name, command->summary);
-                if (command->other_name && *line->typed)
+                if (command->other_name && !begins(line, command->name))
                         offer(line, command->other_name, command->summary);
         }
 }
@@ -358,6 +360,7 @@ static void offer_job_operand(struct line *line)
                 offer(line, "add", "run a command on one host at each due time");
                 offer(line, "run", "run it now");
                 offer(line, "remove", "delete its timer here, and end its alarm");
+                offer(line, "list", "show when and where jobs ran");
         } else if (line->operands == 1) {
                 offer_jobs(line);
         } else if (line->operands == 3) {
@@ -371,6 +374,7 @@ static void offer_alarm_operand(struct line *line)
                 offer(line, "add", "set up a program, and send a test message");
                 offer(line, "test", "send a test message");
                 offer(line, "remove", "undo add");
+                offer(line, "list", "show the programs of this host");
         } else if (line->operands == 1) {
                 offer(line, "mail", "by sendmail");
                 offer(line, "webhook", "JSON for Slack and Mattermost");

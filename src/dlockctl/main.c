@@ -105,7 +105,7 @@ static const struct command commands[] = {
         { "jobs", "[JOB]", 0, 1, "Show when and where jobs ran, and how they ended", jobs_details, command_jobs, .kind = COMMAND_JOBS },
 
         { "service", "[VERB UNIT [HOST]]", 0, 3, "Run a service on one host of several, or list them", service_details,
-          command_service, COMMAND_SERVICE, .group = "Services" },
+          command_service, COMMAND_SERVICE, .other_name = "services", .group = "Services" },
         { "drain", "", 0, 0, "Move all services away from this host", drain_details, command_drain, COMMAND_DRAIN,
           .changes = true },
         { "undrain", "", 0, 0, "Let this host run services again", undrain_details, command_undrain, .changes = true },
@@ -154,7 +154,7 @@ static bool open_missing(void)
 
 static bool changes(const struct tool *tool)
 {
-        return tool->command && tool->command->changes && !tool->invite.lists && !tool->print;
+        return tool->command && tool->command->changes && !tool->invite.lists && !tool->print && !tool->only_lists;
 }
 
 /* As in "dlockctl list | head". */

@@ -74,6 +74,7 @@ struct tool {
         struct dlock *dlock;
 
         bool print;                          /* join, service add, job add: changes nothing */
+        bool only_lists;                     /* job list, alarm list: changes nothing */
         bool dry_run;                        /* remove: changes nothing */
         bool keys;                           /* members */
         bool all;                            /* help, history */

@@ -160,3 +160,16 @@ def test_history_shows_the_last_entries_those_since_a_time_or_a_screenful():
         assert len(screen) == 18 and screen[0].startswith("TIME") and " later " in screen[-2], screen
         assert "--all" in screen[-1] and "lock-0 " in on_terminal(cluster, "history", "--all", node=node)
         assert "not shown" not in on_terminal(cluster, "history", "later", node=node)
+
+
+def test_job_list_and_alarm_list_show_what_is_there():
+    with Cluster(followers=0) as cluster:
+        assert tool(cluster, "run", "--every", "1d", "backup", "true")[0] == 0
+        assert tool(cluster, "job", "list") == tool(cluster, "jobs") and "backup" in tool(cluster, "job", "list")[1]
+        assert tool(cluster, "job", "list", "other")[0] == 1
+        (cluster.directory / "alarm.d").mkdir()
+        for name in ("mail", "pager", "pager~"):
+            (cluster.directory / "alarm.d" / name).touch()
+        settings = {"DLOCK_CONFIG_DIR": str(cluster.directory)}
+        assert tool(cluster, "alarm", "list", **settings) == (0, "mail\npager\n", "")
+        assert tool(cluster, "-j", "alarm", "list", **settings)[1] == '{"program":"mail"}\n{"program":"pager"}\n'

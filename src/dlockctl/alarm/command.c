@@ -16,6 +16,7 @@
 #define DESTINATION_BYTES 4096
 /* For a question whose answer is only a warning. */
 #define LOOK_MS 2000
+#define NO_ALARM "no alarm is set up on this host: dlockctl alarm add mail"
 
 const char alarm_details[] =
         "\n"
@@ -28,6 +29,7 @@ const char alarm_details[] =
         "alarm add ntfy posts plain text. Both read the secret URL from standard input.\n"
         "alarm test [NAME] sends a test message by all programs, or by this one.\n"
         "alarm remove NAME undoes add.\n"
+        "alarm list shows the programs of this host.\n"
         "\n"
         "Exits with 1 if a test message was not sent.\n"
         "\n"
@@ -174,6 +176,12 @@ static int count_programs(void)
         return count;
 }
 
+static void warn_of_stopped_timer(void)
+{
+        if (!systemctl_is(ALARM_TIMER, "active"))
+                (void)tool_fail(0, "this host sends only test messages until: systemctl enable --now " ALARM_TIMER);
+}
+
 static int test_programs(struct tool *tool, const char *name)
 {
         char path[PATH_MAX];
@@ -183,12 +191,11 @@ static int test_programs(struct tool *tool, const char *name)
                 return tool_fail(EXIT_NO, "%s has no program '%.80s'", alarm_config_path(ALARM_PROGRAMS, NULL, path),
                                  name);
         if (count_programs() <= 0)
-                return tool_fail(EXIT_NO, "no alarm is set up on this host: dlockctl alarm add mail");
+                return tool_fail(EXIT_NO, NO_ALARM);
         code = check_node(tool);
         if (code)
                 return code;
-        if (!systemctl_is(ALARM_TIMER, "active"))
-                (void)tool_fail(0, "this host sends only test messages until: systemctl enable --now " ALARM_TIMER);
+        warn_of_stopped_timer();
         return trial_ask(tool, name);
 }
 
@@ -220,6 +227,34 @@ static int remove_way(struct tool *tool, const struct way *way)
         return EXIT_YES;
 }
 
+/* --- list --- */
+
+/* It shows no destination, because a URL is a secret. */
+static int list_programs(const struct tool *tool)
+{
+        struct dirent **entries;
+        int count = alarm_list_programs(&entries);
+
+        if (count < 0)
+                return EXIT_USAGE;
+        for (int i = 0; i < count; i++) {
+                if (tool->json) {
+                        struct json_object *object = json_object_new_object();
+
+                        json_object_object_add(object, "program", tool_json_text(entries[i]->d_name));
+                        tool_put_json(object);
+                } else {
+                        tool_print_line(entries[i]->d_name);
+                }
+        }
+        alarm_free_programs(entries, count);
+        if (count == 0 && !tool->json)
+                (void)tool_fail(0, NO_ALARM);
+        if (count > 0 && systemd_runs() && isatty(STDERR_FILENO))
+                warn_of_stopped_timer();
+        return EXIT_YES;
+}
+
 int command_alarm(struct tool *tool, char **operands)
 {
         const char *verb = operands[0] ? operands[0] : "", *name = *verb ? operands[1] : NULL;
@@ -227,10 +262,13 @@ int command_alarm(struct tool *tool, char **operands)
         bool has_more = name && operands[2];
         bool adds = strcmp(verb, "add") == 0 && way, removes = strcmp(verb, "remove") == 0 && way && !has_more;
 
+        tool->only_lists = strcmp(verb, "list") == 0 && !name;
+        if (tool->only_lists)
+                return list_programs(tool);
         if (!adds && !removes && (strcmp(verb, "test") != 0 || has_more))
                 return tool_fail(EXIT_USAGE,
-                                 "expected dlockctl alarm add NAME, alarm test or alarm remove NAME; NAME is mail, "
-                                 "webhook or ntfy");
+                                 "expected dlockctl alarm add NAME, alarm list, alarm test or alarm remove NAME; "
+                                 "NAME is mail, webhook or ntfy");
         if (geteuid() != 0)
                 return tool_fail(EXIT_USAGE, "only root can %s an alarm", verb);
         if (!systemd_runs())

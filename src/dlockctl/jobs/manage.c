@@ -10,6 +10,7 @@
 #include "dlockctl/service/service.h"
 #include "dlockctl/suggest.h"
 #include "report/requests.h"
+#include "jobs.h"
 #include "schedule.h"
 
 #define UNIT_LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789:-_."
@@ -25,6 +26,7 @@ const char job_details[] =
         "'30 2 * * *' or @daily. See dlock-jobs(7).\n"
         "job run JOB runs it now, and reports the result. The next due time stays.\n"
         "job remove JOB deletes the timer of this host, and ends the job's alarm.\n"
+        "job list [JOB] is the same as dlockctl jobs.\n"
         "\n"
         "  --user USER             run COMMAND as USER (default: root)\n"
         "  --until-success         if a run fails, another host tries; three runs at most\n"
@@ -274,10 +276,10 @@ static const char *find_missing(char **words)
 static int check_usage(const struct tool *tool, char **operands)
 {
         const char *verb = operands[0] ? operands[0] : "";
-        bool adds = strcmp(verb, "add") == 0;
+        bool adds = strcmp(verb, "add") == 0, lists = strcmp(verb, "list") == 0, has_job = *verb && operands[1];
+        bool changes = adds || strcmp(verb, "run") == 0 || strcmp(verb, "remove") == 0;
 
-        if ((!adds && strcmp(verb, "run") != 0 && strcmp(verb, "remove") != 0) || !operands[1] ||
-            (!adds && operands[2]))
+        if (!(lists || (changes && has_job)) || (has_job && operands[2] && !adds))
                 return tool_fail(EXIT_USAGE,
                                  "expected dlockctl job add JOB SCHEDULE -- COMMAND, job run JOB or job remove "
                                  "JOB; dlockctl jobs lists them");
@@ -301,6 +303,9 @@ int command_job(struct tool *tool, char **operands)
 
         if (code)
                 return code;
+        tool->only_lists = strcmp(operands[0], "list") == 0;
+        if (tool->only_lists)
+                return command_jobs(tool, operands + 1);
         adds = strcmp(operands[0], "add") == 0;
         fits = find_units(operands[1], &units);
         has_units = fits && is_written(units.service);

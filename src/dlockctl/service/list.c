@@ -1,5 +1,6 @@
 /* list.c - where each service is, what it does there, and which hosts are next. */
 #include <inttypes.h>
+#include <string.h>
 
 #include "base/text.h"
 #include "dlockctl/table.h"
@@ -119,19 +120,36 @@ static void print_services(const struct services *services)
         }
 }
 
-int service_list(struct tool *tool)
+/* Narrows a shallow copy of a reading to one service, or to none. */
+static void select_service(struct services *copy, const char *name)
+{
+        while (copy->count > 0 && strcmp(copy->all->name, name) != 0) {
+                copy->all++;
+                copy->count--;
+        }
+        copy->count = MIN(copy->count, (size_t)1);
+}
+
+int service_list(struct tool *tool, const char *name)
 {
         _cleanup_view_ struct view view = { .services = services_new(SERVICES_UNITS, UINT_MAX) };
+        struct services shown;
         int code = tool_open(tool);
 
         if (code == EXIT_YES)
                 code = view_finish(tool, &view);
         if (code)
                 return code;
+        shown = *view.services;
+        if (name)
+                select_service(&shown, name);
+        if (name && shown.count == 0)
+                return tool_fail(shown.unsure ? EXIT_UNKNOWN : EXIT_NO,
+                                 "%s: no such service is known; dlockctl services lists all", name);
         if (tool->json)
-                tool_put_json(services_json(view.services));
+                tool_put_json(services_json(&shown));
         else
-                print_services(view.services);
+                print_services(&shown);
         if (!view.services->unsure)
                 return EXIT_YES;
         (void)fflush(stdout);

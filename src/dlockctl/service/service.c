@@ -10,7 +10,8 @@
 
 const char service_details[] =
         "\n"
-        "Alone, it lists the host and the state of each service, and the next hosts.\n"
+        "Alone or with list, it shows the host and the state of each service, and the\n"
+        "next hosts. status UNIT shows one service.\n"
         "add UNIT, run as root on each host, lets the unit run on only one of them.\n"
         "remove UNIT undoes that on this host. move UNIT [HOST], run as root on any host,\n"
         "moves it to HOST or to the next host. See dlock-services(7).\n"
@@ -178,23 +179,29 @@ void service_tell(const struct tool *tool, const struct setup *setup, const stru
 
 /* --- the command --- */
 
+static bool only_lists(char **operands)
+{
+        return !*operands || strcmp(*operands, "list") == 0 || strcmp(*operands, "status") == 0;
+}
+
 static int check_usage(const struct tool *tool, char **operands)
 {
         const char *verb = *operands ? *operands : "";
         bool adds = strcmp(verb, "add") == 0, moves = strcmp(verb, "move") == 0;
         bool has_settings = tool->service.check || tool->service.address_count > 0;
+        bool has_unit = *operands && operands[1], changes = adds || moves || strcmp(verb, "remove") == 0;
 
-        if (*operands && ((!adds && !moves && strcmp(verb, "remove") != 0) || !operands[1] || (operands[2] && !moves)))
+        if (!(only_lists(operands) || (changes && has_unit)) || (has_unit && operands[2] && !moves))
                 return tool_fail(EXIT_USAGE,
-                                 "expected dlockctl service, service add UNIT, service remove UNIT or "
-                                 "service move UNIT [HOST]");
+                                 "expected dlockctl service, service add UNIT, service remove UNIT, "
+                                 "service status UNIT or service move UNIT [HOST]");
         if (!adds && (tool->print || tool->service.again || has_settings))
                 return tool_fail(EXIT_USAGE,
                                  "misplaced option: --check, --address, --again and --print belong to "
                                  "service add");
         if (tool->service.again && has_settings)
                 return tool_fail(EXIT_USAGE, "contradictory options: --again keeps the check and the addresses");
-        if (!*operands || tool->print)
+        if (only_lists(operands) || tool->print)
                 return EXIT_YES;
         if (geteuid() != 0)
                 return tool_fail(EXIT_USAGE, "only root can %s a service", verb);
@@ -210,11 +217,13 @@ int command_service(struct tool *tool, char **operands)
 
         if (code)
                 return code;
-        if (!*operands)
-                return service_list(tool);
+        if (!*operands || !operands[1])
+                return service_list(tool, NULL);
         code = setup_find(operands[1], &setup);
         if (code)
                 return code;
+        if (only_lists(operands))
+                return service_list(tool, setup.name);
         if (strcmp(*operands, "move") == 0)
                 return service_move(tool, &setup, operands[2]);
         return strcmp(*operands, "add") == 0 ? service_add(tool, &setup) : service_remove(tool, &setup);

@@ -141,7 +141,8 @@ int arrival_tell(const struct tool *tool, const char *name, const struct service
 
 /* "3 days", "2 h", "5 min". Returns buffer. */
 const char *service_age(uint64_t ms, char buffer[48]);
-int service_list(struct tool *tool);
+/* name NULL: all services. */
+int service_list(struct tool *tool, const char *name);
 int service_add(struct tool *tool, const struct setup *setup);
 int service_remove(struct tool *tool, const struct setup *setup);
 /* host NULL: the next one. */
