@@ -94,7 +94,7 @@ static const struct known_option {
         { OPTION(COMMAND_CHECK | COMMAND_SHOW | COMMAND_OBSERVE, "consistent", VALUE_FLAG, IN(consistent)) },
         { OPTION(COMMAND_CHECK, "mine", VALUE_FLAG, IN(mine)) },
         { OPTION(COMMAND_LIST | COMMAND_HISTORY, "wide", VALUE_FLAG, IN(wide)) },
-        { OPTION(COMMAND_HISTORY, "last", VALUE_NUMBER, IN(history.last), 1, LIMIT_TOKEN, "a number from 1 on") },
+        { OPTION(COMMAND_HISTORY, "last", VALUE_NUMBER, IN(history.last), 1, LIMIT_TOKEN, "a number from 1 on"), .letter = 'n' },
         { OPTION(COMMAND_HISTORY, "since", VALUE_OWN, .parse = history_parse_since,
                  .expected = "a duration such as 2h, or today, yesterday, 14:30, 2027-01-31 or '2027-01-31 14:30'") },
         { OPTION(COMMAND_STATUS | COMMAND_JOBS, "check", VALUE_FLAG, IN(check)) },
@@ -257,18 +257,21 @@ static int code_of(const struct known_option *known)
         return known->letter ? known->letter : FIRST_LONG + (int)(known - known_options);
 }
 
-static const struct known_option *find_code(int code)
-{
-        for (size_t i = 0; i < KNOWN_COUNT; i++)
-                if (code_of(&known_options[i]) == code)
-                        return &known_options[i];
-        return NULL;
-}
-
 /* status is the default command, so its own options need no command before them. */
 static bool has_option(const struct command *command, const struct known_option *known)
 {
         return known->commands == 0 || (command ? (command->kind & known->commands) != 0 : known->commands == COMMAND_STATUS);
+}
+
+/* Two commands may use one letter for different options. */
+static const struct known_option *find_code(const struct command *command, int code)
+{
+        const struct known_option *found = NULL;
+
+        for (size_t i = 0; i < KNOWN_COUNT; i++)
+                if (code_of(&known_options[i]) == code && (!found || has_option(command, &known_options[i])))
+                        found = &known_options[i];
+        return found;
 }
 
 /* "--help", or "lock --help" after that command. */
@@ -288,9 +291,9 @@ static int misplaced_option(const struct reader *reader, const struct known_opti
         char text[256] = "";
         uint64_t left = 0;
 
-        /* One name may be an option of its own for another command. */
+        /* One name or letter may be an option of its own for another command. */
         for (size_t i = 0; i < KNOWN_COUNT; i++)
-                if (known == &known_options[i] || (known->value.name && known_options[i].value.name && strcmp(known->value.name, known_options[i].value.name) == 0))
+                if (typed[1] == known_options[i].letter || (known->value.name && known_options[i].value.name && strcmp(known->value.name, known_options[i].value.name) == 0))
                         left |= known_options[i].commands;
         for (const struct command *command = reader->commands; command->name; command++)
                 if (command->kind & left) {
@@ -304,7 +307,7 @@ static int misplaced_option(const struct reader *reader, const struct known_opti
 static int unknown_letter(const struct reader *reader)
 {
         const char typed[] = { '-', (char)optopt, 0 };
-        const struct known_option *known = find_code(optopt);
+        const struct known_option *known = find_code(reader->tool->command, optopt);
 
         if (known && !has_option(reader->tool->command, known))
                 return misplaced_option(reader, known, typed);
@@ -544,7 +547,7 @@ static bool parse_address(const char *text, void *data)
 /* code: what getopt_long has returned. */
 static int take_code(const struct reader *reader, int code)
 {
-        const struct known_option *known = find_code(code);
+        const struct known_option *known = find_code(reader->tool->command, code);
 
         /* As in "sh -c" and "df -h": these are options of the program. */
         if (reader->program &&

@@ -71,7 +71,7 @@ def test_each_node_knows_all_host_names_also_of_a_dead_node_and_after_a_rename()
         wait_for_names(cluster, second.bring_up(), HOSTS)
         assert re.search(r"^follower-1 .* web2$", tool(cluster, "members", server=second.address)[1], re.M)
         assert re.search(r"^follower-1 +web2 +127\.0\.0\.1 ", on_terminal(cluster, "members", node=leader), re.M)
-        assert f" follower-1 on web2 at {second.peer}\n" in on_terminal(cluster, "history", node=leader, columns=200)
+        assert f" follower-1 on web2 at {second.peer}\n" in on_terminal(cluster, "history", "--all", node=leader, columns=200)
         assert re.search(r"link to follower-1 is down: .*; its host is web2$", leader.log(), re.M), leader.log()
         assert "link to follower-1 is up; its host is web2\n" in leader.log(), leader.log()
         top = on_terminal(cluster, "top", "--once", node=leader, columns=120)
@@ -85,7 +85,7 @@ def test_each_node_knows_all_host_names_also_of_a_dead_node_and_after_a_rename()
         wait_for_names(cluster, leader, {**HOSTS, "follower-1": "renamed"})
         assert tool(cluster, "remove", third.name, server=leader.address)[0] == 0
         wait_until(lambda: " removed follower-2" in tool(cluster, "history", server=leader.address)[1], "it is in the log")
-        assert "uid:" not in on_terminal(cluster, "history", node=leader, columns=200)
+        assert "uid:" not in on_terminal(cluster, "history", "--all", node=leader, columns=200)
 
 
 def test_a_narrow_terminal_shows_a_bad_state_whole_and_red():
@@ -173,3 +173,20 @@ def test_job_list_and_alarm_list_show_what_is_there():
         settings = {"DLOCK_CONFIG_DIR": str(cluster.directory)}
         assert tool(cluster, "alarm", "list", **settings) == (0, "mail\npager\n", "")
         assert tool(cluster, "-j", "alarm", "list", **settings)[1] == '{"program":"mail"}\n{"program":"pager"}\n'
+
+
+def test_a_terminal_gets_no_internal_entries_but_each_grant():
+    def kinds(*options):
+        return [line.split()[2] for line in on_terminal(cluster, "history", *options, node=cluster.leader).splitlines()[1:]]
+
+    with Cluster(followers=0) as cluster:
+        assert "no changes of locks" in on_terminal(cluster, "history", node=cluster.leader)
+        for verb in ("preempt", "release", "preempt"):
+            assert tool(cluster, verb, "db")[0] == 0
+        assert kinds() == ["preempt", "release", "preempt"] and kinds("-n", "2") == ["release", "preempt"]
+        assert {"noop", "keep"} <= set(kinds("--all"))
+        assert " keep " in tool(cluster, "history", "-n3")[1] and " noop" in tool(cluster, "history", "--wide")[1]
+        assert '"keep"' in on_terminal(cluster, "--json", "history", node=cluster.leader)
+        assert tool(cluster, "-c", "ann", "lock", "--ttl", "1s", "--lock-delay", "100ms", "lost")[0] == 0
+        assert tool(cluster, "lock", "--wait", "lost")[0] == 0
+        assert kinds("lost") == [kind for kind in kinds("--all", "lost") if kind not in ("keep", "grant")]

@@ -26,12 +26,13 @@ const char history_details[] =
         "Each line shows when a request came, its kind, the lock, the user and the host.\n"
         "On a terminal, a client id that somebody chose follows: root@web1 as alice.\n"
         "A waiter that gets the lock has a line of its own, \"granted\".\n"
-        "A terminal gets the last screenful, and a pipe gets all.\n"
+        "A terminal gets the last screenful, without internal entries. A pipe gets all.\n"
         "\n"
-        "  --last N                show only the newest N changes\n"
+        "  -n, --last N            show only the newest N changes\n"
         "  --since TIME            show the changes from then on: 2h, today, yesterday,\n"
         "                          14:30, 2027-01-31 or '2027-01-31 14:30'\n"
-        "  --all                   show all changes, also on a terminal\n"
+        "  --all                   show all entries, also internal ones and those of\n"
+        "                          nodes, on a terminal too\n"
         "  --wide                  show long texts whole, as on a very wide terminal\n"
         "\n"
         "--json: index, term, kind, lock, client, token, detail, cluster_ms, wall_ms,\n"
@@ -67,6 +68,7 @@ struct history {
         size_t count, capacity;
         uint64_t weight;         /* of these pages */
         bool is_cut;             /* the limit has left an entry out */
+        bool has_shown;          /* an entry, in any page so far */
         bool has_waits;          /* a client waited, in any page so far */
         struct members *members; /* NULL: not read */
 };
@@ -280,14 +282,28 @@ static bool is_wanted(const struct history *history, const struct dlock_event *e
         return event->wall_ms >= history->tool->history.since_wall_ms;
 }
 
+/* A terminal hides the bookkeeping of the cluster. It still shows the waiters that such an entry has served. */
+static bool is_hidden(const struct history *history, const struct dlock_event *event)
+{
+        static const char *const kinds[] = { "noop", "configuration", "address", "client", "cancel",
+                                             "open", "keep",          "grant",   "begin" };
+
+        if (history->columns == 0 || history->tool->json || history->tool->all)
+                return false;
+        for (size_t i = 0; i < ARRAY_SIZE(kinds); i++)
+                if (strcmp(event->kind, kinds[i]) == 0)
+                        return true;
+        return false;
+}
+
 /* Returns how much an event counts against the limit. *next is as for next_grant. */
 static size_t weigh(const struct history *history, const struct page *page, const struct dlock_event *event,
                     size_t *next)
 {
-        size_t lines = 1;
+        size_t lines = is_hidden(history, event) ? 0 : 1;
 
-        while (history->fills_screen && next_grant(&page->grants, event, next))
-                lines++;
+        while (next_grant(&page->grants, event, next))
+                lines = history->fills_screen ? lines + 1 : 1;
         return is_wanted(history, event) ? lines : 0;
 }
 
@@ -298,10 +314,11 @@ static void show_event(struct history *history, const struct page *page, size_t 
         bool is_for_people = history->tool->wide || history->columns > 0;
         const struct grant *grant;
 
-        if (!object && is_for_people)
-                add_event(history, page->answer, at);
-        else if (!object)
+        history->has_shown = true;
+        if (!object && !is_for_people)
                 print_event(event);
+        else if (!object && !is_hidden(history, event))
+                add_event(history, page->answer, at);
         while ((grant = next_grant(&page->grants, event, &next))) {
                 if (object)
                         (void)json_object_array_add(json_object_object_get(object, "granted"), describe_grant(grant));
@@ -443,5 +460,7 @@ int command_history(struct tool *tool, char **operands)
         if (code == EXIT_YES && is_empty && operands[0] && !tool->json)
                 (void)tool_fail(0, "%s: the log has no change of this lock; dlockctl history lists those of all locks",
                                 operands[0]);
+        else if (code == EXIT_YES && !history.has_shown && history.columns > 0 && !tool->json && !tool->all)
+                (void)printf("(no changes of locks: --all also shows internal entries)\n");
         return code;
 }
