@@ -46,6 +46,7 @@ static const char lock_details[] =
         "                          not in NFC, with invisible characters, or with a space\n"
         "                          at either end\n"
         "  -q, --quiet             print only the token of an acquired lock\n"
+        "  --verbose               on a terminal, also show generated client ids\n"
         "\n"
         "--shared, --slots and --once-per are for a single lock.\n"
         "--json: granted, token, owner, slots, holders, too_soon, free_in_ms, timed_out,\n"
@@ -68,6 +69,8 @@ static const char unlock_details[] =
         "\n"
         "  --token TOKEN           release only the hold with this fencing token; needed\n"
         "                          if you hold a shared lock several times\n"
+        "  -q, --quiet             print only errors; the exit status tells the result\n"
+        "  --verbose               on a terminal, also show the holder's client id\n"
         "\n"
         "--json: lock, released, token, owner, in one object per lock.\n";
 

@@ -25,6 +25,7 @@
 
 #define ACQUIRES (COMMAND_LOCK | COMMAND_RUN | COMMAND_HOLD)
 #define INVITES (COMMAND_CREATE | COMMAND_INVITE)
+#define HAS_VERBOSE (COMMAND_STATUS | COMMAND_LOCK | COMMAND_UNLOCK | COMMAND_CHECK)
 #define FOLLOWS (COMMAND_WATCH | COMMAND_OBSERVE)
 
 #define OPTION(of, ...) .commands = (of), .value = { .name = __VA_ARGS__ }
@@ -64,7 +65,7 @@ static const struct known_option {
                  "a duration up to 10min, such as 2s, or 0 for none") },
         { OPTION(ACQUIRES, "note", VALUE_POINTER, IN(note)) },
         { OPTION(ACQUIRES | COMMAND_JOB, "exact-name", VALUE_FLAG, IN(exact_name)) },
-        { OPTION(ACQUIRES | INVITES | COMMAND_JOIN, "quiet", VALUE_FLAG, IN(quiet)), .letter = 'q' },
+        { OPTION(ACQUIRES | INVITES | COMMAND_JOIN | COMMAND_UNLOCK, "quiet", VALUE_FLAG, IN(quiet)), .letter = 'q' },
         { OPTION(COMMAND_LOCK, "hold-for", VALUE_NUMBER, IN(hold_for), 1, INT_MAX,
                  "the number of a process, such as $$ in a script") },
         { OPTION(ACQUIRES | COMMAND_RENEW, "ttl", VALUE_DURATION, IN(ttl_ms), DLOCK_TTL_MIN, DLOCK_TTL_MAX,
@@ -99,7 +100,7 @@ static const struct known_option {
                  .expected = "a duration such as 2h, or today, yesterday, 14:30, 2027-01-31 or '2027-01-31 14:30'") },
         { OPTION(COMMAND_STATUS | COMMAND_JOBS, "check", VALUE_FLAG, IN(check)) },
         { OPTION(COMMAND_STATUS, "problems", VALUE_FLAG, IN(problems)) },
-        { OPTION(COMMAND_STATUS, "verbose", VALUE_FLAG, IN(verbose)) },
+        { OPTION(HAS_VERBOSE, "verbose", VALUE_FLAG, IN(verbose)) },
         { OPTION(COMMAND_JOBS, "alarm", VALUE_FLAG, IN(alarm)) },
         { OPTION(COMMAND_CHECK, "max-age", VALUE_DURATION, IN(max_age_ms), 0, HOUR_MS,
                  "a duration such as 500ms or 10s, up to 1h") },
@@ -260,7 +261,9 @@ static int code_of(const struct known_option *known)
 /* status is the default command, so its own options need no command before them. */
 static bool has_option(const struct command *command, const struct known_option *known)
 {
-        return known->commands == 0 || (command ? (command->kind & known->commands) != 0 : known->commands == COMMAND_STATUS);
+        if (!command)
+                return known->commands == 0 || known->commands == COMMAND_STATUS || known->commands == HAS_VERBOSE;
+        return known->commands == 0 || (command->kind & known->commands) != 0;
 }
 
 /* Two commands may use one letter for different options. */
@@ -714,8 +717,10 @@ int options_read(struct tool *tool, const struct command *commands, int argc, ch
         tool->command = options_find_command(commands, name ? name : "status");
         if (!tool->command)
                 return unknown_command(commands, name);
-        if ((tool->problems || tool->verbose) && tool->command->kind != COMMAND_STATUS)
-                return exit_code_of(tool->command, tool_fail(EXIT_USAGE, "misplaced option --%s: expected after status", tool->problems ? "problems" : "verbose"));
+        if (tool->problems && tool->command->kind != COMMAND_STATUS)
+                return exit_code_of(tool->command, tool_fail(EXIT_USAGE, "misplaced option --problems: expected after status"));
+        if (tool->verbose && !(tool->command->kind & HAS_VERBOSE))
+                return exit_code_of(tool->command, tool_fail(EXIT_USAGE, "misplaced option --verbose: expected after status, lock, unlock or check"));
         if (name)
                 go_on(&reader);
         code = read_operands(&reader, ret_operands, &count);

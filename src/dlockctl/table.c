@@ -14,6 +14,7 @@
 #define GAP 2
 /* No column becomes narrower. */
 #define NARROWEST 8
+#define TEXT_COLUMNS 80
 #define CUT "..."
 /* Wider than any text. */
 #define ANY_WIDTH (1 << 20)
@@ -61,6 +62,23 @@ static int width_of(const char *text)
 
         (void)fit(text, ANY_WIDTH, &columns);
         return columns;
+}
+
+void table_print_wrapped(const char *text)
+{
+        int width = MIN(table_terminal_columns(), TEXT_COLUMNS), columns;
+
+        for (int indent = 0; *text; indent = 2) {
+                size_t bytes = fit(text, MAX(width - indent, NARROWEST), &columns);
+                const char *space = text[bytes] ? memrchr(text + 1, ' ', bytes) : NULL;
+                char line[2048];
+
+                if (space)
+                        bytes = (size_t)(space - text);
+                (void)snprintf(line, sizeof(line), "%*s%.*s", indent, "", (int)bytes, text);
+                tool_print_line(line);
+                text += bytes + (space != NULL);
+        }
 }
 
 /* Cuts the text to width. Returns the columns that it takes. */

@@ -33,3 +33,5 @@ void table_add(struct table *table, const char *const texts[]);
 void table_mark_bad(struct table *table, int column);
 /* Prints all rows and frees them. Cuts the widest columns until a line fits into that many columns; 0: cuts nothing. */
 void table_print(struct table *table, int columns);
+/* Prints a text for a terminal. It continues on indented lines if it is wider than that, or than 80 columns. */
+void table_print_wrapped(const char *text);

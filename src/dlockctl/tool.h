@@ -37,7 +37,8 @@ struct tool {
         bool mine;                           /* check */
         bool wide;                           /* list, history */
         bool check;                          /* status, jobs */
-        bool problems, verbose;              /* status */
+        bool problems;                       /* status */
+        bool verbose;                        /* status, preempt, release, check */
         bool alarm;                          /* jobs */
         const char *note;                    /* preempt, run, hold; NULL: not given */
         uint32_t ttl_ms;                     /* preempt, renew, run, hold; 0: not given */
@@ -46,7 +47,8 @@ struct tool {
         bool now;                            /* break: at once */
         uint64_t wait_ms;                    /* 0: no waiting; hold: without end unless it tries */
         bool tries;                          /* --try was given */
-        bool quiet;                          /* preempt, run, hold: says nothing of who holds the lock. invite, join: prints only the code, or nothing */
+        bool quiet;                          /* preempt, run, hold: says nothing of who holds the lock. invite, join: prints only the code, or nothing.
+                                              * release: prints only errors */
         pid_t hold_for;                      /* preempt: the process that has the lock; 0: not given */
         uint32_t slots;                      /* preempt, run, hold: 1: alone; so many together, or DLOCK_SHARED; 0: not given, which is alone */
         int sharing;                         /* the option that gave slots; 0: none */

@@ -151,7 +151,7 @@ static bool has_hex_after(const char *client, const char *prefix)
 }
 
 /* The leader, libdlock, dlock-web, dlock-redis and dlock-reboot generate client ids. */
-static bool is_generated(const char *client)
+bool user_text_is_generated(const char *client)
 {
         struct id128 id;
 
@@ -162,7 +162,7 @@ static bool is_generated(const char *client)
 /* The id comes last: a client can choose any id, and a column that is cut must keep the user and the host. */
 const char *user_text_add_client(char who[USER_TEXT_SIZE], const char *client)
 {
-        if (isatty(STDOUT_FILENO) && !is_generated(client))
+        if (isatty(STDOUT_FILENO) && !user_text_is_generated(client))
                 (void)text_add(who, USER_TEXT_SIZE, "%s%s", *who ? " as " : "", client);
         return who;
 }

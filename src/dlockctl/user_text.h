@@ -29,6 +29,8 @@ const char *user_text_name(const char *user, const char *host);
 const char *user_text_name_in(const char *text, char *buffer, size_t size);
 /* "ann@web1", by user_text_name. "": neither is known. Returns buffer. */
 const char *user_text_format(const char *user, const char *host, char buffer[USER_TEXT_SIZE]);
+/* No person chose this client id. */
+bool user_text_is_generated(const char *client);
 /* On a terminal, adds a client id that a person chose to the text of user_text_format: "root@web1 as alice". Returns
  * who. */
 const char *user_text_add_client(char who[USER_TEXT_SIZE], const char *client);

@@ -115,7 +115,7 @@ def test_names_are_completed_as_they_are_and_nothing_of_what_they_say_is_run():
         for shell in START:
             with Terminal(shell, environment) as terminal:
                 for typed, name in names.items():
-                    terminal.shows(f"{name}: owner owner,", f"dlockctl check {typed}\t\n")
+                    terminal.shows(f"{name}: owner owner,", f"dlockctl check {typed}\t | cat\n")
                 if shell == "bash":
                     terminal.type("""dlockctl check "\t" # '\n""")
                 terminal.shows("sha256sum", "dlockctl run --ttl=5s zz/x sha256su\t")

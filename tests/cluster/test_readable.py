@@ -4,6 +4,7 @@ import json
 import os
 import pty
 import re
+import shlex
 import struct
 import subprocess
 import termios
@@ -190,3 +191,44 @@ def test_a_terminal_gets_no_internal_entries_but_each_grant():
         assert tool(cluster, "-c", "ann", "lock", "--ttl", "1s", "--lock-delay", "100ms", "lost")[0] == 0
         assert tool(cluster, "lock", "--wait", "lost")[0] == 0
         assert kinds("lost") == [kind for kind in kinds("--all", "lost") if kind not in ("keep", "grant")]
+
+
+def test_check_on_a_terminal_names_the_holder_first_and_warns_of_an_old_answer():
+    def shown(*words):
+        return on_terminal(cluster, *words, node=cluster.followers[0])
+
+    with Cluster(followers=1) as cluster:
+        assert shown("check", "--consistent", "db") == "db: free\n"
+        assert re.fullmatch(r"db: granted, token \d+\n", shown("lock", "--note", "a long note " * 20, "db"))
+        owner = json.loads(tool(cluster, "-j", "check", "db")[1])["owner"]
+        text = shown("check", "db")
+        assert re.match(r"db: held by\s+\S+@", text) and text.count("note") == 20 and "entry" not in text, text
+        assert max(map(len, text.splitlines())) <= 80, text
+        for words in (["check"], ["lock"], ["lock", "other"], ["unlock"]):
+            assert owner not in shown("-c", "bob", *words, "db") and owner in shown("-c", "bob", *words, "--verbose", "db"), words
+            assert shown(*words, "--ver") == shown("--version")
+        assert "as of entry" in shown("--verbose", "check", "db")
+        assert ", owner " in shown("--client", "", "lock", "new")
+        assert tool(cluster, "check", "db")[1].startswith(f"db: owner {owner}, token ")
+        cluster.leader.kill()
+        wait_until(lambda: "This may be old" in shown("check", "db"), "a warning")
+
+
+def test_the_advice_of_a_refused_release_works():
+    def shown(*words):
+        return on_terminal(cluster, *words, node=cluster.leader)
+
+    def follow(number):
+        return shown(*shlex.split(re.findall(r"^  dlockctl (.*)", shown("release", *lock), re.M)[number]))
+
+    lock = ["--", "-ann's db"]
+    with Cluster(followers=0) as cluster:
+        for advice in (0, 1):
+            assert tool(cluster, "-c", "ann", "preempt", *lock)[0] == 0
+            assert tool(cluster, "unlock", "-q", *lock) == (1, "", "")
+            said = follow(advice)
+            assert tool(cluster, "check", *lock)[0] == 1, said
+        assert "nobody holds it" in shown("release", *lock) and " break " in follow(0)
+        shown("preempt", *lock)
+        (option,) = re.findall(r"not with token 1: use (.*)\.", shown("release", "--token", "1", *lock))
+        assert shown("release", "-q", *option.split(), *lock) == "" and tool(cluster, "check", *lock)[0] == 1

@@ -2,7 +2,9 @@
 #include <string.h>
 
 #include "dlockctl/lease/waiting.h"
+#include "dlockctl/table.h"
 #include "dlockctl/user_text.h"
+#include "holder.h"
 #include "locks.h"
 
 const char check_details[] =
@@ -15,29 +17,24 @@ const char check_details[] =
         "                          within TIME (up to 1h)\n"
         "  --mine                  exit with 0 only if you hold the lock\n"
         "  --token TOKEN           exit with 0 only if the hold with this token exists\n"
+        "  --verbose               on a terminal, also show the client id and log index\n"
         "\n"
         "Nobody can acquire a lost lock before its lock-delay is over. The output shows\n"
         "how long that takes.\n"
         "--json: lock, owner, token, slots, holders, free_in_ms, index, leader_age_ms.\n";
 
-/* The answer has come already, so the holder is not worth a long wait. */
-#define HOLDER_MS 1000
-
 /* The answer to a check has only the client id. It is invalid after this. */
 static void print_holder(const struct tool *tool, const struct dlock_answer *checked)
 {
-        char lock[DLOCK_NAME_MAX + 1], who[USER_TEXT_SIZE], host[USER_TEXT_SIZE];
-        const struct dlock_request request = { .operation = DLOCK_OP_SHOW, .lock = lock, .after_token = checked->token - 1, .limit = 1, .timeout_ms = HOLDER_MS };
-        struct dlock_answer answer;
+        const struct dlock_row *hold = holder_find(tool, checked);
+        char who[USER_TEXT_SIZE], host[USER_TEXT_SIZE];
 
-        (void)snprintf(lock, sizeof(lock), "%s", checked->lock);
-        if (dlock_ask(tool->dlock, &request, &answer) < 0 || answer.outcome != DLOCK_YES || answer.count == 0 ||
-            answer.rows->token != request.after_token + 1)
+        if (!hold)
                 return;
         (void)printf("; held by ");
-        tool_print(stdout, user_text_format(answer.rows->user, user_text_host(answer.rows->host, answer.rows->host_verified, host), who));
-        (void)printf("%s", *answer.rows->note ? ": " : "");
-        tool_print(stdout, answer.rows->note);
+        tool_print(stdout, user_text_format(hold->user, user_text_host(hold->host, hold->host_verified, host), who));
+        (void)printf("%s", *hold->note ? ": " : "");
+        tool_print(stdout, hold->note);
 }
 
 /* Scripts read this line, so the holder follows at its end. */
@@ -58,6 +55,32 @@ void tool_print_check(const struct tool *tool, const struct dlock_answer *answer
         if (answer->owner)
                 print_holder(tool, answer);
         (void)printf("\n");
+}
+
+static void print_on_terminal(const struct tool *tool)
+{
+        struct dlock_answer *answer = dlock_answer_keep(tool->dlock);
+        char text[DLOCK_NAME_MAX + 96], words[80], age[64];
+
+        if (answer->owner) {
+                holder_print(tool, answer, holder_find(tool, answer), "held");
+        } else {
+                (void)snprintf(text, sizeof(text), "%s: %s", answer->lock, tool_free(answer, words));
+                table_print_wrapped(text);
+        }
+        if (tool->verbose)
+                (void)printf("  as of entry %" PRIu64 ", %s\n", answer->index, tool_age(answer->leader_age_ms, age));
+        else if (!tool->consistent && waiting_find_trouble(answer))
+                (void)printf("This may be old (%s): see dlockctl status.\n", tool_age(answer->leader_age_ms, age));
+        (void)dlock_answer_free(answer);
+}
+
+static void print_answer(const struct tool *tool, const struct dlock_answer *answer)
+{
+        if (table_terminal_columns() > 0)
+                print_on_terminal(tool);
+        else
+                tool_print_check(tool, answer);
 }
 
 static void put_answer(const struct tool *tool, const struct dlock_answer *answer)
@@ -103,5 +126,5 @@ static int judge(const struct tool *tool, const struct dlock_answer *answer)
 
 int command_check(struct tool *tool, char **operands)
 {
-        return tool_ask(tool, operands[0], &(struct tool_question){ .call = ask, .print = tool_print_check, .put_json = put_answer, .judge = judge });
+        return tool_ask(tool, operands[0], &(struct tool_question){ .call = ask, .print = print_answer, .put_json = put_answer, .judge = judge });
 }

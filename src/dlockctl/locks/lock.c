@@ -10,6 +10,7 @@
 #include "dlockctl/lease/keeper.h"
 #include "dlockctl/lease/waiting.h"
 #include "dlockctl/suggest.h"
+#include "dlockctl/user_text.h"
 #include "locks.h"
 
 /* For questions whose answer is only printed. */
@@ -28,20 +29,35 @@ static bool is_too_soon(const struct dlock_answer *answer)
 static struct dlock_answer *refused, *refusals[DLOCK_LOCKS_MAX];
 static size_t refusal_count;
 
+/* A generated id tells a person nothing. But after --client '', the release needs it. */
+static void print_owner(const struct tool *tool, const struct dlock_answer *answer)
+{
+        bool has_new_id = tool->client && !*tool->client;
+        char others[32];
+
+        if (isatty(STDOUT_FILENO) && !tool->verbose && !has_new_id && user_text_is_generated(answer->owner))
+                return;
+        (void)printf(", owner ");
+        tool_print(stdout, answer->owner);
+        (void)printf("%s", tool_others(answer->holders, others));
+}
+
 static void print_refusals(const struct tool *tool)
 {
         const char *client = dlock_get_client(tool->dlock);
-        char mode[24], others[32], words[80];
+        char mode[24], words[80];
 
         for (size_t i = 0; i < refusal_count; i++) {
                 const struct dlock_answer *refusal = refusals[i];
 
                 tool_print(stdout, refusal->lock);
-                if (refusal->owner)
-                        (void)printf(": held%s%s, token %" PRIu64 ", owner %s%s\n", tool_mode(refusal->slots, mode), client && strcmp(refusal->owner, client) == 0 ? " by you already" : "",
-                                     refusal->token, refusal->owner, tool_others(refusal->holders, others));
-                else
+                if (!refusal->owner) {
                         (void)printf(": %s\n", tool_free(refusal, words));
+                        continue;
+                }
+                (void)printf(": held%s%s, token %" PRIu64, tool_mode(refusal->slots, mode), client && strcmp(refusal->owner, client) == 0 ? " by you already" : "", refusal->token);
+                print_owner(tool, refusal);
+                (void)printf("\n");
         }
 }
 
@@ -63,7 +79,7 @@ static void put_refusals(struct json_object *object)
 static void print_answer(const struct tool *tool, const struct dlock_answer *answer)
 {
         const char *client = dlock_get_client(tool->dlock);
-        char life[96], mode[24], others[32], words[80], label[TOOL_LABEL_SIZE];
+        char life[96], mode[24], words[80], label[TOOL_LABEL_SIZE];
         bool of_one = tool->extra_lock_count > 0 && answer->outcome == DLOCK_NO && !answer->owner && !answer->timed_out && strncmp(answer->reason, "it is ", 6) == 0;
 
         if (tool->quiet) {
@@ -91,11 +107,8 @@ static void print_answer(const struct tool *tool, const struct dlock_answer *ans
                 (void)printf(": held%s by you already, token %" PRIu64, tool_mode(answer->slots, mode), answer->token);
         else
                 (void)printf(": held%s, token %" PRIu64, tool_mode(answer->slots, mode), answer->token);
-        if (answer->owner) {
-                (void)printf(", owner ");
-                tool_print(stdout, answer->owner);
-                (void)printf("%s", tool_others(answer->holders, others));
-        }
+        if (answer->owner)
+                print_owner(tool, answer);
         if (answer->outcome == DLOCK_YES && tool->hold_for)
                 (void)printf(", until process %d ends\n", tool->hold_for);
         else

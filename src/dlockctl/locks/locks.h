@@ -1,7 +1,7 @@
 /* locks.h - the commands about locks. Each asks the library, and prints the answer as text or JSON.
  *
  *   for holders      lock.c, unlock.c (holds.c picks one of several holds), renew.c
- *   to look          check.c, show.c (last_hold.c finds the last holder), list.c, history.c
+ *   to look          check.c (holder.c names the holder), show.c (last_hold.c finds the last one), list.c, history.c
  *   for operators    break.c, evict.c, reset_period.c
  *   for resources    fence.c refuses former holders, and target.c replaces a file for it
  *   to measure       bench.c */

@@ -1,13 +1,85 @@
 #include <inttypes.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/os/clock.h"
 #include "dlockctl/lease/lease.h"
+#include "dlockctl/suggest.h"
+#include "dlockctl/table.h"
+#include "dlockctl/user_text.h"
+#include "holder.h"
 #include "locks.h"
+
+/* Prints a sentence, and below it a command about the lock that can be pasted. */
+static void advise(const struct tool *tool, const char *sentence, const char *const words[], const char *lock)
+{
+        char line[4096] = "  dlockctl";
+
+        if (tool->servers) {
+                suggest_add_word(line, sizeof(line), "--server");
+                suggest_add_word(line, sizeof(line), tool->servers);
+        }
+        for (; *words; words++)
+                suggest_add_word(line, sizeof(line), *words);
+        if (*lock == '-')
+                suggest_add_word(line, sizeof(line), "--");
+        suggest_add_word(line, sizeof(line), lock);
+        tool_print_line(sentence);
+        tool_print_line(line);
+}
+
+/* A client id belongs to one user of one host. */
+static bool is_of_this_user(const struct dlock_row *hold)
+{
+        char user[32], host[256] = "";
+
+        (void)snprintf(user, sizeof(user), "uid:%u", geteuid());
+        (void)gethostname(host, sizeof(host) - 1);
+        return strcmp(hold->user, user) == 0 && strcmp(hold->host, host) == 0;
+}
+
+static void explain_held(const struct tool *tool, const struct dlock_answer *answer)
+{
+        const struct dlock_row *hold = holder_find(tool, answer);
+        const char *self = dlock_get_client(tool->dlock);
+        char token[24];
+
+        (void)snprintf(token, sizeof(token), "%" PRIu64, answer->token);
+        holder_print(tool, answer, hold, "not released, held");
+        if (tool->token != 0 && self && strcmp(self, answer->owner) == 0) {
+                (void)printf("You hold it, but not with token %" PRIu64 ": use --token %s.\n", tool->token, token);
+                return;
+        }
+        tool_print_line("Only the client that holds a lock can release it.");
+        if (hold && is_of_this_user(hold) && !user_text_is_generated(answer->owner))
+                advise(tool, "If you are that client:", (const char *[]){ "--client", answer->owner, tool->command->name, NULL }, answer->lock);
+        advise(tool, "If the holder is gone or hangs, root can take the lock away:",
+               (const char *[]){ "break", "--token", token, "--reason", "stuck", NULL }, answer->lock);
+}
+
+static void explain_refusal(const struct tool *tool)
+{
+        struct dlock_answer *answer = dlock_answer_keep(tool->dlock);
+        char text[DLOCK_NAME_MAX + 64];
+
+        if (answer->owner) {
+                explain_held(tool, answer);
+        } else {
+                (void)snprintf(text, sizeof(text), "%s: not released, nobody holds it", answer->lock);
+                table_print_wrapped(text);
+                advise(tool, "If you held it, this shows how your hold ended:", (const char *[]){ "history", NULL }, answer->lock);
+        }
+        (void)dlock_answer_free(answer);
+}
 
 static void print_answer(const struct tool *tool, const struct dlock_answer *answer)
 {
-        (void)tool;
+        if (tool->quiet)
+                return;
+        if (answer->outcome == DLOCK_NO && isatty(STDOUT_FILENO)) {
+                explain_refusal(tool);
+                return;
+        }
         tool_print(stdout, answer->lock);
         if (answer->outcome == DLOCK_YES) {
                 (void)printf(": released, token %" PRIu64 "\n", answer->token);
@@ -76,7 +148,7 @@ static int release(struct tool *tool, const char *lock)
         if (code >= 0)
                 return code;
         code = tool_ask(tool, lock, &(struct tool_question){ .call = ask, .print = print_answer, .put_json = put_answer });
-        if (code == EXIT_NO)
+        if (code == EXIT_NO && !isatty(STDOUT_FILENO))
                 waiting_tell_holder(tool, lock);
         return code;
 }
