@@ -55,6 +55,7 @@ install: all $(MANUALS)
 	for manual in $(MANUALS); do \
 		install -D -m 644 $$manual $(call to,mandir)/man$${manual##*.}/$${manual##*/} || exit 1; \
 	done
+	packaging/manual-names.sh "$(DESTDIR)$(mandir)"
 	@$(if $(LOWDOWN),,echo 'install: dlock-jobs(7) and the other guides are missing: install lowdown, and run this again')
 ifneq ($(FOR_USER),)
 	ln -sfr $(call to,libdir)/libdlock.so.0 $(call to,pythondir)/dlock/libdlock.so.0

@@ -1,5 +1,7 @@
 """The pages of the manual as text: their links and their words."""
+import pathlib
 import re
+import tempfile
 
 from builds import make
 from nodes import ROOT
@@ -55,3 +57,18 @@ def test_the_index_lists_each_page():
 def test_the_index_is_not_installed():
     commands = make("--dry-run", "install", "DESTDIR=/nonexistent")
     assert "man/dlock-locks.7" in commands and "man/README" not in commands, commands
+
+
+def test_each_function_unit_and_ini_file_leads_to_a_page_in_the_same_package():
+    names = re.findall(r"^[a-z].*[ *](dlock_\w+)\(", (ROOT / "include/dlock.h").read_text(encoding="utf-8"), re.M)
+    names += [path.name for path in ROOT.glob("systemd/*") if "[Unit]" in path.read_text(encoding="utf-8")]
+    names += [path.name for path in ROOT.glob("etc/*.ini")] + ["dlock-leader", "dlock-follower", "dlock-follower@"]
+    with tempfile.TemporaryDirectory() as scratch:
+        root = pathlib.Path(scratch).resolve()
+        make("install", f"DESTDIR={root}", "prefix=/usr")
+        packages = {path: file.stem for file in ROOT.glob("packaging/debian/*.install")
+                    for line in file.read_text(encoding="utf-8").split() if "/man/" in line
+                    for pattern in (line, f"{line}/*") for path in root.glob(pattern)}
+        for name in names:
+            pages = list(root.glob(f"usr/share/man/*/{name}.[1-8]"))
+            assert len(pages) == 1 and packages[pages[0]] == packages[pages[0].resolve(strict=True)], (name, pages)

@@ -94,7 +94,8 @@ def test_programs_find_their_libraries_and_pages(labs):
     install(a)
     assert a.out("dlockd --version").startswith("dlockd ") and a.ok("dlockctl --version")
     assert a.ok("dlockd --check-config leader") and a.ok("dlockd --check-config follower 1")
-    for page in ("man1/dlockctl.1", "man3/libdlock.3", "man5/dlock.ini.5", "man5/dlock-client.ini.5", "man8/dlockd.8", "man8/dlock-generator.8", "man8/dlock-hold@.service.8"):
+    for page in ("man1/dlockctl.1", "man3/libdlock.3", "man5/dlock.ini.5", "man5/dlock-client.ini.5", "man8/dlockd.8", "man8/dlock-generator.8", "man8/dlock-hold@.service.8",
+                 "man3/dlock_new.3", "man5/leader.ini.5", "man8/dlock-leader.8", "man8/dlock-nodes.target.8"):
         assert a.ok(f"test -s /usr/share/man/{page}.gz"), page
     assert a.ok("test -s /usr/include/dlock.h")
     for completion in ("bash-completion/completions/dlockctl", "zsh/vendor-completions/_dlockctl", "fish/vendor_completions.d/dlockctl.fish"):
