@@ -9,6 +9,7 @@
 #include <string.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
+#include <sysexits.h>
 #include <unistd.h>
 
 #include "base/cleanup.h"
@@ -114,8 +115,11 @@ static int read_operands(int argc, char **argv, struct arguments *arguments)
         if (argc != 2 || strcmp(argv[0], "follower") != 0)
                 return misused("no node to run: expected leader or follower N, or --dev");
         /* With leading zeros, two units could run the same follower. */
-        if (!parse_u64(argv[1], &instance) || instance < 1 || instance > CONFIG_INSTANCE_MAX || argv[1][0] == '0')
-                return misused_value("follower", argv[1], "a number from 1 to 250 without leading zeros");
+        if (!parse_u64(argv[1], &instance) || instance < 1 || instance > CONFIG_INSTANCE_MAX || argv[1][0] == '0') {
+                (void)misused_value("follower", argv[1], "a number from 1 to 250 without leading zeros");
+                /* The unit restarts after EXIT_USAGE, because settings can be repaired. Its name cannot. */
+                return getenv("NOTIFY_SOCKET") ? EX_USAGE : EXIT_USAGE;
+        }
         arguments->role = CONFIG_FOLLOWER;
         arguments->instance = (unsigned)instance;
         return -1;

@@ -29,6 +29,17 @@ def test_three_started_units_form_a_cluster_that_root_finds(labs):
     assert a.out("systemctl --failed --no-legend") == ""
 
 
+def test_a_follower_with_an_invalid_number_fails_once_and_leaves_no_socket(labs):
+    a = one_host(labs)
+    for number in ("0", "251", "01", "x"):
+        unit = f"dlock-follower@{number}.service"
+        assert not a.ok(["systemctl", "start", unit])
+        wait_until(lambda: not a.ok(f"test -e /run/dlock/follower-{number}.sock"), f"the socket of {unit} to close")
+        preempt(a, number)
+        assert (a.unit(unit, "ActiveState"), a.unit(unit, "NRestarts")) == ("failed", "0"), unit
+        wait_until(lambda: sum("from 1 to 250" in text for text in a.messages(unit)) == 1, "one line with the reason")
+
+
 def test_enabled_units_are_a_cluster_again_after_a_reboot(labs):
     a = one_host(labs)
     a.run(["systemctl", "enable", "-q", *NODES, *ALL_SOCKETS])
