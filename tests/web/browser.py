@@ -87,7 +87,7 @@ class Browser:
         self.session = self.ask("Target.attachToTarget", targetId=target, flatten=True)["sessionId"]
         for domain in ("Page", "Runtime", "Log"):
             self.ask(f"{domain}.enable")
-        self.ask("Emulation.setDeviceMetricsOverride", width=width, height=height, deviceScaleFactor=1, mobile=False)
+        self.resize(width, height)
         self.ask("Emulation.setEmulatedMedia", features=[{"name": "prefers-color-scheme", "value": "dark" if dark else "light"}])
 
     def __enter__(self):
@@ -107,6 +107,9 @@ class Browser:
             self.errors.append(event["params"]["exceptionDetails"].get("exception", {}).get("description", event["params"]["exceptionDetails"]["text"]))
         if event.get("method") == "Log.entryAdded" and event["params"]["entry"]["source"] != "network":
             self.errors.append(event["params"]["entry"]["text"])
+
+    def resize(self, width, height=900):
+        self.ask("Emulation.setDeviceMetricsOverride", width=width, height=height, deviceScaleFactor=1, mobile=False)
 
     def open(self, url):
         self.ask("Page.navigate", url=url)

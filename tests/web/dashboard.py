@@ -10,6 +10,9 @@ PAGE = BUILD / "obj/web/page.html"
 HOSTILE = ["<img src=x onerror=alert(1)>", "</script><script>alert(2)</script>",
            "a\"b'c&amp;d", "abc\u202etxt.exe", "d\u200bb", "family \U0001f468\u200d\U0001f469\u200d\U0001f467",
            "\u05d2\u05d9\u05d1\u05d5\u05d9/1", "x" * 255, "50%2F", "--now", "#?/../"]
+# The texts that are wider than their cell or card.
+OVERPRINTS = """[...document.querySelectorAll('th, td, section')]
+    .filter((each) => each.scrollWidth > each.clientWidth + 1).map((each) => each.innerText)"""
 
 
 @contextlib.contextmanager

@@ -9,7 +9,7 @@ def names(page):
 
 
 @needs_browser
-def test_the_card_comes_first_with_each_result_and_the_headline_is_the_problem():
+def test_the_card_has_each_result_and_the_headline_is_the_problem():
     def change(web):
         invent_jobs(web)
         web.jobs += [job(name, "ok") for name in (HOSTILE[0], "x" * 255)]
@@ -20,9 +20,9 @@ def test_the_card_comes_first_with_each_result_and_the_headline_is_the_problem()
         page.wait_for("#jobs", "certificates")
         assert names(page) == ["certificates", HOSTILE[0], "backup/database", "cleanup", "import", "report/weekly", "x" * 255]
         assert page.text("#jobs .result").splitlines() == [
-            "failed, status 1; late", "ok", "ok", "stopped, by uid:1000", "lost", "runs, usually for 9 min", "ok"]
+            "failed, status 1", "ok", "ok", "stopped, by uid:1000", "lost", "runs, usually for 9 min", "ok"]
         assert page.run("[...document.querySelectorAll('#jobs svg')].map((bars) => bars.children.length)") == [12, 1, 30, 3, 21, 5, 1]
-        assert page.run("document.querySelector('#jobs').offsetTop == document.querySelector('main').offsetTop")
+        assert page.text("#jobs h2") == "Jobs 7, 3 failed"
         assert page.run("document.documentElement.scrollWidth") <= 360
         web.majority = False
         page.wait_for("h1", "No majority")
@@ -72,6 +72,8 @@ def test_a_job_with_a_schedule_shows_missed_due_times_and_a_click_tells_how_to_r
         page.wait_for("#jobs", "backup")
         failed, missed, new = page.text("#jobs .result").splitlines()
         assert (failed, new) == ("failed, status 1", "no run yet") and missed.startswith("missed "), missed
+        assert page.text("#jobs h2") == "Jobs 3, 1 failed, 1 late" and page.text("#jobs .good") == ""
+        assert [text.split()[0] in ("today", "tomorrow") for text in page.text("#jobs .next").splitlines()] == [True, False, True]
         hollow = "[...document.querySelectorAll('#jobs svg')].map((bars) => bars.querySelectorAll('.missed').length)"
         assert page.run(hollow) == [2, 1, 0]
         page.run("document.querySelector('#jobs tbody a').click()")

@@ -1,7 +1,7 @@
 """What people stumbled over on the dashboard."""
-from dashboard import opened
+from dashboard import OVERPRINTS, opened
 from kinds import needs_browser
-from stand_in import hold, waiter
+from stand_in import hold, invent_jobs, problem, waiter
 
 # For each "user@host" on the page: how many lines it takes.
 LINES = """[...document.querySelectorAll('main bdi')].filter((each) => each.textContent.includes('@')).map((each) => {
@@ -64,3 +64,32 @@ def test_a_broken_lease_tells_when_its_lock_is_free_and_which_command_frees_it_n
         web.locks[0]["expires_ms"] = None
         web.change("granted", "other", 8)
         page.wait_for("dialog", "in up to 1 h 1 min")
+
+
+@needs_browser
+def test_a_laptop_shows_locks_without_scrolling_and_nothing_overprints():
+    def change(web):
+        invent_jobs(web)
+        web.jobs[0]["host"] = "database-primary-01.example.org"
+        web.problems = [problem("job-failed", f"job-{number}", f"job-{number} failed on web1: status 1") for number in range(10)]
+
+    with opened(change, width=1366, height=768) as (_, page):
+        page.wait_for("#jobs", "certificates")
+        page.wait_for("#locks", "backup/database")
+        assert page.run("document.querySelectorAll('#locks tbody tr')[2].getBoundingClientRect().bottom") < 768
+        for width in (1366, 1280, 1180, 1024, 820, 790, 390):
+            page.resize(width)
+            assert page.run(OVERPRINTS) == [], (width, page.run(OVERPRINTS))
+
+
+@needs_browser
+def test_standbys_are_no_waiters_and_hide_none():
+    def change(web):
+        unit = "dlock-hold@app.service"
+        web.locks = [hold(f"app{number}", number, unit=unit, waiting=1) for number in range(1, 9)] + [hold("taken", 9, waiting=1)]
+        web.queues = {row["lock"]: [waiter(20, unit=unit)] for row in web.locks}
+        web.queues["app8"].append(waiter(21, host="laptop"))
+
+    with opened(change) as (_, page):
+        page.wait_for("#blocked", "wanted by uid:1000@laptop")
+        assert page.text("#blocked h3").split() == ["app8", "taken"] and "more" not in page.text("#blocked").lower()

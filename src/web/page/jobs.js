@@ -81,23 +81,55 @@ function runBars(job) {
     return drawn('svg', { viewBox: `0 0 ${JOB_RUNS * RUN_WIDTH} ${RUN_HEIGHT + 4}`, role: 'img', 'aria-label': label }, ...bars);
 }
 
+/** The field "late" is also set after a failure. */
+function hasFailed(job) {
+    return job.trouble === 'failed' || (job.trouble !== 'missed' && ['failed', 'stopped', 'lost'].includes(job.result));
+}
+
 function jobResult(job) {
     if (job.trouble === 'missed')
         return `missed ${dayAndTime(job.next_wall_ms)}`;
-    const isPlain = !job.late || (job.trouble === 'failed' && job.result !== 'runs');
-    return `${job.runs.length ? runResult(job.runs[0], job.runs) : 'no run yet'}${isPlain ? '' : '; late'}`;
+    const result = job.runs.length ? runResult(job.runs[0], job.runs) : 'no run yet';
+    if (hasFailed(job))
+        return job.result === 'runs' ? `${result}; the last run failed` : result;
+    return job.late ? `${result}; late` : result;
+}
+
+function jobLevel(job) {
+    if (job.late || hasFailed(job))
+        return 'bad';
+    return job.runs.length ? 'good' : 'unknown';
+}
+
+/** A due time stays the next one until its run begins. */
+function jobNext(job) {
+    if (!job.next_wall_ms)
+        return '\u2013';
+    return job.next_wall_ms > Date.now() ? dayAndTime(job.next_wall_ms) : 'due now';
+}
+
+/** "5, 1 failed, 2 late". Of the jobs on other pages, the server tells only one number for both. */
+function jobsCount() {
+    const failed = jobs.rows.filter(hasFailed).length;
+    const late = jobs.rows.filter((job) => job.late && !hasFailed(job)).length;
+    const parts = [count(jobs.count)];
+    if (jobs.rows.length === jobs.count)
+        parts.push(failed && `${failed} failed`, late && `${late} late`);
+    else if (jobs.lateCount)
+        parts.push(`${count(jobs.lateCount)} ${late === jobs.lateCount ? 'late' : 'in trouble'}`);
+    return parts.filter(Boolean).join(', ');
 }
 
 function jobRow(job) {
     const name = element('th', linkTo(job.job), job.schedule ? element('div.small', foreign(job.schedule)) : '');
-    const isWell = !job.late && ['ok', 'runs', null].includes(job.result);
     const since = job.runs.length ? dayAndTime(job.since_wall_ms) : '\u2013';
     name.scope = 'row';
     return keyed(job.job, element('tr', name,
+        element('td.next', jobNext(job)),
         element('td.when', job.result === 'runs' ? 'now' : since),
-        element('td', element('span.who', foreign(job.host ?? '\u2013'))),
+        element('td.host', element('span.who', foreign(job.host ?? '\u2013'))),
         element('td.number', runTook(job)),
-        element(`td.result.state.${isWell ? 'good' : 'bad'}`, jobResult(job)),
+        element(`td.result.state.${jobLevel(job)}`, jobResult(job)),
         element('td.runs', runBars(job))));
 }
 
@@ -152,9 +184,9 @@ function showJobs() {
         return;
     const hidden = jobs.lateCount - jobs.rows.filter((job) => job.late).length;
     const old = jobsLoad.trouble && !clusterLoad.trouble ? `${jobsLoad.trouble.message} This is from ${clock(jobs.at)}.` : '';
-    show(by('jobs-count'), `${count(jobs.count)}${jobs.lateCount ? `, ${count(jobs.lateCount)} late` : ''}`);
+    show(by('jobs-count'), jobsCount());
     show(by('jobs').querySelector('tbody'), ...jobs.rows.map(jobRow));
-    show(by('jobs-note'), old || (hidden > 0 ? `Other pages have ${plural(hidden, 'more late job')}.` : ''));
+    show(by('jobs-note'), old || (hidden > 0 ? `Other pages have ${plural(hidden, 'more job')} in trouble.` : ''));
     by('jobs-pages').hidden = jobPlaces.length === 1 && !jobs.next;
     by('jobs-previous').ariaDisabled = jobPlaces.length === 1;
     by('jobs-next').ariaDisabled = !jobs.next;

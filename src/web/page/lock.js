@@ -1,6 +1,8 @@
 // lock.js - one lock with its holders and waiters: in a dialog, whose address can be sent to somebody, and in the list of those that block others.
 
 const BLOCKED_SHOWN = 5;
+/** Each service has waiters, so the page looks at more locks than it shows. */
+const BLOCKED_READ = 200;
 const QUEUE_SHOWN = 20;
 
 let blocked = null;                 // { locks, more, at }
@@ -8,11 +10,29 @@ let opened = null;                  // { name, at, job, ...answer }
 let shownName = '';                 // of the lock in the dialog
 let reader = null;                  // the element outside of it that had the focus last
 
+function isOfService({ unit }) {
+    return /^dlock-hold@.+\.service$/.test(unit);
+}
+
+/** A standby waits while its service runs on another host. Behind any other holder, it is blocked. */
+function withoutStandbys(lock) {
+    return lock.holders.every(isOfService) ? { ...lock, queue: lock.queue.filter((each) => !isOfService(each)) } : lock;
+}
+
+/** This saves a question for each service. */
+function hasOnlyStandbys(row) {
+    return isOfService(row) && services?.services.some((each) => each.lock === row.lock && each.next.length === row.waiting);
+}
+
 const blockedLoad = new Repeated(async (signal) => {
-    const { rows, next, wasMuch } = await findLocks({ waiting: 1 }, BLOCKED_SHOWN, signal);
-    const names = [...new Set(rows.map((row) => row.lock))];
-    const answers = await Promise.all(names.map((name) => askLock(name, signal)));
-    blocked = { locks: answers.filter((lock) => lock.queue.length), more: Boolean(next), at: Date.now() };
+    const { rows, next, wasMuch } = await findLocks({ waiting: 1 }, BLOCKED_READ, signal);
+    const names = [...new Set(rows.filter((row) => !hasOnlyStandbys(row)).map((row) => row.lock))];
+    const wanted = [];
+    while (names.length && wanted.length < BLOCKED_SHOWN) {
+        const answers = await Promise.all(names.splice(0, BLOCKED_SHOWN - wanted.length).map((name) => askLock(name, signal)));
+        wanted.push(...answers.map(withoutStandbys).filter((lock) => lock.queue.length));
+    }
+    blocked = { locks: wanted, more: Boolean(next || names.length), at: Date.now() };
     return wasMuch;
 }, 3 * SECOND);
 
