@@ -46,7 +46,9 @@ def follow_one_host(host):
     for node in NODES:
         wait_for_voters(host, AT[node], 3)
     for command, expected in PROMPT.findall(ONE_HOST[1]):
-        if " check " in command or "sqlite3" in command:
+        if " check " in command:
+            wait_until(lambda: host.ok("dlockctl check db"), "the node to know the grant")
+        if "sqlite3" in command:
             wait_until_it_reads(host, command, expected)
         output = type_in(host, command, status=1 if "bob" in command else 0)
         assert prints(expected, output), f"{command}\n{output}\nis not\n{expected}"
