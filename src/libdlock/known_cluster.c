@@ -23,13 +23,30 @@ static bool is_on_this_host(const struct address *address)
         return address->kind == ADDRESS_UNIX || address_is_local(address);
 }
 
+/* Removes "//" and "/./". It follows no link, because a link that leads elsewhere tomorrow is still a known address. */
+static void simplify_path(char *path)
+{
+        char *to = path;
+
+        for (const char *from = path; *from; from++) {
+                if (strncmp(from, "/./", 3) == 0)
+                        from++;
+                else if (strncmp(from, "//", 2) != 0)
+                        *to++ = *from;
+        }
+        *to = 0;
+}
+
 static const char *format_address(const struct address *address, char text[KEY_BYTES])
 {
-        bool is_local = strncmp(address->host, SERVERS_DIRECTORY "/", strlen(SERVERS_DIRECTORY "/")) == 0 &&
-                        servers_is_usual_socket(address->host);
+        struct address simple = *address;
+        bool is_local;
 
-        if (*address->host && !is_local)
-                return address_format(address, text);
+        simplify_path(simple.host);
+        is_local = strncmp(simple.host, SERVERS_DIRECTORY "/", strlen(SERVERS_DIRECTORY "/")) == 0 &&
+                   servers_is_usual_socket(simple.host);
+        if (*simple.host && !is_local)
+                return address_format(&simple, text);
         (void)snprintf(text, KEY_BYTES, "local");
         return text;
 }
@@ -111,7 +128,8 @@ static struct id128 remember(struct dlock *dlock, struct id128 id)
         struct id128 kept, unplaced;
 
         dlock->generation = read_generation(&dlock->servers);
-        if (dev_cluster_is_marked(id))
+        /* In a list, the next address would grant the same locks once the node of --dev has ended. */
+        if (dev_cluster_is_marked(id) && dlock->servers.wanted_count == 1)
                 return id;
         (void)make_key(&dlock->link.address, dlock->generation, key);
         if (state_read_cluster(key, &kept, problem) < 0 && state_keep_cluster(key, id, &kept, problem) < 0)

@@ -42,6 +42,15 @@ def test_a_directory_of_any_name_keeps_the_locks_and_has_one_node():
             assert "owner alice" in ann.run("dlockctl", "--client", "bob", "preempt", "db", status=1)
 
 
+def test_a_list_does_not_go_on_from_such_a_node_to_another_cluster():
+    with Programmer() as ann:
+        first, _ = ann.start_node("a"), ann.start_node("b")
+        both = f"--server={ann.home}/a/dlock.sock,{ann.home}/b/dlock.sock"
+        ann.run("dlockctl", both, "--client", "alice", "preempt", "db")
+        stop(first)
+        assert "belongs to" in ann.run("dlockctl", both, "--timeout=1", "--client", "bob", "preempt", "db", status=4)
+
+
 def test_clients_accept_a_new_cluster_in_the_same_directory():
     with Programmer() as ann:
         for client in ("alice", "bob"):

@@ -32,6 +32,8 @@ def test_a_new_cluster_at_a_known_address_is_refused_until_the_user_or_root_deci
         assert tool(cluster, "status", **host)[0] == 0
         replace(cluster)
         assert_refused(cluster, "belongs to cluster", server=f"{cluster.leader.tcp},{cluster.leader.address}", **host)
+        for slash in ("//", "/./"):
+            assert_refused(cluster, "belongs to cluster", server=cluster.leader.address.replace("/", slash), **host)
         (cluster.directory / "generation").write_text(f"{uuid.uuid4()}\n")
         assert tool(cluster, "status", **host)[0] == 0
         replace(cluster)
