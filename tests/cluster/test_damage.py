@@ -164,7 +164,8 @@ def test_the_harmless_difference_of_an_old_cluster_raises_no_alarm():
             for number in range(joined_before):
                 node = cluster.add(number + 1)
                 node.program = old
-                wait_until(lambda node=node.bring_up(): node.sql("SELECT * FROM period"), "the period is stored")
+                node.bring_up()
+                wait_until(lambda node=node: node.sql("SELECT * FROM period"), "the period is stored")
                 wait_for_base(cluster.leader)
                 assert stored_map(node)["period"] != stored_map(cluster.leader)["period"]
             for node in cluster.nodes:
