@@ -5,7 +5,7 @@
 
 struct daemon;
 
-/* Runs the node until it is told to stop. Without a directory, its state ends with it. Returns the exit status. */
+/* Runs the node until a signal stops it, and returns the exit status. Without a directory, the state is temporary. */
 int dev_run(const char *directory);
 
 /* Sets the rule that dlock-redis needs, and then prints the line DLOCK_SERVER=PATH once. */

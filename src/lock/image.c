@@ -660,7 +660,7 @@ static void order_locks(struct session_record *session)
         free(all);
 }
 
-/* What its kind promises: a lease has its locks, or its waiter, with its id, and no other, and all are of one client. */
+/* Checks the rules of the session's kind. A lease has only the locks or the waiter with its id, all of one client. */
 static bool session_is_whole(const struct session_record *session)
 {
         const struct lock_record *lock;

@@ -7,12 +7,12 @@
 
 #include "replica/replica.h"
 
-/* What this node knows of the table of one member. */
+/* One member's latest sum, and the result of its comparison. */
 struct table_report {
         uint64_t node;
         uint64_t index, sum;        /* index 0: it has noted none */
-        uint64_t equal_index;       /* where it last equalled this node's. Of this node: where all linked voters and a
-                                     * majority last had its sum. 0: not seen yet */
+        uint64_t equal_index;       /* the last entry at which both sums were equal, or 0. In this node's own report, a
+                                     * majority and all linked voters had the same sum at that entry */
         uint64_t repaired_until_ms; /* it was repaired, and says so until this time */
         bool is_damaged;
         bool differs; /* from this node's, at the last comparison */

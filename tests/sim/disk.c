@@ -320,7 +320,7 @@ void disk_free_copy(struct disk *copy)
         free(copy);
 }
 
-/* What the node has acknowledged before stays among the lost disks. */
+/* The replaced disk joins the lost disks, so its acknowledged entries still count. */
 void disk_set_back(struct sim *sim, struct sim_node *node, struct disk *copy)
 {
         struct disk *newer = disk_copy(&node->disk);
