@@ -82,7 +82,7 @@ endif
 
 # --- rooms: one archive each; a program names the rooms it may use, so a wrong
 # dependency is a link error -------------------------------------------------
-ROOMS := base lock raft replica store wire net peer config dlockd libdlock report gateway redis reboot service
+ROOMS := base format lock raft replica store wire net peer config dlockd libdlock report gateway redis reboot service
 sources = $(sort $(wildcard src/$(1)/*.c src/$(1)/*/*.c))
 define ROOM
 $(1)_OBJECTS := $$(patsubst src/%.c,$$(BUILD)/obj/%.o,$$(filter-out src/$(1)/main.c src/$(1)/main_%.c,$$(call sources,$(1))))
@@ -93,7 +93,8 @@ $$(BUILD)/lib/$(1).a: $$($(1)_OBJECTS)
 	$$(Q)$(AR) rcs $$@ $$^
 endef
 $(foreach room,$(ROOMS),$(eval $(call ROOM,$(room))))
-rooms = $(patsubst %,$(BUILD)/lib/%.a,$(1))
+# Each user of base may also use format.
+rooms = $(patsubst %,$(BUILD)/lib/%.a,$(patsubst base,format base,$(1)))
 
 # A short line for each file; V=1 shows the whole commands.
 Q := $(if $(filter-out 0,$(V)),,@)

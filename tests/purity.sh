@@ -11,7 +11,7 @@ failed=0
 # What the rooms define themselves; of base only what is as pure as they are.
 own=$(nm --defined-only -g "$build"/lib/lock.a "$build"/lib/raft.a "$build"/lib/replica.a | awk 'NF == 3 { print $3 }')
 base=$(for file in alloc bytes codec digest due fields hash holder id128 name parse rule spares voucher; do
-        nm --defined-only -g "$build/obj/base/$file.o" 2>/dev/null
+        nm --defined-only -g "$build/obj/base/$file.o" "$build/obj/format/$file.o" 2>/dev/null || true
 done | awk 'NF == 3 { print $3 }')
 for room in lock raft replica; do
         for symbol in $(nm -u "$build/lib/$room.a" | awk '$1 == "U" { print $2 }' | sort -u); do
@@ -28,7 +28,7 @@ for symbol in $(for archive in "$build"/lib/*.a; do nm --defined-only -g "$archi
 done
 
 for file in $(grep -rlE '#include "(config|dlockd|libdlock|lock|net|peer|raft|replica|store|wire)/' src/dlockctl src/report); do
-        echo "purity: $file uses a room, but may use only dlock.h, base/ and report/"
+        echo "purity: $file uses a room, but may use only dlock.h, base/, format/ and report/"
         failed=$((failed + 1))
 done
 

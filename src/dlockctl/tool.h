@@ -7,9 +7,9 @@
 #include <stdint.h>
 #include <stdio.h>
 
-#include "base/calendar.h"
 #include "base/level.h"
 #include "dlock.h"
+#include "format/calendar.h"
 #include "report/job_words.h"
 #include "report/json.h"
 

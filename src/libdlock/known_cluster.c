@@ -9,8 +9,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/dev_cluster.h"
 #include "base/text.h"
+#include "format/dev_cluster.h"
 #include "libdlock/internal.h"
 #include "libdlock/state.h"
 

@@ -1,6 +1,6 @@
 #include "lock/quota.h"
 
-#include "base/rule.h"
+#include "format/rule.h"
 #include "lock/record.h"
 
 /* Root of a guest has the limits of a user. */

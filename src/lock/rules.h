@@ -1,12 +1,12 @@
 /* rules.h - who may take which lock (G1 to G7).
  *
  * The rules are a part of the table. Only the decision about a request for a lock reads them, so holders and waiters
- * keep their places when a rule comes. base/rule.h has the text of a rule. */
+ * keep their places when a rule comes. format/rule.h has the text of a rule. */
 #pragma once
 
 #include <string.h>
 
-#include "base/rule.h"
+#include "format/rule.h"
 #include "lock/decide.h"
 
 /* A rule, or the entry that sets it. */

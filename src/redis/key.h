@@ -1,8 +1,8 @@
 /* key.h - keys as locks, and the copies of them on which a command runs. No I/O. */
 #pragma once
 
-#include "base/rule.h"
 #include "dlock.h"
+#include "format/rule.h"
 #include "redis/resp.h"
 
 /* All locks of keys begin so, and a rule with this name must exist. */

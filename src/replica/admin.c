@@ -10,7 +10,7 @@
 
 #include "base/alloc.h"
 #include "base/cleanup.h"
-#include "base/rule.h"
+#include "format/rule.h"
 #include "lock/job.h"
 #include "replica/internal.h"
 #include "replica/users.h"

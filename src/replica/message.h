@@ -8,9 +8,9 @@
 
 #include "base/bytes.h"
 #include "base/id128.h"
-#include "base/invite_code.h"
 #include "base/name.h"
 #include "base/voucher.h"
+#include "format/invite_code.h"
 #include "lock/decide.h"
 #include "raft/configuration.h"
 #include "raft/rollback_guard.h"
@@ -103,7 +103,7 @@ struct admin_request {
         uint16_t holder_size;                /* EVICT, RESET_PERIOD: of who wants it, and the reason */
         union {
                 uint8_t holder[LIMIT_HOLDER_BYTES];
-                char who[LIMIT_RULE_BYTES + 1];      /* RULE: as in base/rule.h; "": it is removed */
+                char who[LIMIT_RULE_BYTES + 1];      /* RULE: as in format/rule.h; "": it is removed */
         };
         struct raft_invite invite;           /* INVITE: until_cluster_ms is how long it lasts */
 };

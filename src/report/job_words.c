@@ -5,10 +5,10 @@
 #include <string.h>
 #include <time.h>
 
-#include "base/calendar.h"
 #include "base/cleanup.h"
 #include "base/os/clock.h"
 #include "base/text.h"
+#include "format/calendar.h"
 
 #define SECOND_MS UINT64_C(1000)
 #define MINUTE_MS (60 * SECOND_MS)

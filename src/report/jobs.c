@@ -5,7 +5,7 @@
 
 #include "base/cleanup.h"
 #include "base/fields.h"
-#include "base/line.h"
+#include "format/line.h"
 
 /* The limit keeps sums of times from overflowing. */
 static uint64_t read_number(struct line *line)

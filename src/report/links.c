@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/line.h"
+#include "format/line.h"
 
 const char *links_ask(struct dlock *dlock)
 {

@@ -7,7 +7,7 @@
  * in turn. */
 #pragma once
 
-#include "base/rule.h"
+#include "format/rule.h"
 #include "report/jobs.h"
 #include "report/members.h"
 #include "report/services.h"

@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "base/line.h"
+#include "format/line.h"
 #include "report/json.h"
 
 /* These texts go to terminals and into JSON. */

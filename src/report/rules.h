@@ -3,7 +3,7 @@
 
 #include <json-c/json.h>
 
-#include "base/rule.h"
+#include "format/rule.h"
 
 struct reported_rule {
         char name[LIMIT_LOCK_NAME_BYTES + 1];

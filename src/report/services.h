@@ -7,7 +7,7 @@
 
 #include <stdbool.h>
 
-#include "base/service_state.h"
+#include "format/service_state.h"
 #include "report/report.h"
 
 #define SERVICES_UNITS "/etc/systemd/system"

@@ -6,7 +6,7 @@
  *
  * $CHECK is a shell command, or empty. $EVERY and $GRACE are durations. The hold reads the files in DIRECTORY:
  *
- *   NAME.state    a line of base/service_state.h
+ *   NAME.state    a line of format/service_state.h
  *   NAME          the mark: why the service is unhealthy here. A second line "down" says that it does not run
  *   NAME.tried    with $ONCE, it only runs the check once, and writes the result here for "dlockctl service add" */
 #include <errno.h>

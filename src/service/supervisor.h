@@ -7,7 +7,7 @@
  * the rest: it reads the clock, runs the check and writes the files. */
 #pragma once
 
-#include "base/service_state.h"
+#include "format/service_state.h"
 #include "systemd.h"
 
 /* So many failures in ten minutes, or failed checks in a row, make the service unhealthy on this host. */

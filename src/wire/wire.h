@@ -14,7 +14,7 @@
 #include <stdint.h>
 
 #include "base/fields.h"
-#include "base/rule.h"
+#include "format/rule.h"
 
 #define WIRE_VERSION_MIN 1
 /* Version 2 tells which hosts of holders a node has verified (base/holder.h), and marks the others in the text of a request in the history. */

@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "base/alloc.h"
-#include "base/calendar.h"
 #include "base/cleanup.h"
+#include "format/calendar.h"
 
 /* Late enough for any schedule to have had a due time since 1970. */
 #define YEAR_2020_S 1577836800

@@ -4,9 +4,9 @@
 #include <string.h>
 #include <time.h>
 
-#include "base/calendar.h"
 #include "base/cleanup.h"
 #include "base/text.h"
+#include "format/calendar.h"
 #include "unit/suite.h"
 
 /* Zones as rules, so that the tests need no tzdata. */

@@ -1,5 +1,5 @@
-/* base/line: answers that are lines of text. */
-#include "base/line.h"
+/* format/line: answers that are lines of text. */
+#include "format/line.h"
 
 #include <string.h>
 

@@ -2,7 +2,7 @@
 #include <ctype.h>
 #include <string.h>
 
-#include "base/invite_code.h"
+#include "format/invite_code.h"
 #include "suite.h"
 
 static struct invite_code some_code(unsigned seed)

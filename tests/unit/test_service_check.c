@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/floating.h"
-#include "base/service_state.h"
+#include "format/service_state.h"
 #include "service/check.h"
 #include "unit/suite.h"
 

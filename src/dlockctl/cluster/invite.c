@@ -3,13 +3,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/line.h"
 #include "base/parse.h"
 #include "cluster.h"
 #include "dlockctl/lease/waiting.h"
 #include "dlockctl/table.h"
 #include "dlockctl/user_text.h"
 #include "fields.h"
+#include "format/line.h"
 #include "report/requests.h"
 #include "trial.h"
 

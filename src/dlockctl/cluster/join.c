@@ -5,11 +5,11 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/invite_code.h"
 #include "base/parse.h"
 #include "base/text.h"
 #include "cluster.h"
 #include "fields.h"
+#include "format/invite_code.h"
 #include "generation.h"
 #include "program.h"
 #include "trial.h"

@@ -1,10 +1,10 @@
 /* join.h - the node that "dlockctl join" sets up on this host. */
 #pragma once
 
-#include "base/invite_code.h"
 #include "base/limits.h"
 #include "base/parse.h"
 #include "dlockctl/tool.h"
+#include "format/invite_code.h"
 #include "units.h"
 
 #define JOIN_PATH_BYTES 512

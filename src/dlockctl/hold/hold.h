@@ -6,10 +6,10 @@
  * cluster what the service does. hold_former.c releases a lock that the unit lost without a majority. */
 #pragma once
 
-#include "base/service_state.h"
 #include "bound.h"
 #include "dlockctl/lease/lease.h"
 #include "dlockctl/service/marks.h"
+#include "format/service_state.h"
 
 /* Between two looks at the files of marks.h. */
 #define HOLD_MARKS_MS 200

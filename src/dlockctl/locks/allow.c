@@ -5,8 +5,8 @@
 #include <string.h>
 
 #include "base/os/clock.h"
-#include "base/line.h"
 #include "base/text.h"
+#include "format/line.h"
 #include "report/requests.h"
 #include "report/rules.h"
 

@@ -5,9 +5,9 @@
 #include <strings.h>
 
 #include "allow.h"
-#include "base/rule.h"
 #include "base/text.h"
 #include "dlockctl/suggest.h"
+#include "format/rule.h"
 
 /* A directory service can list very many. */
 #define USERS_COMPARED 10000

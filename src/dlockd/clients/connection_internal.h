@@ -3,12 +3,12 @@
 
 #include <sys/queue.h>
 
-#include "base/invite_code.h"
 #include "base/spares.h"
 #include "dlockd/clients/clients.h"
 #include "dlockd/clients/departed.h"
 #include "dlockd/clients/fair.h"
 #include "dlockd/clients/watch.h"
+#include "format/invite_code.h"
 #include "net/stream.h"
 #include "wire/wire.h"
 

@@ -9,9 +9,9 @@
 #include <string.h>
 
 #include "base/cleanup.h"
-#include "base/line.h"
 #include "base/os/random.h"
 #include "dlockd/clients/page.h"
+#include "format/line.h"
 #include "net/tls.h"
 
 static const struct raft_member *own_member(const struct daemon *daemon)

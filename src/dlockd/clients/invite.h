@@ -1,8 +1,8 @@
 /* invite.h - the code that lets other hosts join, made by the node that is asked for it. */
 #pragma once
 
-#include "base/invite_code.h"
 #include "dlockd/daemon.h"
+#include "format/invite_code.h"
 #include "wire/wire.h"
 
 /* NULL: this node may invite. Else why other hosts could not join through it, for people. */

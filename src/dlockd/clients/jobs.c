@@ -3,8 +3,8 @@
 #include <string.h>
 
 #include "base/cleanup.h"
-#include "base/line.h"
 #include "dlockd/clients/page.h"
+#include "format/line.h"
 #include "lock/job.h"
 
 struct job_page {

@@ -6,9 +6,9 @@
 
 #include "base/alloc.h"
 #include "base/cleanup.h"
-#include "base/line.h"
 #include "base/os/clock.h"
 #include "dlockd/clients/host.h"
+#include "format/line.h"
 #include "replica/users.h"
 
 /* The newest entries that are read: as many as a node keeps by default. */

@@ -6,7 +6,6 @@
 #include <string.h>
 
 #include "base/alloc.h"
-#include "base/line.h"
 #include "base/os/clock.h"
 #include "base/parse.h"
 #include "dlockd/clients/connection_internal.h"
@@ -15,6 +14,7 @@
 #include "dlockd/clients/page.h"
 #include "dlockd/clients/preview.h"
 #include "dlockd/clients/uid_lookup.h"
+#include "format/line.h"
 
 /* Waiting requests are checked at this interval. Each check asks the other nodes again. */
 #define AGAIN_MS 50

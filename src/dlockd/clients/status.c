@@ -4,11 +4,11 @@
 #include <string.h>
 
 #include "base/cleanup.h"
-#include "base/line.h"
 #include "dlockd/clients/host.h"
 #include "dlockd/clients/outcome.h"
 #include "dlockd/clients/page.h"
 #include "dlockd/join/copy_check.h"
+#include "format/line.h"
 #include "replica/compare.h"
 #include "replica/reach.h"
 

@@ -6,10 +6,10 @@
 #pragma once
 
 #include "base/bytes.h"
-#include "base/invite_code.h"
 #include "base/parse.h"
 #include "config/config.h"
 #include "dlockd/join/join.h"
+#include "format/invite_code.h"
 #include "net/tls.h"
 #include "replica/message.h"
 

@@ -7,7 +7,7 @@
 #include <sys/queue.h>
 
 #include "base/alloc.h"
-#include "base/line.h"
+#include "format/line.h"
 #include "report/services.h"
 #include "web/api/jobs.h"
 #include "web/api/merge.h"

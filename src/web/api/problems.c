@@ -1,7 +1,7 @@
 #include "web/api/problems.h"
 
-#include "base/line.h"
 #include "base/parse.h"
+#include "format/line.h"
 #include "report/problems.h"
 #include "web/api/merge.h"
 #include "web/api/outcome.h"

@@ -1,4 +1,4 @@
-#include "base/line.h"
+#include "format/line.h"
 
 #include <assert.h>
 #include <stdarg.h>

@@ -1,4 +1,4 @@
-#include "base/service_state.h"
+#include "format/service_state.h"
 
 #include <stdio.h>
 #include <string.h>

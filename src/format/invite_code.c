@@ -1,4 +1,4 @@
-#include "base/invite_code.h"
+#include "format/invite_code.h"
 
 #include <ctype.h>
 #include <stddef.h>

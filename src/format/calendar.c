@@ -1,4 +1,4 @@
-#include "base/calendar.h"
+#include "format/calendar.h"
 
 #include <string.h>
 #include <strings.h>

@@ -1,4 +1,4 @@
-#include "base/rule.h"
+#include "format/rule.h"
 
 #include <stdio.h>
 #include <string.h>
