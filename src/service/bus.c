@@ -10,7 +10,7 @@
 
 struct libsystemd libsystemd;
 
-static int load(void)
+static int load_libsystemd(void)
 {
 #define NAME(name) #name,
         static const char *const names[] = { LIBSYSTEMD(NAME) };
@@ -35,11 +35,11 @@ uint64_t bus_now_us(void)
         return clock_monotonic_ns() / 1000;
 }
 
-/* libsystemd.sd_bus_call() alone would wait for as long as the bus does not let anybody in. */
+/* sd_bus_call() alone would ignore its timeout until the bus accepts the connection. */
 int bus_open(bool of_user, uint64_t end_us, sd_bus **ret_bus)
 {
         sd_bus *bus = NULL;
-        int r = load();
+        int r = load_libsystemd();
 
         if (r < 0)
                 return r;

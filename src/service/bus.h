@@ -1,4 +1,4 @@
-/* bus.h - a way to systemd that never waits for longer than was said. */
+/* bus.h - a D-Bus connection to systemd, opened with a deadline. */
 #pragma once
 
 #include <stdbool.h>

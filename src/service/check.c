@@ -24,7 +24,7 @@
 #include "systemd.h"
 
 #define GROUPS_MAX 256
-/* For the child to kill a command that is late. */
+/* The child gets this much extra time to kill a late command. */
 #define SPARE_MS 3000
 #define RESULT_FD 3
 #define PASSED "passed"
@@ -65,7 +65,7 @@ static int change_user(const struct check_user *user)
 }
 
 /* With no_new_privs, not even a check of root gets capabilities back from exec. */
-static int give_up_rights(const struct check_user *user)
+static int drop_privileges(const struct check_user *user)
 {
         struct __user_cap_header_struct header = { .version = _LINUX_CAPABILITY_VERSION_3 };
         struct __user_cap_data_struct none[_LINUX_CAPABILITY_U32S_3] = { 0 };
@@ -82,7 +82,7 @@ static int give_up_rights(const struct check_user *user)
 static void run_command(const char *command, uint64_t limit_ms, const struct check_user *user)
 {
         char last[CHILD_LINE_BYTES];
-        int r = give_up_rights(user);
+        int r = drop_privileges(user);
 
         if (r < 0) {
                 (void)dprintf(RESULT_FD, "the check cannot run as the user %s: %s", user->user, strerror(-r));

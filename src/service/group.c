@@ -23,7 +23,7 @@ bool group_has(const struct group *group, const char *unit)
         return false;
 }
 
-/* Finds a service other than ours whose hold this property of the unit names. */
+/* Searches this property of the unit for the hold unit of another service. */
 static bool find_other_service(struct systemd *systemd, const char *unit, const char *property, const char *ours,
                                char ret_service[UNIT_NAME_BYTES])
 {
@@ -37,7 +37,7 @@ static bool find_other_service(struct systemd *systemd, const char *unit, const 
         return false;
 }
 
-/* By a gate, by hand, or by a drop-in of 1.1.0. */
+/* A gate, an administrator or a drop-in of 1.1.0 may have bound the unit to that lock. */
 static bool follows_other_lock(struct systemd *systemd, const char *unit, const char *ours,
                                char ret_service[UNIT_NAME_BYTES])
 {
@@ -45,7 +45,7 @@ static bool follows_other_lock(struct systemd *systemd, const char *unit, const 
                find_other_service(systemd, unit, "BindsTo", ours, ret_service);
 }
 
-/* Then every host starts it, whether or not it runs the service. */
+/* Every host starts such a unit, whether or not it runs the service. */
 static bool is_wanted_by_target(struct systemd *systemd, const char *unit)
 {
         static const char *const properties[] = { "WantedBy", "RequiredBy", "TriggeredBy" };
@@ -76,8 +76,8 @@ static bool can_have_gate(struct systemd *systemd, const char *unit)
         return !unit_is_kind(unit, ".mount") || (strncmp(file, "/lib/", 5) != 0 && strncmp(file, "/usr/lib/", 9) != 0);
 }
 
-static bool belongs(struct systemd *systemd, const struct group *group, const char *member, enum relation relation,
-                    const char *unit)
+static bool belongs_to_group(struct systemd *systemd, const struct group *group, const char *member,
+                             enum relation relation, const char *unit)
 {
         char other[UNIT_NAME_BYTES];
 
@@ -97,8 +97,7 @@ static bool belongs(struct systemd *systemd, const struct group *group, const ch
         abort();
 }
 
-static void refuse_unit(struct group *group, const char *unit, const char *format, ...) _printf_(3, 4);
-static void refuse_unit(struct group *group, const char *unit, const char *format, ...)
+static void _printf_(3, 4) refuse_unit(struct group *group, const char *unit, const char *format, ...)
 {
         va_list values;
 
@@ -110,7 +109,7 @@ static void refuse_unit(struct group *group, const char *unit, const char *forma
         va_end(values);
 }
 
-/* A gate on such a mount would stop the other service wherever the two do not meet. */
+/* A gate on such a mount would stop the other service whenever the two run on different hosts. */
 static bool is_needed_by_other_service(struct systemd *systemd, const char *mount, const char *ours,
                                        char ret_service[UNIT_NAME_BYTES])
 {
@@ -166,7 +165,7 @@ void group_find(struct systemd *systemd, const char *service, struct group *ret_
 
                         FOREACH_LINE(unit, units)
                                 if (!group_has(group, unit) &&
-                                    belongs(systemd, group, group->members[at], relations[i].relation, unit))
+                                    belongs_to_group(systemd, group, group->members[at], relations[i].relation, unit))
                                         add_member(systemd, group, unit);
                 }
 }
@@ -176,16 +175,16 @@ void group_find_gated(struct systemd *systemd, const struct group *group, const 
                       char ret_unit[UNIT_NAME_BYTES])
 {
         const char *at = strchr(member, '@'), *kind = strrchr(member, '.');
-        _cleanup_free_ char *wholes = NULL;
+        _cleanup_free_ char *parents = NULL;
         char probe[UNIT_NAME_BYTES];
 
         (void)snprintf(ret_unit, UNIT_NAME_BYTES, "%s", member);
         if (!at || strcmp(member, group->members[0]) == 0)
                 return;
         (void)snprintf(probe, sizeof(probe), "%.*s@dlock%s", (int)(at - member), member, kind);
-        wholes = systemd_get(systemd, probe, "PartOf");
-        FOREACH_LINE(whole, wholes)
-                if (group_has(group, whole))
+        parents = systemd_get(systemd, probe, "PartOf");
+        FOREACH_LINE(parent, parents)
+                if (group_has(group, parent))
                         (void)snprintf(ret_unit, UNIT_NAME_BYTES, "%.*s@%s", (int)(at - member), member, kind);
 }
 

@@ -19,7 +19,7 @@ struct request {
         unsigned char attributes[128];
 };
 
-static void append(struct request *request, unsigned short type, const void *data, size_t size)
+static void append_attribute(struct request *request, unsigned short type, const void *data, size_t size)
 {
         struct rtattr attribute = { .rta_len = (unsigned short)RTA_LENGTH(size), .rta_type = type };
         unsigned char *end = (unsigned char *)request + request->header.nlmsg_len;
@@ -40,8 +40,8 @@ static struct request request_about(const struct floating *floating, unsigned sh
                              .ifa_prefixlen = (unsigned char)(floating->size * 8) },
         };
 
-        append(&request, IFA_LOCAL, floating->bytes, floating->size);
-        append(&request, IFA_ADDRESS, floating->bytes, floating->size);
+        append_attribute(&request, IFA_LOCAL, floating->bytes, floating->size);
+        append_attribute(&request, IFA_ADDRESS, floating->bytes, floating->size);
         return request;
 }
 
@@ -66,11 +66,11 @@ int interface_add(const struct floating *floating, uint32_t seconds)
 
         request.header.nlmsg_flags |= NLM_F_CREATE | NLM_F_REPLACE;
         if (floating->family == AF_INET6) {
-                append(&request, IFA_FLAGS, &flags, sizeof(flags));
+                append_attribute(&request, IFA_FLAGS, &flags, sizeof(flags));
                 /* Else outgoing connections, also those of dlock, would use it and break when it moves. */
                 times.ifa_prefered = 0;
         }
-        append(&request, IFA_CACHEINFO, &times, sizeof(times));
+        append_attribute(&request, IFA_CACHEINFO, &times, sizeof(times));
         return ask_kernel(&request);
 }
 
@@ -152,9 +152,9 @@ static int announce_by_advertisement(int fd, const struct floating *floating, co
 
 int interface_announce(const struct floating *floating)
 {
-        bool is_six = floating->family == AF_INET6;
-        _cleanup_close_ int fd = is_six ? socket(AF_INET6, SOCK_RAW | SOCK_CLOEXEC | SOCK_NONBLOCK, IPPROTO_ICMPV6)
-                                        : socket(AF_PACKET, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+        bool is_ipv6 = floating->family == AF_INET6;
+        _cleanup_close_ int fd = is_ipv6 ? socket(AF_INET6, SOCK_RAW | SOCK_CLOEXEC | SOCK_NONBLOCK, IPPROTO_ICMPV6)
+                                         : socket(AF_PACKET, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
         struct ifreq link = { 0 };
 
         if (fd < 0 || !if_indextoname(floating->interface, link.ifr_name) || ioctl(fd, SIOCGIFHWADDR, &link) < 0)
@@ -162,5 +162,7 @@ int interface_announce(const struct floating *floating)
         /* A tunnel has no neighbours to tell. */
         if (link.ifr_hwaddr.sa_family != ARPHRD_ETHER)
                 return 0;
-        return (is_six ? announce_by_advertisement : announce_by_arp)(fd, floating, link.ifr_hwaddr.sa_data);
+        if (is_ipv6)
+                return announce_by_advertisement(fd, floating, link.ifr_hwaddr.sa_data);
+        return announce_by_arp(fd, floating, link.ifr_hwaddr.sa_data);
 }

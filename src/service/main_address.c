@@ -43,7 +43,7 @@ static uint64_t read_deadline_ms(const char *record)
 static uint32_t lifetime_until(uint64_t deadline_ms)
 {
         uint64_t now_ms = clock_boottime_ms(), left_ms = deadline_ms > now_ms ? deadline_ms - now_ms : 0;
-        uint64_t late_ms = left_ms / 8 > KERNEL_MS ? left_ms / 8 : KERNEL_MS;
+        uint64_t late_ms = MAX(left_ms / 8, (uint64_t)KERNEL_MS);
 
         return left_ms > late_ms ? (uint32_t)((left_ms - late_ms) / 1000) : 0;
 }
@@ -60,7 +60,7 @@ static int follow_deadline(const struct floating *floating, uint64_t deadline_ms
         } while (r == 0 && lifetime_until(deadline_ms) < seconds);
         if (r < 0 || seconds == 0)
                 return r;
-        /* At each renewal, because a packet can get lost, and a host that was paused can mislead the neighbours. */
+        /* Each renewal announces it again: packets get lost, and a paused host can mislead the neighbours. */
         r = interface_announce(floating);
         if (r < 0)
                 diag_warning("cannot announce %s: %s", floating->text, strerror(-r));

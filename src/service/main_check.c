@@ -152,7 +152,7 @@ static const char *find_dead_link(struct program *program)
 
 /* --- the check --- */
 
-/* The "!" before ExecStart= leaves User= and its kin to this program, which applies them only to the check. */
+/* The "!" before ExecStart= leaves User= and the groups to this program, which applies them only to the check. */
 static void start_check(struct program *program)
 {
         _cleanup_free_ char *user = systemd_get(&program->systemd, program->unit, "Service.User");

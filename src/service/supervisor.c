@@ -35,8 +35,7 @@ void supervisor_init(struct supervisor *supervisor, struct systemd *systemd, con
         (void)snprintf(supervisor->self, UNIT_NAME_BYTES, "dlock-check@%s", name);
 }
 
-static void set_phase(struct supervisor *supervisor, enum service_phase phase, const char *format, ...) _printf_(3, 4);
-static void set_phase(struct supervisor *supervisor, enum service_phase phase, const char *format, ...)
+static void _printf_(3, 4) set_phase(struct supervisor *supervisor, enum service_phase phase, const char *format, ...)
 {
         va_list values;
 
@@ -207,7 +206,7 @@ static bool is_dead(const struct supervisor *supervisor, const struct unit *unit
             !unit_get_number(supervisor->systemd, name, "Service.RemainAfterExit") &&
             get_time_ms(supervisor, name, "InactiveEnterTimestampMonotonic") > 0)
                 return false;
-        /* A part that a condition of its own skips. */
+        /* A part is not dead if its own condition skipped it. */
         return strcmp(name, supervisor->service) == 0 ||
                unit_get_number(supervisor->systemd, name, "ConditionResult") ||
                get_time_ms(supervisor, name, "ConditionTimestampMonotonic") < supervisor->granted_ms;
@@ -284,7 +283,7 @@ static bool all_run(struct supervisor *supervisor, const struct units *group, co
 
 /* --- units that run --- */
 
-/* Each start begins a new grace. True: the units have run for long enough to be believed. */
+/* Each start begins a new grace. True: the units have run for long enough to count as started. */
 static bool note_start(struct supervisor *supervisor, const struct units *watched, uint64_t now_ms)
 {
         uint64_t up_ms = 0;
@@ -307,7 +306,7 @@ static bool note_start(struct supervisor *supervisor, const struct units *watche
         return has_settled;
 }
 
-static void take_check(struct supervisor *supervisor, const char *result, uint64_t now_ms)
+static void record_check_result(struct supervisor *supervisor, const char *result, uint64_t now_ms)
 {
         __typeof__(supervisor->check) *check = &supervisor->check;
         bool is_excused = *result && !check->has_passed && now_ms < supervisor->up_ms + supervisor->grace_ms;
@@ -331,7 +330,7 @@ static void take_check(struct supervisor *supervisor, const char *result, uint64
 static void run_check(struct supervisor *supervisor, const struct supervisor_facts *facts)
 {
         if (facts->check_result && supervisor->check.begun_ms != 0)
-                take_check(supervisor, facts->check_result, facts->now_ms);
+                record_check_result(supervisor, facts->check_result, facts->now_ms);
         if (facts->check_runs)
                 return;
         supervisor->due_ms = supervisor->check.next_ms;
