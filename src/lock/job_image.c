@@ -40,7 +40,7 @@ static void code_state(struct codec codec, struct lock_job_state *state)
 }
 
 /* A host or user is the number of the first run that has it. If that is this run, the text follows.
- * It leaves out the bytes with which it begins like the text of the run before it in the list. */
+ * It omits the prefix that it shares with the text of the previous run. */
 static void code_text(struct codec codec, struct lock_run *runs, size_t number, size_t offset, size_t size)
 {
         char *text = (char *)&runs[number] + offset;

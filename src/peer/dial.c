@@ -5,8 +5,7 @@
 #include "base/os/random.h"
 #include "peer/internal.h"
 
-/* The pause before the second attempt to dial a member; it doubles up to PEER_REDIAL_MS_MAX, and a random part of up to
- * its half is left out. */
+/* The first pause between two dials. It doubles up to PEER_REDIAL_MS_MAX. Jitter shortens it by up to half. */
 #define REDIAL_FIRST_MS 50
 
 void hub_schedule_redial(struct peer_hub *hub, struct member *member)
@@ -16,8 +15,8 @@ void hub_schedule_redial(struct peer_hub *hub, struct member *member)
         member->redial_ms = hub->now + member->backoff_ms - random_u64() % (member->backoff_ms / 2);
 }
 
-/* NULL: not now. *ret_reason is NULL while the host name is being looked up. last_host: tried while the name has no
- * address, or NULL. */
+/* Returns NULL on failure. *ret_reason then says why, or is NULL while the lookup of the host name runs.
+ * While the name has no address, this dials last_host, which may be NULL. */
 static struct peer_link *dial(struct peer_hub *hub, const char *text, const char *last_host, const char **ret_reason)
 {
         struct address address;
