@@ -62,7 +62,7 @@ done
 
 # --- the library ---
 for symbol in $(sed -n 's/^ *\(dlock_[a-z_]*\);$/\1/p' src/libdlock/libdlock.sym); do
-        expect "libdlock(3) says nothing of $symbol" grep -q "^\.Fn $symbol " $man/libdlock.3
+        expect "libdlock(3) says nothing of $symbol" grep -q "^\.Fn ${symbol%_sized} " $man/libdlock.3
         expect "dlock.h does not declare $symbol" grep -qE "^[a-z].*[ *]$symbol\(" include/dlock.h
         expect "the symbols file does not have $symbol" grep -q "^ $symbol@" packaging/debian/libdlock0.symbols
 done

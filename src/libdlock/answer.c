@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/os/clock.h"
+#include "libdlock/cause.h"
 #include "libdlock/internal.h"
 
 /* WIRE_WAITING is never what comes of a request. */
@@ -35,6 +36,8 @@ static void finish(struct dlock *dlock, struct request *request, enum wire_outco
         bool is_plain = (outcome == WIRE_YES && !has_more) || (outcome == WIRE_NO && (request->operation != DLOCK_OP_PREEMPT || request->answer.owner) && request->answer.free_in_ms == 0 && !request->awaits);
 
         (void)strcpy(request->server, dlock->link.server);
+        if (outcome == WIRE_REJECTED && request->answer.cause == DLOCK_CAUSE_NONE)
+                request->answer.cause = cause_infer_rejection(request->type, reason);
         if (is_plain)
                 request_finish_plainly(dlock, request, outcomes[outcome]);
         else
@@ -55,6 +58,7 @@ static void keep_result(struct request *request, const struct wire_result *resul
         request->answer.free_in_ms = request->operation == DLOCK_OP_RELEASE ? 0 : result->free_in_ms;
         request->answer.slots = result->slots;
         request->answer.holders = result->holders;
+        request->answer.cause = cause_of_result(request->type, result);
         request->answer.index = result->index;
         request->answer.leader_age_ms = request->operation == DLOCK_OP_CHECK ? result->leader_age_ms : -1;
 }
@@ -188,6 +192,8 @@ static void take_found(struct dlock *dlock, struct request *request, const struc
         }
         keep_result(request, result);
         (void)strcpy(request->server, dlock->link.server);
+        if (result->outcome != WIRE_REJECTED)
+                request->answer.cause = DLOCK_CAUSE_NOT_HELD;
         if (result->outcome == WIRE_YES || result->outcome == WIRE_NO)
                 request_finish_plainly(dlock, request, DLOCK_NO);
         else
@@ -520,6 +526,7 @@ static bool take_page(struct dlock *dlock, struct request *request, const struct
         request->answer.more = page.more;
         request->answer.next_after = page.next_after;
         request->answer.log_first = page.log_first;
+        request->answer.cause = page.cause;
         finish(dlock, request, page.outcome, page.reason);
         return true;
 }
@@ -561,6 +568,7 @@ static bool take_shown(struct dlock *dlock, struct request *request, const struc
         request->answer.index = page.index;
         request->answer.leader_age_ms = page.leader_age_ms;
         request->answer.free_in_ms = page.free_in_ms;
+        request->answer.cause = page.cause;
         finish(dlock, request, page.outcome == WIRE_YES && page.count == 0 ? WIRE_NO : page.outcome, page.reason);
         return true;
 }
@@ -627,6 +635,7 @@ static bool take_piece(struct dlock *dlock, struct request *request, const struc
         request->answer.size = piece.size;
         request->answer.index = piece.index;
         request->answer.leader_age_ms = piece.leader_age_ms;
+        request->answer.cause = piece.cause;
         finish(dlock, request, piece.outcome, piece.reason);
         return true;
 }

@@ -44,6 +44,7 @@ int64_t dlock_cancel(struct dlock *dlock, const struct dlock_doubt *doubt)
         request->given_up = true;
         request->cancelling = true;
         request->kept = WIRE_NO;
+        request->kept_answer.cause = DLOCK_CAUSE_GIVEN_UP;
         r = request_enter(dlock, request, clock_boottime_ms() + request->timeout_ms);
         if (r < 0) {
                 request_free(dlock, request);

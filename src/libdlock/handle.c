@@ -275,14 +275,19 @@ int dlock_process(struct dlock *dlock)
         return 0;
 }
 
+static void copy_answer(const struct dlock_answer *answer, struct dlock_answer *ret_answer, size_t size)
+{
+        if (!ret_answer)
+                return;
+        (void)memset(ret_answer, 0, size);
+        (void)memcpy(ret_answer, answer, MIN(size, sizeof(*answer)));
+}
+
 static void hand_out(struct dlock *dlock, struct request *request, struct dlock_answer *ret_answer, size_t size)
 {
         TAILQ_REMOVE(&dlock->answered, request, link);
         dlock->current = request;
-        if (!ret_answer)
-                return;
-        (void)memset(ret_answer, 0, size);
-        (void)memcpy(ret_answer, &request->answer, MIN(size, sizeof(request->answer)));
+        copy_answer(&request->answer, ret_answer, size);
 }
 
 static int refuse_answer_size(struct dlock *dlock)
@@ -353,46 +358,6 @@ int dlock_ask(struct dlock *dlock, const struct dlock_request *request, struct d
         return dlock_ask_sized(dlock, request, ret_answer, REQUEST_BYTES_1, ANSWER_BYTES_1);
 }
 
-int dlock_preempt(struct dlock *dlock, const char *lock, struct dlock_answer *ret_answer)
-{
-        return dlock_ask(dlock, &(struct dlock_request){ .operation = DLOCK_OP_PREEMPT, .lock = lock }, ret_answer);
-}
-
-int dlock_release(struct dlock *dlock, const char *lock, struct dlock_answer *ret_answer)
-{
-        return dlock_ask(dlock, &(struct dlock_request){ .operation = DLOCK_OP_RELEASE, .lock = lock }, ret_answer);
-}
-
-int dlock_release_token(struct dlock *dlock, const char *lock, uint64_t token, struct dlock_answer *ret_answer)
-{
-        return dlock_ask(dlock, &(struct dlock_request){ .operation = DLOCK_OP_RELEASE, .lock = lock, .token = token }, ret_answer);
-}
-
-int dlock_check(struct dlock *dlock, const char *lock, struct dlock_answer *ret_answer)
-{
-        return dlock_ask(dlock, &(struct dlock_request){ .operation = DLOCK_OP_CHECK, .lock = lock }, ret_answer);
-}
-
-int dlock_check_consistent(struct dlock *dlock, const char *lock, struct dlock_answer *ret_answer)
-{
-        return dlock_ask(dlock, &(struct dlock_request){ .operation = DLOCK_OP_CHECK, .lock = lock, .consistent = 1 }, ret_answer);
-}
-
-int dlock_show(struct dlock *dlock, const char *lock, int consistent, struct dlock_answer *ret_answer)
-{
-        return dlock_ask(dlock, &(struct dlock_request){ .operation = DLOCK_OP_SHOW, .lock = lock, .consistent = consistent }, ret_answer);
-}
-
-int dlock_list(struct dlock *dlock, const char *prefix, const char *after, uint32_t limit, struct dlock_answer *ret_answer)
-{
-        return dlock_ask(dlock, &(struct dlock_request){ .operation = DLOCK_OP_LIST, .lock = prefix, .after = after, .limit = limit }, ret_answer);
-}
-
-int dlock_history(struct dlock *dlock, const char *lock, uint64_t after_index, uint32_t limit, struct dlock_answer *ret_answer)
-{
-        return dlock_ask(dlock, &(struct dlock_request){ .operation = DLOCK_OP_HISTORY, .lock = lock, .after_index = after_index, .limit = limit }, ret_answer);
-}
-
 int dlock_watch_wait(struct dlock_watch *watch, uint32_t timeout_ms, struct dlock_change *ret_change)
 {
         uint64_t end = clock_boottime_ms() + timeout_ms;
@@ -436,7 +401,8 @@ static bool is_led(const struct dlock_answer *answer)
         return answer->outcome == DLOCK_YES && answer->rows[0].slots == 0;
 }
 
-int dlock_observe(struct dlock *dlock, const char *lock, int consistent, uint32_t timeout_ms, struct dlock_answer *ret_answer)
+int dlock_observe_sized(struct dlock *dlock, const char *lock, int consistent, uint32_t timeout_ms,
+                        struct dlock_answer *ret_answer, size_t answer_size)
 {
         uint64_t end = clock_boottime_ms() + (timeout_ms ? timeout_ms : dlock->timeout_ms), now;
         struct dlock_request request = { .operation = DLOCK_OP_SHOW, .lock = lock, .consistent = consistent, .exact = 1 };
@@ -444,13 +410,15 @@ int dlock_observe(struct dlock *dlock, const char *lock, int consistent, uint32_
         bool show = true, nobody_then;
         int r;
 
+        if (answer_size < ANSWER_BYTES_1)
+                return refuse_answer_size(dlock);
         if (timeout_ms > LIMIT_DEADLINE_MS)
                 return set_error(dlock, -EINVAL, "invalid timeout: expected 1 ms to 1 hour");
         for (;;) {
                 now = clock_boottime_ms();
                 request.operation = show ? DLOCK_OP_SHOW : DLOCK_OP_WATCH;
                 request.timeout_ms = now < end ? (uint32_t)(end - now) : 1;
-                r = dlock_ask(dlock, &request, &answer);
+                r = dlock_ask_sized(dlock, &request, &answer, sizeof(request), sizeof(answer));
                 if (r < 0)
                         return r;
                 if (answer.outcome == DLOCK_REJECTED || (show && is_led(&answer)))
@@ -472,32 +440,6 @@ int dlock_observe(struct dlock *dlock, const char *lock, int consistent, uint32_
                 request.after_index = answer.index;
                 show = !(show && nobody_then);
         }
-        if (ret_answer)
-                (void)memcpy(ret_answer, &answer, ANSWER_BYTES_1);
+        copy_answer(&answer, ret_answer, answer_size);
         return 0;
-}
-
-int dlock_status(struct dlock *dlock, struct dlock_answer *ret_answer)
-{
-        return dlock_ask(dlock, &(struct dlock_request){ .operation = DLOCK_OP_STATUS }, ret_answer);
-}
-
-int dlock_members(struct dlock *dlock, struct dlock_answer *ret_answer)
-{
-        return dlock_ask(dlock, &(struct dlock_request){ .operation = DLOCK_OP_MEMBERS }, ret_answer);
-}
-
-int dlock_transfer(struct dlock *dlock, const char *node, struct dlock_answer *ret_answer)
-{
-        return dlock_ask(dlock, &(struct dlock_request){ .operation = DLOCK_OP_TRANSFER, .node = node }, ret_answer);
-}
-
-int dlock_remove(struct dlock *dlock, const char *node, struct dlock_answer *ret_answer)
-{
-        return dlock_ask(dlock, &(struct dlock_request){ .operation = DLOCK_OP_REMOVE, .node = node }, ret_answer);
-}
-
-int dlock_backup(struct dlock *dlock, uint64_t backup, uint64_t offset, struct dlock_answer *ret_answer)
-{
-        return dlock_ask(dlock, &(struct dlock_request){ .operation = DLOCK_OP_BACKUP, .backup = backup, .offset = offset }, ret_answer);
 }

@@ -226,6 +226,7 @@ static uint32_t patience_for_node(const struct dlock *dlock, const struct reques
 static void finish_too_old(struct dlock *dlock, struct request *request, enum dlock_outcome outcome, const char *lack)
 {
         (void)strcpy(request->server, dlock->link.server);
+        request->answer.cause = DLOCK_CAUSE_OLD_VERSION;
         request_finish(dlock, request, outcome,
                        "this node runs an older version, which %s: upgrade dlock-server on its host", lack);
 }
@@ -369,6 +370,8 @@ static void fill_answer(struct request *request, enum dlock_outcome outcome)
         answer->lock = request->further.count > 0 ? request->asked_first.text : request->name.text;
         answer->reason = request->reason;
         answer->server = request->server;
+        if (outcome != DLOCK_NO && outcome != DLOCK_REJECTED)
+                answer->cause = DLOCK_CAUSE_NONE;
 }
 
 void request_detach(struct dlock *dlock, struct request *request)

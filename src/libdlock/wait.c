@@ -81,6 +81,15 @@ static struct waiting *forget(struct waiting *waiting)
         return NULL;
 }
 
+static enum dlock_cause find_cause(const struct waiting *waiting)
+{
+        if (waiting->in_vain)
+                return DLOCK_CAUSE_TOO_SOON;
+        if (waiting->timed_out)
+                return DLOCK_CAUSE_TIMED_OUT;
+        return waiting->asked->given_up ? DLOCK_CAUSE_GIVEN_UP : DLOCK_CAUSE_ENDED;
+}
+
 static void end(struct waiting *waiting, enum dlock_outcome outcome)
 {
         struct dlock_answer *answer = &waiting->asked->answer;
@@ -94,6 +103,7 @@ static void end(struct waiting *waiting, enum dlock_outcome outcome)
         if (outcome == DLOCK_NO) {
                 answer->owner = NULL;
                 answer->token = waiting->in_vain ? answer->token : 0;
+                answer->cause = (int)find_cause(waiting);
         }
         answer->timed_out = waiting->timed_out;
         request_answer(waiting->dlock, waiting->asked, outcome);

@@ -82,6 +82,21 @@ bool wire_read_refusal(const struct wire_frame *frame, struct wire_refusal *ret_
         return frame->type == WIRE_REFUSAL && frame->tag == 0 && bytes_reader_finished(&reader);
 }
 
+uint8_t wire_cause_for(uint16_t version, uint8_t cause)
+{
+        return version >= WIRE_VERSION_CAUSE ? cause : 0;
+}
+
+static void code_cause(struct codec codec, enum wire_outcome outcome, uint8_t *cause)
+{
+        bool is_sent = codec.out ? *cause != 0 : codec.in->left > 0;
+
+        if (!is_sent || (outcome != WIRE_NO && outcome != WIRE_REJECTED))
+                return;
+        codec_u8(codec, cause);
+        codec_check(codec, *cause != 0);
+}
+
 static void code_result(struct codec codec, struct wire_result *result)
 {
         codec_enum(codec, WIRE_YES, WIRE_REENTERED, result->outcome);
@@ -93,6 +108,7 @@ static void code_result(struct codec codec, struct wire_result *result)
         codec_u16(codec, &result->holders);
         codec_client_id(codec, true, &result->owner);
         wire_code_people_text(codec, result->reason, sizeof(result->reason));
+        code_cause(codec, result->outcome, &result->cause);
         codec_check(codec, limit_slots_is_valid(result->slots) && result->holders <= slots_capacity(result->slots));
         codec_check(codec, result->free_in_ms == 0 || (result->free_in_ms <= LIMIT_DELAY_MS && result->outcome == WIRE_NO && result->owner.size == 0));
 }
@@ -145,6 +161,7 @@ static void code_page(struct codec codec, uint8_t type, struct wire_page *page)
         codec_bool(codec, &page->more);
         codec_u16(codec, &page->count);
         wire_code_people_text(codec, page->reason, sizeof(page->reason));
+        code_cause(codec, page->outcome, &page->cause);
         codec_check(codec, page->count <= LIMIT_PAGE_ROWS);
         codec_check(codec, page->free_in_ms == 0 || (page->free_in_ms <= LIMIT_DELAY_MS && page->count == 0 && page->outcome == WIRE_YES));
         codec_check(codec, page->outcome == WIRE_YES || (page->count == 0 && !page->more));
@@ -338,6 +355,7 @@ static void code_piece(struct codec codec, struct wire_piece *piece)
         codec_u64(codec, &piece->total);
         codec_blob(codec, LIMIT_BACKUP_PIECE_BYTES, &piece->data, &piece->size);
         wire_code_people_text(codec, piece->reason, sizeof(piece->reason));
+        code_cause(codec, piece->outcome, &piece->cause);
         codec_check(codec, piece_is_sound(piece));
 }
 

@@ -26,7 +26,9 @@
 #define WIRE_VERSION_USER_NAME 3
 /* And it has EXTEND, and fixed leases in PREEMPT and in rows. */
 #define WIRE_VERSION_FIXED 3
-#define WIRE_VERSION_MAX WIRE_VERSION_STATE
+/* In version 4, a result, page or piece that refuses ends with a byte: its enum dlock_cause. */
+#define WIRE_VERSION_CAUSE 4
+#define WIRE_VERSION_MAX WIRE_VERSION_CAUSE
 /* As after_token of SHOW: of all grants the last that --once-per counts, in a row whose expires_ms says for how long. Older nodes answer without a row. */
 #define WIRE_LAST_GRANT UINT64_MAX
 /* u32 length, u8 type, u64 tag. */
@@ -204,6 +206,7 @@ struct wire_result {
         uint16_t holders;                    /* CHECK: so many hold it; 0: nobody. Otherwise see above */
         struct client_id owner;              /* size 0: nobody, or not told */
         char reason[LIMIT_REASON_BYTES + 1];
+        uint8_t cause;                       /* 0: not sent */
 };
 
 struct wire_row {
@@ -280,6 +283,7 @@ struct wire_page {
         bool more;
         uint16_t count;
         char reason[LIMIT_REASON_BYTES + 1];
+        uint8_t cause;                       /* 0: not sent */
 };
 
 struct wire_state {
@@ -303,6 +307,7 @@ struct wire_piece {
         const uint8_t *data;                 /* read: points into the frame; at most LIMIT_BACKUP_PIECE_BYTES */
         size_t size;
         char reason[LIMIT_REASON_BYTES + 1];
+        uint8_t cause;                       /* 0: not sent */
 };
 
 /* --- frames --- */
@@ -322,6 +327,9 @@ enum wire_frame_status wire_frame_parse(const uint8_t *data, size_t size, size_t
 
 /* The type of the frame that answers such a request. 0: this type is no request. */
 enum wire_type wire_reply_type(enum wire_type request);
+
+/* The cause for a reply to a client of this version. An older client gets 0, because it accepts no further byte. */
+uint8_t wire_cause_for(uint16_t version, uint8_t cause);
 
 /* --- writers: append one whole frame to out --- */
 void wire_write_hello(struct bytes *out, const struct wire_hello *hello);

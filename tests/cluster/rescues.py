@@ -80,3 +80,13 @@ def one_host(cluster, status=0):
     systemctl.write_text(f'#!/bin/sh\necho "$2 $3 $4 $5 $6" >>{calls}\nexit {status}\n')
     systemctl.chmod(0o755)
     return {"env": {**os.environ, "DLOCK_SYSTEMCTL": str(systemctl)}}, calls
+
+
+def begin_anew(node, file, *options):
+    """The node loses its disk, and leads a new cluster that is made of this backup. Returns what dlockd said."""
+    node.kill()
+    empty(node)
+    status, out, error = restore(node, file, "--accept-loss", *options)
+    assert status == 0 and not error, (status, out, error)
+    node.bring_up()
+    return out

@@ -16,7 +16,7 @@ from commands import tool, variables_of
 from full_disk import small_disk, write_entries
 from kinds import needs_root, takes_long
 from nodes import BUILD, DLOCKCTL, DLOCKD, PATIENCE, Cluster, edit, empty, open_files, picture, wait_until
-from rescues import RAISE, assert_said, backup, dlockd, held_by, only_a_backup, recover, restore, sql, take_locks, wait_for_base
+from rescues import RAISE, assert_said, backup, begin_anew, dlockd, held_by, only_a_backup, recover, restore, sql, take_locks, wait_for_base
 from workers import finish, run_load
 
 LAST_CALL = BUILD / "tests/last_call.so"
@@ -41,16 +41,6 @@ def held_after(log, index):
 
 def log_of(node):
     return node.sql("SELECT idx, kind, lock, client, token FROM log ORDER BY idx")
-
-
-def begin_anew(node, file, *options):
-    """The node loses its disk, and leads a new cluster that is made of this backup. Returns what dlockd said."""
-    node.kill()
-    empty(node)
-    status, out, error = restore(node, file, "--accept-loss", *options)
-    assert status == 0 and not error, (status, out, error)
-    node.bring_up()
-    return out
 
 
 def test_backups_under_load_are_of_one_moment_and_a_new_cluster_goes_on_from_it_with_higher_tokens():

@@ -209,7 +209,7 @@ void front_answer(struct sim *sim, const struct sim_node *node, const struct rep
         } else if (request->type != WIRE_WATCH) {
                 page_write_read(&front->daemon, out_of(pending->socket), request, answer->outcome == LOCK_YES);
         } else if (answer->outcome != LOCK_YES) {
-                watch_refuse(&front->daemon, out_of(pending->socket), request->tag, WIRE_UNKNOWN, "it is behind");
+                watch_refuse(&front->daemon, out_of(pending->socket), request->tag, WIRE_UNKNOWN, 0, "it is behind");
         } else {
                 pending->is_parked = true;
                 watch_add(front->watches, &front->lane, &pending->watcher, request, pending->deadline);

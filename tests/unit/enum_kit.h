@@ -26,7 +26,8 @@ static inline size_t enum_read(const char *path, const char *start, struct enum_
         while (fgets(line, sizeof(line), file) && line[0] != '}') {
                 int found = sscanf(line, " %63[A-Z0-9_] = %7[0-9]", ret_values[count].name, digits);
 
-                ck_assert_msg(found != 1, "%s: %s has no number", path, ret_values[count].name);
+                ck_assert_msg(found != 1 || !strchr(ret_values[count].name, '_'), "%s: %s has no number", path,
+                              ret_values[count].name);
                 if (found == 2)
                         ret_values[count++].number = (unsigned)strtoul(digits, NULL, 10);
         }

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/cleanup.h"
+#include "unit/enum_kit.h"
 #include "unit/suite.h"
 
 static struct daemon node;
@@ -145,5 +146,27 @@ TEST(refusal_at_a_limit_names_the_limit_its_number_and_whose_it_is)
                 ck_assert_int_eq(result.outcome, WIRE_REJECTED);
                 ck_assert_str_eq(result.reason, cases[i].reason);
                 ck_assert_uint_eq(result.token, 0);
+        }
+}
+
+static void expect_cause_of_refusal(struct wire_result result, const char *name)
+{
+        bool refuses = result.outcome == WIRE_NO || result.outcome == WIRE_REJECTED;
+
+        ck_assert_msg(refuses == (result.cause != DLOCK_CAUSE_NONE), "%s has the cause %d", name, result.cause);
+}
+
+TEST(each_refusal_has_a_cause)
+{
+        struct enum_value values[ENUM_VALUES_MAX];
+        size_t count = enum_read("src/lock/outcome.h", "enum lock_outcome {", values);
+        struct wire_result result;
+
+        for (size_t i = 0; i < count && values[i].number < LOCK_ACCEPTED; i++)
+                expect_cause_of_refusal(told(WIRE_PREEMPT, values[i].number), values[i].name);
+        count = enum_read("src/replica/message.h", "enum admin_outcome {", values);
+        for (size_t i = 0; i < count; i++) {
+                outcome_of_admin(values[i].number, &result);
+                expect_cause_of_refusal(result, values[i].name);
         }
 }

@@ -77,6 +77,7 @@ TEST(grant_that_comes_while_it_is_given_up_is_none)
         answer = leaves(0, WIRE_YES);
         ck_assert_int_eq(answer.outcome, DLOCK_NO);
         ck_assert(!answer.timed_out);
+        ck_assert_int_eq(answer.cause, DLOCK_CAUSE_GIVEN_UP);
         ck_assert_uint_eq(answer.token, 0);
         ck_assert_int_eq(dlock_give_up(dlock, wait_id), -ENOENT);
 }
@@ -114,6 +115,7 @@ TEST(wait_ends_with_its_lease)
         answer = leaves(0, WIRE_NO);
         ck_assert_int_eq(answer.outcome, DLOCK_NO);
         ck_assert_ptr_nonnull(strstr(answer.reason, "the wait ended"));
+        ck_assert_int_eq(answer.cause, DLOCK_CAUSE_ENDED);
 }
 
 /* Nobody may count on a lease that may have expired. */
@@ -174,6 +176,7 @@ TEST(lease_that_ends_with_the_patience_of_a_silent_node_is_renewed_no_more)
         pass_ms(1);
         answer = expect_answer(DLOCK_NO);
         ck_assert(answer.timed_out);
+        ck_assert_int_eq(answer.cause, DLOCK_CAUSE_TIMED_OUT);
         pass_ms(1000);
         go_on(5);
         while (node_hears(0, &frame))

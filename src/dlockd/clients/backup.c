@@ -8,6 +8,7 @@
 #include "base/cleanup.h"
 #include "base/diag.h"
 #include "base/os/random.h"
+#include "dlock.h"
 #include "store/backup.h"
 
 struct backup {
@@ -106,7 +107,7 @@ bool backup_piece(struct daemon *daemon, const struct read_request *read, const 
 {
         struct backup *backup = find(daemon, read->connection);
 
-        *ret_piece = (struct wire_piece){ .outcome = WIRE_REJECTED, .leader_age_ms = -1 };
+        *ret_piece = (struct wire_piece){ .outcome = WIRE_REJECTED, .cause = DLOCK_CAUSE_FAILED, .leader_age_ms = -1 };
         if (!backup) {
                 if (event && event->kind == STORE_BACKUP_MADE)
                         store_backup_drop(daemon->store, event->snapshot);

@@ -196,6 +196,8 @@ enum dispatch_access {
 enum dispatch_access dispatch_find_access(enum wire_type type);
 /* False: the connection is to be closed. */
 bool dispatch_request(struct connection *connection, const struct wire_frame *frame);
+/* Sends the result, and forgets the request. */
+void dispatch_finish(struct waiting *waiting, struct wire_result *result);
 /* Writes the answer to a request that waited among the pages. */
 void dispatch_write_page(const struct waiting *waiting, struct bytes *out);
 

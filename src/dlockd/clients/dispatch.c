@@ -54,54 +54,56 @@ static bool is_operator(const struct connection *connection)
                owner_of_peer(connection->stream.fd, &uid) == OWNER_LOCAL && (uid == 0 || uid == geteuid());
 }
 
-/* Answers a request of any type with only an outcome and a reason. */
-static void write_failure(struct connection *connection, enum wire_type type, uint64_t tag, enum wire_outcome outcome,
-                          const char *reason)
+/* Answers a request of any type with only an outcome, a cause and a reason. */
+static void write_failure(struct connection *connection, enum wire_type type, uint64_t tag, struct reply failure)
 {
+        uint8_t cause = wire_cause_for(connection->version, failure.cause);
+        enum wire_outcome outcome = failure.outcome;
         enum wire_type reply = wire_reply_type(type);
         struct bytes *out = connection_out(connection);
 
         if (reply == WIRE_RESULT) {
-                struct wire_result result = { .tag = tag, .outcome = outcome, .leader_age_ms = -1 };
+                struct wire_result result = { .tag = tag, .outcome = outcome, .cause = cause, .leader_age_ms = -1 };
 
-                (void)snprintf(result.reason, sizeof(result.reason), "%s", reason);
+                (void)snprintf(result.reason, sizeof(result.reason), "%s", failure.reason);
                 wire_write_result(out, &result);
         } else if (reply == WIRE_PIECE) {
-                struct wire_piece piece = { .tag = tag, .outcome = outcome, .leader_age_ms = -1 };
+                struct wire_piece piece = { .tag = tag, .outcome = outcome, .cause = cause, .leader_age_ms = -1 };
 
-                (void)snprintf(piece.reason, sizeof(piece.reason), "%s", reason);
+                (void)snprintf(piece.reason, sizeof(piece.reason), "%s", failure.reason);
                 wire_write_piece(out, &piece);
         } else if (reply == WIRE_CHANGES) {
-                watch_refuse(connection->table->daemon, out, tag, outcome, reason);
+                watch_refuse(connection->table->daemon, out, tag, outcome, cause, failure.reason);
         } else {
-                struct wire_page page = { .tag = tag, .outcome = outcome, .leader_age_ms = -1 };
+                struct wire_page page = { .tag = tag, .outcome = outcome, .cause = cause, .leader_age_ms = -1 };
 
-                (void)snprintf(page.reason, sizeof(page.reason), "%s", reason);
+                (void)snprintf(page.reason, sizeof(page.reason), "%s", failure.reason);
                 wire_write_page_end(out, wire_write_page_begin(out, reply, &page));
         }
 }
 
-/* The request will never succeed as it is. */
-static void reject(struct connection *connection, const struct wire_request *request, const char *reason)
+static void reject(struct connection *connection, const struct wire_request *request, uint8_t cause, const char *reason)
 {
-        write_failure(connection, request->type, request->tag, WIRE_REJECTED, reason);
+        write_failure(connection, request->type, request->tag, (struct reply){ WIRE_REJECTED, cause, reason });
 }
 
 /* Another node, or a later attempt, may succeed. */
 static void refuse_client(struct connection *connection, const struct wire_request *request, const char *reason)
 {
-        write_failure(connection, request->type, request->tag, WIRE_UNKNOWN, reason);
+        write_failure(connection, request->type, request->tag,
+                      (struct reply){ WIRE_UNKNOWN, DLOCK_CAUSE_NONE, reason });
 }
 
-static void finish_with_failure(struct waiting *waiting, enum wire_outcome outcome, const char *reason)
+static void finish_with_failure(struct waiting *waiting, enum wire_outcome outcome, uint8_t cause, const char *reason)
 {
-        write_failure(waiting->connection, waiting->type, waiting->tag, outcome, reason);
+        write_failure(waiting->connection, waiting->type, waiting->tag, (struct reply){ outcome, cause, reason });
         dispatch_forget(waiting->connection, waiting);
 }
 
-static void finish_with_result(struct waiting *waiting, struct wire_result *result)
+void dispatch_finish(struct waiting *waiting, struct wire_result *result)
 {
         result->tag = waiting->tag;
+        result->cause = wire_cause_for(waiting->connection->version, result->cause);
         wire_write_result(connection_out(waiting->connection), result);
         dispatch_forget(waiting->connection, waiting);
 }
@@ -163,7 +165,7 @@ static void start_change(struct connection *connection, const struct wire_reques
                 change.client = connection->client;
         missing = find_missing(&change);
         if (missing) {
-                reject(connection, request, missing);
+                reject(connection, request, DLOCK_CAUSE_INVALID, missing);
                 return;
         }
         waiting = dispatch_add_waiting(connection, request, false);
@@ -203,7 +205,7 @@ static void finish_change(struct waiting *waiting, const struct replica_answer *
         daemon_of(waiting)->metrics.answers[answer->outcome]++;
         if (waiting->wants && answer->outcome == LOCK_WAITING)
                 dispatch_remember_waiter(waiting->connection, answer->token);
-        finish_with_result(waiting, &result);
+        dispatch_finish(waiting, &result);
 }
 
 /* --- reads --- */
@@ -232,7 +234,8 @@ static void start_read(struct connection *connection, const struct wire_request 
 
 static void finish_stale(struct waiting *waiting)
 {
-        finish_with_failure(waiting, WIRE_UNKNOWN, page_why_not(daemon_of(waiting), waiting->request->consistent));
+        finish_with_failure(waiting, WIRE_UNKNOWN, DLOCK_CAUSE_NONE,
+                            page_why_not(daemon_of(waiting), waiting->request->consistent));
 }
 
 static void finish_check(struct waiting *waiting, const struct replica_answer *answer)
@@ -295,7 +298,7 @@ static void start_watch(struct connection *connection, const struct wire_request
         struct waiting *waiting;
 
         if (connection->watches == LIMIT_CONNECTION_WATCHES) {
-                reject(connection, request, "too many watches on this connection: open another one");
+                reject(connection, request, DLOCK_CAUSE_LIMIT, "too many watches on this connection: open another one");
                 return;
         }
         if (table->watches == LIMIT_WATCHES) {
@@ -330,7 +333,7 @@ static void read_backup(struct connection *connection, const struct wire_request
         struct waiting *waiting = dispatch_add_waiting(connection, request, false);
 
         if (!backup_read(daemon_of(waiting), connection->id, request, origin_of(waiting).tag))
-                finish_with_failure(waiting, WIRE_REJECTED,
+                finish_with_failure(waiting, WIRE_REJECTED, DLOCK_CAUSE_NOT_FOUND,
                                     "this backup no longer exists on the node: start a new one");
 }
 
@@ -370,6 +373,7 @@ void connection_backup(struct connection_table *table, const struct read_request
         connection = connection_find(table, request->connection);
         assert(connection);
         piece.tag = waiting->tag;
+        piece.cause = wire_cause_for(connection->version, piece.cause);
         wire_write_piece(connection_out(connection), &piece);
         dispatch_forget(connection, waiting);
         daemon_want_turn(table->daemon);
@@ -400,7 +404,7 @@ static void finish_admin(struct waiting *waiting, const struct replica_answer *a
         struct wire_result result;
 
         outcome_of_admin(answer->admin, &result);
-        finish_with_result(waiting, &result);
+        dispatch_finish(waiting, &result);
 }
 
 static void start_transfer(struct connection *connection, const struct wire_request *request)
@@ -449,7 +453,7 @@ static void finish_remove(struct waiting *waiting, const struct replica_answer *
                 result.holders = WIRE_HOLDERS_WAS_GUEST;
         if (result.outcome == WIRE_YES && waiting->codes > 0)
                 (void)snprintf(result.reason, sizeof(result.reason), "%u %s cancelled", waiting->codes, what);
-        finish_with_result(waiting, &result);
+        dispatch_finish(waiting, &result);
 }
 
 /* --- invites --- */
@@ -458,11 +462,12 @@ static void start_invite(struct connection *connection, const struct wire_reques
 {
         struct admin_request admin = { .kind = ADMIN_INVITE };
         char buffer[LIMIT_REASON_BYTES + 1];
-        const char *problem = invite_problem(connection->table->daemon, request, buffer);
+        uint8_t cause;
+        const char *problem = invite_problem(connection->table->daemon, request, buffer, &cause);
         struct waiting *waiting;
 
         if (problem) {
-                reject(connection, request, problem);
+                reject(connection, request, cause, problem);
                 return;
         }
         waiting = dispatch_add_waiting(connection, request, false);
@@ -477,7 +482,7 @@ static void finish_invite(struct waiting *waiting, const struct replica_answer *
 
         outcome_of_admin(answer->admin, &result);
         if (result.outcome != WIRE_YES) {
-                finish_with_failure(waiting, result.outcome, result.reason);
+                finish_with_failure(waiting, result.outcome, result.cause, result.reason);
                 return;
         }
         invite_write(daemon_of(waiting), connection_out(waiting->connection), waiting->tag, waiting->code);
@@ -491,27 +496,28 @@ static void start_cancel_invite(struct connection *connection, const struct wire
 
 /* --- rules --- */
 
-/* Why an operator of this node cannot change this rule. NULL: the operator can. */
-static const char *find_rule_problem(const struct connection *connection, const struct wire_request *request)
+/* Rejects the request and returns false if an operator of this node cannot change this rule. */
+static bool admit_rule_change(struct connection *connection, const struct wire_request *request)
 {
         char tag[PRINCIPAL_TAG_BYTES];
 
         if (replica_guest_tag(connection->table->daemon->replica, tag))
-                return "this host is a guest of the cluster: run the command on a member that is no guest";
-        if (rule_is_reserved(request->name.text))
-                return "names below " RULE_RESERVED " belong to root, and no rule changes that";
-        return NULL;
+                reject(connection, request, DLOCK_CAUSE_PERMISSION,
+                       "this host is a guest of the cluster: run the command on a member that is no guest");
+        else if (rule_is_reserved(request->name.text))
+                reject(connection, request, DLOCK_CAUSE_INVALID,
+                       "names below " RULE_RESERVED " belong to root, and no rule changes that");
+        else
+                return true;
+        return false;
 }
 
 static void start_set_rule(struct connection *connection, const struct wire_request *request)
 {
         struct admin_request admin = { .kind = ADMIN_RULE, .lock = request->name };
-        const char *problem = find_rule_problem(connection, request);
 
-        if (problem) {
-                reject(connection, request, problem);
+        if (!admit_rule_change(connection, request))
                 return;
-        }
         wire_request_who(request, admin.who);
         start_admin(connection, request, &admin);
 }
@@ -519,13 +525,10 @@ static void start_set_rule(struct connection *connection, const struct wire_requ
 /* A preview is a consistent read, so that it includes every grant so far. */
 static void start_preview(struct connection *connection, const struct wire_request *request)
 {
-        const char *problem = find_rule_problem(connection, request);
         struct waiting *waiting;
 
-        if (problem) {
-                reject(connection, request, problem);
+        if (!admit_rule_change(connection, request))
                 return;
-        }
         waiting = add_read(connection, request);
         waiting->request->consistent = true;
         rules_prepare_preview(waiting, request);
@@ -540,7 +543,7 @@ static void finish_preview(struct waiting *waiting, const struct replica_answer 
                 finish_stale(waiting);
         } else if (replica_members(daemon_of(waiting)->replica)->level < LEVEL_RULES) {
                 outcome_of_admin(ADMIN_OLD_MEMBER, &old);
-                finish_with_failure(waiting, old.outcome, old.reason);
+                finish_with_failure(waiting, old.outcome, old.cause, old.reason);
         } else {
                 rules_read_log(waiting);
         }
@@ -641,7 +644,7 @@ bool dispatch_request(struct connection *connection, const struct wire_frame *fr
         connection->table->daemon->metrics.requests++;
         request.version = connection->version;
         if (access == ACCESS_OPERATORS && !is_operator(connection)) {
-                reject(connection, &request,
+                reject(connection, &request, DLOCK_CAUSE_PERMISSION,
                        "permission denied: only root and the node's own user may do this, "
                        "through the node's Unix socket");
                 return true;

@@ -10,6 +10,7 @@
 
 #include "base/cleanup.h"
 #include "base/os/random.h"
+#include "dlock.h"
 #include "dlockd/clients/page.h"
 #include "format/line.h"
 #include "net/tls.h"
@@ -49,24 +50,29 @@ static bool is_for_leader(const struct daemon *daemon, const char *name)
 }
 
 const char *invite_problem(const struct daemon *daemon, const struct wire_request *request,
-                           char words[LIMIT_REASON_BYTES + 1])
+                           char words[LIMIT_REASON_BYTES + 1], uint8_t *ret_cause)
 {
         const struct config *config = &daemon->config;
         const struct raft_member *self = own_member(daemon);
         char example[INET_ADDRSTRLEN], file[24] = "leader.ini";
         struct address address;
 
+        *ret_cause = DLOCK_CAUSE_INVALID;
         if (config->is_dev)
                 return "this node runs with --dev, so no other node can join it";
-        if (!self)
+        if (!self) {
+                *ret_cause = DLOCK_CAUSE_NOT_READY;
                 return "this node is not a member of a cluster yet";
+        }
         if (request->witness && !request->is_stem && is_for_leader(daemon, request->node))
                 return "a witness cannot take the place of dlock-leader: remove that node with \"dlockctl remove\", "
                        "and invite the witness without a name";
-        if (address_parse(daemon->address, 0, &address) && !address_is_local(&address) && !address_is_any(&address))
-                return digest_is_null(&self->key)
-                               ? "the cluster does not know the key of this node yet: try again in a moment"
-                               : NULL;
+        if (address_parse(daemon->address, 0, &address) && !address_is_local(&address) && !address_is_any(&address)) {
+                if (!digest_is_null(&self->key))
+                        return NULL;
+                *ret_cause = DLOCK_CAUSE_NOT_READY;
+                return "the cluster does not know the key of this node yet: try again in a moment";
+        }
         if (config->role == CONFIG_FOLLOWER)
                 (void)snprintf(file, sizeof(file), "follower-%u.ini", config->instance);
         (void)snprintf(

@@ -7,7 +7,7 @@
 
 /* NULL: this node may invite. Else why other hosts could not join through it, for people. */
 const char *invite_problem(const struct daemon *daemon, const struct wire_request *request,
-                           char words[LIMIT_REASON_BYTES + 1]);
+                           char words[LIMIT_REASON_BYTES + 1], uint8_t *ret_cause);
 /* Makes a code with a new secret, and the wish of it. */
 void invite_make(const struct daemon *daemon, const struct wire_request *request, struct invite_code *ret_code,
                  struct raft_invite *ret_invite);

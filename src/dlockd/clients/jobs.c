@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/cleanup.h"
+#include "dlock.h"
 #include "dlockd/clients/page.h"
 #include "format/line.h"
 #include "lock/job.h"
@@ -121,6 +122,8 @@ void page_write_jobs(const struct daemon *daemon, struct bytes *out, const struc
 
         if (!fresh || raft_configuration(replica_raft(daemon->replica))->level < LEVEL_JOBS) {
                 refusal.outcome = fresh ? WIRE_REJECTED : WIRE_UNKNOWN;
+                if (fresh)
+                        refusal.cause = wire_cause_for(request->version, DLOCK_CAUSE_OLD_VERSION);
                 (void)snprintf(refusal.reason, sizeof(refusal.reason), "%s",
                                fresh ? "a member runs an older version, which has no jobs: upgrade all nodes"
                                      : page_why_not(daemon, request->consistent));

@@ -8,84 +8,84 @@
 #include "lock/rules.h"
 
 /* The answer that clients get for an outcome. explain() writes the texts that contain numbers or names. */
-struct telling {
-        enum wire_outcome outcome;
-        const char *reason;
-};
-
-static const struct telling changes[] = {
-        [LOCK_YES] = { WIRE_YES, "" },
-        [LOCK_HELD] = { WIRE_NO, "" },
-        [LOCK_NOT_OWNER] = { WIRE_NO, "" },
-        [LOCK_FOREIGN_CLIENT] = { WIRE_REJECTED,
+static const struct reply changes[] = {
+        [LOCK_YES] = { WIRE_YES, DLOCK_CAUSE_NONE, "" },
+        [LOCK_HELD] = { WIRE_NO, DLOCK_CAUSE_HELD, "" },
+        [LOCK_NOT_OWNER] = { WIRE_NO, DLOCK_CAUSE_NOT_HELD, "" },
+        [LOCK_FOREIGN_CLIENT] = { WIRE_REJECTED, DLOCK_CAUSE_FOREIGN_CLIENT,
                                   "this client id belongs to another user or host: expected an id of your own" },
-        [LOCK_FULL] = { WIRE_REJECTED, "" },
-        [LOCK_UNKNOWN] = { WIRE_UNKNOWN, "no answer in time: it may have happened or not" },
-        [LOCK_NO_LEADER] = { WIRE_UNKNOWN, "no leader with a majority in time" },
-        [LOCK_NOT_LEADER] = { WIRE_UNKNOWN, "no leader with a majority in time" },
-        [LOCK_NO_SESSION] = { WIRE_NO, "no such session: it has ended, belongs to another client, or is a lease" },
-        [LOCK_TOO_SOON] = { WIRE_NO, "" },
-        [LOCK_QUIET] = { WIRE_REJECTED, "" },
-        [LOCK_LATER] = { WIRE_UNKNOWN, "the lock was about to become free, but not in time" },
-        [LOCK_WAITING] = { WIRE_WAITING, "" },
-        [LOCK_REENTERED] = { WIRE_REENTERED, "" },
-        [LOCK_NOT_ALONE] = { WIRE_REJECTED,
+        [LOCK_FULL] = { WIRE_REJECTED, DLOCK_CAUSE_LIMIT, "" },
+        [LOCK_UNKNOWN] = { WIRE_UNKNOWN, DLOCK_CAUSE_NONE, "no answer in time: it may have happened or not" },
+        [LOCK_NO_LEADER] = { WIRE_UNKNOWN, DLOCK_CAUSE_NONE, "no leader with a majority in time" },
+        [LOCK_NOT_LEADER] = { WIRE_UNKNOWN, DLOCK_CAUSE_NONE, "no leader with a majority in time" },
+        [LOCK_NO_SESSION] = { WIRE_NO, DLOCK_CAUSE_ENDED,
+                              "no such session: it has ended, belongs to another client, or is a lease" },
+        [LOCK_TOO_SOON] = { WIRE_NO, DLOCK_CAUSE_TOO_SOON, "" },
+        [LOCK_QUIET] = { WIRE_REJECTED, DLOCK_CAUSE_RECOVERING, "" },
+        [LOCK_LATER] = { WIRE_UNKNOWN, DLOCK_CAUSE_NONE, "the lock was about to become free, but not in time" },
+        [LOCK_WAITING] = { WIRE_WAITING, DLOCK_CAUSE_NONE, "" },
+        [LOCK_REENTERED] = { WIRE_REENTERED, DLOCK_CAUSE_NONE, "" },
+        [LOCK_NOT_ALONE] = { WIRE_REJECTED, DLOCK_CAUSE_INVALID,
                              "this lock shares a session or lease with others, so it can only be broken at once (--now)" },
-        [LOCK_DELAYED] = { WIRE_NO, "" },
-        [LOCK_OTHER_TTL] = { WIRE_REJECTED, "" },
-        [LOCK_ENDED] = { WIRE_NO, "the session or lease has ended" },
-        [LOCK_BROKEN] = { WIRE_NO, "an operator broke the lock" },
-        [LOCK_OLD_MEMBER] = { WIRE_REJECTED,
+        [LOCK_DELAYED] = { WIRE_NO, DLOCK_CAUSE_LOCK_DELAY, "" },
+        [LOCK_OTHER_TTL] = { WIRE_REJECTED, DLOCK_CAUSE_INVALID, "" },
+        [LOCK_ENDED] = { WIRE_NO, DLOCK_CAUSE_ENDED, "the session or lease has ended" },
+        [LOCK_BROKEN] = { WIRE_NO, DLOCK_CAUSE_BROKEN, "an operator broke the lock" },
+        [LOCK_OLD_MEMBER] = { WIRE_REJECTED, DLOCK_CAUSE_OLD_VERSION,
                               "a member of the cluster runs an older version that cannot do this: upgrade it first" },
-        [LOCK_FORBIDDEN] = { WIRE_REJECTED, "" },
-        [LOCK_NAMELESS] = { WIRE_UNKNOWN,
+        [LOCK_FORBIDDEN] = { WIRE_REJECTED, DLOCK_CAUSE_RULE, "" },
+        [LOCK_NAMELESS] = { WIRE_UNKNOWN, DLOCK_CAUSE_NONE,
                             "a rule needs the name of this user, and the node could not look it up in time" },
-        [LOCK_FOREIGN_JOB] = { WIRE_REJECTED,
+        [LOCK_FOREIGN_JOB] = { WIRE_REJECTED, DLOCK_CAUSE_PERMISSION,
                                "this job belongs to another user: only that user and root may change it" },
-        [LOCK_OTHER_LEASE] = { WIRE_REJECTED, "this lease has a fixed end, so it cannot be renewed" },
-        [LOCK_GUEST] = { WIRE_REJECTED,
+        [LOCK_OTHER_LEASE] = { WIRE_REJECTED, DLOCK_CAUSE_INVALID,
+                               "this lease has a fixed end, so it cannot be renewed" },
+        [LOCK_GUEST] = { WIRE_REJECTED, DLOCK_CAUSE_PERMISSION,
                          "this host is a guest of the cluster: run the command on a member that is no guest" },
 };
 
 /* Yes, not possible, and not yet. */
-static const struct telling admins[] = {
-        [ADMIN_DONE] = { WIRE_YES, "" },
-        [ADMIN_NO_SUCH_NODE] = { WIRE_REJECTED, "no member has this name; \"dlockctl members\" lists the members" },
-        [ADMIN_NOT_A_VOTER] = { WIRE_REJECTED, "this node does not vote, so it cannot lead" },
-        [ADMIN_NOT_CAUGHT_UP] = { WIRE_UNKNOWN,
+static const struct reply admins[] = {
+        [ADMIN_DONE] = { WIRE_YES, DLOCK_CAUSE_NONE, "" },
+        [ADMIN_NO_SUCH_NODE] = { WIRE_REJECTED, DLOCK_CAUSE_NOT_FOUND,
+                                 "no member has this name; \"dlockctl members\" lists the members" },
+        [ADMIN_NOT_A_VOTER] = { WIRE_REJECTED, DLOCK_CAUSE_INVALID, "this node does not vote, so it cannot lead" },
+        [ADMIN_NOT_CAUGHT_UP] = { WIRE_UNKNOWN, DLOCK_CAUSE_NONE,
                                   "this node was not connected to the leader, or not up to date, in time; the request may still take effect" },
-        [ADMIN_LAST_VOTER] = { WIRE_REJECTED,
+        [ADMIN_LAST_VOTER] = { WIRE_REJECTED, DLOCK_CAUSE_INVALID,
                                "this is the only voter that serves clients: let another host join first" },
-        [ADMIN_NO_MAJORITY_LEFT] = { WIRE_REJECTED,
+        [ADMIN_NO_MAJORITY_LEFT] = { WIRE_REJECTED, DLOCK_CAUSE_NOT_READY,
                                      "too few of the other voters are connected to continue without this one" },
-        [ADMIN_LATER] = { WIRE_UNKNOWN,
+        [ADMIN_LATER] = { WIRE_UNKNOWN, DLOCK_CAUSE_NONE,
                           "no leader with a majority in time, or another change was in progress; the request may still take effect" },
-        [ADMIN_WITNESS] = { WIRE_REJECTED,
+        [ADMIN_WITNESS] = { WIRE_REJECTED, DLOCK_CAUSE_INVALID,
                             "this node is a witness, which leads only while no other node can: expected a node that serves clients" },
-        [ADMIN_HAD_NOTHING] = { WIRE_NO, "" },
-        [ADMIN_GOES_ON] = { WIRE_UNKNOWN,
+        [ADMIN_HAD_NOTHING] = { WIRE_NO, DLOCK_CAUSE_NOT_FOUND, "" },
+        [ADMIN_GOES_ON] = { WIRE_UNKNOWN, DLOCK_CAUSE_NONE,
                             "not everything has ended in time, but the rest will; repeat the command to wait for it" },
-        [ADMIN_OLD_MEMBER] = { WIRE_REJECTED,
+        [ADMIN_OLD_MEMBER] = { WIRE_REJECTED, DLOCK_CAUSE_OLD_VERSION,
                                "a member of the cluster runs an older version that cannot do this: upgrade it first; \"dlockctl members\" lists the members" },
-        [ADMIN_FOREIGN_GRANT] = { WIRE_REJECTED,
+        [ADMIN_FOREIGN_GRANT] = { WIRE_REJECTED, DLOCK_CAUSE_PERMISSION,
                                   "only root, the user of the nodes and the user who acquired the lock can do this, through the Unix socket of a node" },
-        [ADMIN_GUEST] = { WIRE_REJECTED,
+        [ADMIN_GUEST] = { WIRE_REJECTED, DLOCK_CAUSE_PERMISSION,
                           "this host is a guest of the cluster: run the command on a host whose node votes" },
-        [ADMIN_TOO_MANY_INVITES] = { WIRE_REJECTED,
+        [ADMIN_TOO_MANY_INVITES] = { WIRE_REJECTED, DLOCK_CAUSE_LIMIT,
                                      "16 codes are open, which is the limit: \"dlockctl invite --list\" shows them, and \"dlockctl invite --cancel\" cancels one" },
-        [ADMIN_NO_SUCH_INVITE] = { WIRE_REJECTED, "no open code has this id; \"dlockctl invite --list\" lists them" },
-        [ADMIN_CONNECTED] = { WIRE_REJECTED,
+        [ADMIN_NO_SUCH_INVITE] = { WIRE_REJECTED, DLOCK_CAUSE_NOT_FOUND,
+                                   "no open code has this id; \"dlockctl invite --list\" lists them" },
+        [ADMIN_CONNECTED] = { WIRE_REJECTED, DLOCK_CAUSE_INVALID,
                               "the node of this name is connected: stop it first, or invite without a name" },
-        [ADMIN_NO_SUCH_RULE] = { WIRE_NO, "" },
-        [ADMIN_TOO_MANY_RULES] = { WIRE_REJECTED, "the cluster has 256 rules, which is the limit: remove one first" },
-        [ADMIN_NOT_LEADER] = { WIRE_UNKNOWN, "no leader in time" },
+        [ADMIN_NO_SUCH_RULE] = { WIRE_NO, DLOCK_CAUSE_NOT_FOUND, "" },
+        [ADMIN_TOO_MANY_RULES] = { WIRE_REJECTED, DLOCK_CAUSE_LIMIT,
+                                   "the cluster has 256 rules, which is the limit: remove one first" },
+        [ADMIN_NOT_LEADER] = { WIRE_UNKNOWN, DLOCK_CAUSE_NONE, "no leader in time" },
 };
 
-static struct wire_result result_of(const struct telling *telling)
+static struct wire_result result_of(const struct reply *reply)
 {
-        struct wire_result result = { .outcome = telling->outcome, .leader_age_ms = -1 };
+        struct wire_result result = { .outcome = reply->outcome, .cause = reply->cause, .leader_age_ms = -1 };
 
-        memcpy(result.reason, telling->reason, strnlen(telling->reason, sizeof(result.reason) - 1));
+        memcpy(result.reason, reply->reason, strnlen(reply->reason, sizeof(result.reason) - 1));
         return result;
 }
 
@@ -146,7 +146,7 @@ static void tell_limit(uint64_t token, char reason[LIMIT_REASON_BYTES + 1])
                                names[limit]);
 }
 
-/* Writes the reasons that depend on more than the outcome. */
+/* Writes the causes and reasons that depend on more than the outcome. */
 static void explain(const struct daemon *daemon, enum wire_type type, const struct replica_answer *answer,
                     struct wire_result *result)
 {
@@ -154,9 +154,14 @@ static void explain(const struct daemon *daemon, enum wire_type type, const stru
 
         switch ((int)answer->outcome) {
         case LOCK_HELD:
-                reason = answer->owner.size > 0
-                                 ? NULL
-                                 : "it is free, but reserved for an earlier waiter that also waits for other locks";
+                if (answer->owner.size > 0)
+                        break;
+                result->cause = DLOCK_CAUSE_RESERVED;
+                reason = "it is free, but reserved for an earlier waiter that also waits for other locks";
+                break;
+        case LOCK_NOT_OWNER:
+                if (type == WIRE_REMOVE_JOB)
+                        result->cause = DLOCK_CAUSE_NOT_FOUND;
                 break;
         case LOCK_WAITING:
                 outcome_tell_quiet(daemon, result->reason);
@@ -181,6 +186,8 @@ static void explain(const struct daemon *daemon, enum wire_type type, const stru
                 result->token = 0;
                 result->owner = (struct client_id){ .size = 0 };
                 result->holders = WIRE_HOLDERS_FORBIDDEN;
+                if (answer->owner.size == 0)
+                        result->cause = DLOCK_CAUSE_RULE_TCP;
                 break;
         case LOCK_OTHER_TTL:
                 (void)snprintf(result->reason, sizeof(result->reason),
@@ -191,11 +198,14 @@ static void explain(const struct daemon *daemon, enum wire_type type, const stru
                 reason = type == WIRE_EXTEND ? "this lock has no fixed lease, so it cannot be extended" : NULL;
                 break;
         case LOCK_NO_SESSION:
-                result->outcome = type == WIRE_PREEMPT ? WIRE_REJECTED : WIRE_NO;
-                reason = type == WIRE_AWAIT ? "no longer waiting: the session has ended, or the wait was given up"
-                         : type == WIRE_KEEP || type == WIRE_BEGIN || type == WIRE_DUE || type == WIRE_EXTEND
-                                 ? "an operator broke this lock: it becomes free when its lease expires"
-                                 : NULL;
+                if (type == WIRE_PREEMPT) {
+                        result->outcome = WIRE_REJECTED;
+                } else if (type == WIRE_AWAIT) {
+                        reason = "no longer waiting: the session has ended, or the wait was given up";
+                } else if (type == WIRE_KEEP || type == WIRE_BEGIN || type == WIRE_DUE || type == WIRE_EXTEND) {
+                        result->cause = DLOCK_CAUSE_BROKEN;
+                        reason = "an operator broke this lock: it becomes free when its lease expires";
+                }
                 break;
         case LOCK_UNKNOWN:
                 reason = raft_has_quorum(replica_raft(daemon->replica))

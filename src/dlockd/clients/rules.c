@@ -180,9 +180,7 @@ void rules_test(struct waiting *waiting)
                 answer.told = (struct lock_answer){ .outcome = LOCK_NAMELESS };
         }
         outcome_of_change(connection->table->daemon, WIRE_PREEMPT, &answer, &result);
-        result.tag = waiting->tag;
-        wire_write_result(connection_out(connection), &result);
-        dispatch_forget(connection, waiting);
+        dispatch_finish(waiting, &result);
 }
 
 /* --- the names of other hosts' users --- */

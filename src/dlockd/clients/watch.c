@@ -405,9 +405,10 @@ bool watch_turn(struct watch_table *table)
         return !TAILQ_EMPTY(&table->looking);
 }
 
-void watch_refuse(const struct daemon *daemon, struct bytes *out, uint64_t tag, enum wire_outcome outcome, const char *reason)
+void watch_refuse(const struct daemon *daemon, struct bytes *out, uint64_t tag, enum wire_outcome outcome, uint8_t cause, const char *reason)
 {
-        struct wire_page page = { .tag = tag, .outcome = outcome, .index = replica_applied(daemon->replica), .leader_age_ms = replica_leader_age_ms(daemon->replica) };
+        struct wire_page page = { .tag = tag, .outcome = outcome, .cause = cause,
+                                  .index = replica_applied(daemon->replica), .leader_age_ms = replica_leader_age_ms(daemon->replica) };
 
         (void)snprintf(page.reason, sizeof(page.reason), "%s", reason);
         wire_write_page_end(out, wire_write_page_begin(out, WIRE_CHANGES, &page));

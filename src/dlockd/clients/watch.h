@@ -48,4 +48,4 @@ void watch_remove(struct watch_table *table, struct watcher *watcher);
 /* Once per turn, after what is committed was applied. True: there is more to do at once. */
 bool watch_turn(struct watch_table *table);
 /* One who watches cannot be served: why. */
-void watch_refuse(const struct daemon *daemon, struct bytes *out, uint64_t tag, enum wire_outcome outcome, const char *reason);
+void watch_refuse(const struct daemon *daemon, struct bytes *out, uint64_t tag, enum wire_outcome outcome, uint8_t cause, const char *reason);

@@ -23,7 +23,7 @@ from typing import Any, NoReturn, TypeVar
 
 from . import _library
 from ._arguments import encode, seconds
-from ._errors import Error, Lost, failure
+from ._errors import Error, Lost, add_cause, failure
 from ._library import Answer, Request, library, text
 
 T = TypeVar("T")
@@ -148,7 +148,7 @@ class Engine:
             self.inbox.popleft()()
         library.dlock_process(self.handle)
         answer = Answer()
-        while library.dlock_next(self.handle, ctypes.byref(answer)) > 0:
+        while library.dlock_next_sized(self.handle, ctypes.byref(answer), ctypes.sizeof(answer)) > 0:
             self.asked.pop(answer.id)(answer)
         took_more = self.try_later()
         for reader in [reader for reader in self.readers if reader()]:
@@ -353,7 +353,7 @@ class Hold:
 
         def read(answer: Answer) -> None:
             if answer.outcome == _library.NO:
-                raise Lost(f"{self.lock}: {text(answer.reason) or 'not held any more'}")
+                raise add_cause(Lost(f"{self.lock}: {text(answer.reason) or 'not held any more'}"), answer)
             if answer.outcome != _library.YES:
                 raise failure(answer, self.lock)
 
@@ -426,7 +426,7 @@ class Hold:
         if answer.outcome == _library.NO:
             why = why or text(answer.reason) or "ended before the release"
         if why:
-            raise Lost(f"{self.lock}: {why}")
+            raise add_cause(Lost(f"{self.lock}: {why}"), answer)
 
     def _disown(self, why: str) -> None:
         """The lock is out of reach."""

@@ -1,10 +1,17 @@
 """What can go wrong. The text of each error is one line for people."""
 from . import _library
-from ._library import Answer, text
+from ._library import Answer, library, text
 
 
 class Error(Exception):
-    """The cluster refused the request. Subclasses are about more special cases."""
+    """The cluster refused the request. Subclasses are about more special cases.
+
+    `cause` is a word that says why, such as "held", "rule" or "recovering"; libdlock(3) lists them. It is None if the
+    error is no refusal. `temporary` is true if a refusal means "not yet": the same request may succeed later.
+    """
+
+    cause: str | None = None
+    temporary: bool = False
 
 
 class Held(Error):
@@ -16,6 +23,8 @@ class Held(Error):
     `user`, `host` and `note` describe the holder, also after a wait. `user` is a name, or a text such as "uid:1000" if its host tells none.
     All three are empty if the holder was gone before it was looked up.
     """
+
+    cause: str | None = "held"
 
     def __init__(self, message: str, owner: str | None = None, token: int | None = None) -> None:
         super().__init__(message)
@@ -39,11 +48,21 @@ class Lost(Error):
     """The lock is not held any more. It was not renewed in time, an operator took it away, it was released, or it belongs to the parent process."""
 
 
+def add_cause(error: Error, answer: Answer) -> Error:
+    error.cause = text(library.dlock_cause_name(answer.cause)) or None
+    error.temporary = bool(library.dlock_cause_is_temporary(answer.cause))
+    return error
+
+
 def failure(answer: Answer, label: str) -> Error:
     """The exception for an answer that is not a yes."""
+    return add_cause(choose_error(answer, label), answer)
+
+
+def choose_error(answer: Answer, label: str) -> Error:
     reason = f"{label}: {text(answer.reason)}"
     if answer.outcome == _library.NO:
         return Held(f"{label}: held by {text(answer.owner)}", text(answer.owner), int(answer.token)) if answer.owner else Held(reason)
-    if answer.outcome == _library.REJECTED and answer.holders:  # DLOCK_IS_FORBIDDEN
+    if answer.cause in (_library.CAUSE_RULE, _library.CAUSE_RULE_TCP):
         return Refused(f"{label}: refused: {text(answer.reason)}")
     return {_library.UNKNOWN: Unknown, _library.UNREACHABLE: Unreachable}.get(answer.outcome, Error)(reason)

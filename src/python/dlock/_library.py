@@ -12,6 +12,7 @@ YES, NO, UNKNOWN, UNREACHABLE, REJECTED, REENTERED = range(1, 7)
 PREEMPT, RELEASE, LIST, STATUS, SHOW, CLOSE, NOTE = 1, 2, 4, 6, 11, 13, 31
 USER_NAME = 44
 LOST = 3
+CAUSE_RULE, CAUSE_RULE_TCP = 5, 6
 
 
 class Row(ctypes.Structure):
@@ -45,6 +46,7 @@ class Answer(ctypes.Structure):
         ("index", c_uint64), ("leader_age_ms", c_int64), ("reason", c_char_p), ("server", c_char_p), ("rows", POINTER(Row)), ("events", c_void_p),
         ("members", c_void_p), ("changes", POINTER(Change)), ("count", c_size_t), ("more", c_int), ("next_after", c_uint64), ("log_first", c_uint64),
         ("status", POINTER(Status)), ("backup", c_uint64), ("offset", c_uint64), ("total", c_uint64), ("data", c_void_p), ("size", c_size_t),
+        ("cause", c_int),
     )
 
 
@@ -90,7 +92,9 @@ FUNCTIONS = {
     "dlock_get_fd": (c_int, c_void_p),
     "dlock_get_timeout": (c_int, c_void_p),
     "dlock_process": (c_int, c_void_p),
-    "dlock_next": (c_int, c_void_p, POINTER(Answer)),
+    "dlock_next_sized": (c_int, c_void_p, POINTER(Answer), c_size_t),
+    "dlock_cause_name": (c_char_p, c_int),
+    "dlock_cause_is_temporary": (c_int, c_int),
 }
 # It waits for the disk.
 SLOW_FUNCTIONS = {"dlock_fence": (Descriptor, c_char_p, c_uint64, c_int, POINTER(c_uint64))}

@@ -1,0 +1,121 @@
+/* cause.c - the names of the causes, and the causes of nodes before 1.3.0.
+ *
+ * Those nodes send no cause, so this file infers it from their fields and sentences, which can no longer change.
+ * No other client code may search the reason of an answer. */
+#include "libdlock/cause.h"
+
+#include <string.h>
+
+#include "base/cleanup.h"
+#include "dlock.h"
+
+static const struct {
+        const char *name;
+        bool is_temporary;
+} causes[] = {
+        [DLOCK_CAUSE_NONE] = { "", false },
+        [DLOCK_CAUSE_HELD] = { "held", true },
+        [DLOCK_CAUSE_RESERVED] = { "reserved", true },
+        [DLOCK_CAUSE_LOCK_DELAY] = { "lock-delay", true },
+        [DLOCK_CAUSE_TOO_SOON] = { "too-soon", true },
+        [DLOCK_CAUSE_RULE] = { "rule", false },
+        [DLOCK_CAUSE_RULE_TCP] = { "rule-tcp", false },
+        [DLOCK_CAUSE_FOREIGN_CLIENT] = { "foreign-client", false },
+        [DLOCK_CAUSE_LIMIT] = { "limit", true },
+        [DLOCK_CAUSE_OLD_VERSION] = { "old-version", false },
+        [DLOCK_CAUSE_RECOVERING] = { "recovering", true },
+        [DLOCK_CAUSE_NOT_READY] = { "not-ready", true },
+        [DLOCK_CAUSE_TIMED_OUT] = { "timed-out", true },
+        [DLOCK_CAUSE_GIVEN_UP] = { "given-up", true },
+        [DLOCK_CAUSE_ENDED] = { "ended", false },
+        [DLOCK_CAUSE_BROKEN] = { "broken", false },
+        [DLOCK_CAUSE_NOT_HELD] = { "not-held", false },
+        [DLOCK_CAUSE_NOT_FOUND] = { "not-found", false },
+        [DLOCK_CAUSE_PERMISSION] = { "permission", false },
+        [DLOCK_CAUSE_INVALID] = { "invalid", false },
+        [DLOCK_CAUSE_FAILED] = { "failed", false },
+};
+
+const char *dlock_cause_name(int cause)
+{
+        return (size_t)cause < ARRAY_SIZE(causes) ? causes[cause].name : "other";
+}
+
+int dlock_cause_is_temporary(int cause)
+{
+        return (size_t)cause < ARRAY_SIZE(causes) && causes[cause].is_temporary;
+}
+
+/* --- older nodes --- */
+
+static const struct {
+        enum dlock_cause cause;
+        const char *words;
+} phrases[] = {
+        { DLOCK_CAUSE_FOREIGN_CLIENT, "this client id belongs to" },
+        { DLOCK_CAUSE_RECOVERING, "the cluster was restored" },
+        { DLOCK_CAUSE_RECOVERING, "the cluster began anew" },
+        { DLOCK_CAUSE_OLD_VERSION, "runs an older version" },
+        { DLOCK_CAUSE_LIMIT, "limit reached" },
+        { DLOCK_CAUSE_LIMIT, "reached its limit" },
+        { DLOCK_CAUSE_LIMIT, "which is the limit" },
+        { DLOCK_CAUSE_LIMIT, "holds as many locks" },
+        { DLOCK_CAUSE_LIMIT, "too many watches" },
+        { DLOCK_CAUSE_LIMIT, "watches as much as" },
+        { DLOCK_CAUSE_NOT_READY, "try again in a moment" },
+        { DLOCK_CAUSE_NOT_READY, "not a member of a cluster yet" },
+        { DLOCK_CAUSE_NOT_READY, "too few of the other voters" },
+        { DLOCK_CAUSE_PERMISSION, "only root" },
+        { DLOCK_CAUSE_PERMISSION, "is a guest of" },
+        { DLOCK_CAUSE_PERMISSION, "this job belongs to" },
+        { DLOCK_CAUSE_NOT_FOUND, "no member has this name" },
+        { DLOCK_CAUSE_NOT_FOUND, "no open code has" },
+        { DLOCK_CAUSE_NOT_FOUND, "this backup no longer" },
+        { DLOCK_CAUSE_NOT_FOUND, "this backup is not here" },
+        { DLOCK_CAUSE_RESERVED, "it is free, but" },
+        { DLOCK_CAUSE_BROKEN, "an operator broke" },
+        { DLOCK_CAUSE_BROKEN, "an operator has broken" },
+        { DLOCK_CAUSE_ENDED, "has ended" },
+};
+
+static int search_reason(const char *reason, enum dlock_cause otherwise)
+{
+        for (size_t i = 0; i < ARRAY_SIZE(phrases); i++)
+                if (strstr(reason, phrases[i].words))
+                        return (int)phrases[i].cause;
+        return (int)otherwise;
+}
+
+int cause_infer_rejection(enum wire_type type, const char *reason)
+{
+        return search_reason(reason, type == WIRE_BACKUP ? DLOCK_CAUSE_FAILED : DLOCK_CAUSE_INVALID);
+}
+
+static int infer_no(enum wire_type type, const struct wire_result *result)
+{
+        if (type == WIRE_CHECK)
+                return DLOCK_CAUSE_NONE;
+        if (type == WIRE_REMOVE_JOB || type == WIRE_EVICT || type == WIRE_SET_RULE || type == WIRE_RESET_PERIOD)
+                return DLOCK_CAUSE_NOT_FOUND;
+        if (result->free_in_ms > 0)
+                return DLOCK_CAUSE_LOCK_DELAY;
+        if (result->owner.size == 0 && result->token != 0)
+                return DLOCK_CAUSE_TOO_SOON;
+        return search_reason(result->reason, type == WIRE_PREEMPT ? DLOCK_CAUSE_HELD : DLOCK_CAUSE_NOT_HELD);
+}
+
+int cause_of_result(enum wire_type type, const struct wire_result *result)
+{
+        static const char over_tcp[] = "a client over TCP";
+
+        if (result->cause != DLOCK_CAUSE_NONE)
+                return result->cause;
+        if (result->outcome == WIRE_NO)
+                return infer_no(type, result);
+        if (result->outcome != WIRE_REJECTED)
+                return DLOCK_CAUSE_NONE;
+        if (result->holders != WIRE_HOLDERS_FORBIDDEN)
+                return cause_infer_rejection(type, result->reason);
+        /* The name of the rule follows, and may have any words. */
+        return strncmp(result->reason, over_tcp, strlen(over_tcp)) == 0 ? DLOCK_CAUSE_RULE_TCP : DLOCK_CAUSE_RULE;
+}

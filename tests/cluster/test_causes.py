@@ -1,0 +1,87 @@
+"""Each client learns the cause of a refusal, from nodes of this tree and of the releases."""
+import programs
+from builds import dlockd_of_level_5, programs_of_level_3, programs_of_level_4, released
+from commands import tool
+from kinds import needs_history, takes_long
+from nodes import DLOCKD, STEADY, Cluster
+from rescues import backup, begin_anew
+
+# It calls the C library directly, because the module has no sessions, periods or requests of operators.
+REFUSALS = """
+    import ctypes, dlock
+    from dlock._library import CLOSE, PREEMPT, RELEASE, SHOW, Answer, Request, library
+    CHECK, BACKUP, REMOVE, RENEW, KEEP, BREAK, WATCH = 3, 7, 10, 14, 18, 19, 20
+    handle = ctypes.c_void_p()
+    assert library.dlock_new(ctypes.byref(handle), None, None, 0) == 0
+
+    def ask(cause, operation, lock=None, **fields):
+        request, answer = Request(operation=operation, lock=lock, **fields), Answer()
+        sizes = [ctypes.c_size_t(ctypes.sizeof(each)) for each in (request, answer)]
+        assert library.dlock_ask_sized(handle, ctypes.byref(request), ctypes.byref(answer), *sizes) == 0
+        assert library.dlock_cause_name(answer.cause).decode() == cause, (cause, operation, answer.cause, answer.reason)
+        return answer.token
+
+    ask("", CHECK, b"a")
+    ask("", SHOW, b"a")
+    ask("not-held", RELEASE, b"a")
+    token = ask("", PREEMPT, b"a", ttl_ms=600_000, lock_delay_ms=600_000)
+    ask("held", PREEMPT, b"a")
+    ask("not-held", RELEASE, b"a", token=token + 1)
+    ask("invalid", RENEW, session=token, ttl_ms=5000)
+    try:
+        dlock.lock("a", wait=0.05).acquire()
+    except dlock.Held as error:
+        print(error.cause, error.temporary)
+    both = Request(operation=PREEMPT, lock=b"a", further=(ctypes.c_char_p * 1)(b"b"), further_count=1, wait_ms=600_000)
+    library.dlock_submit(handle, ctypes.byref(both))
+    while not dlock.check("a").waiting:
+        library.dlock_process(handle)
+    ask("reserved", PREEMPT, b"b")
+    ask("", BREAK, b"a", token=token, note=b"test")
+    ask("broken", KEEP, b"a", token=token)
+    ask("", BREAK, b"a", token=token, note=b"test", now=1)
+    ask("lock-delay", PREEMPT, b"a")
+    ask("ended", CLOSE, session=1)
+    ask("ended", PREEMPT, b"c", session=1)
+    ask("", RELEASE, b"c", token=ask("", PREEMPT, b"c", period_ms=600_000))
+    ask("too-soon", PREEMPT, b"c", period_ms=600_000)
+    ask("not-found", REMOVE, node=b"nobody")
+    ask("invalid", REMOVE, node=b"leader")
+    ask("not-found", BACKUP, backup=1)
+    for _ in range(32):
+        library.dlock_submit(handle, ctypes.byref(Request(operation=WATCH, lock=b"w", after_index=token, timeout_ms=600_000)))
+    ask("limit", WATCH, b"w", after_index=token)
+"""
+ACQUIRE = """
+    import dlock
+    try:
+        dlock.lock("free").acquire()
+    except dlock.Error as error:
+        print(type(error).__name__, error.cause, error.temporary)
+"""
+
+
+def check_causes(program):
+    cluster = Cluster(followers=0, settings=STEADY)
+    cluster.leader.program = program
+    with cluster:
+        assert programs.run(cluster, REFUSALS) == ["timed-out True"]
+        assert tool(cluster, "lock", "--ttl=1h", "long")[0] == 0
+        begin_anew(cluster.leader, backup(cluster, "backup"))
+        assert tool(cluster, "forget-cluster", HOME=str(cluster.directory))[0] == 0
+        assert programs.run(cluster, ACQUIRE) == ["Error recovering True"]
+
+
+def test_refusals_have_causes():
+    check_causes(DLOCKD)
+
+
+@needs_history
+def test_refusals_of_the_last_release_have_causes():
+    check_causes(dlockd_of_level_5())
+
+
+@takes_long
+def test_refusals_of_earlier_releases_have_causes():
+    for program in released(), programs_of_level_3() / "dlockd", programs_of_level_4() / "dlockd":
+        check_causes(program)
