@@ -11,7 +11,7 @@
 #include "base/alloc.h"
 #include "base/os/clock.h"
 
-/* How often it looks whether the main thread is still at the same work. */
+/* How often the thread checks whether the main thread is still at the same work. */
 #define LOOK_MS 10
 /* After so many looks without any new work it sleeps until there is some. */
 #define IDLE_LOOKS_MAX 100
@@ -20,12 +20,12 @@ struct standby_thread {
         void (*step)(void *context);
         void *context;
         pthread_t thread;
-        pthread_mutex_t mutex; /* the stand-in has it while it takes the other's place */
+        pthread_mutex_t mutex; /* the standby thread holds it while it runs the loop */
         pthread_cond_t wake;
-        uint64_t begun; /* so much work */
+        uint64_t begun; /* counts the calls of work */
         bool busy;      /* the main thread is at work */
         bool sleeps, ends;
-        atomic_bool is_done; /* the work: the main thread wants its place back */
+        atomic_bool is_done; /* the work has ended, so the main thread wants the loop back */
 };
 
 static void wait_for_look(struct standby_thread *standby)
@@ -73,7 +73,7 @@ static int start_thread(struct standby_thread *standby)
         return r;
 }
 
-static void done(struct standby_thread *standby)
+static void destroy_standby(struct standby_thread *standby)
 {
         (void)pthread_mutex_destroy(&standby->mutex);
         (void)pthread_cond_destroy(&standby->wake);
@@ -94,7 +94,7 @@ struct standby_thread *standby_thread_new(void (*step)(void *context), void *con
         (void)pthread_condattr_destroy(&attributes);
         if (start_thread(standby) == 0)
                 return standby;
-        done(standby);
+        destroy_standby(standby);
         return NULL;
 }
 
@@ -107,7 +107,7 @@ struct standby_thread *standby_thread_free(struct standby_thread *standby)
         (void)pthread_cond_signal(&standby->wake);
         (void)pthread_mutex_unlock(&standby->mutex);
         (void)pthread_join(standby->thread, NULL);
-        done(standby);
+        destroy_standby(standby);
         return NULL;
 }
 

@@ -132,7 +132,7 @@ static bool encode_key(gnutls_pubkey_t key, uint8_t ret_encoded[ENCODED_KEY_BYTE
                gnutls_pubkey_export(key, GNUTLS_X509_FMT_DER, ret_encoded, &size) == 0 && size == ENCODED_KEY_BYTES;
 }
 
-static bool certify(gnutls_x509_crt_t certificate, gnutls_x509_privkey_t secret)
+static bool sign_certificate(gnutls_x509_crt_t certificate, gnutls_x509_privkey_t secret)
 {
         return gnutls_x509_crt_set_key(certificate, secret) == 0 && gnutls_x509_crt_set_version(certificate, 3) == 0 &&
                gnutls_x509_crt_set_serial(certificate, "\1", 1) == 0 &&
@@ -141,12 +141,12 @@ static bool certify(gnutls_x509_crt_t certificate, gnutls_x509_privkey_t secret)
                gnutls_x509_crt_sign2(certificate, certificate, secret, GNUTLS_DIG_SHA512, 0) == 0;
 }
 
-static bool configure(struct tls_key *key, gnutls_x509_privkey_t secret)
+static bool configure_key(struct tls_key *key, gnutls_x509_privkey_t secret)
 {
         _cleanup_(free_certificate) gnutls_x509_crt_t certificate = NULL;
         _cleanup_(free_public_key) gnutls_pubkey_t public_key = NULL;
 
-        return gnutls_x509_crt_init(&certificate) == 0 && certify(certificate, secret) &&
+        return gnutls_x509_crt_init(&certificate) == 0 && sign_certificate(certificate, secret) &&
                gnutls_certificate_allocate_credentials(&key->credentials) == 0 &&
                gnutls_certificate_set_x509_key(key->credentials, &certificate, 1, secret) == 0 &&
                gnutls_priority_init(&key->priorities, PRIORITIES, NULL) == 0 &&
@@ -160,7 +160,7 @@ static int key_new(gnutls_x509_privkey_t secret, struct tls_key **ret_key)
 {
         struct tls_key *key = alloc_zeroed(1, sizeof(*key));
 
-        if (!configure(key, secret)) {
+        if (!configure_key(key, secret)) {
                 tls_key_free(key);
                 return -ENOMEM;
         }
@@ -238,7 +238,7 @@ const struct digest *tls_key_digest(const struct tls_key *key)
 
 /* --- vouchers --- */
 
-/* It begins like nothing else that a node signs: a handshake begins with spaces, and a certificate with 0x30. */
+/* No other signed data has this prefix: a handshake begins with spaces, and a certificate with 0x30. */
 static void write_statement(struct bytes *statement, struct id128 cluster, uint64_t node, const struct digest *key)
 {
         static const char purpose[] = "dlock: this key belongs to this node of this cluster";
@@ -318,14 +318,10 @@ static ssize_t on_write(gnutls_transport_ptr_t pointer, const void *data, size_t
 /* --- links --- */
 
 /* No side asks for one (RFC 8879, section 4). GnuTLS 3.8 refuses it, too, but never frees its memory. */
-static int refuse_compressed_certificate(gnutls_session_t session, unsigned type, unsigned when, unsigned is_incoming,
-                                         const gnutls_datum_t *message)
+static int refuse_compressed_certificate(_unused_ gnutls_session_t session, _unused_ unsigned type,
+                                         _unused_ unsigned when, _unused_ unsigned is_incoming,
+                                         _unused_ const gnutls_datum_t *message)
 {
-        (void)session;
-        (void)type;
-        (void)when;
-        (void)is_incoming;
-        (void)message;
         return GNUTLS_E_UNEXPECTED_HANDSHAKE_PACKET;
 }
 
@@ -367,9 +363,8 @@ static void fail_session(struct tls *tls, int error)
         tls->failed = true;
 }
 
-/* The key is all that counts, so nothing else in the certificate is checked. GnuTLS has checked that the other side has
- * the key. */
-static bool identify(const struct tls *tls, struct digest *ret_key)
+/* Only the key in the certificate counts. GnuTLS has checked that the peer has the private key. */
+static bool read_peer_key(const struct tls *tls, struct digest *ret_key)
 {
         _cleanup_(free_public_key) gnutls_pubkey_t key = NULL;
         unsigned count = 0;
@@ -384,13 +379,13 @@ static bool identify(const struct tls *tls, struct digest *ret_key)
         return true;
 }
 
-static void shake_hands(struct tls *tls)
+static void continue_handshake(struct tls *tls)
 {
         int r = gnutls_handshake(tls->session);
 
         if (r == GNUTLS_E_AGAIN)
                 return;
-        if (r == 0 && !identify(tls, &tls->peer))
+        if (r == 0 && !read_peer_key(tls, &tls->peer))
                 r = GNUTLS_E_CERTIFICATE_ERROR;
         if (r < 0) {
                 fail_session(tls, r);
@@ -449,7 +444,7 @@ static size_t take_records(struct tls *tls, const uint8_t *data, size_t size, st
                 taken += record_size;
                 if (digest_is_null(&tls->peer)) {
                         tls->handshake_bytes += record_size;
-                        shake_hands(tls);
+                        continue_handshake(tls);
                 } else {
                         decrypt(tls, plain);
                 }
@@ -467,7 +462,7 @@ int tls_take(struct tls *tls, const void *data, size_t size, struct bytes *plain
         tls->wire = wire;
         if (size == 0) {
                 if (digest_is_null(&tls->peer))
-                        shake_hands(tls);
+                        continue_handshake(tls);
         } else if (tls->partial.size == 0) {
                 size_t taken = take_records(tls, data, size, plain);
 

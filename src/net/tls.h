@@ -1,6 +1,6 @@
 /* tls.h - encryption of a link between nodes, and proof of the key at its other end. The only file that names GnuTLS.
  *
- * Works on buffers and has no socket: nothing that came waits inside after a call. TLS 1.3 only. Both sides present a
+ * Works on buffers and has no socket: a call processes all complete records. TLS 1.3 only. Both sides present a
  * certificate, and only its key counts. The caller must compare this key with the expected one. One thread. */
 #pragma once
 
@@ -23,13 +23,13 @@ int tls_key_create(const char *path, struct tls_key **ret_key);
 struct tls_key *tls_key_free(struct tls_key *key);
 /* The SHA-256 of the public key, as "openssl pkey -in node.key -pubout -outform DER | sha256sum" prints it. */
 const struct digest *tls_key_digest(const struct tls_key *key);
-/* SHA-256. */
+/* Computes a SHA-256. */
 void tls_digest(const void *data, size_t size, struct digest *ret_digest);
 
 /* Signs that this key belongs to this node of this cluster. */
 void tls_vouch(const struct tls_key *own, struct id128 cluster, uint64_t node, const struct digest *key,
                struct voucher *ret_voucher);
-/* The key of the node that signed that. False: nobody did. The caller must know whether this node may sign. */
+/* Verifies the voucher, and returns the signer's key. The caller must check that the signer may sign. */
 bool tls_is_vouched(const struct voucher *voucher, struct id128 cluster, uint64_t node, const struct digest *key,
                     struct digest *ret_signer);
 

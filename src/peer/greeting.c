@@ -10,7 +10,7 @@
 #include "net/tls.h"
 #include "peer/internal.h"
 
-/* The same, of a process that may have to wait until it is taken for a member. */
+/* A process must be accepted as its member within this time. */
 #define MEETING_MS 8000
 
 void hub_greet(struct peer_link *link, enum peer_type type)
@@ -25,8 +25,7 @@ void hub_greet(struct peer_link *link, enum peer_type type)
         peer_write_hello(&link->stream.out, type, &hello);
 }
 
-/* A process that has dialled believes the refusal only if the kernel can tell it whose this end is, and so only while
- * this end is open. */
+/* The link stays open, because the dialler trusts a refusal only while the kernel can name this end's user. */
 void hub_refuse(struct peer_link *link, const char *reason)
 {
         peer_write_refusal(&link->stream.out, reason);
@@ -38,7 +37,7 @@ void hub_refuse(struct peer_link *link, const char *reason)
         link->give_up_ms = link->hub->now + HANDSHAKE_MS;
 }
 
-const char *hub_words(const char *reason)
+const char *hub_describe_reason(const char *reason)
 {
         return strcmp(reason, PEER_REASON_GONE) == 0 ? PEER_WORDS_GONE : reason;
 }
@@ -71,7 +70,7 @@ static const char *check_sender(struct peer_link *link)
 
         if (link->state == LINK_ACCEPTED) {
                 if (link->stream.tls)
-                        (void)tls_peer(link->stream.tls, &link->proof.key); /* over, as a frame has come */
+                        (void)tls_peer(link->stream.tls, &link->proof.key); /* the handshake is over */
                 return link->unwelcome;
         }
         if (link->state != LINK_GREETING)
@@ -80,10 +79,10 @@ static const char *check_sender(struct peer_link *link)
         return !reason && hub_lacks_proof(link) ? PEER_REASON_PLAIN : reason;
 }
 
-/* Whoever dialled or was dialled: the first frame counts only if its sender may speak. False: the link is gone. */
+/* In both directions, the first frame counts only if its sender may speak. False: the link is gone. */
 bool hub_may_speak(struct peer_link *link)
 {
-        const struct member *member = link->node ? hub_find_member(link->hub, link->node) : NULL;
+        const struct member *member = hub_member_of(link);
         const char *reason = check_sender(link);
 
         if (!reason)
@@ -115,10 +114,13 @@ static const char *check_hello(struct peer_link *link, const struct peer_hello *
 
 static const char *address_of(const struct peer_link *link)
 {
-        return link->run.address[0] ? link->run.address : link->hello.address[0] ? link->hello.address : link->host;
+        if (link->run.address[0])
+                return link->run.address;
+        return link->hello.address[0] ? link->hello.address : link->host;
 }
 
-static void name_both(char reason[LIMIT_REASON_BYTES + 1], const struct peer_link *member, const struct peer_link *copy)
+static void report_copy(char reason[LIMIT_REASON_BYTES + 1], const struct peer_link *member,
+                        const struct peer_link *copy)
 {
         (void)snprintf(reason, LIMIT_REASON_BYTES + 1,
                        "%.30s runs at %.45s, and the process at %.45s has a copy of its database: stop one of the two",
@@ -126,7 +128,7 @@ static void name_both(char reason[LIMIT_REASON_BYTES + 1], const struct peer_lin
         peer_hub_complain(copy->hub, "refused a node: %s", reason);
 }
 
-/* Each of the two, and this node, tells its journal where both are. */
+/* The member, its copy and this node all log both addresses. */
 static void refuse_copy(struct peer_link *link)
 {
         struct peer_hub *hub = link->hub;
@@ -134,7 +136,7 @@ static void refuse_copy(struct peer_link *link)
         struct peer_run run = link->run;
         char reason[LIMIT_REASON_BYTES + 1];
 
-        name_both(reason, first, link);
+        report_copy(reason, first, link);
         if (first && first->version > 1 && !id128_is_null(run.id)) {
                 (void)snprintf(run.address, sizeof(run.address), "%s", address_of(link));
                 peer_write_run(&first->stream.out, &run);
@@ -142,8 +144,7 @@ static void refuse_copy(struct peer_link *link)
         hub_refuse(link, reason);
 }
 
-/* A copy was linked while this member could not be reached. The next tick closes its links: whoever calls may hold on
- * to one. */
+/* A copy linked while the member was unreachable. The next tick closes its links, as a caller may still use one. */
 static void refuse_linked(struct peer_link *link)
 {
         char reason[LIMIT_REASON_BYTES + 1];
@@ -152,7 +153,7 @@ static void refuse_linked(struct peer_link *link)
         TAILQ_FOREACH(other, &link->hub->links, link) {
                 if (other->state != LINK_UP || other->node != link->hello.node || other->closing)
                         continue;
-                name_both(reason, link, other);
+                report_copy(reason, link, other);
                 peer_write_refusal(&other->stream.out, reason);
                 (void)stream_send(&other->stream);
                 other->closing = true;
@@ -172,7 +173,6 @@ static bool is_taken(const struct peer_link *link)
         return false;
 }
 
-/* Goes on when both ends know which process the other is. The link may be gone afterwards. */
 void hub_go_on_meeting(struct peer_link *link)
 {
         struct peer_hub *hub = link->hub;
@@ -211,7 +211,7 @@ void hub_go_on_meeting(struct peer_link *link)
                 hub_link_is_up(link);
 }
 
-static void meet(struct peer_link *link, const struct peer_hello *hello)
+static void begin_meeting(struct peer_link *link, const struct peer_hello *hello)
 {
         struct peer_hub *hub = link->hub;
         struct peer_run run = { .id = hub->run };
@@ -260,14 +260,14 @@ void hub_on_hello(struct peer_link *link, const struct peer_hello *hello)
                 /* Programs since version 2 dial again with TLS: nothing is wrong. */
                 if (strcmp(reason, PEER_REASON_PLAIN) != 0 || hello->version_max == 1)
                         peer_hub_complain(hub, "refused the node %s at %s: %s", hello->name, link->host,
-                                          hub_words(reason));
+                                          hub_describe_reason(reason));
                 hub_refuse(link, reason);
                 return;
         }
         link->version = MIN(hello->version_max, (unsigned)PEER_VERSION_MAX);
         hub_greet(link, PEER_WELCOME);
         if (hello->node != 0 && hub->self.node != 0) {
-                meet(link, hello);
+                begin_meeting(link, hello);
                 return;
         }
         link->state = LINK_NEWCOMER;
@@ -282,13 +282,13 @@ void hub_on_welcome(struct peer_link *link, const struct peer_hello *welcome)
         if (!reason && !link->for_join && welcome->node != link->node)
                 reason = "the node at this address is not the one expected there";
         if (reason) {
-                struct member *member = link->node ? hub_find_member(hub, link->node) : NULL;
+                struct member *member = hub_member_of(link);
 
                 if (hub_dial_encrypted(link, reason))
                         return;
                 if (member && !member->complained) {
                         diag_explained(DIAG_NOTICE, MESSAGE_NOT_LINKED, "not linked to %s at %s: %s", member->name,
-                                       member->address, hub_words(reason));
+                                       member->address, hub_describe_reason(reason));
                         member->complained = true;
                 }
                 hub_refuse(link, reason);
@@ -300,7 +300,7 @@ void hub_on_welcome(struct peer_link *link, const struct peer_hello *welcome)
                         return;
                 }
                 link->version = MIN(welcome->version_max, (unsigned)PEER_VERSION_MAX);
-                meet(link, welcome);
+                begin_meeting(link, welcome);
                 return;
         }
         link->state = LINK_JOINING;

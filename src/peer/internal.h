@@ -18,7 +18,7 @@ enum link_state {
         LINK_SECURING,   /* dialled with TLS, no frame sent: the other end has not proved its key */
         LINK_GREETING,   /* dialled, hello sent */
         LINK_ACCEPTED,   /* accepted, no hello yet */
-        LINK_MEETING,    /* a member, and it is open whether it is this process */
+        LINK_MEETING,    /* names a member, but the process may be a copy */
         LINK_UP,         /* a member */
         LINK_NEWCOMER,   /* accepted, wants to join */
         LINK_JOINING,    /* dialled to join, welcome received */
@@ -44,17 +44,17 @@ struct peer_link {
         struct link_proof proof;               /* from the first frame on */
         struct voucher voucher;                /* that the other end has shown */
         struct peer_hello hello;               /* MEETING, UP: the other end's */
-        unsigned version;                      /* the same: of the protocol */
-        struct peer_run run;                   /* the same; id null: it does not say, or has not yet */
-        bool accepted;                         /* MEETING: by this node, */
-        bool ready;                            /* and this node by it */
+        unsigned version;                      /* MEETING, UP: of the protocol */
+        struct peer_run run;                   /* MEETING, UP: its process; id null: not told */
+        bool accepted;                         /* MEETING: this node has accepted the peer */
+        bool ready;                            /* MEETING: the peer has accepted this node */
         char program[PEER_VERSION_TEXT_BYTES]; /* its version; "": it does not say */
         /* If it was accepted: */
         struct in6_addr from;  /* IPv4 addresses are mapped; ::, if it came through a Unix socket */
         bool from_member;      /* a member on another host has this address */
         const char *unwelcome; /* why its user may not speak for a node; NULL: it may */
         size_t early_bytes;    /* received before the hello */
-        bool asked;            /* NEWCOMER: it has no answer yet, and may not ask again before */
+        bool asked;            /* NEWCOMER: it must wait for the answer before it asks again */
         bool waits;            /* its TLS handshake begins in a later iteration */
 };
 
@@ -71,13 +71,13 @@ struct member {
         struct digest key;       /* null: not known */
         bool listed;             /* during members_begin .. end */
         bool was_listed;         /* else it is let in by an entry that has not reached this node yet */
-        uint64_t gone_ms;        /* when it was listed no more; 0: it is */
+        uint64_t gone_ms;        /* when it left the list; 0: it is listed */
         bool dialling;
         size_t links_up;
         uint64_t redial_ms, backoff_ms;
         bool complained;
         bool removed_self;   /* it said that this node is no member any more, and nothing else since */
-        bool refuses;        /* it dialled and would not have this node: nothing is said of its next attempts */
+        bool refuses;        /* it dialled, and then refused this node. Its next attempts are not logged */
         bool wants_tls;      /* it refused a plain link, and its key is not known */
         unsigned hangups;    /* TLS handshakes that it ended since it was linked */
         uint64_t warn_again; /* when to log again that its key is not proved */
@@ -122,8 +122,10 @@ struct peer_hub {
 
 /* --- members.c --- */
 
-/* NULL: no member, and none lately. */
+/* NULL: the node is neither a member nor a recent one. */
 struct member *hub_find_member(struct peer_hub *hub, uint64_t node);
+/* NULL: the link belongs to no known member. */
+struct member *hub_member_of(const struct peer_link *link);
 /* NULL: there are too many. */
 struct member *hub_find_or_add_member(struct peer_hub *hub, uint64_t node);
 
@@ -133,7 +135,7 @@ struct member *hub_find_or_add_member(struct peer_hub *hub, uint64_t node);
 struct peer_link *hub_add_link(struct peer_hub *hub, int fd, enum link_state state);
 /* NULL: it is gone. */
 struct peer_link *hub_find_link(struct peer_hub *hub, uint64_t cookie);
-/* The link to a member that carries what is sent now: the newest of the best. NULL: none is up. */
+/* The link that carries messages to a member: the newest with the best rank. NULL: none is up. */
 struct peer_link *hub_link_to(struct peer_hub *hub, uint64_t node);
 void hub_link_is_up(struct peer_link *link);
 /* Waits for what the link needs next: bytes to read, or space to write. */
@@ -154,9 +156,9 @@ bool hub_receive_gossip(struct peer_link *link, const struct peer_frame *frame);
 
 /* --- spare.c --- */
 
-/* A link comes up while another one to the same member is up. True: the one before goes on to carry the messages. */
+/* A second link to a member comes up. True: the earlier link keeps carrying the messages. */
 bool hub_link_gives_way(const struct peer_link *link, const struct peer_link *before);
-/* Of a link that is up: decides whether it stays. */
+/* Decides whether a link that is up stays. */
 void hub_review_link(struct peer_link *link, const struct member *member);
 
 /* --- dial.c --- */
@@ -170,8 +172,7 @@ void hub_dial(struct peer_hub *hub);
 int hub_listen(struct peer_hub *hub);
 /* Accepts connections again after there was no descriptor for them. */
 void hub_listen_again(struct peer_hub *hub);
-/* As stream_receive, of a link that was accepted and has not said hello. -EAGAIN, too, if its TLS handshake has to
- * wait. */
+/* As stream_receive, for an accepted link before its hello. Also -EAGAIN if its TLS handshake has to wait. */
 int hub_receive_early(struct peer_link *link);
 /* Begins the TLS handshakes that had to wait for this iteration. */
 void hub_begin_iteration(struct peer_hub *hub);
@@ -185,13 +186,12 @@ bool hub_check_key(struct peer_link *link);
 /* The TLS handshake of a dialled link failed: closes it. error: of stream_receive. */
 void hub_handshake_failed(struct peer_link *link, int error);
 /* The other end of an accepted link closed it before its hello: it may have expected another key. */
-void hub_left_silently(const struct peer_link *link);
+void hub_on_early_close(const struct peer_link *link);
 /* The other end must prove a key, and has not done so. */
 bool hub_lacks_proof(const struct peer_link *link);
-/* After a refusal: true if the reason was that a dialled link is plain. Then it is closed, and dialled again with
- * TLS. */
+/* True: a dialled link was refused because it is plain. This closes it, and dials again with TLS. */
 bool hub_dial_encrypted(struct peer_link *link, const char *reason);
-/* Of a link that is up: higher is better. 0: it should be encrypted, with the key of the member. */
+/* Ranks a link that is up: higher is better. 0: it should be encrypted, with the key of the member. */
 int hub_link_rank(const struct peer_link *link);
 /* All links to this member have rank 0. */
 bool hub_is_exposed(struct peer_hub *hub, const struct member *member);
@@ -202,11 +202,11 @@ void hub_limit_exposure(struct peer_link *link);
 
 void hub_greet(struct peer_link *link, enum peer_type type);
 void hub_refuse(struct peer_link *link, const char *reason);
-/* As the journal gives this reason. */
-const char *hub_words(const char *reason);
+/* The wording of this reason for the journal. */
+const char *hub_describe_reason(const char *reason);
 /* On one host, only root and the user of this node may speak for a node. NULL: the other end may speak. */
 const char *hub_check_user(struct peer_link *link);
-/* Asked before a frame counts. False: the link was refused. */
+/* Checks the sender before a frame is handled. False: the link was refused. */
 bool hub_may_speak(struct peer_link *link);
 void hub_on_hello(struct peer_link *link, const struct peer_hello *hello);
 void hub_on_welcome(struct peer_link *link, const struct peer_hello *welcome);

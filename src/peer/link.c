@@ -24,11 +24,11 @@ static void log_link(const struct peer_hub *hub, const struct member *member, co
                   *host ? "; its host is " : "", host);
 }
 
-/* Tells who must know, then frees. */
+/* The handler is called after the link is freed. */
 void hub_close_link(struct peer_link *link, const char *reason)
 {
         struct peer_hub *hub = link->hub;
-        struct member *member = link->node ? hub_find_member(hub, link->node) : NULL;
+        struct member *member = hub_member_of(link);
         enum link_state state = link->state;
         bool for_join = hub->join == link;
         uint64_t node = link->node;
@@ -137,8 +137,7 @@ void hub_link_is_up(struct peer_link *link)
         else if (was_exposed && hub_link_rank(link) > 0)
                 diag_info("link to %s is encrypted from now on", member->name);
         hub_send_gossip(link);
-        /* Of one more link, too: the other may be dead and not missed yet, with what was sent on it, and from before an
-         * upgrade. */
+        /* Also for a second link: the first may be dead, may have lost messages, or may predate an upgrade. */
         hub->handler.linked(hub->handler.context, hello->node, hello->level, true);
 }
 
@@ -190,7 +189,7 @@ static void on_connected(struct peer_link *link)
 static void on_end(struct peer_link *link, int error)
 {
         if (link->state == LINK_ACCEPTED)
-                hub_left_silently(link);
+                hub_on_early_close(link);
         if (link->state == LINK_SECURING)
                 hub_handshake_failed(link, error);
         else if (error == 0)

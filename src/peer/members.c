@@ -1,14 +1,13 @@
-/* members.c - whom the links belong to, and who is no member any more. */
+/* members.c - the hub's list of members, and the links of removed ones. */
 #include <stdio.h>
 #include <string.h>
 
 #include "peer/internal.h"
 
-/* The links of a node that is no member any more stay up for this time: it may wait for an answer, perhaps to its own
- * removal. */
+/* The links of a removed node stay up for this time, because it may wait for an answer, such as to its removal. */
 #define GONE_MS 700
 
-/* It begins where it found the last one: callers ask for the same member again, or for the next one. */
+/* The search begins at the last match: callers ask for the same member again, or for the next one. */
 struct member *hub_find_member(struct peer_hub *hub, uint64_t node)
 {
         for (size_t i = 0; i < hub->member_count; i++, hub->found_at++) {
@@ -18,6 +17,11 @@ struct member *hub_find_member(struct peer_hub *hub, uint64_t node)
                         return &hub->members[hub->found_at];
         }
         return NULL;
+}
+
+struct member *hub_member_of(const struct peer_link *link)
+{
+        return link->node ? hub_find_member(link->hub, link->node) : NULL;
 }
 
 struct member *hub_find_or_add_member(struct peer_hub *hub, uint64_t node)
@@ -91,7 +95,7 @@ void peer_hub_set_host(struct peer_hub *hub, uint64_t node, const char *host)
                 (void)snprintf(member->host, sizeof(member->host), "%s", host);
 }
 
-/* reason NULL: those that would be refused by now. */
+/* Without a reason, this drops only the links that would be refused now. */
 static void drop_links(struct peer_hub *hub, uint64_t node, const char *reason)
 {
         struct peer_link *link, *next;
@@ -108,7 +112,7 @@ static void drop_links(struct peer_hub *hub, uint64_t node, const char *reason)
         }
 }
 
-/* True: it was a member, and has had its time. */
+/* True: the member was removed at least GONE_MS ago. */
 static bool is_gone(struct peer_hub *hub, struct member *member)
 {
         if (member->listed || !member->was_listed)

@@ -1,4 +1,4 @@
-/* receive.c - the frames that come on a link, and who is told of each. */
+/* receive.c - dispatches the frames that arrive on a link. */
 #include <string.h>
 
 #include "base/diag.h"
@@ -9,7 +9,7 @@
 #define JOINING_MS 10000
 
 /* False: it may only be about to join. */
-static bool is_worth_telling(const struct peer_hub *hub, struct member *member, const char *reason)
+static bool should_log_refusal(const struct peer_hub *hub, struct member *member, const char *reason)
 {
         if (strcmp(reason, PEER_REASON_EMPTY) != 0)
                 return true;
@@ -18,10 +18,10 @@ static bool is_worth_telling(const struct peer_hub *hub, struct member *member, 
         return hub->now - member->empty_since_ms >= JOINING_MS;
 }
 
-/* Said once, until the other has this node again. */
+/* A refusal is logged once, until the peer accepts this node again. */
 static void on_refusal(struct peer_link *link, const char *reason)
 {
-        struct member *member = link->node ? hub_find_member(link->hub, link->node) : NULL;
+        struct member *member = hub_member_of(link);
         struct peer_hub *hub = link->hub;
         uint64_t node = link->node;
         bool outdated = member && strcmp(reason, PEER_REASON_OLD) == 0,
@@ -29,13 +29,13 @@ static void on_refusal(struct peer_link *link, const char *reason)
 
         if (hub_dial_encrypted(link, reason))
                 return;
-        if (member && !is_worth_telling(hub, member, reason)) {
+        if (member && !should_log_refusal(hub, member, reason)) {
                 hub_close_link(link, reason);
                 return;
         }
         if (member && !member->complained)
                 diag_explained(DIAG_NOTICE, MESSAGE_NOT_LINKED, "%s at %s refused this node: %s", member->name,
-                               *member->address ? member->address : link->host, hub_words(reason));
+                               *member->address ? member->address : link->host, hub_describe_reason(reason));
         if (member) {
                 member->complained = true;
                 member->removed_self = removed;
@@ -48,7 +48,7 @@ static void on_refusal(struct peer_link *link, const char *reason)
                 hub->handler.removed(hub->handler.context, node);
 }
 
-/* Who dialled has nothing against this node when it goes on after the greeting. */
+/* A dialler that continues after the greeting has accepted this node. */
 static void on_accepted(struct peer_link *link)
 {
         struct member *member = hub_find_member(link->hub, link->node);
@@ -61,7 +61,7 @@ static void on_accepted(struct peer_link *link)
 
 /* The hello of a client has the same type, and a tag of 0 in the place of PEER_MAGIC. A client that gets no answer
  * tries again until its timeout, as it does for a node that restarts. */
-static bool is_of_client(const struct peer_frame *frame)
+static bool is_client_hello(const struct peer_frame *frame)
 {
         return frame->body_size >= sizeof(uint64_t) && bytes_load_u64(frame->body) == 0;
 }
@@ -80,7 +80,7 @@ static void on_frame(struct peer_link *link, const struct peer_frame *frame)
                 return;
         switch (frame->type) {
         case PEER_HELLO:
-                if (link->state == LINK_ACCEPTED && is_of_client(frame)) {
+                if (link->state == LINK_ACCEPTED && is_client_hello(frame)) {
                         peer_hub_complain(hub, "refused a client from %s: this is the port for nodes", link->host);
                         hub_refuse(link, "this is the port for nodes");
                         return;

@@ -1,4 +1,4 @@
-/* send.c - what this node says to the others: the messages of an iteration, together at its end. */
+/* send.c - queues messages to peers, and sends them together at the end of an iteration. */
 #include "peer/internal.h"
 
 void peer_hub_send_raft(struct peer_hub *hub, const struct raft_message *message)

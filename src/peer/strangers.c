@@ -1,8 +1,6 @@
-/* strangers.c - connections of those who have not proved yet that they are members: how many there may be, and who
- * gives way.
+/* strangers.c - limits the connections that have not yet proved to be members.
  *
- * Anyone who reaches the port can open connections, and begin TLS handshakes, as fast as the network allows. A member
- * must get in all the same. */
+ * Anyone who reaches the port can flood it with connections and TLS handshakes. A member must still get in. */
 #include <arpa/inet.h>
 #include <errno.h>
 #include <stdarg.h>
@@ -17,8 +15,8 @@
 
 /* Strangers must not use up the descriptors. */
 #define STRANGERS_MAX 64
-/* Of these places, so many are only for the addresses of members. */
-#define KEPT_MAX 16
+/* This many of these places are reserved for the addresses of members. */
+#define RESERVED_MAX 16
 #define STRANGERS_OF_ADDRESS_MAX 8
 /* A healthy node greets in less time, also over a slow network. A stranger that takes longer gives way to a new one. */
 #define PATIENCE_MS 1000
@@ -29,11 +27,11 @@
 /* The loop ends an iteration only when no socket is ready, so in a flood it would never answer clients. These take some
  * 3 ms, and an answer takes about four iterations. */
 #define ACCEPTS_PER_ITERATION 32
-/* No descriptor for another link: until the next attempt. */
-#define STARVED_MS 1000
-/* It is logged so often that there are too many connections: such a flood must not hide other lines. */
+/* The pause in accepting when descriptors have run out. */
+#define ACCEPT_PAUSE_MS 1000
+/* The interval between two messages about too many connections. A flood must not hide other lines. */
 #define CROWDED_MS 60000
-/* Lines about strangers in a minute: they may come as often as they like. */
+/* Strangers can connect at any rate, so messages about them are limited. */
 #define COMPLAINTS_PER_MINUTE 10
 
 void peer_hub_complain(struct peer_hub *hub, const char *format, ...)
@@ -125,13 +123,12 @@ static bool share_places(const struct peer_link *link, const struct peer_link *o
         return !is_own(other) && (link->from_member || !other->from_member);
 }
 
-static bool is_worth_least(const struct peer_link *link)
+static bool lacks_hello(const struct peer_link *link)
 {
         return link->state == LINK_ACCEPTED || link->state == LINK_REFUSED;
 }
 
-/* Whether there is a place for one more, or another one gives way: the oldest of those who have said nothing, or else
- * the oldest one. */
+/* Finds a free place, or closes a rival: the oldest without an accepted hello, or else the oldest of all. */
 static bool find_place(struct peer_link *link,
                        bool (*are_rivals)(const struct peer_link *link, const struct peer_link *other), size_t max,
                        uint64_t patience_ms)
@@ -145,7 +142,7 @@ static bool find_place(struct peer_link *link,
                 count++;
                 if (other->state != LINK_REFUSED && link->hub->now - other->since_ms < patience_ms)
                         continue;
-                if (!loser || (is_worth_least(other) && !is_worth_least(loser)))
+                if (!loser || (lacks_hello(other) && !lacks_hello(loser)))
                         loser = other;
         }
         if (count < max)
@@ -160,7 +157,7 @@ static bool may_stay(struct peer_link *link)
         if (is_own(link))
                 return find_place(link, are_both_own, STRANGERS_MAX, 0); /* it says hello at once */
         return find_place(link, are_neighbours, STRANGERS_OF_ADDRESS_MAX, PATIENCE_MS) &&
-               find_place(link, share_places, link->from_member ? STRANGERS_MAX : STRANGERS_MAX - KEPT_MAX,
+               find_place(link, share_places, link->from_member ? STRANGERS_MAX : STRANGERS_MAX - RESERVED_MAX,
                           PATIENCE_MS);
 }
 
@@ -172,7 +169,7 @@ static void listen_for(struct peer_hub *hub, uint32_t events)
                 loop_io_set_events(hub->listeners[i], events);
 }
 
-static void welcome(struct peer_hub *hub, int fd)
+static void accept_stranger(struct peer_hub *hub, int fd)
 {
         struct peer_link *link = hub_add_link(hub, fd, LINK_ACCEPTED);
 
@@ -194,26 +191,25 @@ static void welcome(struct peer_hub *hub, int fd)
         hub_close_link(link, NULL);
 }
 
-static void on_accept(void *context, uint32_t events)
+static void on_accept(void *context, _unused_ uint32_t events)
 {
         const struct listener *listener = context;
         struct peer_hub *hub = listener->hub;
 
-        (void)events;
         while (hub->accepts > 0) {
                 int fd = listen_accept(listener->fd);
 
                 if (fd == -EMFILE || fd == -ENFILE || fd == -ENOBUFS || fd == -ENOMEM) {
                         /* The socket stays ready: without a pause the loop would ask for ever. */
                         listen_for(hub, 0);
-                        hub->accept_again = hub->now + STARVED_MS;
+                        hub->accept_again = hub->now + ACCEPT_PAUSE_MS;
                         peer_hub_complain(hub,
                                           "cannot accept another node: %s: raise LimitNOFILE, or the system's limits",
                                           strerror(-fd));
                 }
                 if (fd < 0)
                         return;
-                welcome(hub, fd);
+                accept_stranger(hub, fd);
                 hub->accepts--;
         }
         listen_for(hub, 0);

@@ -20,17 +20,12 @@
 #define NO_TLS \
         "it does not answer with TLS: another program has this address, or something between the two hosts removes the encryption"
 
-static struct member *member_of(const struct peer_link *link)
-{
-        return link->node ? hub_find_member(link->hub, link->node) : NULL;
-}
-
 /* --- dialled links --- */
 
 /* How the key of the other end must begin. size 0: it is not known. */
 static struct peer_pin expected_key(const struct peer_link *link)
 {
-        const struct member *member = member_of(link);
+        const struct member *member = hub_member_of(link);
         struct peer_pin pin = { .size = 0 };
 
         if (link->for_join)
@@ -48,14 +43,18 @@ static bool must_encrypt(const struct peer_link *link, bool is_local)
 }
 
 /* One attempt: if it fails, the next one is plain again. */
-static bool take_wish(struct peer_link *link)
+static bool take_tls_request(struct peer_link *link)
 {
-        struct member *member = member_of(link);
-        bool *wish = link->for_join ? &link->hub->join_wants_tls : member ? &member->wants_tls : NULL;
-        bool wants_tls = wish && *wish;
+        struct member *member = hub_member_of(link);
+        bool wants_tls = false;
 
-        if (wish)
-                *wish = false;
+        if (link->for_join) {
+                wants_tls = link->hub->join_wants_tls;
+                link->hub->join_wants_tls = false;
+        } else if (member) {
+                wants_tls = member->wants_tls;
+                member->wants_tls = false;
+        }
         return wants_tls;
 }
 
@@ -64,7 +63,7 @@ void hub_begin(struct peer_link *link)
         uid_t uid;
         bool is_local = owner_of_peer(link->stream.fd, &uid) != OWNER_REMOTE; /* gone: not accepted yet */
 
-        if (take_wish(link) || must_encrypt(link, is_local)) {
+        if (take_tls_request(link) || must_encrypt(link, is_local)) {
                 link->state = LINK_SECURING;
                 stream_encrypt(&link->stream, tls_new(link->hub->key, true));
         } else {
@@ -73,9 +72,9 @@ void hub_begin(struct peer_link *link)
         }
 }
 
-static void distrust(struct peer_link *link, const char *reason)
+static void close_unproved(struct peer_link *link, const char *reason)
 {
-        struct member *member = member_of(link);
+        struct member *member = hub_member_of(link);
 
         if (member && link->hub->now >= member->warn_again) {
                 diag_explained(DIAG_WARNING, MESSAGE_NOT_LINKED, "not linked to %s at %s: %s", member->name,
@@ -92,11 +91,10 @@ bool hub_check_key(struct peer_link *link)
         if (!tls_peer(link->stream.tls, &link->proof.key))
                 return true;
         if (memcmp(pin.bytes, link->proof.key.bytes, pin.size) != 0) {
-                /* A member that has lost its disk learns by a whole handshake without a hello that its cluster is
-                 * alive. */
+                /* A complete handshake without a hello tells a member with a lost disk that its cluster lives. */
                 if (link->node != 0)
                         (void)stream_send(&link->stream);
-                distrust(link, PEER_REASON_OTHER_KEY);
+                close_unproved(link, PEER_REASON_OTHER_KEY);
                 return false;
         }
         link->state = LINK_GREETING;
@@ -106,15 +104,15 @@ bool hub_check_key(struct peer_link *link)
 
 void hub_handshake_failed(struct peer_link *link, int error)
 {
-        struct member *member = member_of(link);
+        struct member *member = hub_member_of(link);
 
         if (error != -EPROTO && member && ++member->hangups < HANGUPS)
                 hub_close_link(link, NULL);
         else
-                distrust(link, NO_TLS);
+                close_unproved(link, NO_TLS);
 }
 
-void hub_left_silently(const struct peer_link *link)
+void hub_on_early_close(const struct peer_link *link)
 {
         const struct peer_hub *hub = link->hub;
         struct digest key;
@@ -131,7 +129,7 @@ bool hub_lacks_proof(const struct peer_link *link)
 bool hub_dial_encrypted(struct peer_link *link, const char *reason)
 {
         struct peer_hub *hub = link->hub;
-        struct member *member = member_of(link);
+        struct member *member = hub_member_of(link);
 
         if (strcmp(reason, PEER_REASON_PLAIN) != 0 || !link->dialled || link->stream.tls || !hub->key ||
             (!member && hub->join != link))
@@ -153,7 +151,7 @@ bool hub_dial_encrypted(struct peer_link *link, const char *reason)
 int hub_link_rank(const struct peer_link *link)
 {
         const struct peer_hub *hub = link->hub;
-        const struct member *member = member_of(link);
+        const struct member *member = hub_member_of(link);
         bool is_encrypted = !digest_is_null(&link->proof.key);
 
         if (!hub->key || !member || digest_is_null(&member->key))
