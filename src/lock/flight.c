@@ -19,28 +19,28 @@ enum subject {
         TIME,    /* of a fixed lease, by its token */
         PERIOD,  /* by the token of the grant that began it */
         SESSION, /* by id */
-        CLIENT,  /* by id, and whether the entry makes it somebody's */
+        CLIENT,  /* by id, and whether the entry assigns it to a user */
         REQUEST, /* by handle */
 };
 
 /* Marks are spread over so many trees by their hash. Most trees are empty, and names that collide cost one search. */
 #define TREES 1024
 
-/* What entries in flight are about. It goes when the last of them is applied. */
+/* One subject of entries in flight. It is freed when the last of these entries is applied. */
 struct mark {
         RB_ENTRY(mark) node;
         TAILQ_ENTRY(mark) link;
         uint32_t hash; /* of the next four */
         enum subject subject;
         uint64_t number;
-        const void *data; /* its own, or what is looked for */
+        const void *data; /* points to own, or to the key of a search */
         size_t size;
         uint64_t index; /* of the last entry */
-        size_t entries; /* so many since there was none */
-        size_t joins;   /* LOCK: of them, grants with the same SLOTS, which let others join */
+        size_t entries; /* counted since the mark was created */
+        size_t joins;   /* LOCK: how many entries are shared grants with these slots */
         uint16_t slots;
         bool closed;                  /* LOCK */
-        struct lock_account *account; /* REQUEST: whose it is */
+        struct lock_account *account; /* REQUEST: its user */
         uint8_t adds[LOCK_LIMIT_END]; /* REQUEST: by limit */
         uint32_t bytes;               /* REQUEST: what it adds of LOCK_LIMIT_BYTES */
         uint8_t own[];
@@ -51,15 +51,15 @@ RB_HEAD(mark_tree, mark);
 struct lock_flight {
         struct mark_tree marks[TREES];
         TAILQ_HEAD(, mark) order;      /* by index */
-        uint64_t applied, last;        /* LAST: that was appended */
-        uint64_t last_end, last_delay; /* of those, that may end a session, and begin a lock-delay */
+        uint64_t applied, last;        /* the last applied and the last appended index */
+        uint64_t last_end, last_delay; /* the last entries that may end a session, or begin a lock-delay */
         struct lock_account_tree accounts;
         size_t adds[LOCK_LIMIT_END]; /* of all accounts */
         struct spares spare_marks;
 };
 
 /* Multiplicative hashing (Knuth, "The Art of Computer Programming", 6.4), word by word. */
-static uint32_t hash_of(const struct mark *mark)
+static uint32_t hash_mark(const struct mark *mark)
 {
         const uint64_t factor = UINT64_C(0x9e3779b97f4a7c15);
         uint64_t hash = (mark->number + mark->subject + 1) * factor, word;
@@ -113,7 +113,7 @@ static struct mark *find_mark(const struct lock_flight *flight, enum subject sub
         probe.number = number;
         probe.data = data;
         probe.size = size;
-        probe.hash = hash_of(&probe);
+        probe.hash = hash_mark(&probe);
         return RB_FIND(mark_tree, (struct mark_tree *)&flight->marks[probe.hash % TREES], &probe);
 }
 
@@ -122,7 +122,7 @@ static struct mark *find_lock(const struct lock_flight *flight, const struct loc
         return find_mark(flight, LOCK, 0, name->text, name->size);
 }
 
-/* The entry at the last index is about this, too. */
+/* Records a subject of the last entry. */
 static struct mark *add_mark(struct lock_flight *flight, enum subject subject, uint64_t number, const void *data,
                              size_t size)
 {
@@ -134,7 +134,7 @@ static struct mark *add_mark(struct lock_flight *flight, enum subject subject, u
         mark->size = size;
         if (size > 0)
                 memcpy(mark->own, data, size);
-        mark->hash = hash_of(mark);
+        mark->hash = hash_mark(mark);
         before = RB_INSERT(mark_tree, &flight->marks[mark->hash % TREES], mark);
         if (before) {
                 TAILQ_REMOVE(&flight->order, before, link);
@@ -177,8 +177,7 @@ static void add_request(struct lock_flight *flight, const struct lock_change *ch
         }
 }
 
-/* The first use of an id makes it somebody's. So does the first by a local user, when everybody from elsewhere may use
- * it. */
+/* The first use of an id assigns it to a user. A local user also takes over an id that remote clients share. */
 static bool names_client(const struct lock_table *table, const struct lock_change *change)
 {
         struct lock_client_view client;
@@ -187,7 +186,7 @@ static bool names_client(const struct lock_table *table, const struct lock_chang
                (principal_is_remote(client.principal) && !principal_is_remote(change->principal.text));
 }
 
-/* L1: what is closed is not lost. */
+/* L1: a session that its client closes causes no lock-delay. */
 static bool may_delay(const struct lock_table *table, const struct lock_change *change)
 {
         struct lock_session_view session;

@@ -1,7 +1,7 @@
-/* flight.h - what the entries in flight are about: those that this leader has appended, and that are not applied yet.
+/* flight.h - tracks the entries in flight: this leader has appended them, but has not applied them yet.
  *
- * A leader decides on the table, and sees here whether an entry in flight could change what it reads there. It
- * remembers which locks, holds, sessions, clients and requests such entries are about, and not what they will do. */
+ * A leader decides on the table, and checks here whether an entry in flight could change what it reads. This records
+ * which locks, holds, sessions, clients and requests the entries affect, but not their results. */
 #pragma once
 
 #include "lock/table.h"
@@ -21,19 +21,19 @@ void lock_flight_applied(struct lock_flight *flight, uint64_t index);
 /* The leadership is lost. */
 void lock_flight_clear(struct lock_flight *flight);
 
-/* Each asks whether an entry in flight may do this. */
+/* Each of these is true if an entry in flight may do what its comment says. */
 
 /* Change who holds this lock, or who waits for it. */
 bool lock_flight_moves(const struct lock_flight *flight, const struct lock_name *name);
-/* Let the first waiter of this lock have it, because the leader says so. */
+/* Grant this lock to its first waiter, by a GRANT of the leader. */
 bool lock_flight_lets_in(const struct lock_flight *flight, const struct lock_name *name);
 /* Give this lock to this session, which asked for it. */
 bool lock_flight_wants(const struct lock_flight *flight, const struct lock_name *name, uint64_t session);
-/* End, keep or break what was granted under this token, or to this waiter; or send the waiter away. */
+/* End, keep or break what was granted under this token, or to this waiter; or remove the waiter. */
 bool lock_flight_gives_up(const struct lock_flight *flight, uint64_t id);
 /* Give the fixed lease with this token a new time. */
 bool lock_flight_extends(const struct lock_flight *flight, uint64_t token);
-/* Forget for a period that a lock was granted under this token. */
+/* Reset the period that the grant with this token began. */
 bool lock_flight_resets(const struct lock_flight *flight, uint64_t token);
 /* End this session; end any session. */
 bool lock_flight_ends(const struct lock_flight *flight, uint64_t session);
@@ -42,7 +42,7 @@ bool lock_flight_ends_some(const struct lock_flight *flight);
 bool lock_flight_is_ending(const struct lock_flight *flight, const struct lock_table *table, uint64_t session);
 /* End something that has a lock-delay, so that nobody gets the lock for a while. */
 bool lock_flight_delays_some(const struct lock_flight *flight);
-/* Make this client id somebody's. If the table has forgotten the id since, every entry of that client does. */
+/* Assign this client id to a user. If the table has forgotten the id since, every entry of that client does. */
 bool lock_flight_names(const struct lock_flight *flight, const struct lock_table *table,
                        const struct client_id *client);
 /* Be the answer to a request of this handle. */
@@ -52,15 +52,14 @@ bool lock_flight_makes(const struct lock_flight *flight, uint64_t id);
 /* Have an index up to this one. */
 bool lock_flight_has(const struct lock_flight *flight, uint64_t until);
 
-/* Those who may join the holders of this lock, when all entries in flight about it are grants with the same slots; else
- * SIZE_MAX. */
+/* The number of grants in flight for this lock. SIZE_MAX: an entry for it is not a grant with these slots. */
 size_t lock_flight_joins(const struct lock_flight *flight, const struct lock_name *name, uint16_t slots);
 
-/* A request about this lock waits for the entries in flight. Until they are applied, no other one about the lock is to
- * be accepted: it would make the first wait longer, and overtake it. */
+/* A request for this lock waits for the entries in flight. Until they are applied, the leader accepts no other request
+ * for the lock, because that would overtake the first. */
 void lock_flight_close(struct lock_flight *flight, const struct lock_name *name);
 bool lock_flight_is_closed(const struct lock_flight *flight, const struct lock_name *name);
 
-/* So much the entries in flight add at most: of all users, or of one (NULL: nothing). */
+/* The most that the entries in flight add to the counts: for all users, or for one user (NULL: nothing). */
 size_t lock_flight_adds(const struct lock_flight *flight, enum lock_limit limit);
 const struct lock_account *lock_flight_account(const struct lock_flight *flight, const struct principal *principal);

@@ -1,4 +1,4 @@
-/* outcome.h - how a request came out, from the decision to the client's node. */
+/* outcome.h - the outcome of a request. It travels from the leader's decision to the client's node. */
 #pragma once
 
 #include "base/name.h"
@@ -31,11 +31,10 @@ enum lock_outcome {
         /* BREAK, rejected: the lock shares its session with others, and can only be broken at once */
         LOCK_NOT_ALONE = 15,
         LOCK_DELAYED = 16, /* PREEMPT, no: owner lost the lock, held under token, and nobody can get it yet */
-        /* RENEW, rejected: the session lives for token milliseconds, and not for the time that was said */
+        /* RENEW, rejected: the session lives for token milliseconds, not for the time in the request */
         LOCK_OTHER_TTL = 17,
         LOCK_ENDED = 18, /* to a client of this node that waits for the end of a session: it has ended */
-        /* to a client of this node that waits for the end of a lease: an operator broke it, so it can no longer be
-           renewed */
+        /* to a local client that waits for the end of a lease: an operator broke it, so renewals fail */
         LOCK_BROKEN = 19,
         LOCK_GUEST = 20,      /* rejected: no user of a guest may do this */
         LOCK_OLD_MEMBER = 21, /* rejected: a member does not know such a request yet */
@@ -57,7 +56,7 @@ enum lock_outcome {
  * too old. The client's clock decides whether it sends a new one. */
 #define LOCK_SEND_AGAIN 1
 
-/* An outcome with what it names. The rest is zero. */
+/* An outcome and its details. Unused fields are zero. */
 struct lock_answer {
         enum lock_outcome outcome;
         uint64_t token;            /* of the hold or waiter, or the session's id */

@@ -46,7 +46,7 @@ void lock_rules_done(struct lock_rules *rules)
 /* --- finding --- */
 
 /* The rule with this name, or NULL. *ret_place: where it is in the order, or would be. */
-static struct lock_rule *seek(const struct lock_rules *rules, const char *name, size_t size, size_t *ret_place)
+static struct lock_rule *search_rule(const struct lock_rules *rules, const char *name, size_t size, size_t *ret_place)
 {
         size_t low = 0, high = rules->count;
 
@@ -72,7 +72,7 @@ const struct lock_rule *lock_rules_named(const struct lock_rules *rules, const s
 {
         size_t place;
 
-        return seek(rules, name->text, name->size, &place);
+        return search_rule(rules, name->text, name->size, &place);
 }
 
 const struct lock_rule *lock_rules_find(const struct lock_rules *rules, const char *lock, const char *except)
@@ -86,14 +86,14 @@ const struct lock_rule *lock_rules_find(const struct lock_rules *rules, const ch
                 const struct lock_rule *rule = NULL;
 
                 if (size == whole || lock[size - 1] == '/')
-                        rule = seek(rules, lock, size, &place);
+                        rule = search_rule(rules, lock, size, &place);
                 if (rule && !(except && strcmp(rule->name.text, except) == 0))
                         return rule;
         }
         /* G7. The empty name stands for no lock. */
         if (whole == 0 || (except && strcmp(except, RULE_ALL) == 0))
                 return NULL;
-        return seek(rules, RULE_ALL, strlen(RULE_ALL), &place);
+        return search_rule(rules, RULE_ALL, strlen(RULE_ALL), &place);
 }
 
 bool lock_rules_single_out(const struct lock_rules *rules, const char *host)
@@ -178,7 +178,7 @@ static const struct lock_rule *find_index(const struct lock_rules *rules, uint64
         return is_built_in(index) ? &built_in[index - BUILT_IN_INDEX] : NULL;
 }
 
-/* A reason keeps at least this many bytes for whom the rule allows, even if the names are long. */
+/* A reason keeps at least this many bytes for the list of allowed users, even if the names are long. */
 #define ALLOWED_BYTES 32
 
 void lock_rules_explain(const struct lock_rules *rules, const struct lock_answer *answer, const char *host,
@@ -261,7 +261,7 @@ void lock_table_apply_rule(struct lock_table *table, const struct lock_moment *m
         struct lock_rules *rules = &table->rules;
         struct lock_rule fresh = *rule;
         size_t place;
-        struct lock_rule *old = seek(rules, rule->name.text, rule->name.size, &place);
+        struct lock_rule *old = search_rule(rules, rule->name.text, rule->name.size, &place);
 
         if (old) {
                 memmove(&rules->sorted[place], &rules->sorted[place + 1],
@@ -334,7 +334,7 @@ bool lock_rules_load(struct lock_rules *rules, const char *key, const char *labe
         code_record((struct codec){ .in = &reader }, &rule);
         if (!bytes_reader_finished(&reader) || strcmp(key, own_key) != 0 || strcmp(label, rule.name.text) != 0 ||
             number != rule.index || !*rule.who || rules->slots[rule.slot] ||
-            seek(rules, rule.name.text, rule.name.size, &place))
+            search_rule(rules, rule.name.text, rule.name.size, &place))
                 return false;
         insert_rule(rules, place, &rule);
         rules->persisted[rule.slot] = true;

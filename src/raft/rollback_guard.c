@@ -60,14 +60,14 @@ void raft_restore_acked(struct raft *raft, size_t place, uint64_t node, const st
 
 /* --- P10: what this node has acknowledged --- */
 
-static bool keeps(const struct raft_acked *acked, uint64_t log_term, uint64_t index)
+static bool covers_acked(const struct raft_acked *acked, uint64_t log_term, uint64_t index)
 {
         return log_term >= acked->log_term && index >= acked->index;
 }
 
 void raft_recall(struct raft *raft, uint64_t node, const struct raft_acked *acked)
 {
-        if (keeps(acked, raft_log_last_term(&raft->log), raft->log.last) || acked->index < raft->promised.index)
+        if (covers_acked(acked, raft_log_last_term(&raft->log), raft->log.last) || acked->index < raft->promised.index)
                 return;
         raft->promised = *acked;
         raft->promised_to = node;
@@ -131,13 +131,13 @@ bool raft_may_elect(struct raft *raft, uint64_t log_term, uint64_t index)
                 if (!memory || !memory->has_asked || is_behind(log_term, index, &memory->log))
                         return false;
         }
-        return keeps(&raft->promised, log_term, index);
+        return covers_acked(&raft->promised, log_term, index);
 }
 
 /* --- when it is too late --- */
 
 /* Terms never fall in a log. So at or below the commit index, no entry has a later term than the entry there. */
-static bool differs(const struct raft *raft, uint64_t index, uint64_t term)
+static bool contradicts_commit(const struct raft *raft, uint64_t index, uint64_t term)
 {
         uint64_t own;
 
@@ -146,9 +146,9 @@ static bool differs(const struct raft *raft, uint64_t index, uint64_t term)
 
 bool raft_contradicts(const struct raft *raft, const struct raft_message *message)
 {
-        bool found = differs(raft, message->index, message->log_term);
+        bool found = contradicts_commit(raft, message->index, message->log_term);
 
         for (size_t i = 0; i < message->entry_count && message->entries[i]->index <= raft->commit; i++)
-                found = found || differs(raft, message->entries[i]->index, message->entries[i]->term);
+                found = found || contradicts_commit(raft, message->entries[i]->index, message->entries[i]->term);
         return found && message->kind == RAFT_APPEND && message->term >= raft->hard.term;
 }

@@ -16,7 +16,7 @@ static bool has_heard_entry(const struct replica *replica)
                memcmp(entry->body, replica->heard_body.data, entry->size) == 0;
 }
 
-static bool goes_by_hearsay(const struct replica *replica)
+static bool uses_heard_members(const struct replica *replica)
 {
         return replica->heard_members && replica->heard_members->index > raft_commit(replica->raft) &&
                !has_heard_entry(replica);
@@ -24,14 +24,14 @@ static bool goes_by_hearsay(const struct replica *replica)
 
 const struct raft_configuration *replica_members(const struct replica *replica)
 {
-        return goes_by_hearsay(replica) ? replica->heard_members : raft_configuration(replica->raft);
+        return uses_heard_members(replica) ? replica->heard_members : raft_configuration(replica->raft);
 }
 
 const struct raft_member *replica_next_member(const struct replica *replica, uint64_t after)
 {
         const struct raft_member *member = raft_configuration_next(replica_members(replica), after), *leaving;
 
-        if (goes_by_hearsay(replica))
+        if (uses_heard_members(replica))
                 return member;
         leaving = raft_configuration_next(raft_configuration_at(replica->raft, raft_commit(replica->raft)), after);
         return !member || (leaving && leaving->id < member->id) ? leaving : member;
@@ -98,7 +98,7 @@ static bool is_vouched_for(const struct replica *replica, const struct link_proo
 static enum replica_verdict judge_stranger(const struct replica *replica, uint64_t node, const struct link_proof *proof)
 {
         const struct raft_configuration *members = replica_members(replica);
-        uint64_t known = MAX(raft_commit(replica->raft), goes_by_hearsay(replica) ? members->index : 0);
+        uint64_t known = MAX(raft_commit(replica->raft), uses_heard_members(replica) ? members->index : 0);
 
         if (node <= known)
                 return REPLICA_GONE;
@@ -147,7 +147,7 @@ void replica_key_message(struct replica *replica, uint64_t node, const struct di
                 (void)raft_set_key(replica->raft, node, key); /* not now: the member says it again */
 }
 
-/* Until the configuration has it. */
+/* Repeats this node's key to the leader until the configuration has it. */
 void replica_tell_key(struct replica *replica)
 {
         const struct raft_configuration *configuration = raft_configuration(replica->raft);

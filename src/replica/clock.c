@@ -14,7 +14,7 @@
 /* The row of the table "promise" in which a node keeps when the cluster was born, by its own wall clock. Its label is
  * the id of the node, because snapshots bring the row of their sender. */
 #define BORN_KEY "born"
-#define BORN_BODY "\1" /* a format; the number of the record says it all */
+#define BORN_BODY "\1" /* only the format; the record's number is the value */
 /* It is written again when it differs by so much: somebody has set the clock. */
 #define BORN_DIFFERS_MS 1000
 
@@ -28,7 +28,7 @@ void replica_keep_time(struct replica *replica)
                 (void)raft_propose(replica->raft, RAFT_ENTRY_NOOP, NULL, 0);
 }
 
-/* The leader's count is right from its first committed entry on: that has the time before. */
+/* The leader's count is right from its first committed entry on, because that entry includes the time before it. */
 static bool leader_is_settled(const struct replica *replica)
 {
         return raft_leader(replica->raft) != 0 && replica->applied_term == raft_term(replica->raft) &&

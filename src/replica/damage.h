@@ -37,7 +37,7 @@ bool replica_sum_anew(struct replica *replica, const struct raft_base *base, str
 
 /* --- for the files of replica/ --- */
 
-/* The sum and the hashes of a base snapshot's rows. The table and the directory keep the hashes of their own rows. */
+/* The sum and row hashes of a base snapshot. The table and the directory keep the hashes of their own rows. */
 struct stored_rows {
         struct base_sum sum; /* as they were loaded */
         uint32_t born_hash, acked_hash;

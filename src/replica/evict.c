@@ -1,8 +1,7 @@
-/* evict.c - a leader ends all that one user has, since an operator wants it.
+/* evict.c - the leader ends everything that one user has, at an operator's request.
  *
- * It goes through sessions, waiters, locks and periods, a part of them in each iteration, and proposes an entry for
- * each that is the user's. What the user takes after the beginning stays. The next leader knows nothing of it, so that
- * it has to be asked again.
+ * It scans sessions, waiters, locks and periods, a batch in each iteration, and proposes an entry for each record of
+ * the user. What the user acquires after the start stays. After a change of leader, the operator must ask again.
  *
  * Each stage begins when every entry appended before it is applied. So it sees what the previous stage did not end: a
  * lock that its holder has just kept without a session, or a lock that another client of the user was granted
@@ -13,7 +12,7 @@
 #include "base/cleanup.h"
 #include "replica/internal.h"
 
-/* Records looked at in one iteration: about 1 ms; and entries proposed. */
+/* The limits of one iteration. Scanning this many records takes about 1 ms. */
 #define LOOKS_PER_ITERATION 4096
 #define ENTRIES_PER_ITERATION 256
 
@@ -30,15 +29,15 @@ void replica_evict(const struct replica *replica, const struct admin_request *re
         eviction->until = eviction->from = raft_last(replica->raft);
 }
 
-/* What it waits for wakes the node by itself. */
+/* False while the eviction waits, because the awaited event wakes the node. */
 bool replica_eviction_has_more(const struct replica *replica, const struct eviction *eviction)
 {
         return eviction->stage != COMMIT && replica->applied >= eviction->from && replica_may_decide(replica);
 }
 
 /* One of session, token and name with token is set. */
-static void propose(struct replica *replica, struct eviction *eviction, const char *client, uint64_t session,
-                    uint64_t token, const struct lock_name *name)
+static void propose_eviction(struct replica *replica, struct eviction *eviction, const char *client, uint64_t session,
+                             uint64_t token, const struct lock_name *name)
 {
         (void)client_id_set(&eviction->change.client, client, strlen(client)); /* well formed, as it is in the table */
         eviction->change.session = session;
@@ -54,7 +53,7 @@ static bool is_evicted(const struct eviction *eviction, const char *principal, u
         return principal && id <= eviction->until && principal_is_meant(eviction->change.evicted.text, principal);
 }
 
-/* T7: the leader frees what a session held that has ended, by entries of its own. */
+/* T7: after a session ends, the leader frees its locks with separate entries. */
 static bool is_being_freed(const struct replica *replica, struct eviction *eviction, uint64_t session)
 {
         if (!lock_flight_is_ending(replica->flight, replica->table, session))
@@ -63,7 +62,7 @@ static bool is_being_freed(const struct replica *replica, struct eviction *evict
         return true;
 }
 
-/* Each looks at the next record of its stage, and passes it unless it has to look at it again. False: there is none. */
+/* Each handles the next record of its stage, and advances unless it must retry. False: no record is left. */
 static bool look_at_session(struct replica *replica, struct eviction *eviction)
 {
         struct lock_session_view session;
@@ -73,43 +72,43 @@ static bool look_at_session(struct replica *replica, struct eviction *eviction)
         eviction->after = session.id;
         if (is_evicted(eviction, session.principal, session.id) && !session.ended &&
             !lock_flight_ends(replica->flight, session.id))
-                propose(replica, eviction, session.client, session.id, 0, NULL);
+                propose_eviction(replica, eviction, session.client, session.id, 0, NULL);
         return true;
 }
 
-/* In a session of another user. */
+/* The user's remaining waiters are in sessions of other users. */
 static bool look_at_waiter(struct replica *replica, struct eviction *eviction)
 {
         struct lock_waiter_view waiter;
-        bool is_users;
+        bool is_target;
 
         if (!lock_table_next_waiter(replica->table, eviction->after, &waiter))
                 return false;
-        is_users = is_evicted(eviction, waiter.principal, waiter.id);
-        if (is_users && is_being_freed(replica, eviction, waiter.session))
+        is_target = is_evicted(eviction, waiter.principal, waiter.id);
+        if (is_target && is_being_freed(replica, eviction, waiter.session))
                 return true;
         eviction->after = waiter.id;
-        if (is_users)
-                propose(replica, eviction, waiter.client, 0, waiter.id, NULL);
+        if (is_target)
+                propose_eviction(replica, eviction, waiter.client, 0, waiter.id, NULL);
         return true;
 }
 
-/* In no session, or in that of another user. */
+/* The user's remaining holds have no session, or another user's. */
 static bool look_at_hold(struct replica *replica, struct eviction *eviction)
 {
         struct lock_view lock;
-        bool is_users;
+        bool is_target;
 
         if (!lock_table_next(replica->table, "", 0, eviction->after_name.text, eviction->after_name.size,
                              eviction->after, &lock))
                 return false;
-        is_users = is_evicted(eviction, lock.principal, lock.waiter != 0 ? lock.waiter : lock.token);
-        if (is_users && is_being_freed(replica, eviction, lock.session))
+        is_target = is_evicted(eviction, lock.principal, lock.waiter != 0 ? lock.waiter : lock.token);
+        if (is_target && is_being_freed(replica, eviction, lock.session))
                 return true;
         (void)lock_name_set(&eviction->after_name, lock.name, lock.name_size);
         eviction->after = lock.token;
-        if (is_users)
-                propose(replica, eviction, lock.owner, 0, lock.token, &eviction->after_name);
+        if (is_target)
+                propose_eviction(replica, eviction, lock.owner, 0, lock.token, &eviction->after_name);
         return true;
 }
 
@@ -123,7 +122,7 @@ static bool look_at_period(struct replica *replica, struct eviction *eviction)
         /* A lock that is still held was acquired after the beginning. */
         if (is_evicted(eviction, period.principal, period.token) &&
             !lock_table_find_hold(replica->table, &eviction->after_name, period.token, &lock))
-                propose(replica, eviction, period.client, 0, period.token, &eviction->after_name);
+                propose_eviction(replica, eviction, period.client, 0, period.token, &eviction->after_name);
         return true;
 }
 

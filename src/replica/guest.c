@@ -1,4 +1,4 @@
-/* guest.c - what other nodes take from a guest (K4).
+/* guest.c - which messages other nodes accept from a guest (K4).
  *
  * A guest is a member whose host only uses locks. Nobody trusts that host, so its root may have changed the program.
  * Its claims count for its own users, for what its own log has, and for nothing else. */

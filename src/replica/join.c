@@ -16,7 +16,7 @@
 /* A member that is not heard keeps its name for so many election timeouts. */
 #define NAME_KEPT_TIMEOUTS 3
 
-/* It waits until it is a member. */
+/* A request to join that waits for its entry to commit. */
 struct join {
         struct question question;
         enum node_message_kind reply;
@@ -154,9 +154,11 @@ static enum join_outcome name_invited(const struct replica *replica, struct cand
 {
         const struct raft_configuration *configuration = raft_configuration(replica->raft);
         const struct raft_member *former = find_former(replica, &candidate->proof->signer);
-        const char *given = candidate->invite->name[0] ? candidate->invite->name : former ? former->name : NULL;
+        const char *given = former ? former->name : NULL;
         char *name = candidate->member.name;
 
+        if (candidate->invite->name[0])
+                given = candidate->invite->name;
         if (!given && (!candidate->message->wants_name || candidate->invite->guest || *candidate->invite->stem))
                 return choose_name(replica, candidate, name) ? JOIN_WELCOME : JOIN_CLUSTER_FULL;
         memcpy(name, given ? given : candidate->message->name, sizeof(candidate->member.name));
@@ -195,8 +197,9 @@ static bool has_lost_database(const struct replica *replica, const struct candid
         return former && !candidate->message->invited && strcmp(former->name, candidate->message->name) == 0;
 }
 
-static enum join_outcome consider(struct replica *replica, struct candidate *candidate, const struct link_proof *proof,
-                                  const struct digest *secret, bool allow_insecure, struct node_message *reply)
+static enum join_outcome judge_candidate(struct replica *replica, struct candidate *candidate,
+                                         const struct link_proof *proof, const struct digest *secret,
+                                         bool allow_insecure, struct node_message *reply)
 {
         const struct raft_configuration *configuration = raft_configuration(replica->raft);
         enum join_outcome outcome = check_key(configuration, &candidate->member.key);
@@ -217,8 +220,8 @@ static enum join_outcome consider(struct replica *replica, struct candidate *can
                        : make_invited(replica, candidate);
 }
 
-/* 0: not now. */
-static uint64_t admit(struct replica *replica, struct candidate *candidate, const struct link_proof *proof)
+/* Returns the new member's id, or 0 if the configuration cannot change now. */
+static uint64_t admit_candidate(struct replica *replica, struct candidate *candidate, const struct link_proof *proof)
 {
         const struct users_newcomer newcomer = {
                 .member = &candidate->member,
@@ -227,19 +230,17 @@ static uint64_t admit(struct replica *replica, struct candidate *candidate, cons
                 .machine = candidate->message->machine,
                 .address = proof->address,
         };
+        const char *uninvited = proof->is_local ? "" : " without an invite";
         char cause[RAFT_CAUSE_BYTES + 1];
 
         if (!raft_may_change(replica->raft))
                 return 0;
         if (raft_configuration(replica->raft)->level >= LEVEL_ENTRANCE)
                 candidate->member.users = users_of_newcomer(raft_configuration(replica->raft), &newcomer);
-        /* members look for this node there if it is lost, with its database or without */
+        /* Members dial this address if they lose this node, even if it has lost its database. */
         replica_propose_own_address(replica);
         (void)snprintf(cause, sizeof(cause), "%s%s joined%s", candidate->replaced ? "a new " : "",
-                       candidate->member.name,
-                       candidate->invite ? ", invited"
-                       : proof->is_local ? ""
-                                         : " without an invite");
+                       candidate->member.name, candidate->invite ? ", invited" : uninvited);
         return raft_add_learner(replica->raft, &candidate->member, candidate->replaced ? candidate->replaced->id : 0,
                                 candidate->invite ? &candidate->invite->secret : NULL, cause);
 }
@@ -259,7 +260,7 @@ static void name_leader(const struct replica *replica, struct node_message *repl
                 reply->key = member->key;
 }
 
-static struct node_message describe(const struct raft_member *member, enum join_outcome outcome)
+static struct node_message describe_member(const struct raft_member *member, enum join_outcome outcome)
 {
         struct node_message reply = { .join = outcome, .node = member->id };
 
@@ -270,8 +271,9 @@ static struct node_message describe(const struct raft_member *member, enum join_
         return reply;
 }
 
-/* A process with the key of a connected member may be a copy of it, and can look there. */
-static void tell_where(const struct replica *replica, const struct raft_member *member, struct node_message *reply)
+/* A process with the key of a connected member may be a copy of it, and can check at this address. */
+static void add_member_address(const struct replica *replica, const struct raft_member *member,
+                               struct node_message *reply)
 {
         const char *address = member && is_connected(replica, member) ? replica_address(replica, member->id) : NULL;
 
@@ -284,8 +286,8 @@ static bool may_choose_name(const struct candidate *candidate)
                !*candidate->invite->stem;
 }
 
-/* It has asked before. */
-static enum join_outcome recognize(const struct raft_member *member, const struct digest *key)
+/* The node has asked before, and is a member already. */
+static enum join_outcome check_same_key(const struct raft_member *member, const struct digest *key)
 {
         return digest_is_null(key) || digest_is_null(&member->key) || digest_equal(key, &member->key) ? JOIN_WELCOME
                                                                                                       : JOIN_COPY;
@@ -309,20 +311,20 @@ void replica_enter(struct replica *replica, const struct replica_origin *origin,
         if (raft_role(replica->raft) != RAFT_LEADER) {
                 name_leader(replica, &reply);
         } else if (replica_may_decide(replica) && member) {
-                reply.join = recognize(member, &candidate.member.key);
+                reply.join = check_same_key(member, &candidate.member.key);
                 id = reply.join == JOIN_WELCOME ? member->id : 0;
         } else if (replica_may_decide(replica)) {
-                reply.join = consider(replica, &candidate, proof, secret, allow_insecure, &reply);
+                reply.join = judge_candidate(replica, &candidate, proof, secret, allow_insecure, &reply);
                 if (reply.join == JOIN_WELCOME && message->wants_offer) {
-                        reply = describe(&candidate.member, JOIN_OFFER);
+                        reply = describe_member(&candidate.member, JOIN_OFFER);
                         reply.name_is_free = may_choose_name(&candidate);
                 }
-                id = index = reply.join == JOIN_WELCOME ? admit(replica, &candidate, proof) : 0;
+                id = index = reply.join == JOIN_WELCOME ? admit_candidate(replica, &candidate, proof) : 0;
                 if (reply.join == JOIN_WELCOME && id == 0)
                         reply.join = JOIN_LATER;
         }
         if (reply.join == JOIN_COPY)
-                tell_where(replica, raft_configuration_find_key(configuration, &candidate.member.key), &reply);
+                add_member_address(replica, raft_configuration_find_key(configuration, &candidate.member.key), &reply);
         if (id == 0) {
                 answer_join(replica, origin, kind, &reply);
                 return;
@@ -342,7 +344,7 @@ static void answer_question(struct replica *replica, struct question *question, 
         question_drop(replica, question);
 }
 
-static void welcome(struct replica *replica, struct question *question)
+static void answer_welcome(struct replica *replica, struct question *question)
 {
         const struct raft_configuration *configuration = raft_configuration_at(replica->raft, replica->applied);
         const struct raft_member *member = raft_configuration_find(configuration, ((struct join *)question)->node);
@@ -351,8 +353,8 @@ static void welcome(struct replica *replica, struct question *question)
         if (member) { /* it may have been removed since */
                 bytes_clear(&replica->join_configuration);
                 raft_configuration_put(&replica->join_configuration, configuration);
-                reply = describe(member, JOIN_WELCOME);
-                tell_where(replica, member, &reply);
+                reply = describe_member(member, JOIN_WELCOME);
+                add_member_address(replica, member, &reply);
                 reply.key = member->guest ? (struct digest){ { 0 } } : member->key;
                 reply.configuration_index = configuration->index;
                 reply.configuration = replica->join_configuration.data;
@@ -361,12 +363,12 @@ static void welcome(struct replica *replica, struct question *question)
         answer_question(replica, question, &reply);
 }
 
-/* The leader that admitted it leads no more, or can't commit that. */
-static void put_off(struct replica *replica, struct question *question)
+/* The leader that admitted the node has lost its leadership, or cannot commit the entry. */
+static void answer_later(struct replica *replica, struct question *question)
 {
         answer_question(replica, question, &(struct node_message){ .join = JOIN_LATER });
 }
 
 static const struct question_kind join_kind = {
-        .decide = put_off, .forward = put_off, .wake = welcome, .expire = put_off
+        .decide = answer_later, .forward = answer_later, .wake = answer_welcome, .expire = answer_later
 };

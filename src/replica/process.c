@@ -5,16 +5,14 @@
 #include "base/parse.h"
 #include "replica/internal.h"
 
-/* A process that is not at its member's address waits for so long. Until then the one that is there, which is dialled
- * every second, is linked. */
+/* A process at another address waits this long. Its member is dialled every second, and links first if it runs. */
 #define STRAY_MS 3000
 /* The link of a host that vanished is up for so long. Its member may have started again meanwhile. */
 #define DEAD_LINK_MS 6000
 /* A copy waits for so long after its member was lost, because the member may start again. */
 #define COPY_MS 60000
 
-/* There are as many places as members. One that was never used is taken first, because the link of a member may not be
- * up yet. */
+/* There is a place for each member. Unused places go first, because a member's link may not be up yet. */
 static struct member_process *find_process(struct replica *replica, uint64_t node)
 {
         struct member_process *place = NULL;

@@ -6,7 +6,7 @@
 #include "base/cleanup.h"
 #include "replica/internal.h"
 
-/* After a question was sent back. */
+/* The pause before a question that was sent back is forwarded again. */
 #define RETRY_MS 20
 
 static int compare(uint64_t a, uint64_t b)
@@ -59,7 +59,7 @@ void question_wait(struct replica *replica, struct question *question, enum wait
         (void)RB_INSERT(number_tree, &replica->waiting[waits], question);
 }
 
-/* F7: each user has one question in a lap, so the only question of one user does not wait for a thousand of another. */
+/* F7: a lap has one question of each user. So one user's backlog does not delay another user. */
 static uint64_t next_lap(struct replica *replica, const struct question *question)
 {
         uint64_t *last = &replica->users[question->user].last_lap;
@@ -122,8 +122,7 @@ void question_answer(struct replica *replica, struct question *question, const s
         } else {
                 struct replica_answer *answer = replica_add_answer(replica);
 
-                /* Field by field: an iteration has many of them, and the reply to a join, which is most of an answer,
-                 * is in none. */
+                /* Only these fields are set, for speed: most of the struct is the unused reply to a join. */
                 answer->kind = question->kind->answer;
                 answer->origin = question->origin;
                 answer->told = *told;
@@ -164,10 +163,12 @@ struct question *question_forwarded(const struct replica *replica, const struct 
 
 void question_send_back(struct replica *replica, uint64_t node, const struct node_message *message)
 {
-        enum node_message_kind kind = message->kind == NODE_FORWARD ? NODE_FORWARD_REPLY
-                                      : message->kind == NODE_READ  ? NODE_READ_REPLY
-                                                                    : NODE_ADMIN_REPLY;
+        enum node_message_kind kind = NODE_ADMIN_REPLY;
 
+        if (message->kind == NODE_FORWARD)
+                kind = NODE_FORWARD_REPLY;
+        else if (message->kind == NODE_READ)
+                kind = NODE_READ_REPLY;
         replica_send(replica, node,
                      &(struct node_message){ .kind = kind,
                                              .id = message->id,
@@ -260,8 +261,7 @@ void questions_sweep(struct replica *replica)
         }
 }
 
-/* F3: what was asked here goes to the next leader, and other nodes send there what they forwarded here. Answers that
- * are known stay known. */
+/* F3: local questions go to the next leader. Other nodes forward theirs again. Known answers are kept. */
 void questions_leader_changed(struct replica *replica, bool was_leader)
 {
         struct question *question, *next;

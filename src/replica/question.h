@@ -21,14 +21,14 @@ enum waits_for {
         FOR_COMMIT, /* leader: this index, which the answer is based on, is applied */
         /* These do not. */
         FOR_INDEX, /* this node has applied this index */
-        FOR_START, /* this node has heard the leader since it started or was idle, or it is this late */
+        FOR_START, /* this node has heard the leader since it started or was idle, or this time has come */
         FOR_NEWS,  /* something happens to this waiter or session */
         FOR_NAME,  /* this node has looked up the user of this connection */
         FOR_END
 };
 
 struct question_kind {
-        /* How a client is told, and another node. */
+        /* The kind of answer for a client, and for a node that forwarded the question. */
         enum replica_answer_kind answer;
         enum node_message_kind reply;
         /* This node leads. Called in each iteration while the question waits FOR_LEADER. */
@@ -53,9 +53,9 @@ struct question {
         uint64_t deadline;
         enum waits_for waits;
         uint64_t number;
-        unsigned user;     /* that shares the leader with others. 0: it waits for no other question */
+        unsigned user;     /* for fair queueing at the leader. 0: it waits for no other question */
         uint64_t retry_at; /* it was sent back, and is forwarded again then */
-        bool goes_on;      /* also when nobody waits for the answer */
+        bool goes_on;      /* it continues when nobody waits for the answer */
 };
 
 RB_HEAD(origin_tree, question);
@@ -67,23 +67,23 @@ void *question_add(struct replica *replica, const struct question_kind *kind, si
 /* A question FOR_LEADER that changes the log. The leader has a limited number of such entries in flight, and takes
  * these questions from each user round-robin. */
 void question_share_leader(struct replica *replica, struct question *question, const struct principal *principal);
-/* This user has as many such questions here as a leader keeps. */
+/* True if this user has reached LIMIT_USER_QUESTIONS. */
 bool question_share_is_full(const struct replica *replica, const struct principal *principal);
-/* From here on it waits for this. */
+/* Sets what the question waits for. */
 void question_wait(struct replica *replica, struct question *question, enum waits_for waits, uint64_t number);
-/* The same, after all others that wait for it. Returns its number. */
+/* The same, at the end of that queue. Returns its number. */
 uint64_t question_queue(struct replica *replica, struct question *question, enum waits_for waits);
-/* Tells who asked, and drops the question. */
+/* Sends the answer, and drops the question. */
 void question_answer(struct replica *replica, struct question *question, const struct lock_answer *told);
 void question_drop(struct replica *replica, struct question *question);
 /* Nobody waits for the answer any more. Drops the question, unless it goes on. */
 void question_abandon(struct replica *replica, struct question *question);
 
-/* The first one that waits for this, with this number or a higher one. NULL: there is none. */
+/* The first question in this queue with this number or a higher one. NULL: there is none. */
 struct question *question_first(const struct replica *replica, enum waits_for waits, uint64_t number);
-/* The next one that waits for the same. NULL: there is none. */
+/* The next question in the same queue. NULL: there is none. */
 struct question *question_next(struct question *question);
-/* One that was forwarded under this number. NULL: there is none, or no more. */
+/* The question that was forwarded under this number. NULL: there is none, or no more. */
 struct question *question_forwarded(const struct replica *replica, const struct question_kind *kind, uint64_t number);
 /* Tells the node that sent the message to ask another node, or this one again in a moment. */
 void question_send_back(struct replica *replica, uint64_t node, const struct node_message *message);
@@ -96,5 +96,5 @@ void questions_done(struct replica *replica);
 void questions_ask(struct replica *replica);
 void questions_wake(struct replica *replica);
 void questions_sweep(struct replica *replica);
-/* This node led, or the leader is another one, or the link to it is new or gone. */
+/* Call it when this node stops leading, the leader changes, or the link to the leader goes up or down. */
 void questions_leader_changed(struct replica *replica, bool was_leader);

@@ -28,7 +28,7 @@ static struct reach_report *report_of(struct reach *reach, uint64_t node)
         return reach->own.node == node ? &reach->own : NULL;
 }
 
-static bool runs(const struct reach *reach, uint64_t node)
+static bool is_running(const struct reach *reach, uint64_t node)
 {
         for (size_t i = 0; i < ARRAY_SIZE(reach->others); i++)
                 if (has_link(&reach->others[i], node))
@@ -36,11 +36,11 @@ static bool runs(const struct reach *reach, uint64_t node)
         return reach->own.node == node || has_link(&reach->own, node);
 }
 
-static bool misses(struct reach *reach, uint64_t node, uint64_t other)
+static bool lacks_link(struct reach *reach, uint64_t node, uint64_t other)
 {
         const struct reach_report *report = report_of(reach, node);
 
-        return report && !has_link(report, other) && runs(reach, other);
+        return report && !has_link(report, other) && is_running(reach, other);
 }
 
 static struct reach_gap gap_of(const struct replica *replica, uint64_t one, uint64_t other)
@@ -59,7 +59,7 @@ static void find_gaps(struct replica *replica, const uint64_t *voters, size_t co
 
         for (size_t i = 0; i < count; i++)
                 for (size_t k = i + 1; k < count; k++)
-                        if (misses(reach, voters[i], voters[k]) || misses(reach, voters[k], voters[i]))
+                        if (lacks_link(reach, voters[i], voters[k]) || lacks_link(reach, voters[k], voters[i]))
                                 gaps[found++] = gap_of(replica, voters[i], voters[k]);
         memcpy(reach->gaps, gaps, found * sizeof(gaps[0]));
         reach->gap_count = found;
@@ -75,7 +75,7 @@ static const struct reach_absence *absence_in(const struct reach_report *report,
 }
 
 /* The latest sighting counts. If nobody has seen the voter, the longest search counts. */
-static bool knows_better(const struct reach_absence *one, const struct reach_absence *other)
+static bool is_better_evidence(const struct reach_absence *one, const struct reach_absence *other)
 {
         if (one->was_seen != other->was_seen)
                 return one->was_seen;
@@ -103,7 +103,7 @@ static struct reach_absence find_silence(struct replica *replica, uint64_t node)
         return known ? *known : (struct reach_absence){ 0 };
 }
 
-/* Only the word of voters counts, so a guest can neither cause nor silence an alarm. */
+/* Only the reports of voters count, so a guest can neither cause nor silence an alarm. */
 static struct reach_absence find_absence(struct replica *replica, uint64_t node)
 {
         const struct reach *reach = &replica->reach;
@@ -126,7 +126,7 @@ static struct reach_absence find_absence(struct replica *replica, uint64_t node)
                         continue;
                 if (has_link(other, node))
                         return find_silence(replica, node);
-                if (told && knows_better(told, &best))
+                if (told && is_better_evidence(told, &best))
                         best = *told;
         }
         return best;

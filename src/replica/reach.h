@@ -20,13 +20,13 @@ struct node_message;
 
 struct reach_gap {
         uint64_t one, other;
-        uint64_t from_ms; /* it counts from then on: before, the link may be on its way */
+        uint64_t from_ms; /* the gap counts from this time on; until then the link may still come up */
 };
 
 struct reach_absence {
         uint64_t node;    /* 0: none */
         int64_t since_ms; /* it may be before the start of this node's clock */
-        bool was_seen;    /* until then. Otherwise somebody began to look then */
+        bool was_seen;    /* true: since_ms is the last sighting; false: the start of the search */
 };
 
 struct reach {

@@ -8,7 +8,7 @@
 #define KEY "acknowledged"
 #define FORMAT 1
 
-static bool all_know_it(const struct replica *replica)
+static bool has_acked_level(const struct replica *replica)
 {
         return raft_configuration_at(replica->raft, replica->applied)->level >= LEVEL_ACKED_INDEX;
 }
@@ -22,7 +22,7 @@ void replica_remind(struct replica *replica, uint64_t node)
         if (raft_level_of(replica->raft, node) >= LEVEL_ACKED_INDEX)
                 replica_send(replica, node, &(struct node_message){ .kind = NODE_PROMISED, .promise = *acked });
         else if (!raft_is_linked(replica->raft, node))
-                replica->promises.is_due = all_know_it(replica); /* its machine may be set back now */
+                replica->promises.is_due = has_acked_level(replica); /* its machine may be set back now */
 }
 
 bool replica_is_acked_row(const struct raft_record *record)
@@ -63,7 +63,7 @@ bool replica_write_acked(struct replica *replica, struct raft_record *ret_record
                 bytes_put_u64(&body, all_acked[i].log_term);
                 bytes_put_u64(&body, all_acked[i].index);
         }
-        if (body.size == 1 || !all_know_it(replica) ||
+        if (body.size == 1 || !has_acked_level(replica) ||
             (body.size == written->size && memcmp(body.data, written->data, body.size) == 0)) {
                 bytes_done(&body);
                 return false;

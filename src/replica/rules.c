@@ -19,7 +19,9 @@ void replica_find_host(const struct replica *replica, uint64_t node, struct lock
 {
         bool is_known = lock_change_is_ruled(request->kind) && raft_configuration(replica->raft)->level >= LEVEL_RULES;
 
-        request->asker.node = !is_known ? 0 : node != 0 ? node : raft_id(replica->raft);
+        request->asker.node = 0;
+        if (is_known)
+                request->asker.node = node != 0 ? node : raft_id(replica->raft);
         request->asker.host = NULL;
         if (is_known && lock_rules_may_cover(lock_table_rules(replica->table), request))
                 request->asker.host = name_of(replica, node);
@@ -33,7 +35,7 @@ struct lock_answer replica_try_rules(const struct replica *replica, struct lock_
         return lock_rules_judge(lock_table_rules(replica->table), request);
 }
 
-static uint64_t propose(struct replica *replica, uint64_t node, const struct admin_request *request)
+static uint64_t propose_rule(struct replica *replica, uint64_t node, const struct admin_request *request)
 {
         const char *user = principal_is_root(request->by.text) ? "root" : request->by.text;
         struct lock_rule rule = { .name = request->lock };
@@ -63,6 +65,6 @@ enum admin_outcome replica_set_rule(struct replica *replica, uint64_t node, cons
                 return ADMIN_NO_SUCH_RULE;
         if (!exists && rules->count == LIMIT_RULES)
                 return ADMIN_TOO_MANY_RULES;
-        *index = propose(replica, node, request);
+        *index = propose_rule(replica, node, request);
         return 0;
 }

@@ -10,7 +10,7 @@ struct users_newcomer {
         const struct raft_member *member;   /* what it will be */
         const struct raft_member *replaced; /* or NULL */
         const char *place;                  /* the name that its invite gives it; or "" */
-        uint32_t machine;                   /* what it says */
+        uint32_t machine;                   /* as the newcomer reports it */
         const char *address;                /* what the leader sees; or NULL */
 };
 
