@@ -7,14 +7,13 @@
 #include "base/message.h"
 #include "dlockd/daemon.h"
 
-/* A node that is back after so long without a leader, and is called by unknown nodes only, may know none of the present
- * members. */
+/* After this time without a leader, a call from an unknown node suggests that all members were replaced. */
 #define STRANDED_MS 10000
 
 /* --- members --- */
 
-/* All that it knew may have been replaced while it was off. It cannot tell the new ones from strangers. */
-static void tell_if_stranded(struct daemon *daemon)
+/* All members may have been replaced while this node was off. It cannot tell the new ones from strangers. */
+static void warn_if_stranded(struct daemon *daemon)
 {
         if (daemon->stranded || daemon->now - daemon->led_at < STRANDED_MS)
                 return;
@@ -39,7 +38,7 @@ const char *daemon_judge(void *context, const struct peer_hello *hello, const st
         case REPLICA_GONE:
                 return PEER_REASON_GONE;
         case REPLICA_NOT_YET:
-                tell_if_stranded(daemon);
+                warn_if_stranded(daemon);
                 return "the refused node is not known as a member yet: it tries again within a second";
         case REPLICA_OTHER_DATABASE:
                 return "its database is not the one that joined the cluster: empty its state directory to let it join as a new node";
@@ -79,8 +78,8 @@ enum peer_meeting daemon_meet(void *context, uint64_t node, struct id128 run, bo
 
 /* --- nodes that ask to join --- */
 
-/* It asks until it is let in, which is said once of each of the last few. */
-static bool is_unheard_newcomer(struct daemon *daemon, struct id128 incarnation)
+/* A newcomer repeats its request until it is admitted. The last few are remembered, so that each is logged once. */
+static bool is_first_request(struct daemon *daemon, struct id128 incarnation)
 {
         for (size_t i = 0; i < ARRAY_SIZE(daemon->logged_guests); i++)
                 if (id128_equal(daemon->logged_guests[i], incarnation))
@@ -89,9 +88,8 @@ static bool is_unheard_newcomer(struct daemon *daemon, struct id128 incarnation)
         return true;
 }
 
-/* K5: guests can read the log. So it gets a hash of the secret of a host, with an address that the host cannot
- * choose. */
-static uint64_t mark_host(uint64_t secret, const char *address)
+/* K5: guests can read the log. So it stores only a hash of the host's secret and its observed address. */
+static uint64_t hash_host(uint64_t secret, const char *address)
 {
         struct bytes bytes = { 0 };
         struct digest digest;
@@ -116,7 +114,7 @@ void daemon_on_newcomer(void *context, uint64_t cookie, const char *host, const 
                 peer_hub_complain(daemon->hub, "dropped a malformed request to join from %s", host);
                 return;
         }
-        if (!join.invited && is_unheard_newcomer(daemon, join.incarnation))
+        if (!join.invited && is_first_request(daemon, join.incarnation))
                 peer_hub_complain(daemon->hub, "%s asks from %s to join", join.name, host);
         tls_digest(join.secret, sizeof(join.secret), &secret);
         seen.address = host;
@@ -124,7 +122,7 @@ void daemon_on_newcomer(void *context, uint64_t cookie, const char *host, const 
         if (!voucher_is_null(&join.voucher) && (proof->is_local || digest_equal(&join.key, &proof->key)))
                 (void)tls_is_vouched(&join.voucher, daemon->identity.cluster, 0, &join.key, &seen.signer);
         if (join.host != 0)
-                join.host = mark_host(join.host, host);
+                join.host = hash_host(join.host, host);
         replica_enter(daemon->replica, &origin, &join, &seen, &secret, daemon->config.allow_insecure);
         daemon_want_turn(daemon);
 }
@@ -158,7 +156,7 @@ static const char *why_refused(enum join_outcome outcome)
         abort();
 }
 
-/* Members that are off do not know the new one, and may find no other when they are back. */
+/* Members that are off do not know the new node, and may find no other member later. So it gets a voucher. */
 void daemon_answer_join(struct daemon *daemon, const struct replica_answer *answer)
 {
         struct node_message reply = answer->join;

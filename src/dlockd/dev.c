@@ -122,7 +122,7 @@ static int remove_file(const char *path, _unused_ const struct stat *status, _un
         return 0;
 }
 
-/* The event loop takes them later. So an early signal leaves no directory behind. */
+/* The event loop handles the signals later. So an early signal leaves no directory behind. */
 static void block_signals(void)
 {
         sigset_t signals;

@@ -57,7 +57,7 @@ void exposition_put_seconds(struct exposition *text, double seconds)
         print(text, "%s{node=\"%s\"} %.9g\n", text->name, text->node, seconds);
 }
 
-/* count: of all that took up to this long. */
+/* count includes all shorter buckets. */
 static void print_bucket(struct exposition *text, const char *seconds, uint64_t count)
 {
         print(text, "%s_bucket{node=\"%s\",le=\"%s\"} %" PRIu64 "\n", text->name, text->node, seconds, count);

@@ -8,16 +8,16 @@
 #include "base/bytes.h"
 #include "lock/events.h"
 
-/* From 0.1 ms, which a quick disk takes, to 10 s, in which nothing works any more. */
+/* The buckets range from 0.1 ms, a fast sync, to 10 s, at which the cluster no longer works. */
 #define HISTOGRAM_BUCKETS 16
 
-/* How often something took how long. All zero is empty and valid. */
+/* Counts durations by bucket. All zero is empty and valid. */
 struct histogram {
-        uint64_t counts[HISTOGRAM_BUCKETS + 1]; /* the last one is of everything beyond the buckets */
+        uint64_t counts[HISTOGRAM_BUCKETS + 1]; /* the last one counts all longer durations */
         uint64_t sum_ns;
 };
 
-/* Counts something that took the same time count times. */
+/* Adds count samples of this duration. */
 void histogram_add(struct histogram *histogram, uint64_t ns, uint64_t count);
 
 struct exposition {
@@ -28,7 +28,7 @@ struct exposition {
 
 /* type: "gauge", "counter" or "histogram". help: one line without a backslash. */
 void exposition_begin(struct exposition *text, const char *name, const char *type, const char *help);
-/* labels: such as "role=\"leader\""; "": none but that of the node. */
+/* labels: such as "role=\"leader\""; "": only the node's label. */
 void exposition_put(struct exposition *text, const char *labels, uint64_t value);
 void exposition_put_seconds(struct exposition *text, double seconds);
 void exposition_put_histogram(struct exposition *text, const struct histogram *histogram);

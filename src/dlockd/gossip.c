@@ -5,21 +5,21 @@
 
 #include "dlockd/join/copy_check.h"
 
-/* A change of leaders takes less, and should not make all members tell their news. */
+/* A normal election is faster, so it causes no gossip. */
 #define SEARCH_AFTER_MS 500
 
 /* --- hearing --- */
 
-void gossip_collect(const struct daemon *daemon, struct gossip *ret_hearsay)
+void gossip_collect(const struct daemon *daemon, struct gossip *ret_gossip)
 {
         const struct raft_configuration *members = replica_members(daemon->replica);
 
-        ret_hearsay->count = 0;
+        ret_gossip->count = 0;
         for (size_t i = 0; i < members->count; i++) {
                 const struct peer_news *news = peer_hub_gossip(daemon->hub, members->members[i].id);
 
                 if (news && !members->members[i].guest)
-                        ret_hearsay->news[ret_hearsay->count++] = news;
+                        ret_gossip->news[ret_gossip->count++] = news;
         }
 }
 
@@ -53,7 +53,7 @@ const char *gossip_address(const struct gossip *gossip, uint64_t node, const cha
         return NULL;
 }
 
-/* The leader has joined since this node heard of one, so this node does not have its key. */
+/* The leader joined after the last configuration that this node knows, so this node does not have its key. */
 static bool names_unknown_leader(const struct daemon *daemon, const struct gossip *gossip)
 {
         for (size_t i = 0; i < gossip->count; i++)
@@ -65,8 +65,8 @@ static bool names_unknown_leader(const struct daemon *daemon, const struct gossi
 /* --- telling --- */
 
 /* The log is right while there is a leader. Without one, only the link tells that a member has moved. NULL: unknown. */
-static const char *locate(const struct daemon *daemon, uint64_t node, bool has_leader,
-                          char text[LIMIT_ADDRESS_BYTES + 16])
+static const char *find_address(const struct daemon *daemon, uint64_t node, bool has_leader,
+                                char text[LIMIT_ADDRESS_BYTES + 16])
 {
         const char *known = replica_address(daemon->replica, node), *said = peer_hub_address(daemon->hub, node);
         struct address address;
@@ -84,7 +84,7 @@ static const char *locate(const struct daemon *daemon, uint64_t node, bool has_l
 static void add_place(const struct daemon *daemon, uint64_t node, struct peer_news *news)
 {
         char text[LIMIT_ADDRESS_BYTES + 16];
-        const char *address = locate(daemon, node, news->leader != 0, text);
+        const char *address = find_address(daemon, node, news->leader != 0, text);
         struct peer_place *place = &news->places[news->place_count];
 
         if (!address || !peer_is_address(address) || news->place_count == ARRAY_SIZE(news->places))
@@ -94,7 +94,7 @@ static void add_place(const struct daemon *daemon, uint64_t node, struct peer_ne
         news->place_count++;
 }
 
-static bool is_searched_for(const struct daemon *daemon, const struct raft_configuration *members)
+static bool has_searching_member(const struct daemon *daemon, const struct raft_configuration *members)
 {
         for (size_t i = 0; i < members->count; i++) {
                 const struct peer_news *theirs = peer_hub_gossip(daemon->hub, members->members[i].id);
@@ -111,7 +111,7 @@ bool daemon_send_gossip(struct daemon *daemon, const struct gossip *gossip)
         const struct raft *raft = replica_raft(daemon->replica);
         const struct raft_configuration *members = replica_members(daemon->replica);
         struct peer_news news = { .searches = daemon->now - daemon->led_at >= SEARCH_AFTER_MS };
-        bool guides = news.searches || is_searched_for(daemon, members);
+        bool guides = news.searches || has_searching_member(daemon, members);
         bool votes = raft_configuration_votes(members, raft_id(raft));
 
         news.leader = guides && raft_has_quorum(raft) ? raft_leader(raft) : 0;

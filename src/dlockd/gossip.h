@@ -1,4 +1,4 @@
-/* gossip.h - what this node tells the others of its leader and its links, and what it hears of theirs. */
+/* gossip.h - nodes tell each other their leader and their links. */
 #pragma once
 
 #include "dlockd/daemon.h"
@@ -9,12 +9,12 @@ struct gossip {
         size_t count;
 };
 
-void gossip_collect(const struct daemon *daemon, struct gossip *ret_hearsay);
-/* Another member follows this node, or is this node and leads. */
+void gossip_collect(const struct daemon *daemon, struct gossip *ret_gossip);
+/* True if another member names the given node as its leader. A leader names itself. */
 bool gossip_leads(const struct gossip *gossip, uint64_t node);
-/* Another member is linked with this node. */
+/* True if another member has a link to the given node. */
 bool gossip_is_linked(const struct gossip *gossip, uint64_t node);
-/* Where another member has found this node, if that is not at the known address, which may be NULL. NULL: nowhere. */
+/* An address other than known at which a member has reached the node, or NULL. known may be NULL. */
 const char *gossip_address(const struct gossip *gossip, uint64_t node, const char *known);
 
 /* Tells the linked members what has changed. True: something has. */

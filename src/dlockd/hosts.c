@@ -11,7 +11,7 @@
 
 #define FILE_NAME "hosts"
 
-/* The last thing that the node does: its loop does not wait for the disk. If it fails, the file stays as it was. */
+/* Runs at exit, because the event loop must not wait for the disk. After a failure, the old file stays. */
 void daemon_save_hosts(const struct daemon *daemon)
 {
         const struct raft_configuration *members = raft_configuration(replica_raft(daemon->replica));

@@ -9,8 +9,7 @@
 
 #include "dlockd/exposition.h"
 
-/* Iterations whose entries are not answered yet. If a disk is so slow that there are more, the last ones count as one.
- */
+/* The most iterations with unanswered entries. With a very slow disk, further ones are merged into the last. */
 #define LATENCY_ITERATIONS 64
 
 struct latency {
@@ -22,9 +21,9 @@ struct latency {
         size_t head, count;
 };
 
-/* The entries from first to last, which follow those before, were appended now. */
+/* The entries from first to last were just appended. Indexes rise. */
 void latency_begin(struct latency *latency, uint64_t first, uint64_t last, uint64_t now_ns);
 /* All entries up to this one are answered. */
 void latency_end(struct latency *latency, uint64_t last, uint64_t now_ns);
-/* The node leads no longer: it does not answer the entries that are left. */
+/* The node has lost its leadership, and will not answer the remaining entries. */
 void latency_forget(struct latency *latency);

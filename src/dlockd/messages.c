@@ -1,7 +1,6 @@
-/* messages.c - what the other members say to this node, and what it says to them.
+/* messages.c - passes messages between the hub and the replica.
  *
- * The replica takes each message at once. The next iteration writes what follows from it to the disk, and sends the
- * answers. */
+ * The replica takes each message at once. The next iteration persists its effects, and sends the answers. */
 #include "base/diag.h"
 #include "base/message.h"
 #include "dlockd/clients/clients.h"
@@ -54,7 +53,7 @@ static void on_node(void *context, uint64_t node, const void *data, size_t size)
         daemon_want_turn(daemon);
 }
 
-/* It can neither follow the others nor know what they have decided: it serves nobody. */
+/* An outdated node cannot read the decisions of the others, so it must not serve clients. */
 static void on_outdated(void *context, uint64_t node)
 {
         struct daemon *daemon = context;

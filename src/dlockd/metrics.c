@@ -306,11 +306,10 @@ static void put_files(const struct daemon *daemon, struct exposition *text)
         put_one(text, "dlock_wal_bytes", "gauge", "Size of the write-ahead log of the database.", wal);
 }
 
-void metrics_write(const struct daemon *daemon, const struct wire_request *request, struct bytes *out)
+void metrics_write(const struct daemon *daemon, _unused_ const struct wire_request *request, struct bytes *out)
 {
         struct exposition text = { .out = out, .node = daemon->config.name };
 
-        (void)request;
         put_identity(daemon, &text);
         put_role(daemon, &text);
         put_leadership(daemon, &text);

@@ -1,7 +1,6 @@
 /* metrics.h - what a node counts for its operators.
  *
- * Plain numbers of the event loop, without locks. Everything else that operators are told is read when somebody
- * asks. */
+ * Only the event loop uses these counters, so they need no mutex. All other metrics are computed on request. */
 #pragma once
 
 #include "dlockd/latency.h"
@@ -13,7 +12,7 @@ struct daemon;
 struct metrics {
         struct histogram sync;                           /* of transactions */
         struct latency commit;                           /* of entries, on the leader */
-        uint64_t entries;                                /* applied since the start, but for those in snapshots */
+        uint64_t entries;                                /* applied since the start, without those in snapshots */
         uint64_t applied;                                /* up to which index they are counted */
         uint64_t requests;                               /* of clients */
         uint64_t messages;                               /* to other nodes */

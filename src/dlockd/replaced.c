@@ -108,7 +108,7 @@ int replaced_begin(struct replaced *replaced)
 
 /* --- as the user of the nodes --- */
 
-/* Null: it is in none. False: that is not known, or there is no such node. */
+/* *ret_cluster is null if the node is in no cluster. False: its cluster is unknown, or there is no such node. */
 static bool find_cluster(const struct replaced *replaced, unsigned number, struct config *ret_config,
                          struct id128 *ret_cluster)
 {
@@ -128,7 +128,7 @@ void replaced_tell(const struct replaced *replaced, struct id128 cluster)
 }
 
 /* The cluster of this node was not rescued, so only a person knows whether it is needed. */
-static void warn_of_stranger(const struct config *config)
+static void warn_of_other_cluster(const struct config *config)
 {
         char unit[DAEMON_UNIT_BYTES], peer[DAEMON_UNIT_BYTES];
 
@@ -151,7 +151,7 @@ void replaced_end(struct replaced *replaced, struct id128 cluster)
                 if (id128_equal(found, cluster) || (number == 0 && id128_is_null(found)))
                         (void)send(replaced->fd, &number, 1, MSG_NOSIGNAL);
                 else if (!id128_is_null(found))
-                        warn_of_stranger(&config);
+                        warn_of_other_cluster(&config);
         }
         replaced_done(replaced);
 }

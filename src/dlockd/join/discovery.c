@@ -14,14 +14,13 @@
  * time. */
 #define LISTEN_MS 3000
 static_assert(LISTEN_MS > 2 * PEER_REDIAL_MS_MAX, "a cluster that is alive must be heard");
-/* Two ticks. A longer gap between two looks at the clock means that the process did not run, and so heard nobody. */
+/* Two ticks. A longer gap means that the process was paused, and heard nobody. */
 #define LISTEN_STEP_MS 100
 
 /* --- being let in --- */
 
-/* The status always names the last address. The log names each address and reason once, although all addresses are
- * asked again and again. */
-static void log_complaint(void *context, const char *reason, _unused_ bool lasts)
+/* The status shows the last failure. Attempts repeat, so the journal gets each address and reason only once. */
+static void log_complaint(void *context, const char *reason, _unused_ bool is_permanent)
 {
         struct daemon *daemon = context;
         struct discovery *discovery = &daemon->discovery;
@@ -38,7 +37,7 @@ static void log_complaint(void *context, const char *reason, _unused_ bool lasts
         diag_explained(DIAG_NOTICE, MESSAGE_NOT_JOINED, "not a member yet: %s", discovery->complaint);
 }
 
-/* A leader was a member, most probably, and has lost its disk. */
+/* A dlock-leader was probably a member that has lost its disk. So its invite names it. */
 static void ask_for_invite(struct daemon *daemon)
 {
         bool leads = daemon->config.role == CONFIG_LEADER;
@@ -57,7 +56,7 @@ static bool bootstraps_at_once(const struct daemon *daemon)
 }
 
 /* Logs both texts, and a way out. */
-static void say_how_to_create(const struct daemon *daemon, const char *first, const char *second)
+static void log_how_to_create(const struct daemon *daemon, const char *first, const char *second)
 {
         if (daemon->saved_peers.had_bootstrap_now)
                 diag_notice(
@@ -69,15 +68,15 @@ static void say_how_to_create(const struct daemon *daemon, const char *first, co
 }
 
 /* There is a cluster: this node will not make another. */
-static void find_cluster(struct daemon *daemon, const char *where)
+static void note_existing_cluster(struct daemon *daemon, const char *where)
 {
         if (daemon->join != JOIN_LISTENING)
                 return;
         daemon->join = JOIN_SEEKING;
-        say_how_to_create(daemon, "found an existing cluster at ", where);
+        log_how_to_create(daemon, "found an existing cluster at ", where);
 }
 
-/* A member that expects another key here says nothing, so its port is taken for the same as this node's. */
+/* A member that expects another key here sends no hello. This assumes that it has the same port as this node. */
 static void guess_hello(const struct daemon *daemon, const char *host, struct peer_hello *ret_hello)
 {
         char text[LIMIT_ADDRESS_BYTES + 16];
@@ -98,8 +97,8 @@ static bool is_this_host(const struct daemon *daemon, const char *host)
         return address_is_local(&caller) || strcmp(host, daemon->config.peers.host) == 0;
 }
 
-/* A member that expects another key here leaves without a word, and so can anybody. So the call counts for nothing, but
- * the caller's host is asked like a former member. Later calls are not noted, so nobody can prolong the wait. */
+/* A member that expects another key here hangs up without a hello, and anybody can do that. So the call proves nothing,
+ * but the caller's host is asked like a former member. Later calls are not noted, so nobody can prolong the wait. */
 static void call_back(struct daemon *daemon, const char *host)
 {
         struct config_addresses *list = &daemon->saved_peers.members;
@@ -139,11 +138,11 @@ void daemon_on_met_cluster(void *context, const struct peer_hello *hello, const 
                 hello = &guessed;
         }
         if (daemon->join == JOIN_LISTENING) {
-                find_cluster(daemon, host);
+                note_existing_cluster(daemon, host);
                 daemon->discovery.met_cluster = hello->cluster;
                 daemon->joining.next = daemon->now;
         }
-        /* It is asked until it lets this node in: there may be no other address to ask at. */
+        /* This node keeps asking the caller, because it may know no other address. */
         if (hello->address[0] && id128_equal(hello->cluster, daemon->discovery.met_cluster))
                 (void)snprintf(daemon->discovery.met, sizeof(daemon->discovery.met), "%s", hello->address);
 }
@@ -162,8 +161,7 @@ static void send_join(struct daemon *daemon, unsigned level)
         joining_ask(daemon->hub, &join);
 }
 
-/* On this host the kernel says whom the other process belongs to. On another one it may be anybody, and only an invite
- * has its key. */
+/* The kernel names the user of a local process. A remote one may be anybody, and only an invite proves its key. */
 void daemon_on_join_up(void *context, const struct peer_hello *welcome, const char *local_host,
                        const struct link_proof *proof)
 {
@@ -171,7 +169,7 @@ void daemon_on_join_up(void *context, const struct peer_hello *welcome, const ch
 
         if (!joining_is_up(&daemon->joining, welcome))
                 return;
-        find_cluster(daemon, daemon->joining.at);
+        note_existing_cluster(daemon, daemon->joining.at);
         if (!proof->is_local && !daemon->config.allow_insecure) {
                 ask_for_invite(daemon);
                 return;
@@ -192,7 +190,7 @@ static void keep_welcome(struct daemon *daemon, const struct node_message *reply
                                    reply->configuration_size);
 }
 
-static void let_in(struct daemon *daemon, const struct node_message *reply)
+static void become_member(struct daemon *daemon, const struct node_message *reply)
 {
         daemon->identity.cluster = reply->cluster;
         daemon->identity.node = reply->node;
@@ -217,7 +215,7 @@ void daemon_on_join_message(void *context, const void *data, size_t size)
         if (daemon->join == JOIN_DONE || !joining_read(&daemon->joining, data, size, &reply))
                 return;
         if (reply.join == JOIN_WELCOME)
-                let_in(daemon, &reply);
+                become_member(daemon, &reply);
         else if (reply.join == JOIN_NO_INVITE)
                 ask_for_invite(daemon);
         else
@@ -257,8 +255,7 @@ void daemon_dial_join(struct daemon *daemon)
 
 /* --- making a cluster --- */
 
-/* A node that does not run hears nobody. */
-static void listen_on(struct daemon *daemon)
+static void count_listening_time(struct daemon *daemon)
 {
         daemon->discovery.listened_ms += MIN(daemon->now - daemon->discovery.listened_at, (uint64_t)LISTEN_STEP_MS);
         daemon->discovery.listened_at = daemon->now;
@@ -274,8 +271,7 @@ bool daemon_may_bootstrap(const struct daemon *daemon)
                (!daemon->saved_peers.is_elsewhere && (daemon->config.bootstrap_now || daemon->config.join.count == 0));
 }
 
-/* Members on other hosts call again with TLS when they are refused. Those of version 1.0.0 cannot, and need the setting
- * on all hosts. */
+/* Remote members retry with TLS after a refusal. Version 1.0.0 cannot, and needs allow_insecure on all hosts. */
 bool daemon_heeds_caller(const struct daemon *daemon, const struct link_proof *proof)
 {
         return proof->is_local || !digest_is_null(&proof->key) || daemon->config.allow_insecure;
@@ -299,7 +295,7 @@ static bool may_stand_alone(struct daemon *daemon)
         daemon->join = JOIN_SEEKING;
         (void)snprintf(daemon->discovery.complaint, sizeof(daemon->discovery.complaint),
                        "this host is in a cluster already, by the node in %.200s", directory);
-        say_how_to_create(daemon, daemon->discovery.complaint,
+        log_how_to_create(daemon, daemon->discovery.complaint,
                           ": it does not need this node, so end it with \"systemctl disable --now\"");
         return false;
 }
@@ -350,7 +346,7 @@ void daemon_discovery_start(struct daemon *daemon)
                 daemon->join = JOIN_LISTENING;
                 daemon->discovery.listened_at = daemon->now;
                 if (!daemon_may_bootstrap(daemon))
-                        say_how_to_create(daemon, "the state directory is empty: asking to join at the addresses ",
+                        log_how_to_create(daemon, "the state directory is empty: asking to join at the addresses ",
                                           daemon->saved_peers.is_elsewhere ? "of the members that this node knew"
                                                                            : "in [cluster] join");
         } else {
@@ -365,7 +361,7 @@ void daemon_discovery_tick(struct daemon *daemon)
                 return;
         }
         if (daemon->join == JOIN_LISTENING)
-                listen_on(daemon);
+                count_listening_time(daemon);
         daemon_dial_join(daemon);
 }
 

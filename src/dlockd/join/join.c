@@ -31,7 +31,7 @@
 struct work {
         const struct join *join;
         struct invite_code code;
-        struct digest secret;              /* the SHA-256 of the code's */
+        struct digest secret;              /* the SHA-256 of the code's secret */
         const struct passwd *user;         /* who gets the files; NULL: whoever runs this */
         char directory[CONFIG_PATH_BYTES]; /* the unfinished one */
         struct place place;                /* of the node, when it has joined */
@@ -50,7 +50,7 @@ static int read_code(struct work *work)
         return EXIT_SUCCESS;
 }
 
-static int prepare(struct work *work, int *ret_fd)
+static int prepare_directories(struct work *work, int *ret_fd)
 {
         const char *state = work->join->state_directory, *config = work->join->config_directory;
 
@@ -77,7 +77,7 @@ static int prepare(struct work *work, int *ret_fd)
 /* --- as the user who owns the files --- */
 
 /* An attempt that was cut off may have left a key, which the cluster knows by then. */
-static int take_key(const struct work *work, struct tls_key **ret_key)
+static int load_or_create_key(const struct work *work, struct tls_key **ret_key)
 {
         char path[CONFIG_PATH_BYTES + 16];
         int r;
@@ -109,13 +109,12 @@ static int print_neighbour(const struct with_code_answer *entered, struct node_m
         return fflush(stdout) == 0 ? EXIT_MEMBER : fail("cannot write to standard output: %s", strerror(errno));
 }
 
-/* A node of this host has the address that a new one would get. If it is in the cluster, the host needs no other
- * one. */
-static int look_at_neighbour(const struct with_code *wish, const struct with_code_answer *entered)
+/* A node of this host already has the new node's address. If it is a member, the host needs no second node. */
+static int look_at_neighbour(const struct with_code *options, const struct with_code_answer *entered)
 {
         char path[CONFIG_PATH_BYTES + 16], command[DAEMON_REOPEN_BYTES];
         struct with_code_answer answer = { .address = "" };
-        struct with_code question = *wish;
+        struct with_code question = *options;
         enum with_code_outcome outcome;
         struct tls_key *key;
 
@@ -189,23 +188,25 @@ static bool accept_offer(const struct join *join, const struct with_code_answer 
 
 static int enter_cluster(struct work *work, const struct tls_key *former, struct with_code_answer *entered)
 {
-        struct with_code wish = { .code = work->code, .join = work->join, .former = former, .accepts = accept_offer };
+        struct with_code options = {
+                .code = work->code, .join = work->join, .former = former, .accepts = accept_offer
+        };
         enum with_code_outcome outcome = WITH_CODE_NEW_KEY;
         struct tls_key *key;
 
-        if (!address_parse(work->join->address, INI_PORT_PEERS, &wish.address))
+        if (!address_parse(work->join->address, INI_PORT_PEERS, &options.address))
                 return fail("invalid address %s", work->join->address);
         for (int i = 0; i < 2 && outcome == WITH_CODE_NEW_KEY; i++) {
-                if (take_key(work, &key) != EXIT_SUCCESS)
+                if (load_or_create_key(work, &key) != EXIT_SUCCESS)
                         return EXIT_FAILURE;
-                wish.key = key;
-                outcome = with_code_join(&wish, entered);
+                options.key = key;
+                outcome = with_code_join(&options, entered);
                 (void)tls_key_free(key);
                 if (outcome == WITH_CODE_NEW_KEY)
                         drop_file(work, "node.key");
         }
         if (outcome == WITH_CODE_NO_ADDRESS)
-                return look_at_neighbour(&wish, entered);
+                return look_at_neighbour(&options, entered);
         if (outcome == WITH_CODE_NEW_KEY)
                 return fail("the cluster refuses the key of this node; run this command again");
         return outcome == WITH_CODE_DONE ? EXIT_SUCCESS : EXIT_FAILURE;
@@ -262,7 +263,7 @@ static int check_database(struct work *work)
         return kind == NEIGHBOUR_NONE || kind == NEIGHBOUR_DAMAGED ? EXIT_FAILURE : EXIT_SUCCESS;
 }
 
-static int tell_if_damaged(struct work *work)
+static int warn_if_damaged(struct work *work)
 {
         struct neighbour found;
 
@@ -286,7 +287,7 @@ static int drop_files(struct work *work)
         return EXIT_SUCCESS;
 }
 
-static int become(const struct passwd *user)
+static int become_user(const struct passwd *user)
 {
         if (setgroups(0, NULL) < 0 || setresgid(user->pw_gid, user->pw_gid, user->pw_gid) < 0 ||
             setresuid(user->pw_uid, user->pw_uid, user->pw_uid) < 0)
@@ -306,7 +307,7 @@ static int as_owner(struct work *work, int (*step)(struct work *work))
         if (child < 0)
                 return fail("cannot start a process: %s", strerror(errno));
         if (child == 0)
-                _exit(become(work->user) == EXIT_SUCCESS ? step(work) : EXIT_FAILURE);
+                _exit(become_user(work->user) == EXIT_SUCCESS ? step(work) : EXIT_FAILURE);
         while (waitpid(child, &status, 0) < 0 && errno == EINTR)
                 continue;
         return WIFEXITED(status) ? WEXITSTATUS(status) : EXIT_FAILURE;
@@ -348,7 +349,7 @@ static void take_address_from_others(const struct join *join, const struct edit 
         }
 }
 
-/* Another user than root may have settings elsewhere, and write them by other means. */
+/* A user other than root may have settings elsewhere, and write them by other means. */
 static int write_settings(const struct join *join, const struct edit *edit)
 {
         char error[512];
@@ -385,7 +386,7 @@ static int finish_join(struct work *work)
         if (state_dir_find(work->join, number, &work->place) != EXIT_SUCCESS ||
             write_joined_settings(work, work->directory) != EXIT_SUCCESS)
                 return EXIT_FAILURE;
-        (void)as_owner(work, tell_if_damaged);
+        (void)as_owner(work, warn_if_damaged);
         if (state_dir_can_be_renamed(&work->place))
                 return state_dir_rename(&work->place, work->directory);
         return state_dir_make(&work->place, work->user) == EXIT_SUCCESS ? as_owner(work, fill_place) : EXIT_FAILURE;
@@ -409,7 +410,7 @@ int join_run(const struct join *join)
 
         (void)snprintf(work.directory, sizeof(work.directory), "%s/" UNFINISHED, join->state_directory);
         if (r == EXIT_SUCCESS)
-                r = prepare(&work, &state_fd);
+                r = prepare_directories(&work, &state_fd);
         if (r == EXIT_SUCCESS)
                 r = join_once(&work);
         if (r != EXIT_SUCCESS)

@@ -17,8 +17,7 @@ struct join {
         const char *config_directory;
 };
 
-/* Reads the code from standard input, and prints who the node is on standard output, or in one line on stderr why it
- * could not join. The exit status. */
+/* Reads the code from standard input. Prints the node's identity, or one line on stderr. Returns the exit status. */
 int join_run(const struct join *join);
 /* Writes this address and the member's into the settings of a node. number: 0 for the leader. The exit status. */
 int join_set_peers(const struct join *join, unsigned number, const char *peers);

@@ -11,7 +11,9 @@
 
 const char *joined_role(const struct node_message *reply)
 {
-        return reply->guest ? "guest" : reply->witness ? "witness" : "voter";
+        if (reply->guest)
+                return "guest";
+        return reply->witness ? "witness" : "voter";
 }
 
 int joined_write_members(const char *directory, const struct node_message *reply)
@@ -27,33 +29,33 @@ int joined_write_members(const char *directory, const struct node_message *reply
         return r;
 }
 
-const char *joined_address(const struct with_code_answer *entered, unsigned number, char text[LIMIT_ADDRESS_BYTES + 16])
+const char *joined_address(const struct with_code_answer *answer, unsigned number, char text[LIMIT_ADDRESS_BYTES + 16])
 {
-        if (entered->address[0])
-                memcpy(text, entered->address, sizeof(entered->address));
+        if (answer->address[0])
+                memcpy(text, answer->address, sizeof(answer->address));
         else if (number == 0)
-                (void)snprintf(text, sizeof(entered->address), "127.0.0.1:%d", INI_PORT_PEERS);
+                (void)snprintf(text, sizeof(answer->address), "127.0.0.1:%d", INI_PORT_PEERS);
         else
-                (void)snprintf(text, sizeof(entered->address), "127.77.0.%u:%d", number, INI_PORT_PEERS);
+                (void)snprintf(text, sizeof(answer->address), "127.77.0.%u:%d", number, INI_PORT_PEERS);
         return text;
 }
 
 int joined_write(const char *directory, const struct digest *code, unsigned number,
-                 const struct with_code_answer *entered)
+                 const struct with_code_answer *answer)
 {
         char lines[8 * JOINED_LINE_BYTES], hex[DIGEST_TEXT_BYTES], cluster[ID128_TEXT_BYTES],
                 local[LIMIT_ADDRESS_BYTES + 16];
-        struct node_message reply = entered->reply;
+        struct node_message reply = answer->reply;
         int r, size;
 
-        reply.configuration = entered->members.data;
-        reply.configuration_size = entered->members.size;
+        reply.configuration = answer->members.data;
+        reply.configuration_size = answer->members.size;
         r = joined_write_members(directory, &reply);
         size = snprintf(lines, sizeof(lines),
                         "code=%s\nname=%s\nnumber=%u\nrole=%s\naddress=%s\nmember=%s\njoin=%s\ncluster=%s\n",
-                        digest_format(code, hex), entered->reply.name, number, joined_role(&entered->reply),
-                        joined_address(entered, number, local), entered->member, entered->join,
-                        id128_format(entered->reply.cluster, cluster));
+                        digest_format(code, hex), answer->reply.name, number, joined_role(&answer->reply),
+                        joined_address(answer, number, local), answer->member, answer->join,
+                        id128_format(answer->reply.cluster, cluster));
         return r == 0 ? file_replace(directory, "joined", lines, (size_t)size, 0600) : r;
 }
 

@@ -14,11 +14,11 @@
 #define NEW_CODE "; run \"dlockctl invite\" on a member for a new one"
 #define NEW_NODE ": empty its state directory to let it join as a new node"
 
-void joining_fail(struct joining *joining, const char *reason, bool lasts)
+void joining_fail(struct joining *joining, const char *reason, bool is_permanent)
 {
         joining->dialling = false;
-        joining->next = joining->now + (lasts ? REFUSED_MS : AGAIN_MS);
-        joining->failed(joining->context, reason, lasts);
+        joining->next = joining->now + (is_permanent ? REFUSED_MS : AGAIN_MS);
+        joining->failed(joining->context, reason, is_permanent);
 }
 
 void joining_go_to(struct joining *joining, const char *address, const struct digest *key)
@@ -92,17 +92,18 @@ bool joining_read(struct joining *joining, const void *data, size_t size, struct
         return false;
 }
 
-static const char *who_used(const struct node_message *reply, char text[512])
+static const char *describe_used_code(const struct node_message *reply, char text[512])
 {
         struct address address;
-        bool is_known = address_parse(reply->address, 0, &address);
 
-        (void)snprintf(text, 512, "%s%s%s%s has already used this code" NEW_CODE, reply->used_by, is_known ? " (" : "",
-                       is_known ? address.host : "", is_known ? ")" : "");
+        if (address_parse(reply->address, 0, &address))
+                (void)snprintf(text, 512, "%s (%s) has already used this code" NEW_CODE, reply->used_by, address.host);
+        else
+                (void)snprintf(text, 512, "%s has already used this code" NEW_CODE, reply->used_by);
         return text;
 }
 
-static const char *in_words(const struct node_message *reply, bool has_code, char text[512])
+static const char *describe_refusal(const struct node_message *reply, bool has_code, char text[512])
 {
         switch (reply->join) {
         case JOIN_NAME_TAKEN:
@@ -116,7 +117,7 @@ static const char *in_words(const struct node_message *reply, bool has_code, cha
         case JOIN_UNKNOWN_CODE:
                 return "the cluster does not know this code" NEW_CODE;
         case JOIN_USED:
-                return who_used(reply, text);
+                return describe_used_code(reply, text);
         case JOIN_EXPIRED:
                 return "the code has expired" NEW_CODE;
         case JOIN_BARRED:
@@ -139,5 +140,5 @@ void joining_refused(struct joining *joining, const struct node_message *reply, 
 {
         char text[512];
 
-        joining_fail(joining, in_words(reply, has_code, text), true);
+        joining_fail(joining, describe_refusal(reply, has_code, text), true);
 }

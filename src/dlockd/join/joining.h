@@ -13,8 +13,8 @@ struct joining {
         void *context;
         /* Sets at, and pin if the key there is known. False: there is nobody to ask. */
         bool (*choose)(void *context);
-        /* The attempt has failed. lasts: only a person can mend that. */
-        void (*failed)(void *context, const char *reason, bool lasts);
+        /* The attempt has failed. is_permanent: only a person can mend that. */
+        void (*failed)(void *context, const char *reason, bool is_permanent);
 
         char at[JOINING_ADDRESS_BYTES]; /* the node that is asked */
         struct peer_pin pin;
@@ -26,7 +26,7 @@ struct joining {
 /* Dials when it is time, and ends an attempt that takes too long. */
 void joining_tick(struct joining *joining, struct peer_hub *hub, uint64_t now);
 /* Ends the attempt, and calls failed. */
-void joining_fail(struct joining *joining, const char *reason, bool lasts);
+void joining_fail(struct joining *joining, const char *reason, bool is_permanent);
 /* Ends the attempt. The next one goes to this address at once. key: of the node there; NULL: not known. */
 void joining_go_to(struct joining *joining, const char *address, const struct digest *key);
 

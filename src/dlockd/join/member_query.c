@@ -28,7 +28,7 @@ struct node {
         bool runs, has_database;
         bool has_joined, has_used_code; /* it joined with some code; with this one */
         struct invite_code code;
-        struct digest secret; /* the SHA-256 of the code's */
+        struct digest secret; /* the SHA-256 of the code's secret */
         struct with_code question;
         struct with_code_answer answer;
         struct address peers; /* where it has to listen */
@@ -54,7 +54,7 @@ static int read_settings(const struct join *join, unsigned number, struct config
         return has_file(config->directory, "dlock.db") ? fail("%s", error) : EXIT_SUCCESS;
 }
 
-static int become(uid_t user, gid_t group)
+static int become_user(uid_t user, gid_t group)
 {
         if (geteuid() != 0 || user == 0)
                 return EXIT_SUCCESS;
@@ -98,7 +98,7 @@ static int read_files(struct node *node)
 
         if (stat(node->config.directory, &status) < 0)
                 return EXIT_SUCCESS;
-        if (become(status.st_uid, status.st_gid) != EXIT_SUCCESS)
+        if (become_user(status.st_uid, status.st_gid) != EXIT_SUCCESS)
                 return EXIT_FAILURE;
         (void)snprintf(path, sizeof(path), "%s/node.key", node->config.directory);
         if (tls_key_load(path, &node->key) < 0)
@@ -106,7 +106,7 @@ static int read_files(struct node *node)
         read_database(node);
         node->has_joined = has_file(node->config.directory, "joined");
         node->has_used_code = joined_read(node->config.directory, &node->secret, &number);
-        return user ? become(user->pw_uid, user->pw_gid) : EXIT_SUCCESS;
+        return user ? become_user(user->pw_uid, user->pw_gid) : EXIT_SUCCESS;
 }
 
 /* --- what the cluster says --- */
@@ -176,7 +176,7 @@ static bool is_copy(const struct node *node)
         return address.kind == ADDRESS_TCP && !is_of_this_host(&address) && has_original(node, &address);
 }
 
-/* A join was cut off before it wrote them: the node would listen on loopback, and the member is on another host. */
+/* An interrupted join wrote no settings: the node would listen on loopback, but the member is on another host. */
 static bool lacks_settings(const struct node *node)
 {
         struct address here = { .kind = ADDRESS_TCP };

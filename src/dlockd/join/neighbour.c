@@ -48,12 +48,16 @@ enum neighbour_kind neighbour_look(const struct config *config, struct neighbour
         if (access(path, F_OK) < 0 && errno == ENOENT)
                 return NEIGHBOUR_NONE;
         r = store_open(config->directory, config->name, daemon_describe, &store, ret_found->error);
+        if (r == -EBUSY)
+                return NEIGHBOUR_RUNS;
         if (r < 0)
-                return r == -EBUSY ? NEIGHBOUR_RUNS : r == -EBADMSG ? NEIGHBOUR_DAMAGED : NEIGHBOUR_UNREADABLE;
+                return r == -EBADMSG ? NEIGHBOUR_DAMAGED : NEIGHBOUR_UNREADABLE;
         (void)store_load(store, &loader, &content, ret_found->error);
         (void)store_close(store);
         ret_found->cluster = identity.cluster;
-        return identity.node == 0 ? NEIGHBOUR_NONE : identity.node == UINT64_MAX ? NEIGHBOUR_DAMAGED : NEIGHBOUR_MEMBER;
+        if (identity.node == 0)
+                return NEIGHBOUR_NONE;
+        return identity.node == UINT64_MAX ? NEIGHBOUR_DAMAGED : NEIGHBOUR_MEMBER;
 }
 
 static enum neighbour_kind look_at(const struct join *join, unsigned number, struct config *ret_config,

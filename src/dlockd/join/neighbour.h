@@ -26,17 +26,17 @@ struct neighbour {
 char *neighbour_usual_directory(const struct join *join, unsigned number, char path[CONFIG_PATH_BYTES]);
 /* As config_load, and as the node's unit would get them. After an error, *ret_config has the usual directory. */
 int neighbour_settings(const struct join *join, unsigned number, struct config *ret_config, char error[512]);
-/* Whose state directory this is. */
+/* Inspects the database in the node's state directory. */
 enum neighbour_kind neighbour_look(const struct config *config, struct neighbour *ret_found);
-/* Numbers of followers that are used. One that does not run, and was a member of this cluster, can be replaced. */
+/* Sets a bit for each follower number in use. A stopped member of this cluster can be replaced, and gets none. */
 void neighbour_followers(const struct join *join, struct id128 cluster, uint8_t ret_followers[FOLLOWERS_BYTES]);
 /* The key of a node that has lost its database; NULL: there is none. The caller frees it. */
 struct tls_key *neighbour_former_key(const struct join *join);
 /* The number for a follower of this name: one whose settings have it, or else the lowest free one. 0: all are used. */
 unsigned neighbour_number_for(const struct join *join, struct id128 cluster, const char *name);
 bool neighbour_listens_at(const struct config *config, const struct address *address);
-/* True: something listens at this address already. problem says what, and what to do. ret_config: the settings of the
- * node that does; its name "": it is another process. */
+/* True: something listens at this address already. problem says what, and what to do. ret_config gets the settings of
+ * that node, or an empty name if the listener is no node. */
 bool neighbour_is_there(const char *config_directory, const struct address *address, struct config *ret_config,
                         char problem[512]);
 /* The command that ends this node for good. The next boot would start a node that was only stopped. */

@@ -18,7 +18,7 @@
         "# this file keeps it from creating a second cluster. See dlockd(8).\n"
 #define BOOTSTRAP_NOW "bootstrap = now"
 
-static bool parse(const char *text, struct address *ret_address)
+static bool parse_peer(const char *text, struct address *ret_address)
 {
         return text && address_parse(text, 0, ret_address) && ret_address->kind == ADDRESS_TCP &&
                address_is_plain(ret_address);
@@ -45,7 +45,7 @@ void saved_peers_load(struct saved_peers *saved, const char *config_directory)
         for (const char *line; (line = strsep(&rest, "\n"));) {
                 if (strcmp(line, BOOTSTRAP_NOW) == 0) {
                         saved->had_bootstrap_now = true;
-                } else if (saved->members.count < CONFIG_JOIN_MAX && parse(line, &address)) {
+                } else if (saved->members.count < CONFIG_JOIN_MAX && parse_peer(line, &address)) {
                         saved->members.items[saved->members.count++] = address;
                         saved->is_elsewhere = saved->is_elsewhere || !address_is_local(&address);
                 }
@@ -63,13 +63,13 @@ static void add_members(struct replica *replica, bool are_local, struct config_a
                 struct address *address = &list->items[list->count];
                 uint64_t id = members->members[i].id;
 
-                if (id != raft_id(replica_raft(replica)) && parse(replica_address(replica, id), address) &&
+                if (id != raft_id(replica_raft(replica)) && parse_peer(replica_address(replica, id), address) &&
                     address_is_local(address) == are_local)
                         list->count++;
         }
 }
 
-static void format(const struct config_addresses *list, bool bootstrap_now, char text[SAVED_PEERS_TEXT_BYTES])
+static void format_file(const struct config_addresses *list, bool bootstrap_now, char text[SAVED_PEERS_TEXT_BYTES])
 {
         char *end = text;
 
@@ -106,7 +106,7 @@ static void start_writer(struct saved_peers *saved, const struct config *config,
         /* A new member learns the addresses of the others from the log. */
         if (list.count == 0 && replica_members(replica)->count != 1)
                 return;
-        format(&list, config->bootstrap_now, text);
+        format_file(&list, config->bootstrap_now, text);
         if (saved->error == 0 && strcmp(text, saved->text) == 0)
                 return;
         memcpy(saved->text, text, strlen(text) + 1);

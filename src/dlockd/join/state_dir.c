@@ -147,7 +147,7 @@ static int keep_earlier_files(const char *directory)
         return EXIT_SUCCESS;
 }
 
-static int copy(const char *from, const char *to, const char *name)
+static int copy_file(const char *from, const char *to, const char *name)
 {
         _cleanup_fclose_ FILE *file = NULL;
         struct bytes content = { 0 };
@@ -172,6 +172,6 @@ int state_dir_fill(const struct place *place, const char *unfinished)
         int r = keep_earlier_files(place->config.directory);
 
         for (size_t i = 0; i < ARRAY_SIZE(names) && r == EXIT_SUCCESS; i++)
-                r = copy(unfinished, place->config.directory, names[i]);
+                r = copy_file(unfinished, place->config.directory, names[i]);
         return r;
 }

@@ -21,7 +21,7 @@ int state_dir_check(const struct place *place, struct id128 cluster, const char 
 
 /* False: the directory is a mount point, or the settings name it, so it stays and its files are replaced. */
 bool state_dir_can_be_renamed(const struct place *place);
-/* Gives the unfinished directory this name. An earlier one is kept under another. */
+/* Renames the unfinished directory to the state directory. An earlier one is kept under another name. */
 int state_dir_rename(const struct place *place, const char *unfinished);
 /* Creates the directory if it is missing. user: its owner; NULL: whoever runs this. */
 int state_dir_make(const struct place *place, const struct passwd *user);

@@ -14,17 +14,16 @@
 #include "dlockd/join/neighbour.h"
 #include "net/loop.h"
 
-/* Patience with a cluster that has no leader, or whose leader dies while it answers; and with a host from which nothing
- * has come yet. */
+/* How long to retry: while the cluster has no leader or loses it, and while the host has never answered. */
 #define PATIENCE_MS 30000
 #define SILENCE_MS 10000
 #define TICK_MS 50
-/* A short wait is not worth a word. */
+/* A shorter wait prints no message. */
 #define QUIET_MS 1000
 
 struct attempt {
-        const struct with_code *enter;
-        struct with_code_answer *entered;
+        const struct with_code *options;
+        struct with_code_answer *answer;
         struct loop *loop;
         struct loop_source *timer;
         struct peer_hub *hub;
@@ -32,7 +31,7 @@ struct attempt {
         struct node_message request;
         uint64_t begin;
         bool met;            /* a node has proved its key */
-        char waits_for[512]; /* as it has said */
+        char waits_for[512]; /* the last reason that was printed */
         enum with_code_outcome outcome;
 };
 
@@ -51,21 +50,21 @@ static bool choose_code_node(void *context)
 {
         struct attempt *attempt = context;
 
-        (void)address_format(&attempt->enter->address, attempt->joining.at);
+        (void)address_format(&attempt->options->address, attempt->joining.at);
         attempt->joining.pin.size = INVITE_KEY_BYTES;
-        memcpy(attempt->joining.pin.bytes, attempt->enter->code.key, INVITE_KEY_BYTES);
+        memcpy(attempt->joining.pin.bytes, attempt->options->code.key, INVITE_KEY_BYTES);
         return true;
 }
 
-static struct address asked(const struct attempt *attempt)
+static struct address dialled_address(const struct attempt *attempt)
 {
-        struct address address = attempt->enter->address;
+        struct address address = attempt->options->address;
 
         (void)address_parse(attempt->joining.at, 0, &address);
         return address;
 }
 
-/* The hub gives a text for people. These stand for a host or port that nothing comes from. */
+/* The hub gives a text for people. These texts mean that the host or port does not answer. */
 static bool is_silence(const char *reason)
 {
         static const int errors[] = { ECONNREFUSED, EHOSTUNREACH, ENETUNREACH, ETIMEDOUT };
@@ -76,12 +75,12 @@ static bool is_silence(const char *reason)
         return strcmp(reason, PEER_REASON_SILENT) == 0;
 }
 
-static void on_failed(void *context, const char *reason, bool lasts)
+static void on_failed(void *context, const char *reason, bool is_permanent)
 {
         struct attempt *attempt = context;
         uint64_t spent_ms = attempt->joining.now - attempt->begin;
         uint64_t patience_ms = attempt->met ? PATIENCE_MS : SILENCE_MS;
-        const struct address at = asked(attempt);
+        const struct address at = dialled_address(attempt);
         char text[sizeof(attempt->waits_for)];
 
         if (is_silence(reason))
@@ -96,8 +95,8 @@ static void on_failed(void *context, const char *reason, bool lasts)
                      "%s is not the node that made this code; "
                      "use the address that \"dlockctl invite\" printed",
                      at.host);
-        } else if (lasts || spent_ms >= patience_ms) {
-                fail(attempt, "%s", lasts ? reason : text);
+        } else if (is_permanent || spent_ms >= patience_ms) {
+                fail(attempt, "%s", is_permanent ? reason : text);
         } else if (spent_ms >= QUIET_MS && strcmp(text, attempt->waits_for) != 0) {
                 warnx("%s; trying again for up to %d s", text, (int)(patience_ms / 1000));
                 memcpy(attempt->waits_for, text, sizeof(text));
@@ -117,11 +116,9 @@ static void on_timer(void *context, _unused_ uint32_t events)
 
 /* --- what comes back --- */
 
-static const char *accept_hello(void *context, const struct peer_hello *hello, const struct link_proof *proof)
+static const char *accept_hello(_unused_ void *context, _unused_ const struct peer_hello *hello,
+                                _unused_ const struct link_proof *proof)
 {
-        (void)context;
-        (void)hello;
-        (void)proof;
         return NULL;
 }
 
@@ -130,25 +127,24 @@ static const char *accept_hello(void *context, const struct peer_hello *hello, c
 static bool choose_address(struct attempt *attempt, const char *local_host, const struct link_proof *proof)
 {
         struct address address = { .kind = ADDRESS_TCP, .port = INI_PORT_PEERS };
-        struct with_code_answer *entered = attempt->entered;
+        struct with_code_answer *answer = attempt->answer;
 
-        entered->address[0] = 0;
-        (void)snprintf(entered->local_host, sizeof(entered->local_host), "%s", local_host);
+        answer->address[0] = 0;
+        (void)snprintf(answer->local_host, sizeof(answer->local_host), "%s", local_host);
         (void)snprintf(address.host, sizeof(address.host), "%s", local_host);
-        if (attempt->enter->only_asks || proof->is_local || address_is_local(&address))
+        if (attempt->options->only_asks || proof->is_local || address_is_local(&address))
                 return true;
-        if (neighbour_is_there(attempt->enter->join->config_directory, &address, &entered->neighbour,
-                               entered->problem)) {
+        if (neighbour_is_there(attempt->options->join->config_directory, &address, &answer->neighbour,
+                               answer->problem)) {
                 end_attempt(attempt, WITH_CODE_NO_ADDRESS);
                 return false;
         }
-        (void)address_format(&address, entered->address);
+        (void)address_format(&address, answer->address);
         return true;
 }
 
-/* Says which host this is, whatever key its node has. Hosts that were cloned with one machine id differ by their
- * address. */
-static uint64_t mark_host(const char *local_host)
+/* Identifies this host, whatever key its node has. Clones with one machine id differ by their address. */
+static uint64_t hash_host(const char *local_host)
 {
         static const sd_id128_t application =
                 SD_ID128_MAKE(2f, 86, b1, 5c, 0d, e3, 47, 9a, 92, 7b, 61, 3e, c8, 04, fd, 1a);
@@ -168,43 +164,44 @@ static void on_join_up(void *context, const struct peer_hello *welcome, const ch
                        const struct link_proof *proof)
 {
         struct attempt *attempt = context;
-        const struct with_code *enter = attempt->enter;
+        const struct with_code *options = attempt->options;
         struct node_message *request = &attempt->request;
 
         attempt->met = true;
         if (welcome->level < LEVEL_KEYS) {
-                fail(attempt, "%s runs an older dlock, which has no invites; upgrade it", asked(attempt).host);
+                fail(attempt, "%s runs an older dlock, which has no invites; upgrade it",
+                     dialled_address(attempt).host);
                 return;
         }
         if (!joining_is_up(&attempt->joining, welcome) || !choose_address(attempt, local_host, proof))
                 return;
-        memcpy(attempt->entered->member, welcome->name, sizeof(welcome->name));
-        *request = (struct node_message){ .kind = NODE_ENTER, .invited = true, .key = *tls_key_digest(enter->key) };
-        request->incarnation = attempt->entered->incarnation;
-        memcpy(request->secret, enter->code.secret, sizeof(request->secret));
-        if (!enter->only_asks)
-                neighbour_followers(enter->join, welcome->cluster, request->followers);
+        memcpy(attempt->answer->member, welcome->name, sizeof(welcome->name));
+        *request = (struct node_message){ .kind = NODE_ENTER, .invited = true, .key = *tls_key_digest(options->key) };
+        request->incarnation = attempt->answer->incarnation;
+        memcpy(request->secret, options->code.secret, sizeof(request->secret));
+        if (!options->only_asks)
+                neighbour_followers(options->join, welcome->cluster, request->followers);
         if (welcome->level >= LEVEL_ENTRANCE) {
-                request->host = mark_host(local_host);
+                request->host = hash_host(local_host);
                 request->machine = host_machine();
-                request->wants_offer = enter->accepts != NULL;
-                if (enter->former)
-                        tls_vouch(enter->former, welcome->cluster, 0, &request->key, &request->voucher);
+                request->wants_offer = options->accepts != NULL;
+                if (options->former)
+                        tls_vouch(options->former, welcome->cluster, 0, &request->key, &request->voucher);
         }
         (void)snprintf(request->address, sizeof(request->address), "%.*s", LIMIT_ADDRESS_BYTES,
-                       attempt->entered->address);
+                       attempt->answer->address);
         joining_ask(attempt->hub, request);
 }
 
 /* Only a node that proves the leader's key may learn the secret. */
 static void check_leader(struct attempt *attempt, const struct address *member)
 {
-        struct address leader = asked(attempt);
+        struct address leader = dialled_address(attempt);
 
         if (attempt->joining.pin.size == 0) {
                 attempt->joining.is_chosen = false;
                 joining_fail(&attempt->joining, "the key of the leader is not known yet", false);
-        } else if (address_is_local(&leader) && attempt->entered->address[0]) {
+        } else if (address_is_local(&leader) && attempt->answer->address[0]) {
                 fail(attempt,
                      "the leader listens on %s only; "
                      "set \"peers = %s\" in its leader.ini and restart its sockets",
@@ -214,13 +211,13 @@ static void check_leader(struct attempt *attempt, const struct address *member)
 
 static void take_answer(struct attempt *attempt, const struct node_message *reply)
 {
-        struct with_code_answer *entered = attempt->entered;
+        struct with_code_answer *answer = attempt->answer;
 
-        bytes_clear(&entered->members);
-        bytes_put(&entered->members, reply->configuration, reply->configuration_size);
-        entered->reply = *reply;
-        entered->reply.configuration = NULL;
-        memcpy(entered->join, attempt->joining.at, sizeof(entered->join));
+        bytes_clear(&answer->members);
+        bytes_put(&answer->members, reply->configuration, reply->configuration_size);
+        answer->reply = *reply;
+        answer->reply.configuration = NULL;
+        memcpy(answer->join, attempt->joining.at, sizeof(answer->join));
 }
 
 static void take_offer(struct attempt *attempt)
@@ -229,7 +226,7 @@ static void take_offer(struct attempt *attempt)
 
         if (!request->wants_offer) {
                 joining_fail(&attempt->joining, "it has made an offer that was not asked for", false);
-        } else if (!attempt->enter->accepts(attempt->enter->join, attempt->entered, request->name)) {
+        } else if (!attempt->options->accepts(attempt->options->join, attempt->answer, request->name)) {
                 end_attempt(attempt, WITH_CODE_FAILED);
         } else {
                 request->wants_offer = false;
@@ -241,13 +238,13 @@ static void take_offer(struct attempt *attempt)
 static void on_join_message(void *context, const void *data, size_t size)
 {
         struct attempt *attempt = context;
-        const struct address member = asked(attempt);
+        const struct address member = dialled_address(attempt);
         struct node_message reply;
 
         if (!joining_read(&attempt->joining, data, size, &reply)) {
                 if (attempt->joining.is_chosen)
                         check_leader(attempt, &member);
-        } else if (reply.join == JOIN_WELCOME || attempt->enter->only_asks) {
+        } else if (reply.join == JOIN_WELCOME || attempt->options->only_asks) {
                 take_answer(attempt, &reply);
                 end_attempt(attempt, WITH_CODE_DONE);
         } else if (reply.join == JOIN_OFFER) {
@@ -289,7 +286,7 @@ static int start_attempt(struct attempt *attempt)
                                               .join_up = on_join_up,
                                               .join_message = on_join_message,
                                               .join_down = on_join_down };
-        const struct peer_hello self = { .incarnation = attempt->entered->incarnation,
+        const struct peer_hello self = { .incarnation = attempt->answer->incarnation,
                                          .level = RAFT_FEATURE_LEVEL,
                                          .name = "new-node" };
         struct listen_sockets none = { 0 };
@@ -298,18 +295,18 @@ static int start_attempt(struct attempt *attempt)
         if (r >= 0)
                 r = loop_add_timer(attempt->loop, on_timer, attempt, &attempt->timer);
         if (r >= 0)
-                r = peer_hub_new(attempt->loop, &handler, &self, attempt->enter->key, &none, &attempt->hub);
+                r = peer_hub_new(attempt->loop, &handler, &self, attempt->options->key, &none, &attempt->hub);
         return r;
 }
 
-enum with_code_outcome with_code_join(const struct with_code *enter, struct with_code_answer *ret_entered)
+enum with_code_outcome with_code_join(const struct with_code *options, struct with_code_answer *ret_answer)
 {
         struct attempt attempt = {
-                .enter = enter, .entered = ret_entered, .begin = clock_monotonic_ms(), .outcome = WITH_CODE_FAILED
+                .options = options, .answer = ret_answer, .begin = clock_monotonic_ms(), .outcome = WITH_CODE_FAILED
         };
         int r;
 
-        ret_entered->incarnation = enter->incarnation ? *enter->incarnation : incarnation_of(enter->key);
+        ret_answer->incarnation = options->incarnation ? *options->incarnation : incarnation_of(options->key);
         attempt.joining = (struct joining){ .context = &attempt, .choose = choose_code_node, .failed = on_failed };
         r = start_attempt(&attempt);
         if (r >= 0) {

@@ -1,4 +1,4 @@
-/* with_code.h - asks a cluster to let a new node in, which has a code and does not run yet.
+/* with_code.h - joins a cluster with an invite code, before the new node runs.
  *
  * Dials the node that made the code, and the leader if that is another one. Goes on only with a node that proves the
  * key which the code begins with, so nobody in between learns the secret. The same key gets the same answer, so an
@@ -18,8 +18,8 @@ struct with_code_answer;
 struct with_code {
         struct address address; /* of a member */
         struct invite_code code;
-        const struct tls_key *key; /* of the new node */
-        bool only_asks; /* what the cluster says to this key. The code has no secret then, so nobody is let in */
+        const struct tls_key *key;       /* of the new node */
+        bool only_asks;                  /* a query about this key. The code has no secret, so nobody is admitted */
         const struct id128 *incarnation; /* only_asks: of the node that has the key; NULL: not known */
         const struct join *join;         /* the directories of this host */
         const struct tls_key *former;    /* of a node of this host whose place the new one takes; or NULL */
@@ -49,4 +49,4 @@ enum with_code_outcome {
         WITH_CODE_NO_ADDRESS, /* something on this host listens where the new node would */
 };
 
-enum with_code_outcome with_code_join(const struct with_code *enter, struct with_code_answer *ret_entered);
+enum with_code_outcome with_code_join(const struct with_code *options, struct with_code_answer *ret_answer);
