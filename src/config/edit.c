@@ -62,7 +62,7 @@ static struct place find_key(char *text, const struct config_key *key)
         return place;
 }
 
-/* Of a line between two keys: it is not empty, a comment or a section. */
+/* True if this line between two keys is not empty, a comment or a section. */
 static bool is_item(const char *line)
 {
         line += strspn(line, " \t");
@@ -99,7 +99,7 @@ static void write_value(struct file *file, const struct place *place, const char
 }
 
 /* Any member will do in join, and a node that listens on all addresses is reached at the wanted one. */
-static bool will_do(const struct file *file, const struct config_key *key, const char *value)
+static bool is_acceptable(const struct file *file, const struct config_key *key, const char *value)
 {
         struct address wanted;
 
@@ -124,7 +124,7 @@ static int set_key(struct file *file, const char *section, const char *name, con
                 write_value(file, &place, value);
                 return 0;
         }
-        if (will_do(file, key, value))
+        if (is_acceptable(file, key, value))
                 return 0;
         (void)snprintf(error, 512, "%.200s has other settings: expected %s = %.100s; correct it, or move it away",
                        file->path, name, value);
@@ -169,7 +169,7 @@ static int read_text(struct file *file, char error[512])
         return 0;
 }
 
-static int prepare(const struct edit *edit, struct file *file, char error[512])
+static int prepare_file(const struct edit *edit, struct file *file, char error[512])
 {
         const char *const wanted[][3] = {
                 { "listen", "peers", edit->peers },
@@ -193,7 +193,7 @@ static int prepare(const struct edit *edit, struct file *file, char error[512])
 int edit_check(const struct edit *edit, char error[512])
 {
         struct file file = { .text = NULL };
-        int r = prepare(edit, &file, error);
+        int r = prepare_file(edit, &file, error);
 
         free(file.text);
         return r;
@@ -217,7 +217,7 @@ static int write_text(const struct file *file, char error[512])
 int edit_write(const struct edit *edit, char error[512])
 {
         struct file file = { .text = NULL };
-        int r = prepare(edit, &file, error);
+        int r = prepare_file(edit, &file, error);
 
         if (r == 0 && file.has_changed)
                 r = write_text(&file, error);

@@ -4,6 +4,8 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/text.h"
+
 bool ini_refuse(char problem[READER_ERROR_BYTES], const char *format, ...)
 {
         va_list values;
@@ -12,14 +14,6 @@ bool ini_refuse(char problem[READER_ERROR_BYTES], const char *format, ...)
         (void)vsnprintf(problem, READER_ERROR_BYTES, format, values);
         va_end(values);
         return false;
-}
-
-/* Adds a name to the list at the end of a problem. */
-static void list(char problem[READER_ERROR_BYTES], const char *before, const char *name, bool is_section)
-{
-        size_t used = strlen(problem);
-
-        (void)snprintf(problem + used, READER_ERROR_BYTES - used, is_section ? "%s[%s]" : "%s%s", before, name);
 }
 
 static bool take_section(void *user, const char *section, char problem[READER_ERROR_BYTES])
@@ -33,8 +27,8 @@ static bool take_section(void *user, const char *section, char problem[READER_ER
         (void)ini_refuse(problem, "unknown section [%.60s]: expected [%s]", section, table->keys->section);
         for (key = table->keys + 1; key <= last; key++)
                 if (strcmp(key->section, key[-1].section) != 0)
-                        list(problem, strcmp(key->section, last->section) == 0 ? table->before_last : ", ",
-                             key->section, true);
+                        text_add(problem, READER_ERROR_BYTES, "%s[%s]",
+                                 strcmp(key->section, last->section) == 0 ? table->before_last : ", ", key->section);
         return false;
 }
 
@@ -49,9 +43,10 @@ static bool take_value(void *user, unsigned line, const char *section, const cha
         for (end = first; end->name && strcmp(end->section, first->section) == 0; end++)
                 if (strcasecmp(end->name, name) == 0)
                         return table->take(table->user, line, end, text, problem);
-        (void)ini_refuse(problem, "unknown key %.60s in [%.60s]: expected ", name, section);
-        for (const struct value *key = first; key < end; key++)
-                list(problem, key == first ? "" : key + 1 == end ? table->before_last : ", ", key->name, false);
+        (void)ini_refuse(problem, "unknown key %.60s in [%.60s]: expected %s", name, section,
+                         first < end ? first->name : "");
+        for (const struct value *key = first + 1; key < end; key++)
+                text_add(problem, READER_ERROR_BYTES, "%s%s", key + 1 == end ? table->before_last : ", ", key->name);
         return false;
 }
 

@@ -27,7 +27,9 @@ static int read_at(int fd, void *data, size_t size, off_t offset)
 {
         ssize_t n = pread(fd, data, size, offset);
 
-        return n < 0 ? -errno : (size_t)n == size ? 0 : -EIO;
+        if (n < 0)
+                return -errno;
+        return (size_t)n == size ? 0 : -EIO;
 }
 
 /* The line that belongs behind the first size bytes of the file. */

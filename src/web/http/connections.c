@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "base/alloc.h"
+#include "base/cleanup.h"
 #include "base/os/clock.h"
 #include "web/http/server_internal.h"
 
@@ -24,7 +25,7 @@ static bool are_same(const struct peer *a, const struct peer *b)
         return a->kind == OWNER_LOCAL ? a->uid == b->uid : memcmp(&a->address, &b->address, sizeof(a->address)) == 0;
 }
 
-bool connections_use(const struct server *server, struct peer *new, enum share share, size_t amount)
+bool connections_use(const struct server *server, struct peer *asker, enum share share, size_t amount)
 {
         static const struct {
                 size_t all, same, remote;
@@ -40,13 +41,13 @@ bool connections_use(const struct server *server, struct peer *new, enum share s
 
         LIST_FOREACH(peer, &server->peers, link) {
                 all += peer->uses[share];
-                same += are_same(peer, new) ? peer->uses[share] : 0;
+                same += are_same(peer, asker) ? peer->uses[share] : 0;
                 remote += peer->kind == OWNER_REMOTE ? peer->uses[share] : 0;
         }
         if (all > limits[share].all || same > limits[share].same ||
-            (new->kind == OWNER_REMOTE &&remote > limits[share].remote))
+            (asker->kind == OWNER_REMOTE && remote > limits[share].remote))
                 return false;
-        new->uses[share] = amount;
+        asker->uses[share] = amount;
         return true;
 }
 
@@ -67,7 +68,7 @@ static struct peer *find_peer(const struct server *server, int fd)
         return NULL;
 }
 
-static void on_connection(void *context, uint32_t events)
+static void on_connection(void *context, _unused_ uint32_t events)
 {
         const struct listener *listener = context;
         struct server *server = listener->server;
@@ -75,7 +76,6 @@ static void on_connection(void *context, uint32_t events)
         socklen_t size = sizeof(peer->address);
         int fd = listen_accept(listener->fd), buffer = WEB_SEND_BUFFER_BYTES;
 
-        (void)events;
         if (fd < 0)
                 return;
         (void)setsockopt(fd, SOL_SOCKET, SO_SNDBUF, &buffer, sizeof(buffer));

@@ -1,7 +1,7 @@
 /* guard.h - keeps pages of other sites from using this program through the browser of a user.
  *
  * A browser sends requests of any page to 127.0.0.1, in the name of its user. It says so in its headers (Origin, and
- * Sec-Fetch-Site as of W3C's Fetch Metadata). A site may also let its own name point to 127.0.0.1. Then the browser
+ * Sec-Fetch-Site from W3C's Fetch Metadata). A site may also let its own name point to 127.0.0.1. Then the browser
  * takes both for one site, but Host has the name. */
 #pragma once
 

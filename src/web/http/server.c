@@ -30,12 +30,11 @@ static const char *const usual_headers[][2] = {
 /* --- the event loop --- */
 
 /* libmicrohttpd reads, calls on_request, and writes. */
-static void run_daemon(void *context, uint32_t events)
+static void run_daemon(void *context, _unused_ uint32_t events)
 {
         struct server *server = context;
         unsigned long long timeout_ms;
 
-        (void)events;
         (void)MHD_run(server->daemon);
         if (MHD_get_timeout(server->daemon, &timeout_ms) != MHD_YES)
                 return;
@@ -45,11 +44,10 @@ static void run_daemon(void *context, uint32_t events)
                 loop_timer_set(server->timer, clock_monotonic_ms() + timeout_ms);
 }
 
-static void on_beat(void *context, uint32_t events)
+static void on_beat(void *context, _unused_ uint32_t events)
 {
         struct server *server = context;
 
-        (void)events;
         streams_beat(server);
         loop_timer_set(server->beat, clock_monotonic_ms() + WEB_STREAM_BEAT_MS);
 }
@@ -210,14 +208,11 @@ static void *begin_exchange(void *context, const char *target, struct MHD_Connec
         return exchange;
 }
 
-static void end_exchange(void *context, struct MHD_Connection *connection, void **data,
-                         enum MHD_RequestTerminationCode code)
+static void end_exchange(_unused_ void *context, _unused_ struct MHD_Connection *connection, void **data,
+                         _unused_ enum MHD_RequestTerminationCode code)
 {
         struct exchange *exchange = *data;
 
-        (void)context;
-        (void)connection;
-        (void)code;
         if (!exchange)
                 return;
         LIST_REMOVE(exchange, link);
@@ -279,7 +274,7 @@ static bool is_for_other_hosts(const struct server_request *request)
         return request->settings->allow_remote == WEB_REMOTE_YES;
 }
 
-/* Everything that a route needs not look at. Answers if the request is refused. */
+/* The checks that all routes share. Answers if the request is refused. */
 static void check_exchange(struct exchange *exchange)
 {
         struct server_request *request = &exchange->request;
@@ -308,8 +303,7 @@ static void check_exchange(struct exchange *exchange)
                 server_problem(request, 403, "nobody", "Only users of this host can change locks here.");
 }
 
-/* Answers at once if the body is too large, and closes the connection. A body in chunks does not say its size
- * before. */
+/* Refuses an oversized body at once, and closes the connection. A chunked body does not announce its size. */
 static void check_size(struct exchange *exchange)
 {
         const char *size = server_header(&exchange->request, "Content-Length");
@@ -382,11 +376,10 @@ static enum MHD_Result queue_answer(struct exchange *exchange)
 }
 
 /* The client left before the answer. */
-static void on_hangup(void *context, uint32_t events)
+static void on_hangup(void *context, _unused_ uint32_t events)
 {
         struct exchange *exchange = context;
 
-        (void)events;
         if (exchange->request.gone)
                 exchange->request.gone(&exchange->request, exchange->request.context);
         exchange->is_dead = true;
@@ -396,15 +389,12 @@ static void on_hangup(void *context, uint32_t events)
 
 /* libmicrohttpd calls it when it has the headers, for each part of the body, at the end of the request, and after
  * server_wake. */
-static enum MHD_Result on_request(void *context, struct MHD_Connection *connection, const char *url, const char *method,
-                                  const char *version, const char *data, size_t *data_size, void **exchange_data)
+static enum MHD_Result on_request(_unused_ void *context, _unused_ struct MHD_Connection *connection,
+                                  _unused_ const char *url, const char *method, _unused_ const char *version,
+                                  const char *data, size_t *data_size, void **exchange_data)
 {
         struct exchange *exchange = *exchange_data;
 
-        (void)context;
-        (void)connection;
-        (void)url;
-        (void)version;
         if (exchange->is_dead)
                 return MHD_NO;
         if (!exchange->has_begun) {

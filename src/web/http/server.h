@@ -1,8 +1,8 @@
 /* server.h - HTTP: routes, requests, answers, and streams of server-sent events.
  *
  * One thread serves all clients, and no function here waits. The function of a route answers its request at once, or
- * keeps it and answers later. The server has already refused what is too large, what another site's page sends, and
- * changes by somebody whom the kernel does not name. */
+ * keeps it and answers later. The server has already refused oversized requests, cross-site requests, and changes by
+ * unidentified users. */
 #pragma once
 
 #include <stdbool.h>
@@ -62,7 +62,7 @@ void server_answer_static(struct server_request *request, unsigned status, const
                           size_t size);
 /* Answers with JSON. Takes the object over. */
 void server_json(struct server_request *request, unsigned status, struct json_object *object);
-/* Answers with a problem as of RFC 9457. kind: "not-held", the last part of its type; detail: a sentence for people. */
+/* Answers with a problem (RFC 9457). kind: "not-held", the last part of its type; detail: a sentence for people. */
 void server_problem(struct server_request *request, unsigned status, const char *kind, const char *detail);
 /* The same with more fields. Takes them over. */
 void server_problem_with(struct server_request *request, unsigned status, const char *kind, const char *detail,

@@ -77,7 +77,7 @@ struct server {
 int connections_listen(struct server *server, const struct listen_sockets *sockets);
 void connections_stop(struct server *server);
 /* Sets what a connection uses. False: its user or host, all other hosts, or all clients would use too much. */
-bool connections_use(const struct server *server, struct peer *new, enum share share, size_t amount);
+bool connections_use(const struct server *server, struct peer *asker, enum share share, size_t amount);
 /* For MHD_OPTION_NOTIFY_CONNECTION. */
 void connections_notify(void *context, struct MHD_Connection *connection, void **peer,
                         enum MHD_ConnectionNotificationCode code);

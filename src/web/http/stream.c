@@ -1,4 +1,4 @@
-/* stream.c - server-sent events, as of the HTML standard. */
+/* stream.c - server-sent events, as the HTML standard defines them. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -18,7 +18,7 @@ struct server_stream {
         struct loop_source *hangup;
 };
 
-static void wake(struct server_stream *stream)
+static void wake_stream(struct server_stream *stream)
 {
         if (!stream->sleeps)
                 return;
@@ -26,26 +26,24 @@ static void wake(struct server_stream *stream)
         server_wake(stream->server, stream->connection, &stream->hangup);
 }
 
-static void cut(struct server_stream *stream)
+static void abort_stream(struct server_stream *stream)
 {
         bytes_done(&stream->unsent);
         stream->ends = true;
-        wake(stream);
+        wake_stream(stream);
 }
 
-static void on_hangup(void *context, uint32_t events)
+static void on_hangup(void *context, _unused_ uint32_t events)
 {
-        (void)events;
-        cut(context);
+        abort_stream(context);
 }
 
 /* libmicrohttpd calls it when the connection takes more. */
-static ssize_t read_stream(void *context, uint64_t position, char *buffer, size_t size)
+static ssize_t read_stream(void *context, _unused_ uint64_t position, char *buffer, size_t size)
 {
         struct server_stream *stream = context;
         size_t count = MIN(size, stream->unsent.size);
 
-        (void)position;
         if (count > 0) {
                 memcpy(buffer, stream->unsent.data, count);
                 bytes_drop(&stream->unsent, count);
@@ -118,7 +116,7 @@ static void put_field(struct server_stream *stream, const char *name, const char
 }
 
 /* A client reads too slowly. */
-static bool lags(const struct server_stream *stream)
+static bool is_lagging(const struct server_stream *stream)
 {
         const struct server_stream *other;
         size_t all = 0;
@@ -139,10 +137,10 @@ void server_stream_send(struct server_stream *stream, const char *event, const c
                 put_field(stream, "id: ", id);
         put_field(stream, "data: ", data);
         append_text(stream, "\n");
-        if (lags(stream))
-                cut(stream);
+        if (is_lagging(stream))
+                abort_stream(stream);
         else
-                wake(stream);
+                wake_stream(stream);
 }
 
 struct server_stream *server_stream_close(struct server_stream *stream)
@@ -150,7 +148,7 @@ struct server_stream *server_stream_close(struct server_stream *stream)
         if (stream) {
                 stream->closed = NULL;
                 stream->ends = true;
-                wake(stream);
+                wake_stream(stream);
         }
         return NULL;
 }
@@ -162,7 +160,7 @@ void streams_beat(struct server *server)
         LIST_FOREACH(stream, &server->streams, link)
                 if (stream->sleeps) {
                         append_text(stream, ":\n\n");
-                        wake(stream);
+                        wake_stream(stream);
                 }
 }
 
@@ -171,5 +169,5 @@ void streams_end(struct server *server)
         struct server_stream *stream;
 
         LIST_FOREACH(stream, &server->streams, link)
-                cut(stream);
+                abort_stream(stream);
 }
