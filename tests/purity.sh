@@ -10,7 +10,7 @@ failed=0
 
 # What the rooms define themselves; of base only what is as pure as they are.
 own=$(nm --defined-only -g "$build"/lib/lock.a "$build"/lib/raft.a "$build"/lib/replica.a | awk 'NF == 3 { print $3 }')
-base=$(for file in alloc bytes codec digest due fields hash holder id128 name parse rule spares voucher; do
+base=$(for file in alloc bytes codec digest due fields hash holder id128 name parse principal rule spares voucher; do
         nm --defined-only -g "$build/obj/base/$file.o" "$build/obj/format/$file.o" 2>/dev/null || true
 done | awk 'NF == 3 { print $3 }')
 for room in lock raft replica; do

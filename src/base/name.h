@@ -22,9 +22,7 @@ struct client_id {
         char text[LIMIT_CLIENT_ID_BYTES + 1];
 };
 
-/* A user: "uid:1000@web1.1a2b3c4d" is number 1000 on the host web1, which the last eight digits tell from any other; "uid:1000" is from before
- * LEVEL_USERS, or of a host without a machine id, and is that user of every host but of guests. "tcp" is everybody
- * from elsewhere. From LEVEL_1_1 on, "tcp@192.0.2.7" also says from which address. */
+/* A user and its host. format/principal.h has the text. */
 struct principal {
         uint8_t size;
         char text[LIMIT_PRINCIPAL_BYTES + 1];
@@ -55,33 +53,6 @@ bool lock_name_equal(const struct lock_name *a, const struct lock_name *b);
 /* Bytewise; of two of which one begins with the other, the shorter comes first. */
 int lock_name_compare(const struct lock_name *a, const struct lock_name *b);
 bool principal_equal(const struct principal *a, const struct principal *b);
-/* The same number, and no host that is another. */
-bool principal_is_same_user(const char *a, const char *b);
-/* Of any host. */
-bool principal_is_root(const char *principal);
-/* It came over TCP from another host: from any, or from this address. */
-bool principal_is_remote(const char *principal);
-bool principal_is_from(const char *principal, const char *address);
-/* It is a user of the host whose machine id gives these eight digits. */
-bool principal_is_of_machine(const char *principal, uint32_t machine);
-/* Whatever their hosts are. */
-bool principal_has_same_number(const char *a, const char *b);
-/* The digits of the users of this guest: "uid:1000@web1.g00000k7". Returns tag. */
-#define PRINCIPAL_TAG_BYTES 9
-char *principal_guest_tag(uint64_t node, char tag[PRINCIPAL_TAG_BYTES]);
-/* It is a user of any guest, or of this one. */
-bool principal_is_guest(const char *principal);
-bool principal_is_of_guest(const char *principal, uint64_t node);
-/* Whose limits the user has: its own, or those that all users of a guest, or all remote clients, share. */
-struct principal principal_account(const struct principal *principal);
-/* Whether principal may act for user, if it may act for others at all. A principal of a guest may do so only for users of the same guest. */
-bool principal_reaches(const char *principal, const char *user);
-/* Its size without the host. */
-size_t principal_user_size(const char *principal);
-/* Its size without the digits that tell hosts of one name apart: "uid:1000@web1". */
-size_t principal_said_size(const char *principal);
-/* As people say it: "uid:1000", on every host, or "uid:1000@web1". */
-bool principal_is_meant(const char *said, const char *principal);
 
 void lock_name_put(struct bytes *bytes, const struct lock_name *name);
 /* With their number before them. */

@@ -14,3 +14,8 @@ char *text_add(char *text, size_t size, const char *format, ...)
         va_end(values);
         return text;
 }
+
+const char *text_after(const char *text, const char *prefix)
+{
+        return strncmp(text, prefix, strlen(prefix)) == 0 ? text + strlen(prefix) : NULL;
+}

@@ -151,11 +151,8 @@ int dev_run(const char *directory)
 /* No connection has this origin, so nobody gets the answer. */
 static void allow_redis(struct daemon *daemon)
 {
-        struct admin_request request = { .kind = ADMIN_RULE, .who = "@*" };
-        char user[24];
+        struct admin_request request = { .kind = ADMIN_RULE, .who = "@*", .by = principal_of_uid(geteuid()) };
 
-        (void)snprintf(user, sizeof(user), "uid:%u", (unsigned)geteuid());
-        (void)principal_set(&request.by, user, strlen(user));
         (void)lock_name_set(&request.lock, RULE_REDIS, strlen(RULE_REDIS));
         replica_admin(daemon->replica, &(struct replica_origin){ 0 }, &request, daemon->now + RULE_TIMEOUT_MS);
         daemon_want_turn(daemon);

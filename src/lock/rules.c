@@ -23,8 +23,8 @@
 #define GUEST_ALARMS 1
 static const struct lock_rule built_in[] = {
         BUILT_IN(0, RULE_RESERVED, "root"),
-        BUILT_IN(GUEST_ALARMS, RULE_RESERVED "alarm/", "root@*"),
-        BUILT_IN(2, RULE_RESERVED "drained", "root@*"),
+        BUILT_IN(GUEST_ALARMS, RULE_ALARM, "root@*"),
+        BUILT_IN(2, RULE_DRAINED, "root@*"),
 };
 
 static bool is_built_in(uint64_t index)
@@ -109,7 +109,7 @@ bool lock_rules_single_out(const struct lock_rules *rules, const char *host)
 /* A process on this host that uses TCP may be a proxy, which asks for anybody. */
 static bool is_over_tcp(const struct principal *principal, const struct lock_asker *asker)
 {
-        return asker->over_tcp || strncmp(principal->text, "uid:", 4) != 0;
+        return asker->over_tcp || !principal_is_local(principal->text);
 }
 
 static const char *user_of(const struct lock_rule *rule, const struct principal *principal,

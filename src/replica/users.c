@@ -3,6 +3,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "format/principal.h"
+
 /* --- who inherits: a newcomer gets nothing by its own claim (K4) --- */
 
 static bool has_guest(const struct raft_configuration *configuration, uint64_t guest, const struct raft_member *except)

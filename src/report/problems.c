@@ -8,6 +8,7 @@
 #include "base/os/clock.h"
 #include "base/sanitize.h"
 #include "base/text.h"
+#include "format/principal.h"
 #include "report/problems_internal.h"
 
 /* After so many pages of locks, only services that have a standby or are set up on this host are found. */
@@ -291,7 +292,7 @@ static void take_services(struct problems *problems, const struct dlock_answer *
                 if (problems_host_in_loop(answer->rows[i].lock))
                         problems_find_reboot_loop(problems, &answer->rows[i]);
                 else if (strcmp(answer->rows[i].unit, "dlock-reboot.service") == 0 &&
-                         strcmp(answer->rows[i].user, "uid:0") == 0)
+                         strcmp(answer->rows[i].user, PRINCIPAL_ROOT) == 0)
                         problems_find_reboot(problems, answer, i);
         services_take(problems->services, answer);
         if (problems->services->unsure)

@@ -10,6 +10,7 @@
 #include "base/alloc.h"
 #include "base/name.h"
 #include "base/text.h"
+#include "format/principal.h"
 #include "report/requests.h"
 
 #define COPY(place, text) (void)snprintf(place, sizeof(place), "%s", text)
@@ -53,9 +54,9 @@ bool services_is_hold(const struct dlock_row *row)
 {
         char name[LIMIT_UNIT_BYTES + 1];
 
-        if (!find_instance(row->unit, "dlock-hold@", name) || strncmp(row->user, "uid:", 4) != 0)
+        if (!find_instance(row->unit, "dlock-hold@", name) || !principal_is_local(row->user))
                 return false;
-        return row->host_verified ? row->host_verified != DLOCK_HOST_REMOVED : strtoul(row->user + 4, NULL, 10) < 1000;
+        return row->host_verified ? row->host_verified != DLOCK_HOST_REMOVED : principal_uid(row->user) < 1000;
 }
 
 bool services_looks_like_hold(const struct dlock_row *row)
@@ -94,7 +95,7 @@ bool services_read_move(const struct dlock_answer *show, struct service_move *re
 {
         char *rest;
 
-        if (show->outcome != DLOCK_YES || show->count != 1 || strcmp(show->rows->user, "uid:0") != 0)
+        if (show->outcome != DLOCK_YES || show->count != 1 || strcmp(show->rows->user, PRINCIPAL_ROOT) != 0)
                 return false;
         ret_move->token = strtoull(show->rows->note, &rest, 10);
         COPY(ret_move->client, rest + strspn(rest, " "));
@@ -353,7 +354,7 @@ void services_take(struct services *services, const struct dlock_answer *answer)
                 /* Older nodes let every user acquire this lock. */
                 services->drained.count = 0;
                 for (size_t i = 0; i < answer->count; i++)
-                        if (strcmp(answer->rows[i].user, "uid:0") == 0)
+                        if (strcmp(answer->rows[i].user, PRINCIPAL_ROOT) == 0)
                                 (void)add_host(&services->drained, &answer->rows[i], false);
                 services->step = SERVICES_DONE;
                 break;

@@ -11,6 +11,7 @@
 #include "base/name.h"
 #include "base/parse.h"
 #include "base/os/unit.h"
+#include "format/principal.h"
 #include "unit/suite.h"
 
 TEST(what_is_written_is_read_in_order)

@@ -52,13 +52,6 @@ static const char *find_name(struct connection_table *table)
         return host_read_name(table->host_name);
 }
 
-static void set_principal(struct principal *principal, const char *text)
-{
-        bool valid = principal_set(principal, text, strlen(text));
-
-        assert(valid);
-}
-
 static bool is_unix_socket(int fd)
 {
         int family = AF_UNSPEC;
@@ -69,7 +62,6 @@ static bool is_unix_socket(int fd)
 
 void host_find_user(struct connection *connection)
 {
-        char text[LIMIT_PRINCIPAL_BYTES + 1];
         const char *tag = connection->table->host_tag;
         uid_t uid;
 
@@ -78,50 +70,20 @@ void host_find_user(struct connection *connection)
                 connection->uid = uid;
                 connection->asker.over_tcp = !is_unix_socket(connection->stream.fd);
                 connection->asker.runs_node = uid == geteuid();
-                /* The longest number leaves space for 39 bytes of the name. */
-                if (*tag)
-                        (void)snprintf(text, sizeof(text), "uid:%u@%.39s.%s", (unsigned)uid,
-                                       find_name(connection->table), tag);
-                else
-                        (void)snprintf(text, sizeof(text), "uid:%u", (unsigned)uid);
-                set_principal(&connection->principal, text);
+                connection->principal =
+                        *tag ? principal_on_host(uid, find_name(connection->table), tag) : principal_of_uid(uid);
                 return;
         case OWNER_GONE:
                 /* no user has this name, so the client can act for nobody */
-                set_principal(&connection->principal, "gone");
+                connection->principal = principal_format("gone");
                 return;
         case OWNER_REMOTE:
                 /* without TLS, clients on other hosts cannot be told apart */
-                set_principal(&connection->principal, LOCK_PRINCIPAL_TCP);
+                connection->principal = principal_format(PRINCIPAL_TCP);
                 stream_peer_host(connection->stream.fd, connection->address, sizeof(connection->address));
                 return;
         }
         abort();
-}
-
-static bool is_local(const struct connection *connection)
-{
-        return strncmp(connection->principal.text, "uid:", 4) == 0;
-}
-
-/* Other nodes believe a guest only about its own users, whom they know by this tag. */
-static void name_guest(struct principal *principal, const char *tag)
-{
-        char text[LIMIT_PRINCIPAL_BYTES + PRINCIPAL_TAG_BYTES + 2];
-        bool has_host = principal_user_size(principal->text) < principal->size;
-
-        (void)snprintf(text, sizeof(text), "%.*s%s.%s", (int)principal_said_size(principal->text), principal->text,
-                       has_host ? "" : "@", tag);
-        set_principal(principal, text);
-}
-
-/* K5: the host may become a guest, whose users then keep their client ids. */
-static void name_remote(struct principal *principal, const char *address)
-{
-        char text[LIMIT_PRINCIPAL_BYTES + 1];
-
-        (void)snprintf(text, sizeof(text), LOCK_PRINCIPAL_TCP "@%s", address);
-        set_principal(principal, text);
 }
 
 /* A leader of an older version knows root by "uid:0" alone. A client may have connected before the upgrade, or before
@@ -135,10 +97,12 @@ struct principal connection_principal(const struct connection *connection)
         if (replica_members(replica)->level < LEVEL_USERS) {
                 principal.size = (uint8_t)principal_user_size(principal.text);
                 principal.text[principal.size] = 0;
-        } else if (is_local(connection) && replica_guest_tag(replica, tag)) {
-                name_guest(&principal, tag);
+        } else if (principal_is_local(connection->principal.text) && replica_guest_tag(replica, tag)) {
+                /* Other nodes believe a guest only about its own users, whom they know by this tag. */
+                principal = principal_with_tag(principal.text, tag);
         } else if (*connection->address && replica_members(replica)->level >= LEVEL_HOSTS) {
-                name_remote(&principal, connection->address);
+                /* K5: the host may become a guest, whose users then keep their client ids. */
+                principal = principal_of_address(connection->address);
         }
         return principal;
 }
@@ -189,7 +153,7 @@ static void check_unit(const struct connection *connection, struct holder *holde
 
         if (strncmp(holder->unit, "dlock-hold@", strlen("dlock-hold@")) != 0)
                 return;
-        uid = (uid_t)strtoul(connection->principal.text + strlen("uid:"), NULL, 10);
+        uid = principal_uid(connection->principal.text);
         if (uid == 0 || uid == geteuid() || (stat("/run/dlock-hold", &status) == 0 && status.st_uid == uid))
                 return;
         size = strnlen(holder->unit, LIMIT_UNIT_BYTES - 1);
@@ -207,7 +171,7 @@ void host_name_holder(struct connection *connection, struct wire_request *reques
         valid = holder_get(request->holder, &holder);
         assert(valid);                                            /* it was read so */
         holder.is_host_verified = holder.is_host_removed = false; /* H5 */
-        if (is_local(connection)) {
+        if (principal_is_local(connection->principal.text)) {
                 name_host(connection, &holder);
                 check_unit(connection, &holder);
         }

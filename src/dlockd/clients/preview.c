@@ -233,11 +233,6 @@ void preview_take_log(struct preview *preview, const struct replica *replica, co
 
 /* --- judging --- */
 
-static uint32_t uid_of(const struct taker *taker)
-{
-        return (uint32_t)strtoul(taker->principal.text + MIN(strlen("uid:"), (size_t)taker->principal.size), NULL, 10);
-}
-
 /* The asker as a leader would see it. A user whose node has not told the name goes by its number. */
 static struct lock_asker asker_of(const struct taker *taker, const struct replica *replica, bool needs_name)
 {
@@ -270,7 +265,7 @@ bool preview_next_nameless(const struct preview *preview, const struct replica *
                     lock_rule_judge(rule_afterwards(preview, replica), &taker->principal, &asker) != LOCK_NAMELESS)
                         continue;
                 *ret_node = asker.node;
-                *ret_uid = uid_of(taker);
+                *ret_uid = principal_uid(taker->principal.text);
                 return true;
         }
         return false;
@@ -279,7 +274,7 @@ bool preview_next_nameless(const struct preview *preview, const struct replica *
 void preview_take_name(struct preview *preview, uint64_t node, uint32_t uid, const char *name)
 {
         for (struct taker *taker = preview->takers; taker < preview->takers + preview->count; taker++)
-                if (taker->asker.node == node && uid_of(taker) == uid)
+                if (taker->asker.node == node && principal_uid(taker->principal.text) == uid)
                         (void)client_id_set(&taker->asker.user, name, strlen(name));
 }
 

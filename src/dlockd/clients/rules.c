@@ -7,7 +7,6 @@
 
 #include "base/alloc.h"
 #include "base/os/clock.h"
-#include "base/parse.h"
 #include "dlockd/clients/connection_internal.h"
 #include "dlockd/clients/host.h"
 #include "dlockd/clients/outcome.h"
@@ -206,7 +205,7 @@ static void finish_naming(struct waiting *waiting, const char *name)
         struct bytes text = { 0 };
         struct client_id checked;
 
-        if (name && strncmp(name, "uid:", 4) != 0 && client_id_set(&checked, name, strlen(name)))
+        if (name && !principal_is_local(name) && client_id_set(&checked, name, strlen(name)))
                 line_printf(&text, "%s\n", name);
         page_write_text(connection->table->daemon, connection_out(connection), waiting->tag, (const char *)text.data,
                         text.size);
@@ -232,21 +231,18 @@ static void continue_naming(const struct rule_wait *wait)
 void rules_begin_naming(struct waiting *waiting)
 {
         const struct connection_table *table = waiting->connection->table;
-        char digits[11], host[LIMIT_HOST_BYTES + 2];
-        uint64_t uid = 0, node = 0;
+        const char *user = waiting->request->name.text, *host = principal_host(user);
+        uint64_t node = *host ? host_find_node(table->daemon, host) : 0;
+        uint32_t uid = principal_uid(user);
 
-        static_assert(LIMIT_HOST_BYTES == 64, "the format reads one byte more, so a longer name matches no host");
-        if (sscanf(waiting->request->name.text, "uid:%10[0-9]@%65s", digits, host) == 2 && parse_u64(digits, &uid) &&
-            uid < UINT32_MAX)
-                node = host_find_node(table->daemon, host);
-        if (node == 0) {
+        if (node == 0 || uid == PRINCIPAL_NO_UID) {
                 finish_naming(waiting, NULL);
                 return;
         }
         waiting->deadline = MIN(waiting->deadline, table->now + NAMING_MS);
         park(waiting);
         waiting->rule_wait->node = node;
-        waiting->rule_wait->uid = (uint32_t)uid;
+        waiting->rule_wait->uid = uid;
         continue_naming(waiting->rule_wait);
 }
 

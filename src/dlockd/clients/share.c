@@ -15,7 +15,7 @@ RB_GENERATE_INTERNAL(user_tree, user, link, compare_users, _unused_ static)
 
 static bool is_remote(const struct connection *connection)
 {
-        return strcmp(connection->principal.text, LOCK_PRINCIPAL_TCP) == 0;
+        return strcmp(connection->principal.text, PRINCIPAL_TCP) == 0;
 }
 
 struct user *share_join(const struct connection *connection)

@@ -4,7 +4,6 @@
 #include <fcntl.h>
 #include <pthread.h>
 #include <pwd.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/epoll.h>
@@ -14,6 +13,7 @@
 #include "base/alloc.h"
 #include "base/cleanup.h"
 #include "base/os/clock.h"
+#include "format/principal.h"
 
 /* A name counts only for this long, even if the name service fails: the number may belong to another user by then. */
 #define FRESH_MS 1000
@@ -52,8 +52,9 @@ static void *look_up(void *context)
 
         (void)getpwuid_r(lookup->uid, &entry, buffer, sizeof(buffer), &found);
         if (!found || !client_id_set(&lookup->name, found->pw_name, strlen(found->pw_name))) {
-                (void)snprintf(buffer, sizeof(buffer), "uid:%u", (unsigned)lookup->uid);
-                (void)client_id_set(&lookup->name, buffer, strlen(buffer));
+                const struct principal user = principal_of_uid(lookup->uid);
+
+                (void)client_id_set(&lookup->name, user.text, user.size);
         }
         (void)send(lookup->fd, lookup, sizeof(*lookup), MSG_NOSIGNAL);
         (void)close(lookup->fd);

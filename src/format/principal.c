@@ -1,0 +1,201 @@
+#include "format/principal.h"
+
+#include <assert.h>
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/parse.h"
+#include "base/text.h"
+
+/* The tag and the point before it. */
+#define HOST_TAG_BYTES 9
+
+struct principal principal_format(const char *format, ...)
+{
+        char text[LIMIT_PRINCIPAL_BYTES + 2];
+        struct principal principal = { 0 };
+        va_list arguments;
+        bool valid;
+
+        va_start(arguments, format);
+        (void)vsnprintf(text, sizeof(text), format, arguments);
+        va_end(arguments);
+        valid = principal_set(&principal, text, strlen(text));
+        assert(valid);
+        return principal;
+}
+
+struct principal principal_of_uid(uint32_t uid)
+{
+        return principal_format(PRINCIPAL_UID "%" PRIu32, uid);
+}
+
+/* The longest number leaves 39 bytes for the host. */
+struct principal principal_on_host(uint32_t uid, const char *host, const char *tag)
+{
+        return principal_format(PRINCIPAL_UID "%" PRIu32 "@%.39s.%s", uid, host, tag);
+}
+
+struct principal principal_with_tag(const char *principal, const char *tag)
+{
+        return principal_format("%.*s%s.%s", (int)principal_said_size(principal), principal,
+                                strchr(principal, '@') ? "" : "@", tag);
+}
+
+struct principal principal_of_address(const char *address)
+{
+        return principal_format(PRINCIPAL_TCP "@%.60s", address);
+}
+
+bool principal_is_local(const char *principal)
+{
+        return text_after(principal, PRINCIPAL_UID);
+}
+
+uint32_t principal_uid(const char *principal)
+{
+        char digits[12];
+        uint64_t uid;
+
+        if (sscanf(principal, PRINCIPAL_UID "%11[^@]", digits) != 1 || !parse_u64(digits, &uid) || uid > UINT32_MAX)
+                return PRINCIPAL_NO_UID;
+        return (uint32_t)uid;
+}
+
+const char *principal_host(const char *principal)
+{
+        const char *at = strchr(principal, '@');
+
+        return at ? at + 1 : "";
+}
+
+size_t principal_user_size(const char *principal)
+{
+        return strcspn(principal, "@");
+}
+
+bool principal_has_same_number(const char *a, const char *b)
+{
+        size_t size = principal_user_size(a);
+
+        return size == principal_user_size(b) && memcmp(a, b, size) == 0;
+}
+
+bool principal_is_remote(const char *principal)
+{
+        return principal_has_same_number(principal, PRINCIPAL_TCP);
+}
+
+/* A socket for both families has IPv4 addresses as ::ffff:a.b.c.d. */
+static const char *unmapped(const char *address)
+{
+        return strncmp(address, "::ffff:", 7) == 0 ? address + 7 : address;
+}
+
+bool principal_is_from(const char *principal, const char *address)
+{
+        return text_after(principal, PRINCIPAL_TCP "@") &&
+               strcmp(unmapped(principal_host(principal)), unmapped(address)) == 0;
+}
+
+/* A host that got another name is still the same. */
+static const char *host_tag(const char *principal)
+{
+        size_t size = strlen(principal);
+
+        if (principal_user_size(principal) == size || size < HOST_TAG_BYTES || principal_is_remote(principal))
+                return NULL;
+        return principal + size - HOST_TAG_BYTES;
+}
+
+bool principal_is_of_machine(const char *principal, uint32_t machine)
+{
+        char expected[HOST_TAG_BYTES + 1];
+        const char *tag = host_tag(principal);
+
+        (void)snprintf(expected, sizeof(expected), ".%08" PRIx32, machine);
+        return tag && strcmp(tag, expected) == 0;
+}
+
+size_t principal_said_size(const char *principal)
+{
+        const char *tag = host_tag(principal);
+
+        return tag ? (size_t)(tag - principal) : principal_user_size(principal);
+}
+
+/* The tags of other hosts are hexadecimal. */
+#define GUEST 'g'
+
+char *principal_guest_tag(uint64_t node, char tag[PRINCIPAL_TAG_BYTES])
+{
+        static const char digits[] = "0123456789abcdefghijklmnopqrstuvwxyz";
+
+        tag[PRINCIPAL_TAG_BYTES - 1] = 0;
+        for (size_t i = PRINCIPAL_TAG_BYTES - 2; i > 0; i--, node /= sizeof(digits) - 1)
+                tag[i] = digits[node % (sizeof(digits) - 1)];
+        tag[0] = GUEST;
+        return tag;
+}
+
+bool principal_is_guest(const char *principal)
+{
+        const char *tag = host_tag(principal);
+
+        return tag && tag[1] == GUEST;
+}
+
+struct principal principal_account(const struct principal *principal)
+{
+        struct principal account = *principal;
+
+        if (principal_is_guest(principal->text))
+                (void)principal_set(&account, host_tag(principal->text), HOST_TAG_BYTES);
+        else if (principal_is_remote(principal->text))
+                (void)principal_set(&account, principal->text, principal_user_size(principal->text));
+        return account;
+}
+
+bool principal_is_of_guest(const char *principal, uint64_t node)
+{
+        char expected[PRINCIPAL_TAG_BYTES];
+        const char *tag = host_tag(principal);
+
+        return tag && tag[0] == '.' && strcmp(tag + 1, principal_guest_tag(node, expected)) == 0;
+}
+
+static bool is_of_same_host(const char *a, const char *b)
+{
+        const char *tag_a = host_tag(a), *tag_b = host_tag(b);
+
+        return tag_a && tag_b && strcmp(tag_a, tag_b) == 0;
+}
+
+bool principal_reaches(const char *principal, const char *user)
+{
+        return !principal_is_guest(principal) || is_of_same_host(principal, user);
+}
+
+bool principal_is_same_user(const char *a, const char *b)
+{
+        bool is_anywhere = (!host_tag(a) || !host_tag(b)) && !principal_is_guest(a) && !principal_is_guest(b);
+
+        return principal_has_same_number(a, b) && (is_anywhere || is_of_same_host(a, b));
+}
+
+bool principal_is_root(const char *principal)
+{
+        return principal_has_same_number(principal, PRINCIPAL_ROOT);
+}
+
+bool principal_is_meant(const char *said, const char *principal)
+{
+        size_t size = strlen(said);
+
+        if (said[principal_user_size(said)] == '\0')
+                return principal_has_same_number(said, principal);
+        return strncmp(said, principal, size) == 0 &&
+               (principal[size] == '\0' || strlen(principal + size) == HOST_TAG_BYTES);
+}
