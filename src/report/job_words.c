@@ -8,7 +8,6 @@
 #include "base/cleanup.h"
 #include "base/os/clock.h"
 #include "base/text.h"
-#include "format/calendar.h"
 
 #define SECOND_MS UINT64_C(1000)
 #define MINUTE_MS (60 * SECOND_MS)
@@ -125,49 +124,6 @@ const char *jobs_result(const struct job *job, const struct job_run *run, char b
         if (job_run_is_foreign(job, run))
                 text_add(buffer, JOBS_WORDS_SIZE, ", by %s", run->user);
         return buffer;
-}
-
-/* The due time after this one, in the zone of this host; 0: none. */
-static uint64_t find_next(const struct job *job, uint64_t wall_ms)
-{
-        char problem[CALENDAR_PROBLEM_BYTES];
-        struct calendar calendar;
-
-        if (wall_ms >= LIMIT_DUE_WALL_MS || !calendar_parse(job->schedule, &calendar, problem))
-                return 0;
-        return (uint64_t)calendar_next(&calendar, (int64_t)(wall_ms / SECOND_MS)) * SECOND_MS;
-}
-
-uint64_t jobs_next_wall_ms(const struct job *job)
-{
-        return job->age_ms < job->due.next_age_ms ? job->due.next_wall_ms : find_next(job, clock_wall_ms());
-}
-
-size_t jobs_due_times(const struct job *job, uint64_t first_wall_ms, uint64_t last_wall_ms,
-                      uint64_t ret_wall_ms[JOBS_MISSED_MAX])
-{
-        uint64_t wall_ms = first_wall_ms;
-        size_t found = 0;
-
-        do {
-                ret_wall_ms[found++] = wall_ms;
-                wall_ms = find_next(job, wall_ms);
-        } while (found < JOBS_MISSED_MAX && wall_ms != 0 && wall_ms <= last_wall_ms);
-        return found;
-}
-
-size_t jobs_missed_times(const struct job *job, uint64_t ret_wall_ms[JOBS_MISSED_MAX])
-{
-        uint64_t now_ms = job->due.next_wall_ms + job->age_ms - job->due.next_age_ms;
-        size_t found;
-
-        if (!*job->schedule || job->age_ms < job->due.next_age_ms)
-                return 0;
-        found = jobs_due_times(job, job->due.next_wall_ms, now_ms, ret_wall_ms);
-        /* Only the latest due time can still get its run. */
-        if (job->trouble == JOB_MISSED && (found == 1 || ret_wall_ms[found - 1] + job->grace_ms <= now_ms))
-                return found;
-        return found == JOBS_MISSED_MAX ? found : found - 1;
 }
 
 const char *jobs_missed(const struct job *job, char buffer[JOBS_WORDS_SIZE])

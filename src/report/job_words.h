@@ -1,24 +1,13 @@
 /* job_words.h - the times, results and troubles of jobs in words. */
 #pragma once
 
-#include "report/jobs.h"
+#include "report/job_state.h"
 
 #define JOBS_WORDS_SIZE 64
 #define JOBS_TROUBLE_SIZE (LIMIT_HOST_BYTES + 2 * JOBS_WORDS_SIZE)
-/* The most due times of one gap that are counted or listed. */
-#define JOBS_MISSED_MAX 30
 /* A quote in a name takes four bytes. */
 #define JOBS_QUOTED_SIZE (4 * LIMIT_LOCK_NAME_BYTES + 8)
 #define JOBS_COMMAND_SIZE (JOBS_QUOTED_SIZE + JOBS_WORDS_SIZE)
-
-/* Lists the due times of the job from first_wall_ms to last_wall_ms. Returns their number, which is at least 1. */
-size_t jobs_due_times(const struct job *job, uint64_t first_wall_ms, uint64_t last_wall_ms,
-                      uint64_t ret_wall_ms[JOBS_MISSED_MAX]);
-/* Lists the due times since the last run that can no longer run. With JOB_MISSED, the latest one also counts when its
- * grace is over. */
-size_t jobs_missed_times(const struct job *job, uint64_t ret_wall_ms[JOBS_MISSED_MAX]);
-/* The next due time that has not passed; 0: none is known. */
-uint64_t jobs_next_wall_ms(const struct job *job);
 
 /* Each of these returns its buffer. */
 

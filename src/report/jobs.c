@@ -1,11 +1,11 @@
 #include "jobs.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/cleanup.h"
 #include "base/fields.h"
 #include "format/line.h"
+#include "report/job_state.h"
 
 /* The limit keeps sums of times from overflowing. */
 static uint64_t read_number(struct line *line)
@@ -53,9 +53,15 @@ static void read_run(struct line *line, struct job_run *run)
                 run->result = run->status == 0 ? JOB_OK : JOB_FAILED;
                 return;
         }
-        run->result = strcmp(end, "stopped") == 0 ? JOB_STOPPED : strcmp(end, "held") == 0 ? JOB_RUNS : JOB_LOST;
         run->status = -1;
-        run->took_ms = run->result == JOB_LOST ? -1 : run->took_ms;
+        if (strcmp(end, "stopped") == 0) {
+                run->result = JOB_STOPPED;
+        } else if (strcmp(end, "held") == 0) {
+                run->result = JOB_RUNS;
+        } else {
+                run->result = JOB_LOST;
+                run->took_ms = -1;
+        }
 }
 
 static uint64_t time_between(uint64_t from_ms, uint64_t to_ms)
@@ -111,31 +117,6 @@ static void read_job(struct line *line, struct job *job)
         job->late_age_ms = job->expect_ms == 0 ? 0 : expected_since_ms + run_late_ms(job->expect_ms);
         if (line_has_field(line))
                 read_schedule(line, job);
-        job->late = job->late_age_ms != 0 && job->age_ms >= job->late_age_ms;
-}
-
-const struct job_run *job_last_ended(const struct job *job)
-{
-        size_t number = job->due.is_running;
-
-        return number < job->run_count ? &job->runs[number] : NULL;
-}
-
-static enum job_trouble find_trouble(const struct job *job)
-{
-        const struct job_run *ended = job_last_ended(job);
-        bool is_next_late = job->age_ms >= job->due.next_age_ms + job->grace_ms;
-
-        if (!job->late)
-                return JOB_WELL;
-        if (!*job->schedule)
-                return JOB_NO_SUCCESS;
-        if (!job->due.is_running && is_next_late)
-                return JOB_MISSED;
-        if (job->due.is_running &&
-            (uint64_t)job->runs->took_ms >= job->grace_ms + (is_next_late ? 0 : LIMIT_DUE_RUN_MS))
-                return JOB_HANGS;
-        return ended && ended->result != JOB_OK ? JOB_FAILING : JOB_NO_SUCCESS;
 }
 
 const char *job_trouble_name(enum job_trouble trouble)
@@ -150,25 +131,6 @@ const char *job_trouble_name(enum job_trouble trouble)
         return names[trouble];
 }
 
-static int compare_times(const void *a, const void *b)
-{
-        return (*(const int64_t *)a > *(const int64_t *)b) - (*(const int64_t *)a < *(const int64_t *)b);
-}
-
-static uint64_t find_usual_ms(const struct job *job)
-{
-        int64_t times[LIMIT_JOB_RUNS];
-        size_t count = 0;
-
-        for (size_t i = 0; i < job->run_count; i++)
-                if (job->runs[i].result == JOB_OK)
-                        times[count++] = job->runs[i].took_ms;
-        if (count == 0)
-                return 0;
-        qsort(times, count, sizeof(times[0]), compare_times);
-        return (uint64_t)times[count / 2];
-}
-
 const char *job_result_name(enum job_result result)
 {
         static const char *const names[] = {
@@ -177,14 +139,6 @@ const char *job_result_name(enum job_result result)
         };
 
         return names[result];
-}
-
-bool job_run_is_foreign(const struct job *job, const struct job_run *run)
-{
-        for (size_t i = 0; i < job->run_count; i++)
-                if (strcmp(job->runs[i].user, "uid:0") == 0)
-                        return strcmp(run->user, "uid:0") != 0;
-        return false;
 }
 
 bool jobs_next(const char **text, struct job *ret_job)
@@ -200,14 +154,7 @@ bool jobs_next(const char **text, struct job *ret_job)
                 read_run(&line, ret_job->run_count < LIMIT_JOB_RUNS ? &ret_job->runs[ret_job->run_count++] : &surplus);
         if (line.bad || (ret_job->run_count == 0 && !*ret_job->schedule && !ret_job->removed))
                 return false;
-        ret_job->due.is_running = ret_job->runs->result == JOB_RUNS;
-        ret_job->trouble = find_trouble(ret_job);
-        ret_job->usual_ms = find_usual_ms(ret_job);
-        /* The node counts a run as a failure until it has succeeded. */
-        if (ret_job->runs->result == JOB_RUNS && ret_job->failures > 0) {
-                ret_job->failures--;
-                ret_job->pause_left_ms = 0;
-        }
+        job_judge(ret_job);
         return true;
 }
 

@@ -1,7 +1,7 @@
 /* jobs.h - the jobs of a cluster: their runs, how these ended, and which jobs are late.
  *
  * A job is a lock that "dlockctl run" takes with --at, --every, --once-per or --once-for. This file reads the text of
- * DLOCK_OP_JOBS. Only this file decides what the result of a run is, and whether a job is late. */
+ * DLOCK_OP_JOBS. job_state.h judges what it has read. */
 #pragma once
 
 #include <stdbool.h>
@@ -53,6 +53,7 @@ struct job {
         uint64_t unsuccessful_ms;        /* time since then, or since the first run */
         bool late;                       /* it has trouble */
         enum job_trouble trouble;
+        enum job_trouble problem;              /* also counts a failure before the job is late */
         uint64_t late_age_ms;                  /* when it became late, or will; equal on all nodes; 0: never */
         uint64_t age_ms;                       /* now */
         uint64_t pause_left_ms;                /* after three failures: until the next retry may begin; else 0 */
@@ -74,12 +75,6 @@ const char *job_result_name(enum job_result result);
 
 /* NULL for JOB_WELL; else "no-success", "missed", "failed" or "hangs". */
 const char *job_trouble_name(enum job_trouble trouble);
-
-/* The newest run that has ended; NULL: none. */
-const struct job_run *job_last_ended(const struct job *job);
-
-/* True: root has run this job, and another user began this run. Without a rule, every user can take every name. */
-bool job_run_is_foreign(const struct job *job, const struct job_run *run);
 
 /* Reads the first job of *text, and moves *text behind it. False: there is none, or the text is malformed. */
 bool jobs_next(const char **text, struct job *ret_job);

@@ -1,7 +1,7 @@
 /* jobs_json.h - a job as JSON, for dlockctl and dlock-web. */
 #pragma once
 
-#include "report/jobs.h"
+#include "report/job_state.h"
 #include "report/json.h"
 
 /* Returns a new object. It has the fields of the last run, and all runs in "runs". */

@@ -1,4 +1,7 @@
 #include "json.h"
+
+#include "base/text.h"
+#include "format/principal.h"
 #include "report/maps.h"
 
 struct json_object *tool_json_text(const char *text)
@@ -29,6 +32,28 @@ void tool_json_host(struct json_object *object, const char *host, int is_verifie
         json_object_object_add(object, "host_verified", *host ? json_object_new_boolean(is_verified) : NULL);
 }
 
+struct json_object *tool_json_user(const char *principal, const char *host)
+{
+        struct json_object *object = json_object_new_object();
+        char id[LIMIT_PRINCIPAL_BYTES + LIMIT_HOST_BYTES + 2] = "";
+        bool is_root = principal_is_root(principal);
+
+        text_add(id, sizeof(id), "%.*s", (int)principal_user_size(principal), principal);
+        json_object_object_add(object, "name", json_object_new_string(is_root ? "root" : id));
+        if (!is_root && *host && principal_is_local(principal))
+                json_object_object_add(object, "id", json_object_new_string(text_add(id, sizeof(id), "@%s", host)));
+        return object;
+}
+
+static void add_holder(struct json_object *object, const struct dlock_row *row)
+{
+        json_object_object_add(object, "user", json_object_new_string(row->user));
+        tool_json_host(object, row->host, row->host_verified);
+        json_object_object_add(object, "unit", tool_json_text(row->unit));
+        json_object_object_add(object, "pid", tool_json_token(row->pid));
+        json_object_object_add(object, "note", tool_json_text(row->note));
+}
+
 void tool_json_hold(struct json_object *object, const struct dlock_row *row)
 {
         json_object_object_add(object, "owner", json_object_new_string(row->owner));
@@ -42,11 +67,7 @@ void tool_json_hold(struct json_object *object, const struct dlock_row *row)
         json_object_object_add(object, "lease", json_object_new_boolean(row->lease));
         json_object_object_add(object, "fixed", json_object_new_boolean(row->lease == DLOCK_LEASE_FIXED));
         json_object_object_add(object, "broken", json_object_new_boolean(row->broken));
-        json_object_object_add(object, "user", json_object_new_string(row->user));
-        tool_json_host(object, row->host, row->host_verified);
-        json_object_object_add(object, "unit", tool_json_text(row->unit));
-        json_object_object_add(object, "pid", row->pid ? json_object_new_uint64(row->pid) : NULL);
-        json_object_object_add(object, "note", tool_json_text(row->note));
+        add_holder(object, row);
 }
 
 void tool_json_row(struct json_object *object, const struct dlock_row *row)
@@ -69,11 +90,7 @@ struct json_object *tool_json_waiter(const struct dlock_row *row)
         json_object_object_add(object, "session", tool_json_token(row->session));
         json_object_object_add(object, "ttl_ms", tool_json_token(row->ttl_ms));
         json_object_object_add(object, "slots", tool_json_slots(true, row->slots));
-        json_object_object_add(object, "user", json_object_new_string(row->user));
-        tool_json_host(object, row->host, row->host_verified);
-        json_object_object_add(object, "unit", tool_json_text(row->unit));
-        json_object_object_add(object, "pid", row->pid ? json_object_new_uint64(row->pid) : NULL);
-        json_object_object_add(object, "note", tool_json_text(row->note));
+        add_holder(object, row);
         return object;
 }
 
@@ -156,8 +173,7 @@ struct json_object *tool_json_status(const struct dlock_answer *answer, const st
         json_object_object_add(object, "leader_host_name", tool_json_text(leader ? leader->link.host_name : NULL));
         json_object_object_add(object, "guest", json_object_new_boolean(node && node->link.guest));
         json_object_object_add(object, "may_fail", tool_json_age(spare));
-        json_object_object_add(object, "maps_equal_index",
-                               equal_index != 0 ? json_object_new_uint64(equal_index) : NULL);
+        json_object_object_add(object, "maps_equal_index", tool_json_token(equal_index));
         json_object_object_add(object, "warnings", warnings);
         return object;
 }

@@ -23,7 +23,8 @@ void tool_json_hold(struct json_object *object, const struct dlock_row *row);
 /* The same, and of its lock. */
 void tool_json_row(struct json_object *object, const struct dlock_row *row);
 
-/* Each returns a new object. */
+/* A name to show at once, and the id with which DLOCK_OP_USER_NAME may find a better one. host "": not known. */
+struct json_object *tool_json_user(const char *principal, const char *host);
 struct json_object *tool_json_waiter(const struct dlock_row *row);
 struct json_object *tool_json_change(const struct dlock_change *change);
 struct json_object *tool_json_member(const struct member *member);

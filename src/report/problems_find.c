@@ -92,70 +92,28 @@ bool problems_find_voter(struct problems *problems, const struct member *member)
 
 /* --- jobs --- */
 
-static bool is_of_root(const struct job *job)
-{
-        for (size_t i = 0; i < job->run_count; i++)
-                if (strcmp(job->runs[i].user, "uid:0") == 0)
-                        return true;
-        return strcmp(job->user, "uid:0") == 0;
-}
-
-/* A job is also in trouble before it is late, if its last run was no success. */
-static enum job_trouble find_trouble(const struct job *job)
-{
-        const struct job_run *ended = job_last_ended(job);
-
-        if (job->removed)
-                return JOB_WELL;
-        if (job->late && job->trouble != JOB_NO_SUCCESS)
-                return job->trouble;
-        if (!ended || ended->result == JOB_OK)
-                return job->trouble;
-        /* A reset has ended its trouble, and no run has followed. */
-        if (job->unwatched_age_ms != 0 && job->due.may_repeat)
-                return job->trouble;
-        return JOB_FAILING;
-}
-
-static enum problem_verdict judge_job(const struct job *job)
-{
-        const struct job_run *ended = job_last_ended(job);
-
-        return !job->removed && job->unwatched_age_ms == 0 && ended && ended->result == JOB_OK ? VERDICT_WELL
-                                                                                               : VERDICT_GONE;
-}
-
-/* Returns when the first run in a series of failures ended. A lost run has no end, so its start counts. */
-static uint64_t find_first_failure(const struct job *job)
-{
-        const struct job_run *run = job_last_ended(job);
-
-        while (run + 1 < job->runs + job->run_count && run[1].result != JOB_OK)
-                run++;
-        return run->since_wall_ms + (uint64_t)MAX(run->took_ms, INT64_C(0));
-}
-
 void problems_find_job(struct problems *problems, const struct job *job)
 {
         char name[JOBS_QUOTED_SIZE], command[JOBS_COMMAND_SIZE], words[JOBS_TROUBLE_SIZE];
         struct problem problem = { .kind = PROBLEM_JOB_LATE, .subject = job->name, .command = command };
-        enum job_trouble trouble = find_trouble(job);
+        enum job_trouble trouble = job->problem;
 
         /* The alarm must not tell of its own runs. */
-        if (strncmp(job->name, "dlock/alarm/", strlen("dlock/alarm/")) == 0)
+        if (text_after(job->name, RULE_ALARM))
                 return;
         if (trouble == JOB_WELL) {
-                problems_add_other(problems, TOPIC_JOB, job->name, judge_job(job));
+                problems_add_other(problems, TOPIC_JOB, job->name,
+                                   job_has_recovered(job) ? VERDICT_WELL : VERDICT_GONE);
                 return;
         }
-        problem.is_of_user = !is_of_root(job);
+        problem.is_of_user = !job_is_of_root(job);
         problem.may_heal = *job->schedule && !job->late;
         if (job->late)
                 problem.since_wall_ms = wall_ms_before(job->age_ms - job->late_age_ms);
         (void)snprintf(command, sizeof(command), "dlockctl jobs %s", jobs_quote(job->name, name));
         if (trouble == JOB_FAILING) {
                 problem.kind = job_last_ended(job)->result == JOB_LOST ? PROBLEM_JOB_LOST : PROBLEM_JOB_FAILED;
-                problem.since_wall_ms = find_first_failure(job);
+                problem.since_wall_ms = job_failing_since(job);
         } else if (trouble == JOB_MISSED) {
                 problem.kind = PROBLEM_JOB_MISSED;
                 problem.since_wall_ms = job->due.next_wall_ms;

@@ -9,7 +9,7 @@ from nodes import STEADY, Cluster, wait_until
 from runs import Run, run
 
 RUN_FIELDS = {"token", "host", "since_wall_ms", "took_ms", "result", "status"}
-FIELDS = RUN_FIELDS | {"job", "unit", "late", "expect_ms", "succeeded_wall_ms", "runs"}
+FIELDS = RUN_FIELDS | {"job", "unit", "late", "expect_ms", "succeeded_wall_ms", "failing", "usual_ms", "output", "runs"}
 
 
 def cells(text):

@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "base/os/clock.h"
+#include "report/job_state.h"
 #include "report/problems_internal.h"
 #include "unit/suite.h"
 
@@ -48,7 +49,7 @@ static enum problem_verdict judge_job(struct job job)
         _cleanup_problems_ struct problems *problems = problems_new();
 
         (void)snprintf(job.name, sizeof(job.name), "backup");
-        job.due.is_running = job.runs->result == JOB_RUNS;
+        job_judge(&job);
         problems_find_job(problems, &job);
         return problems_judge(problems, TOPIC_JOB, "backup");
 }

@@ -1,0 +1,180 @@
+#include "report/job_state.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/cleanup.h"
+#include "base/os/clock.h"
+#include "format/calendar.h"
+#include "format/principal.h"
+
+const struct job_run *job_last_ended(const struct job *job)
+{
+        size_t number = job->due.is_running;
+
+        return number < job->run_count ? &job->runs[number] : NULL;
+}
+
+bool job_run_has_failed(const struct job_run *run)
+{
+        return run && run->result != JOB_OK && run->result != JOB_RUNS;
+}
+
+static enum job_trouble find_trouble(const struct job *job)
+{
+        bool is_next_late = job->age_ms >= job->due.next_age_ms + job->grace_ms;
+
+        if (!job->late)
+                return JOB_WELL;
+        if (!*job->schedule)
+                return JOB_NO_SUCCESS;
+        if (!job->due.is_running && is_next_late)
+                return JOB_MISSED;
+        if (job->due.is_running &&
+            (uint64_t)job->runs->took_ms >= job->grace_ms + (is_next_late ? 0 : LIMIT_DUE_RUN_MS))
+                return JOB_HANGS;
+        return job_run_has_failed(job_last_ended(job)) ? JOB_FAILING : JOB_NO_SUCCESS;
+}
+
+static enum job_trouble find_problem(const struct job *job)
+{
+        if (job->removed)
+                return JOB_WELL;
+        if (job->late && job->trouble != JOB_NO_SUCCESS)
+                return job->trouble;
+        if (!job_run_has_failed(job_last_ended(job)))
+                return job->trouble;
+        /* A reset has ended its trouble, and no run has followed. */
+        if (job->unwatched_age_ms != 0 && job->due.may_repeat)
+                return job->trouble;
+        return JOB_FAILING;
+}
+
+static int compare_times(const void *a, const void *b)
+{
+        return (*(const int64_t *)a > *(const int64_t *)b) - (*(const int64_t *)a < *(const int64_t *)b);
+}
+
+static uint64_t find_usual_ms(const struct job *job)
+{
+        int64_t times[LIMIT_JOB_RUNS];
+        size_t count = 0;
+
+        for (size_t i = 0; i < job->run_count; i++)
+                if (job->runs[i].result == JOB_OK)
+                        times[count++] = job->runs[i].took_ms;
+        if (count == 0)
+                return 0;
+        qsort(times, count, sizeof(times[0]), compare_times);
+        return (uint64_t)times[count / 2];
+}
+
+void job_judge(struct job *job)
+{
+        job->due.is_running = job->runs->result == JOB_RUNS;
+        job->late = job->late_age_ms != 0 && job->age_ms >= job->late_age_ms;
+        job->trouble = find_trouble(job);
+        job->problem = find_problem(job);
+        job->usual_ms = find_usual_ms(job);
+        /* The node counts a run as a failure until it has succeeded. */
+        if (job->due.is_running && job->failures > 0) {
+                job->failures--;
+                job->pause_left_ms = 0;
+        }
+}
+
+bool job_has_recovered(const struct job *job)
+{
+        const struct job_run *ended = job_last_ended(job);
+
+        return !job->removed && job->unwatched_age_ms == 0 && ended && ended->result == JOB_OK;
+}
+
+uint64_t job_failing_since(const struct job *job)
+{
+        const struct job_run *run = job_last_ended(job);
+
+        while (run + 1 < job->runs + job->run_count && run[1].result != JOB_OK)
+                run++;
+        return run->since_wall_ms + (uint64_t)MAX(run->took_ms, INT64_C(0));
+}
+
+static bool has_run_of_root(const struct job *job)
+{
+        for (size_t i = 0; i < job->run_count; i++)
+                if (principal_is_root(job->runs[i].user))
+                        return true;
+        return false;
+}
+
+bool job_is_of_root(const struct job *job)
+{
+        return has_run_of_root(job) || principal_is_root(job->user);
+}
+
+bool job_run_is_foreign(const struct job *job, const struct job_run *run)
+{
+        return has_run_of_root(job) && !principal_is_root(run->user);
+}
+
+enum job_output job_find_output(const struct job *job)
+{
+        const char *suffix = strrchr(job->unit, '.');
+
+        if (strcmp(job->unit, "cron.service") == 0)
+                return JOB_IN_MAIL;
+        return suffix && strcmp(suffix, ".service") == 0 ? JOB_IN_JOURNAL : JOB_IN_TERMINAL;
+}
+
+/* The due time after this one, in the zone of this host; 0: none. */
+static uint64_t find_next(const struct job *job, uint64_t wall_ms)
+{
+        char problem[CALENDAR_PROBLEM_BYTES];
+        struct calendar calendar;
+
+        if (wall_ms >= LIMIT_DUE_WALL_MS || !calendar_parse(job->schedule, &calendar, problem))
+                return 0;
+        return (uint64_t)calendar_next(&calendar, (int64_t)(wall_ms / 1000)) * 1000;
+}
+
+uint64_t jobs_next_wall_ms(const struct job *job)
+{
+        return job->age_ms < job->due.next_age_ms ? job->due.next_wall_ms : find_next(job, clock_wall_ms());
+}
+
+size_t jobs_due_times(const struct job *job, uint64_t first_wall_ms, uint64_t last_wall_ms,
+                      uint64_t ret_wall_ms[JOBS_MISSED_MAX])
+{
+        uint64_t wall_ms = first_wall_ms;
+        size_t found = 0;
+
+        do {
+                ret_wall_ms[found++] = wall_ms;
+                wall_ms = find_next(job, wall_ms);
+        } while (found < JOBS_MISSED_MAX && wall_ms != 0 && wall_ms <= last_wall_ms);
+        return found;
+}
+
+size_t jobs_missed_times(const struct job *job, uint64_t ret_wall_ms[JOBS_MISSED_MAX])
+{
+        uint64_t now_ms = job->due.next_wall_ms + job->age_ms - job->due.next_age_ms;
+        size_t found;
+
+        if (!*job->schedule || job->age_ms < job->due.next_age_ms)
+                return 0;
+        found = jobs_due_times(job, job->due.next_wall_ms, now_ms, ret_wall_ms);
+        /* Only the latest due time can still get its run. */
+        if (job->trouble == JOB_MISSED && (found == 1 || ret_wall_ms[found - 1] + job->grace_ms <= now_ms))
+                return found;
+        return found == JOBS_MISSED_MAX ? found : found - 1;
+}
+
+size_t jobs_missed_before(const struct job *job, const struct job_run *run, uint64_t ret_wall_ms[JOBS_MISSED_MAX])
+{
+        size_t count;
+
+        if (run->missed == 0)
+                return 0;
+        count = jobs_due_times(job, run->missed_wall_ms, run->due_wall_ms - 1, ret_wall_ms);
+        return count == MIN(run->missed, (uint64_t)JOBS_MISSED_MAX) ? count : 1;
+}
