@@ -3,6 +3,7 @@
 # A test NAME_TOPIC without such lines links what NAME links.
 
 ROOMS_base := base
+ROOMS_format := base
 ROOMS_invite_code := base
 ROOMS_lock := lock base
 ROOMS_lease := lock base
@@ -338,7 +339,8 @@ OLD_CLIENTS := $(patsubst %,$(BUILD)/tests/client_%,tree $(notdir $(wildcard tes
 $(OLD_CLIENTS): $(BUILD)/tests/client_%: tests/formats/client.c $(BUILD)/libdlock.so.0
 	@mkdir -p $(@D)
 	$(Q)$(CC) -Itests/formats/headers/$* $(ALL_CPPFLAGS) $(ALL_CFLAGS) -O0 -U_FORTIFY_SOURCE $(ALL_LDFLAGS) -o $@ $^ -Wl,-rpath,'$$ORIGIN/..'
-$(BUILD)/tests/network $(BUILD)/tests/filtered: $(BUILD)/tests/%: $(BUILD)/obj/tests/cluster/%.o
+$(BUILD)/tests/written: $(call rooms,base)
+$(BUILD)/tests/network $(BUILD)/tests/filtered $(BUILD)/tests/written: $(BUILD)/tests/%: $(BUILD)/obj/tests/cluster/%.o
 	@mkdir -p $(@D)
 	$(Q)$(CC) $(ALL_CFLAGS) $(ALL_LDFLAGS) -o $@ $^
 # Preloaded into whatever runs: without a sanitizer's own calls.
@@ -376,7 +378,7 @@ $(BUILD)/%/packaged: $(BUILD)/%/Makefile
 	@$(IN_RELEASED) deb
 	@touch $@
 
-cluster: $(BUILD)/dlockd $(BUILD)/dlockctl $(BUILD)/dlock-web $(BUILD)/dlock-redis $(BUILD)/dlock-reboot $(SERVICE_PROGRAMS) $(BUILD)/tests/holder $(OLD_CLIENTS) $(BUILD)/tests/with_state $(BUILD)/tests/with_fixed $(BUILD)/tests/filtered $(FAULTS) next
+cluster: $(BUILD)/dlockd $(BUILD)/dlockctl $(BUILD)/dlock-web $(BUILD)/dlock-redis $(BUILD)/dlock-reboot $(SERVICE_PROGRAMS) $(BUILD)/tests/holder $(OLD_CLIENTS) $(BUILD)/tests/with_state $(BUILD)/tests/with_fixed $(BUILD)/tests/written $(BUILD)/tests/filtered $(FAULTS) next
 	BUILD=$(BUILD) python3 tests/cluster/run.py $(WORDS)
 
 # With a loopback of their own, so that the browser or Terraform reaches nothing else.
@@ -450,7 +452,7 @@ $(BUILD)/planted/dlockd: tests/cluster/planted.txt $(DLOCKD_PARTS)
 test long:
 	@BUILD=$(BUILD) STEPS='$(STEPS)' python3 tests/steps.py $@
 
-test-programs: $(UNIT_PROGRAMS) $(REPLAYS) $(BUILD)/tests/sim $(BUILD)/tests/holder $(OLD_CLIENTS) $(BUILD)/tests/with_state $(BUILD)/tests/with_fixed $(FAULTS) next
+test-programs: $(UNIT_PROGRAMS) $(REPLAYS) $(BUILD)/tests/sim $(BUILD)/tests/holder $(OLD_CLIENTS) $(BUILD)/tests/with_state $(BUILD)/tests/with_fixed $(BUILD)/tests/written $(FAULTS) next
 
 # Booted hosts.
 -include tests/system/*.mk

@@ -18,6 +18,7 @@
 #include "dlockd/join/copy_check.h"
 #include "dlockd/journal.h"
 #include "dlockd/notify.h"
+#include "format/status_line.h"
 #include "replica/entry.h"
 
 /* The longest time between two ticks: deadlines are kept to this. */
@@ -70,24 +71,24 @@ const char *daemon_node_name(const struct daemon *daemon, uint64_t node)
 static void tell_status(struct daemon *daemon)
 {
         const struct raft *raft = replica_raft(daemon->replica);
-        uint64_t leader = raft_leader(raft), term = raft_term(raft), commit = raft_commit(raft);
-        char text[MISSING_LINK_TEXT_BYTES];
-        const char *gap = daemon->config.witness ? journal_first_gap(daemon, text) : "";     /* no client can ask it */
-        const char *follower = raft_configuration_votes(raft_configuration(raft), raft_id(raft)) ? "follower" : "learner";
+        char gap[MISSING_LINK_TEXT_BYTES], text[STATUS_LINE_BYTES];
+        bool leads = raft_role(raft) == RAFT_LEADER;
+        struct status_line line = { .term = raft_term(raft), .commit = raft_commit(raft) };
 
+        line.has_majority = raft_has_quorum(raft) && (leads || raft_leader(raft) != 0);
+        line.remark = daemon->config.witness ? journal_first_gap(daemon, gap) : "";     /* no client can ask it */
+        (void)strcpy(line.leader, daemon_node_name(daemon, raft_leader(raft)));
         if (daemon_may_bootstrap(daemon))
-                notify_status("looking for an existing cluster");
+                line.remark = "looking for an existing cluster";
         else if (daemon->join != JOIN_DONE)
-                notify_status("joining a cluster%s%s", daemon->discovery.complaint[0] ? ": " : "", daemon->discovery.complaint);
+                line = (struct status_line){ .role = STATUS_JOINING, .remark = daemon->discovery.complaint };
         else if (daemon_is_removed(daemon))
-                notify_status("%s", PEER_WORDS_GONE);
-        else if (raft_role(raft) == RAFT_LEADER && raft_has_quorum(raft))
-                notify_status("leader, term %" PRIu64 ", commit %" PRIu64, term, commit);
-        else if (raft_role(raft) != RAFT_LEADER && leader != 0 && raft_has_quorum(raft))
-                notify_status("%s, term %" PRIu64 ", commit %" PRIu64 ", leader %s%s%s", follower, term, commit, daemon_node_name(daemon, leader),
-                              *gap ? "; " : "", gap);
+                line.remark = PEER_WORDS_GONE;
+        else if (leads)
+                line.role = STATUS_LEADER;
         else
-                notify_status("%s, term %" PRIu64 ", commit %" PRIu64 ", no majority", raft_role(raft) == RAFT_LEADER ? "leader" : follower, term, commit);
+                line.role = raft_configuration_votes(raft_configuration(raft), raft_id(raft)) ? STATUS_FOLLOWER : STATUS_LEARNER;
+        notify_status("%s", status_line_format(&line, text));
 }
 
 /* --- the turn --- */

@@ -10,9 +10,9 @@
 /* The names of dlock's own locks begin with this. Their rules are built in. */
 #define RULE_RESERVED "dlock/"
 #define RULE_ALARM RULE_RESERVED "alarm/"
-#define RULE_DRAINED RULE_RESERVED "drained"          /* each drained host holds it */
+#define RULE_DRAINED RULE_RESERVED "drained"          /* drained hosts share it; the note is the reason */
 #define RULE_MOVE RULE_RESERVED "move/"               /* the lock of a service follows */
-#define RULE_REBOOT_LOOP RULE_RESERVED "reboot-loop/" /* the name of a host follows */
+#define RULE_REBOOT_LOOP RULE_RESERVED "reboot-loop/" /* the name of a host that stopped rebooting follows */
 /* The locks of dlock-redis begin with this. It needs a rule for them. */
 #define RULE_REDIS "redis-key/"
 /* From LEVEL_ALL on. */

@@ -23,22 +23,18 @@
 #include "base/text.h"
 #include "config/host.h"
 #include "dlock.h"
+#include "format/note.h"
+#include "format/rule.h"
 #include "health.h"
 #include "nodes.h"
 #include "record.h"
 #include "report/jobs.h"
 #include "report/links.h"
-#include "report/problems.h"
 #include "report/requests.h"
 
 #define CHECKS_DIRECTORY "/etc/dlock/reboot.d"
 /* Present from the grant to the end of this boot: without it, the held lock is from before the reboot. */
 #define GRANTED TURNS_DIRECTORY "/granted"
-/* The client id of a host is CLIENT_NODE and so many digits of the key of its node. A host without a node, or of
- * version 1.0.0, has CLIENT and digits that come from its machine id. */
-#define CLIENT REBOOT_CLIENT
-#define CLIENT_NODE CLIENT "node-"
-#define CLIENT_DIGITS 32
 #define CONFIG_DIRECTORY "/etc/dlock"
 /* Nodes of this host whose keys count. */
 #define KEYS_MAX 16
@@ -70,7 +66,7 @@ struct turns {
         char said[REASON_BYTES]; /* the last reason to wait, which is logged once */
         /* why this host was not healthy after its reboot; "": it was, or has not looked yet */
         char problem[HEALTH_TEXT_BYTES];
-        uint64_t loop_lease;                  /* of its lock below REBOOT_LOOP; 0: none */
+        uint64_t loop_lease;                  /* of its lock below RULE_REBOOT_LOOP; 0: none */
         uint64_t jobs_since_ms, jobs_seen_ms; /* when a job first and last kept this host from rebooting; 0: never */
 };
 
@@ -142,10 +138,10 @@ static bool is_of_this_host(const struct turns *turns, const struct dlock_row *r
                (row->token == turns->record.token || !*row->host || strcmp(row->host, turns->host) == 0);
 }
 
-/* Otherwise it is of a command that keeps all hosts up, and may take as long as it wants. */
+/* Any other holder is a command that keeps all hosts up. It may take as long as it wants. */
 static bool is_of_a_host(const struct dlock_row *row)
 {
-        return strncmp(row->owner, CLIENT, strlen(CLIENT)) == 0;
+        return client_id_parse_reboot(row->owner) != REBOOT_NONE;
 }
 
 enum node_state {
@@ -158,14 +154,13 @@ enum node_state {
 /* Finds the node whose key is in this client id. */
 static enum node_state find_node(struct dlock *dlock, const char *client)
 {
-        const char *digits = client + strlen(CLIENT_NODE), *links;
+        const char *links;
         struct member_link link;
 
-        if (strncmp(client, CLIENT_NODE, strlen(CLIENT_NODE)) != 0 || strlen(digits) != CLIENT_DIGITS ||
-            !(links = links_ask(dlock)) || !*links)
+        if (client_id_parse_reboot(client) != REBOOT_BY_KEY || !(links = links_ask(dlock)) || !*links)
                 return NODE_UNKNOWN;
         while (links_next(&links, &link))
-                if (strncmp(link.key, digits, CLIENT_DIGITS) == 0)
+                if (client_id_has_key(client, link.key))
                         return strcmp(link.kind, "none") == 0 ? NODE_AWAY : NODE_LINKED;
         return NODE_REMOVED;
 }
@@ -361,7 +356,7 @@ static bool is_futile(const struct turns *turns, char reason[REASON_BYTES])
 /* The list of problems shows the lock. It is a lease, so it does not outlast this process for long. */
 static void tell_loop(struct turns *turns, bool has_loop)
 {
-        char lock[DLOCK_NAME_MAX + 1] = REBOOT_LOOP;
+        char lock[DLOCK_NAME_MAX + 1] = RULE_REBOOT_LOOP;
         struct dlock_request request = { .operation = has_loop ? DLOCK_OP_RENEW : DLOCK_OP_CLOSE,
                                          .session = turns->loop_lease };
         struct dlock_answer answer;
@@ -504,13 +499,13 @@ static int mark_granted(void)
 /* So all hosts agree on when this one is overdue. A cluster with older nodes refuses, and takes the default. */
 static void tell_patience(struct turns *turns, uint64_t token)
 {
-        char state[64];
+        char state[NOTE_BYTES];
         struct dlock_request request = {
                 .operation = DLOCK_OP_STATE, .lock = turns->settings->lock, .token = token, .state = state
         };
         struct dlock_answer answer;
 
-        (void)snprintf(state, sizeof(state), REBOOT_PATIENCE "%" PRIu64, turns->settings->patience_ms);
+        note_format_patience(turns->settings->patience_ms, state);
         if (turns->settings->patience_ms != LIMIT_REBOOT_PATIENCE_MS)
                 (void)dlock_ask(turns->dlock, &request, &answer);
 }
@@ -638,6 +633,7 @@ static void end_turn(struct turns *turns, uint64_t token)
 
 static int find_machine(struct turns *turns, char error[SETTINGS_ERROR_BYTES])
 {
+        char digits[SD_ID128_STRING_MAX];
         sd_id128_t id;
         int r = sd_id128_get_machine_app_specific(APPLICATION, &id);
 
@@ -645,7 +641,7 @@ static int find_machine(struct turns *turns, char error[SETTINGS_ERROR_BYTES])
                 (void)snprintf(error, SETTINGS_ERROR_BYTES, "this host has no machine id: %s", strerror(-r));
                 return r;
         }
-        (void)snprintf(turns->machine, sizeof(turns->machine), CLIENT SD_ID128_FORMAT_STR, SD_ID128_FORMAT_VAL(id));
+        client_id_of_reboot(REBOOT_BY_MACHINE, sd_id128_to_string(id, digits), turns->machine);
         return 0;
 }
 
@@ -659,8 +655,7 @@ static void find_name_and_keys(struct turns *turns)
         turns->key_count = 0;
         for (unsigned number = 0; turns->key_count < KEYS_MAX && host_next_key(CONFIG_DIRECTORY, &number, key);
              number++)
-                (void)snprintf(turns->keys[turns->key_count++], sizeof(turns->keys[0]), CLIENT_NODE "%.*s",
-                               CLIENT_DIGITS, key);
+                client_id_of_reboot(REBOOT_BY_KEY, key, turns->keys[turns->key_count++]);
 }
 
 static int open_client(struct turns *turns, const char *client, char error[SETTINGS_ERROR_BYTES])

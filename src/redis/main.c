@@ -1,12 +1,11 @@
 /* dlock-redis - locks over the Redis protocol. See dlock-redis(8). */
 #include <getopt.h>
-#include <inttypes.h>
 #include <signal.h>
 #include <string.h>
 #include <systemd/sd-daemon.h>
 
 #include "base/diag.h"
-#include "base/os/random.h"
+#include "format/client_id.h"
 #include "gateway/cluster.h"
 #include "gateway/sockets.h"
 #include "net/loop.h"
@@ -78,7 +77,7 @@ static int prepare(struct program *program)
         int r = loop_new(&requests->loop);
 
         /* No other user can take a random id first. The next gateway needs only tokens, not this id (X5). */
-        (void)snprintf(client, sizeof(client), "redis-%016" PRIx64, random_u64());
+        client_id_of_redis(client);
         if (r == 0)
                 r = loop_add_signal(requests->loop, SIGINT, on_signal, program, &program->interrupt);
         if (r == 0)

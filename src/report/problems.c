@@ -151,7 +151,7 @@ enum problem_verdict problems_judge(const struct problems *problems, enum proble
 
 const char *problems_host_in_loop(const char *lock)
 {
-        return strncmp(lock, REBOOT_LOOP, strlen(REBOOT_LOOP)) == 0 ? lock + strlen(REBOOT_LOOP) : NULL;
+        return text_after(lock, RULE_REBOOT_LOOP);
 }
 
 /* The order depends on no clock, so it is the same on all nodes. */

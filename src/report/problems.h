@@ -12,12 +12,6 @@
 #include "report/members.h"
 #include "report/services.h"
 
-/* The client id of dlock-reboot begins so. The state of its hold is REBOOT_PATIENCE and a number. */
-#define REBOOT_CLIENT "reboot-"
-#define REBOOT_PATIENCE "patience_ms="
-/* A host that has stopped rebooting to prevent a loop holds this lock, with its name appended. */
-#define REBOOT_LOOP RULE_RESERVED "reboot-loop/"
-
 /* Worst first. Problems that may heal follow the others. */
 enum problem_kind {
         PROBLEM_NO_MAJORITY,
@@ -112,7 +106,7 @@ void problems_ask(struct problems *problems, struct dlock *dlock);
 
 /* Tells whether an earlier problem lasts, is over, or cannot be judged. */
 enum problem_verdict problems_judge(const struct problems *problems, enum problem_topic topic, const char *subject);
-/* The host's name in a lock below REBOOT_LOOP. NULL: it is another lock. */
+/* The host's name in a lock below RULE_REBOOT_LOOP. NULL: it is another lock. */
 const char *problems_host_in_loop(const char *lock);
 
 /* The word in JSON and metrics, such as "no-majority". dlock-operations(7) lists them. */

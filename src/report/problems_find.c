@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "base/os/clock.h"
-#include "base/parse.h"
 #include "base/text.h"
+#include "format/note.h"
 #include "report/job_words.h"
 #include "report/no_leader.h"
 #include "report/problems_internal.h"
@@ -194,7 +194,7 @@ void problems_find_service(struct problems *problems, const struct service *serv
         }
         for (size_t i = 0; i < service->holders.count; i++)
                 serves_elsewhere = serves_elsewhere || service_phase_serves(service->holders.all[i].state.phase);
-        was_unhealthy = strncmp(host->client, SERVICES_UNHEALTHY, strlen(SERVICES_UNHEALTHY)) == 0;
+        was_unhealthy = client_id_is_unhealthy(host->client);
         if (was_unhealthy || (host->state.phase != SERVICE_STARTING && host->state.phase != SERVICE_STOPPING))
                 problem.may_heal = false;
         if (host->state.phase == SERVICE_FAILING || host->state.phase == SERVICE_UNKNOWN || serves_elsewhere)
@@ -207,25 +207,15 @@ void problems_find_service(struct problems *problems, const struct service *serv
 
 /* --- reboots --- */
 
-static uint64_t read_patience_ms(const char *state)
-{
-        uint64_t patience_ms;
-
-        if (strncmp(state, REBOOT_PATIENCE, strlen(REBOOT_PATIENCE)) == 0 &&
-            parse_u64(state + strlen(REBOOT_PATIENCE), &patience_ms))
-                return patience_ms;
-        return LIMIT_REBOOT_PATIENCE_MS;
-}
-
 void problems_find_reboot(struct problems *problems, const struct dlock_answer *answer, size_t row)
 {
         const struct dlock_row *hold = &answer->rows[row];
         char name[JOBS_QUOTED_SIZE], command[JOBS_COMMAND_SIZE + JOBS_WORDS_SIZE], span[JOBS_WORDS_SIZE];
         uint64_t patience_ms;
 
-        if (strncmp(hold->owner, REBOOT_CLIENT, strlen(REBOOT_CLIENT)) != 0)
+        if (client_id_parse_reboot(hold->owner) == REBOOT_NONE)
                 return;
-        patience_ms = read_patience_ms(dlock_answer_state(answer, row));
+        patience_ms = note_parse_patience(dlock_answer_state(answer, row));
         if (hold->held_ms <= patience_ms || problems_judge(problems, TOPIC_REBOOTS, hold->lock) == VERDICT_LASTS)
                 return;
         (void)snprintf(command, sizeof(command), "dlockctl break --token %" PRIu64 " --reason lost %s", hold->token,

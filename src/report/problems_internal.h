@@ -26,7 +26,7 @@ void problems_find_job(struct problems *problems, const struct job *job);
 void problems_find_service(struct problems *problems, const struct service *service, uint64_t changed_wall_ms);
 /* Looks at one hold in the answer to a list or show. */
 void problems_find_reboot(struct problems *problems, const struct dlock_answer *answer, size_t row);
-/* hold: of a lock below REBOOT_LOOP. */
+/* hold: of a lock below RULE_REBOOT_LOOP. */
 void problems_find_reboot_loop(struct problems *problems, const struct dlock_row *hold);
 
 /* It has a holder, and each holder serves. */

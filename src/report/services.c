@@ -64,15 +64,10 @@ bool services_looks_like_hold(const struct dlock_row *row)
         return find_instance(row->unit, "dlock-hold@", (char[LIMIT_UNIT_BYTES + 1]){ 0 });
 }
 
-static bool is_unhealthy(const struct dlock_row *row)
-{
-        return strncmp(row->owner, SERVICES_UNHEALTHY, strlen(SERVICES_UNHEALTHY)) == 0;
-}
-
 bool services_has_successor(const struct dlock_answer *queue, bool healthy)
 {
         for (size_t i = 0; queue->outcome == DLOCK_YES && i < queue->count && services_is_hold(&queue->rows[i]); i++)
-                if (!healthy || !is_unhealthy(&queue->rows[i]))
+                if (!healthy || !client_id_is_unhealthy(queue->rows[i].owner))
                         return true;
         return false;
 }
@@ -87,19 +82,15 @@ bool services_can_reach(const struct dlock_answer *queue, const char *client)
 
 bool services_move_lock(const char *lock, char ret_lock[DLOCK_NAME_MAX + 1])
 {
-        return snprintf(ret_lock, DLOCK_NAME_MAX + 1, SERVICES_MOVE "%s", lock) <= DLOCK_NAME_MAX;
+        return snprintf(ret_lock, DLOCK_NAME_MAX + 1, RULE_MOVE "%s", lock) <= DLOCK_NAME_MAX;
 }
 
 /* Below LEVEL_1_1, every user can acquire the lock. */
 bool services_read_move(const struct dlock_answer *show, struct service_move *ret_move)
 {
-        char *rest;
-
         if (show->outcome != DLOCK_YES || show->count != 1 || strcmp(show->rows->user, PRINCIPAL_ROOT) != 0)
                 return false;
-        ret_move->token = strtoull(show->rows->note, &rest, 10);
-        COPY(ret_move->client, rest + strspn(rest, " "));
-        return *ret_move->client;
+        return note_parse_move(show->rows->note, &ret_move->token, ret_move->client);
 }
 
 /* --- states --- */
@@ -283,7 +274,7 @@ bool services_next(struct services *services, struct dlock_request *ret_request)
                 ret_request->lock = services->all[services->at].lock;
                 return true;
         case SERVICES_DRAINS:
-                ret_request->lock = SERVICES_DRAINED;
+                ret_request->lock = RULE_DRAINED;
                 return true;
         case SERVICES_DONE:
                 break;
@@ -327,7 +318,8 @@ static void take_queue(struct service *service, const struct dlock_answer *answe
         service->next.count = 0;
         for (int unhealthy = 0; unhealthy <= 1; unhealthy++)
                 for (size_t i = 0; i < answer->count; i++)
-                        if (services_looks_like_hold(&answer->rows[i]) && is_unhealthy(&answer->rows[i]) == unhealthy)
+                        if (services_looks_like_hold(&answer->rows[i]) &&
+                            client_id_is_unhealthy(answer->rows[i].owner) == unhealthy)
                                 service_state_parse(dlock_answer_state(answer, i),
                                                     &add_host(&service->next, &answer->rows[i], unhealthy)->state);
         service->blocked = answer->count > 0 && !services_looks_like_hold(&answer->rows[0]);

@@ -7,14 +7,14 @@
 
 #include <stdbool.h>
 
+#include "format/note.h"
+#include "format/rule.h"
 #include "format/service_state.h"
 #include "report/report.h"
 
 #define SERVICES_UNITS "/etc/systemd/system"
 /* Root of each drained host shares this lock. The note is the reason. */
 #define SERVICES_DRAINED "dlock/drained"
-/* "dlockctl service move" holds this lock, with the service's lock at its end. The note is "TOKEN CLIENT". */
-#define SERVICES_MOVE "dlock/move/"
 /* The client id of a waiter begins so if the service was unhealthy on its host. */
 #define SERVICES_UNHEALTHY "ill-"
 #define SERVICES_WARNING_BYTES 1024

@@ -16,6 +16,7 @@ from memory import is_sanitized
 from nodes import DLOCKCTL, PATIENCE, Cluster, wait_until
 from runs import Run, Terminal
 from stand_in_holds import ask_as_hold, set_state
+from written import written
 
 WIRE_BEGIN = 29
 
@@ -66,12 +67,13 @@ def test_jobs_services_and_reboots_are_listed_worst_first_until_they_are_repaire
         for name, state in (("app", "failing; reason=the check exited with 3"), ("db", "stopped"), ("ok", "running")):
             ask_as_hold(cluster.leader, "holder", name, f"dlock-hold@{name}.service")
             set_state(cluster, "holder", name, state)
-        with cluster.leader.client("reboot-1") as client:
+        rebooting = written("reboot", "1" * 64)
+        with cluster.leader.client(rebooting) as client:
             client.preempt("reboot")
         of_root = [("job-failed", odd), ("job-lost", "lost")]
         services = [("service-nowhere", "db"), ("service-unhealthy", "app")]
         expect(cluster, *services, *of_root)
-        set_state(cluster, "reboot-1", "reboot", "patience_ms=1")
+        set_state(cluster, rebooting, "reboot", written("patience", "1"))
         reboots = [("reboots-stopped", "reboot")]
         problems = expect(cluster, *services, *(of_root + reboots if os.geteuid() == 0 else reboots + of_root))
         assert [each["since_wall_ms"] for each in listed(cluster, cluster.followers[0])] == [

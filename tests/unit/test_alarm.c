@@ -95,7 +95,7 @@ TEST(end_says_what_was_seen)
 TEST(reboot_loop_that_is_no_longer_reported_is_not_over)
 {
         problems.seen[TOPIC_REBOOTS] = true;
-        tell(TOPIC_REBOOTS, REBOOT_LOOP "web2");
+        tell(TOPIC_REBOOTS, RULE_REBOOT_LOOP "web2");
         ck_assert_str_eq(subject(), "web2 no longer reports a reboot loop");
         ck_assert_int_eq(problems_judge(&problems, TOPIC_REBOOTS, "reboot"), VERDICT_WELL);
 }

@@ -61,7 +61,7 @@ static void hear_of_move(const char *user, const char *note)
 
         hold_hear(&hold, &(struct dlock_answer){ .operation = DLOCK_OP_SHOW,
                                                  .outcome = DLOCK_YES,
-                                                 .lock = SERVICES_MOVE "app",
+                                                 .lock = RULE_MOVE "app",
                                                  .rows = &row,
                                                  .count = 1 });
 }
@@ -113,20 +113,28 @@ TEST(finish_keeps_the_lock_while_a_mount_may_be_left)
         ck_assert(unlink("dlock-hold@app.hold") == 0 && unlink("notify") == 0 && close(systemd) == 0);
 }
 
+static const char *unhealthy_client(void)
+{
+        static char client[CLIENT_ID_BYTES];
+
+        client_id_of_hold(true, client);
+        return client;
+}
+
 TEST(a_service_that_runs_goes_only_to_a_healthy_host)
 {
         ck_assert(!leaves_for("other", 20000));
         write_file("app", "the check fails\n", 0);
-        ck_assert(leaves_for("other", 20000) && !leaves_for("ill-other", 20000));
+        ck_assert(leaves_for("other", 20000) && !leaves_for(unhealthy_client(), 20000));
 }
 
 TEST(a_service_that_is_down_goes_to_any_host_after_its_turn)
 {
         write_file("app", "app.service has failed\ndown\n", 0);
-        ck_assert(!leaves_for("ill-other", 5000) && leaves_for("ill-other", 20000));
+        ck_assert(!leaves_for(unhealthy_client(), 5000) && leaves_for(unhealthy_client(), 20000));
         /* It has not failed since. */
         write_file("app", "app.service has failed\ndown\n", 10000);
-        ck_assert(!leaves_for("ill-other", 20000));
+        ck_assert(!leaves_for(unhealthy_client(), 20000));
 }
 
 TEST(only_root_moves_a_service_and_only_from_the_named_holder_to_the_named_waiter)

@@ -16,11 +16,13 @@ static bool has_successor(const char *letters, bool healthy)
 {
         struct dlock_row rows[8];
         struct dlock_answer queue = { .outcome = DLOCK_YES, .rows = rows };
+        char unhealthy[CLIENT_ID_BYTES];
 
+        client_id_of_hold(true, unhealthy);
         for (; *letters; letters++) {
                 struct dlock_row *row = &rows[queue.count++];
 
-                *row = (struct dlock_row){ APP, .owner = *letters == 'i' ? "ill-1" : "1", .user = "uid:1000",
+                *row = (struct dlock_row){ APP, .owner = *letters == 'i' ? unhealthy : "1", .user = "uid:1000",
                                            .host_verified = true };
                 if (*letters == '?')
                         row->unit = "dlock-hold@my-app.service?";

@@ -12,6 +12,7 @@ from nodes import Cluster, wait_until
 from serving import Web
 from stand_in import problem
 from stand_in_holds import ask_as_hold, set_state
+from written import written
 
 
 def expect(cluster, web, *expected):
@@ -29,7 +30,7 @@ def test_http_and_the_metrics_have_the_list_of_the_command_line():
     with Cluster(followers=1) as cluster, Web(cluster) as web:
         expect(cluster, web)
         assert tool(cluster, "run", "--every=7d", "--exact-name", odd, "--", "false")[0] == 1
-        for client in ("first", "ill-second", "third"):
+        for client in ("first", written("unhealthy"), "third"):
             ask_as_hold(cluster.leader, client, "app", "dlock-hold@app.service")
         assert read(web)["dlock_service_running"] == read(web)["dlock_service_standbys"] == {(("service", "app"),): 1}
         set_state(cluster, "first", "app", "failing")

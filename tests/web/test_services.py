@@ -11,6 +11,7 @@ from nodes import BUILD, Cluster, for_seconds, ms, wait_until
 from serving import Web
 from sites import join
 from stand_in_holds import ask_as_hold
+from written import written
 
 
 def web_of(cluster, node, **more):
@@ -28,7 +29,7 @@ def here(web, name):
 def test_services_are_listed_and_found_here_by_their_names_and_by_their_locks():
     with Cluster(followers=0) as cluster, Web(cluster) as web:
         assert here(web, "my-app") == "nobody holds the lock"
-        for client in ("first", "ill-second", "third"):
+        for client in ("first", written("unhealthy"), "third"):
             ask_as_hold(cluster.leader, client, "my/app", "dlock-hold@my-app.service")
         web.take("my-job")
         assert [here(web, name) for name in ("my-app", "my/app", "my-job")] == ["yes"] * 3

@@ -7,7 +7,7 @@
 
 #include <sys/queue.h>
 
-#include "web/cluster/client_id.h"
+#include "format/client_id.h"
 #include "web/cluster/cluster.h"
 #include "web/http/server.h"
 

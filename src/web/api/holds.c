@@ -101,7 +101,7 @@ static void use_hold(struct holding *holding, const struct dlock_row *row)
         const struct dlock_request close = { .operation = DLOCK_OP_CLOSE, .session = row->session };
 
         (void)snprintf(holding->client, sizeof(holding->client), "%s", row->owner);
-        if (!client_id_is_of_user(holding->uid, row->owner))
+        if (!client_id_is_of_user(cluster_machine(), holding->uid, row->owner))
                 holding_refuse(holding, 403, "not-yours",
                                "This user does not hold the lock through dlock-web on this host.");
         else if (holding->releases)
@@ -321,7 +321,7 @@ void holds_acquire(struct server_request *request)
                 holding_free(holding);
                 return;
         }
-        (void)client_id_of_holder(request->uid, holding->holder, holding->client);
+        (void)client_id_of_holder(cluster_machine(), request->uid, holding->holder, holding->client);
         holding->decided = on_decided;
         holding->is_same = is_same;
         if (*holding->holder && !client_id_is_holder_name(holding->holder))

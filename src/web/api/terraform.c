@@ -24,7 +24,7 @@ static struct holding *begin_holding(struct server_request *request, bool has_in
         struct holding *holding = holding_new(request, PREFIX);
 
         server_append_query(request, holding->lock, sizeof(holding->locks[0]));
-        (void)client_id_of_holder(request->uid, HOLDER, holding->client);
+        (void)client_id_of_holder(cluster_machine(), request->uid, HOLDER, holding->client);
         if (!has_info || lock_info_write(request->body, holding->note))
                 return holding;
         holding_refuse(holding, 400, "bad-json", "The body must be a lock info with an ID, as Terraform sends it.");
@@ -65,7 +65,7 @@ static void unlock(struct holding *holding, const struct dlock_row *row)
 
         if (*holding->note && !lock_info_is_same(holding->note, row->note))
                 send_answer(holding, 409, row);
-        else if (!client_id_is_of_user(holding->uid, row->owner))
+        else if (!client_id_is_of_user(cluster_machine(), holding->uid, row->owner))
                 holding_refuse(holding, 403, "not-yours",
                                "Another user, or a user of another host, has locked this state.");
         else
@@ -140,7 +140,8 @@ static void on_holder(const struct dlock_answer *holder, void *context)
         struct holding *holding = context;
         const struct dlock_row *row = holder->outcome == DLOCK_YES && holder->count > 0 ? holder->rows : NULL;
 
-        if (row && client_id_is_of_user(holding->uid, row->owner) && lock_info_is_same(holding->note, row->note)) {
+        if (row && client_id_is_of_user(cluster_machine(), holding->uid, row->owner) &&
+            lock_info_is_same(holding->note, row->note)) {
                 (void)snprintf(holding->client, sizeof(holding->client), "%s", row->owner);
                 if (holding_has_left(holding))
                         holding_undo(holding, row->token);

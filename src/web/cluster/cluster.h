@@ -34,6 +34,9 @@ struct cluster_subscription *cluster_subscribe(struct cluster *cluster, uint64_t
 /* Accepts NULL; returns NULL. Do not call it from a handler of a change. */
 struct cluster_subscription *cluster_unsubscribe(struct cluster_subscription *subscription);
 
+/* Identifies this host in client ids. */
+uint32_t cluster_machine(void);
+
 /* --- for main.c --- */
 
 /* As cluster_new and cluster_free, for a cluster with a view and changes. */

@@ -1,9 +1,21 @@
 #include "web/cluster/observer.h"
 
 #include <stdlib.h>
+#include <systemd/sd-id128.h>
 
 #include "base/alloc.h"
-#include "web/cluster/client_id.h"
+#include "format/client_id.h"
+
+/* A random constant. It hides the id of the machine itself. */
+#define APPLICATION SD_ID128_MAKE(5b, 0c, 3e, 71, d2, 4a, 4f, 8e, 9b, 16, a7, e4, 08, 3d, 62, cf)
+
+uint32_t cluster_machine(void)
+{
+        sd_id128_t id = SD_ID128_NULL;
+
+        (void)sd_id128_get_machine_app_specific(APPLICATION, &id);
+        return (uint32_t)id.bytes[0] << 24 | (uint32_t)id.bytes[1] << 16 | (uint32_t)id.bytes[2] << 8 | id.bytes[3];
+}
 
 static void observe(void *context)
 {
@@ -25,7 +37,7 @@ int cluster_new_observed(struct cluster **ret_cluster, struct loop *loop, char *
         struct observer *observer = alloc_zeroed(1, sizeof(*observer));
         char client[DLOCK_CLIENT_MAX + 1];
         const struct cluster_settings settings = {
-                .client = client_id_for_reads(client),
+                .client = client_id_of_web(cluster_machine(), client),
                 .clients_max = WEB_CLIENTS_MAX,
                 .clients_of_one_max = WEB_CLIENTS_OF_ONE_MAX,
                 .undos_of_one_max = WEB_UNDOS_OF_ONE_MAX,

@@ -1,0 +1,157 @@
+#include "format/client_id.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/os/random.h"
+#include "base/parse.h"
+#include "base/text.h"
+
+#define REBOOT "reboot-"
+#define REBOOT_NODE REBOOT "node-"
+#define REDIS "redis-"
+#define UNHEALTHY "ill-"
+#define WEB "web-"
+#define KEY_DIGITS 32
+#define HEX "0123456789abcdef"
+
+/* One user can take only a few percent of the ids with so many random letters. So a second try nearly always works. */
+#define RANDOM_BYTES 4
+
+static bool has_hex_after(const char *client, const char *prefix, size_t digits)
+{
+        const char *rest = text_after(client, prefix);
+
+        return rest && strspn(rest, HEX) >= digits;
+}
+
+bool client_id_is_generated(const char *client)
+{
+        struct id128 id;
+
+        return id128_parse(client, &id) || has_hex_after(client, WEB, 8) || has_hex_after(client, REDIS, 8) ||
+               has_hex_after(client, REBOOT, 8) || has_hex_after(client, REBOOT_NODE, 8) ||
+               (has_hex_after(client, UNHEALTHY, 4) && strlen(client) == ID128_TEXT_BYTES - 1);
+}
+
+void client_id_of_hold(bool is_unhealthy, char client[ID128_TEXT_BYTES])
+{
+        (void)id128_format(id128_random(), client);
+        if (is_unhealthy)
+                memcpy(client, UNHEALTHY, sizeof(UNHEALTHY) - 1);
+}
+
+bool client_id_is_unhealthy(const char *client)
+{
+        return text_after(client, UNHEALTHY);
+}
+
+void client_id_of_redis(char client[CLIENT_ID_BYTES])
+{
+        (void)snprintf(client, CLIENT_ID_BYTES, REDIS "%016" PRIx64, random_u64());
+}
+
+void client_id_of_reboot(enum client_id_reboot source, const char *digits, char client[CLIENT_ID_BYTES])
+{
+        (void)snprintf(client, CLIENT_ID_BYTES, "%s%.*s", source == REBOOT_BY_KEY ? REBOOT_NODE : REBOOT, KEY_DIGITS,
+                       digits);
+}
+
+enum client_id_reboot client_id_parse_reboot(const char *client)
+{
+        if (text_after(client, REBOOT_NODE) && strlen(client) == strlen(REBOOT_NODE) + KEY_DIGITS)
+                return REBOOT_BY_KEY;
+        return text_after(client, REBOOT) ? REBOOT_BY_MACHINE : REBOOT_NONE;
+}
+
+bool client_id_has_key(const char *client, const char *key)
+{
+        return client_id_parse_reboot(client) == REBOOT_BY_KEY && text_after(key, client + strlen(REBOOT_NODE));
+}
+
+const char *client_id_of_web(uint32_t machine, char client[CLIENT_ID_BYTES])
+{
+        (void)snprintf(client, CLIENT_ID_BYTES, WEB "%08" PRIx32, machine);
+        return client;
+}
+
+bool client_id_is_holder_name(const char *holder)
+{
+        size_t size = strspn(holder, "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789._-");
+
+        return size > 0 && size <= CLIENT_ID_HOLDER_MAX && !holder[size];
+}
+
+const char *client_id_of_holder(uint32_t machine, uint32_t uid, const char *holder, char client[CLIENT_ID_BYTES])
+{
+        (void)client_id_of_web(machine, client);
+        return text_add(client, CLIENT_ID_BYTES, "-%" PRIu32 "%s%s", uid, *holder ? "-" : "", holder);
+}
+
+const char *client_id_parse_holder(const char *client, uint32_t *ret_uid)
+{
+        char digits[11];
+        uint64_t uid;
+        int size = 0;
+
+        if (!has_hex_after(client, WEB, 8) || sscanf(client, WEB "%*8c-%10[0-9]%n", digits, &size) != 1 ||
+            !parse_u64(digits, &uid) || uid > UINT32_MAX)
+                return NULL;
+        *ret_uid = (uint32_t)uid;
+        client += size;
+        if (*client == '~' && strlen(client) > RANDOM_BYTES)
+                return client + 1 + RANDOM_BYTES;
+        return *client ? text_after(client, "-") : "";
+}
+
+/* Bytes of "web-1a2b3c4d-1000" in a client id that begins so. */
+static size_t user_bytes(const char *client)
+{
+        size_t size = strcspn(client, "-");
+
+        for (unsigned part = 0; part < 2 && client[size]; part++) /* host and user */
+                size += 1 + strcspn(client + size + 1, "-~");
+        return size;
+}
+
+bool client_id_same_user(const char *client, const char *other)
+{
+        size_t size = user_bytes(client);
+
+        return size == user_bytes(other) && strncmp(client, other, size) == 0;
+}
+
+bool client_id_is_of_user(uint32_t machine, uint32_t uid, const char *client)
+{
+        char own[CLIENT_ID_BYTES];
+
+        return client_id_same_user(client_id_of_holder(machine, uid, "", own), client);
+}
+
+bool client_id_randomize(char client[CLIENT_ID_BYTES])
+{
+        static const char letters[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789._";
+        size_t size = user_bytes(client);
+        char holder[CLIENT_ID_BYTES];
+        uint64_t random = random_u64();
+
+        if (client[size] == '~' || strlen(client) + !client[size] + RANDOM_BYTES > LIMIT_CLIENT_ID_BYTES)
+                return false;
+        (void)strcpy(holder, client[size] ? client + size + 1 : "");
+        client[size++] = '~';
+        for (unsigned i = 0; i < RANDOM_BYTES; i++, random /= 64)
+                client[size++] = letters[random % 64];
+        (void)strcpy(client + size, holder);
+        return true;
+}
+
+bool client_id_matches(const char *owner, const char *client)
+{
+        size_t size = user_bytes(client);
+
+        if (strcmp(owner, client) == 0)
+                return true;
+        return client_id_same_user(owner, client) && owner[size] == '~' && strlen(owner + size) > RANDOM_BYTES &&
+               strcmp(owner + size + 1 + RANDOM_BYTES, client[size] ? client + size + 1 : "") == 0;
+}
