@@ -30,17 +30,26 @@ def node(name, role="voter", **more):
             "preferred": False, "level": 3, "guest": False, "link": "encrypted", **more}
 
 
+def explained(row):
+    """With the fields that dlock-web adds for the page."""
+    number = row["user"].partition("@")[0]
+    by = {"name": "root"} if number == "uid:0" else {"name": number, "id": f"{number}@{row['host']}"}
+    return {"by": by, "of_service": False} | row
+
+
 def hold(lock, token=1, held_ms=60000, **more):
-    return {"lock": lock, "owner": f"client-{token}", "token": token, "held_ms": held_ms, "since_wall_ms": round(time.time() * 1000) - held_ms,
-            "session": token, "ttl_ms": 30000, "lock_delay_ms": None, "expires_ms": 25000, "lease": True, "fixed": False, "broken": False,
-            "user": "uid:0@web1.1a2b3c4d",
-            "host": "web1", "host_verified": True, "unit": None, "pid": 4711, "note": None, "waiting": 0, "slots": 1, "holders": 1, **more}
+    row = {"lock": lock, "owner": f"client-{token}", "token": token, "held_ms": held_ms, "since_wall_ms": round(time.time() * 1000) - held_ms,
+           "session": token, "ttl_ms": 30000, "lock_delay_ms": None, "expires_ms": 25000, "lease": True, "fixed": False, "broken": False,
+           "user": "uid:0@web1.1a2b3c4d",
+           "host": "web1", "host_verified": True, "unit": None, "pid": 4711, "note": None, "waiting": 0, "slots": 1, "holders": 1}
+    return explained(row | more)
 
 
 def waiter(number, waiting_ms=30000, **more):
-    return {"owner": f"waiter-{number}", "waiter": number, "waiting_ms": waiting_ms, "since_wall_ms": round(time.time() * 1000) - waiting_ms,
-            "session": number, "ttl_ms": 30000, "slots": 1, "user": "uid:1000", "host": "web2", "host_verified": True,
-            "unit": None, "pid": 4712, "note": None, **more}
+    row = {"owner": f"waiter-{number}", "waiter": number, "waiting_ms": waiting_ms, "since_wall_ms": round(time.time() * 1000) - waiting_ms,
+           "session": number, "ttl_ms": 30000, "slots": 1, "user": "uid:1000", "host": "web2", "host_verified": True,
+           "unit": None, "pid": 4712, "note": None}
+    return explained(row | more)
 
 
 def job(name, results, minutes=1, late=False, hours_ago=5):
@@ -51,6 +60,7 @@ def job(name, results, minutes=1, late=False, hours_ago=5):
              "result": result, "status": {"ok": 0, "failed": 1}.get(result)} for day, result in enumerate(results.split())]
     succeeded = next((run["since_wall_ms"] + run["took_ms"] for run in runs if run["result"] == "ok"), None)
     return {"job": name, **runs[0], "unit": None, "late": late, "expect_ms": 86400000, "succeeded_wall_ms": succeeded,
+            "failing": runs[0]["result"] not in ("ok", "runs"), "usual_ms": minutes * 60000, "output": "terminal",
             "runs": [{**run, "user": "uid:0"} for run in runs]}
 
 

@@ -26,6 +26,9 @@ def test_nobody_can_take_the_names_of_another_user():
                     held = web.acquire(f"free{holder}", ttl_ms=ms(600), **fields)
                     assert held.status == 201, held
                     token = held.json()["token"]
+                    row, = web.get(f"/v1/locks/free{holder}")["holders"]
+                    assert (row["by"]["name"], row["holder"], row["of_service"]) == (f"uid:{service}", fields.get("holder"), False)
+                    assert web.get(f"/v1/user?id={row['for']['id']}") == {"name": "daemon"}
                     assert not fields or web.acquire(f"free{holder}", ttl_ms=ms(600), **fields).json()["token"] == token
                     assert kind(web.acquire(f"taken{holder}", **fields)) == (409, "held")
                     assert web.ask("POST", f"/v1/locks/free{holder}", {"token": token}).status == 200

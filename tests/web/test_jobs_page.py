@@ -1,6 +1,9 @@
 """The card "Jobs" of the dashboard."""
+from browser import Browser
 from dashboard import HOSTILE, opened
+from days import YEAR, Days
 from kinds import needs_browser
+from serving import Web
 from stand_in import invent_jobs, job
 
 
@@ -13,7 +16,7 @@ def test_the_card_has_each_result_and_the_headline_is_the_problem():
     def change(web):
         invent_jobs(web)
         web.jobs += [job(name, "ok") for name in (HOSTILE[0], "x" * 255)]
-        next(each for each in web.jobs if each["job"] == "cleanup")["runs"][0]["user"] = "uid:1000"
+        next(each for each in web.jobs if each["job"] == "cleanup")["runs"][0]["by"] = {"name": "uid:1000"}
 
     with opened(change, width=360) as (web, page):
         page.wait_for("#verdict[data-level=bad] h1", "certificates failed on web1: status 1")
@@ -56,7 +59,8 @@ def scheduled(name, results, trouble=None):
     """A nightly job. Its next due time has passed if it is missed."""
     made = job(name, results or "ok", late=bool(trouble), hours_ago=26 if trouble == "missed" else 5)
     made |= {"schedule": "30 2 * * *", "trouble": trouble, "next_wall_ms": made["since_wall_ms"] + 86400000,
-             "grace_ms": 3600000, "expect_ms": None, "unit": f"dlock-job-{name}.service"}
+             "grace_ms": 3600000, "expect_ms": None, "unit": f"dlock-job-{name}.service", "output": "journal"}
+    made["missed_times"] = [made["next_wall_ms"]] if trouble == "missed" else []
     if not results:
         made |= {"runs": []} | dict.fromkeys(("token", "host", "since_wall_ms", "took_ms", "result", "status"))
     return made
@@ -66,7 +70,7 @@ def scheduled(name, results, trouble=None):
 def test_a_job_with_a_schedule_shows_missed_due_times_and_a_click_tells_how_to_repeat_it():
     def change(web):
         web.jobs = [scheduled("backup", "failed ok", "failed"), scheduled("import", "ok", "missed"), scheduled("new", "")]
-        web.jobs[0]["runs"][0] |= {"missed": 2, "missed_wall_ms": web.jobs[0]["since_wall_ms"] - 2 * 86400000}
+        web.jobs[0]["runs"][0] |= {"missed": 2, "missed_times": [web.jobs[0]["since_wall_ms"] - 2 * 86400000]}
 
     with opened(change, width=360) as (_, page):
         page.wait_for("#jobs", "backup")
@@ -83,3 +87,18 @@ def test_a_job_with_a_schedule_shows_missed_due_times_and_a_click_tells_how_to_r
         for part in ("30 2 * * *", "on web1, journalctl -u dlock-job-backup.service", "failed, status 1"):
             assert part in text, text
         assert page.run("document.documentElement.scrollWidth") <= 360
+
+
+@needs_browser
+def test_the_page_and_dlockctl_list_the_same_missed_due_times():
+    with Days() as days:
+        days.start()
+        assert days.night("03-02 02:30", hosts=1) == days.night("03-05 02:30", hosts=1) == 1
+        days.go_to("03-08 12:00")
+        printed = days.ctl("jobs", "backup")[1]
+        with Web(days) as web, Browser() as page:
+            page.open(f"http://127.0.0.1:{web.port}/#backup")
+            page.wait_for("#lock", f"It has had no run for {YEAR}-03-06 02:30 and 2 more")
+            for text in printed, page.text("#lock"):
+                missed = "".join(line for line in text.splitlines() if line.endswith("missed"))
+                assert [day for day in range(2, 10) if f"{YEAR}-03-0{day} 02:30" in missed] == [3, 4, 6, 7, 8], text

@@ -85,9 +85,8 @@ def test_a_laptop_shows_locks_without_scrolling_and_nothing_overprints():
 @needs_browser
 def test_standbys_are_no_waiters_and_hide_none():
     def change(web):
-        unit = "dlock-hold@app.service"
-        web.locks = [hold(f"app{number}", number, unit=unit, waiting=1) for number in range(1, 9)] + [hold("taken", 9, waiting=1)]
-        web.queues = {row["lock"]: [waiter(20, unit=unit)] for row in web.locks}
+        web.locks = [hold(f"app{number}", number, of_service=True, waiting=1) for number in range(1, 9)] + [hold("taken", 9, waiting=1)]
+        web.queues = {row["lock"]: [waiter(20, of_service=True)] for row in web.locks}
         web.queues["app8"].append(waiter(21, host="laptop"))
 
     with opened(change) as (_, page):

@@ -42,8 +42,10 @@ def test_it_says_whether_the_cluster_is_well_and_who_blocks_whom():
 @needs_browser
 def test_it_tells_for_whom_dlock_web_holds_locks():
     def change(web):
-        web.locks = [hold("shop", waiting=1, owner="web-1a2b3c4d-1000-nightly", user="uid:998@web1.1a2b3c4d")]
-        web.queues = {"shop": [waiter(2, owner="web-1a2b3c4d-1001", user="uid:998@web2.5e6f7a8b")]}
+        web.locks = [hold("shop", waiting=1, holder="nightly", user="uid:998@web1.1a2b3c4d")]
+        web.queues = {"shop": [waiter(2, user="uid:998@web2.5e6f7a8b")]}
+        web.locks[0]["for"] = {"name": "uid:1000", "id": "uid:1000@web1"}
+        web.queues["shop"][0]["for"] = {"name": "uid:1001"}
         web.users = {"uid:998@web1": "dlock-web", "uid:1000@web1": "ann"}
 
     with opened(change) as (_, page):

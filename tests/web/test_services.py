@@ -31,6 +31,8 @@ def test_services_are_listed_and_found_here_by_their_names_and_by_their_locks():
         assert here(web, "my-app") == "nobody holds the lock"
         for client in ("first", written("unhealthy"), "third"):
             ask_as_hold(cluster.leader, client, "my/app", "dlock-hold@my-app.service")
+        lock = web.get("/v1/locks/my/app")
+        assert [row["of_service"] for row in lock["holders"] + lock["queue"]] == [True] * 3
         web.take("my-job")
         assert [here(web, name) for name in ("my-app", "my/app", "my-job")] == ["yes"] * 3
         (service,) = (each for each in web.get("/v1/services")["services"] if each["host"])

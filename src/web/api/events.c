@@ -8,6 +8,8 @@
 #include "base/alloc.h"
 #include "base/os/clock.h"
 #include "base/parse.h"
+#include "base/text.h"
+#include "format/client_id.h"
 #include "net/loop.h"
 #include "report/json.h"
 #include "web/api/routes.h"
@@ -81,11 +83,15 @@ static bool has_capacity(struct listener *listener)
 static void on_change(const struct dlock_change *change, void *context)
 {
         struct listener *listener = context;
+        bool is_anew = change->kind == DLOCK_CHANGE_ANEW;
+        struct json_object *object;
 
-        if (change->kind == DLOCK_CHANGE_ANEW)
-                send_object(listener, "anew", change->after, tool_json_change(change));
-        else if (strncmp(change->lock, listener->prefix, strlen(listener->prefix)) == 0 && has_capacity(listener))
-                send_object(listener, "change", change->after, tool_json_change(change));
+        if (!is_anew && (!text_after(change->lock, listener->prefix) || !has_capacity(listener)))
+                return;
+        object = tool_json_change(change);
+        json_object_object_add(object, "owner_generated",
+                               json_object_new_boolean(change->owner && client_id_is_generated(change->owner)));
+        send_object(listener, is_anew ? "anew" : "change", change->after, object);
 }
 
 static void on_skipped(uint64_t changes, void *context)

@@ -12,8 +12,10 @@
 #include "base/alloc.h"
 #include "base/cleanup.h"
 #include "base/parse.h"
+#include "format/principal.h"
 #include "report/json.h"
 #include "report/requests.h"
+#include "report/services.h"
 #include "web/api/outcome.h"
 #include "web/api/routes.h"
 #include "web/cluster/cluster.h"
@@ -111,6 +113,22 @@ static void finish_listing(struct listing *listing, const struct dlock_answer *a
         listing_free(listing);
 }
 
+/* Adds what the user, the client id and the unit mean, so that the dashboard need not parse them. Returns object. */
+static struct json_object *explain_row(struct json_object *object, const struct dlock_row *row)
+{
+        uint32_t uid;
+        const char *holder = client_id_parse_holder(row->owner, &uid), *host = row->host_verified ? row->host : "";
+
+        if (!principal_is_remote(row->user))
+                json_object_object_add(object, "by", tool_json_user(row->user, host));
+        if (holder) {
+                json_object_object_add(object, "for", tool_json_user(principal_of_uid(uid).text, host));
+                json_object_object_add(object, "holder", tool_json_text(holder));
+        }
+        json_object_object_add(object, "of_service", json_object_new_boolean(services_looks_like_hold(row)));
+        return object;
+}
+
 /* False: the page has more rows, but the answer is full. */
 static bool take_rows(struct listing *listing, const struct dlock_answer *answer)
 {
@@ -126,7 +144,7 @@ static bool take_rows(struct listing *listing, const struct dlock_answer *answer
                         struct json_object *object = json_object_new_object();
 
                         tool_json_row(object, row);
-                        (void)json_object_array_add(listing->locks, object);
+                        (void)json_object_array_add(listing->locks, explain_row(object, row));
                 }
         }
         return true;
@@ -233,7 +251,7 @@ static void on_queue(const struct dlock_answer *answer, void *context)
         struct json_object *queue = json_object_new_array();
 
         for (size_t i = 0; i < answer->count; i++)
-                (void)json_object_array_add(queue, tool_json_waiter(&answer->rows[i]));
+                (void)json_object_array_add(queue, explain_row(tool_json_waiter(&answer->rows[i]), &answer->rows[i]));
         json_object_object_add(showing->object, "queue", queue);
         if (answer->outcome == DLOCK_YES || answer->outcome == DLOCK_NO)
                 server_json(showing->request, 200, json_object_get(showing->object));
@@ -254,7 +272,7 @@ static struct json_object *describe(const char *lock, const struct dlock_answer 
                 struct json_object *hold = json_object_new_object();
 
                 tool_json_hold(hold, &answer->rows[i]);
-                (void)json_object_array_add(holders, hold);
+                (void)json_object_array_add(holders, explain_row(hold, &answer->rows[i]));
         }
         json_object_object_add(object, "holders", holders);
         json_object_object_add(object, "index", json_object_new_uint64(answer->index));

@@ -67,8 +67,7 @@ function changeItem(change) {
         return keyed(change.key, element('li.small', 'Some changes were missed here.'));
     const lasted = change.since && change.kind !== 'granted' ? ` after ${duration(Math.max(0, change.wall_ms - change.since))}` : '';
     const why = change.kind === 'expired' ? ', because its lease ran out' : '';
-    // A generated client id tells a person nothing.
-    const holder = change.host || change.owner.replace(/^[\da-f-]{36}$/, 'a client');
+    const holder = change.host || (change.owner_generated ? 'a client' : change.owner);
     const text = element('span.small', `${verbs[change.kind] || 'free'} ${change.host ? 'on' : 'by'} `, foreign(holder), `${lasted}${why}`);
     return keyed(change.key, element(`li.${change.kind}`, element('time', clock(change.wall_ms)), element('span', linkTo(change.lock), text)));
 }

@@ -18,12 +18,18 @@ const jobsLoad = new Repeated(async (signal) => {
     return page.count > 100;
 }, 3 * SECOND);
 
+/** "today 02:30", "2026-11-02 02:30 and 2 more" */
+function missedText({ missed_times: [first, ...others] }) {
+    const more = others.length + 1 < JOB_RUNS ? others.length : 'many';
+    return dayAndTime(first) + (more ? ` and ${more} more` : '');
+}
+
 /** Why a job is late, after its name. */
 function jobTrouble(job) {
     const run = job.runs.find((each) => (each.result === 'runs') === (job.trouble === 'hangs'));
     const where = run?.host ? ` on ${visible(run.host)}` : '';
     if (job.trouble === 'missed')
-        return `has had no run for ${dayAndTime(job.next_wall_ms)}`;
+        return `has had no run for ${missedText(job)}`;
     if (job.trouble === 'hangs')
         return `still runs${where}`;
     if (job.trouble === 'failed')
@@ -48,20 +54,19 @@ function runTook(run, at = jobs.at) {
 }
 
 /** "ok", "failed, status 1", "runs, usually for 9 min". In a job of root, it names any other user. */
-function runResult(run, runs) {
-    const usual = runs.filter((each) => each.result === 'ok').map((each) => each.took_ms).sort((a, b) => a - b);
-    const who = run.user !== 'uid:0' && runs.some((each) => each.user === 'uid:0') ? `, by ${userName(run.user, run.host)}` : '';
-    if (run.result === 'runs' && usual.length)
-        return `runs, usually for ${duration(usual[usual.length >> 1])}${who}`;
+function runResult(run, job) {
+    const who = run.by ? `, by ${userName(run.by)}` : '';
+    if (run.result === 'runs' && job.usual_ms)
+        return `runs, usually for ${duration(job.usual_ms)}${who}`;
     return `${run.result === 'failed' ? `failed, status ${run.status}` : run.result}${who}`;
 }
 
-/** The runs, newest first, and between them the missed due times. Only the first of a gap has a time. */
+/** The runs, newest first, and between them the missed due times. The server may not know the time of each. */
 function runsAndGaps(job) {
-    const gap = (missed, time) => Array.from({ length: Math.min(missed, JOB_RUNS) },
-        (_, place) => ({ result: 'missed', since_wall_ms: place === missed - 1 ? time : null, took_ms: null }));
-    const all = job.runs.flatMap((run) => [run, ...gap(run.missed ?? 0, run.missed_wall_ms)]);
-    return [...gap(job.trouble === 'missed' ? 1 : 0, job.next_wall_ms), ...all].slice(0, JOB_RUNS);
+    const gap = (missed = 0, times = []) => Array.from({ length: Math.min(missed, JOB_RUNS) },
+        (_, place) => ({ result: 'missed', since_wall_ms: times[missed - 1 - place], took_ms: null }));
+    const all = job.runs.flatMap((run) => [run, ...gap(run.missed, run.missed_times)]);
+    return [...gap(job.missed_times?.length, job.missed_times), ...all].slice(0, JOB_RUNS);
 }
 
 /** The newest run is on the right, and the height is its duration. A run without success also has a mark below. */
@@ -72,7 +77,7 @@ function runBars(job) {
         const x = (JOB_RUNS - 1 - place) * RUN_WIDTH, width = RUN_WIDTH - 1;
         const height = run.took_ms === null ? RUN_HEIGHT : Math.max(4, RUN_HEIGHT * run.took_ms / longest);
         const when = run.since_wall_ms && dayAndTime(run.since_wall_ms);
-        const words = run.result === 'missed' ? [when, 'missed'] : [when, visible(run.host ?? ''), runTook(run), runResult(run, runs)];
+        const words = run.result === 'missed' ? [when, 'missed'] : [when, visible(run.host ?? ''), runTook(run), runResult(run, job)];
         const mark = ['ok', 'runs'].includes(run.result) ? [] : [drawn('rect', { x, y: RUN_HEIGHT + 2, width, height: 2 })];
         return drawn('g', { class: run.result }, drawn('title', {}, words.filter(Boolean).join(', ')),
             drawn('rect', { x, y: RUN_HEIGHT - height, width, height }), ...mark);
@@ -81,24 +86,19 @@ function runBars(job) {
     return drawn('svg', { viewBox: `0 0 ${JOB_RUNS * RUN_WIDTH} ${RUN_HEIGHT + 4}`, role: 'img', 'aria-label': label }, ...bars);
 }
 
-/** The field "late" is also set after a failure. */
-function hasFailed(job) {
-    return job.trouble === 'failed' || (job.trouble !== 'missed' && ['failed', 'stopped', 'lost'].includes(job.result));
-}
-
 function jobResult(job) {
     if (job.trouble === 'missed')
-        return `missed ${dayAndTime(job.next_wall_ms)}`;
-    const result = job.runs.length ? runResult(job.runs[0], job.runs) : 'no run yet';
-    if (hasFailed(job))
+        return `missed ${missedText(job)}`;
+    const result = job.runs.length ? runResult(job.runs[0], job) : 'no run yet';
+    if (job.failing)
         return job.result === 'runs' ? `${result}; the last run failed` : result;
     return job.late ? `${result}; late` : result;
 }
 
 function jobLevel(job) {
-    if (job.late || hasFailed(job))
+    if (job.late || job.failing)
         return 'bad';
-    return job.runs.length ? 'good' : 'unknown';
+    return ['ok', 'runs'].includes(job.result) ? 'good' : 'unknown';
 }
 
 /** A due time stays the next one until its run begins. */
@@ -110,8 +110,8 @@ function jobNext(job) {
 
 /** "5, 1 failed, 2 late". Of the jobs on other pages, the server tells only one number for both. */
 function jobsCount() {
-    const failed = jobs.rows.filter(hasFailed).length;
-    const late = jobs.rows.filter((job) => job.late && !hasFailed(job)).length;
+    const failed = jobs.rows.filter((job) => job.failing).length;
+    const late = jobs.rows.filter((job) => job.late && !job.failing).length;
     const parts = [count(jobs.count)];
     if (jobs.rows.length === jobs.count)
         parts.push(failed && `${failed} failed`, late && `${late} late`);
@@ -142,12 +142,11 @@ function askJob(name, signal) {
     return ask(`v1/jobs/${encodeURIComponent(name)}`, {}, signal).then((job) => job.runs ? job : null, () => null);
 }
 
-/** dlock does not keep the output. The unit of the last run tells where it is. */
 function jobOutput(job) {
     const where = job.host ? `on ${job.host}, ` : '';
-    if (job.unit === 'cron.service')
+    if (job.output === 'mail')
         return `${where}in the mail from cron, unless the crontab redirects it`;
-    if (job.unit?.endsWith('.service'))
+    if (job.output === 'journal')
         return `${where}journalctl -u ${quoted(job.unit)} --since @${Math.floor(job.since_wall_ms / SECOND)}`;
     return `${where}in the terminal or script that started it`;
 }
@@ -159,7 +158,7 @@ function jobDetails(job, at) {
         if (run.result === 'missed')
             return element('li', `${when}: missed`);
         const took = run.took_ms === null ? '' : `, ${runTook(run, at)}`;
-        return element('li', `${when}, `, foreign(run.host ?? '\u2013'), `${took}: ${runResult(run, job.runs)}`);
+        return element('li', `${when}, `, foreign(run.host ?? '\u2013'), `${took}: ${runResult(run, job)}`);
     });
     return [keyed('job', facts([
         ['Trouble', job.late && `It ${jobTrouble(job)}`], ['Schedule', schedule],

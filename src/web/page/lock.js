@@ -10,18 +10,14 @@ let opened = null;                  // { name, at, job, ...answer }
 let shownName = '';                 // of the lock in the dialog
 let reader = null;                  // the element outside of it that had the focus last
 
-function isOfService({ unit }) {
-    return /^dlock-hold@.+\.service$/.test(unit);
-}
-
 /** A standby waits while its service runs on another host. Behind any other holder, it is blocked. */
 function withoutStandbys(lock) {
-    return lock.holders.every(isOfService) ? { ...lock, queue: lock.queue.filter((each) => !isOfService(each)) } : lock;
+    return lock.holders.every((each) => each.of_service) ? { ...lock, queue: lock.queue.filter((each) => !each.of_service) } : lock;
 }
 
 /** This saves a question for each service. */
 function hasOnlyStandbys(row) {
-    return isOfService(row) && services?.services.some((each) => each.lock === row.lock && each.next.length === row.waiting);
+    return row.of_service && services?.services.some((each) => each.lock === row.lock && each.next.length === row.waiting);
 }
 
 const blockedLoad = new Repeated(async (signal) => {

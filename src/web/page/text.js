@@ -51,14 +51,11 @@ function hostOf({ host, host_verified: isVerified }) {
     return host && `${host}${isVerified ? '' : '?'}`;
 }
 
-const userNames = new Map();        // by "uid:1000@web1"
+const userNames = new Map();        // by the id of a person
 
-/** "ann" for "uid:1000". It is the number until the host has told the name. */
-function userName(number, host) {
-    const id = `${number}@${host}`;
-    if (number === 'uid:0')
-        return 'root';
-    if (host && number?.startsWith('uid:') && !userNames.has(id)) {
+/** "ann". It is the server's name for the person until the host has told a better one. */
+function userName({ name: fallback, id }) {
+    if (id && !userNames.has(id)) {
         userNames.set(id, null);
         const askAgainLater = () => setTimeout(() => userNames.delete(id), 60 * SECOND);
         ask('v1/user', { id }, AbortSignal.timeout(PATIENCE)).then(({ name }) => {
@@ -68,20 +65,17 @@ function userName(number, host) {
             return changed();
         }, askAgainLater);
     }
-    return userNames.get(id) ?? number;
+    return userNames.get(id) ?? fallback;
 }
 
-/** "root@web1", of a user such as "uid:0@web1.1a2b3c4d" */
-function who({ user, owner, ...holder }) {
-    const number = user?.replace(/@.*/, '');
-    const name = number === 'tcp' ? '' : userName(number, holder.host_verified && holder.host);
-    return [name, hostOf(holder)].filter(Boolean).join('@') || owner || 'somebody';
+/** "root@web1" */
+function who(row) {
+    return [row.by && userName(row.by), hostOf(row)].filter(Boolean).join('@') || row.owner || 'somebody';
 }
 
-/** "ann nightly": for whom dlock-web holds a lock or waits, by the client id. For the nodes, dlock-web is the user. */
-function principal({ owner, host, host_verified: isVerified }) {
-    const [, number, name] = /^web-[\da-f]{8}-(\d+)(?:-([\w.-]+))?$/.exec(owner) || [];
-    return number ? `${userName(`uid:${number}`, isVerified && host)}${name ? ` ${name}` : ''}` : '';
+/** "ann nightly": for whom dlock-web holds a lock or waits. For the nodes, dlock-web is the user. */
+function principal(row) {
+    return [row.for && userName(row.for), row.holder].filter(Boolean).join(' ');
 }
 
 /** The last word of a command line in a shell. It is no option, whatever it is. */
