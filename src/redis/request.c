@@ -73,9 +73,9 @@ static bool is_decided(struct request *request, const struct dlock_answer *answe
 {
         if (answer->outcome == DLOCK_YES || answer->outcome == DLOCK_NO)
                 return true;
-        if (DLOCK_IS_FORBIDDEN(answer) && strstr(answer->reason, "over TCP")) {
+        if (answer->cause == DLOCK_CAUSE_RULE_TCP) {
                 fail(request, "rules refuse clients over TCP: name the socket of a node in DLOCK_SERVER");
-        } else if (DLOCK_IS_FORBIDDEN(answer)) {
+        } else if (answer->cause == DLOCK_CAUSE_RULE) {
                 fail_by_rule(request, answer->reason, true);
         } else {
                 reply_fail(&request->reply, "ERR %s: %s", dlock_outcome_name(answer->outcome), answer->reason);

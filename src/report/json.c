@@ -26,6 +26,13 @@ struct json_object *tool_json_age(int64_t age_ms)
         return age_ms >= 0 ? json_object_new_int64(age_ms) : NULL;
 }
 
+void tool_json_cause(struct json_object *object, int cause)
+{
+        json_object_object_add(object, "cause", tool_json_text(dlock_cause_name(cause)));
+        json_object_object_add(object, "temporary",
+                               cause ? json_object_new_boolean(dlock_cause_is_temporary(cause)) : NULL);
+}
+
 void tool_json_host(struct json_object *object, const char *host, int is_verified)
 {
         json_object_object_add(object, "host", tool_json_text(host));

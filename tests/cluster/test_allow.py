@@ -254,13 +254,13 @@ def test_python_and_http_tell_a_refusal_in_the_same_words():
                     with dlock.lock("a", wait=wait):
                         pass
                 except dlock.Refused as error:
-                    print(error)
-        """) == [words] * 2
+                    print(error, error.cause, error.temporary)
+        """) == [f"{words} rule False"] * 2
         web = Web(cluster, prefix=prefix)
         (cluster.directory / "web-state").chmod(0o777)
         with web:
             answer = web.acquire("a")
-            assert (answer.status, answer.json()["detail"]) == (403, words)
+            assert (answer.status, answer.json()["detail"], answer.json()["cause"]) == (403, words, "rule")
             assert web.acquire("free", also=["a"]).json()["detail"] == f"free, {words}"
             answer = web.ask("LOCK", "/terraform/shop", info())
             assert answer.status == 403 and "Rule terraform/ allows: bob" in answer.json()["detail"]

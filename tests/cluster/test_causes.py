@@ -5,6 +5,7 @@ from commands import tool
 from kinds import needs_history, takes_long
 from nodes import DLOCKD, STEADY, Cluster
 from rescues import backup, begin_anew
+from serving import Web
 
 # It calls the C library directly, because the module has no sessions, periods or requests of operators.
 REFUSALS = """
@@ -61,6 +62,19 @@ ACQUIRE = """
 """
 
 
+def refusal_of(answer):
+    return answer.status, answer.json()["cause"], answer.json()["temporary"]
+
+
+def check_restored(cluster):
+    assert programs.run(cluster, ACQUIRE) == ["Error recovering True"]
+    with Web(cluster) as web:
+        for answer in web.acquire("free", ttl_ms=60_000), web.ask("LOCK", "/terraform/shop", {"ID": "1"}, local=True):
+            assert refusal_of(answer) == (503, "recovering", True) and answer.headers["Retry-After"]
+        health = web.ask("GET", "/health")
+        assert health.status == 503 and "grants no" in health.json()["reason"], health
+
+
 def check_causes(program):
     cluster = Cluster(followers=0, settings=STEADY)
     cluster.leader.program = program
@@ -69,7 +83,7 @@ def check_causes(program):
         assert tool(cluster, "lock", "--ttl=1h", "long")[0] == 0
         begin_anew(cluster.leader, backup(cluster, "backup"))
         assert tool(cluster, "forget-cluster", HOME=str(cluster.directory))[0] == 0
-        assert programs.run(cluster, ACQUIRE) == ["Error recovering True"]
+        check_restored(cluster)
 
 
 def test_refusals_have_causes():
@@ -85,3 +99,12 @@ def test_refusals_of_the_last_release_have_causes():
 def test_refusals_of_earlier_releases_have_causes():
     for program in released(), programs_of_level_3() / "dlockd", programs_of_level_4() / "dlockd":
         check_causes(program)
+
+
+def test_refusals_over_http_have_causes():
+    with Cluster(followers=0, settings=STEADY) as cluster, Web(cluster) as web:
+        assert tool(cluster, "lock", "a")[0] == 0
+        assert refusal_of(web.acquire("a", ttl_ms=60_000)) == (409, "held", True)
+        assert refusal_of(web.acquire("b", ttl_ms=60_000, also=["a"])) == (409, "held", True)
+        assert refusal_of(web.acquire("a", ttl_ms=60_000, wait_ms=50)) == (409, "timed-out", True)
+        assert refusal_of(web.ask("DELETE", "/v1/locks/b?token=1", local=True)) == (404, "not-held", False)

@@ -47,9 +47,9 @@ void holding_free(struct holding *holding)
         free(holding);
 }
 
-void holding_refuse(struct holding *holding, unsigned status, const char *kind, const char *detail)
+void holding_refuse(struct holding *holding, unsigned status, const char *kind, int cause, const char *detail)
 {
-        server_problem(holding->request, status, kind, detail);
+        outcome_refuse(holding->request, status, kind, cause, detail);
         holding_free(holding);
 }
 
@@ -160,7 +160,7 @@ static void refuse_by_rule(struct holding *holding, const struct dlock_answer *a
         for (size_t i = 0; i < holding->lock_count; i++)
                 text_add(detail, sizeof(detail), "%s%s", i > 0 ? ", " : "", holding->locks[i]);
         text_add(detail, sizeof(detail), ": refused: %s", answer->reason);
-        holding_refuse(holding, 403, "refused", detail);
+        holding_refuse(holding, 403, "refused", answer->cause, detail);
 }
 
 static void on_acquired(const struct dlock_answer *answer, void *context)
@@ -171,9 +171,10 @@ static void on_acquired(const struct dlock_answer *answer, void *context)
                 holding_undo(holding, answer->outcome == DLOCK_YES ? answer->token : 0);
         } else if (DLOCK_IS_FORBIDDEN(answer)) {
                 refuse_by_rule(holding, answer);
-        } else if (answer->outcome == DLOCK_REJECTED && client_id_randomize(holding->client)) {
+        } else if (answer->cause == DLOCK_CAUSE_FOREIGN_CLIENT && client_id_randomize(holding->client)) {
                 holding_acquire(holding);
         } else if (answer->outcome == DLOCK_YES || answer->outcome == DLOCK_NO) {
+                holding->cause = answer->cause;
                 holding->decided(answer, holding);
         } else if (answer->outcome == DLOCK_UNKNOWN) {
                 outcome_answer(holding->request, answer);

@@ -23,6 +23,7 @@ struct holding {
         char client[DLOCK_CLIENT_MAX + 1], holder[CLIENT_ID_HOLDER_MAX + 1], note[DLOCK_NOTE_MAX + 1];
         uint64_t ttl_ms, wait_ms, lock_delay_ms, token;
         uint32_t slots;
+        int cause;                   /* of the no to its preempt */
         bool releases, releases_all; /* the lock; all locks of its grant */
         bool acquires;               /* it may get the lock, so it goes on after the client has left */
         cluster_handler decided;     /* gets the yes or no of holding_acquire while the client waits */
@@ -35,7 +36,7 @@ struct holding *holding_new(struct server_request *request, const char *prefix);
 /* Call it after the answer. It starts a request that waits for its turn. */
 void holding_free(struct holding *holding);
 /* Both answer and free: with a problem, or with an outcome that is neither yes nor no. */
-void holding_refuse(struct holding *holding, unsigned status, const char *kind, const char *detail);
+void holding_refuse(struct holding *holding, unsigned status, const char *kind, int cause, const char *detail);
 void holding_fail(struct holding *holding, const struct dlock_answer *answer);
 
 /* As cluster_ask, with the holding as context. If the request cannot be submitted, it answers and frees. */

@@ -48,6 +48,7 @@ static void answer_taken(struct holding *holding, const struct dlock_answer *ans
         json_object_object_add(fields, "owner", tool_json_text(answer->owner));
         json_object_object_add(fields, "token", tool_json_token(answer->token));
         json_object_object_add(fields, "free_in_ms", tool_json_token(answer->free_in_ms));
+        tool_json_cause(fields, holding->cause);
         server_problem_with(holding->request, 409, "held", *detail ? detail : "Another client holds the lock.", fields);
         holding_free(holding);
 }
@@ -58,7 +59,8 @@ static void end_lost(struct holding *holding)
         if (holding->ttl_ms > 0)
                 holding_acquire(holding);
         else
-                holding_refuse(holding, 404, "not-held", "Nobody holds the lock under this token any more.");
+                holding_refuse(holding, 404, "not-held", DLOCK_CAUSE_NOT_HELD,
+                               "Nobody holds the lock under this token any more.");
 }
 
 /* --- renew and release: first find the hold --- */
@@ -102,7 +104,7 @@ static void use_hold(struct holding *holding, const struct dlock_row *row)
 
         (void)snprintf(holding->client, sizeof(holding->client), "%s", row->owner);
         if (!client_id_is_of_user(cluster_machine(), holding->uid, row->owner))
-                holding_refuse(holding, 403, "not-yours",
+                holding_refuse(holding, 403, "not-yours", DLOCK_CAUSE_PERMISSION,
                                "This user does not hold the lock through dlock-web on this host.");
         else if (holding->releases)
                 holding_ask(holding, holding->client, holding->releases_all && row->lease ? &close : &release,
@@ -110,7 +112,7 @@ static void use_hold(struct holding *holding, const struct dlock_row *row)
         else if (row->session == 0 && holding->ttl_ms > 0)
                 holding_acquire(holding); /* in vain: it is held, but not by this holder, who always has a lease */
         else if (row->session == 0)
-                holding_refuse(holding, 409, "no-lease",
+                holding_refuse(holding, 409, "no-lease", DLOCK_CAUSE_INVALID,
                                "The lock is held until it is released, so there is nothing to renew.");
         else
                 holding_ask(holding, holding->client, &renewal, on_renewed);
@@ -201,7 +203,8 @@ static void on_suspect(const struct dlock_answer *answer, void *context)
         if (is_free && answer->outcome == DLOCK_NO && holding->checked_count < holding->lock_count)
                 check_next(holding, on_suspect);
         else if (is_free)
-                holding_refuse(holding, 409, "held", "Another client held one of the locks, or waits for it.");
+                holding_refuse(holding, 409, "held", holding->cause,
+                               "Another client held one of the locks, or waits for it.");
         else
                 answer_taken(holding, answer, answer->owner ? "" : "The lock is in its lock-delay.");
 }
@@ -247,7 +250,7 @@ static void on_checked(const struct dlock_answer *answer, void *context)
         if (answer->outcome != DLOCK_YES && answer->outcome != DLOCK_NO)
                 holding_fail(holding, answer);
         else if (holding->checked_count > 1 && token != before)
-                holding_refuse(holding, 409, "held",
+                holding_refuse(holding, 409, "held", DLOCK_CAUSE_INVALID,
                                "This holder has some of these locks from another request. Release them first.");
         else if (holding->checked_count < holding->lock_count)
                 check_next(holding, on_checked);
@@ -325,10 +328,11 @@ void holds_acquire(struct server_request *request)
         holding->decided = on_decided;
         holding->is_same = is_same;
         if (*holding->holder && !client_id_is_holder_name(holding->holder))
-                holding_refuse(holding, 400, "bad-field",
+                holding_refuse(holding, 400, "bad-field", DLOCK_CAUSE_NONE,
                                "holder must have up to 40 letters, digits, '.', '_' and '-'.");
         else if (holding->lock_count > 1 && holding->slots > 1)
-                holding_refuse(holding, 400, "bad-field", "slots is for a single lock: leave out slots or also.");
+                holding_refuse(holding, 400, "bad-field", DLOCK_CAUSE_NONE,
+                               "slots is for a single lock: leave out slots or also.");
         else
                 holding_take_turn(holding, *holding->holder ? check_locks : holding_acquire);
 }

@@ -27,19 +27,28 @@ static void query_view(struct server_request *request, cluster_view_handler hand
 
 /* --- /health --- */
 
+/* Why no lock can be acquired. NULL: locks can be acquired. */
+static const char *find_obstacle(const struct cluster_view *view)
+{
+        const char *no_grants = view->members->no_grants;
+
+        if (!view->status->status)
+                return view->status->reason;
+        if (!*view->status->status->leader)
+                return "no majority: no lock can be acquired or released";
+        return no_grants && *no_grants ? no_grants : NULL;
+}
+
 static void show_health(const struct cluster_view *view, void *context)
 {
         const struct dlock_status *status = view->status->status;
         struct json_object *object = json_object_new_object();
-        bool is_healthy = status && *status->leader;
+        const char *obstacle = find_obstacle(view);
 
-        json_object_object_add(object, "healthy", json_object_new_boolean(is_healthy));
-        json_object_object_add(object, "leader", tool_json_text(is_healthy ? status->leader : NULL));
-        json_object_object_add(object, "reason",
-                               tool_json_text(is_healthy ? NULL
-                                              : status   ? "no majority: no lock can be acquired or released"
-                                                         : view->status->reason));
-        server_json(context, is_healthy ? 200 : 503, object);
+        json_object_object_add(object, "healthy", json_object_new_boolean(!obstacle));
+        json_object_object_add(object, "leader", tool_json_text(status ? status->leader : NULL));
+        json_object_object_add(object, "reason", tool_json_text(obstacle));
+        server_json(context, obstacle ? 503 : 200, object);
 }
 
 void health_answer(struct server_request *request)

@@ -4,11 +4,22 @@
 #include <string.h>
 
 #include "base/cleanup.h"
+#include "report/json.h"
 
 void outcome_answer_later(struct server_request *request, const char *kind, const char *detail)
 {
-        server_set_header(request, "Retry-After", "1");
-        server_problem(request, 503, kind, detail);
+        outcome_refuse(request, 503, kind, DLOCK_CAUSE_NONE, detail);
+}
+
+void outcome_refuse(struct server_request *request, unsigned status, const char *kind, int cause, const char *detail)
+{
+        struct json_object *fields = json_object_new_object();
+
+        if (cause != DLOCK_CAUSE_NONE)
+                tool_json_cause(fields, cause);
+        if (status == 503)
+                server_set_header(request, "Retry-After", "1");
+        server_problem_with(request, status, kind, detail, fields);
 }
 
 void outcome_answer(struct server_request *request, const struct dlock_answer *answer)
@@ -18,7 +29,10 @@ void outcome_answer(struct server_request *request, const struct dlock_answer *a
                 outcome_answer_later(request, "unreachable", answer->reason);
                 return;
         case DLOCK_REJECTED:
-                server_problem(request, 403, "refused", answer->reason);
+                if (answer->cause == DLOCK_CAUSE_RECOVERING)
+                        outcome_refuse(request, 503, "busy", answer->cause, answer->reason);
+                else
+                        outcome_refuse(request, 403, "refused", answer->cause, answer->reason);
                 return;
         case DLOCK_UNKNOWN:
         case DLOCK_YES:

@@ -7,6 +7,8 @@
 
 /* For an answer that is unknown, unreachable or rejected. */
 void outcome_answer(struct server_request *request, const struct dlock_answer *answer);
+/* A problem with an enum dlock_cause. */
+void outcome_refuse(struct server_request *request, unsigned status, const char *kind, int cause, const char *detail);
 /* For a request that could not be submitted, with -errno. */
 void outcome_failed(struct server_request *request, int error);
 /* Status 503, for what a client may send again at once, because that is safe here. */

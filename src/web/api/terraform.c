@@ -27,7 +27,8 @@ static struct holding *begin_holding(struct server_request *request, bool has_in
         (void)client_id_of_holder(cluster_machine(), request->uid, HOLDER, holding->client);
         if (!has_info || lock_info_write(request->body, holding->note))
                 return holding;
-        holding_refuse(holding, 400, "bad-json", "The body must be a lock info with an ID, as Terraform sends it.");
+        holding_refuse(holding, 400, "bad-json", DLOCK_CAUSE_NONE,
+                       "The body must be a lock info with an ID, as Terraform sends it.");
         return NULL;
 }
 
@@ -66,7 +67,7 @@ static void unlock(struct holding *holding, const struct dlock_row *row)
         if (*holding->note && !lock_info_is_same(holding->note, row->note))
                 send_answer(holding, 409, row);
         else if (!client_id_is_of_user(cluster_machine(), holding->uid, row->owner))
-                holding_refuse(holding, 403, "not-yours",
+                holding_refuse(holding, 403, "not-yours", DLOCK_CAUSE_PERMISSION,
                                "Another user, or a user of another host, has locked this state.");
         else
                 holding_ask(holding, row->owner, &release, on_unlocked);

@@ -5,12 +5,11 @@
 #include "web/api/outcome.h"
 #include "web/api/routes.h"
 
-/* A node that rejects the question is too old to know the name. */
 static void on_answer(const struct dlock_answer *answer, void *context)
 {
         struct json_object *object, *name = NULL;
 
-        if (answer->outcome != DLOCK_YES && answer->outcome != DLOCK_REJECTED) {
+        if (answer->outcome != DLOCK_YES && answer->cause != DLOCK_CAUSE_OLD_VERSION) {
                 outcome_answer(context, answer);
                 return;
         }
