@@ -8,11 +8,11 @@
 #include "dlockd/daemon.h"
 #include "wire/wire.h"
 
-/* Capacity for another backup is taken for the connection, until backup_forget. False: there is none. */
+/* Reserves a backup for the connection, until backup_forget. False: the node has too many. */
 bool backup_begin(struct daemon *daemon, uint64_t connection);
-/* Has it made, as of now or later: connection_backup is called then. tag: the connection's. */
+/* Tells the store to make the copy. connection_backup gets the result and the tag. */
 void backup_make(struct daemon *daemon, uint64_t connection, uint64_t tag);
-/* Reads a piece: connection_backup is called then. False: the connection has no such backup. */
+/* Reads a piece, which connection_backup gets. False: the connection has no such backup. */
 bool backup_read(struct daemon *daemon, uint64_t connection, const struct wire_request *request, uint64_t tag);
 
 /* Turns the store's answer into the piece for the client, without its tag. If the read failed, event is NULL and why
@@ -22,7 +22,6 @@ bool backup_piece(struct daemon *daemon, const struct read_request *read, const 
 
 /* The connection is gone, or wants no backup any more. */
 void backup_forget(struct daemon *daemon, uint64_t connection);
-/* Drops what nobody has asked for in a while. */
+/* Drops idle backups. */
 void backup_tick(struct daemon *daemon);
-/* At the end. */
 void backup_forget_all(struct daemon *daemon);

@@ -20,9 +20,9 @@ int connection_table_new(struct daemon *daemon, struct listen_sockets *sockets, 
 /* Accepts NULL; returns NULL. */
 struct connection_table *connection_table_free(struct connection_table *table);
 
-/* Hands an answer of the replica to who waits for it. */
+/* Passes an answer of the replica to its client. */
 void connection_answer(struct connection_table *table, const struct replica_answer *answer);
-/* A backup was made, or a piece of it read; event NULL: it failed, and why. */
+/* The store has made a backup, or read a piece. After a failure, event is NULL and why has the reason. */
 void connection_backup(struct connection_table *table, const struct read_request *request,
                        const struct store_event *event, const char *why);
 /* The store's answer to a history request; event NULL: it could not be read. */
@@ -34,9 +34,9 @@ void connection_user_message(struct connection_table *table, uint64_t from, cons
 void connection_flush(struct connection_table *table);
 /* Closes connections that send no hello in time, or do not read. */
 void connection_tick(struct connection_table *table, uint64_t now);
-/* While held, requests wait unread; answers to what was asked before still go out. */
+/* While the table is held, the node reads no requests. It still sends answers. */
 void connection_hold(struct connection_table *table, bool hold);
-/* Tells everybody that this node stops, and accepts nobody any more. */
+/* Tells all clients that this node stops, and accepts no new ones. */
 void connection_stop(struct connection_table *table);
 size_t connection_count(const struct connection_table *table);
 /* The highest number of connections that the node accepts. */

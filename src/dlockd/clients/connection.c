@@ -18,9 +18,9 @@
 #include "base/os/random.h"
 #include "dlockd/clients/backup.h"
 
-/* No descriptor for another client: until the next attempt, and between two lines about it. */
-#define STARVED_MS 1000
-#define STARVED_SAY_MS 60000
+/* When descriptors run out: the pause before the next accept, and the time between two warnings. */
+#define ACCEPT_PAUSE_MS 1000
+#define WARNING_INTERVAL_MS 60000
 /* Descriptors that clients never get: links and guests, the database, snapshots on their way. */
 #define DESCRIPTORS_KEPT 512
 
@@ -95,13 +95,13 @@ static bool is_root(const struct connection *connection)
         return principal_is_root(connection->principal.text);
 }
 
-static size_t kept(const struct connection_table *table)
+static size_t count_reserved(const struct connection_table *table)
 {
         return MIN((size_t)LIMIT_CONNECTIONS_KEPT, table->count_max / 4);
 }
 
-/* It holds or waits for something, and says nothing of another user's. */
-static bool has_something(const struct connection *connection)
+/* The client is a holder or a waiter, and its id belongs to this user. */
+static bool holds_or_waits(const struct connection *connection)
 {
         const struct principal principal = connection_principal(connection);
         struct lock_client_view view;
@@ -127,7 +127,7 @@ void connection_close(struct connection *connection)
                 dispatch_forget(connection, waiting);
         flow_forget(connection);
         if (!connection->greeted)
-                TAILQ_REMOVE(&table->strange, connection, strange_link);
+                TAILQ_REMOVE(&table->ungreeted, connection, ungreeted_link);
         free_slot(table, connection->id);
         loop_source_free(connection->source);
         stream_done(&connection->stream);
@@ -137,15 +137,15 @@ void connection_close(struct connection *connection)
         free(connection);
 }
 
-/* Clients that have not said hello give way, of this user or (NULL) of any but root. False: there is none. */
+/* Refuses one client without a hello: of this user, or with NULL of anyone but root. False: there is none. */
 static bool free_capacity(const struct connection *newcomer, const struct user *user)
 {
-        struct connection *stranger;
+        struct connection *other;
 
-        TAILQ_FOREACH(stranger, &newcomer->table->strange, strange_link)
-                if (stranger != newcomer && (user ? stranger->user == user : !is_root(stranger)) &&
-                    !stranger->assigning && !stranger->closing) {
-                        connection_refuse(stranger, WIRE_REFUSAL_BUSY, too_many);
+        TAILQ_FOREACH(other, &newcomer->table->ungreeted, ungreeted_link)
+                if (other != newcomer && (user ? other->user == user : !is_root(other)) && !other->assigning &&
+                    !other->closing) {
+                        connection_refuse(other, WIRE_REFUSAL_BUSY, too_many);
                         return true;
                 }
         return false;
@@ -180,13 +180,13 @@ static void add_connection(struct connection_table *table, int fd)
         host_find_user(connection);
         connection->user = share_join(connection);
         connection->id = take_slot(table, connection);
-        TAILQ_INSERT_TAIL(&table->strange, connection, strange_link);
+        TAILQ_INSERT_TAIL(&table->ungreeted, connection, ungreeted_link);
         table->count++;
         if (loop_add_io(table->daemon->loop, fd, EPOLLIN, on_client, connection, &connection->source) < 0) {
                 connection_close(connection);
                 return;
         }
-        connection->one_of_last = table->count > table->count_max - kept(table) && !is_root(connection);
+        connection->uses_reserve = table->count > table->count_max - count_reserved(table) && !is_root(connection);
         if (table->stopped)
                 connection_refuse(connection, WIRE_REFUSAL_STOPPING, "this node is stopping; try another");
         else if (share_passes_half(connection, connection->user->count, table->count_max) &&
@@ -209,11 +209,11 @@ void connection_welcome(struct connection *connection)
 
         (void)snprintf(welcome_frame.node, sizeof(welcome_frame.node), "%s", daemon->config.name);
         wire_write_welcome(connection_out(connection), &welcome_frame);
-        TAILQ_REMOVE(&connection->table->strange, connection, strange_link);
+        TAILQ_REMOVE(&connection->table->ungreeted, connection, ungreeted_link);
         connection->greeted = true;
 }
 
-/* An id nobody has: random, and made known to every node by an entry of its own. */
+/* Makes a random client id. A log entry tells all nodes of it. */
 static void assign_client(struct connection *connection)
 {
         struct lock_request request = { .kind = LOCK_CHANGE_CLIENT,
@@ -252,12 +252,12 @@ static void on_hello(struct connection *connection, const struct wire_frame *fra
         }
         connection->client = hello.client;
         connection->version = hello.version_max < WIRE_VERSION_MAX ? hello.version_max : WIRE_VERSION_MAX;
-        if (connection->one_of_last && !has_something(connection)) {
+        if (connection->uses_reserve && !holds_or_waits(connection)) {
                 connection_refuse(connection, WIRE_REFUSAL_BUSY, too_many);
                 return;
         }
         connection->pid = hello.pid != 0 ? departed_process_of(connection->stream.fd) : 0;
-        /* In a container it has another number than here, and behind a relay it is another process. */
+        /* The pid in the hello differs from the kernel's in a container, and behind a relay. */
         if (connection->pid != (pid_t)hello.pid && !connection->stream.is_direct)
                 connection->pid = 0;
         if (hello.client.size == 0 && hello.assign)
@@ -286,16 +286,15 @@ static void listen_for(struct connection_table *table, uint32_t events)
 static void pause_accepting(struct connection_table *table, int reason)
 {
         listen_for(table, 0);
-        table->accept_again = table->now + STARVED_MS;
-        if (table->now < table->starved_say)
+        table->accept_again = table->now + ACCEPT_PAUSE_MS;
+        if (table->now < table->next_accept_warning)
                 return;
-        table->starved_say = table->now + STARVED_SAY_MS;
+        table->next_accept_warning = table->now + WARNING_INTERVAL_MS;
         diag_explained(DIAG_WARNING, MESSAGE_DESCRIPTORS,
                        "cannot accept another client: %s: raise LimitNOFILE, or the system's limits", strerror(reason));
 }
 
-/* Each listening socket has its part of an iteration's connections. After the last one, the sockets pause until the
- * next iteration. */
+/* The listening sockets share the accepts of an iteration. When these are used up, they pause until the next one. */
 static void on_accept(void *context, _unused_ uint32_t events)
 {
         const struct listener *listener = context;
@@ -348,15 +347,15 @@ void connection_tick(struct connection_table *table, uint64_t now)
                 table->accept_again = 0;
                 listen_for(table, EPOLLIN);
         }
-        for (connection = TAILQ_FIRST(&table->strange); connection; connection = next) {
-                next = TAILQ_NEXT(connection, strange_link);
+        for (connection = TAILQ_FIRST(&table->ungreeted); connection; connection = next) {
+                next = TAILQ_NEXT(connection, ungreeted_link);
                 if (now >= connection->hello_by)
                         connection_close(connection);
         }
 }
 
-/* Until then the kernel keeps who connects, for whoever listens next. */
-static void accept_nobody(struct connection_table *table)
+/* The kernel queues new connections for the next process that listens. */
+static void stop_accepting(struct connection_table *table)
 {
         while (table->listener_count > 0)
                 loop_source_free(table->listeners[--table->listener_count].source);
@@ -364,7 +363,7 @@ static void accept_nobody(struct connection_table *table)
 
 void connection_stop(struct connection_table *table)
 {
-        accept_nobody(table);
+        stop_accepting(table);
         table->stopped = true;
         for (uint32_t i = 0; i < table->slot_count; i++)
                 if (table->slots[i].connection)
@@ -395,7 +394,7 @@ size_t connection_count_max(const struct connection_table *table)
 
 /* --- life of the table --- */
 
-/* As many as the limit, or as the descriptors allow: who comes then is told so. */
+/* The limit of connections, lowered to what the descriptors allow. */
 static size_t connections_max(void)
 {
         struct rlimit files = { .rlim_cur = 1024 };
@@ -412,7 +411,7 @@ int connection_table_new(struct daemon *daemon, struct listen_sockets *sockets, 
         int r = 0;
 
         TAILQ_INIT(&table->dirty);
-        TAILQ_INIT(&table->strange);
+        TAILQ_INIT(&table->ungreeted);
         TAILQ_INIT(&table->readers);
         TAILQ_INIT(&table->pages);
         TAILQ_INIT(&table->histories);
@@ -447,7 +446,7 @@ struct connection_table *connection_table_free(struct connection_table *table)
         table->watch = watch_table_free(table->watch);
         table->departed = departed_table_free(table->departed);
         rules_done(table);
-        accept_nobody(table);
+        stop_accepting(table);
         listen_close(&table->sockets);
         bytes_done(&table->holder);
         spares_clear(&table->spare_waiting);

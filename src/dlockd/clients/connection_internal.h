@@ -18,20 +18,20 @@ struct waiting {
         struct connection *connection;
         uint64_t tag; /* the client's */
         enum wire_type type;
-        struct wire_request *request; /* reads: what was asked; NULL for changes */
+        struct wire_request *request; /* a copy of a read; NULL for a change */
         bool due, fresh;              /* a page in connection->pages */
         bool parked;                  /* WATCH: in table->watch */
-        bool counted_out;             /* WATCH, AWAIT: not in the counts of what waits */
-        /* AWAIT: this waiter, or session, is given up when the client's process has ended; 0: it is not */
+        bool counted_out;             /* WATCH, AWAIT: waiting_count leaves it out */
+        /* AWAIT: the waiter or session that ends with the client's process; 0: none */
         uint64_t bound;
-        bool of_session;            /* BOUND is one */
-        struct lock_request *wants; /* PREEMPT that is ready to wait: the same; NULL: it is not */
+        bool of_session;            /* bound is a session */
+        struct lock_request *wants; /* a PREEMPT whose wait ends with that process, or NULL */
         struct watcher watcher;
         uint64_t deadline;           /* WATCH, TEST_RULE, PREVIEW, USER_NAME */
         struct rule_wait *rule_wait; /* it waits for the name of a user, or is a preview; else NULL */
         struct invite_code *code;    /* INVITE */
-        unsigned codes;              /* REMOVE: so many open ones were made on that node, */
-        bool guest;                  /* and it is one */
+        unsigned codes;              /* REMOVE: the number of open invites that the node made */
+        bool guest;                  /* REMOVE: the node is a guest */
 };
 
 /* A user of this host, or another host. */
@@ -51,9 +51,9 @@ struct connection {
         uint64_t id;
         struct loop_source *source;
         bool greeted, assigning, dirty, closing;
-        bool backlog;     /* it may have sent requests that were not taken yet */
-        bool backup;      /* it has asked for one */
-        bool one_of_last; /* it may stay only if its client holds or waits for something */
+        bool backlog;      /* it may have sent requests that were not taken yet */
+        bool backup;       /* the client has asked for a backup */
+        bool uses_reserve; /* it is closed unless its client is a holder or a waiter */
         uint64_t hello_by;
         uint16_t version; /* of the protocol */
         struct client_id client;
@@ -63,18 +63,18 @@ struct connection {
         char address[LIMIT_IP_BYTES + 1]; /* of a client on another host; else "" */
         TAILQ_HEAD(, waiting) waiting;
         size_t waiting_count;
-        size_t watches;    /* of waiting; those that are parked are not counted there */
-        size_t awaits;     /* of waiting; not counted there */
-        pid_t pid;         /* of the process at the other end, as it and the kernel say; 0: not known */
-        uint64_t *waiters; /* those of its that it was told of, and has not asked about yet */
+        size_t watches;    /* watches in waiting; waiting_count leaves out parked ones */
+        size_t awaits;     /* awaits in waiting; waiting_count leaves them out */
+        pid_t pid;         /* the client's process, confirmed by the kernel; 0: not known */
+        uint64_t *waiters; /* ids of the client's waiters that have no AWAIT yet */
         size_t waiter_count, waiter_capacity;
-        size_t waiting_rows;            /* the most that the pages asked for may have */
-        TAILQ_HEAD(, waiting) pages;    /* that are due */
+        size_t waiting_rows;            /* the sum of the row limits of all requested pages */
+        TAILQ_HEAD(, waiting) pages;    /* pages that are ready to be written */
         struct fair_item reader, pager; /* in table->readers; in table->pages or table->histories */
         size_t unread_bytes;            /* the memory for its unsent answers */
-        uint64_t sent_ms;               /* since when nothing could be sent */
+        uint64_t sent_ms;               /* sending has been blocked since this time */
         uint64_t read_ms;               /* when the client last made space for unsent answers; 0: never */
-        TAILQ_ENTRY(connection) dirty_link, strange_link, unread_link;
+        TAILQ_ENTRY(connection) dirty_link, ungreeted_link, unread_link;
 };
 
 struct slot {
@@ -107,10 +107,10 @@ struct connection_table {
         struct fair_queue pages, histories;   /* connections with capacity for their next page */
         bool reads_history;                   /* the store reads a page */
         size_t work, accepted;                /* in this iteration */
-        TAILQ_HEAD(, connection) dirty, strange;
-        uint64_t now, next_look, unread_say;
-        uint64_t accept_again, starved_say; /* 0: listening */
-        bool held;                          /* no request is taken now */
+        TAILQ_HEAD(, connection) dirty, ungreeted;
+        uint64_t now, next_scan, next_unread_warning;
+        uint64_t accept_again, next_accept_warning; /* accept_again is 0 while the node accepts clients */
+        bool held;                                  /* no request is taken now */
         bool stopped;
         char host_tag[PRINCIPAL_TAG_BYTES]; /* "1a2b3c4d", of the users of this host; "": it has no machine id */
         char host_name[LIMIT_HOST_BYTES + 1];
@@ -123,11 +123,11 @@ struct connection_table {
 
 /* NULL: it is closed. */
 struct connection *connection_find(const struct connection_table *table, uint64_t id);
-/* Where its next frame goes; it is sent at the end of the iteration. */
+/* The buffer for the next frame. It is sent at the end of the iteration. */
 struct bytes *connection_out(struct connection *connection);
-/* The last that is said on it. */
+/* Sends a refusal, and then closes the connection. */
 void connection_refuse(struct connection *connection, enum wire_refusal_code code, const char *reason);
-/* The client has an id, and may ask. */
+/* Answers the hello. The client may then send requests. */
 void connection_welcome(struct connection *connection);
 /* Handles the hello or a request. */
 void connection_take(struct connection *connection, const struct wire_frame *frame);
@@ -156,12 +156,11 @@ void flow_forget(struct connection *connection);
 
 /* --- host.c --- */
 
-/* The tag tells the users of this host from those of others, also after a change of its name. Hosts that were copied
- * with their machine id have the same. */
+/* The tag identifies this host's users, also after a rename. Hosts with one machine id share it. */
 void host_find_tag(char tag[PRINCIPAL_TAG_BYTES]);
-/* Who is at the other end. */
+/* Finds the user of the client. */
 void host_find_user(struct connection *connection);
-/* Who speaks for its clients, as all members of the cluster can read it. */
+/* The client's principal, in a form that all members understand. */
 struct principal connection_principal(const struct connection *connection);
 /* Writes the host of a local client into the request, until the next one. */
 void host_name_holder(struct connection *connection, struct wire_request *request);
@@ -216,7 +215,7 @@ void dispatch_remember_waiter(struct connection *connection, uint64_t id);
 void dispatch_forget_waiter(struct connection *connection, uint64_t id);
 /* The connection is about to be closed. Its waiters and bound sessions end if the client's process has ended. */
 void dispatch_gone(const struct connection *connection);
-/* What the watchers of the table's watch belong to. */
+/* The callbacks for table->watch. */
 extern const struct watch_owner dispatch_watch_owner;
 
 /* --- dispatch_pages.c --- */

@@ -33,8 +33,7 @@ struct handler {
         bool names_host; /* the node writes the host of a local client into the request's holder */
         /* For answer_text and finish_text. The text must fit into LIMIT_BACKUP_PIECE_BYTES. */
         void (*write_text)(const struct daemon *daemon, const struct wire_request *request, struct bytes *text);
-        /* For finish_page, which suits long answers: users are served round-robin, and the client must have capacity.
-         */
+        /* For finish_page, which serves long answers round-robin when the client has capacity. */
         void (*write_page)(const struct daemon *daemon, struct bytes *out, const struct wire_request *request,
                            bool fresh);
 };

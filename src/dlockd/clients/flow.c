@@ -20,9 +20,9 @@
 #define TIGHT_BYTES 4096
 /* A client that asks nothing more may leave so much unread for as long as it likes. */
 #define PAUSED_BYTES (128 * 1024)
-/* Between two looks at all connections, and between two lines about clients that do not read. */
-#define LOOK_MS 1000
-#define SAY_MS 60000
+/* The time between two scans of all connections, and between two warnings of clients that do not read. */
+#define SCAN_MS 1000
+#define WARNING_INTERVAL_MS 60000
 
 static_assert(LIMIT_USER_UNREAD_BYTES >= 4 * LIMIT_CONNECTION_UNSENT_BYTES, "a user keeps its last connection");
 
@@ -136,7 +136,7 @@ void flow_ready(struct connection *connection, uint32_t events)
         if (events & EPOLLIN && may_take(connection) && connection->table->work < LIMIT_CLIENT_WORK_PER_TURN) {
                 visit(connection);
         } else if (events & (EPOLLHUP | EPOLLRDHUP | EPOLLERR)) {
-                connection_close(connection); /* a client that is gone wants nothing any more */
+                connection_close(connection); /* the requests of a closed connection are dropped */
         } else {
                 connection->backlog = connection->backlog || events & EPOLLIN;
                 resume(connection);
@@ -163,15 +163,15 @@ static void disconnect(struct connection *connection)
 {
         struct connection_table *table = connection->table;
 
-        if (table->now >= table->unread_say) {
-                table->unread_say = table->now + SAY_MS;
+        if (table->now >= table->next_unread_warning) {
+                table->next_unread_warning = table->now + WARNING_INTERVAL_MS;
                 diag_warning("disconnecting clients of %s that do not read their answers", connection->user->name.text);
         }
         connection_close(connection);
 }
 
 /* Of the connections that were never seen to read, the first one in the list has had the most time. */
-static struct connection *laziest_of(const struct user *user)
+static struct connection *find_slowest_reader(const struct user *user)
 {
         struct connection *connection, *laziest = TAILQ_FIRST(&user->unread);
 
@@ -203,9 +203,9 @@ static void send_some(struct connection *connection)
         dispatch_offer_page(connection);
         resume(connection);
         while (user->unread_bytes > LIMIT_USER_UNREAD_BYTES)
-                disconnect(laziest_of(user));
+                disconnect(find_slowest_reader(user));
         while (table->unread_bytes > LIMIT_UNREAD_BYTES)
-                disconnect(laziest_of(share_most_unread(table)));
+                disconnect(find_slowest_reader(share_most_unread(table)));
 }
 
 static void send_all(struct connection_table *table)
@@ -245,9 +245,9 @@ static bool has_stalled(const struct connection *connection)
 /* Other connections may have left capacity in a share, and nothing else tells a connection that waits for it. */
 void flow_tick(struct connection_table *table)
 {
-        if (table->now < table->next_look)
+        if (table->now < table->next_scan)
                 return;
-        table->next_look = table->now + LOOK_MS;
+        table->next_scan = table->now + SCAN_MS;
         for (uint32_t i = 0; i < table->slot_count; i++) {
                 struct connection *connection = table->slots[i].connection;
 

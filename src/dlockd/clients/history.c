@@ -46,7 +46,7 @@ void page_write_history(const struct daemon *daemon, struct bytes *out, const st
         };
         size_t shown = 0, frame;
 
-        /* History is what is decided: entries that are not committed may still be taken back. */
+        /* The history has only committed entries, because a new leader may replace the others. */
         while (event && shown < event->entry_count && event->entries[shown]->index <= page.index)
                 shown++;
         if (event && shown < event->entry_count) {

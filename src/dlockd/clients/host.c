@@ -20,7 +20,7 @@
 
 uint32_t host_machine(void)
 {
-        /* The machine id itself is no text for the public. */
+        /* The machine id is confidential. */
         static const sd_id128_t application =
                 SD_ID128_MAKE(5d, 0e, 72, c3, 91, 4f, 4b, 7a, 8e, 26, d0, 13, 6b, f9, a8, 54);
         sd_id128_t id;
@@ -169,7 +169,7 @@ void host_name_holder(struct connection *connection, struct wire_request *reques
         bool valid;
 
         valid = holder_get(request->holder, &holder);
-        assert(valid);                                            /* it was read so */
+        assert(valid);                                            /* the request was checked */
         holder.is_host_verified = holder.is_host_removed = false; /* H5 */
         if (principal_is_local(connection->principal.text)) {
                 name_host(connection, &holder);

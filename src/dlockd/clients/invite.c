@@ -133,11 +133,11 @@ unsigned invite_count_of(const struct daemon *daemon, uint64_t node)
 
 static void write_open_invite(const struct raft_invite *invite, uint64_t now_ms, struct bytes *text)
 {
-        const char *role = invite->guest ? "guest" : invite->witness ? "witness" : "voter";
+        const char *role = invite->witness ? "witness" : "voter";
         char id[RAFT_INVITE_ID_BYTES];
 
-        line_printf(text, "%s %s %u %" PRIu64, raft_invite_id(&invite->secret, id), role, (unsigned)invite->uses,
-                    invite->until_cluster_ms - now_ms);
+        line_printf(text, "%s %s %u %" PRIu64, raft_invite_id(&invite->secret, id), invite->guest ? "guest" : role,
+                    (unsigned)invite->uses, invite->until_cluster_ms - now_ms);
         if (*invite->stem)
                 line_printf(text, " %s-*", invite->stem);
         else

@@ -44,7 +44,6 @@ static const struct reply changes[] = {
                          "this host is a guest of the cluster: run the command on a member that is no guest" },
 };
 
-/* Yes, not possible, and not yet. */
 static const struct reply admins[] = {
         [ADMIN_DONE] = { WIRE_YES, DLOCK_CAUSE_NONE, "" },
         [ADMIN_NO_SUCH_NODE] = { WIRE_REJECTED, DLOCK_CAUSE_NOT_FOUND,
@@ -89,7 +88,7 @@ static struct wire_result result_of(const struct reply *reply)
         return result;
 }
 
-static void tell_quiet(uint64_t ms, char reason[LIMIT_REASON_BYTES + 1])
+static void explain_quiet(uint64_t ms, char reason[LIMIT_REASON_BYTES + 1])
 {
         (void)snprintf(reason, LIMIT_REASON_BYTES + 1,
                        "the cluster was restored or recovered, and grants no locks for another %" PRIu64
@@ -103,11 +102,11 @@ void outcome_tell_quiet(const struct daemon *daemon, char reason[LIMIT_REASON_BY
                  now = replica_cluster_ms(daemon->replica);
 
         if (until > now)
-                tell_quiet(until - now, reason);
+                explain_quiet(until - now, reason);
 }
 
-/* It was more when the leader said no, and may be over by now. */
-static void tell_delay(const struct daemon *daemon, const struct replica_answer *answer, struct wire_result *result)
+/* The lock-delay may have ended since the leader refused, so at least 1 ms is reported. */
+static void explain_delay(const struct daemon *daemon, const struct replica_answer *answer, struct wire_result *result)
 {
         uint64_t until = answer->until_cluster_ms, now = replica_cluster_ms(daemon->replica);
 
@@ -117,8 +116,8 @@ static void tell_delay(const struct daemon *daemon, const struct replica_answer 
                        (result->free_in_ms + 99) / 1000, (result->free_in_ms + 99) / 100 % 10, answer->owner.text);
 }
 
-/* token: as LOCK_FULL says it. A leader of an older version does not. */
-static void tell_limit(uint64_t token, char reason[LIMIT_REASON_BYTES + 1])
+/* token names the limit, as LOCK_FULL describes. An older leader sends 0. */
+static void explain_limit(uint64_t token, char reason[LIMIT_REASON_BYTES + 1])
 {
         static const char *const names[LOCK_LIMIT_END] = {
                 [LOCK_LIMIT_LOCKS] = "locks, held or waited for",
@@ -167,7 +166,7 @@ static void explain(const struct daemon *daemon, enum wire_type type, const stru
                 outcome_tell_quiet(daemon, result->reason);
                 break;
         case LOCK_QUIET:
-                tell_quiet(1, result->reason); /* at least: it may be over since the leader refused */
+                explain_quiet(1, result->reason); /* at least: it may be over since the leader refused */
                 outcome_tell_quiet(daemon, result->reason);
                 break;
         case LOCK_TOO_SOON:
@@ -175,10 +174,10 @@ static void explain(const struct daemon *daemon, enum wire_type type, const stru
                                answer->owner.text);
                 break;
         case LOCK_DELAYED:
-                tell_delay(daemon, answer, result);
+                explain_delay(daemon, answer, result);
                 break;
         case LOCK_FULL:
-                tell_limit(answer->token, result->reason);
+                explain_limit(answer->token, result->reason);
                 break;
         case LOCK_FORBIDDEN:
                 lock_rules_explain(lock_table_rules(replica_table(daemon->replica)), &answer->told, daemon->config.name,
@@ -222,7 +221,7 @@ void outcome_of_change(const struct daemon *daemon, enum wire_type type, const s
 {
         *ret_result = result_of(&changes[answer->outcome]);
         ret_result->index = answer->index;
-        /* A limit and a time to live are no tokens, and who had the lock once is no owner. */
+        /* These outcomes use token for a limit or a time to live, and owner for a former holder. */
         if (answer->outcome != LOCK_FULL && answer->outcome != LOCK_OTHER_TTL)
                 ret_result->token = answer->token;
         if (answer->outcome != LOCK_TOO_SOON && answer->outcome != LOCK_DELAYED)

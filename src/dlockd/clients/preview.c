@@ -54,8 +54,8 @@ static const struct lock_rules *rules_of(const struct replica *replica)
         return lock_table_rules(replica_table(replica));
 }
 
-/* The rule covers the lock, and no longer one does. */
-static bool is_concerned(const struct preview *preview, const struct replica *replica, const char *lock)
+/* The rule covers the lock, and no rule with a longer name does. */
+static bool is_covered(const struct preview *preview, const struct replica *replica, const char *lock)
 {
         const struct lock_rule *rule;
 
@@ -66,7 +66,7 @@ static bool is_concerned(const struct preview *preview, const struct replica *re
 }
 
 /* asker NULL: of any node. Returns NULL if there are too many. */
-static struct taker *need_taker(struct preview *preview, const char *principal, const struct lock_asker *asker)
+static struct taker *find_or_add_taker(struct preview *preview, const char *principal, const struct lock_asker *asker)
 {
         struct taker *taker = preview->takers + preview->count;
 
@@ -110,9 +110,9 @@ static void take_entry(struct preview *preview, const struct replica *replica, c
         do {
                 const struct lock_asker asker = { .node = change.node, .over_tcp = change.over_tcp };
 
-                if (!is_concerned(preview, replica, change.name.text))
+                if (!is_covered(preview, replica, change.name.text))
                         continue;
-                taker = need_taker(preview, change.principal.text, &asker);
+                taker = find_or_add_taker(preview, change.principal.text, &asker);
                 if (taker)
                         taker->holds += is_held_by(replica_table(replica), &change.name, entry->index);
         } while (names_view_take(&change.further, &change.name));
@@ -131,7 +131,7 @@ static void take_view(struct preview *preview, const struct lock_view *view, boo
 
         preview->records++;
         if (!was_read(preview, view->waiter != 0 ? view->waiter : view->token))
-                taker = need_taker(preview, view->principal, NULL);
+                taker = find_or_add_taker(preview, view->principal, NULL);
         count_take(taker, view->since_wall_ms);
         if (taker)
                 taker->holds += holds;
@@ -149,7 +149,7 @@ static void take_holds(struct preview *preview, const struct replica *replica)
                 bool is_first = hold.name_size != name.size || memcmp(hold.name, name.text, name.size) != 0;
 
                 (void)lock_name_set(&name, hold.name, hold.name_size);
-                if (!is_concerned(preview, replica, name.text))
+                if (!is_covered(preview, replica, name.text))
                         continue;
                 take_view(preview, &hold, true);
                 for (uint64_t after = 0; is_first && preview->records < RECORDS_MAX &&
@@ -172,8 +172,8 @@ static void take_periods(struct preview *preview, const struct replica *replica)
         after = name;
         do {
                 if (found && period.principal && !was_read(preview, period.token) &&
-                    is_concerned(preview, replica, name.text))
-                        count_take(need_taker(preview, period.principal, NULL),
+                    is_covered(preview, replica, name.text))
+                        count_take(find_or_add_taker(preview, period.principal, NULL),
                                    clock_wall_ms() - (age_ms - MIN(age_ms, period.age_ms)));
                 found = lock_table_next_granted(table, &after, &name, &period);
                 after = name;

@@ -36,12 +36,12 @@ struct rule_desk {
         TAILQ_HEAD(, rule_wait) waits;
 };
 
-static void go_on(void *context);
+static void resume_waits(void *context);
 
 static void on_timer(void *context, uint32_t events)
 {
         (void)events;
-        go_on(context);
+        resume_waits(context);
 }
 
 static struct rule_desk *desk_of(struct connection_table *table)
@@ -57,7 +57,7 @@ static struct rule_desk *desk_of(struct connection_table *table)
         if (!desk->timer)
                 (void)loop_add_timer(table->daemon->loop, on_timer, desk, &desk->timer);
         if (!desk->names)
-                desk->names = uid_lookup_new(table->daemon->loop, go_on, desk);
+                desk->names = uid_lookup_new(table->daemon->loop, resume_waits, desk);
         return desk;
 }
 
@@ -85,7 +85,7 @@ void rules_recall_name(const struct connection *connection, struct lock_asker *a
                 (void)uid_lookup_recall(names, connection->uid, connection->table->now, &asker->user);
 }
 
-static void look_again_soon(const struct rule_desk *desk)
+static void schedule_retry(const struct rule_desk *desk)
 {
         if (desk->timer && !TAILQ_EMPTY(&desk->waits))
                 loop_timer_set(desk->timer, clock_monotonic_ms() + AGAIN_MS);
@@ -102,7 +102,7 @@ static void park(struct waiting *waiting)
         waiting->rule_wait->waiting = waiting;
         TAILQ_INSERT_TAIL(&desk->waits, waiting->rule_wait, link);
         if (is_first)
-                look_again_soon(desk);
+                schedule_retry(desk);
 }
 
 void rules_forget(struct waiting *waiting)
@@ -353,7 +353,7 @@ void rules_take_log(struct waiting *waiting, const struct store_event *event)
         finish_preview(waiting);
 }
 
-static void go_on(void *context)
+static void resume_waits(void *context)
 {
         struct rule_desk *desk = context;
 
@@ -368,6 +368,6 @@ static void go_on(void *context)
                 else
                         rules_name_user(wait->waiting);
         }
-        look_again_soon(desk);
+        schedule_retry(desk);
         daemon_want_turn(desk->table->daemon);
 }

@@ -137,13 +137,15 @@ static void write_host_name(const struct daemon *daemon, struct bytes *text, uin
 }
 
 /* Why a member withholds its vote (P10, P11). Other members tell it only while they have no leader. */
-static const char *doubt_of(const struct daemon *daemon, uint64_t node)
+static const char *name_vote_block(const struct daemon *daemon, uint64_t node)
 {
         const struct peer_news *news = peer_hub_gossip(daemon->hub, node);
+        bool is_own = node == raft_id(replica_raft(daemon->replica));
+        bool is_set_back = is_own ? copy_check_lacks_entries(daemon) : news && news->is_set_back;
 
-        if (node == raft_id(replica_raft(daemon->replica)))
-                return daemon->is_copy ? "copy" : copy_check_lacks_entries(daemon) ? "set-back" : "-";
-        return news && news->is_copy ? "copy" : news && news->is_set_back ? "set-back" : "-";
+        if (is_own ? daemon->is_copy : news && news->is_copy)
+                return "copy";
+        return is_set_back ? "set-back" : "-";
 }
 
 static void write_map(const struct daemon *daemon, struct bytes *text, uint64_t node)
@@ -179,7 +181,7 @@ void page_write_links(const struct daemon *daemon, const struct wire_request *re
                 write_gaps(text, member->id, gaps, gap_count);
                 write_host_name(daemon, text, member->id);
                 line_printf(text, " %" PRIu64 " %s", reach_absent_ms(daemon->replica, member->id),
-                            doubt_of(daemon, member->id));
+                            name_vote_block(daemon, member->id));
                 write_map(daemon, text, member->id);
                 line_printf(text, "\n");
         }
