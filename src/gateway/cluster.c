@@ -10,8 +10,7 @@
 
 /* Requests in flight to the nodes. A node takes 1,024 of one connection. */
 #define CALLS_MAX 1024
-/* At its end, a program releases locks that were granted to clients that have not heard of it. This is how long it
- * tries, and how often it looks. */
+/* Before it exits, a gateway undoes grants that no client knows of: the time limit, and the polling interval. */
 #define SETTLE_MS 5000
 #define SETTLE_LOOK_MS 10
 

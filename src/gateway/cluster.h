@@ -21,8 +21,7 @@ typedef void (*cluster_handler)(const struct dlock_answer *answer, void *context
  * ret_call may be NULL. Returns 0; -EAGAIN: too many requests are in flight; or what dlock_submit returned. */
 int cluster_ask(struct cluster *cluster, const char *client, const struct dlock_request *request,
                 cluster_handler handler, void *context, struct cluster_call **ret_call);
-/* For a call whose handler was not called yet: it will not be called. A wait for a lock ends. Accepts NULL; returns
- * NULL. */
+/* Drops the handler of an open call, and ends its wait for a lock. Accepts NULL; returns NULL. */
 struct cluster_call *cluster_forget(struct cluster_call *call);
 /* Ends the wait of a call for a lock. Its handler is still called, because the lock may have been granted meanwhile. */
 void cluster_end_wait(struct cluster_call *call);
@@ -55,11 +54,11 @@ int cluster_new(struct cluster **ret_cluster, struct loop *loop, const struct cl
 /* No handler is called any more. Accepts NULL; returns NULL. */
 struct cluster *cluster_free(struct cluster *cluster);
 void *cluster_get_context(const struct cluster *cluster);
-/* The handle of questions. */
+/* The handle that sends reads. */
 struct dlock *cluster_get_reader(const struct cluster *cluster);
 /* Lets all handles work, and calls observe, at the end of this round of the loop. */
 void cluster_wake(struct cluster *cluster);
-/* Some calls have no answer yet, or something is to be undone. */
+/* A call or an undo is still open. */
 bool cluster_is_asked(const struct cluster *cluster);
 /* Ends the loop when the cluster is not asked any more, or after five seconds. */
 void cluster_settle(struct cluster *cluster);

@@ -1,4 +1,4 @@
-/* internal.h - handles of libdlock, a connection each, and what is asked through them. */
+/* internal.h - the handles of libdlock, and their requests. Each handle has one connection. */
 #pragma once
 
 #include <sys/queue.h>
@@ -40,7 +40,7 @@ struct cluster {
         uint64_t settle_by; /* 0: the program goes on */
 };
 
-/* Cancels a request, as cluster_ask asks one. */
+/* Submits a cancel. The other arguments and the result are those of cluster_ask. */
 int cluster_cancel(struct cluster *cluster, const char *client, const struct dlock_doubt *doubt,
                    cluster_handler handler, void *context);
 /* For the handler of an answer to this client. False: it is not "unknown". */

@@ -1,5 +1,4 @@
-/* cancel.h - requests for a lock that ended "unknown": they may still be granted. For programs that have the library in
- * them. */
+/* cancel.h - cancels a preempt that ended "unknown". The shared library does not export these functions. */
 #pragma once
 
 #include <stdbool.h>

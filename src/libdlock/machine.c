@@ -13,7 +13,7 @@
 #include "base/cleanup.h"
 #include "libdlock/state.h"
 
-/* Random once. */
+/* This constant was chosen at random. */
 static const uint8_t application[16] = { 0xd8, 0x52, 0xff, 0xc6, 0x97, 0x23, 0x40, 0x09,
                                          0x95, 0x21, 0x1b, 0x76, 0xc5, 0xe7, 0xd6, 0x3d };
 

@@ -160,7 +160,7 @@ static int compare_names(const void *a, const void *b)
         return lock_name_compare(a, b);
 }
 
-/* All or nothing: in order, so that the first of them is not always the one that was named first. */
+/* Sorts the locks, so the first lock of the request may differ from the one that the caller named first. */
 static int set_extra_locks(struct dlock *dlock, const struct dlock_request *asked, struct request *request)
 {
         struct lock_name names[DLOCK_LOCKS_MAX] = { request->name };
@@ -239,9 +239,9 @@ int request_set_fields(struct dlock *dlock, const struct dlock_request *asked, s
                 return set_error(dlock, -EINVAL, "invalid timeout: expected 1 ms to 1 hour");
         request->operation = asked->operation;
         request->after_index = asked->after_index;
-        request->after_token = asked->operation == DLOCK_OP_LAST_GRANT                        ? WIRE_LAST_GRANT
-                               : asked->operation == DLOCK_OP_LIST && asked->after_token == 0 ? UINT64_MAX
-                                                                                              : asked->after_token;
+        request->after_token = asked->operation == DLOCK_OP_LAST_GRANT ? WIRE_LAST_GRANT : asked->after_token;
+        if (asked->operation == DLOCK_OP_LIST && asked->after_token == 0)
+                request->after_token = UINT64_MAX;
         request->limit = (uint16_t)limit;
         request->finding = asked->operation == DLOCK_OP_RELEASE && asked->token == 0;
         request->consistent = asked->consistent || request->finding;

@@ -53,8 +53,10 @@ int socket_connected(int fd)
 
 int socket_watch(int epoll, int fd, uint32_t before, uint32_t events)
 {
-        int operation = events == 0 ? EPOLL_CTL_DEL : before == 0 ? EPOLL_CTL_ADD : EPOLL_CTL_MOD;
+        int operation = before == 0 ? EPOLL_CTL_ADD : EPOLL_CTL_MOD;
 
+        if (events == 0)
+                operation = EPOLL_CTL_DEL;
         return epoll_ctl(epoll, operation, fd, &(struct epoll_event){ .events = events }) < 0 ? -errno : 0;
 }
 

@@ -277,7 +277,7 @@ static void on_key(const struct dlock_answer *answer, void *context)
 
         if (!is_decided(request, answer))
                 return;
-        key_load(key, answer->count > 0 ? answer->rows : answer->free_in_ms > 0 ? &delayed : NULL);
+        key_load(key, answer->free_in_ms > 0 ? &delayed : answer->rows);
         if (key->exists && may_be_undone(request->requests, key)) {
                 pause_request(request, begin,
                               "unknown: the cluster has not yet undone an earlier command for this key");

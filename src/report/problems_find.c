@@ -68,6 +68,7 @@ void problems_find_no_majority(struct problems *problems)
 bool problems_find_voter(struct problems *problems, const struct member *member)
 {
         char label[MEMBER_LABEL_BYTES], span[JOBS_WORDS_SIZE];
+        const char *absence = member->linked ? "silent" : "away";
         int64_t absent_ms = member->link.absent_ms;
 
         if (!member->voter || absent_ms < LIMIT_AWAY_MS) {
@@ -83,10 +84,7 @@ bool problems_find_voter(struct problems *problems, const struct member *member)
                                        .command = "dlockctl members",
                                        .since_wall_ms = wall_ms_before((uint64_t)absent_ms) },
                      "The voter %s has been %s for %s", members_label(problems->members, member->name, label),
-                     member->away     ? "stopped"
-                     : member->linked ? "silent"
-                                      : "away",
-                     jobs_span((uint64_t)absent_ms, span));
+                     member->away ? "stopped" : absence, jobs_span((uint64_t)absent_ms, span));
         return true;
 }
 

@@ -244,8 +244,10 @@ static void code_reset_period(struct codec codec, struct wire_request *request)
 static void code_role(struct codec codec, struct wire_request *request)
 {
         enum { VOTER, WITNESS, GUEST };
-        uint8_t role = request->witness ? WITNESS : request->guest ? GUEST : VOTER;
+        uint8_t role = request->guest ? GUEST : VOTER;
 
+        if (request->witness)
+                role = WITNESS;
         codec_u8(codec, &role);
         codec_check(codec, role <= GUEST);
         if (codec.in) {

@@ -16,7 +16,7 @@ struct holding {
         struct server_request *request; /* NULL: the client has left, or has its answer */
         struct cluster *cluster;
         struct cluster_call *call;                       /* the open question */
-        char locks[DLOCK_LOCKS_MAX][DLOCK_NAME_MAX + 2]; /* that of the path, which may be too long; then others */
+        char locks[DLOCK_LOCKS_MAX][DLOCK_NAME_MAX + 2]; /* first the lock in the path, which may be too long */
         char *lock;                                      /* the first of them */
         size_t lock_count, checked_count;
         uid_t uid;
@@ -44,7 +44,7 @@ void holding_ask(struct holding *holding, const char *client, const struct dlock
                  cluster_handler handler);
 /* Ends earlier requests of the user that is_same finds equal, and calls start when all of them are undone. */
 void holding_take_turn(struct holding *holding, void (*start)(struct holding *holding));
-/* Asks for the locks. It handles every end but those for decided. */
+/* Acquires the locks. A yes or no goes to decided, and other outcomes are answered here. */
 void holding_acquire(struct holding *holding);
 /* Call it before you tell the client of a grant. True: request is NULL now. */
 bool holding_has_left(struct holding *holding);

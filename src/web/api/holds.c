@@ -110,7 +110,7 @@ static void use_hold(struct holding *holding, const struct dlock_row *row)
                 holding_ask(holding, holding->client, holding->releases_all && row->lease ? &close : &release,
                             on_released);
         else if (row->session == 0 && holding->ttl_ms > 0)
-                holding_acquire(holding); /* in vain: it is held, but not by this holder, who always has a lease */
+                holding_acquire(holding); /* this fails: a hold without a lease belongs to another holder */
         else if (row->session == 0)
                 holding_refuse(holding, 409, "no-lease", DLOCK_CAUSE_INVALID,
                                "The lock is held until it is released, so there is nothing to renew.");

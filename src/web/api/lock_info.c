@@ -8,8 +8,7 @@
 #include "base/cleanup.h"
 #include "base/name.h"
 
-/* Fields of the lock info that the note stores, the most important first, because a note is short. Created is the time
- * of the grant, and Path the name of the state. */
+/* The fields in the note, by importance. Created is the time of the grant, and Path is the name of the state. */
 static const char *const fields[] = { "ID", "Who", "Operation", "Version", "Info" };
 
 static void put_object(struct json_object **object)

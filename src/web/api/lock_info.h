@@ -1,4 +1,4 @@
-/* lock_info.h - what Terraform says of whoever locks a state. It is the note of the lock. */
+/* lock_info.h - Terraform's description of a holder. It is stored in the note of the lock. */
 #pragma once
 
 #include <stdbool.h>

@@ -291,7 +291,7 @@ static void ask_about(struct showing *showing, enum dlock_operation operation, c
         }
 }
 
-/* Those that wait would hear the same, but later. */
+/* Queued requests fail too, because they would get the same answer later. */
 static void fail_all(const struct dlock_answer *answer)
 {
         struct showing *showing;

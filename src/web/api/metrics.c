@@ -29,7 +29,7 @@ struct asker {
         struct server_request *request;
 };
 
-/* One look at everything, for all who ask meanwhile. Without an asker there is none. */
+/* One reading, which concurrent requests share. It exists only while a client waits. */
 static struct look {
         LIST_HEAD(, asker) askers;
         struct cluster *cluster;

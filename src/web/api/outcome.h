@@ -11,7 +11,7 @@ void outcome_answer(struct server_request *request, const struct dlock_answer *a
 void outcome_refuse(struct server_request *request, unsigned status, const char *kind, int cause, const char *detail);
 /* For a request that could not be submitted, with -errno. */
 void outcome_failed(struct server_request *request, int error);
-/* Status 503, for what a client may send again at once, because that is safe here. */
+/* Answers with status 503. The client may safely repeat its request. */
 void outcome_answer_later(struct server_request *request, const char *kind, const char *detail);
 /* Asks the cluster, or answers the request if that fails. The handler gets the request as its context. It is not
  * called after the client has left. */
