@@ -66,16 +66,18 @@ def refusal_of(answer):
     return answer.status, answer.json()["cause"], answer.json()["temporary"]
 
 
-def check_restored(cluster):
+def check_restored(cluster, tells_of_wait):
     assert programs.run(cluster, ACQUIRE) == ["Error recovering True"]
     with Web(cluster) as web:
         for answer in web.acquire("free", ttl_ms=60_000), web.ask("LOCK", "/terraform/shop", {"ID": "1"}, local=True):
             assert refusal_of(answer) == (503, "recovering", True) and answer.headers["Retry-After"]
+        if not tells_of_wait:
+            return
         health = web.ask("GET", "/health")
         assert health.status == 503 and "grants no" in health.json()["reason"], health
 
 
-def check_causes(program):
+def check_causes(program, tells_of_wait=True):
     cluster = Cluster(followers=0, settings=STEADY)
     cluster.leader.program = program
     with cluster:
@@ -83,7 +85,7 @@ def check_causes(program):
         assert tool(cluster, "lock", "--ttl=1h", "long")[0] == 0
         begin_anew(cluster.leader, backup(cluster, "backup"))
         assert tool(cluster, "forget-cluster", HOME=str(cluster.directory))[0] == 0
-        check_restored(cluster)
+        check_restored(cluster, tells_of_wait)
 
 
 def test_refusals_have_causes():
@@ -97,8 +99,10 @@ def test_refusals_of_the_last_release_have_causes():
 
 @takes_long
 def test_refusals_of_earlier_releases_have_causes():
-    for program in released(), programs_of_level_3() / "dlockd", programs_of_level_4() / "dlockd":
-        check_causes(program)
+    # At feature level 1, only a refusal shows that a restored cluster waits.
+    check_causes(released(), tells_of_wait=False)
+    check_causes(programs_of_level_3() / "dlockd")
+    check_causes(programs_of_level_4() / "dlockd")
 
 
 def test_refusals_over_http_have_causes():

@@ -170,3 +170,12 @@ TEST(each_refusal_has_a_cause)
                 expect_cause_of_refusal(result, values[i].name);
         }
 }
+
+TEST(refusal_by_a_rule_says_whether_the_client_came_over_tcp)
+{
+        struct wire_result result;
+
+        outcome_of_change(&node, WIRE_PREEMPT, &(struct replica_answer){ .outcome = LOCK_FORBIDDEN }, &result);
+        ck_assert_int_eq(result.cause, DLOCK_CAUSE_RULE_TCP);
+        ck_assert_int_eq(told(WIRE_PREEMPT, LOCK_FORBIDDEN).cause, DLOCK_CAUSE_RULE);
+}
