@@ -17,7 +17,6 @@
 
 struct question {
         struct server_request *request;
-        struct cluster_look *look; /* first this, then the call */
         struct cluster_call *call;
         char host[LIMIT_HOST_BYTES + 1]; /* this host, as rows name it */
 };
@@ -89,17 +88,28 @@ static void on_holders(const struct dlock_answer *answer, void *context)
                 send_answer(question, why_not_here(answer, question->host));
 }
 
+static void on_gone(_unused_ struct server_request *request, void *context)
+{
+        struct question *question = context;
+
+        (void)cluster_forget(question->call);
+        free(question);
+}
+
 /* A guest gives its own name as the host of its users (K4). Every other host has its host name. */
 static void on_view(const struct cluster_view *view, void *context)
 {
-        struct question *question = context;
+        struct question *question = alloc_zeroed(1, sizeof(*question));
+        struct server_request *request = context;
         const struct dlock_status *status = view->status->status;
         const struct member *node = status ? members_find(view->members, status->node) : NULL;
-        const char *name = question->request->name;
+        const char *name = request->name;
         char lock[DLOCK_NAME_MAX + 1];
         struct address server;
 
-        question->look = NULL;
+        question->request = request;
+        request->gone = on_gone;
+        request->context = question;
         if (!status) {
                 send_answer(question, view->status->reason);
                 return;
@@ -111,26 +121,7 @@ static void on_view(const struct cluster_view *view, void *context)
         query_lock(question, services_lock_of(name, lock) ? lock : name, on_holders);
 }
 
-static void on_gone(_unused_ struct server_request *request, void *context)
-{
-        struct question *question = context;
-
-        cluster_forget_look(question->look);
-        (void)cluster_forget(question->call);
-        free(question);
-}
-
 void here_answer(struct server_request *request)
 {
-        struct question *question = alloc_zeroed(1, sizeof(*question));
-        int r = cluster_look(request->cluster, on_view, question, &question->look);
-
-        if (r < 0) {
-                outcome_failed(request, r);
-                free(question);
-                return;
-        }
-        question->request = request;
-        request->gone = on_gone;
-        request->context = question;
+        outcome_look(request, VIEW_NODES, on_view);
 }

@@ -10,7 +10,6 @@
 #include "web/api/merge.h"
 #include "web/api/outcome.h"
 #include "web/cluster/cluster.h"
-#include "web/cluster/job_list.h"
 
 /* The most jobs in an answer, at 4 KiB each. It also limits the metrics: Prometheus keeps each name for weeks. */
 #define JOBS_MAX 1000
@@ -73,45 +72,31 @@ static void put_page(struct bytes *out, const char *text, const struct query *qu
         put_text(out, "}\n");
 }
 
-static void on_list(const struct dlock_answer *answer, const char *text, void *context)
+static void on_list(const struct cluster_view *view, void *context)
 {
         struct server_request *request = context;
         struct bytes out = { 0 };
         struct query query;
 
-        if (answer->outcome != DLOCK_YES) {
-                outcome_answer(request, answer);
+        if (view->last->outcome != DLOCK_YES) {
+                outcome_answer(request, view->last);
                 return;
         }
         (void)read_query(request, &query);
-        put_page(&out, text, &query);
+        put_page(&out, view->jobs, &query);
         server_answer(request, 200, "application/json", out.data, out.size);
         bytes_done(&out);
 }
 
-static void on_list_gone(_unused_ struct server_request *request, void *context)
-{
-        (void)job_list_forget(context);
-}
-
 void jobs_list(struct server_request *request)
 {
-        struct job_list_wish *wish;
         struct query query;
         const char *problem = read_query(request, &query);
-        int r;
 
-        if (problem) {
+        if (problem)
                 server_problem(request, 400, "bad-query", problem);
-                return;
-        }
-        r = job_list_ask(request->cluster, on_list, request, &wish);
-        if (r < 0) {
-                outcome_failed(request, r);
-                return;
-        }
-        request->gone = on_list_gone;
-        request->context = wish;
+        else
+                outcome_look(request, VIEW_JOBS, on_list);
 }
 
 /* --- /v1/jobs/NAME --- */

@@ -7,5 +7,5 @@
 void jobs_list(struct server_request *request);
 void jobs_show(struct server_request *request);
 
-/* Appends the metrics of the jobs in a text of job_list.h. is_whole: the text has all jobs. */
+/* Appends the metrics of the jobs in a text of VIEW_JOBS. is_whole: the text has all jobs. */
 void jobs_put_metrics(struct bytes *out, const char *text, bool is_whole);

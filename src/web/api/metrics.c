@@ -14,9 +14,7 @@
 #include "web/api/problems.h"
 #include "web/api/routes.h"
 #include "web/cluster/cluster.h"
-#include "web/cluster/job_list.h"
 #include "web/cluster/node_metrics.h"
-#include "web/cluster/problem_list.h"
 #include "web/http/server.h"
 #include "web/settings.h"
 
@@ -39,23 +37,21 @@ static struct look {
         char *remote;              /* metrics of a node on another host, when there is none on this one; NULL: none */
         size_t prefix;             /* number of the prefix whose locks are read */
         struct merge_locks locks;
-        struct services *services;  /* NULL: they could not be read */
-        struct job_list_wish *jobs; /* NULL: they are not being read */
+        struct cluster_look *view; /* first the services, then the jobs; NULL: neither is being read */
         /* The problems are read beside all else, so their timeouts do not add up. */
-        struct problem_list_wish *problems; /* NULL: they are not being read */
-        bool has_jobs;                      /* all else was read */
-        struct bytes tail;                  /* the metrics of jobs and problems */
+        struct cluster_look *problems; /* NULL: they are not being read */
+        bool has_jobs;                 /* all else was read */
+        struct bytes tail;             /* the metrics of services, jobs and problems */
 } look;
 
 static void end_look(void)
 {
         (void)node_metrics_free(look.reports);
         (void)cluster_forget(look.call);
-        (void)job_list_forget(look.jobs);
-        (void)problem_list_forget(look.problems);
+        cluster_forget_look(look.view);
+        cluster_forget_look(look.problems);
         bytes_done(&look.tail);
         merge_free_locks(&look.locks);
-        services_free(&look.services);
         free(look.remote);
         look = (struct look){ .prefix = 0 };
 }
@@ -147,16 +143,17 @@ static size_t count_standbys(const struct service *service)
 }
 
 /* Without a majority the numbers are not known. */
-static void put_counts(struct bytes *out, const char *metric, const char *help, size_t (*count)(const struct service *))
+static void put_counts(const struct services *services, const char *metric, const char *help,
+                       size_t (*count)(const struct service *))
 {
         struct bytes samples = { 0 };
 
-        for (size_t i = 0; i < look.services->count && !look.services->unsure; i++) {
+        for (size_t i = 0; i < services->count && !services->unsure; i++) {
                 line_printf(&samples, "%s{service=", metric);
-                merge_put_value(&samples, look.services->all[i].name);
-                line_printf(&samples, "} %zu\n", count(&look.services->all[i]));
+                merge_put_value(&samples, services->all[i].name);
+                line_printf(&samples, "} %zu\n", count(&services->all[i]));
         }
-        merge_put_metric(out, metric, help, &samples);
+        merge_put_metric(&look.tail, metric, help, &samples);
         bytes_done(&samples);
 }
 
@@ -171,13 +168,6 @@ static void answer_when_complete(void)
         put_nodes(&out);
         if (look.settings->prefix_count > 0)
                 merge_put_locks(&out, &look.locks);
-        if (look.services) {
-                put_services(&out, look.services);
-                put_counts(&out, "dlock_service_running", " On how many hosts a service runs and is healthy.",
-                           count_running);
-                put_counts(&out, "dlock_service_standbys", " How many healthy hosts wait to take a service over.",
-                           count_standbys);
-        }
         bytes_put(&out, look.tail.data, look.tail.size);
         while ((asker = LIST_FIRST(&look.askers))) {
                 LIST_REMOVE(asker, link);
@@ -188,14 +178,14 @@ static void answer_when_complete(void)
         end_look();
 }
 
-static void on_problems(const struct problems *problems, _unused_ void *context)
+static void on_problems(const struct cluster_view *view, _unused_ void *context)
 {
         look.problems = NULL;
-        problems_put_metrics(&look.tail, problems);
+        problems_put_metrics(&look.tail, view->problems);
         answer_when_complete();
 }
 
-/* --- jobs --- */
+/* --- services and jobs --- */
 
 static void finish_jobs(const char *jobs, bool has_all_jobs)
 {
@@ -205,49 +195,30 @@ static void finish_jobs(const char *jobs, bool has_all_jobs)
 }
 
 /* A node of version 1.0.0 refuses the question, and has no jobs. */
-static void on_jobs(const struct dlock_answer *answer, const char *text, void *context)
+static void on_jobs(const struct cluster_view *view, _unused_ void *context)
 {
-        (void)context;
-        look.jobs = NULL;
-        finish_jobs(text, answer->outcome == DLOCK_YES || answer->outcome == DLOCK_REJECTED);
+        look.view = NULL;
+        finish_jobs(view->jobs, view->last->outcome == DLOCK_YES || view->last->outcome == DLOCK_REJECTED);
 }
 
-static void read_jobs(void)
+static void on_services(const struct cluster_view *view, _unused_ void *context)
 {
-        if (job_list_ask(look.cluster, on_jobs, NULL, &look.jobs) < 0)
+        look.view = NULL;
+        if (view->services) {
+                put_services(&look.tail, view->services);
+                put_counts(view->services, "dlock_service_running", " On how many hosts a service runs and is healthy.",
+                           count_running);
+                put_counts(view->services, "dlock_service_standbys",
+                           " How many healthy hosts wait to take a service over.", count_standbys);
+        }
+        if (!view->services || cluster_look(look.cluster, VIEW_JOBS, on_jobs, NULL, &look.view) < 0)
                 finish_jobs("", false);
 }
 
-/* --- services --- */
-
-static void on_service(const struct dlock_answer *answer, void *context);
-
 static void read_services(void)
 {
-        struct dlock_request request;
-
-        /* After one page of locks, it looks only at those with waiters. */
-        if (!look.services)
-                look.services = services_new(SERVICES_UNITS, 1);
-        if (services_next(look.services, &request)) {
-                request.timeout_ms = PATIENCE_MS;
-                if (cluster_ask(look.cluster, NULL, &request, on_service, NULL, &look.call) >= 0)
-                        return;
-                services_free(&look.services);
-        }
-        read_jobs();
-}
-
-static void on_service(const struct dlock_answer *answer, _unused_ void *context)
-{
-        look.call = NULL;
-        if (answer->outcome == DLOCK_YES || answer->outcome == DLOCK_NO) {
-                services_take(look.services, answer);
-                read_services();
-                return;
-        }
-        services_free(&look.services);
-        finish_jobs("", false);
+        if (cluster_look(look.cluster, VIEW_SERVICES_QUICKLY, on_services, NULL, &look.view) < 0)
+                finish_jobs("", false);
 }
 
 /* --- locks --- */
@@ -346,7 +317,7 @@ void metrics_answer(struct server_request *request)
                                        "This program has no memory or descriptor left to ask the nodes.");
                         return;
                 }
-                (void)problem_list_ask(look.cluster, on_problems, NULL, &look.problems);
+                (void)cluster_look(look.cluster, VIEW_PROBLEMS, on_problems, NULL, &look.problems);
         }
         asker = alloc_zeroed(1, sizeof(*asker));
         asker->request = request;

@@ -6,25 +6,6 @@
 #include "web/api/routes.h"
 #include "web/cluster/cluster.h"
 
-static void on_gone(struct server_request *request, void *context)
-{
-        (void)request;
-        cluster_forget_look(context);
-}
-
-static void query_view(struct server_request *request, cluster_view_handler handler)
-{
-        struct cluster_look *look;
-        int r = cluster_look(request->cluster, handler, request, &look);
-
-        if (r < 0) {
-                outcome_failed(request, r);
-                return;
-        }
-        request->gone = on_gone;
-        request->context = look;
-}
-
 /* --- /health --- */
 
 /* Why no lock can be acquired. NULL: locks can be acquired. */
@@ -53,7 +34,7 @@ static void show_health(const struct cluster_view *view, void *context)
 
 void health_answer(struct server_request *request)
 {
-        query_view(request, show_health);
+        outcome_look(request, VIEW_NODES, show_health);
 }
 
 /* --- /v1/nodes --- */
@@ -88,5 +69,5 @@ static void show_nodes(const struct cluster_view *view, void *context)
 
 void nodes_answer(struct server_request *request)
 {
-        query_view(request, show_nodes);
+        outcome_look(request, VIEW_NODES, show_nodes);
 }

@@ -70,3 +70,21 @@ void outcome_ask(struct server_request *request, const struct dlock_request *que
         request->gone = on_gone;
         request->context = call;
 }
+
+static void on_look_gone(_unused_ struct server_request *request, void *context)
+{
+        cluster_forget_look(context);
+}
+
+void outcome_look(struct server_request *request, enum view_kind kind, cluster_view_handler handler)
+{
+        struct cluster_look *look;
+        int r = cluster_look(request->cluster, kind, handler, request, &look);
+
+        if (r < 0) {
+                outcome_failed(request, r);
+                return;
+        }
+        request->gone = on_look_gone;
+        request->context = look;
+}

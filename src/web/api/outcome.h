@@ -16,3 +16,4 @@ void outcome_answer_later(struct server_request *request, const char *kind, cons
 /* Asks the cluster, or answers the request if that fails. The handler gets the request as its context. It is not
  * called after the client has left. */
 void outcome_ask(struct server_request *request, const struct dlock_request *question, cluster_handler handler);
+void outcome_look(struct server_request *request, enum view_kind kind, cluster_view_handler handler);

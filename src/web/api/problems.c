@@ -5,7 +5,6 @@
 #include "report/problems.h"
 #include "web/api/merge.h"
 #include "web/api/outcome.h"
-#include "web/cluster/problem_list.h"
 
 /* The most problems in an answer. It also limits the metrics: Prometheus keeps each subject for weeks. */
 #define PROBLEMS_MAX 1000
@@ -21,32 +20,17 @@ static uint64_t read_limit(const struct server_request *request)
         return !text || (parse_u64(text, &limit) && limit <= PROBLEMS_MAX) ? limit : 0;
 }
 
-static void on_list(const struct problems *problems, void *context)
+static void on_list(const struct cluster_view *view, void *context)
 {
-        server_json(context, 200, problems_json(problems, (size_t)read_limit(context)));
-}
-
-static void on_gone(_unused_ struct server_request *request, void *context)
-{
-        (void)problem_list_forget(context);
+        server_json(context, 200, problems_json(view->problems, (size_t)read_limit(context)));
 }
 
 void problems_answer(struct server_request *request)
 {
-        struct problem_list_wish *wish;
-        int r;
-
-        if (read_limit(request) == 0) {
+        if (read_limit(request) == 0)
                 server_problem(request, 400, "bad-query", "limit must be a number from 1 to 1000.");
-                return;
-        }
-        r = problem_list_ask(request->cluster, on_list, request, &wish);
-        if (r < 0) {
-                outcome_failed(request, r);
-                return;
-        }
-        request->gone = on_gone;
-        request->context = wish;
+        else
+                outcome_look(request, VIEW_PROBLEMS, on_list);
 }
 
 /* --- metrics --- */

@@ -5,19 +5,26 @@
 
 struct cluster_look;
 struct cluster_subscription;
-struct members;
 
-/* What the cluster looked like at most a second ago. Valid until the handler returns. */
+/* VIEW_SERVICES_QUICKLY reads one page of locks, and then only the locks with waiters. */
+enum view_kind { VIEW_NODES, VIEW_JOBS, VIEW_PROBLEMS, VIEW_SERVICES, VIEW_SERVICES_QUICKLY, VIEW_KINDS };
+
+/* It has only the fields of its kind. They are valid until the handler returns. */
 struct cluster_view {
-        const struct dlock_answer *status; /* of DLOCK_OP_STATUS: look at its outcome first */
-        const struct members *members;     /* &members_none if the node did not give its status */
+        const struct dlock_answer *status; /* NODES, at most a second old: look at its outcome first */
+        const struct members *members;     /* NODES: &members_none if the node did not give its status */
+        const struct dlock_answer *last;   /* all other kinds: the answer that ended the reading */
+        const char *jobs;                  /* for jobs_next; empty unless last is a yes */
+        const struct problems *problems;
+        const struct services *services; /* NULL: the reading failed */
 };
 
+/* It must not call cluster_look for its own kind. */
 typedef void (*cluster_view_handler)(const struct cluster_view *view, void *context);
 
-/* Calls the handler with the view. All who ask within a second share one question to the node. 0, or as
- * cluster_ask fails. */
-int cluster_look(struct cluster *cluster, cluster_view_handler handler, void *context, struct cluster_look **ret_look);
+/* The event loop calls the handler later. Returns 0, or the -errno of cluster_ask. */
+int cluster_look(struct cluster *cluster, enum view_kind kind, cluster_view_handler handler, void *context,
+                 struct cluster_look **ret_look);
 /* For a look whose handler was not called yet: it will not be called. Accepts NULL. */
 void cluster_forget_look(struct cluster_look *look);
 
@@ -27,8 +34,8 @@ typedef void (*cluster_change_handler)(const struct dlock_change *change, void *
 
 /* All subscriptions share one watch. after: continue after this change, by its field "after". If that is not possible,
  * or with 0, the first change is DLOCK_CHANGE_ANEW: the subscription begins there, and does not report the locks that
- * are held already. Never NULL: the number of streams limits subscriptions. skipped: there may be more than
- * WEB_CHANGES_PER_SECOND, and then about so many were left out; NULL: it wants all. */
+ * are held already. Never NULL: the number of streams limits subscriptions. Above WEB_CHANGES_PER_SECOND, changes are
+ * left out, and skipped gets an estimate of their number. With skipped NULL, none is left out. */
 struct cluster_subscription *cluster_subscribe(struct cluster *cluster, uint64_t after, cluster_change_handler handler,
                                                void (*skipped)(uint64_t changes, void *context), void *context);
 /* Accepts NULL; returns NULL. Do not call it from a handler of a change. */

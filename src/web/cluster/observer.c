@@ -21,7 +21,7 @@ static void observe(void *context)
 {
         struct observer *observer = context;
 
-        view_iterate(&observer->view);
+        view_show(&observer->views[VIEW_NODES], NULL);
         changes_take(observer);
 }
 
@@ -64,7 +64,8 @@ struct cluster *cluster_free_observed(struct cluster *cluster)
                 return NULL;
         observer = cluster_get_context(cluster);
         changes_stop(&observer->changes);
-        view_done(&observer->view);
+        for (size_t i = 0; i < VIEW_KINDS; i++)
+                view_clear(&observer->views[i]);
         free(observer);
         return cluster_free(cluster);
 }

@@ -3,16 +3,23 @@
 
 #include <sys/queue.h>
 
+#include "base/bytes.h"
 #include "web/cluster/cluster.h"
 #include "web/limits.h"
 
-/* The last answers about the cluster. */
+/* One reading, and its result. */
 struct view {
-        uint64_t taken_ms; /* 0: never */
-        bool asking;
+        struct cluster *cluster;
+        enum view_kind kind;
+        struct cluster_call *call; /* NULL: no reading is in progress */
+        uint64_t fresh_until_ms;
         LIST_HEAD(, cluster_look) looking;
         struct dlock_answer *status;
-        struct members *members; /* NULL: the node was not asked for them */
+        struct members *members;
+        struct bytes jobs;
+        char after[DLOCK_NAME_MAX + 1]; /* the last job that was read */
+        struct problems *problems;
+        struct services *services;
 };
 
 /* The watch that all subscriptions share, and its last changes. */
@@ -30,13 +37,13 @@ struct changes {
 /* The context of the cluster. */
 struct observer {
         struct cluster *cluster;
-        struct view view;
+        struct view views[VIEW_KINDS];
         struct changes changes;
 };
 
-/* view.c: answers those who look, unless the view is being asked for. */
-void view_iterate(struct view *view);
-void view_done(struct view *view);
+/* view.c: calls the handlers of all looks, unless a reading is in progress. */
+void view_show(struct view *view, const struct dlock_answer *last);
+void view_clear(struct view *view);
 
 /* changes.c: takes what the watch reports. Call it after each dlock_process of the reader. */
 void changes_take(struct observer *observer);

@@ -1,129 +1,180 @@
-/* view.c - the state of the cluster, asked for once a second at most. */
+/* view.c - reads the nodes, jobs, problems or services. All who look during one reading share it.
+ *
+ * So the nodes answer one question at a time, and each list is in memory once, however many clients ask. */
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/alloc.h"
 #include "base/os/clock.h"
-#include "report/members.h"
+#include "report/problems.h"
 #include "web/cluster/observer.h"
 
-/* Nobody waits longer for a node that is silent. */
+/* For each request. A reading of problems ends after two that fail, and Prometheus waits for 10 s. */
 #define TIMEOUT_MS 3000
 
 struct cluster_look {
         LIST_ENTRY(cluster_look) link;
+        struct view *view;
         cluster_view_handler handler;
         void *context;
 };
 
-static struct view *get_view(const struct cluster *cluster)
-{
-        struct observer *observer = cluster_get_context(cluster);
+static const struct dlock_answer busy = { .outcome = DLOCK_UNKNOWN,
+                                          .reason = "Too many requests wait for the cluster." };
 
-        return &observer->view;
+static bool step_nodes(struct view *view, const struct dlock_answer *answer, struct dlock_request *request)
+{
+        if (!answer) {
+                request->operation = DLOCK_OP_STATUS;
+                return true;
+        }
+        if (!view->status) {
+                view->status = dlock_answer_keep(cluster_get_reader(view->cluster));
+                request->operation = DLOCK_OP_MEMBERS;
+                return answer->outcome == DLOCK_YES;
+        }
+        if (answer == &busy)
+                return false;
+        if (!view->members) {
+                view->members = members_take(cluster_get_reader(view->cluster));
+                request->operation = DLOCK_OP_LINKS;
+                return view->members->knows_links;
+        }
+        members_add_links(view->members, answer->outcome == DLOCK_YES ? answer->data : NULL);
+        return false;
 }
 
-static void forget_view(struct view *view)
+static bool step_jobs(struct view *view, const struct dlock_answer *answer, struct dlock_request *request)
 {
+        const char *text = answer && answer->data ? answer->data : "", *end = text;
+
+        if (answer && answer->outcome != DLOCK_YES) {
+                bytes_clear(&view->jobs);
+                return false;
+        }
+        *view->after = 0;
+        for (struct job job; jobs_next(&end, &job);)
+                (void)strcpy(view->after, job.name);
+        bytes_put(&view->jobs, text, (size_t)(end - text));
+        *request = jobs_request(NULL, view->after);
+        return !answer || (answer->more && *view->after);
+}
+
+static bool step_problems(struct view *view, const struct dlock_answer *answer, struct dlock_request *request)
+{
+        if (answer)
+                problems_take(view->problems, cluster_get_reader(view->cluster), answer);
+        else
+                view->problems = problems_new();
+        return problems_next(view->problems, request);
+}
+
+static bool step_services(struct view *view, const struct dlock_answer *answer, struct dlock_request *request)
+{
+        unsigned pages = view->kind == VIEW_SERVICES ? WEB_SEARCH_ROWS_MAX / DLOCK_PAGE_MAX : 1;
+
+        if (!answer)
+                view->services = services_new(SERVICES_UNITS, pages);
+        else if (answer->outcome == DLOCK_YES || answer->outcome == DLOCK_NO)
+                services_take(view->services, answer);
+        else
+                services_free(&view->services);
+        return view->services && services_next(view->services, request);
+}
+
+/* A step takes an answer, or NULL at the start, and fills in the next request. False: the reading is over. */
+static const struct {
+        bool (*step)(struct view *view, const struct dlock_answer *answer, struct dlock_request *request);
+        uint32_t timeout_ms; /* 0: the default */
+        uint32_t kept_ms;    /* the result is reused for this time, and the reading goes on if nobody looks */
+} kinds[VIEW_KINDS] = {
+        [VIEW_NODES] = { step_nodes, TIMEOUT_MS, WEB_VIEW_MS },     [VIEW_JOBS] = { step_jobs, TIMEOUT_MS, 0 },
+        [VIEW_PROBLEMS] = { step_problems, TIMEOUT_MS, 0 },         [VIEW_SERVICES] = { step_services, 0, 0 },
+        [VIEW_SERVICES_QUICKLY] = { step_services, TIMEOUT_MS, 0 },
+};
+
+void view_clear(struct view *view)
+{
+        view->call = cluster_forget(view->call);
         view->status = dlock_answer_free(view->status);
         members_free(&view->members);
+        bytes_done(&view->jobs);
+        problems_free(&view->problems);
+        services_free(&view->services);
 }
 
-static void show_view(struct view *view)
+void view_show(struct view *view, const struct dlock_answer *last)
 {
-        const struct cluster_view shown = { view->status, view->members ? view->members : &members_none };
+        const struct cluster_view shown = { view->status,   view->members ? view->members : &members_none,
+                                            last,           (const char *)view->jobs.data,
+                                            view->problems, view->services };
         struct cluster_look *look;
 
-        while ((look = LIST_FIRST(&view->looking))) {
+        while (!view->call && (look = LIST_FIRST(&view->looking))) {
                 LIST_REMOVE(look, link);
                 look->handler(&shown, look->context);
                 free(look);
         }
 }
 
-static void finish_view(struct view *view)
+static void on_answer(const struct dlock_answer *answer, void *context);
+
+/* Returns 0 if it has sent the next request, or if the reading is over. */
+static int advance(struct view *view, const struct dlock_answer *answer)
 {
-        view->asking = false;
-        view->taken_ms = clock_monotonic_ms();
-        show_view(view);
+        struct dlock_request request = { 0 };
+
+        if (!kinds[view->kind].step(view, answer, &request))
+                return 0;
+        request.timeout_ms = kinds[view->kind].timeout_ms;
+        return cluster_ask(view->cluster, NULL, &request, on_answer, view, &view->call);
 }
 
-static void on_links(const struct dlock_answer *answer, void *context)
+static void on_answer(const struct dlock_answer *answer, void *context)
 {
-        struct cluster *cluster = context;
+        struct view *view = context;
 
-        members_add_links(get_view(cluster)->members, answer->outcome == DLOCK_YES ? answer->data : NULL);
-        finish_view(get_view(cluster));
+        view->call = NULL;
+        while (advance(view, answer) < 0)
+                answer = &busy;
+        if (view->call)
+                return;
+        bytes_put(&view->jobs, "", 1);
+        view->fresh_until_ms = clock_monotonic_ms() + kinds[view->kind].kept_ms;
+        view_show(view, answer);
+        if (kinds[view->kind].kept_ms == 0)
+                view_clear(view);
 }
 
-static void on_members(const struct dlock_answer *answer, void *context)
+int cluster_look(struct cluster *cluster, enum view_kind kind, cluster_view_handler handler, void *context,
+                 struct cluster_look **ret_look)
 {
-        struct cluster *cluster = context;
-        const struct dlock_request request = { .operation = DLOCK_OP_LINKS, .timeout_ms = TIMEOUT_MS };
+        struct observer *observer = cluster_get_context(cluster);
+        struct view *view = &observer->views[kind];
 
-        (void)answer;
-        get_view(cluster)->members = members_take(cluster_get_reader(cluster));
-        if (!get_view(cluster)->members->knows_links ||
-            cluster_ask(cluster, NULL, &request, on_links, cluster, NULL) < 0)
-                finish_view(get_view(cluster));
-}
+        if (!view->call && LIST_EMPTY(&view->looking) && clock_monotonic_ms() >= view->fresh_until_ms) {
+                int r;
 
-static void on_status(const struct dlock_answer *answer, void *context)
-{
-        struct cluster *cluster = context;
-        const struct dlock_request request = { .operation = DLOCK_OP_MEMBERS, .timeout_ms = TIMEOUT_MS };
-
-        forget_view(get_view(cluster));
-        get_view(cluster)->status = dlock_answer_keep(cluster_get_reader(cluster));
-        if (answer->outcome != DLOCK_YES || cluster_ask(cluster, NULL, &request, on_members, cluster, NULL) < 0)
-                finish_view(get_view(cluster));
-}
-
-void view_iterate(struct view *view)
-{
-        if (!view->asking && !LIST_EMPTY(&view->looking))
-                show_view(view);
-}
-
-static bool is_fresh(const struct view *view)
-{
-        return view->taken_ms != 0 && clock_monotonic_ms() - view->taken_ms < WEB_VIEW_MS;
-}
-
-int cluster_look(struct cluster *cluster, cluster_view_handler handler, void *context, struct cluster_look **ret_look)
-{
-        const struct dlock_request request = { .operation = DLOCK_OP_STATUS, .timeout_ms = TIMEOUT_MS };
-        struct view *view = get_view(cluster);
-        struct cluster_look *look;
-
-        if (!view->asking && !is_fresh(view)) {
-                int r = cluster_ask(cluster, NULL, &request, on_status, cluster, NULL);
-
+                view_clear(view);
+                view->cluster = cluster;
+                view->kind = kind;
+                r = advance(view, NULL);
                 if (r < 0)
                         return r;
-                view->asking = true;
         }
-        look = alloc_zeroed(1, sizeof(*look));
-        *look = (struct cluster_look){ .handler = handler, .context = context };
-        LIST_INSERT_HEAD(&view->looking, look, link);
+        *ret_look = alloc_zeroed(1, sizeof(**ret_look));
+        **ret_look = (struct cluster_look){ .view = view, .handler = handler, .context = context };
+        LIST_INSERT_HEAD(&view->looking, *ret_look, link);
         cluster_wake(cluster);
-        *ret_look = look;
         return 0;
 }
 
 void cluster_forget_look(struct cluster_look *look)
 {
-        if (look)
-                LIST_REMOVE(look, link);
+        if (!look)
+                return;
+        LIST_REMOVE(look, link);
+        if (look->view->call && LIST_EMPTY(&look->view->looking) && kinds[look->view->kind].kept_ms == 0)
+                view_clear(look->view);
         free(look);
-}
-
-void view_done(struct view *view)
-{
-        struct cluster_look *look;
-
-        while ((look = LIST_FIRST(&view->looking))) {
-                LIST_REMOVE(look, link);
-                free(look);
-        }
-        forget_view(view);
 }
