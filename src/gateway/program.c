@@ -1,0 +1,124 @@
+#include "gateway/program.h"
+
+#include <errno.h>
+#include <getopt.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+#include <systemd/sd-daemon.h>
+
+#include "base/diag.h"
+#include "config/reader.h"
+
+/* A default address may be left out: some hosts lack IPv6, and only root can write to /run. */
+static int open_address(const char *text, uint16_t port, bool is_default, struct listen_sockets *sockets)
+{
+        struct address address;
+        const char *problem = ini_address(text, port, &address);
+        int r;
+
+        if (problem) {
+                diag_error("%s is no address%s%s: expected a socket path or a numeric address", text,
+                           *problem ? ": " : "", problem);
+                return -EINVAL;
+        }
+        r = listen_bind(&address, sockets);
+        if (is_default && strchr(address.host, ':') && (r == -EAFNOSUPPORT || r == -EADDRNOTAVAIL))
+                return 0;
+        if (is_default && address.kind == ADDRESS_UNIX && (r == -EACCES || r == -EROFS)) {
+                diag_notice("uses only port %u, because it cannot listen on %s: %s", port, text, strerror(-r));
+                return 0;
+        }
+        if (r < 0)
+                diag_error("cannot listen on %s: %s", text,
+                           r == -EINVAL ? "expected a socket path or a numeric address" : strerror(-r));
+        return r;
+}
+
+static int open_sockets(const char *addresses, const char *defaults, uint16_t port, struct listen_sockets *sockets)
+{
+        const char *rest = addresses ? addresses : defaults;
+        char text[LIMIT_ADDRESS_BYTES + 16];
+        int r = listen_adopt("clients", sockets);
+
+        if (r < 0)
+                diag_error("cannot use the sockets of systemd: %s", strerror(-r));
+        while (r == 0 && !gateway_is_activated(sockets) && ini_list_next(&rest, text, sizeof(text)))
+                r = open_address(text, port, !addresses, sockets);
+        if (r < 0 || sockets->count > 0)
+                return r;
+        diag_error("--listen has no address: expected a socket path or a numeric address");
+        return -EINVAL;
+}
+
+bool gateway_is_activated(const struct listen_sockets *sockets)
+{
+        return sockets->count > 0 && !sockets->own[0];
+}
+
+void gateway_read_arguments(struct gateway *gateway, int argc, char **argv)
+{
+        enum { CHECK = 256, LISTEN, VERSION };
+        static const struct option all[] = {
+                { "config", required_argument, NULL, 'c' },    { "check-config", no_argument, NULL, CHECK },
+                { "listen", required_argument, NULL, LISTEN }, { "help", no_argument, NULL, 'h' },
+                { "version", no_argument, NULL, VERSION },     { 0 },
+        };
+        const struct option *options = gateway->has_settings ? all : all + 2;
+        int option;
+
+        while ((option = getopt_long(argc, argv, gateway->has_settings ? "c:h" : "h", options, NULL)) != -1)
+                switch (option) {
+                case 'c':
+                        gateway->settings = optarg;
+                        break;
+                case CHECK:
+                        gateway->check_only = true;
+                        break;
+                case LISTEN:
+                        gateway->addresses = optarg;
+                        break;
+                case 'h':
+                        (void)fputs(gateway->usage, stdout);
+                        exit(EXIT_SUCCESS);
+                case VERSION:
+                        (void)printf("%s " DLOCK_VERSION "\n", gateway->name);
+                        exit(EXIT_SUCCESS);
+                default:
+                        exit(EXIT_USAGE);
+                }
+        if (optind == argc)
+                return;
+        (void)fprintf(stderr, "%1$s: unexpected word %2$s: see \"%1$s --help\"\n", gateway->name, argv[optind]);
+        exit(EXIT_USAGE);
+}
+
+int gateway_run(struct gateway *gateway, void *context)
+{
+        struct loop_source *interrupt = NULL, *terminate = NULL;
+        int r = open_sockets(gateway->addresses, gateway->default_addresses, gateway->port, &gateway->sockets);
+        bool is_reported = r < 0;
+
+        (void)signal(SIGPIPE, SIG_IGN);
+        if (r == 0)
+                r = loop_new(&gateway->loop);
+        if (r == 0)
+                r = loop_add_signal(gateway->loop, SIGINT, gateway->on_signal, context, &interrupt);
+        if (r == 0)
+                r = loop_add_signal(gateway->loop, SIGTERM, gateway->on_signal, context, &terminate);
+        if (r == 0)
+                r = gateway->start(context);
+        if (r == 0) {
+                (void)sd_notify(0, "READY=1");
+                r = loop_run(gateway->loop);
+                (void)sd_notify(0, "STOPPING=1");
+        }
+        if (r < 0 && !is_reported)
+                diag_error("%s ends: %s", gateway->name, strerror(-r));
+        gateway->finish(context);
+        loop_source_free(interrupt);
+        loop_source_free(terminate);
+        (void)loop_free(gateway->loop);
+        listen_close(&gateway->sockets);
+        return r < 0 ? EXIT_FAILURE : EXIT_SUCCESS;
+}
