@@ -1,14 +1,13 @@
 #include "dlockd/exposition.h"
 
 #include <inttypes.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "base/cleanup.h"
+#include "format/line.h"
 
 /* The longest sample has the names of a metric and of two nodes. */
-#define SAMPLE_BYTES 512
 
 static const struct {
         uint64_t ns;
@@ -30,43 +29,34 @@ void histogram_add(struct histogram *histogram, uint64_t ns, uint64_t count)
         histogram->sum_ns += ns * count;
 }
 
-static void _printf_(2, 3) print(struct exposition *text, const char *format, ...)
-{
-        char line[SAMPLE_BYTES];
-        va_list values;
-
-        va_start(values, format);
-        (void)vsnprintf(line, sizeof(line), format, values);
-        va_end(values);
-        bytes_put(text->out, line, strlen(line));
-}
-
 void exposition_begin(struct exposition *text, const char *name, const char *type, const char *help)
 {
         text->name = name;
-        print(text, "# HELP %s %s\n# TYPE %s %s\n", name, help, name, type);
+        line_printf(text->out, "# HELP %s %s\n# TYPE %s %s\n", name, help, name, type);
 }
 
 void exposition_put(struct exposition *text, const char *labels, uint64_t value)
 {
-        print(text, "%s{node=\"%s\"%s%s} %" PRIu64 "\n", text->name, text->node, *labels ? "," : "", labels, value);
+        line_printf(text->out, "%s{node=\"%s\"%s%s} %" PRIu64 "\n", text->name, text->node, *labels ? "," : "", labels,
+                    value);
 }
 
 void exposition_put_seconds(struct exposition *text, double seconds)
 {
-        print(text, "%s{node=\"%s\"} %.9g\n", text->name, text->node, seconds);
+        line_printf(text->out, "%s{node=\"%s\"} %.9g\n", text->name, text->node, seconds);
 }
 
 /* count includes all shorter buckets. */
 static void print_bucket(struct exposition *text, const char *seconds, uint64_t count)
 {
-        print(text, "%s_bucket{node=\"%s\",le=\"%s\"} %" PRIu64 "\n", text->name, text->node, seconds, count);
+        line_printf(text->out, "%s_bucket{node=\"%s\",le=\"%s\"} %" PRIu64 "\n", text->name, text->node, seconds,
+                    count);
 }
 
 static void print_total(struct exposition *text, double seconds, uint64_t count)
 {
-        print(text, "%s_sum{node=\"%s\"} %.9g\n", text->name, text->node, seconds);
-        print(text, "%s_count{node=\"%s\"} %" PRIu64 "\n", text->name, text->node, count);
+        line_printf(text->out, "%s_sum{node=\"%s\"} %.9g\n", text->name, text->node, seconds);
+        line_printf(text->out, "%s_count{node=\"%s\"} %" PRIu64 "\n", text->name, text->node, count);
 }
 
 void exposition_put_histogram(struct exposition *text, const struct histogram *histogram)

@@ -7,6 +7,11 @@
 
 #include "base/parse.h"
 
+void line_put(struct bytes *text, const char *piece)
+{
+        bytes_put(text, piece, strlen(piece));
+}
+
 void line_printf(struct bytes *text, const char *format, ...)
 {
         va_list values;

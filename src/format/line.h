@@ -13,7 +13,8 @@ struct line {
         bool bad;
 };
 
-/* Appends formatted text, without a zero after it. The caller writes the separators and the newline. */
+/* Both append text, without a zero after it. The caller writes the separators and the newline. */
+void line_put(struct bytes *text, const char *piece);
 void line_printf(struct bytes *text, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
 /* Starts to read the first line of *text, and moves *text to the next one. False: *text is NULL, or has no whole

@@ -6,6 +6,7 @@
 
 #include "base/cleanup.h"
 #include "base/parse.h"
+#include "format/line.h"
 #include "report/jobs_json.h"
 #include "web/api/merge.h"
 #include "web/api/outcome.h"
@@ -13,11 +14,6 @@
 
 /* The most jobs in an answer, at 4 KiB each. It also limits the metrics: Prometheus keeps each name for weeks. */
 #define JOBS_MAX 1000
-
-static void put_text(struct bytes *out, const char *text)
-{
-        bytes_put(out, text, strlen(text));
-}
 
 /* --- /v1/jobs --- */
 
@@ -44,8 +40,8 @@ static const char *read_query(const struct server_request *request, struct query
 /* Takes the object over. As objects of json-c, the jobs of an answer would take several times the memory. */
 static void put_json(struct bytes *out, const char *before, struct json_object *object)
 {
-        put_text(out, before);
-        put_text(out, json_object_to_json_string_ext(object, JSON_C_TO_STRING_PLAIN | JSON_C_TO_STRING_NOSLASHESCAPE));
+        line_put(out, before);
+        line_put(out, json_object_to_json_string_ext(object, JSON_C_TO_STRING_PLAIN | JSON_C_TO_STRING_NOSLASHESCAPE));
         (void)json_object_put(object);
 }
 
@@ -55,7 +51,7 @@ static void put_page(struct bytes *out, const char *text, const struct query *qu
         uint64_t all = 0, late = 0, found = 0;
         struct job job;
 
-        put_text(out, "{\"jobs\":[");
+        line_put(out, "{\"jobs\":[");
         while (jobs_next(&text, &job)) {
                 if (job.removed)
                         continue;
@@ -69,7 +65,7 @@ static void put_page(struct bytes *out, const char *text, const struct query *qu
         put_json(out, "],\"next\":", tool_json_text(found > query->limit ? last : NULL));
         put_json(out, ",\"count\":", json_object_new_uint64(all));
         put_json(out, ",\"late_count\":", json_object_new_uint64(late));
-        put_text(out, "}\n");
+        line_put(out, "}\n");
 }
 
 static void on_list(const struct cluster_view *view, void *context)
@@ -171,7 +167,7 @@ void jobs_put_metrics(struct bytes *out, const char *text, bool is_whole)
         merge_put_metric(out, "dlock_job_last_duration_seconds", " How long the last run that has ended took.",
                          &samples.duration);
         merge_put_metric(out, "dlock_jobs_left_out", " 1 if some jobs are missing here.", &(const struct bytes){ 0 });
-        put_text(out, is_whole && samples.count <= JOBS_MAX ? "dlock_jobs_left_out 0\n" : "dlock_jobs_left_out 1\n");
+        line_put(out, is_whole && samples.count <= JOBS_MAX ? "dlock_jobs_left_out 0\n" : "dlock_jobs_left_out 1\n");
         bytes_done(&samples.late);
         bytes_done(&samples.success);
         bytes_done(&samples.duration);

@@ -6,13 +6,9 @@
 #include <string.h>
 
 #include "base/cleanup.h"
+#include "format/line.h"
 
 #define HELP "# HELP "
-
-static void put_text(struct bytes *out, const char *text)
-{
-        bytes_put(out, text, strlen(text));
-}
 
 /* --- several nodes --- */
 
@@ -94,22 +90,22 @@ void merge_texts(struct bytes *out, const char *const texts[], size_t count)
 
 void merge_put_value(struct bytes *out, const char *text)
 {
-        put_text(out, "\"");
+        line_put(out, "\"");
         for (; *text; text++)
                 switch (*text) {
                 case '\\':
-                        put_text(out, "\\\\");
+                        line_put(out, "\\\\");
                         break;
                 case '"':
-                        put_text(out, "\\\"");
+                        line_put(out, "\\\"");
                         break;
                 case '\n':
-                        put_text(out, "\\n");
+                        line_put(out, "\\n");
                         break;
                 default:
                         bytes_put(out, text, 1);
                 }
-        put_text(out, "\"");
+        line_put(out, "\"");
 }
 
 void merge_put_sample(struct bytes *out, const char *metric, const char *lock, const char *format, ...)
@@ -120,12 +116,12 @@ void merge_put_sample(struct bytes *out, const char *metric, const char *lock, c
         va_start(values, format);
         (void)vsnprintf(value, sizeof(value), format, values);
         va_end(values);
-        put_text(out, metric);
-        put_text(out, "{lock=");
+        line_put(out, metric);
+        line_put(out, "{lock=");
         merge_put_value(out, lock);
-        put_text(out, "} ");
-        put_text(out, value);
-        put_text(out, "\n");
+        line_put(out, "} ");
+        line_put(out, value);
+        line_put(out, "\n");
 }
 
 void merge_add_lock(struct merge_locks *locks, const struct dlock_row *row)
@@ -146,12 +142,12 @@ void merge_add_lock(struct merge_locks *locks, const struct dlock_row *row)
 
 void merge_put_metric(struct bytes *out, const char *name, const char *help, const struct bytes *samples)
 {
-        put_text(out, HELP);
-        put_text(out, name);
-        put_text(out, help);
-        put_text(out, "\n# TYPE ");
-        put_text(out, name);
-        put_text(out, " gauge\n");
+        line_put(out, HELP);
+        line_put(out, name);
+        line_put(out, help);
+        line_put(out, "\n# TYPE ");
+        line_put(out, name);
+        line_put(out, " gauge\n");
         if (samples->size > 0)
                 bytes_put(out, samples->data, samples->size);
 }
@@ -164,7 +160,7 @@ void merge_put_locks(struct bytes *out, const struct merge_locks *locks)
         merge_put_metric(out, "dlock_lock_waiters", " Waiters of the lock.", &locks->waiters);
         merge_put_metric(out, "dlock_locks_left_out", " 1 if some locks with the prefixes in web.ini are missing here.",
                          &(const struct bytes){ 0 });
-        put_text(out, locks->lacks_some ? "dlock_locks_left_out 1\n" : "dlock_locks_left_out 0\n");
+        line_put(out, locks->lacks_some ? "dlock_locks_left_out 1\n" : "dlock_locks_left_out 0\n");
 }
 
 void merge_free_locks(struct merge_locks *locks)

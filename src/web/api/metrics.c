@@ -58,28 +58,23 @@ static void end_look(void)
 
 /* --- the answer --- */
 
-static void put_text(struct bytes *out, const char *text)
-{
-        bytes_put(out, text, strlen(text));
-}
-
 /* A comment tells why a node has no metrics. */
 static void put_reach(struct bytes *out)
 {
         struct node_metrics_answer report;
 
-        put_text(out, "# HELP dlock_up 1 if the node with this socket answers.\n# TYPE dlock_up gauge\n");
+        line_put(out, "# HELP dlock_up 1 if the node with this socket answers.\n# TYPE dlock_up gauge\n");
         for (size_t i = 0; node_metrics_get(look.reports, i, &report); i++) {
                 bool answers = report.outcome == DLOCK_YES || report.outcome == DLOCK_REJECTED;
 
                 if (report.outcome != DLOCK_YES) {
-                        put_text(out, "# ");
+                        line_put(out, "# ");
                         merge_put_value(out, report.reason);
-                        put_text(out, "\n");
+                        line_put(out, "\n");
                 }
-                put_text(out, "dlock_up{server=");
+                line_put(out, "dlock_up{server=");
                 merge_put_value(out, report.server);
-                put_text(out, answers ? "} 1\n" : "} 0\n");
+                line_put(out, answers ? "} 1\n" : "} 0\n");
         }
 }
 
@@ -98,13 +93,13 @@ static void put_nodes(struct bytes *out)
 
 static void put_state(struct bytes *samples, const char *service, const char *host, enum service_phase phase)
 {
-        put_text(samples, "dlock_service_state{service=");
+        line_put(samples, "dlock_service_state{service=");
         merge_put_value(samples, service);
-        put_text(samples, ",host=");
+        line_put(samples, ",host=");
         merge_put_value(samples, host);
-        put_text(samples, ",state=");
+        line_put(samples, ",state=");
         merge_put_value(samples, service_phase_name(phase));
-        put_text(samples, "} 1\n");
+        line_put(samples, "} 1\n");
 }
 
 static void put_services(struct bytes *out, const struct services *services)

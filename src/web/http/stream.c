@@ -4,6 +4,7 @@
 
 #include "base/alloc.h"
 #include "base/cleanup.h"
+#include "format/line.h"
 #include "web/http/server_internal.h"
 
 struct server_stream {
@@ -97,20 +98,15 @@ struct server_stream *server_stream_open(struct server_request *request, void (*
         return stream;
 }
 
-static void append_text(struct server_stream *stream, const char *text)
-{
-        bytes_put(&stream->unsent, text, strlen(text));
-}
-
 /* A line break in the text would begin another field. */
 static void put_field(struct server_stream *stream, const char *name, const char *text)
 {
         do {
                 size_t size = strcspn(text, "\r\n");
 
-                append_text(stream, name);
+                line_put(&stream->unsent, name);
                 bytes_put(&stream->unsent, text, size);
-                append_text(stream, "\n");
+                line_put(&stream->unsent, "\n");
                 text += size + (text[size] != 0);
         } while (*text);
 }
@@ -136,7 +132,7 @@ void server_stream_send(struct server_stream *stream, const char *event, const c
         if (id)
                 put_field(stream, "id: ", id);
         put_field(stream, "data: ", data);
-        append_text(stream, "\n");
+        line_put(&stream->unsent, "\n");
         if (is_lagging(stream))
                 abort_stream(stream);
         else
@@ -159,7 +155,7 @@ void streams_beat(struct server *server)
 
         LIST_FOREACH(stream, &server->streams, link)
                 if (stream->sleeps) {
-                        append_text(stream, ":\n\n");
+                        line_put(&stream->unsent, ":\n\n");
                         wake_stream(stream);
                 }
 }
