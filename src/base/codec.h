@@ -53,16 +53,16 @@ void codec_flags(struct codec codec, size_t count, bool *const fields[]);
 /* Zero-terminated, of less than capacity bytes, with the size before it in one byte or two. */
 void codec_text8(struct codec codec, char *field, size_t capacity);
 void codec_text16(struct codec codec, char *field, size_t capacity);
-/* So many, without a size before them. */
+/* Exactly size bytes, without a length before them. */
 void codec_bytes(struct codec codec, uint8_t *field, size_t size);
 void codec_id128(struct codec codec, struct id128 *field);
 void codec_lock_name(struct codec codec, bool may_be_empty, struct lock_name *field);
 void codec_client_id(struct codec codec, bool may_be_empty, struct client_id *field);
 void codec_principal(struct codec codec, struct principal *field);
-/* These are read in place: they show a part of what is read. */
+/* These are read in place: they point into the input. */
 void codec_blob(struct codec codec, size_t size_max, const uint8_t **data, size_t *size);
 /* Only a hold or a waiter has a state. Everywhere else, a holder with one is malformed. */
 void codec_holder(struct codec codec, struct holder_view *field);
 void codec_holder_with_state(struct codec codec, struct holder_view *field);
-/* In order after first. */
+/* The names must be sorted, and greater than first. */
 void codec_names(struct codec codec, const struct lock_name *first, struct names_view *field);

@@ -1,5 +1,4 @@
-/* digest.h - 256 bits that stand for something longer: the SHA-256 of a node's public key, or of the secret of an
- * invite. */
+/* digest.h - the SHA-256 of a node's public key, or of the secret of an invite. */
 #pragma once
 
 #include <stdbool.h>
@@ -11,7 +10,7 @@ struct digest {
         uint8_t bytes[32];
 };
 
-/* 64 hexadecimal digits and the end. */
+/* 64 hexadecimal digits and the zero. */
 #define DIGEST_TEXT_BYTES 65
 
 bool digest_equal(const struct digest *a, const struct digest *b);

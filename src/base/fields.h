@@ -32,15 +32,15 @@ struct lock_fields {
         uint64_t session;  /* in which the lock is wanted, or which is to end; 0: none */
         uint32_t ttl_ms;   /* of a new session or lease; 0: none */
         uint32_t delay_ms; /* lock-delay of that session or lease; 0: none */
-        /* the lock is wanted only if its period was not used up for so long, and the grant uses it up; 0: always. It
+        /* The lock is granted at most once in this time; 0: no limit. It
          * may have the bit PERIOD_AT_BEGIN. BEGIN: of the hold */
         uint64_t period_ms;
         union {
-                /* 0: alone; SLOTS_SHARED, or up to how many hold it together. All of them say the same */
+                /* 0: exclusive; else SLOTS_SHARED, or the most holders. All holders must agree on it */
                 uint16_t slots;
                 uint16_t run; /* BEGIN, RELEASE: below */
         };
-        /* locks that are wanted with that of name, all or none. They are exclusive and have no period. Borrowed */
+        /* more locks that are wanted, all or none. They are exclusive and have no period. Borrowed */
         struct names_view further;
         bool wait;                 /* in the queue, if need be. Only in a session or with a ttl */
         bool now;                  /* a lease is broken at once, although its holder may rely on it */
@@ -76,20 +76,22 @@ static inline uint64_t run_late_ms(uint64_t expect_ms)
         return expect_ms + expect_ms / 8;
 }
 
-/* The period of a BEGIN. That of a daily job is 20 hours, so that a run may begin earlier than on the day before. */
+/* The period of a BEGIN. A daily job gets 20 hours, so that a run may begin earlier than on the day before. */
 static inline uint64_t run_period_ms(uint16_t run, uint64_t period_ms)
 {
         uint64_t shorter_ms = period_ms * 5 / 6;
 
         if (run & RUN_ONCE_FOR)
                 return LIMIT_JOB_WATCHED_MS;
-        return !(run & RUN_EVERY) ? period_ms : shorter_ms > LIMIT_PERIOD_MIN_MS ? shorter_ms : LIMIT_PERIOD_MIN_MS;
+        if (!(run & RUN_EVERY))
+                return period_ms;
+        return shorter_ms > LIMIT_PERIOD_MIN_MS ? shorter_ms : LIMIT_PERIOD_MIN_MS;
 }
 
 /* The fields from session to further, which say how a lock is wanted. The names in further must be in order after
  * name. */
 void lock_fields_code(struct codec codec, struct lock_fields *fields);
-/* Those of BEGIN, and that of RELEASE, which is left out if it says nothing. */
+/* The fields of a BEGIN, and the field run of a RELEASE. A RELEASE leaves it out if it is 0. */
 void lock_fields_code_begin(struct codec codec, struct lock_fields *fields);
 void lock_fields_code_end(struct codec codec, struct lock_fields *fields);
 /* The field due. It must fit the token and the holder, so these come first. */

@@ -8,7 +8,7 @@
 
 #include "base/digest.h"
 
-/* The nodes of a host have numbers: 0 is the leader, and followers have up to this one. */
+/* The nodes of a host have numbers: 0 is the leader, and this is the highest follower. */
 #define CONFIG_INSTANCE_MAX 250
 /* In the directory of a node: the SHA-256 of its public key, in hexadecimal digits. The key itself may be elsewhere, or
  * encrypted. */

@@ -4,16 +4,21 @@
 
 #include "base/cleanup.h"
 
+static size_t find_length(uint8_t first)
+{
+        if (first < 0x80)
+                return 1;
+        if (first < 0xc2 || first > 0xf7)
+                return 0;
+        return 2u + (first >= 0xe0) + (first >= 0xf0);
+}
+
 /* The table of well-formed sequences in RFC 3629, section 4. libc's own decoder depends on the locale. */
 size_t sanitize_decode(const char *text, size_t size, uint32_t *ret_code)
 {
         static const uint32_t smallest[] = { 0, 0, 0x80, 0x800, 0x10000 };
         const uint8_t *s = (const uint8_t *)text;
-        size_t length = s[0] < 0x80                    ? 1
-                        : s[0] >= 0xc2 && s[0] <= 0xdf ? 2
-                        : (s[0] & 0xf0) == 0xe0        ? 3
-                        : (s[0] & 0xf8) == 0xf0        ? 4
-                                                       : 0;
+        size_t length = find_length(s[0]);
         uint32_t code;
 
         if (length == 0 || length > size)

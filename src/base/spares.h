@@ -1,4 +1,4 @@
-/* spares.h - keeps freed objects for the next ones of their kind.
+/* spares.h - keeps freed objects for reuse.
  *
  * A leader allocates and frees several objects for each request, a whole batch at a time. malloc(3) is quick for only
  * seven objects of a size. */

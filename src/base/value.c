@@ -55,16 +55,14 @@ bool value_parse(const struct value *value, const char *text, void *target)
 
 static const char *format_number(const struct value *value, uint64_t number, char text[32])
 {
-        bool is_duration = value->kind == VALUE_DURATION, seconds = is_duration && number > 0 && number % 1000 == 0;
-
         if (value->kind == VALUE_FLAG)
                 return number ? "yes" : "no";
         if (value->kind == VALUE_WORD)
                 return value->words[number - value->min];
-        (void)snprintf(text, 32, "%" PRIu64 "%s", seconds ? number / 1000 : number,
-                       seconds       ? "s"
-                       : is_duration ? "ms"
-                                     : "");
+        if (value->kind == VALUE_DURATION && number > 0 && number % 1000 == 0)
+                (void)snprintf(text, 32, "%" PRIu64 "s", number / 1000);
+        else
+                (void)snprintf(text, 32, "%" PRIu64 "%s", number, value->kind == VALUE_DURATION ? "ms" : "");
         return text;
 }
 

@@ -61,7 +61,10 @@ static int value_of(char c)
         const char *place;
 
         c = (char)toupper((unsigned char)c);
-        c = c == 'O' ? '0' : c == 'I' || c == 'L' ? '1' : c;
+        if (c == 'O')
+                return 0;
+        if (c == 'I' || c == 'L')
+                return 1;
         place = c ? strchr(alphabet, c) : NULL;
         return place ? (int)(place - alphabet) : -1;
 }

@@ -9,11 +9,11 @@
 #define INVITE_SECRET_BYTES 10
 
 struct invite_code {
-        uint8_t key[INVITE_KEY_BYTES]; /* how the key of the node that made it begins */
+        uint8_t key[INVITE_KEY_BYTES]; /* the first bytes of the inviting node's key */
         uint8_t secret[INVITE_SECRET_BYTES];
 };
 
-/* 33 characters, six dashes and the end. */
+/* 33 characters, six dashes and the zero. */
 #define INVITE_CODE_TEXT_BYTES 40
 
 /* Returns buffer. */

@@ -120,7 +120,7 @@ static bool succeeds(const char *directory, const char *name, char problem[HEALT
 
         (void)snprintf(path, sizeof(path), "%s/%s", directory, name);
         if (access(path, X_OK) < 0 && errno == EACCES)
-                return true; /* without the permission to run, it is no check. A link to nowhere is one that fails */
+                return true; /* Only an executable file is a check. A dangling link counts as a check that fails. */
         r = child_run((const char *const[]){ path, NULL }, LIMIT_MS, last);
         if (r == -ETIMEDOUT)
                 (void)snprintf(problem, HEALTH_TEXT_BYTES, "the check %.64s did not end within %d s", name,

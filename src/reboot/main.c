@@ -12,7 +12,7 @@
 #include "turns.h"
 
 #define SETTINGS_FILE "/etc/dlock/reboot.ini"
-/* Between two looks whether the settings are repaired. */
+/* The time between two checks of wrong settings. */
 #define REPAIR_S 10
 
 static const char help[] =

@@ -10,5 +10,5 @@
 /* The nodes of this host have the newest state, whichever servers client.ini names. lock: any name, which is read.
  * Waits for a while. */
 bool reboot_has_caught_up(const char *lock, char problem[HEALTH_TEXT_BYTES]);
-/* Without the nodes of this host, and of others that may go down at any moment, the cluster still has a majority. */
+/* The cluster keeps its majority if this host and this number of other hosts go down. */
 bool reboot_is_spared(unsigned others, char problem[HEALTH_TEXT_BYTES]);

@@ -7,7 +7,7 @@
 struct record {
         uint64_t token;    /* of its last turn */
         uint64_t time;     /* of the last reboot, in seconds of the wall clock */
-        unsigned in_a_row; /* reboots since the last boot that ended without a need for another one */
+        unsigned in_a_row; /* consecutive reboots, each for a need that the last one did not end */
         unsigned lately;   /* reboots, each of which was needed within an hour of the one before */
 };
 
@@ -18,5 +18,5 @@ int record_save(const struct record *record);
 
 /* The record after one more reboot, which was asked for at the time needed_at. */
 struct record record_add_reboot(struct record record, uint64_t needed_at, uint64_t now);
-/* After how many reboots the need of the time needed_at has come back, if they were too many. Otherwise 0. */
+/* Detects a reboot loop. Returns the number of reboots in it, or 0. needed_at: when the next one was asked for. */
 unsigned record_futile_reboots(const struct record *record, uint64_t needed_at);

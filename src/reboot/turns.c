@@ -38,9 +38,9 @@
 #define CONFIG_DIRECTORY "/etc/dlock"
 /* Nodes of this host whose keys count. */
 #define KEYS_MAX 16
-/* Turns of other hosts that are looked at: the oldest ones. */
+/* The most turns of other hosts that are checked, oldest first. */
 #define OTHERS_MAX 32
-/* Between two looks at what has to change first. */
+/* The time between two checks of an obstacle. */
 #define PAUSE_S 10
 /* Nodes notice within 5 seconds that a host is lost (TCP_USER_TIMEOUT in net/stream.c). */
 #define LOSS_S 6
@@ -50,13 +50,13 @@
 #define COMPLAINT_S 10
 /* A reason to wait may have the name of a host and of the lock. */
 #define REASON_BYTES 512
-/* Two looks at the jobs that are so close belong to the same wait. The checks between them can take minutes. */
+/* Two looks at the jobs within this time belong to the same wait. The checks between them can take minutes. */
 #define JOBS_GAP_MS UINT64_C(600000)
 
 struct turns {
         const struct settings *settings;
         struct dlock *dlock;
-        char client[DLOCK_CLIENT_MAX + 1];         /* under which it asks */
+        char client[DLOCK_CLIENT_MAX + 1];         /* its current client id */
         char keys[KEYS_MAX][DLOCK_CLIENT_MAX + 1]; /* client ids by the keys of its nodes */
         size_t key_count;
         /* client id by the machine id, for hosts without nodes and of version 1.0.0 */
@@ -116,7 +116,7 @@ static bool has_answer(struct turns *turns, int r, const struct dlock_answer *an
 
 struct holds {
         uint64_t own;                      /* token; 0: none */
-        char client[DLOCK_CLIENT_MAX + 1]; /* which has it */
+        char client[DLOCK_CLIENT_MAX + 1]; /* the client id of that hold */
         unsigned before;                   /* hosts that got their turn before this one. Some may still be up */
         char twin[REASON_BYTES];           /* about the turn of another host with this machine id or this name */
         char late[REASON_BYTES];           /* about a host that is away for too long */
@@ -139,7 +139,7 @@ static bool is_of_this_host(const struct turns *turns, const struct dlock_row *r
 }
 
 /* Any other holder is a command that keeps all hosts up. It may take as long as it wants. */
-static bool is_of_a_host(const struct dlock_row *row)
+static bool is_reboot_turn(const struct dlock_row *row)
 {
         return client_id_parse_reboot(row->owner) != REBOOT_NONE;
 }
@@ -204,7 +204,7 @@ static void name_lost_host(const struct turns *turns, const struct other *other,
                        adjective, other->host, other->token, turns->settings->lock);
 }
 
-static void look_at_other(struct turns *turns, const struct other *other, struct holds *holds)
+static void check_other_turn(struct turns *turns, const struct other *other, struct holds *holds)
 {
         enum node_state state = find_node(turns->dlock, other->client);
 
@@ -241,12 +241,12 @@ static bool find_holds(struct turns *turns, struct holds *ret_holds)
                                 continue;
                         }
                         ret_holds->before += ret_holds->own == 0;
-                        if (is_of_a_host(row) && count < OTHERS_MAX)
+                        if (is_reboot_turn(row) && count < OTHERS_MAX)
                                 others[count++] = describe_other(turns, row);
                 }
         } while (answer.more);
         for (size_t i = 0; i < count; i++)
-                look_at_other(turns, &others[i], ret_holds);
+                check_other_turn(turns, &others[i], ret_holds);
         return true;
 }
 
@@ -265,8 +265,8 @@ static bool find_last_wait(struct turns *turns, bool *ret_waits)
         return true;
 }
 
-/* With several hosts at a time, one that is not well again asks for the whole lock (tell_others): others wait then.
- * False: no answer. */
+/* With several hosts at a time, one that is not well again asks for the whole lock (publish_complaint): others wait
+ * then. False: no answer. */
 static bool find_complaint(struct turns *turns, char complaint[HEALTH_TEXT_BYTES])
 {
         struct dlock_answer answer;
@@ -278,7 +278,7 @@ static bool find_complaint(struct turns *turns, char complaint[HEALTH_TEXT_BYTES
                         &answer))
                 return false;
         for (size_t i = 0; turns->settings->hosts > 1 && i < answer.count; i++)
-                if (answer.rows[i].slots == 0 && is_of_a_host(&answer.rows[i]))
+                if (answer.rows[i].slots == 0 && is_reboot_turn(&answer.rows[i]))
                         (void)snprintf(complaint, HEALTH_TEXT_BYTES, "%.64s is not healthy: %.160s",
                                        answer.rows[i].host, answer.rows[i].note);
         return true;
@@ -318,7 +318,7 @@ static bool window_is_open(const struct settings *settings)
                reboot_window_is_open(settings, (unsigned)(local.tm_hour * 60 + local.tm_min));
 }
 
-static bool is_well(const struct turns *turns, char problem[HEALTH_TEXT_BYTES])
+static bool is_healthy(const struct turns *turns, char problem[HEALTH_TEXT_BYTES])
 {
         return reboot_is_healthy(CHECKS_DIRECTORY, problem) && reboot_has_caught_up(turns->settings->lock, problem);
 }
@@ -340,7 +340,7 @@ static bool has_to_queue(const struct settings *settings, const struct holds *ho
 }
 
 /* Something creates the file at each boot. */
-static bool is_futile(const struct turns *turns, char reason[REASON_BYTES])
+static bool is_in_loop(const struct turns *turns, char reason[REASON_BYTES])
 {
         unsigned count = record_futile_reboots(&turns->record, find_time_of_need());
 
@@ -354,7 +354,7 @@ static bool is_futile(const struct turns *turns, char reason[REASON_BYTES])
 }
 
 /* The list of problems shows the lock. It is a lease, so it does not outlast this process for long. */
-static void tell_loop(struct turns *turns, bool has_loop)
+static void publish_loop(struct turns *turns, bool has_loop)
 {
         char lock[DLOCK_NAME_MAX + 1] = RULE_REBOOT_LOOP;
         struct dlock_request request = { .operation = has_loop ? DLOCK_OP_RENEW : DLOCK_OP_CLOSE,
@@ -417,8 +417,8 @@ static void find_obstacle(struct turns *turns, uint64_t token, char reason[REASO
         struct holds holds;
 
         *reason = 0;
-        tell_loop(turns, is_futile(turns, reason));
-        if (*reason || !may_begin(turns->settings, reason) || !is_well(turns, reason))
+        publish_loop(turns, is_in_loop(turns, reason));
+        if (*reason || !may_begin(turns->settings, reason) || !is_healthy(turns, reason))
                 return;
         if (!find_holds(turns, &holds) || !find_complaint(turns, reason))
                 (void)snprintf(reason, REASON_BYTES, "%s", turns->said);
@@ -497,7 +497,7 @@ static int mark_granted(void)
 }
 
 /* So all hosts agree on when this one is overdue. A cluster with older nodes refuses, and takes the default. */
-static void tell_patience(struct turns *turns, uint64_t token)
+static void publish_patience(struct turns *turns, uint64_t token)
 {
         char state[NOTE_BYTES];
         struct dlock_request request = {
@@ -541,7 +541,7 @@ static void try_reboot(struct turns *turns, uint64_t token)
                 token = wait_for_turn(turns);
                 if (token == 0)
                         return;
-                tell_patience(turns, token);
+                publish_patience(turns, token);
                 (void)sleep(LOSS_S);
                 /* the wait may have been long, and the last host may have been lost just now */
                 find_obstacle(turns, token, reason);
@@ -564,7 +564,7 @@ static void try_reboot(struct turns *turns, uint64_t token)
 
 /* Says why in the queue, where "dlockctl show" lists it. An exclusive request also keeps hosts behind it from sharing
  * the lock. Returns after a while. False: the own hold is gone, because an operator took it away. */
-static bool tell_others(struct turns *turns, const char *problem)
+static bool publish_complaint(struct turns *turns, const char *problem)
 {
         struct dlock_answer answer;
         int r = dlock_ask(turns->dlock,
@@ -590,19 +590,19 @@ static void *repeat_complaint(void *context)
 {
         struct complaint *complaint = context;
 
-        while (tell_others(complaint->turns, complaint->turns->problem) && !atomic_load(&complaint->is_over))
+        while (publish_complaint(complaint->turns, complaint->turns->problem) && !atomic_load(&complaint->is_over))
                 ;
         return NULL;
 }
 
 /* The checks can take minutes, and others must not reboot meanwhile. So a thread complains until they have ended. Only
  * it uses the handle then. */
-static bool is_well_again(struct turns *turns, char problem[HEALTH_TEXT_BYTES])
+static bool is_healthy_again(struct turns *turns, char problem[HEALTH_TEXT_BYTES])
 {
         struct complaint complaint = { .turns = turns };
         pthread_t thread;
         bool has_thread = pthread_create(&thread, NULL, repeat_complaint, &complaint) == 0;
-        bool is_good = is_well(turns, problem);
+        bool is_good = is_healthy(turns, problem);
 
         atomic_store(&complaint.is_over, true);
         if (has_thread)
@@ -616,7 +616,7 @@ static void end_turn(struct turns *turns, uint64_t token)
 {
         char problem[HEALTH_TEXT_BYTES] = "";
 
-        if (*turns->problem ? is_well_again(turns, problem) : is_well(turns, problem)) {
+        if (*turns->problem ? is_healthy_again(turns, problem) : is_healthy(turns, problem)) {
                 release(turns, token);
                 log_status(turns, "is back: the next host may reboot");
         } else {
@@ -628,7 +628,7 @@ static void end_turn(struct turns *turns, uint64_t token)
 
 /* --- the whole --- */
 
-/* Random once: the id of the machine itself is not for others. */
+/* A random constant. It hides the id of the machine itself. */
 #define APPLICATION SD_ID128_MAKE(fd, 24, 96, 06, ed, bd, 47, 8c, 87, 66, 37, 37, aa, 1f, 10, 1f)
 
 static int find_machine(struct turns *turns, char error[SETTINGS_ERROR_BYTES])
@@ -651,7 +651,7 @@ static void find_name_and_keys(struct turns *turns)
         char key[DIGEST_TEXT_BYTES];
 
         (void)gethostname(turns->host, sizeof(turns->host));
-        (void)unsetenv("STATE_DIRECTORY"); /* it is of this service, and would count as that of each node */
+        (void)unsetenv("STATE_DIRECTORY"); /* the nodes' settings must not use this service's directory */
         turns->key_count = 0;
         for (unsigned number = 0; turns->key_count < KEYS_MAX && host_next_key(CONFIG_DIRECTORY, &number, key);
              number++)
@@ -668,7 +668,7 @@ static int open_client(struct turns *turns, const char *client, char error[SETTI
         return r < 0 ? r : dlock_set_client(turns->dlock, client);
 }
 
-/* It goes on under the id that has its turn: that may be of an earlier version, or of another one of its nodes. A new
+/* A host keeps the id that has its turn, even if an earlier version or another of its nodes gave it. A new
  * turn needs the key of a member, because other hosts would end it otherwise. */
 static const char *find_client(const struct turns *turns, const struct holds *holds)
 {
@@ -689,7 +689,7 @@ static void wait_for_change(struct turns *turns, const char *reason)
         (void)sleep(PAUSE_S);
 }
 
-static void end_row(struct record *record)
+static void reset_reboot_count(struct record *record)
 {
         if (record->in_a_row == 0)
                 return;
@@ -716,9 +716,9 @@ int reboot_take_turns(const struct settings *settings, char error[SETTINGS_ERROR
                         continue;
                 }
                 if (holds.own == 0 && !is_needed())
-                        end_row(&turns.record);
+                        reset_reboot_count(&turns.record);
                 if (!is_needed())
-                        tell_loop(&turns, false);
+                        publish_loop(&turns, false);
                 client = find_client(&turns, &holds);
                 if (strcmp(turns.client, client) != 0)
                         r = open_client(&turns, client, error);

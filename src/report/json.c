@@ -18,7 +18,7 @@ struct json_object *tool_json_slots(bool held, uint32_t slots)
 {
         if (!held)
                 return NULL;
-        return slots == DLOCK_SHARED ? json_object_new_string("shared") : json_object_new_uint64(slots > 1 ? slots : 1);
+        return slots == DLOCK_SHARED ? json_object_new_string("shared") : json_object_new_uint64(MAX(slots, 1u));
 }
 
 struct json_object *tool_json_age(int64_t age_ms)

@@ -13,7 +13,7 @@ struct json_object *tool_json_text(const char *text);
 struct json_object *tool_json_token(uint64_t token);
 /* -1 becomes null. */
 struct json_object *tool_json_age(int64_t age_ms);
-/* 1: held alone; "shared", or by how many together at most; null: by nobody. */
+/* The most holders, or "shared". A free lock has null. */
 struct json_object *tool_json_slots(bool held, uint32_t slots);
 
 /* Adds "cause" and "temporary". Both are null for DLOCK_CAUSE_NONE. */
@@ -22,7 +22,7 @@ void tool_json_cause(struct json_object *object, int cause);
 void tool_json_host(struct json_object *object, const char *host, int is_verified);
 /* Adds what is known of a hold. */
 void tool_json_hold(struct json_object *object, const struct dlock_row *row);
-/* The same, and of its lock. */
+/* Also adds the fields of its lock. */
 void tool_json_row(struct json_object *object, const struct dlock_row *row);
 
 /* A name to show at once, and the id with which DLOCK_OP_USER_NAME may find a better one. host "": not known. */

@@ -19,6 +19,19 @@ static bool leader_answered(const struct dlock_answer *answer)
         return false;
 }
 
+static void name_role_and_state(struct member *member)
+{
+        member->role = member->voter ? "voter" : "learner";
+        member->duty = member->voter ? "votes" : "learns";
+        if (member->leader) {
+                member->role = "leader";
+                member->duty = "leads";
+        }
+        member->state = member->away ? "stopped" : "not connected";
+        if (member->linked)
+                member->state = "connected";
+}
+
 struct members *members_take(struct dlock *dlock)
 {
         struct dlock_answer *answer = dlock_answer_keep(dlock);
@@ -32,14 +45,12 @@ struct members *members_take(struct dlock *dlock)
                 uint64_t lacking = answer->index - MIN(answer->index, member->match);
                 struct address address;
 
-                member->role = member->leader ? "leader" : member->voter ? "voter" : "learner";
-                member->duty = member->leader ? "leads" : member->voter ? "votes" : "learns";
-                member->state = member->linked ? "connected" : member->away ? "stopped" : "not connected";
+                name_role_and_state(member);
                 member->version = member->level != 0 && member->level < LEVEL_1_1 ? "1.0.0" : "";
                 member->behind = leads && member->match != 0 ? (int64_t)lacking : -1;
                 if (address_parse(member->address, 1, &address))
                         (void)strcpy(member->host, address.host);
-                /* Such a node takes DLOCK_OP_LINKS for malformed. */
+                /* Such a node rejects DLOCK_OP_LINKS as malformed. */
                 if (member->level != 0 && member->level < LEVEL_KEYS)
                         members->knows_links = false;
                 connected += member->voter && member->linked;
@@ -135,7 +146,7 @@ bool members_next_gap(const struct members *members, size_t *at, bool names_host
         return false;
 }
 
-static bool counts(const struct member *member, const struct member *without)
+static bool is_counted(const struct member *member, const struct member *without)
 {
         return member != without && member->voter && member->linked;
 }
@@ -149,8 +160,8 @@ static int count_reaching(const struct members *members, const struct member *wi
         for (size_t i = 0; i < members->count; i++) {
                 int reached = 0;
 
-                for (size_t k = 0; k < members->count && counts(&all[i], without); k++)
-                        reached += counts(&all[k], without) && !are_apart(&all[i], &all[k]);
+                for (size_t k = 0; k < members->count && is_counted(&all[i], without); k++)
+                        reached += is_counted(&all[k], without) && !are_apart(&all[i], &all[k]);
                 found += reached >= least;
         }
         return found;

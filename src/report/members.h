@@ -54,6 +54,6 @@ const struct member *members_find(const struct members *members, const char *nam
 /* Describes the next two voters that run, but cannot reach each other. *at begins with 0. False: there are no more.
  * names_hosts: the text is for a person. Scripts get the text of version 1.1.0. */
 bool members_next_gap(const struct members *members, size_t *at, bool names_hosts, char text[MISSING_LINK_TEXT_BYTES]);
-/* How many connected voters can fail, whichever they are, so that the others still elect a leader. -1: they cannot
+/* Returns n if any n connected voters can fail, and the others still elect a leader. -1: they cannot
  * even now. without: a member that does not count; or NULL. */
 int members_spare(const struct members *members, const struct member *without);

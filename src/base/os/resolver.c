@@ -13,10 +13,9 @@
 #include "base/cleanup.h"
 #include "base/os/clock.h"
 
-/* A result counts as new for so long. After that, the next question begins another lookup. */
+/* A result is fresh for this time. After that, the next question begins another lookup. */
 #define NEW_MS 1000
-/* More names than a cluster has members, or a client servers. Beyond it, the one that was asked for longest ago is
- * forgotten. */
+/* Enough for all members or servers. Beyond it, the least recently used name is forgotten. */
 #define NAMES_MAX 512
 
 /* Shared with its thread. Whoever is done with it last frees it. */
@@ -29,7 +28,7 @@ struct lookup {
 };
 
 struct resolver_name {
-        TAILQ_ENTRY(resolver_name) link; /* the one that was asked for last comes first */
+        TAILQ_ENTRY(resolver_name) link; /* the most recently used comes first */
         struct address address;
         struct resolved known; /* by the last lookup that found something */
         struct lookup *lookup; /* under way; NULL: none */

@@ -11,7 +11,7 @@
 
 #include "base/parse.h"
 
-/* Of one name; further ones are not tried. */
+/* The most addresses of one name that are tried. */
 #define RESOLVED_MAX 8
 
 struct resolved {
@@ -25,7 +25,7 @@ struct resolver {
         size_t count;
 };
 
-/* 0: addresses, from 1 on. -EAGAIN: none are known yet, ask again soon. -EHOSTUNREACH: there are none, and *ret_problem
+/* 0: it found addresses. -EAGAIN: none are known yet, ask again soon. -EHOSTUNREACH: there are none, and *ret_problem
  * says why. address: of kind TCP. */
 int resolver_find(struct resolver *resolver, const struct address *address, struct resolved *ret_found,
                   const char **ret_problem);

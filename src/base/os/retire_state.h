@@ -1,4 +1,4 @@
-/* retire_state.h - puts the state of a node that has ended where no node looks for it, and deletes nothing.
+/* retire_state.h - moves the state of a former node aside, and deletes nothing.
  *
  * The settings may name any directory, so other files and other nodes may be in it. They stay where they are.
  * The functions return 0 or -errno, and -ENOENT if there is nothing to move. ret_kept: where the state is now. */
@@ -6,7 +6,7 @@
 
 #define RETIRE_STATE_PATH_BYTES 640
 
-/* A path that is free. separator: "." for one beside the directory, "/" for one in it. */
+/* Finds an unused path. separator: "." for one beside the directory, "/" for one in it. */
 void retire_state_name(const char *directory, const char *separator, const char *why,
                        char kept[RETIRE_STATE_PATH_BYTES]);
 /* Moves the files of the node into the new subdirectory WHY-TIME. */

@@ -16,12 +16,12 @@ static bool ends_with(const char *text, size_t size, const char *end)
 
 bool unit_parse(const char *line, char unit[LIMIT_UNIT_BYTES + 1])
 {
-        /* The hierarchy of version 2, or that of systemd beside the old ones. */
+        /* The hierarchy of version 2, or systemd's own hierarchy in version 1. */
         const char *path = strncmp(line, "0::/", 4) == 0 ? line + 3 : strstr(line, ":name=systemd:/");
         bool found = false;
 
         for (const char *name = path ? strchr(path, '/') : NULL; name; name = strchr(name, '/')) {
-                /* systemd puts it before a name that would else look like a file of the kernel. */
+                /* systemd puts it before a name that would otherwise look like a file of the kernel. */
                 size_t size = strcspn(name += 1 + (name[1] == '_'), "/\n");
 
                 if (size > LIMIT_UNIT_BYTES || (!ends_with(name, size, ".service") && !ends_with(name, size, ".scope")))

@@ -1,5 +1,4 @@
-/* unit.h - the systemd unit that a process belongs to, as its cgroup tells it. For people: a cgroup may have any
- * name. */
+/* unit.h - finds the systemd unit of a process by its cgroup. It proves nothing: a cgroup may have any name. */
 #pragma once
 
 #include <stdbool.h>

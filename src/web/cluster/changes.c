@@ -61,7 +61,7 @@ static void forget_oldest(struct changes *changes)
         *oldest = NULL;
 }
 
-static void tell_all(struct changes *changes, const struct dlock_change *change)
+static void notify_subscribers(struct changes *changes, const struct dlock_change *change)
 {
         struct cluster_subscription *subscription;
 
@@ -82,7 +82,7 @@ static void stop(struct changes *changes)
 }
 
 /* The node has forgotten where the watch was. Everybody begins anew. */
-static void start_again(struct changes *changes)
+static void restart_watch(struct changes *changes)
 {
         struct cluster_subscription *subscription;
 
@@ -98,7 +98,7 @@ static void take_change(struct changes *changes, const struct dlock_change *chan
         struct dlock_change *copy;
 
         if (change->kind == DLOCK_CHANGE_ANEW) {
-                start_again(changes);
+                restart_watch(changes);
                 return;
         }
         if (change->kind >= DLOCK_CHANGE_LISTED)
@@ -107,7 +107,7 @@ static void take_change(struct changes *changes, const struct dlock_change *chan
         copy = copy_change(change);
         forget_oldest(changes);
         changes->kept[changes->count++ % WEB_CHANGES_KEPT] = copy;
-        tell_all(changes, copy);
+        notify_subscribers(changes, copy);
 }
 
 /* Repeats what came after its last change, or says that this is not known. */
@@ -196,7 +196,9 @@ int changes_get_timeout(const struct changes *changes)
 {
         uint64_t now = clock_monotonic_ms(), end = changes->second_ms + SECOND_MS;
 
-        return changes->left == 0 || changes->starting ? -1 : now < end ? (int)(end - now) : 0;
+        if (changes->left == 0 || changes->starting)
+                return -1;
+        return now < end ? (int)(end - now) : 0;
 }
 
 void changes_take(struct observer *observer)

@@ -44,7 +44,7 @@ static void end_question(struct node *node, enum dlock_outcome outcome, const ch
         node->reports->waiting--;
 }
 
-static void process(struct node *node)
+static void read_answer(struct node *node)
 {
         struct dlock_answer answer;
 
@@ -56,7 +56,7 @@ static void process(struct node *node)
 }
 
 /* The handler comes last, because it may free the nodes. The timer may still fire after it. */
-static void go_on(struct node_metrics *reports)
+static void finish_or_set_timer(struct node_metrics *reports)
 {
         int least = PATIENCE_MS, timeout;
 
@@ -80,8 +80,8 @@ static void on_ready(void *context, uint32_t events)
         struct node *node = context;
 
         (void)events;
-        process(node);
-        go_on(node->reports);
+        read_answer(node);
+        finish_or_set_timer(node->reports);
 }
 
 static void on_time(void *context, uint32_t events)
@@ -90,8 +90,8 @@ static void on_time(void *context, uint32_t events)
 
         (void)events;
         for (size_t i = 0; i < reports->count; i++)
-                process(&reports->items[i]);
-        go_on(reports);
+                read_answer(&reports->items[i]);
+        finish_or_set_timer(reports);
 }
 
 static void query_node(struct node_metrics *reports, const char *server)

@@ -2,7 +2,7 @@
 
 const PATIENCE = 8 * SECOND;
 
-/** Why there is no answer. heard: the server is there, but the cluster or the question is not as it should be. */
+/** Why there is no answer. heard: the server answered with an error. */
 class Trouble extends Error {
     constructor(message, heard) {
         super(message);
@@ -38,7 +38,7 @@ async function ask(path, query, signal) {
     return JSON.parse(await read(path, query, signal));
 }
 
-/** After a load that read very many locks, the cluster has this many times as long for others. */
+/** After a load that read very many locks, the page pauses for this multiple of its duration. */
 const REST = 20;
 
 /** A load that repeats while somebody looks at the page. */

@@ -1,6 +1,6 @@
 // cluster.js - the nodes, and how many of them may fail.
 
-/** Older answers are not called the present. */
+/** An older answer is shown as stale. */
 const FRESH = 5 * SECOND;
 const NODES_SHOWN = 12;
 
@@ -75,7 +75,7 @@ function nodeRow(node) {
         element('td.number', node.behind === null ? '\u2013' : count(node.behind))));
 }
 
-/** The leader first, then who votes, then who is missing. */
+/** The leader first, then voters, then missing nodes. */
 function rank(node) {
     return { leader: 0, voter: 1, learner: 2 }[node.role] * 2 + (node.state === 'connected');
 }

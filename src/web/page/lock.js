@@ -39,7 +39,7 @@ const openedLoad = new Repeated(async (signal) => {
     opened = { name, at, job, ...lock };
 }, 2 * SECOND);
 
-/** A browser takes "." and ".." at the end of a path for directories, however they are written. Of locks with these names, the list tells the holders. */
+/** A browser takes "." and ".." at the end of a path for directories, however they are written. So the holders of these two locks come from the list. */
 async function askLock(name, signal) {
     if (name !== '.' && name !== '..')
         return ask(`v1/locks/${encodeURIComponent(name)}`, {}, signal);
@@ -63,12 +63,12 @@ function person(row, ms, at) {
 function showBlocked() {
     if (!blocked)
         return;
+    const andMore = (list) => list.length > 1 ? ` and ${list.length - 1} more` : '';
     const items = blocked.locks.map(({ lock, holders, queue }) => {
         const first = holders[0];
-        const others = queue.length - 1;
         return keyed(lock, element('article', element('h3', linkTo(lock)),
-            element('p', ...first ? ['held by ', ...person(first, first.held_ms, blocked.at), holders.length > 1 ? ` and ${holders.length - 1} more` : ''] : ['free, and soon granted']),
-            element('p', 'wanted by ', ...person(queue[0], queue[0].waiting_ms, blocked.at), others ? ` and ${others} more` : '')));
+            element('p', ...first ? ['held by ', ...person(first, first.held_ms, blocked.at), andMore(holders)] : ['free, and soon granted']),
+            element('p', 'wanted by ', ...person(queue[0], queue[0].waiting_ms, blocked.at), andMore(queue))));
     });
     if (blocked.more)
         items.push(element('p.small', 'More locks have waiters.'));
@@ -87,7 +87,8 @@ function lease(hold) {
     if (!hold.ttl_ms)
         return `${hold.fixed ? 'fixed, without an end' : 'none'}: it is held until it is released`;
     const verb = hold.fixed ? 'extended' : 'renewed';
-    const left = hold.expires_ms === null ? '' : `, ends in ${duration(Math.max(0, hold.expires_ms - Date.now() + opened.at))}${hold.broken ? `; broken: it cannot be ${verb}` : ` unless ${verb}`}`;
+    const unless = hold.broken ? `; broken: it cannot be ${verb}` : ` unless ${verb}`;
+    const left = hold.expires_ms === null ? '' : `, ends in ${duration(Math.max(0, hold.expires_ms - Date.now() + opened.at))}${unless}`;
     return `${hold.fixed ? 'fixed, ' : ''}${duration(hold.ttl_ms)}${left}`;
 }
 

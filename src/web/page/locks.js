@@ -27,7 +27,9 @@ const locksLoad = new Repeated(async (signal) => {
 
 /** "shared", "one of 4 slots", or nothing. */
 function mode(row) {
-    return row.slots === 'shared' ? `shared by\u00a0${row.holders}` : row.slots > 1 ? `one of ${row.slots} slots` : '';
+    if (row.slots === 'shared')
+        return `shared by\u00a0${row.holders}`;
+    return row.slots > 1 ? `one of ${row.slots} slots` : '';
 }
 
 function linkTo(name) {

@@ -1,6 +1,6 @@
 // main.js - when the page asks, and when it changes.
 
-/** The page changes at most so often, however much happens. */
+/** The shortest time between two redraws. */
 const PACE = 250;
 const HIDDEN_PACE = 30 * SECOND;
 

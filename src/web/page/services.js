@@ -20,7 +20,8 @@ function hostList(hosts) {
 function stateCell({ holders, state }) {
     const states = [...new Set(holders.length ? holders.map((each) => each.state) : [state ?? 'stopped'])];
     const isBad = states.some((each) => ['stopped', 'failing', 'unknown'].includes(each));
-    return element(isBad ? 'td.state.bad' : states.join() === 'running' ? 'td.state' : 'td', states.join(', '));
+    const usual = states.join() === 'running' ? 'td.state' : 'td';
+    return element(isBad ? 'td.state.bad' : usual, states.join(', '));
 }
 
 /** The reasons of the states, and what is wrong with the setup. */

@@ -11,7 +11,7 @@ const timesLoad = new Repeated(async (signal) => {
     times = { holds: ranges(text, 'dlock_hold_seconds'), waits: ranges(text, 'dlock_wait_seconds') };
 }, 15 * SECOND);
 
-/** Of a histogram in the format of Prometheus, which counts in each range what is shorter, too. Each node counts all locks, so the first one is enough. */
+/** Reads a histogram of Prometheus, whose buckets are cumulative. Each node counts all locks, so the first one is enough. */
 function ranges(text, name) {
     const samples = [...text.matchAll(new RegExp(`^${name}_bucket\\{node="([^"]+)",le="([^"]+)"\\} (\\d+)$`, 'gm'))];
     let shorter = 0;
@@ -26,7 +26,7 @@ function total(list) {
     return list.reduce((sum, range) => sum + range.count, 0);
 }
 
-/** "30 s": so much of them was over by then. */
+/** "30 s": the quantile for this part. */
 function within(list, part) {
     const place = list.findIndex((_, last) => total(list.slice(0, last + 1)) >= part * total(list));
     return place < list.length - 1 ? duration(list[place].limit) : `more than ${duration(list.at(-2).limit)}`;
