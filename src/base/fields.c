@@ -70,7 +70,7 @@ bool lock_fields_agree(const struct lock_fields *fields)
         if (fields->fixed)
                 return limit_fixed_is_valid(fields->ttl_ms) && !fields->wait && fields->session == 0 &&
                        fields->delay_ms == 0 && fields->period_ms == 0 && fields->slots == 0;
-        /* Nobody who died stands in a queue. */
+        /* A waiter needs a session or a ttl, so that a dead client leaves the queue. */
         if (fields->wait && fields->ttl_ms == 0 && fields->session == 0)
                 return false;
         if (fields->further.count > 0 && (fields->slots != 0 || fields->period_ms != 0))

@@ -23,10 +23,10 @@ static bool can_move(const struct floating *floating)
 
 const char *floating_parse(const char *text, struct floating *ret_floating)
 {
-        bool is_six = strchr(text, ':');
-        struct floating floating = { .family = is_six ? AF_INET6 : AF_INET, .size = is_six ? 16 : 4 };
+        bool is_ipv6 = strchr(text, ':');
+        struct floating floating = { .family = is_ipv6 ? AF_INET6 : AF_INET, .size = is_ipv6 ? 16 : 4 };
         size_t length = strcspn(text, "/");
-        uint64_t all_bits = is_six ? 128 : 32, bits = all_bits;
+        uint64_t all_bits = is_ipv6 ? 128 : 32, bits = all_bits;
 
         if (length < sizeof(floating.text))
                 memcpy(floating.text, text, length);

@@ -89,8 +89,8 @@ static int recall_unplaced(struct id128 *ret_id, char problem[STATE_ERROR_BYTES]
 }
 
 /* 0; -ENOENT: no address is known; -EXDEV: the addresses have different clusters; the errors of state_read. */
-static int recall(const struct servers *servers, struct id128 generation, struct id128 *ret_id,
-                  char problem[STATE_ERROR_BYTES])
+static int recall_cluster(const struct servers *servers, struct id128 generation, struct id128 *ret_id,
+                          char problem[STATE_ERROR_BYTES])
 {
         const struct address *known = NULL;
         char key[KEY_BYTES], other[KEY_BYTES];
@@ -122,7 +122,7 @@ static int recall(const struct servers *servers, struct id128 generation, struct
 
 /* Writes down that the cluster has answered at the address of the link. Nothing else writes a cluster's file.
  * Returns the cluster of that address, because another process of this user may have met another one first. */
-static struct id128 remember(struct dlock *dlock, struct id128 id)
+static struct id128 remember_cluster(struct dlock *dlock, struct id128 id)
 {
         char key[KEY_BYTES], problem[STATE_ERROR_BYTES];
         struct id128 kept, unplaced;
@@ -142,12 +142,12 @@ static struct id128 remember(struct dlock *dlock, struct id128 id)
 
 /* --- the handle --- */
 
-static int load(struct dlock *dlock, char problem[STATE_ERROR_BYTES])
+static int load_cluster(struct dlock *dlock, char problem[STATE_ERROR_BYTES])
 {
         int r;
 
         dlock->generation = read_generation(&dlock->servers);
-        r = recall(&dlock->servers, dlock->generation, &dlock->cluster, problem);
+        r = recall_cluster(&dlock->servers, dlock->generation, &dlock->cluster, problem);
         /* A user without a home remembers nothing between programs. */
         if (r < 0 && r != -ENOENT && r != -EACCES && r != -EXDEV)
                 return r;
@@ -160,7 +160,7 @@ static int load(struct dlock *dlock, char problem[STATE_ERROR_BYTES])
 int identity_load_cluster(struct dlock *dlock)
 {
         char problem[STATE_ERROR_BYTES];
-        int r = dlock->cluster_read ? 0 : load(dlock, problem);
+        int r = dlock->cluster_read ? 0 : load_cluster(dlock, problem);
 
         return r < 0 ? set_error(dlock, r, "cannot read the cluster id of this user: %s", problem) : 0;
 }
@@ -168,7 +168,7 @@ int identity_load_cluster(struct dlock *dlock)
 bool identity_mixes_clusters(struct dlock *dlock, char problem[STATE_ERROR_BYTES])
 {
         if (dlock->mixes_clusters)
-                (void)load(dlock, problem);
+                (void)load_cluster(dlock, problem);
         return dlock->mixes_clusters;
 }
 
@@ -181,7 +181,7 @@ bool identity_reread_cluster(struct dlock *dlock)
         /* Where nothing can be kept, a missing file does not mean that the cluster was forgotten. */
         if (holds_any(dlock) || (!dlock->cluster_kept && id128_equal(generation, dlock->generation)))
                 return false;
-        r = recall(&dlock->servers, generation, &id, problem);
+        r = recall_cluster(&dlock->servers, generation, &id, problem);
         if (r == -EACCES && !dlock->cluster_kept)
                 r = -ENOENT;
         if ((r < 0 && r != -ENOENT) || id128_equal(id, dlock->cluster))
@@ -210,9 +210,9 @@ bool identity_is_cluster(struct dlock *dlock, struct id128 id)
 {
         /* Later connections write nothing, because a renewal must not wait for the disk. */
         if (id128_is_null(dlock->cluster))
-                dlock->cluster = remember(dlock, id);
+                dlock->cluster = remember_cluster(dlock, id);
         else if (!dlock->was_welcomed && id128_equal(dlock->cluster, id))
-                (void)remember(dlock, id);
+                (void)remember_cluster(dlock, id);
         return id128_equal(dlock->cluster, id);
 }
 
@@ -227,7 +227,7 @@ int dlock_get_cluster(struct dlock *dlock, char *buffer, size_t size)
         if (size < ID128_TEXT_BYTES)
                 return set_error(dlock, -EINVAL, "buffer too small for a cluster id: expected %d bytes",
                                  ID128_TEXT_BYTES);
-        r = recall(&dlock->servers, read_generation(&dlock->servers), &id, problem);
+        r = recall_cluster(&dlock->servers, read_generation(&dlock->servers), &id, problem);
         if ((r == -ENOENT || r == -EXDEV) && !dlock->submitted)
                 r = state_read_last_cluster(&id, problem);
         if (r < 0)

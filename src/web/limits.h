@@ -23,8 +23,7 @@
 /* The send buffer (SO_SNDBUF) of a connection. The kernel doubles this number. By default, a buffer can grow to 4
  * MiB. */
 #define WEB_SEND_BUFFER_BYTES (64 * 1024)
-/* Open streams of server-sent events, and what one may leave unread: a browser that falls behind so far reads
- * everything again. */
+/* Open streams of server-sent events, and the unread bytes of each. A browser that lags more reads all again. */
 #define WEB_STREAMS_MAX 128
 #define WEB_STREAMS_OF_ONE_MAX 32
 #define WEB_STREAM_UNSENT_BYTES_MAX (512 * 1024)
@@ -46,15 +45,13 @@
  * as an event. So all of them fit into what a stream may leave unread: otherwise a browser would get none of them, and
  * ask for the same ones again. */
 #define WEB_CHANGES_KEPT (WEB_STREAM_UNSENT_BYTES_MAX / 2500)
-/* Changes of a second that are read for those who do not want all. A node has some 100 times as many under its highest
- * load. */
+/* The rate of changes for throttled subscriptions. Under its highest load, a node has about 100 times as many. */
 #define WEB_CHANGES_PER_SECOND 500
 /* How old the known state of the cluster may be. All who ask within this time share one question. */
 #define WEB_VIEW_MS 1000
 /* Locks that one search reads at most before it answers with what it has found. */
 #define WEB_SEARCH_ROWS_MAX 20000
-/* With so many locks found, a search answers before it reads on: some 3 KiB each, in as many searches as there are
- * connections. */
+/* A search answers when it has found this many locks. Each takes about 3 KiB, and every connection may search. */
 #define WEB_SEARCH_FOUND_MAX 100
 
 /* Requests that read the holders and waiters of a lock at the same time; others wait for their turn. Each takes up to 6

@@ -45,11 +45,14 @@ static bool read_list(const char *value, char items[][ITEM_BYTES], size_t max, s
 static bool read_remote(const char *text, void *target)
 {
         struct web_settings *settings = target;
-        bool is_flag, all;
+        bool all;
 
-        is_flag = parse_bool(text, &all);
-        settings->allow_remote = !is_flag ? WEB_REMOTE_HEALTH : all ? WEB_REMOTE_YES : WEB_REMOTE_NO;
-        return is_flag || strcasecmp(text, "health") == 0;
+        if (!parse_bool(text, &all)) {
+                settings->allow_remote = WEB_REMOTE_HEALTH;
+                return strcasecmp(text, "health") == 0;
+        }
+        settings->allow_remote = all ? WEB_REMOTE_YES : WEB_REMOTE_NO;
+        return true;
 }
 
 static bool read_hosts(const char *text, void *target)

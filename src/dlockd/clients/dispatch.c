@@ -176,7 +176,7 @@ static void start_change(struct connection *connection, const struct wire_reques
         replica_request(daemon_of(waiting)->replica, &origin, &change, deadline_of(connection, request));
 }
 
-/* An await beyond the limits is answered at once, with how the wait stands. */
+/* An await beyond the limits is answered at once, with the state of the wait. */
 static void start_await(struct connection *connection, const struct wire_request *request)
 {
         struct waiting *waiting = dispatch_add_waiting(connection, request, false);

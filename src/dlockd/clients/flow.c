@@ -33,7 +33,7 @@ bool flow_has_capacity(const struct connection *connection)
         return stream_unsent(&connection->stream) <= (is_tight ? TIGHT_BYTES : LIMIT_CONNECTION_UNSENT_BYTES / 4);
 }
 
-static enum wire_frame_status parse(const struct connection *connection, struct wire_frame *ret_frame)
+static enum wire_frame_status parse_frame(const struct connection *connection, struct wire_frame *ret_frame)
 {
         size_t size;
         const uint8_t *data = stream_unread(&connection->stream, &size);
@@ -46,7 +46,7 @@ static bool next_needs_share(const struct connection *connection)
 {
         struct wire_frame frame;
 
-        return parse(connection, &frame) == WIRE_FRAME_READY && frame.type != WIRE_STATUS;
+        return parse_frame(connection, &frame) == WIRE_FRAME_READY && frame.type != WIRE_STATUS;
 }
 
 /* Beyond its user's share, a connection still has one request, so that every client can renew its lease. */
@@ -74,7 +74,7 @@ static void set_events(struct connection *connection)
 }
 
 /* Called after everything that may let a connection go on. */
-static void resume(struct connection *connection)
+static void resume_connection(struct connection *connection)
 {
         if (connection->backlog && may_take(connection))
                 fair_add(&connection->table->readers, &connection->user->readers, &connection->reader);
@@ -99,18 +99,18 @@ static int receive(struct connection *connection)
 }
 
 /* Takes some requests, and reads at most once. It may close the connection. */
-static void visit(struct connection *connection)
+static void serve_connection(struct connection *connection)
 {
         struct wire_frame frame;
         enum wire_frame_status status;
-        int more = parse(connection, &frame) == WIRE_FRAME_INCOMPLETE ? receive(connection) : 1;
+        int more = parse_frame(connection, &frame) == WIRE_FRAME_INCOMPLETE ? receive(connection) : 1;
         size_t work = 0;
 
         if (more < 0) {
                 connection_close(connection);
                 return;
         }
-        while ((status = parse(connection, &frame)) != WIRE_FRAME_INCOMPLETE && work < VISIT_WORK &&
+        while ((status = parse_frame(connection, &frame)) != WIRE_FRAME_INCOMPLETE && work < VISIT_WORK &&
                may_take(connection)) {
                 size_t before = stream_unsent(&connection->stream);
 
@@ -126,7 +126,7 @@ static void visit(struct connection *connection)
         connection->table->work += work > 0 ? work : 1;
         connection->backlog = more || status != WIRE_FRAME_INCOMPLETE;
         stream_shrink(&connection->stream);
-        resume(connection);
+        resume_connection(connection);
 }
 
 void flow_ready(struct connection *connection, uint32_t events)
@@ -134,12 +134,12 @@ void flow_ready(struct connection *connection, uint32_t events)
         if (events & EPOLLOUT)
                 (void)connection_out(connection);
         if (events & EPOLLIN && may_take(connection) && connection->table->work < LIMIT_CLIENT_WORK_PER_TURN) {
-                visit(connection);
+                serve_connection(connection);
         } else if (events & (EPOLLHUP | EPOLLRDHUP | EPOLLERR)) {
                 connection_close(connection); /* the requests of a closed connection are dropped */
         } else {
                 connection->backlog = connection->backlog || events & EPOLLIN;
-                resume(connection);
+                resume_connection(connection);
         }
 }
 
@@ -201,7 +201,7 @@ static void send_some(struct connection *connection)
         stream_shrink(&connection->stream);
         count_unread(connection, after > 0 ? connection->stream.out.capacity : 0);
         dispatch_offer_page(connection);
-        resume(connection);
+        resume_connection(connection);
         while (user->unread_bytes > LIMIT_USER_UNREAD_BYTES)
                 disconnect(find_slowest_reader(user));
         while (table->unread_bytes > LIMIT_UNREAD_BYTES)
@@ -228,7 +228,7 @@ bool flow_iterate(struct connection_table *table)
         send_all(table);
         table->work = 0;
         while (table->work < LIMIT_CLIENT_WORK_PER_TURN && (item = fair_take(&table->readers)))
-                visit(FAIR_OWNER(item, struct connection, reader));
+                serve_connection(FAIR_OWNER(item, struct connection, reader));
         send_all(table);
         return table->work > 0 || !TAILQ_EMPTY(&table->readers);
 }
@@ -254,7 +254,7 @@ void flow_tick(struct connection_table *table)
                 if (connection && has_stalled(connection))
                         disconnect(connection);
                 else if (connection)
-                        resume(connection);
+                        resume_connection(connection);
         }
 }
 

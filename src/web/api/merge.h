@@ -23,7 +23,7 @@ void merge_put_metric(struct bytes *out, const char *name, const char *help, con
 /* Locks with samples of their own. Prometheus keeps each of them for weeks. */
 #define MERGE_LOCKS_MAX 1000
 
-/* Samples of single locks, a part of the text for each of their metrics. All zero is empty and valid. */
+/* Samples of single locks, with one buffer for each metric. All zero is empty and valid. */
 struct merge_locks {
         struct bytes held, holders, waiters;
         char last[DLOCK_NAME_MAX + 1]; /* the lock that was added last */

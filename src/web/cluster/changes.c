@@ -1,4 +1,4 @@
-/* changes.c - one watch for all who want to hear of changes.
+/* changes.c - one watch that all subscriptions share.
  *
  * It begins where the first subscription wants to continue, or at the present, and ends with the last subscription. It
  * never lists the held locks: there may be millions.
@@ -70,7 +70,7 @@ static void notify_subscribers(struct changes *changes, const struct dlock_chang
                         subscription->handler(change, subscription->context);
 }
 
-static void stop(struct changes *changes)
+static void stop_watch(struct changes *changes)
 {
         changes->watch = dlock_watch_free(changes->watch);
         for (size_t i = 0; i < WEB_CHANGES_KEPT; i++) {
@@ -86,7 +86,7 @@ static void restart_watch(struct changes *changes)
 {
         struct cluster_subscription *subscription;
 
-        stop(changes);
+        stop_watch(changes);
         LIST_FOREACH(subscription, &changes->subscriptions, link) {
                 subscription->is_new = true;
                 subscription->after = 0;
@@ -150,7 +150,7 @@ static void throttle_watch(struct changes *changes)
 {
         uint64_t index = dlock_watch_get_index(changes->watch);
 
-        stop(changes);
+        stop_watch(changes);
         changes->left = index;
 }
 
@@ -258,7 +258,7 @@ struct cluster_subscription *cluster_unsubscribe(struct cluster_subscription *su
         LIST_REMOVE(subscription, link);
         free(subscription);
         if (LIST_EMPTY(&changes->subscriptions))
-                stop(changes);
+                stop_watch(changes);
         return NULL;
 }
 
