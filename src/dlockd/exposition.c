@@ -7,8 +7,6 @@
 #include "base/cleanup.h"
 #include "format/line.h"
 
-/* The longest sample has the names of a metric and of two nodes. */
-
 static const struct {
         uint64_t ns;
         const char *seconds;
