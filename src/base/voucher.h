@@ -12,5 +12,3 @@ struct voucher {
 };
 
 bool voucher_is_null(const struct voucher *voucher);
-void voucher_put(struct bytes *bytes, const struct voucher *voucher);
-void voucher_get(struct bytes_reader *reader, struct voucher *ret_voucher);

@@ -152,7 +152,7 @@ void peer_write_voucher(struct bytes *out, const struct voucher *voucher)
 {
         size_t offset = begin(out, PEER_VOUCHER);
 
-        voucher_put(out, voucher);
+        bytes_put(out, voucher->bytes, sizeof(voucher->bytes));
         end(out, offset);
 }
 
@@ -160,7 +160,7 @@ bool peer_read_voucher(const struct peer_frame *frame, struct voucher *ret_vouch
 {
         struct bytes_reader reader = bytes_reader_of(frame->body, frame->body_size);
 
-        voucher_get(&reader, ret_voucher);
+        codec_bytes((struct codec){ .in = &reader }, ret_voucher->bytes, sizeof(ret_voucher->bytes));
         return bytes_reader_finished(&reader);
 }
 

@@ -9,11 +9,6 @@ void raft_mark_damaged(struct raft *raft)
         raft->asked_to_lead = 0;
 }
 
-bool raft_is_damaged(const struct raft *raft)
-{
-        return raft->is_damaged;
-}
-
 /* K4: a repair costs an entry and a copy of the table, and it restarts the transfer of an older snapshot. */
 static bool may_repair(const struct raft *raft, const struct progress *progress)
 {

@@ -10,7 +10,6 @@
 #include "raft/raft.h"
 
 void raft_mark_damaged(struct raft *raft);
-bool raft_is_damaged(const struct raft *raft);
 /* A damaged member needs a snapshot after this index. It repeats that once in an election timeout, or more often.
  * Only a leader acts on it. */
 void raft_repair_member(struct raft *raft, uint64_t node, uint64_t applied);

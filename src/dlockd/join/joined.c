@@ -21,7 +21,7 @@ int joined_write_members(const char *directory, const struct node_message *reply
         struct bytes members = { 0 };
         int r;
 
-        voucher_put(&members, &reply->voucher);
+        bytes_put(&members, reply->voucher.bytes, sizeof(reply->voucher.bytes));
         bytes_put_u64(&members, reply->configuration_index);
         bytes_put(&members, reply->configuration, reply->configuration_size);
         r = file_replace(directory, "members", members.data, members.size, 0600);
