@@ -42,6 +42,7 @@ static const struct {
 } kinds[PROBLEM_KINDS] = {
         [PROBLEM_NO_MAJORITY] = { "no-majority", TOPIC_MAJORITY },
         [PROBLEM_UNKNOWN] = { "unknown", TOPIC_READING },
+        [PROBLEM_NO_GRANTS] = { "no-grants", TOPIC_GRANTS },
         [PROBLEM_MAPS_DIFFER] = { "maps-differ", TOPIC_AGREEMENT },
         [PROBLEM_MAP_DAMAGED] = { "map-damaged", TOPIC_MAP },
         [PROBLEM_SERVICE_NOWHERE] = { "service-nowhere", TOPIC_SERVICE },
@@ -223,6 +224,7 @@ static void judge_majority(struct problems *problems)
 /* The leader has confirmed the read, and that proves its majority. */
 static void take_reboot(struct problems *problems, const struct dlock_answer *answer)
 {
+        problems_find_no_grants(problems);
         problems->reading->index = answer->index;
         problems->seen[TOPIC_MAJORITY] = true;
         for (size_t i = 0; i < answer->count; i++)

@@ -16,6 +16,7 @@
 enum problem_kind {
         PROBLEM_NO_MAJORITY,
         PROBLEM_UNKNOWN, /* no node answers, or a part of the reading has failed */
+        PROBLEM_NO_GRANTS,
         PROBLEM_MAPS_DIFFER,
         PROBLEM_MAP_DAMAGED,
         PROBLEM_SERVICE_NOWHERE,
@@ -34,6 +35,7 @@ enum problem_kind {
 enum problem_topic {
         TOPIC_MAJORITY,
         TOPIC_READING,
+        TOPIC_GRANTS,
         TOPIC_SERVICE,
         TOPIC_VOTER,
         TOPIC_JOB,

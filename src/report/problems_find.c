@@ -65,6 +65,20 @@ void problems_find_no_majority(struct problems *problems)
                 problems_add(problems, problem, "No majority: enough voters are connected, but have elected no leader");
 }
 
+/* The wait ends by itself. The alarm could not tell of it anyway, because a message needs a lock. */
+void problems_find_no_grants(struct problems *problems)
+{
+        const struct problem problem = { .kind = PROBLEM_NO_GRANTS,
+                                         .subject = PROBLEM_CLUSTER,
+                                         .command = "man dlock-operations",
+                                         .may_heal = true };
+        const char *reason = problems->members->no_grants;
+
+        problems->seen[TOPIC_GRANTS] = true;
+        if (reason && *reason)
+                problems_add(problems, problem, "No lock can be acquired yet: %s", reason);
+}
+
 bool problems_find_voter(struct problems *problems, const struct member *member)
 {
         char label[MEMBER_LABEL_BYTES], span[JOBS_WORDS_SIZE];

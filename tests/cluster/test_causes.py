@@ -75,6 +75,9 @@ def check_restored(cluster, tells_of_wait):
             return
         health = web.ask("GET", "/health")
         assert health.status == 503 and "grants no" in health.json()["reason"], health
+        assert [problem["kind"] for problem in web.get("/v1/problems")["problems"]] == ["no-grants"]
+    status, out, _ = tool(cluster, "status", "--problems")
+    assert status == 1 and out.startswith("No lock can be acquired yet")
 
 
 def check_causes(program, tells_of_wait=True):
@@ -85,6 +88,7 @@ def check_causes(program, tells_of_wait=True):
         assert tool(cluster, "lock", "--ttl=1h", "long")[0] == 0
         begin_anew(cluster.leader, backup(cluster, "backup"))
         assert tool(cluster, "forget-cluster", HOME=str(cluster.directory))[0] == 0
+        assert tool(cluster, "forget-cluster")[0] == 0
         check_restored(cluster, tells_of_wait)
 
 

@@ -4,7 +4,7 @@ import json
 from dashboard import HOSTILE, opened
 from kinds import needs_browser
 from nodes import wait_until
-from stand_in import Many, hold, node, waiter
+from stand_in import Many, hold, node, problem, waiter
 
 
 def rows(page):
@@ -37,6 +37,8 @@ def test_it_says_whether_the_cluster_is_well_and_who_blocks_whom():
         page.wait_for("h1", "No majority")
         web.majority, web.no_grants = True, "the cluster was restored, and grants no locks for 30 s"
         page.wait_for("#reason", "was restored")
+        web.problems = [problem("no-grants", "cluster", web.no_grants)]
+        page.wait_for("h1", "No locks are granted yet")
 
 
 @needs_browser

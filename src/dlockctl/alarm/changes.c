@@ -116,6 +116,7 @@ static void describe_end(const struct changes *changes, const struct change *ite
         case TOPIC_AGREEMENT:
                 text_add(line, MESSAGE_LINE_BYTES, "the maps of all voters are equal again");
                 break;
+        case TOPIC_GRANTS:
         case TOPIC_READING:
         case TOPICS:
                 abort();

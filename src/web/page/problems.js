@@ -28,6 +28,8 @@ function headline() {
     const [first] = listed;
     if (first.kind === 'no-majority')
         return { level: 'bad', title: 'No majority', listed };
+    if (first.kind === 'no-grants')
+        return { level: 'warning', title: 'No locks are granted yet', listed };
     if (first.kind === 'unknown')
         return { level: 'unknown', title: clusterLoad.trouble ? 'No node answers' : 'Not everything is known', listed };
     return {
