@@ -53,6 +53,10 @@ for file in $(grep -rl 'include <sys/pidfd.h' src tests --include='*.[ch]'); do
         echo "purity: $file includes sys/pidfd.h, which needs glibc 2.36: include base/os/pidfd.h"
         failed=$((failed + 1))
 done
+for file in $(grep -rlE '(str(n?cmp|str|chr|c?spn)|sscanf|text_after)\([a-z_]*answer(->|\.)reason' src); do
+        echo "purity: $file searches the reason of an answer: use its cause"
+        failed=$((failed + 1))
+done
 # Only the package of dlockctl says in Built-Using that it has parts of other libraries.
 for program in "$build"/dlockd "$build"/dlock-* "$build"/libdlock.so.0; do
         if nm --defined-only "$program" 2>/dev/null | grep -qE ' (SHA256Init|ini_parse_stream|json_object_put|u8_check)$'; then

@@ -133,6 +133,10 @@ int tool_ask(struct tool *tool, const char *lock, const struct tool_question *qu
         if (DLOCK_IS_FORBIDDEN(&answer))
                 answer.lock = tool_label(tool, lock, label);
         code = tool_outcome(&answer);
+        /* A rejection names no hold, so the JSON gets only its cause and reason. */
+        if (tool->json && answer.outcome == DLOCK_REJECTED && answer.operation != DLOCK_OP_CHECK)
+                question->put_json(tool, &(struct dlock_answer){ .outcome = DLOCK_REJECTED, .lock = lock,
+                                                                 .cause = answer.cause, .reason = answer.reason });
         if (code <= EXIT_NO && question->judge)
                 code = question->judge(tool, &answer);
         if (code > EXIT_NO)

@@ -28,9 +28,10 @@ struct json_object *tool_json_age(int64_t age_ms)
 
 void tool_json_cause(struct json_object *object, int cause)
 {
+        if (cause == DLOCK_CAUSE_NONE)
+                return;
         json_object_object_add(object, "cause", tool_json_text(dlock_cause_name(cause)));
-        json_object_object_add(object, "temporary",
-                               cause ? json_object_new_boolean(dlock_cause_is_temporary(cause)) : NULL);
+        json_object_object_add(object, "temporary", json_object_new_boolean(dlock_cause_is_temporary(cause)));
 }
 
 void tool_json_host(struct json_object *object, const char *host, int is_verified)

@@ -16,7 +16,7 @@ struct json_object *tool_json_age(int64_t age_ms);
 /* The most holders, or "shared". A free lock has null. */
 struct json_object *tool_json_slots(bool held, uint32_t slots);
 
-/* Adds "cause" and "temporary". Both are null for DLOCK_CAUSE_NONE. */
+/* Adds "cause" and "temporary". It adds nothing for DLOCK_CAUSE_NONE. */
 void tool_json_cause(struct json_object *object, int cause);
 /* Adds where a holder is, and whether its node says so. */
 void tool_json_host(struct json_object *object, const char *host, int is_verified);

@@ -1,10 +1,14 @@
 """Each client learns the cause of a refusal, from nodes of this tree and of the releases."""
+import json
+import os
+import subprocess
+
 import programs
 from builds import dlockd_of_level_5, programs_of_level_3, programs_of_level_4, released
-from commands import tool
+from commands import tool, variables_of
 from kinds import needs_history, takes_long
-from nodes import DLOCKD, STEADY, Cluster
-from rescues import backup, begin_anew
+from nodes import DLOCKCTL, DLOCKD, PATIENCE, STEADY, Cluster
+from rescues import backup, begin_anew, recover
 from serving import Web
 
 # It calls the C library directly, because the module has no sessions, periods or requests of operators.
@@ -66,7 +70,13 @@ def refusal_of(answer):
     return answer.status, answer.json()["cause"], answer.json()["temporary"]
 
 
+def ask_json(cluster, *words):
+    status, out, _ = tool(cluster, "--json", *words)
+    return status, json.loads(out).get("cause"), json.loads(out).get("temporary")
+
+
 def check_restored(cluster, tells_of_wait):
+    assert ask_json(cluster, "lock", "free") == ask_json(cluster, "lock", "x", "y") == (2, "recovering", True)
     assert programs.run(cluster, ACQUIRE) == ["Error recovering True"]
     with Web(cluster) as web:
         for answer in web.acquire("free", ttl_ms=60_000), web.ask("LOCK", "/terraform/shop", {"ID": "1"}, local=True):
@@ -116,3 +126,35 @@ def test_refusals_over_http_have_causes():
         assert refusal_of(web.acquire("b", ttl_ms=60_000, also=["a"])) == (409, "held", True)
         assert refusal_of(web.acquire("a", ttl_ms=60_000, wait_ms=50)) == (409, "timed-out", True)
         assert refusal_of(web.ask("DELETE", "/v1/locks/b?token=1", local=True)) == (404, "not-held", False)
+
+
+def test_refusals_in_json_have_causes():
+    with Cluster(followers=0, settings=STEADY) as cluster:
+        assert ask_json(cluster, "--client=other", "lock", "a") == (0, None, None)
+        assert ask_json(cluster, "lock", "a") == (1, "held", True)
+        assert ask_json(cluster, "lock", "--wait=50ms", "a")[1:] == ("timed-out", True)
+        assert ask_json(cluster, "break", "--reason=test", "b") == (1, "not-held", False)
+        assert ask_json(cluster, "renew", "1") == (1, "ended", False)
+        token = tool(cluster, "lock", "-q", "--ttl=1h", "c")[1].strip()
+        assert ask_json(cluster, "renew", "--ttl=2h", token) == (2, "invalid", False)
+        assert ask_json(cluster, "--server", cluster.leader.tcp, "break", "--reason=test", "c") == (2, "permission", False)
+
+
+def test_a_job_with_a_schedule_outlasts_the_wait_of_a_restored_cluster():
+    with Cluster(followers=0, settings=STEADY) as cluster:
+        begin_anew(cluster.leader, backup(cluster, "backup"), "--grants-after=1h")
+        assert tool(cluster, "forget-cluster")[0] == 0
+        command = [DLOCKCTL, "run", "--at", "@yearly", "backup", "--", "echo", "ran"]
+        terminal, errors = os.openpty()
+        with open(terminal, encoding="utf-8") as said, subprocess.Popen(
+                command, env=variables_of(cluster, cluster.directory), stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=errors, text=True) as job:
+            os.close(errors)
+            try:
+                assert any("trying again" in line for line in said)
+                cluster.leader.stop()
+                assert recover(cluster.leader, "--grants-after=0", "--accept-loss")[0] == 0
+                cluster.leader.bring_up()
+                assert job.communicate(timeout=PATIENCE)[0] == "ran\n" and job.returncode == 0
+            finally:
+                job.kill()
+        assert tool(cluster, "status", "--problems")[0] == 0

@@ -230,9 +230,7 @@ static int ask_for_code(const struct tool *tool, const struct dlock_request *req
 {
         int r = waiting_ask(tool, request, ret_answer);
 
-        for (int i = 0;
-             i < KEY_TRIES && r == 0 && ret_answer->outcome != DLOCK_YES && strstr(ret_answer->reason, "in a moment");
-             i++) {
+        for (int i = 0; i < KEY_TRIES && r == 0 && ret_answer->cause == DLOCK_CAUSE_NOT_READY; i++) {
                 (void)poll(NULL, 0, KEY_PAUSE_MS);
                 r = waiting_ask(tool, request, ret_answer);
         }

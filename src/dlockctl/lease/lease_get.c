@@ -26,12 +26,6 @@ static bool is_answered(const struct dlock_answer *answer)
         return answer->outcome == DLOCK_YES || answer->outcome == DLOCK_NO;
 }
 
-/* Another client has used up the period of --once-per. */
-static bool is_too_soon(const struct dlock_answer *answer)
-{
-        return answer->outcome == DLOCK_NO && answer->free_in_ms == 0 && !answer->owner && answer->token != 0;
-}
-
 static int pause_for(struct waiting *waiting, int timeout_ms)
 {
         struct pollfd ready = { .fd = dlock_get_fd(waiting->dlock), .events = POLLIN };
@@ -229,7 +223,7 @@ static void tell_why_not(struct lease *lease, const struct dlock_answer *answer)
                 set_result(lease, LEASE_EXIT_HELD, "%s %s%s", lease->lock,
                            lease->runs ? "is " : "cannot be acquired yet, ",
                            *answer->reason ? answer->reason : tool_free(answer, words));
-        } else if (is_too_soon(answer)) {
+        } else if (answer->cause == DLOCK_CAUSE_TOO_SOON) {
                 tell_skip(lease);
         } else if (answer->free_in_ms > 0 || answer->owner || answer->timed_out) {
                 tell_holders(lease, answer->timed_out ? LEASE_EXIT_TIMED_OUT : LEASE_EXIT_HELD, answer->reason);
@@ -267,7 +261,7 @@ bool lease_begin(struct lease *lease, uint64_t token, const struct run_rhythm *r
 
         if (r == 0 && answer.outcome == DLOCK_YES)
                 return true;
-        if (r == 0 && is_too_soon(&answer))
+        if (r == 0 && answer.cause == DLOCK_CAUSE_TOO_SOON)
                 tell_skip(lease);
         else
                 set_result(lease, r == 0 && answer.outcome == DLOCK_REJECTED ? LEASE_EXIT_FAILED : LEASE_EXIT_UNKNOWN,
@@ -306,9 +300,8 @@ static int get_once(struct lease *lease, uint64_t wait_ms, struct dlock_answer *
         else if (lease->at_begin)
                 request = request_defer_period(request);
         r = lease_ask(lease, &request, ret_answer);
-        if (r == 0 && lease->at_begin && !lease->stands_in && ret_answer->outcome == DLOCK_REJECTED &&
-            !DLOCK_IS_FORBIDDEN(ret_answer)) {
-                lease->at_begin = false; /* an older node, or member */
+        if (r == 0 && lease->at_begin && !lease->stands_in && ret_answer->cause == DLOCK_CAUSE_OLD_VERSION) {
+                lease->at_begin = false;
                 request.period_ms = tool->period_ms;
                 r = lease_ask(lease, &request, ret_answer);
         }

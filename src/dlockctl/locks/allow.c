@@ -331,6 +331,7 @@ static int test(struct tool *tool, const char *lock)
                 json_object_object_add(object, "lock", json_object_new_string(lock));
                 json_object_object_add(object, "allowed", json_object_new_boolean(code == EXIT_YES));
                 json_object_object_add(object, "reason", tool_json_text(answer.reason));
+                tool_json_cause(object, answer.cause);
                 tool_put_json(object);
         } else if (code == EXIT_YES) {
                 tool_print(stdout, lock);

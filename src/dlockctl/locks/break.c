@@ -149,6 +149,7 @@ static void put_answer(const struct tool *tool, const struct dlock_answer *answe
 
         (void)snprintf(lock, sizeof(lock), "%s", answer->lock);
         json_object_object_add(object, "broken", json_object_new_boolean(broken));
+        tool_json_cause(object, answer->cause);
         json_object_object_add(object, "token", tool_json_token(answer->token));
         json_object_object_add(object, "owner", broken ? NULL : tool_json_text(answer->owner));
         if (broken)
@@ -165,9 +166,12 @@ static int send_break(const struct tool *tool, const char *lock, struct dlock_an
 
         /* Nobody has it. */
         if (tool->token == 0) {
-                *ret_answer = (struct dlock_answer){
-                        .operation = DLOCK_OP_BREAK, .outcome = DLOCK_NO, .lock = lock, .reason = "", .server = ""
-                };
+                *ret_answer = (struct dlock_answer){ .operation = DLOCK_OP_BREAK,
+                                                     .outcome = DLOCK_NO,
+                                                     .cause = DLOCK_CAUSE_NOT_HELD,
+                                                     .lock = lock,
+                                                     .reason = "",
+                                                     .server = "" };
                 return 0;
         }
         return waiting_ask(tool, &request, ret_answer);

@@ -19,12 +19,6 @@
 /* For --hold-for. */
 static struct keeper keeper = { .process = -1 };
 
-/* Refused by --once-per: the lock is free, but was granted within the period. */
-static bool is_too_soon(const struct dlock_answer *answer)
-{
-        return answer->outcome == DLOCK_NO && !answer->owner && answer->token != 0 && answer->free_in_ms == 0;
-}
-
 /* The refusal of the request; and of several locks, the checks after it that found one held or in its lock-delay. */
 static struct dlock_answer *refused, *refusals[DLOCK_LOCKS_MAX];
 static size_t refusal_count;
@@ -80,7 +74,6 @@ static void print_answer(const struct tool *tool, const struct dlock_answer *ans
 {
         const char *client = dlock_get_client(tool->dlock);
         char life[96], mode[24], words[80], label[TOOL_LABEL_SIZE];
-        bool of_one = tool->extra_lock_count > 0 && answer->outcome == DLOCK_NO && !answer->owner && !answer->timed_out && strncmp(answer->reason, "it is ", 6) == 0;
 
         if (tool->quiet) {
                 if (answer->outcome == DLOCK_YES)
@@ -95,14 +88,16 @@ static void print_answer(const struct tool *tool, const struct dlock_answer *ans
         tool_print(stdout, tool_label(tool, answer->lock, label));
         if (answer->outcome == DLOCK_YES)
                 (void)printf(": granted%s, token %" PRIu64, tool_mode(tool->slots, mode), answer->token);
-        else if (is_too_soon(answer))
+        else if (answer->cause == DLOCK_CAUSE_TOO_SOON)
                 (void)printf(": %s, token %" PRIu64, answer->reason, answer->token);
         else if (answer->timed_out && answer->owner)
                 (void)printf(": %s: held%s%s, token %" PRIu64, answer->reason, tool_mode(answer->slots, mode), client && strcmp(answer->owner, client) == 0 ? " by you" : "", answer->token);
         else if (answer->timed_out && answer->free_in_ms > 0)
                 (void)printf(": %s: %s", answer->reason, tool_free(answer, words));
+        else if (tool->extra_lock_count > 0 && answer->cause == DLOCK_CAUSE_RESERVED)
+                (void)printf(": one of them %s", answer->reason + strnlen(answer->reason, strlen("it ")));
         else if (!answer->owner)
-                (void)printf(": %s%s", of_one ? "one of them " : "", answer->reason + (of_one ? 3 : 0));       /* not granted in time, or in its lock-delay */
+                (void)printf(": %s", answer->reason);       /* not granted in time, or in its lock-delay */
         else if (answer->owner && client && strcmp(answer->owner, client) == 0)
                 (void)printf(": held%s by you already, token %" PRIu64, tool_mode(answer->slots, mode), answer->token);
         else
@@ -127,10 +122,11 @@ static void put_answer(const struct tool *tool, const struct dlock_answer *answe
         json_object_object_add(object, "owner", tool_json_text(answer->owner));
         json_object_object_add(object, "slots", granted ? tool_json_slots(true, tool->slots) : tool_json_slots(answer->holders > 0, answer->slots));
         json_object_object_add(object, "holders", tool_json_token(answer->holders));
-        json_object_object_add(object, "too_soon", json_object_new_boolean(is_too_soon(answer)));
+        json_object_object_add(object, "too_soon", json_object_new_boolean(answer->cause == DLOCK_CAUSE_TOO_SOON));
         json_object_object_add(object, "free_in_ms", tool_json_token(answer->free_in_ms));
         json_object_object_add(object, "timed_out", json_object_new_boolean(answer->timed_out));
         json_object_object_add(object, "reason", granted ? NULL : tool_json_text(answer->reason));
+        tool_json_cause(object, answer->cause);
         tool_json_life(object, tool, answer);
         tool_json_locks(object, tool, answer->lock);
         if (tool->extra_lock_count > 0 && !granted)
@@ -220,7 +216,7 @@ static void look_at_holders(const struct tool *tool, const char *lock, struct dl
 
         if (!answer->owner)
                 return;
-        *answer = (struct dlock_answer){ .operation = DLOCK_OP_PREEMPT, .outcome = DLOCK_NO, .lock = lock, .owner = answer->owner, .token = answer->token, .reason = "", .server = "" };
+        *answer = (struct dlock_answer){ .operation = DLOCK_OP_PREEMPT, .outcome = DLOCK_NO, .cause = answer->cause, .lock = lock, .owner = answer->owner, .token = answer->token, .reason = "", .server = "" };
         if (dlock_ask(tool->dlock, &request, &check) < 0 || check.outcome != DLOCK_YES || check.token != answer->token)
                 return;
         answer->slots = check.slots;
@@ -233,7 +229,7 @@ static void look_who_has_it(const struct tool *tool, const char *lock, struct dl
         const struct dlock_request request = { .operation = DLOCK_OP_CHECK, .lock = lock, .timeout_ms = LOOK_MS };
         struct dlock_answer check;
 
-        *answer = (struct dlock_answer){ .operation = DLOCK_OP_PREEMPT, .outcome = DLOCK_NO, .lock = lock, .timed_out = true, .reason = answer->reason, .server = "" };
+        *answer = (struct dlock_answer){ .operation = DLOCK_OP_PREEMPT, .outcome = DLOCK_NO, .cause = answer->cause, .lock = lock, .timed_out = true, .reason = answer->reason, .server = "" };
         if (dlock_ask(tool->dlock, &request, &check) < 0)
                 return;
         answer->free_in_ms = check.free_in_ms;

@@ -15,6 +15,7 @@ static void put_answer(const struct tool *tool, const struct dlock_answer *answe
         struct json_object *object = json_object_new_object();
 
         json_object_object_add(object, "renewed", json_object_new_boolean(answer->outcome == DLOCK_YES));
+        tool_json_cause(object, answer->cause);
         tool_json_life(object, tool, answer);
         tool_put_json(object);
 }

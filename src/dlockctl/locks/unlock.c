@@ -99,6 +99,8 @@ static void put_answer(const struct tool *tool, const struct dlock_answer *answe
         (void)tool;
         json_object_object_add(object, "lock", json_object_new_string(answer->lock));
         json_object_object_add(object, "released", json_object_new_boolean(released));
+        if (answer->outcome == DLOCK_REJECTED)
+                tool_json_cause(object, answer->cause);
         json_object_object_add(object, "token", tool_json_token(answer->token));
         json_object_object_add(object, "owner", released ? NULL : tool_json_text(answer->owner));
         tool_put_json(object);

@@ -138,10 +138,14 @@ static enum step try_once(struct run_job *run, struct dlock_answer *ret_answer)
         struct due_start start;
         struct job job;
         enum step step = judge_start(run, &job, &start, &verdict);
+        int r;
 
         if (step != STEP_GO)
                 return step;
-        if (lease_get(run->lease, verdict == DUE_STAND_BY ? find_time_left_ms(run) : 0, ret_answer) <= 0)
+        r = lease_get(run->lease, verdict == DUE_STAND_BY ? find_time_left_ms(run) : 0, ret_answer);
+        if (r == 0 && ret_answer->cause == DLOCK_CAUSE_RECOVERING)
+                return STEP_AGAIN;
+        if (r <= 0)
                 return judge_failure(run->lease);
         run->lease->at_begin = true;
         return STEP_GO;

@@ -15,8 +15,7 @@ void outcome_refuse(struct server_request *request, unsigned status, const char 
 {
         struct json_object *fields = json_object_new_object();
 
-        if (cause != DLOCK_CAUSE_NONE)
-                tool_json_cause(fields, cause);
+        tool_json_cause(fields, cause);
         if (status == 503)
                 server_set_header(request, "Retry-After", "1");
         server_problem_with(request, status, kind, detail, fields);
