@@ -10,6 +10,7 @@ from machines import Machines, make_cluster
 from network import address
 from nodes import wait_until
 from sites import keep_status
+from written import written
 
 THREE = "leader", "follower-1", "follower-2"
 FOLLOWER_1 = "dlock-follower@1"
@@ -185,11 +186,11 @@ def test_join_names_the_member_of_an_earlier_installation_and_offers_to_remove_i
         a.wait_for_voters(*THREE)
 
 
-@takes_long
+@needs_root
 def test_a_new_installation_at_another_address_is_known_by_its_turn_to_reboot():
     with Machines(4) as (a, b, c, d):
         make_cluster(a, b, c)
-        c.tool("--client", "reboot-" + a.members()["follower-2"]["key"][:32], "lock", "reboot")
+        c.tool("--client", written("reboot", a.members()["follower-2"]["key"]), "lock", "reboot")
         c.cut_power()
         d.name = c.name
         screen = d.at_terminal("n", *a.invite())

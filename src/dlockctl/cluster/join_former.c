@@ -11,12 +11,10 @@
 #include "cluster.h"
 #include "confirm.h"
 #include "fields.h"
+#include "format/client_id.h"
 #include "join.h"
 #include "report/links.h"
 
-/* The client id of a host that reboots begins with it. The fingerprint of its node's key follows. */
-#define REBOOT_CLIENT "reboot-"
-#define REBOOT_DIGITS 32
 /* A host may have been installed several times. */
 #define FORMER_MAX 8
 
@@ -44,13 +42,13 @@ static void find_reboot_lock(char lock[DLOCK_NAME_MAX + 1])
         lock[strcspn(lock, " \t\r")] = 0;
 }
 
-/* The key under which a host with this host's name has its turn to reboot. "": none has. */
-static void find_turn(const struct tool *tool, char key[REBOOT_DIGITS + 1])
+/* The client id under which a host with this host's name has its turn to reboot. "": none has. */
+static void find_turn(const struct tool *tool, char client[CLIENT_ID_BYTES])
 {
         char lock[DLOCK_NAME_MAX + 1], host[HOST_NAME_MAX + 1] = "";
         struct dlock_answer answer;
 
-        key[0] = 0;
+        client[0] = 0;
         find_reboot_lock(lock);
         (void)gethostname(host, sizeof(host) - 1);
         if (!send_request(tool, &(struct dlock_request){ .operation = DLOCK_OP_SHOW, .lock = lock }, &answer))
@@ -58,8 +56,8 @@ static void find_turn(const struct tool *tool, char key[REBOOT_DIGITS + 1])
         for (size_t i = 0; i < answer.count; i++) {
                 const struct dlock_row *row = &answer.rows[i];
 
-                if (strcmp(row->host, host) == 0 && strncmp(row->owner, REBOOT_CLIENT, strlen(REBOOT_CLIENT)) == 0)
-                        (void)snprintf(key, REBOOT_DIGITS + 1, "%s", row->owner + strlen(REBOOT_CLIENT));
+                if (strcmp(row->host, host) == 0 && client_id_parse_reboot(row->owner) == REBOOT_BY_KEY)
+                        (void)snprintf(client, CLIENT_ID_BYTES, "%s", row->owner);
         }
 }
 
@@ -74,7 +72,7 @@ static size_t find_former(const struct join *join, const struct tool *tool, stru
         const struct dlock_request members = { .operation = DLOCK_OP_MEMBERS };
         _cleanup_answer_ struct dlock_answer *kept = NULL;
         const char *links;
-        char turn[REBOOT_DIGITS + 1];
+        char turn[CLIENT_ID_BYTES];
         struct dlock_answer answer;
         struct member_link link;
         size_t count = 0;
@@ -88,7 +86,7 @@ static size_t find_former(const struct join *join, const struct tool *tool, stru
                 const struct dlock_member *member = &kept->members[i];
 
                 links_find(links, member->id, &link);
-                found[count].has_turn = turn[0] && strncmp(link.key, turn, REBOOT_DIGITS) == 0;
+                found[count].has_turn = client_id_has_key(turn, link.key);
                 if (is_missing(join, member) && (found[count].has_turn || strcmp(member->address, join->address) == 0))
                         (void)snprintf(found[count++].name, sizeof(found->name), "%s", member->name);
         }
