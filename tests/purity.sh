@@ -10,7 +10,7 @@ failed=0
 
 # What the rooms define themselves; of base only what is as pure as they are.
 own=$(nm --defined-only -g "$build"/lib/lock.a "$build"/lib/raft.a "$build"/lib/replica.a | awk 'NF == 3 { print $3 }')
-base=$(for file in alloc bytes codec digest due fields hash holder id128 name parse principal rule spares voucher; do
+base=$(for file in alloc bytes codec digest due fields hash holder id128 name parse principal requester rule spares voucher; do
         nm --defined-only -g "$build/obj/base/$file.o" "$build/obj/format/$file.o" 2>/dev/null || true
 done | awk 'NF == 3 { print $3 }')
 for room in lock raft replica; do
@@ -49,6 +49,25 @@ ini.h src/config/reader.c
 microhttpd.h src/web/
 lua.h src/redis/sandbox.c
 END
+# Only the owner of a private format may have its text in a string or a pattern. Comments do not count.
+while read -r owner pattern; do
+        for file in $(grep -rlE "$pattern" src --include='*.[ch]' --include='*.js' | grep -vx "src/format/$owner"); do
+                if sed -E 's,(^ \*|(^| )/[*/]).*,,' "$file" | grep -qE -- "$pattern"; then
+                        echo "purity: $file has the text $pattern: use src/format/$owner"
+                        failed=$((failed + 1))
+                fi
+        done
+done <<'END'
+client_id.c ["'`^](reboot|ill|web|redis)-(node-|[^a-z])
+principal.h ["'`^](uid:|tcp["'@])
+rule.h ["'`^](dlock|redis-key)/
+note.c patience_ms=
+status_line.c joining a cluster|"(leader|follower|learner), |", (term|commit|leader) [^a-z]
+END
+for file in $(grep -rl '#include "format/' src/base); do
+        echo "purity: $file uses format/, which builds on base/"
+        failed=$((failed + 1))
+done
 for file in $(grep -rl 'include <sys/pidfd.h' src tests --include='*.[ch]'); do
         echo "purity: $file includes sys/pidfd.h, which needs glibc 2.36: include base/os/pidfd.h"
         failed=$((failed + 1))

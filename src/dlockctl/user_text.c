@@ -8,8 +8,6 @@
 #include <unistd.h>
 
 #include "base/alloc.h"
-#include "base/id128.h"
-#include "base/name.h"
 #include "base/os/clock.h"
 #include "base/text.h"
 
@@ -66,7 +64,7 @@ static void ask_node(struct known_user *known)
 /* Debian gives the numbers below 100, and that of nobody, to the same users on all hosts. */
 static void find_name(struct known_user *known, const char *user, const char *host)
 {
-        unsigned long uid = strtoul(user + 4, NULL, 10);
+        uint32_t uid = principal_uid(user);
         const struct passwd *entry;
 
         if (uid < 100 || uid == 65534 || is_this_host(host)) {
@@ -82,9 +80,9 @@ const char *user_text_name(const char *user, const char *host)
         struct known_user wanted = { .name = "" };
         size_t i = 0;
 
-        if (strcmp(user, "uid:0") == 0)
+        if (strcmp(user, PRINCIPAL_ROOT) == 0)
                 return "root";
-        if (strncmp(user, "uid:", 4) != 0)
+        if (!principal_is_local(user))
                 return user;
         (void)snprintf(wanted.user, sizeof(wanted.user), "%s@%s", user, host);
         while (i < names.count && strcmp(names.all[i].user, wanted.user) != 0)
@@ -99,17 +97,14 @@ const char *user_text_name(const char *user, const char *host)
 
 const char *user_text_name_in(const char *text, char *buffer, size_t size)
 {
-        const char *begin = strstr(text, "uid:");
-        size_t length = begin ? 4 + strspn(begin + 4, "0123456789") : 0;
-        char user[24], host[80];
+        struct requester who;
+        const char *begin = requester_find(text, &who);
 
-        if (length <= 4 ||
-            (sscanf(begin + length, " on %79[^:, ]", host) != 1 && sscanf(begin + length, "@%79[^:, ]", host) != 1)) {
+        if (begin)
+                (void)snprintf(buffer, size, "%.*s%s%s", (int)(begin - text), text, user_text_name(who.user, who.host),
+                               begin + strlen(who.user));
+        else
                 (void)snprintf(buffer, size, "%s", text);
-                return buffer;
-        }
-        (void)snprintf(user, sizeof(user), "%.*s", (int)length, begin);
-        (void)snprintf(buffer, size, "%.*s%s%s", (int)(begin - text), text, user_text_name(user, host), begin + length);
         return buffer;
 }
 
@@ -143,50 +138,12 @@ const char *user_text_format(const char *user, const char *host, char buffer[USE
         return buffer;
 }
 
-static bool has_hex_after(const char *client, const char *prefix)
-{
-        size_t size = strlen(prefix);
-
-        return strncmp(client, prefix, size) == 0 && strspn(client + size, "0123456789abcdef") >= 8;
-}
-
-/* The leader, libdlock, dlock-web, dlock-redis and dlock-reboot generate client ids. */
-bool user_text_is_generated(const char *client)
-{
-        struct id128 id;
-
-        return id128_parse(client, &id) || has_hex_after(client, "web-") || has_hex_after(client, "redis-") ||
-               has_hex_after(client, "reboot-") || has_hex_after(client, "reboot-node-");
-}
-
 /* The id comes last: a client can choose any id, and a column that is cut must keep the user and the host. */
 const char *user_text_add_client(char who[USER_TEXT_SIZE], const char *client)
 {
-        if (isatty(STDOUT_FILENO) && !user_text_is_generated(client))
+        if (isatty(STDOUT_FILENO) && !client_id_is_generated(client))
                 (void)text_add(who, USER_TEXT_SIZE, "%s%s", *who ? " as " : "", client);
         return who;
-}
-
-static bool copy(char place[80], const char *text, size_t size)
-{
-        if (size >= 80)
-                return false;
-        (void)memcpy(place, text, size);
-        place[size] = 0;
-        return true;
-}
-
-static bool read_text(const char *text, struct user_text *ret_who)
-{
-        const char *colon = strstr(text, ": "), *end = colon ? colon : text + strlen(text), *on = strstr(text, " on ");
-
-        if (strncmp(text, "uid:", 4) != 0 && strncmp(text, "tcp", 3) != 0)
-                return false;
-        if (on && on > end)
-                on = NULL; /* it belongs to the note */
-        ret_who->note = colon ? colon + 2 : "";
-        return copy(ret_who->user, text, (size_t)((on ? on : end) - text)) &&
-               copy(ret_who->host, on ? on + 4 : "", on ? (size_t)(end - on - 4) : 0);
 }
 
 bool user_text_is_request(const struct dlock_event *event)
@@ -194,12 +151,12 @@ bool user_text_is_request(const struct dlock_event *event)
         return strcmp(event->kind, "preempt") == 0 || strcmp(event->kind, "wait") == 0;
 }
 
-bool user_text_read_event(const struct dlock_event *event, struct user_text *ret_who)
+bool user_text_read_event(const struct dlock_event *event, struct requester *ret_who)
 {
-        return user_text_is_request(event) && read_text(event->detail, ret_who);
+        return user_text_is_request(event) && requester_parse(event->detail, ret_who);
 }
 
-bool user_text_find(const struct dlock_answer *answer, size_t before, const char *client, struct user_text *ret_who)
+bool user_text_find(const struct dlock_answer *answer, size_t before, const char *client, struct requester *ret_who)
 {
         while (before-- > 0)
                 if (strcmp(answer->events[before].client, client) == 0 &&

@@ -5,14 +5,10 @@
 #include <stddef.h>
 
 #include "dlockctl/tool.h"
+#include "format/client_id.h"
+#include "format/requester.h"
 
 #define USER_TEXT_SIZE 160
-
-/* The user, host and note of a request in the history: "uid:1000 on web1: nightly backup". */
-struct user_text {
-        char user[80], host[80]; /* "": not known; host: as user_text_host */
-        const char *note;        /* a part of that text; "" when there is none */
-};
 
 /* "web1", "web1?" if only the client says that this is its host, or "web1 (removed)". is_verified: of struct dlock_row.
  * Returns buffer. */
@@ -29,8 +25,6 @@ const char *user_text_name(const char *user, const char *host);
 const char *user_text_name_in(const char *text, char *buffer, size_t size);
 /* "ann@web1", by user_text_name. "": neither is known. Returns buffer. */
 const char *user_text_format(const char *user, const char *host, char buffer[USER_TEXT_SIZE]);
-/* No person chose this client id. */
-bool user_text_is_generated(const char *client);
 /* On a terminal, adds a client id that a person chose to the text of user_text_format: "root@web1 as alice". Returns
  * who. */
 const char *user_text_add_client(char who[USER_TEXT_SIZE], const char *client);
@@ -38,6 +32,6 @@ const char *user_text_add_client(char who[USER_TEXT_SIZE], const char *client);
 bool user_text_is_request(const struct dlock_event *event);
 /* Reads the detail of a request. ret_who->note points into it. False: it is no request, or one for several locks, which
  * has their names there. */
-bool user_text_read_event(const struct dlock_event *event, struct user_text *ret_who);
+bool user_text_read_event(const struct dlock_event *event, struct requester *ret_who);
 /* Finds the newest request of this client among the events before that position. */
-bool user_text_find(const struct dlock_answer *answer, size_t before, const char *client, struct user_text *ret_who);
+bool user_text_find(const struct dlock_answer *answer, size_t before, const char *client, struct requester *ret_who);

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/cleanup.h"
+#include "format/requester.h"
 #include "lock/change.h"
 #include "lock/rules.h"
 #include "raft/raft.h"
@@ -176,14 +177,14 @@ static void detail_user(const struct raft_entry *entry, bool marks_hosts, char d
         struct lock_change change;
         struct holder holder;
         bool valid = lock_change_get((enum lock_change_kind)entry->kind, entry->body, entry->size, &change) && holder_get(change.holder, &holder);
-        bool evicts = entry->kind == RAFT_ENTRY_EVICT;
-        size_t size;
 
         assert(valid);
-        size = (size_t)snprintf(detail, LIMIT_REASON_BYTES + 1, "%s%s%.*s%s%s%s%s%s", evicts ? change.evicted.text : "", evicts ? " evicted by " : change.now ? "at once, " : "",
-                                (int)principal_user_size(change.principal.text), change.principal.text, *holder.host ? " on " : "", holder.host,
-                                marks_hosts && *holder.host && (!holder.is_host_verified || holder.is_host_removed) ? "?" : "", *holder.note ? ": " : "", holder.note);
-        end_cleanly(detail, size);
+        if (entry->kind == RAFT_ENTRY_EVICT)
+                (void)snprintf(detail, LIMIT_REASON_BYTES + 1, "%s evicted by ", change.evicted.text);
+        else
+                (void)strcpy(detail, change.now ? "at once, " : "");
+        requester_add(detail, LIMIT_REASON_BYTES + 1, change.principal.text, &holder, marks_hosts && (!holder.is_host_verified || holder.is_host_removed));
+        end_cleanly(detail, strlen(detail));
 }
 
 /* "root@db1 allowed deploy, @web*" */

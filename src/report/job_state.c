@@ -142,8 +142,9 @@ uint64_t jobs_next_wall_ms(const struct job *job)
         return job->age_ms < job->due.next_age_ms ? job->due.next_wall_ms : find_next(job, clock_wall_ms());
 }
 
-size_t jobs_due_times(const struct job *job, uint64_t first_wall_ms, uint64_t last_wall_ms,
-                      uint64_t ret_wall_ms[JOBS_MISSED_MAX])
+/* Lists at least the first one. */
+static size_t list_due_times(const struct job *job, uint64_t first_wall_ms, uint64_t last_wall_ms,
+                             uint64_t ret_wall_ms[JOBS_MISSED_MAX])
 {
         uint64_t wall_ms = first_wall_ms;
         size_t found = 0;
@@ -162,7 +163,7 @@ size_t jobs_missed_times(const struct job *job, uint64_t ret_wall_ms[JOBS_MISSED
 
         if (!*job->schedule || job->age_ms < job->due.next_age_ms)
                 return 0;
-        found = jobs_due_times(job, job->due.next_wall_ms, now_ms, ret_wall_ms);
+        found = list_due_times(job, job->due.next_wall_ms, now_ms, ret_wall_ms);
         /* Only the latest due time can still get its run. */
         if (job->trouble == JOB_MISSED && (found == 1 || ret_wall_ms[found - 1] + job->grace_ms <= now_ms))
                 return found;
@@ -175,6 +176,6 @@ size_t jobs_missed_before(const struct job *job, const struct job_run *run, uint
 
         if (run->missed == 0)
                 return 0;
-        count = jobs_due_times(job, run->missed_wall_ms, run->due_wall_ms - 1, ret_wall_ms);
+        count = list_due_times(job, run->missed_wall_ms, run->due_wall_ms - 1, ret_wall_ms);
         return count == MIN(run->missed, (uint64_t)JOBS_MISSED_MAX) ? count : 1;
 }

@@ -26,9 +26,6 @@ bool job_run_is_foreign(const struct job *job, const struct job_run *run);
 /* dlock does not keep the output. The unit of the last run tells where it is. */
 enum job_output job_find_output(const struct job *job);
 
-/* Lists the due times of the job from first_wall_ms to last_wall_ms. Returns their number, which is at least 1. */
-size_t jobs_due_times(const struct job *job, uint64_t first_wall_ms, uint64_t last_wall_ms,
-                      uint64_t ret_wall_ms[JOBS_MISSED_MAX]);
 /* Lists the due times since the last run that can no longer run. With JOB_MISSED, the latest one also counts when its
  * grace is over. */
 size_t jobs_missed_times(const struct job *job, uint64_t ret_wall_ms[JOBS_MISSED_MAX]);

@@ -112,7 +112,8 @@ const char *jobs_interval(uint64_t ms, char buffer[JOBS_WORDS_SIZE])
         return tool_duration(ms, buffer);
 }
 
-const char *jobs_result(const struct job *job, const struct job_run *run, char buffer[JOBS_WORDS_SIZE])
+const char *jobs_result(const struct job *job, const struct job_run *run, const char *user,
+                        char buffer[JOBS_WORDS_SIZE])
 {
         char usual[JOBS_WORDS_SIZE];
 
@@ -122,7 +123,7 @@ const char *jobs_result(const struct job *job, const struct job_run *run, char b
         if (run->result == JOB_RUNS && job->usual_ms > 0)
                 text_add(buffer, JOBS_WORDS_SIZE, ", usually for %s", jobs_took((int64_t)job->usual_ms, usual));
         if (job_run_is_foreign(job, run))
-                text_add(buffer, JOBS_WORDS_SIZE, ", by %s", run->user);
+                text_add(buffer, JOBS_WORDS_SIZE, ", by %s", user);
         return buffer;
 }
 

@@ -21,8 +21,9 @@ const char *jobs_took(int64_t ms, char buffer[JOBS_WORDS_SIZE]);
 const char *jobs_span(uint64_t ms, char buffer[JOBS_WORDS_SIZE]);
 /* The words after "every": "day", "6 hours", "90 s" */
 const char *jobs_interval(uint64_t ms, char buffer[JOBS_WORDS_SIZE]);
-/* "ok", "failed, status 1", "runs, usually for 9 min", "ok, by uid:1000" */
-const char *jobs_result(const struct job *job, const struct job_run *run, char buffer[JOBS_WORDS_SIZE]);
+/* "ok", "failed, status 1", "runs, usually for 9 min", and for a foreign run "ok, by USER" */
+const char *jobs_result(const struct job *job, const struct job_run *run, const char *user,
+                        char buffer[JOBS_WORDS_SIZE]);
 /* For JOB_MISSED: "today 02:30", "Tuesday 02:30 and 2 more" */
 const char *jobs_missed(const struct job *job, char buffer[JOBS_WORDS_SIZE]);
 /* Why the job is late, after its name: "failed on web2: status 3", "is late: no run for today 02:30" */

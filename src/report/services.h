@@ -13,10 +13,6 @@
 #include "report/report.h"
 
 #define SERVICES_UNITS "/etc/systemd/system"
-/* Root of each drained host shares this lock. The note is the reason. */
-#define SERVICES_DRAINED "dlock/drained"
-/* The client id of a waiter begins so if the service was unhealthy on its host. */
-#define SERVICES_UNHEALTHY "ill-"
 #define SERVICES_WARNING_BYTES 1024
 
 /* A holder, a waiter, or a drained host. */

@@ -4,6 +4,7 @@
 #include "base/cleanup.h"
 #include "format/note.h"
 #include "format/principal.h"
+#include "format/requester.h"
 #include "format/status_line.h"
 #include "unit/suite.h"
 
@@ -111,4 +112,18 @@ TEST(status_lines_are_read_back)
                 ck_assert_str_eq(status_line_format(&line, text), samples[i].text);
                 ck_assert_int_eq(line.role, samples[i].line.role);
         }
+}
+
+TEST(a_requester_is_read_back)
+{
+        char text[200] = "at once, ", bare[200] = "";
+        struct requester who;
+
+        requester_add(text, sizeof(text), "uid:7@web1.1a2b3c4d", &(struct holder){ .host = "web1", .note = "a: b" },
+                      true);
+        ck_assert_str_eq(text, "at once, uid:7 on web1?: a: b");
+        ck_assert(requester_find(text, &who) == text + 9 && strcmp(who.host, "web1?") == 0);
+        ck_assert(requester_parse(text + 9, &who) && strcmp(who.user, "uid:7") == 0 && strcmp(who.note, "a: b") == 0);
+        requester_add(bare, sizeof(bare), "tcp@192.0.2.7", &(struct holder){ .note = "go on now" }, true);
+        ck_assert(requester_parse(bare, &who) && !*who.host && strcmp(who.note, "go on now") == 0);
 }

@@ -16,9 +16,9 @@
 
 #include "dlockctl/tool.h"
 #include "changes.h"
+#include "format/rule.h"
 
-#define ALARM_LOCKS "dlock/alarm/"
-#define ALARM_LOCK_BYTES (sizeof(ALARM_LOCKS) + NAME_MAX)
+#define ALARM_LOCK_BYTES (sizeof(RULE_ALARM) + NAME_MAX)
 #define ALARM_SERVICE "dlock-alarm.service"
 #define ALARM_TIMER "dlock-alarm.timer"
 /* Below /etc/dlock. A program gets the file of its name in the second directory as its standard input. */

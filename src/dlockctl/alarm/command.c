@@ -64,7 +64,7 @@ static bool is_shipped(const struct way *way, const char *path)
 /* A test message needs no node, but a real one does. */
 static int check_node(struct tool *tool)
 {
-        const struct dlock_request request = { .operation = DLOCK_OP_TEST_RULE, .lock = ALARM_LOCKS "mail" };
+        const struct dlock_request request = { .operation = DLOCK_OP_TEST_RULE, .lock = RULE_ALARM "mail" };
         struct dlock_answer answer;
         enum alarm_role role;
         int code;
@@ -80,7 +80,7 @@ static int check_node(struct tool *tool)
         if (role == ALARM_NO_NODE)
                 return tool_fail(EXIT_YES, "no node answers on this host; without one, it sends only test messages");
         if (dlock_ask(tool->dlock, &request, &answer) == 0 && DLOCK_IS_FORBIDDEN(&answer))
-                return tool_fail(EXIT_FORBIDDEN, "an alarm needs a node on this host: " ALARM_LOCKS ": %s",
+                return tool_fail(EXIT_FORBIDDEN, "an alarm needs a node on this host: " RULE_ALARM ": %s",
                                  answer.reason);
         return EXIT_YES;
 }
@@ -201,7 +201,7 @@ static int test_programs(struct tool *tool, const char *name)
 
 static int remove_way(struct tool *tool, const struct way *way)
 {
-        char path[PATH_MAX], destination[PATH_MAX], lock[ALARM_LOCK_BYTES] = ALARM_LOCKS;
+        char path[PATH_MAX], destination[PATH_MAX], lock[ALARM_LOCK_BYTES] = RULE_ALARM;
         bool is_last;
 
         if (!is_shipped(way, alarm_config_path(ALARM_PROGRAMS, way->name, path)))

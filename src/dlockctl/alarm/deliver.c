@@ -147,7 +147,7 @@ static void set_variables(const struct delivery *delivery)
 {
         set_variable("DLOCK_SUBJECT", "%s", delivery->message->subject);
         set_variable("DLOCK_TEXT", "%s", delivery->message->text);
-        set_variable("DLOCK_NAME", ALARM_LOCKS "%s", delivery->program);
+        set_variable("DLOCK_NAME", RULE_ALARM "%s", delivery->program);
         if (!delivery->hold) {
                 (void)unsetenv("DLOCK_TOKEN");
                 (void)unsetenv("DLOCK_HELD");
@@ -155,7 +155,7 @@ static void set_variables(const struct delivery *delivery)
                 return;
         }
         set_variable("DLOCK_TOKEN", "%" PRIu64, delivery->token);
-        set_variable("DLOCK_HELD", "%" PRIu64 " " ALARM_LOCKS "%s", delivery->token, delivery->program);
+        set_variable("DLOCK_HELD", "%" PRIu64 " " RULE_ALARM "%s", delivery->token, delivery->program);
         set_variable("DLOCK_DEADLINE_BOOTTIME_NS", "%" PRIu64 "000000", dlock_hold_get_deadline(delivery->hold));
 }
 

@@ -195,7 +195,7 @@ static int serve_program(struct look *look, const char *program)
         int code;
 
         look->program = program;
-        (void)snprintf(look->lock, sizeof(look->lock), ALARM_LOCKS "%s", program);
+        (void)snprintf(look->lock, sizeof(look->lock), RULE_ALARM "%s", program);
         if (!look->problems)
                 read_problems(look);
         outage = find_problem(look->problems, TOPIC_MAJORITY);

@@ -5,6 +5,7 @@
 #include "base/parse.h"
 #include "dlockctl/tool.h"
 #include "format/invite_code.h"
+#include "format/status_line.h"
 #include "units.h"
 
 #define JOIN_PATH_BYTES 512
@@ -70,7 +71,7 @@ unsigned join_number(const struct join *join);
 /* Whether the node has everything that anybody was told before. */
 bool join_has_caught_up(struct dlock *dlock);
 /* The status that a node tells systemd: "follower, term 3, commit 40, leader web1". "": nothing. */
-void join_read_status(const char *unit, char *text, size_t size);
+struct status_line join_read_status(const char *unit, char text[STATUS_LINE_BYTES]);
 
 /* These return 0, or what to exit with after a line on standard error. */
 /* Runs dlockd --join with the code and up to three more words, which end with NULL. */

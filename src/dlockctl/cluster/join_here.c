@@ -21,14 +21,13 @@ static bool is_new(const struct dlock_status *status)
 /* A node that has lost its database asks to join for ever, and is no reason to wait. */
 static bool may_settle(const struct dlock_status *status, uint64_t waited_ms)
 {
-        char leader[64];
+        char text[STATUS_LINE_BYTES];
 
         if (!is_new(status) || waited_ms >= SETTLE_MS)
                 return false;
         if (waited_ms < LISTEN_MS || status->members > 0)
                 return true;
-        join_read_status(units_of(0).service, leader, sizeof(leader));
-        return leader[0] && strncmp(leader, "joining", 7) != 0;
+        return join_read_status(units_of(0).service, text).role != STATUS_JOINING && *text;
 }
 
 static bool ask_status(const struct tool *tool, struct dlock_answer *ret_answer)

@@ -48,15 +48,13 @@ static int ask_cluster(struct join *join, unsigned number, struct known *ret_kno
 static bool is_idle(const struct join *join, const struct known *known)
 {
         const struct dlock_request request = { .operation = DLOCK_OP_STATUS, .timeout_ms = ANSWER_MS };
-        char socket[JOIN_PATH_BYTES], status[512];
+        char socket[JOIN_PATH_BYTES], status[STATUS_LINE_BYTES];
         struct dlock_answer answer;
         struct dlock *dlock;
         bool idle;
 
-        if (!fields_get(known->text, "socket", socket, sizeof(socket))) {
-                join_read_status(units_of(known->number).service, status, sizeof(status));
-                return strncmp(status, "joining", 7) == 0;
-        }
+        if (!fields_get(known->text, "socket", socket, sizeof(socket)))
+                return join_read_status(units_of(known->number).service, status).role == STATUS_JOINING;
         if (tool_new_handle(join->tool, socket, &dlock) != 0)
                 return false;
         idle = dlock_ask(dlock, &request, &answer) == 0 && answer.outcome == DLOCK_YES &&

@@ -18,30 +18,30 @@
 
 struct look {
         bool votes, caught_up, removed;
-        char why[512]; /* it does not vote yet */
+        char why[STATUS_LINE_BYTES]; /* it does not vote yet */
 };
 
-void join_read_status(const char *unit, char *text, size_t size)
+struct status_line join_read_status(const char *unit, char text[STATUS_LINE_BYTES])
 {
         char *const argv[] = {
                 (char *)join_systemctl(), "show", "--property=StatusText", "--value", (char *)unit, NULL
         };
 
-        if (program_run(argv, NULL, text, size) != 0)
+        if (program_run(argv, NULL, text, STATUS_LINE_BYTES) != 0)
                 text[0] = 0;
         text[strcspn(text, "\n")] = 0;
+        return status_line_parse(text);
 }
 
 /* A witness has no socket for clients, but tells systemd how it is. */
 static void look_at_unit(const struct join *join, struct look *ret_look)
 {
-        const char *status = ret_look->why;
+        const struct status_line line = join_read_status(join->unit, ret_look->why);
 
-        join_read_status(join->unit, ret_look->why, sizeof(ret_look->why));
-        if (!strstr(status, ", leader ") || strstr(status, ", commit 0,"))
+        if (!line.has_majority || line.commit == 0)
                 return;
-        ret_look->votes = strncmp(status, "follower, ", 10) == 0;
-        ret_look->caught_up = strncmp(status, "learner, ", 9) == 0;
+        ret_look->votes = line.role == STATUS_FOLLOWER;
+        ret_look->caught_up = line.role == STATUS_LEARNER;
 }
 
 bool join_has_caught_up(struct dlock *dlock)
@@ -122,23 +122,21 @@ static int wait_with(struct join *join, struct dlock *dlock)
         }
 }
 
-/* A witness ends its status with "; " and what it knows of voters that it does not reach. */
+/* The remark of a witness names the voters that it does not reach. */
 static int wait_for_witness(struct join *join)
 {
         int code = wait_with(join, NULL);
-        const char *gap = NULL;
-        char status[512];
+        char text[STATUS_LINE_BYTES];
 
         for (unsigned i = 0; code == EXIT_YES && join->votes && i < MISSING_LINK_PATIENCE_MS / LOOK_MS; i++) {
-                join_read_status(join->unit, status, sizeof(status));
-                gap = strstr(status, "; ");
-                if (!gap || strcmp(gap + 2, MISSING_LINK_UNKNOWN) != 0)
+                const struct status_line line = join_read_status(join->unit, text);
+
+                if (line.role != STATUS_FOLLOWER || !*line.remark)
                         break;
-                gap = NULL;
+                if (strcmp(line.remark, MISSING_LINK_UNKNOWN) != 0)
+                        return tool_fail(code, "%s; " MISSING_LINK_DANGER, line.remark);
                 (void)poll(NULL, 0, LOOK_MS);
         }
-        if (gap)
-                (void)tool_fail(0, "%s; " MISSING_LINK_DANGER, gap + 2);
         return code;
 }
 

@@ -35,9 +35,7 @@ int hold_new_client(struct hold *hold)
 {
         char text[512];
 
-        (void)id128_format(id128_random(), hold->record.client);
-        if (hold->standing == HOLD_UNHEALTHY)
-                (void)memcpy(hold->record.client, SERVICES_UNHEALTHY, strlen(SERVICES_UNHEALTHY));
+        client_id_of_hold(hold->standing == HOLD_UNHEALTHY, hold->record.client);
         hold->lease.dlock = dlock_free(hold->lease.dlock);
         if (tool_make_handle(hold->tool, hold->record.client, &hold->lease.dlock, text, sizeof(text)) < 0)
                 return tool_fail(LEASE_EXIT_FAILED, "%s", text);
@@ -119,7 +117,7 @@ static int try_once(struct hold *hold, uint64_t end_ms)
         (void)hold_read_marks(hold);
         lease->state = hold_first_state(hold, hold->first_state);
         hold->requeues = false;
-        was_unhealthy = strncmp(hold->record.client, SERVICES_UNHEALTHY, strlen(SERVICES_UNHEALTHY)) == 0;
+        was_unhealthy = client_id_is_unhealthy(hold->record.client);
         hold->hopeless = was_unhealthy != (hold->standing == HOLD_UNHEALTHY) && hold_new_client(hold) != 0;
         if (hold->hopeless)
                 return LEASE_EXIT_FAILED;

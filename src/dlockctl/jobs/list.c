@@ -62,20 +62,10 @@ static const char *host_of(const struct job_run *run)
         return *run->host ? run->host : "-";
 }
 
-/* As jobs_result, but with the name of the user. */
+/* The name of a user may need a request. */
 static const char *describe_result(const struct job *job, const struct job_run *run, char text[JOBS_WORDS_SIZE])
 {
-        const char *user = strstr(jobs_result(job, run, text), ", by uid:");
-
-        if (!user)
-                return text;
-        text[user - text] = 0;
-        return text_add(text, JOBS_WORDS_SIZE, ", by %s", user_text_name(run->user, run->host));
-}
-
-static bool has_failed(const struct job_run *run)
-{
-        return run->result == JOB_FAILED || run->result == JOB_LOST || run->result == JOB_STOPPED;
+        return jobs_result(job, run, job_run_is_foreign(job, run) ? user_text_name(run->user, run->host) : "", text);
 }
 
 /* --- one job --- */
@@ -113,29 +103,22 @@ static void print_runs(const struct job *job)
                 table_add(&table,
                           (const char *const[]){ token, tool_time(run->since_wall_ms, since), host_of(run),
                                                  jobs_took(run->took_ms, took), describe_result(job, run, result) });
-                if (has_failed(run))
+                if (job_run_has_failed(run))
                         table_mark_bad(&table, 5);
-                if (run->missed == 0)
-                        continue;
-                /* If the schedule has changed since, only the first of the times is known. */
-                count = jobs_due_times(job, run->missed_wall_ms, run->due_wall_ms - 1, times);
-                add_missed(&table, times, count == MIN(run->missed, (uint64_t)JOBS_MISSED_MAX) ? count : 1,
-                           run->missed);
+                add_missed(&table, times, jobs_missed_before(job, run, times), run->missed);
         }
         table_print(&table, 0);
 }
 
-/* dlock does not keep the output. The unit of the last run tells where it is. */
 static void print_output(const struct job *job)
 {
-        const char *suffix = strrchr(job->unit, '.');
         char line[2 * JOBS_QUOTED_SIZE] = "Output: ", unit[JOBS_QUOTED_SIZE], since[JOBS_WORDS_SIZE];
 
         if (*job->runs[0].host)
                 text_add(line, sizeof(line), "on %s, ", job->runs[0].host);
-        if (strcmp(job->unit, "cron.service") == 0)
+        if (job_find_output(job) == JOB_IN_MAIL)
                 text_add(line, sizeof(line), "in the mail from cron, unless the crontab redirects it");
-        else if (suffix && strcmp(suffix, ".service") == 0)
+        else if (job_find_output(job) == JOB_IN_JOURNAL)
                 text_add(line, sizeof(line), "journalctl -u %s --since '%s'", jobs_quote(job->unit, unit),
                          tool_time(job->runs[0].since_wall_ms, since));
         else
@@ -218,7 +201,7 @@ static void fill_row(struct row *row, const struct job *job)
                 (void)snprintf(row->since, sizeof(row->since), "%s",
                                run->result == JOB_RUNS ? "now" : jobs_when(run->since_wall_ms, words));
                 (void)jobs_took(run->took_ms, row->took);
-                row->has_failed = has_failed(run);
+                row->has_failed = job_run_has_failed(run);
                 (void)describe_result(job, run, row->result);
         }
         if (job->trouble == JOB_MISSED)

@@ -161,7 +161,8 @@ static int tell_result(const struct tool *tool, const struct job *job, const str
                 tool_put_json(object);
         } else {
                 (void)snprintf(line, sizeof(line), "%s: %s, on %s, took %s. Output there: %s", job->name,
-                               jobs_result(job, run, result), run->host, jobs_took(run->took_ms, took), look);
+                               jobs_result(job, run, run->user, result), run->host, jobs_took(run->took_ms, took),
+                               look);
                 tool_print_line(line);
         }
         return run->result == JOB_OK ? EXIT_YES : EXIT_NO;

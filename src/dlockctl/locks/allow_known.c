@@ -214,7 +214,7 @@ bool allow_warn_of_name(const struct tool *tool, const char *name, const char *w
 
         (void)make_plain(name, search.plain);
         /* The manuals of dlock-redis and dlock-reboot set their rules before the first lock. */
-        if (strcmp(name, RULE_ALL) == 0 || strcmp(name, "redis-key/") == 0 || strcmp(name, "reboot") == 0)
+        if (strcmp(name, RULE_ALL) == 0 || strcmp(name, RULE_REDIS) == 0 || strcmp(name, "reboot") == 0)
                 return false;
         if (!is_root &&
             (!look_at_held(&search, tool->dlock, name, 1) || !look_at_jobs(&search, tool->dlock) ||

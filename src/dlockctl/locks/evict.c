@@ -1,6 +1,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "format/principal.h"
 #include "locks.h"
 #include "report/requests.h"
 
@@ -21,9 +22,7 @@ const char evict_details[] =
 /* "uid:1000", "uid:1000@web1", or "tcp" for all clients that use TCP. */
 static bool is_user(const char *text)
 {
-        size_t digits = strncmp(text, "uid:", 4) == 0 ? strspn(text + 4, "0123456789") : 0;
-
-        return strcmp(text, "tcp") == 0 || (digits > 0 && (text[4 + digits] == '\0' || text[4 + digits] == '@'));
+        return strcmp(text, PRINCIPAL_TCP) == 0 || principal_uid(text) != PRINCIPAL_NO_UID;
 }
 
 int command_evict(struct tool *tool, char **operands)

@@ -177,7 +177,7 @@ static void print_grant(const struct dlock_event *event, const struct grant *gra
 static const char *name_client(const struct dlock_answer *answer, size_t at, const char *client,
                                char buffer[USER_TEXT_SIZE])
 {
-        struct user_text who;
+        struct requester who;
 
         if (!user_text_find(answer, at, client, &who))
                 return client;
@@ -205,7 +205,7 @@ static void add_event(struct history *history, const struct dlock_answer *answer
 {
         const struct dlock_event *event = &answer->events[at];
         char when[48], token[24] = "", buffer[USER_TEXT_SIZE], detail[1024];
-        struct user_text who;
+        struct requester who;
 
         if (strcmp(event->kind, "address") == 0)
                 who.note = add_host_name(history, event->detail, detail, sizeof(detail));
@@ -245,7 +245,7 @@ static struct json_object *describe_grant(const struct grant *grant)
 static struct json_object *describe_event(const struct dlock_event *event)
 {
         struct json_object *object = json_object_new_object();
-        struct user_text who = { .note = NULL };
+        struct requester who = { .note = NULL };
         bool is_said = user_text_read_event(event, &who);
 
         json_object_object_add(object, "index", json_object_new_uint64(event->index));

@@ -55,7 +55,7 @@ bool last_hold_find(const struct tool *tool, const char *lock, uint64_t index, s
 {
         const struct dlock_event *end, *begin = NULL;
         struct dlock_answer answer;
-        struct user_text who = { .note = "" };
+        struct requester who = { .note = "" };
         const char *client;
         size_t at;
 

@@ -29,7 +29,7 @@ static void print_owner(const struct tool *tool, const struct dlock_answer *answ
         bool has_new_id = tool->client && !*tool->client;
         char others[32];
 
-        if (isatty(STDOUT_FILENO) && !tool->verbose && !has_new_id && user_text_is_generated(answer->owner))
+        if (isatty(STDOUT_FILENO) && !tool->verbose && !has_new_id && client_id_is_generated(answer->owner))
                 return;
         (void)printf(", owner ");
         tool_print(stdout, answer->owner);

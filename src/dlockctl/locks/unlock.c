@@ -31,11 +31,10 @@ static void advise(const struct tool *tool, const char *sentence, const char *co
 /* A client id belongs to one user of one host. */
 static bool is_of_this_user(const struct dlock_row *hold)
 {
-        char user[32], host[256] = "";
+        char host[256] = "";
 
-        (void)snprintf(user, sizeof(user), "uid:%u", geteuid());
         (void)gethostname(host, sizeof(host) - 1);
-        return strcmp(hold->user, user) == 0 && strcmp(hold->host, host) == 0;
+        return principal_uid(hold->user) == geteuid() && strcmp(hold->host, host) == 0;
 }
 
 static void explain_held(const struct tool *tool, const struct dlock_answer *answer)
@@ -51,7 +50,7 @@ static void explain_held(const struct tool *tool, const struct dlock_answer *ans
                 return;
         }
         tool_print_line("Only the client that holds a lock can release it.");
-        if (hold && is_of_this_user(hold) && !user_text_is_generated(answer->owner))
+        if (hold && is_of_this_user(hold) && !client_id_is_generated(answer->owner))
                 advise(tool, "If you are that client:", (const char *[]){ "--client", answer->owner, tool->command->name, NULL }, answer->lock);
         advise(tool, "If the holder is gone or hangs, root can take the lock away:",
                (const char *[]){ "break", "--token", token, "--reason", "stuck", NULL }, answer->lock);

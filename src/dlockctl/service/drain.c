@@ -71,7 +71,7 @@ static int ask_as(const struct tool *tool, const char *client, const struct dloc
 /* Makes this host hold the lock once, with the reason as its note. reason NULL: releases all its holds. */
 static int announce(const struct tool *tool, const struct view *view, const char *reason)
 {
-        struct dlock_request request = { .operation = DLOCK_OP_RELEASE, .lock = SERVICES_DRAINED };
+        struct dlock_request request = { .operation = DLOCK_OP_RELEASE, .lock = RULE_DRAINED };
         char client[ID128_TEXT_BYTES];
 
         for (size_t i = 0; i < view->services->drained.count; i++) {
@@ -92,7 +92,7 @@ static int announce(const struct tool *tool, const struct view *view, const char
         if (!reason)
                 return EXIT_YES;
         request = (struct dlock_request){ .operation = DLOCK_OP_PREEMPT,
-                                          .lock = SERVICES_DRAINED,
+                                          .lock = RULE_DRAINED,
                                           .slots = DLOCK_SHARED,
                                           .note = *reason ? reason : NULL };
         (void)id128_format(id128_random(), client);
@@ -102,7 +102,7 @@ static int announce(const struct tool *tool, const struct view *view, const char
 /* A node that lags may not know the hold of a drain that has just ended. */
 static int catch_up(const struct tool *tool, struct view *view)
 {
-        const struct dlock_request show = { .operation = DLOCK_OP_SHOW, .lock = SERVICES_DRAINED, .consistent = true };
+        const struct dlock_request show = { .operation = DLOCK_OP_SHOW, .lock = RULE_DRAINED, .consistent = true };
         struct dlock_answer answer;
         int code = tool_request(tool, &show, &answer);
 

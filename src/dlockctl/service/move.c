@@ -149,7 +149,7 @@ static int ask_holds(struct move *move, const char *host)
         int code;
 
         (void)services_move_lock(move->service->lock, lock);
-        (void)snprintf(note, sizeof(note), "%" PRIu64 " %s", move->from.token, move->to.client);
+        note_format_move(move->from.token, move->to.client, note);
         code = tool_request(move->tool, &preempt, &answer);
         if (code == EXIT_NO)
                 return tool_fail(EXIT_NO, "another move of %s is in progress: try again later", move->service->name);

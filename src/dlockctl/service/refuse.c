@@ -187,7 +187,7 @@ int service_check_unit(struct systemd *systemd, const struct setup *setup)
                 return refuse_missing(systemd, setup);
         if (strcmp(state, "loaded") != 0)
                 return tool_fail(EXIT_USAGE, "systemd cannot start %s: its state is %s", unit, state);
-        if (strncmp(setup->lock, "dlock/", strlen("dlock/")) == 0)
+        if (rule_is_reserved(setup->lock))
                 return tool_fail(EXIT_USAGE, "%s would follow the lock %s, but such names belong to dlock itself", unit,
                                  setup->lock);
         if (strncmp(source, "/etc/init.d/", strlen("/etc/init.d/")) == 0)
