@@ -99,7 +99,7 @@ static int show_once(struct top *top)
 static bool draw(const struct top *top)
 {
         top_screen_clear();
-        top_show(top, table_terminal_columns(), top_screen_lines());
+        top_show(top, table_terminal_columns(), table_terminal_lines());
         return fflush(stdout) == 0;
 }
 

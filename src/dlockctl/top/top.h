@@ -138,4 +138,3 @@ enum top_event top_screen_hear(void);
 void top_screen_end(void);
 /* Clears the screen for the next picture. */
 void top_screen_clear(void);
-int top_screen_lines(void);

@@ -6,7 +6,6 @@
 #include <errno.h>
 #include <signal.h>
 #include <sys/epoll.h>
-#include <sys/ioctl.h>
 #include <sys/signalfd.h>
 #include <termios.h>
 #include <unistd.h>
@@ -154,11 +153,4 @@ void top_screen_end(void)
 void top_screen_clear(void)
 {
         (void)fputs(CLEAR, stdout);
-}
-
-int top_screen_lines(void)
-{
-        struct winsize size;
-
-        return ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) == 0 && size.ws_row > 0 ? size.ws_row : 24;
 }
