@@ -1,4 +1,4 @@
-/* lock/rules and format/rule: the texts, the search and the records. tests/sim/scenarios/rules.txt has the decisions. */
+/* lock/rules and format/rule: the texts, search and records. tests/sim/scenarios/rules.txt has the decisions. */
 #include <check.h>
 #include <stdio.h>
 
