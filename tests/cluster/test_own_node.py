@@ -186,7 +186,7 @@ def test_join_names_the_member_of_an_earlier_installation_and_offers_to_remove_i
         a.wait_for_voters(*THREE)
 
 
-@needs_root
+@takes_long
 def test_a_new_installation_at_another_address_is_known_by_its_turn_to_reboot():
     with Machines(4) as (a, b, c, d):
         make_cluster(a, b, c)
