@@ -66,7 +66,7 @@ const char *alarm_config_path(const char *directory, const char *name, char path
 const char *alarm_state_path(const char *name, char path[PATH_MAX]);
 /* Replaces a file that only root can read, and makes its directory. */
 int alarm_write_private(const char *directory, const char *name, const char *text);
-/* As scandir(3), but a missing directory is empty. -1: it cannot be read, and that was said. */
+/* As scandir(3), but a missing directory is empty. -1: it cannot be read, after a message. */
 int alarm_list_programs(struct dirent ***ret_entries);
 void alarm_free_programs(struct dirent **entries, int count);
 bool alarm_can_run(const char *program);

@@ -5,7 +5,7 @@
 
 #include "report/problems.h"
 
-/* A message names so many problems of root, and as many of other users. */
+/* A message names at most this many problems of root, and as many of other users. */
 #define MESSAGE_NAMED_MAX 20
 #define MESSAGE_LINE_BYTES 1400
 /* The kernel passes no variable of more than 128 KiB to a program. */

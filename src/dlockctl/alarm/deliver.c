@@ -23,7 +23,7 @@
 /* Between SIGTERM and SIGKILL. */
 #define KILL_AFTER_MS 10000
 #define POLL_MS 20
-/* As timeout(1) and the shell have them. */
+/* The same statuses as in timeout(1) and the shell. */
 #define STATUS_TIMED_OUT 124
 #define STATUS_NOT_RUN 126
 
@@ -47,10 +47,12 @@ const char *alarm_state_path(const char *name, char path[PATH_MAX])
 
 int alarm_write_private(const char *directory, const char *name, const char *text)
 {
-        int r = mkdir(directory, 0700) == 0  ? file_sync_directory_of(directory)
-                : chmod(directory, 0700) < 0 ? -errno
-                                             : 0;
+        int r = 0;
 
+        if (mkdir(directory, 0700) == 0)
+                r = file_sync_directory_of(directory);
+        else if (chmod(directory, 0700) < 0)
+                r = -errno;
         if (r == 0)
                 r = file_replace(directory, name, text, strlen(text), 0600);
         return r < 0 ? tool_fail(EXIT_USAGE, "cannot write %s/%s: %s", directory, name, strerror(-r)) : EXIT_YES;
@@ -130,8 +132,7 @@ bool alarm_can_run(const char *program)
         return r == 0;
 }
 
-static void set_variable(const char *name, const char *format, ...) _printf_(2, 3);
-static void set_variable(const char *name, const char *format, ...)
+static void _printf_(2, 3) set_variable(const char *name, const char *format, ...)
 {
         _cleanup_free_ char *value = NULL;
         va_list values;

@@ -97,7 +97,7 @@ int told_read(const struct tool *tool, const char *lock, const struct members *m
         }
 }
 
-static int remember(const struct tool *tool, const char *lock, const struct problem *problem)
+static int remember_problem(const struct tool *tool, const char *lock, const struct problem *problem)
 {
         char name[ALARM_LOCK_BYTES + 64] = "", random[ID128_TEXT_BYTES];
         const struct dlock_request request = { .operation = DLOCK_OP_PREEMPT, .lock = name, .note = problem->subject };
@@ -114,7 +114,7 @@ static int remember(const struct tool *tool, const char *lock, const struct prob
 }
 
 /* Root may use the client id of another host's root. */
-static int forget(const struct tool *tool, const struct told *told)
+static int forget_problem(const struct tool *tool, const struct told *told)
 {
         const struct dlock_request request = request_release(told->lock, told->token, (struct run_end){ 0 });
         struct tool owner = { .servers = tool->servers, .timeout_ms = tool->timeout_ms, .client = told->owner };
@@ -136,9 +136,9 @@ int told_write(const struct tool *tool, const char *lock, const struct changes *
         for (const struct change *item = changes->items; code <= EXIT_NO && item < changes->items + changes->count;
              item++)
                 if (item->kind == CHANGE_BEGAN)
-                        code = remember(tool, lock, item->problem);
+                        code = remember_problem(tool, lock, item->problem);
                 else if (item->told)
-                        code = forget(tool, item->told);
+                        code = forget_problem(tool, item->told);
         return code == EXIT_NO ? EXIT_YES : code;
 }
 
@@ -148,7 +148,7 @@ int told_forget_all(const struct tool *tool, const char *lock)
         int code = told_read(tool, lock, &members_none, &list);
 
         for (size_t i = 0; code <= EXIT_NO && i < list.count; i++)
-                code = forget(tool, &list.all[i]);
+                code = forget_problem(tool, &list.all[i]);
         free(list.all);
         return code == EXIT_NO ? EXIT_YES : code;
 }

@@ -1,4 +1,4 @@
-/* trial.c - a test message takes the way of a real one: the same unit, user and sandbox.
+/* trial.c - a test message takes the same path as a real one: the same unit, user and sandbox.
  *
  * The command leaves a request in the unit's state directory, and starts the unit. The unit answers in another file,
  * with a line for each program: its exit status, its name, and the last line that it printed, with tabs between them.
@@ -21,7 +21,6 @@
 
 /* --- in the unit --- */
 
-/* The last line in the file. */
 static const char *read_last_line(int fd, char text[SAID_BYTES])
 {
         off_t start = MAX(lseek(fd, 0, SEEK_END) - (SAID_BYTES - 1), (off_t)0);

@@ -17,7 +17,7 @@ struct bound_unit {
         uint64_t stop_us; /* TimeoutStopSec=; UINT64_MAX: infinity; 0: the unit has none */
         bool active;      /* or starting or stopping, at the last look */
         bool loose;       /* stops if somebody stops the main unit, but not if the main unit fails */
-        bool told;        /* people know what is wrong with it; a look keeps this */
+        bool told;        /* its problem was logged; bound_look keeps this flag */
 };
 
 struct bound {

@@ -38,10 +38,10 @@ struct hold {
         int stopped_by; /* a signal; 0: none yet */
         bool hopeless;  /* the request itself is invalid, such as by a wrong name */
         bool lost;
-        uint64_t pinged_ms;          /* the watchdog */
+        uint64_t pinged_ms;          /* when it last fed the watchdog */
         char label[TOOL_LABEL_SIZE]; /* of the locks, for people */
         char reason[512];            /* why it was lost */
-        char status[1024];           /* what systemd knows of the wait */
+        char status[1024];           /* the last reason for the wait that systemd got */
 
         enum hold_standing standing;       /* at the last look */
         struct mark mark;                  /* of that standing */

@@ -60,8 +60,8 @@ void hold_pause(struct lease *lease, int timeout_ms)
         lease->end_ms = clock_boottime_ms() + LEAVE_MS;
 }
 
-/* The last line names the holder, also if it did when the wait began. */
-static void tell_why_not(struct hold *hold)
+/* After a timeout, this names the holder again, even if it has not changed. */
+static void report_failure(struct hold *hold)
 {
         struct lease *lease = &hold->lease;
         bool is_refusal = lease->code == LEASE_EXIT_HELD || lease->code == LEASE_EXIT_TIMED_OUT;
@@ -106,9 +106,8 @@ static int handle_grant(struct hold *hold, const struct dlock_answer *answer)
 /* Waits in the queue until end_ms. -1: acquired. Else the exit status. */
 static int try_once(struct hold *hold, uint64_t end_ms)
 {
-        uint64_t now_ms = clock_boottime_ms(), wait_ms = end_ms == UINT64_MAX ? DLOCK_WAIT_FOREVER
-                                                         : end_ms > now_ms    ? end_ms - now_ms
-                                                                              : 0;
+        uint64_t now_ms = clock_boottime_ms();
+        uint64_t wait_ms = end_ms == UINT64_MAX ? DLOCK_WAIT_FOREVER : MAX(end_ms, now_ms) - now_ms;
         struct lease *lease = &hold->lease;
         struct dlock_answer answer;
         bool was_unhealthy;
@@ -133,7 +132,7 @@ static int try_once(struct hold *hold, uint64_t end_ms)
         if (r > 0)
                 return handle_grant(hold, &answer);
         hold->hopeless = r < 0 && r != -ECANCELED;
-        tell_why_not(hold);
+        report_failure(hold);
         return lease->code;
 }
 
@@ -151,12 +150,13 @@ static void wait_between_tries(struct hold *hold, uint64_t end_ms)
 int hold_get(struct hold *hold)
 {
         const struct tool *tool = hold->tool;
-        uint64_t end_ms = tool->tries ? 0
-                          : tool->wait_ms == 0 || tool->wait_ms == DLOCK_WAIT_FOREVER
-                                  ? UINT64_MAX
-                                  : clock_boottime_ms() + tool->wait_ms;
+        uint64_t end_ms = UINT64_MAX;
         int code;
 
+        if (tool->tries)
+                end_ms = 0;
+        else if (tool->wait_ms != 0 && tool->wait_ms != DLOCK_WAIT_FOREVER)
+                end_ms = clock_boottime_ms() + tool->wait_ms;
         for (;;) {
                 uint64_t next_ms = next_try_ms();
 

@@ -101,7 +101,7 @@ static bool wants_to_leave(const struct hold *hold)
 /* --- the other hosts --- */
 
 /* The read is consistent. Otherwise a host that is cut off could stop its service for a waiter that has left. */
-static struct dlock_request question(const struct hold *hold, enum dlock_operation operation)
+static struct dlock_request consistent_read(const struct hold *hold, enum dlock_operation operation)
 {
         return (struct dlock_request){
                 .operation = operation, .lock = hold->record.lock, .consistent = true, .timeout_ms = ANSWER_MS
@@ -145,7 +145,8 @@ void hold_hear(struct hold *hold, const struct dlock_answer *answer)
 
 void hold_ask_for_successor(struct hold *hold)
 {
-        const struct dlock_request queue = question(hold, DLOCK_OP_QUEUE), holders = question(hold, DLOCK_OP_SHOW);
+        const struct dlock_request queue = consistent_read(hold, DLOCK_OP_QUEUE),
+                                   holders = consistent_read(hold, DLOCK_OP_SHOW);
         char lock[DLOCK_NAME_MAX + 1];
         const struct dlock_request move = { .operation = DLOCK_OP_SHOW, .lock = lock, .timeout_ms = ANSWER_MS };
 
@@ -178,7 +179,7 @@ static void find_chosen(struct hold *hold)
 
 bool hold_passes_on(struct hold *hold)
 {
-        const struct dlock_request queue = question(hold, DLOCK_OP_QUEUE);
+        const struct dlock_request queue = consistent_read(hold, DLOCK_OP_QUEUE);
         struct dlock_answer answer;
         char text[HOLD_STANDING_BYTES];
         bool passes;

@@ -146,7 +146,7 @@ static void compose_service(const struct tool *tool, struct addition *addition, 
         text_add(text, TEXT_BYTES, "\n");
 }
 
-static int compose(const struct tool *tool, struct addition *addition)
+static int compose_units(const struct tool *tool, struct addition *addition)
 {
         _cleanup_free_ char *self = realpath("/proc/self/exe", NULL);
 
@@ -167,7 +167,7 @@ static int write_unit(const char *unit, const char *text)
         return r < 0 ? tool_fail(EXIT_USAGE, "cannot write " SERVICES_UNITS "/%s: %s", unit, strerror(-r)) : EXIT_YES;
 }
 
-static int install(const struct addition *addition)
+static int install_units(const struct addition *addition)
 {
         int code = write_unit(addition->units->service, addition->service);
 
@@ -194,7 +194,7 @@ static void adopt_spelling(const struct job *job, void *context)
                 memcpy(own->text, other.text, sizeof(own->text));
 }
 
-static int declare(struct tool *tool, const struct addition *addition)
+static int declare_job(struct tool *tool, const struct addition *addition)
 {
         struct calendar spelled = tool->run.schedule;
         struct dlock_answer answer;
@@ -266,11 +266,11 @@ int job_add(struct tool *tool, const char *name, const struct job_units *units, 
                                  tool->run.user ? tool->run.user : "root");
         code = check_command(&addition);
         if (code == EXIT_YES)
-                code = compose(tool, &addition);
+                code = compose_units(tool, &addition);
         if (code == EXIT_YES && !tool->print)
-                code = declare(tool, &addition);
+                code = declare_job(tool, &addition);
         if (code == EXIT_YES && !tool->print)
-                code = install(&addition);
+                code = install_units(&addition);
         if (code)
                 return code;
         print_addition(tool, &addition);

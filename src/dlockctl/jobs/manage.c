@@ -266,7 +266,7 @@ static const char *find_missing(char **words)
                 return NULL;
         if (is_schedule(words[0]))
                 return "the name of the job is";
-        /* A schedule with a slip gets its own message. */
+        /* A schedule with a typo gets its own message. */
         if (!words[1] || strchr(words[1], ' ') || *words[1] == '@')
                 return NULL;
         if (suggest_is_program(words[0]))

@@ -22,7 +22,7 @@ struct job_units {
 extern const char job_details[];
 int command_job(struct tool *tool, char **operands);
 
-/* Parses the text into tool->run.schedule. False: it is wrong, and that was said. */
+/* Parses the text into tool->run.schedule. False: it is invalid, after a message. */
 bool schedule_take(struct tool *tool, const char *text);
 /* The due times around this moment. False: the clock is so wrong that there are none. */
 bool schedule_find_start(const struct tool *tool, struct due_start *ret_start);

@@ -41,7 +41,7 @@ static void count_hold(struct dlock *dlock, const char *lock, uint64_t token, st
                 *held = (struct held){ held->count + 1, answer.rows->slots, answer.rows->waiting };
 }
 
-static bool is_of_dlockctl_above(const struct dlock_row *row)
+static bool is_held_by_ancestor(const struct dlock_row *row)
 {
         char host[HOST_NAME_MAX + 1];
         pid_t pid = getpid();
@@ -62,7 +62,7 @@ static void count_holds_above(struct dlock *dlock, const char *lock, struct held
 
         while (dlock_ask(dlock, &request, &answer) == 0 && answer.outcome == DLOCK_YES) {
                 for (size_t i = 0; i < answer.count; i++)
-                        if (is_of_dlockctl_above(&answer.rows[i]))
+                        if (is_held_by_ancestor(&answer.rows[i]))
                                 *held = (struct held){ held->count + 1, answer.rows[i].slots, answer.rows[i].waiting };
                 if (!answer.more)
                         break;

@@ -1,4 +1,4 @@
-/* callers.h - the runs that this process is below. They release their locks only after it has ended. */
+/* callers.h - the runs that are ancestors of this process. They release their locks only after it has ended. */
 #pragma once
 
 #include "dlockctl/tool.h"

@@ -24,7 +24,7 @@
 struct keeping {
         const struct keeper *keeper;
         uint64_t token;
-        uint32_t stop_ms; /* what the process has from SIGTERM to the deadline */
+        uint32_t stop_ms; /* the time from SIGTERM to the deadline */
         struct dlock *dlock;
         struct dlock_hold *hold;
         struct dlock_watch *watches[DLOCK_LOCKS_MAX]; /* of each lock that was not released */
@@ -118,7 +118,7 @@ static bool wait_for_end(uint64_t until_ms)
         return poll(&ready, 1, until_ms > now_ms ? (int)(until_ms - now_ms) : 0) > 0;
 }
 
-/* A handle does not survive a fork, so it has its own, of the same client. */
+/* A handle does not survive a fork, so the keeper opens its own with the same client id. */
 static bool begin_keeping(struct keeping *keeping, const char *client, const struct dlock_answer *granted)
 {
         const struct keeper *keeper = keeping->keeper;
@@ -146,8 +146,7 @@ static void detach_process(const struct keeper *keeper)
         (void)!chdir("/");
 }
 
-/* The life of the process that renews. */
-static void renew(struct keeping *keeping, const char *client, const struct dlock_answer *granted)
+static void run_keeper(struct keeping *keeping, const char *client, const struct dlock_answer *granted)
 {
         if ((!begin_keeping(keeping, client, granted) || !keep_lease(keeping)) && !wait_for_end(0)) {
                 stop_process(keeping);
@@ -174,7 +173,7 @@ int keeper_start(const struct keeper *keeper, const char *client, const struct d
         detach_process(keeper);
         pid = fork();
         if (pid <= 0)
-                renew(&keeping, client, granted);
+                run_keeper(&keeping, client, granted);
         else if (waitpid(pid, &status, 0) == pid && WIFSIGNALED(status) && !wait_for_end(0)) {
                 (void)strcpy(keeping.reason, "the process that renewed the lease was killed");
                 stop_process(&keeping);

@@ -22,7 +22,7 @@
         "  --ttl TIME              duration of the lease, 1s to 24h (default: 30s)\n"        \
         "  --lock-delay TIME       nobody can acquire a lost lock for TIME, up to 10min\n"
 
-/* Exit statuses of run and hold. run also has those of its command. */
+/* Exit statuses of run and hold. run also passes on its command's status. */
 enum lease_exit {
         LEASE_EXIT_TIMED_OUT = 118,
         LEASE_EXIT_HELD = 119,
@@ -50,7 +50,7 @@ void lease_tell_holder(const char *lock, const struct dlock_row *row, uint32_t s
 #define LEASE_SLOTS_BYTES 160
 const char *lease_compare_slots(uint32_t asked, uint32_t held, char text[LEASE_SLOTS_BYTES]);
 
-/* A run of a job has a client id that is a UUID of version 8. So others know it for one, also before its BEGIN. */
+/* A run of a job has a client id that is a UUID of version 8. So others recognize it, even before its BEGIN. */
 void lease_make_client(bool is_job, char client[ID128_TEXT_BYTES]);
 bool lease_is_of_job(const char *client);
 /* Standard error is a terminal or the journal. Otherwise cron may mail every line. */
@@ -71,7 +71,7 @@ struct lease {
         struct dlock *dlock;
         uint32_t pid;      /* the process that will hold them; 0: this one */
         const char *state; /* their first state; NULL or "": none */
-        /* a command. Else it tells at once for whom it waits, also when nobody watches, and the caller tries again */
+        /* True for run. False for hold, which names the holder at once, even without a terminal, and retries. */
         bool runs;
 
         /* Waits until the handle has something to do, for at most timeout_ms (-1: no limit), and may set the next two.

@@ -69,9 +69,9 @@ void lease_pause(struct lease *lease, uint64_t until_ms)
 
 static const char *why_no_answer(const struct lease *lease, int r, const struct dlock_answer *answer)
 {
-        return r == -ECANCELED ? "a signal ended the wait for a server"
-               : r < 0         ? dlock_get_error(lease->dlock)
-                               : answer->reason;
+        if (r == -ECANCELED)
+                return "a signal ended the wait for a server";
+        return r < 0 ? dlock_get_error(lease->dlock) : answer->reason;
 }
 
 /* --- releasing --- */
@@ -142,8 +142,7 @@ bool lease_reset_period(struct lease *lease, uint64_t token, const char **ret_re
 
 /* --- acquiring --- */
 
-static void set_result(struct lease *lease, int code, const char *format, ...) TOOL_PRINTF(3, 4);
-static void set_result(struct lease *lease, int code, const char *format, ...)
+static void _printf_(3, 4) set_result(struct lease *lease, int code, const char *format, ...)
 {
         va_list values;
 
@@ -154,7 +153,7 @@ static void set_result(struct lease *lease, int code, const char *format, ...)
 }
 
 /* Writes who holds the lock, or how long its lock-delay lasts; "": it is free. False: no node answers. */
-static bool look_at(struct lease *lease, const char *lock, char *text, size_t size)
+static bool describe_lock(struct lease *lease, const char *lock, char *text, size_t size)
 {
         const struct dlock_request request = { .operation = DLOCK_OP_SHOW, .lock = lock, .timeout_ms = LOOK_MS };
         struct dlock_answer answer;
@@ -186,20 +185,19 @@ static void tell_skip(struct lease *lease)
             answer.rows->held_ms >= period_ms)
                 return;
         age_ms = answer.rows->held_ms;
-        left_ms = period_ms - age_ms < (uint64_t)answer.rows->expires_ms ? period_ms - age_ms
-                                                                         : (uint64_t)answer.rows->expires_ms;
+        left_ms = MIN(period_ms - age_ms, (uint64_t)answer.rows->expires_ms);
         set_result(lease, EXIT_SUCCESS, "%s: skipped: the last run began %s ago; the next one can begin in %s",
                    lease->label, tool_duration(age_ms, age), tool_duration(left_ms, left));
 }
 
-/* Names the holder of each lock that is held. reason: if none is any more. */
+/* Names the holder of each lock that is held. If all are free by now, it gives reason instead. */
 static void tell_holders(struct lease *lease, int code, const char *reason)
 {
         char all[sizeof(lease->text)] = "", one[sizeof(lease->text)];
         const char *lock;
 
         for (size_t i = 0; (lock = tool_lock_of(lease->tool, lease->lock, i)) && strlen(all) + 1 < sizeof(all) &&
-                           look_at(lease, lock, one, sizeof(one));
+                           describe_lock(lease, lock, one, sizeof(one));
              i++)
                 if (*one)
                         text_add(all, sizeof(all), "%s%s", *all ? "; " : "", one);
@@ -208,7 +206,7 @@ static void tell_holders(struct lease *lease, int code, const char *reason)
         set_result(lease, code, "%s", all);
 }
 
-static void tell_why_not(struct lease *lease, const struct dlock_answer *answer)
+static void explain_refusal(struct lease *lease, const struct dlock_answer *answer)
 {
         const char *client = dlock_get_client(lease->dlock);
         bool several = lease->tool->extra_lock_count > 0;
@@ -238,7 +236,7 @@ static void tell_why_not(struct lease *lease, const struct dlock_answer *answer)
 }
 
 /* A lock that may have been granted is released, in the rest of the timeout. After a signal, nobody waits for that. */
-static void be_unsure(struct lease *lease, uint64_t begin_ms)
+static void handle_unknown_outcome(struct lease *lease, uint64_t begin_ms)
 {
         _cleanup_answer_ struct dlock_answer *answer = dlock_answer_keep(lease->dlock);
         char duration[48];
@@ -314,10 +312,10 @@ static int get_once(struct lease *lease, uint64_t wait_ms, struct dlock_answer *
         case DLOCK_YES:
                 return 1;
         case DLOCK_NO:
-                tell_why_not(lease, ret_answer);
+                explain_refusal(lease, ret_answer);
                 return 0;
         case DLOCK_UNKNOWN:
-                be_unsure(lease, begin_ms);
+                handle_unknown_outcome(lease, begin_ms);
                 return 0;
         case DLOCK_UNREACHABLE:
                 set_result(lease, LEASE_EXIT_UNREACHABLE, "%s", ret_answer->reason);

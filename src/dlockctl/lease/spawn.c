@@ -25,7 +25,7 @@ void spawn_leave_files(int count)
 }
 
 /* Shells, too, pass over a directory of PATH that this user may not search. */
-static int look_at(const char *path, bool in_path)
+static int check_executable(const char *path, bool in_path)
 {
         struct stat status;
 
@@ -41,7 +41,7 @@ int spawn_look_up(const char *file, char ret_path[PATH_MAX])
 
         if (strchr(file, '/')) {
                 (void)snprintf(ret_path, PATH_MAX, "%s", file);
-                return look_at(file, false);
+                return check_executable(file, false);
         }
         /* Without a PATH it is as in execvp(3). */
         for (const char *directory = directories ? directories : "/bin:/usr/bin"; *file; directory = end + 1) {
@@ -49,7 +49,7 @@ int spawn_look_up(const char *file, char ret_path[PATH_MAX])
                 /* An empty one is this directory. */
                 if (snprintf(ret_path, PATH_MAX, "%.*s%s%s", (int)(end - directory), directory,
                              end > directory ? "/" : "", file) < PATH_MAX) {
-                        int r = look_at(ret_path, true);
+                        int r = check_executable(ret_path, true);
 
                         if (r == 0)
                                 return 0;

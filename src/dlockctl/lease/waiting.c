@@ -68,7 +68,7 @@ static void tell_run(struct waiting *waiting, const struct dlock_row *row)
 }
 
 /* Asks for one lock after the other, until one is not free. */
-static void look_at(struct waiting *waiting, size_t number)
+static void ask_for_holder(struct waiting *waiting, size_t number)
 {
         const struct dlock_request request = { .operation = DLOCK_OP_SHOW,
                                                .lock = tool_lock_of(waiting->tool, waiting->lock, number),
@@ -83,7 +83,8 @@ static void handle_answer(struct waiting *waiting, const struct dlock_answer *an
 {
         const char *trouble = waiting_is_watched(waiting->tool) ? waiting_find_trouble(answer) : NULL;
         char text[1024], words[80], differ[LEASE_SLOTS_BYTES];
-        /* Without a terminal, a wait is silent. But another number of slots is a slip, which keeps others waiting. */
+        /* Without a terminal, a wait is silent. But another number of slots is a mistake, which keeps others waiting.
+         */
         bool is_told = waiting_is_watched(waiting->tool) || waiting->tells_at_once ||
                        (answer->count > 0 && *lease_compare_slots(waiting->tool->slots, answer->rows->slots, differ));
 
@@ -101,12 +102,12 @@ static void handle_answer(struct waiting *waiting, const struct dlock_answer *an
                                tool_free(answer, words));
                 print_reason(waiting, text);
         } else {
-                look_at(waiting, waiting->looked_at + 1);
+                ask_for_holder(waiting, waiting->looked_at + 1);
         }
 }
 
 /* Returns the timeout for poll(2). */
-static int go_on(struct waiting *waiting)
+static int update_wait(struct waiting *waiting)
 {
         const char *reason = dlock_get_wait_reason(waiting->dlock, waiting->id);
         uint64_t now_ms = clock_boottime_ms();
@@ -117,12 +118,12 @@ static int go_on(struct waiting *waiting)
         if (now_ms >= waiting->look_ms) {
                 waiting->look_ms = now_ms + (waiting_is_watched(waiting->tool) ? LOOK_MS : LOOK_MS_UNWATCHED);
                 if (!*reason)
-                        look_at(waiting, 0);
+                        ask_for_holder(waiting, 0);
         }
         timeout = dlock_get_timeout(waiting->dlock);
-        return waiting->look_ms == UINT64_MAX || (timeout >= 0 && (uint64_t)timeout < waiting->look_ms - now_ms)
-                       ? timeout
-                       : (int)(waiting->look_ms - now_ms);
+        if (waiting->look_ms == UINT64_MAX || (timeout >= 0 && (uint64_t)timeout < waiting->look_ms - now_ms))
+                return timeout;
+        return (int)(waiting->look_ms - now_ms);
 }
 
 int waiting_for(struct waiting *waiting, const struct dlock_request *request, struct dlock_answer *ret_answer)
@@ -147,9 +148,9 @@ int waiting_for(struct waiting *waiting, const struct dlock_request *request, st
                                 handle_answer(waiting, ret_answer);
                 }
                 if (waiting->pause)
-                        r = waiting->pause(waiting, go_on(waiting));
+                        r = waiting->pause(waiting, update_wait(waiting));
                 else
-                        (void)poll(&ready, 1, go_on(waiting));
+                        (void)poll(&ready, 1, update_wait(waiting));
         }
         return r;
 }

@@ -29,11 +29,10 @@ bool waiting_is_watched(const struct tool *tool);
 /* Why no lock is granted now, whoever holds it, as an answer to SHOW tells it; NULL: it tells nothing of that. */
 const char *waiting_find_trouble(const struct dlock_answer *answer);
 
-/* After a refusal: names the holder to a person at a terminal. The id of its client, which the answer has, says little
- * to people. */
+/* After a refusal: names the holder on a terminal. The answer has only a client id, which tells people little. */
 void waiting_tell_holder(const struct tool *tool, const char *lock);
 
-/* Notes the reason. False: it is the last one, which people know. */
+/* Notes the reason. False: it is the same as the last one. */
 bool waiting_is_news(struct waiting *waiting, const char *text);
 
 /* As dlock_ask. Returns 0, the -errno of the library, or the result of pause. */

@@ -32,7 +32,7 @@ static enum step judge_failure(const struct lease *lease)
         return lease->code == LEASE_EXIT_FAILED ? STEP_END : STEP_AGAIN;
 }
 
-/* Also a start that does not run keeps the job watched. */
+/* Even a skipped start keeps the job watched. */
 static void skip(struct lease *lease, const struct job *job, const struct due_start *start)
 {
         const struct tool *tool = lease->tool;

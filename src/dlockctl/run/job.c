@@ -176,7 +176,7 @@ static enum keeper find_keeper(struct lease *lease, char *text, size_t size)
 }
 
 /* With --every, a run on another host is a reason to skip. Any other holder is an error. */
-static void excuse_holder(struct lease *lease)
+static void skip_if_running(struct lease *lease)
 {
         char text[sizeof(lease->text)];
         enum keeper keeper = find_keeper(lease, text, sizeof(text));
@@ -235,7 +235,7 @@ static bool acquire(struct run_job *run, struct dlock_answer *ret_answer)
         r = lease_get(lease, wait_ms, ret_answer);
         if (r == 0 && lease->tool->run.every_ms != 0 && lease->at_begin && !lease->unwanted &&
             (lease->code == LEASE_EXIT_HELD || lease->code == LEASE_EXIT_TIMED_OUT))
-                excuse_holder(lease);
+                skip_if_running(lease);
         return r > 0;
 }
 

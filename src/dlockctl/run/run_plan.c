@@ -74,12 +74,12 @@ static const char *plan_on_lost(const char *text)
 /* HUP, SIGUSR1 or 9: as a command it would fail when the lock is lost, and nobody would tell the job to stop. */
 static bool names_signal(const char *text)
 {
-        const char *name = strncasecmp(text, "sig", 3) == 0 ? text + 3 : text;
+        bool has_prefix = strncasecmp(text, "sig", 3) == 0;
 
         for (int number = 1; number < NSIG; number++) {
                 const char *known = sigabbrev_np(number);
 
-                if (known && (name == text ? strcmp : strcasecmp)(name, known) == 0)
+                if (known && (strcmp(text, known) == 0 || (has_prefix && strcasecmp(text + 3, known) == 0)))
                         return true;
         }
         return text[strspn(text, "0123456789")] == 0;

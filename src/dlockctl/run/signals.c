@@ -26,7 +26,7 @@
 #define SETTLE_MS 5
 #define SETTLE_HIDDEN_MS 100
 #define SETTLE_MS_MAX 500
-/* A signal that the signal probe got so long ago was another one. */
+/* An older signal at the probe is unrelated to the present one. */
 #define FRESH_MS 2000
 
 /* Blocks all signals before the guardian is forked. It keeps them blocked, because nothing may stop it: neither ^Z
@@ -40,8 +40,7 @@ void signals_block(struct run_plan *plan)
         (void)signal(SIGCHLD, SIG_DFL);
 }
 
-/* All that can be caught are passed on, but for those of job control, which stop and continue this process like any
- * other. */
+/* The signals of job control stop and continue this process like any other. */
 int signals_open(const struct run_plan *plan)
 {
         static const int left_alone[] = { SIGTSTP, SIGTTIN, SIGTTOU, SIGCONT };
@@ -57,7 +56,7 @@ int signals_open(const struct run_plan *plan)
 
 /* --- the signal probe --- */
 
-/* So that pkill(1), also with -f, does not find it: that is for dlockctl, and does not reach the command. */
+/* Hides the probe from "pkill dlockctl", also with -f, because that signal does not reach the command. */
 static void change_name(const struct run_plan *plan)
 {
         char *begin = program_invocation_name, *end = begin;
@@ -70,10 +69,10 @@ static void change_name(const struct run_plan *plan)
                 return;
         size = (size_t)(end - begin);
         (void)memset(begin, 0, size);
-        (void)memcpy(begin, NAME, (size < sizeof(NAME) ? size : sizeof(NAME)) - 1);
+        (void)memcpy(begin, NAME, MIN(size, sizeof(NAME)) - 1);
 }
 
-_Noreturn static void be_signal_probe(const struct run_plan *plan)
+_Noreturn static void run_signal_probe(const struct run_plan *plan)
 {
         struct run_shared *shared = plan->shared;
         sigset_t all;
@@ -98,7 +97,7 @@ void signals_start_probe(struct run_plan *plan)
 {
         plan->signal_probe = fork();
         if (plan->signal_probe == 0)
-                be_signal_probe(plan);
+                run_signal_probe(plan);
 }
 
 void signals_end_probe(struct run_plan *plan)
@@ -121,7 +120,7 @@ static bool is_hidden(pid_t pid)
         return pid > 0 && access(path, F_OK) < 0 && (kill(pid, 0) == 0 || errno == EPERM);
 }
 
-/* Until the sender has signalled all that it wants to, and the signal probe knows: neither has anything left to do. */
+/* Waits until the sender and the probe are idle. Then all signals are sent, and the probe has noted them. */
 static void wait_for_sender(const struct run_plan *plan, pid_t sender, uint64_t end_ms)
 {
         if (is_hidden(sender))
@@ -131,18 +130,18 @@ static void wait_for_sender(const struct run_plan *plan, pid_t sender, uint64_t 
         while ((tree_is_busy(sender) || tree_is_busy(plan->signal_probe)) && clock_boottime_ms() < end_ms);
 }
 
-static void pass_on(const struct signals *signals, int number, uint32_t count)
+static void forward_signal(const struct signals *signals, int number, uint32_t count)
 {
         uint64_t probe_ms = atomic_exchange(&signals->plan->shared->probe_ms[number], 0);
         const struct run_order order = { .number = number,
                                          .of_group = probe_ms > 0 && probe_ms + FRESH_MS >= clock_boottime_ms() };
 
-        /* In the kernel, too, those of one number become one when they come at once, but for real-time signals. */
+        /* As in the kernel, pending signals of one number merge, except real-time signals. */
         for (uint32_t i = 0; i < (number < SIGRTMIN ? 1 : count); i++)
                 (void)send(signals->guardian, &order, sizeof(order), MSG_NOSIGNAL | MSG_DONTWAIT);
 }
 
-/* The command ignores those that were ignored when this process began, too. */
+/* A signal that was ignored when this process started is ignored by the command, too. */
 static bool is_ignored(int number)
 {
         struct sigaction action;
@@ -195,7 +194,7 @@ int signals_take(struct signals *signals)
         }
         for (int number = 1; passes_on && number < SIGNALS_COUNT; number++)
                 if (counts[number] > 0)
-                        pass_on(signals, number, counts[number]);
+                        forward_signal(signals, number, counts[number]);
         atomic_store(&shared->passing_on, false);
         return 0;
 }
@@ -204,7 +203,7 @@ void signals_wait_for_parent(const struct run_plan *plan, uint64_t end_ms)
 {
         uint64_t settled_ms = clock_boottime_ms() + SETTLE_MS_MAX;
 
-        end_ms = end_ms < settled_ms ? end_ms : settled_ms;
+        end_ms = MIN(end_ms, settled_ms);
         /* In this order: the parent sets passing_on while it is busy, and sleeps afterwards. */
         while ((tree_is_busy(plan->parent) || atomic_load(&plan->shared->passing_on)) && clock_boottime_ms() < end_ms)
                 (void)poll(NULL, 0, 1);

@@ -10,19 +10,18 @@ struct signals {
         bool interrupted; /* by the terminal */
 };
 
-/* All of them, until signals_open. */
+/* Blocks all signals until signals_open. */
 void signals_block(struct run_plan *plan);
-/* Returns a signalfd(2) of those to take: all that can be caught, but for those of job control. -1: errno says why
- * not. */
+/* Returns a signalfd(2) for all catchable signals except those of job control, or -1 and errno. */
 int signals_open(const struct run_plan *plan);
 
-/* A child of the parent; plan has it from then on. Before there is a watcher. */
+/* Forks the signal probe, and stores its pid in plan. Call it before the watcher starts. */
 void signals_start_probe(struct run_plan *plan);
-/* For a parent that lives on. Else the signal probe ends with it. */
+/* Kills the signal probe. Without this call, it ends with the parent. */
 void signals_end_probe(struct run_plan *plan);
 
-/* Passes on what has come, once it is clear who else got it. 0, or what to exit with: nothing was run yet, and nothing
- * will be. */
+/* Forwards pending signals, once it is clear who else got them. Returns 0, or the exit status if a signal cancels the
+ * run before its command starts. */
 int signals_take(struct signals *signals);
-/* For the guardian: until the parent has passed on what it got, or end_ms. */
+/* For the guardian: waits until the parent has forwarded its signals, or until end_ms. */
 void signals_wait_for_parent(const struct run_plan *plan, uint64_t end_ms);

@@ -109,16 +109,16 @@ static int check_lock(struct add *add)
 static void add_escaped(char text[SERVICE_TEXT_BYTES], const char *value)
 {
         for (; *value; value++) {
-                const char *escape = *value == '%' ? "%" : strchr("\\\"", *value) ? "\\" : "";
-
                 if (*value == '\n' || *value == '\t')
                         text_add(text, SERVICE_TEXT_BYTES, "\\%c", *value == '\n' ? 'n' : 't');
+                else if (*value == '%')
+                        text_add(text, SERVICE_TEXT_BYTES, "%%%%");
                 else
-                        text_add(text, SERVICE_TEXT_BYTES, "%s%c", escape, *value);
+                        text_add(text, SERVICE_TEXT_BYTES, "%s%c", strchr("\\\"", *value) ? "\\" : "", *value);
         }
 }
 
-static void compose(struct add *add)
+static void compose_drop_ins(struct add *add)
 {
         const struct tool *tool = add->tool;
         const struct setup *setup = add->setup;
@@ -202,7 +202,7 @@ static int write_part(const struct add *add, enum part part)
         return code;
 }
 
-/* systemd knows the relations of a unit only while it is loaded. So a unit that is not keeps its gate. */
+/* systemd knows the relations of a unit only while it is loaded. So an unloaded unit keeps its gate. */
 static int release_former_members(struct add *add)
 {
         struct drop_ins before = { .count = 0 };
@@ -298,7 +298,7 @@ static int make_gate(const struct setup *setup)
 
 /* --again also serves upgrades of the package. They must neither enable what the administrator has disabled, nor end
  * a maintenance, in which the supervisor is stopped and the hold runs. */
-static int put_in_force(struct add *add)
+static int apply_setup(struct add *add)
 {
         const struct setup *setup = add->setup;
         const char *hold = setup->units[PART_HOLD], *supervisor = setup->units[PART_CHECK];
@@ -442,7 +442,7 @@ static int conclude_add(struct add *add)
 static int add_again(struct add *add)
 {
         char line[1024] = "";
-        int code = put_in_force(add);
+        int code = apply_setup(add);
 
         if (code)
                 return code;
@@ -464,7 +464,7 @@ static int add_anew(struct add *add)
         if (code == EXIT_YES)
                 code = start_hold(add);
         if (code == EXIT_YES)
-                code = put_in_force(add);
+                code = apply_setup(add);
         if (code)
                 return code;
         code = conclude_add(add);
@@ -499,7 +499,7 @@ int service_add(struct tool *tool, const struct setup *setup)
         add->systemd.patience_ms = SERVICE_SYSTEMD_MS;
         add->is_drained = mark_is_drained(&(struct mark){ .age_ms = 0 });
         (void)umask(022);
-        compose(add);
+        compose_drop_ins(add);
         /* systemd must know the mounts and parts that the administrator has just written. */
         code = tool->print ? EXIT_YES : SYSTEMCTL("daemon-reload");
         if (code == EXIT_YES)

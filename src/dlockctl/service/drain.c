@@ -157,6 +157,7 @@ static bool is_leaving(const struct service *service, struct progress *progress)
 static bool judge_held(struct drain *drain, const struct service *service, struct progress *progress)
 {
         bool can_go = service->movable || view_find_other(&drain->view, &service->holders);
+        const char *problem = "stays here, because no other host can take it";
 
         if (clock_boottime_ms() - progress->since_ms < (can_go ? SERVICE_PATIENCE_MS : SUCCESSOR_MS))
                 return false;
@@ -164,10 +165,11 @@ static bool judge_held(struct drain *drain, const struct service *service, struc
                 progress->since_ms = clock_boottime_ms();
                 return false;
         }
-        print_arrival(drain, service, view_find_here(&drain->view, &service->holders),
-                      can_go             ? "stays here, because its dlock-hold@ unit does not give it up"
-                      : service->blocked ? "stays here, because no other host can take it: another client waits first"
-                                         : "stays here, because no other host can take it");
+        if (can_go)
+                problem = "stays here, because its dlock-hold@ unit does not give it up";
+        else if (service->blocked)
+                problem = "stays here, because no other host can take it: another client waits first";
+        print_arrival(drain, service, view_find_here(&drain->view, &service->holders), problem);
         return true;
 }
 

@@ -48,7 +48,7 @@ static int refuse_host(const struct move *move, const char *host)
 }
 
 /* Sets from and to. With several holders, it prefers to move the one on this host. */
-static int choose(struct move *move, const char *host)
+static int choose_hosts(struct move *move, const char *host)
 {
         const struct service *service = move->service;
         const struct service_host *from, *to;
@@ -186,7 +186,7 @@ int service_move(struct tool *tool, const struct setup *setup, const char *host)
         if (there)
                 code = arrival_tell(tool, setup->name, there, move.begin_ms, NULL);
         else if (code == EXIT_YES)
-                code = choose(&move, host);
+                code = choose_hosts(&move, host);
         if (!there && code == EXIT_YES)
                 code = ask_holds(&move, host);
         view_close(&move.view);
