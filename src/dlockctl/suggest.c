@@ -15,8 +15,8 @@
 /* In NFC a character may take three times the bytes. */
 #define NORMAL_MAX (3 * DLOCK_NAME_MAX)
 
-/* True if at most so many slips make typed out of word. */
-static bool is_within(const char *typed, const char *word, int slips)
+/* True if typed differs from word by at most this many typos. */
+static bool is_within(const char *typed, const char *word, int typos)
 {
         while (*typed && *typed == *word) {
                 typed++;
@@ -24,22 +24,23 @@ static bool is_within(const char *typed, const char *word, int slips)
         }
         if (!*typed && !*word)
                 return true;
-        if (slips == 0)
+        if (typos == 0)
                 return false;
-        if (*typed && *word && typed[0] == word[1] && typed[1] == word[0] && is_within(typed + 2, word + 2, slips - 1))
+        if (*typed && *word && typed[0] == word[1] && typed[1] == word[0] && is_within(typed + 2, word + 2, typos - 1))
                 return true;
-        return (*typed && *word && is_within(typed + 1, word + 1, slips - 1)) ||
-               (*typed && is_within(typed + 1, word, slips - 1)) || (*word && is_within(typed, word + 1, slips - 1));
+        return (*typed && *word && is_within(typed + 1, word + 1, typos - 1)) ||
+               (*typed && is_within(typed + 1, word, typos - 1)) || (*word && is_within(typed, word + 1, typos - 1));
 }
 
 void suggest_compare(struct suggest_guess *guess, const char *word)
 {
-        int most = guess->word ? guess->slips - 1 : strlen(guess->typed) < 6 ? 1 : 2;
+        int limit = strlen(guess->typed) < 6 ? 1 : 2;
+        int most = guess->word ? guess->typos - 1 : limit;
 
-        for (int slips = 0; word && slips <= most; slips++)
-                if (is_within(guess->typed, word, slips)) {
+        for (int typos = 0; word && typos <= most; typos++)
+                if (is_within(guess->typed, word, typos)) {
                         guess->word = word;
-                        guess->slips = slips;
+                        guess->typos = typos;
                         return;
                 }
 }
@@ -77,7 +78,7 @@ int suggest_check_name(const char *name)
         size_t length = strlen(name), size, normal = sizeof(meant);
         char reason[80] = "";
 
-        /* These are no names at all, which the library says. */
+        /* The library refuses these names with its own message. */
         if (length == 0 || length > DLOCK_NAME_MAX || u8_check((const uint8_t *)name, length))
                 return -1;
         size = write_visible(name, visible, reason);
@@ -102,7 +103,9 @@ void suggest_add_word(char *text, size_t size, const char *word)
         char quoted[JOBS_QUOTED_SIZE];
 
         /* jobs_quote puts "-- " before a word that looks like an option. */
-        text_add(text, size, " %s", *word ? jobs_quote(word, quoted) + (*word == '-' ? strlen("-- ") : 0) : "''");
+        size_t skipped = *word == '-' ? strlen("-- ") : 0;
+
+        text_add(text, size, " %s", *word ? jobs_quote(word, quoted) + skipped : "''");
 }
 
 bool suggest_is_program(const char *word)

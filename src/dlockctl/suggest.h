@@ -1,14 +1,14 @@
-/* suggest.h - what people probably meant: words with a slip, and lock names that look like other names. */
+/* suggest.h - what people probably meant: mistyped words, and lock names that look like other names. */
 #pragma once
 
 #include <stdbool.h>
 #include <stddef.h>
 
-/* The word that is nearest to what was typed, of all that were compared. */
+/* The closest match so far for a typed word. */
 struct suggest_guess {
         const char *typed;
         const char *word; /* NULL: none is near */
-        int slips;        /* letters of it that are wrong, missing, extra, or swapped with the next */
+        int typos;        /* letters of it that are wrong, missing, extra, or swapped with the next */
 };
 
 /* Accepts NULL as a word. */

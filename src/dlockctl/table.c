@@ -38,7 +38,7 @@ int table_terminal_lines(void)
 }
 
 /* Returns how many bytes of the text fit into that many columns. *ret_columns: the columns that they take. */
-static size_t fit(const char *text, int most, int *ret_columns)
+static size_t fit_text(const char *text, int most, int *ret_columns)
 {
         size_t bytes = 0;
         int columns = 0;
@@ -60,7 +60,7 @@ static int width_of(const char *text)
 {
         int columns;
 
-        (void)fit(text, ANY_WIDTH, &columns);
+        (void)fit_text(text, ANY_WIDTH, &columns);
         return columns;
 }
 
@@ -69,7 +69,7 @@ void table_print_wrapped(const char *text)
         int width = MIN(table_terminal_columns(), TEXT_COLUMNS), columns;
 
         for (int indent = 0; *text; indent = 2) {
-                size_t bytes = fit(text, MAX(width - indent, NARROWEST), &columns);
+                size_t bytes = fit_text(text, MAX(width - indent, NARROWEST), &columns);
                 const char *space = text[bytes] ? memrchr(text + 1, ' ', bytes) : NULL;
                 char line[2048];
 
@@ -87,10 +87,10 @@ static int print_cell(const struct table_cell *cell, int width)
         const char *text = cell->text;
         char part[2048];
         int columns;
-        size_t bytes = fit(text, width, &columns);
+        size_t bytes = fit_text(text, width, &columns);
 
         if (text[bytes]) {
-                bytes = fit(text, width - (int)strlen(CUT), &columns);
+                bytes = fit_text(text, width - (int)strlen(CUT), &columns);
                 (void)snprintf(part, sizeof(part), "%.*s%s", (int)bytes, text, CUT);
                 text = part;
         }
@@ -141,7 +141,7 @@ static int line_width(const int widths[], size_t count, int gap)
 }
 
 /* The widest column gives way first, so short columns stay whole. */
-static void narrow(const struct table *table, int widths[], size_t count, int gap, int columns)
+static void narrow_columns(const struct table *table, int widths[], size_t count, int gap, int columns)
 {
         for (size_t i = 0; i < TABLE_SPARE_MAX && line_width(widths, count, gap) > columns; i++)
                 if (table->spare[i] > 0)
@@ -193,7 +193,7 @@ void table_print(struct table *table, int columns)
                         widths[i % count] = width;
         }
         if (columns > 0)
-                narrow(table, widths, count, gap, columns);
+                narrow_columns(table, widths, count, gap, columns);
         if (table->count > 0)
                 print_row(titles, widths, count, gap);
         for (size_t i = 0; i < table->count; i += count)

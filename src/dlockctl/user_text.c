@@ -110,10 +110,9 @@ const char *user_text_name_in(const char *text, char *buffer, size_t size)
 
 const char *user_text_host(const char *host, int is_verified, char buffer[USER_TEXT_SIZE])
 {
-        (void)snprintf(buffer, USER_TEXT_SIZE, "%s%s", host,
-                       !*host || is_verified == true ? ""
-                       : is_verified                 ? " (removed)"
-                                                     : "?");
+        const char *mark = is_verified ? " (removed)" : "?";
+
+        (void)snprintf(buffer, USER_TEXT_SIZE, "%s%s", host, !*host || is_verified == true ? "" : mark);
         return buffer;
 }
 

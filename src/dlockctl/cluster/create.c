@@ -102,20 +102,19 @@ static int read_address(const char *text, struct address *ret_address)
 
 static int check_port(const struct address *address)
 {
-        const struct addrinfo wish = { .ai_flags = AI_NUMERICHOST | AI_NUMERICSERV, .ai_socktype = SOCK_STREAM };
+        const struct addrinfo hints = { .ai_flags = AI_NUMERICHOST | AI_NUMERICSERV, .ai_socktype = SOCK_STREAM };
         _cleanup_close_ int fd = -1;
         struct addrinfo *found;
         char port[8];
-        int error;
+        int error = 0;
 
         (void)snprintf(port, sizeof(port), "%u", address->port);
-        if (getaddrinfo(address->host, port, &wish, &found) != 0)
+        if (getaddrinfo(address->host, port, &hints, &found) != 0)
                 return tool_fail(EXIT_USAGE, "cannot listen on %s", address->host);
         fd = socket(found->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
-        error = fd < 0 || setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &(int){ 1 }, sizeof(int)) < 0 ||
-                                bind(fd, found->ai_addr, found->ai_addrlen) < 0
-                        ? errno
-                        : 0;
+        if (fd < 0 || setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &(int){ 1 }, sizeof(int)) < 0 ||
+            bind(fd, found->ai_addr, found->ai_addrlen) < 0)
+                error = errno;
         freeaddrinfo(found);
         if (error == 0)
                 return EXIT_YES;

@@ -55,7 +55,7 @@ const char invite_details[] =
         "uses, expires_in_ms, user, in one object per code. With --cancel: cancelled.\n";
 
 /* "one hour", "90 minutes". */
-static const char *in_words(int64_t ms, char buffer[48])
+static const char *format_validity(int64_t ms, char buffer[48])
 {
         static const struct {
                 int64_t ms;
@@ -72,9 +72,8 @@ static const char *in_words(int64_t ms, char buffer[48])
         return buffer;
 }
 
-/* As short as it can be typed: without the usual port, and then without the brackets of IPv6, which some shells
- * expand. */
-static const char *shorten(const char *text, struct address *address)
+/* Omits the default port, and with it the brackets of IPv6, which some shells expand. */
+static const char *shorten_address(const char *text, struct address *address)
 {
         return address_parse(text, PORT, address) && address->port == PORT ? address->host : text;
 }
@@ -97,12 +96,11 @@ static void print_invite(const struct tool *tool, uint32_t uses, int64_t for_ms,
                 (void)printf("%s\n", code);
         } else {
                 (void)printf("Run this command as root on %s new host, within %s:\n  dlockctl join %s %s\n",
-                             uses > 1 ? "each" : "the", in_words(for_ms, words), address, code);
+                             uses > 1 ? "each" : "the", format_validity(for_ms, words), address, code);
         }
 }
 
-/* One that was removed before can come back, but a mistyped name leaves the lost node in the cluster, where it counts
- * for the majority. */
+/* A removed name may return. But after a typo, the lost node stays a member and counts for the majority. */
 static void warn_of_new_name(const struct dlock_answer *members, const char *name)
 {
         for (size_t i = 0; i < members->count; i++)
@@ -218,7 +216,7 @@ static int cancel_code(struct tool *tool)
         return EXIT_YES;
 }
 
-static bool has_wishes(const struct tool *tool, char **operands)
+static bool has_invite_terms(const struct tool *tool, char **operands)
 {
         return operands[0] || tool->invite.stem || tool->invite.role || tool->invite.uses || tool->for_ms >= 0;
 }
@@ -254,7 +252,7 @@ int command_invite(struct tool *tool, char **operands)
         int r;
 
         if ((tool->invite.lists || tool->invite.cancelled) &&
-            (has_wishes(tool, operands) || (tool->invite.lists && tool->invite.cancelled)))
+            (has_invite_terms(tool, operands) || (tool->invite.lists && tool->invite.cancelled)))
                 return tool_fail(EXIT_USAGE, "contradictory options: expected %s alone",
                                  tool->invite.lists ? "--list" : "--cancel");
         if (tool->invite.stem && operands[0])
@@ -278,6 +276,6 @@ int command_invite(struct tool *tool, char **operands)
                 return tool_fail(EXIT_UNKNOWN, "the node at %s gave no code", answer.server);
         (void)fields_get(answer.data, "id", id, sizeof(id));
         look_at_members(tool, operands[0]);
-        print_invite(tool, terms.uses, for_ms, shorten(address, &parsed), code, id);
+        print_invite(tool, terms.uses, for_ms, shorten_address(address, &parsed), code, id);
         return EXIT_YES;
 }

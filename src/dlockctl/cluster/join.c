@@ -61,7 +61,7 @@ static int read_address(const char *text, char buffer[LIMIT_ADDRESS_BYTES + 16])
         return EXIT_YES;
 }
 
-/* One typed with spaces is several words. */
+/* A code that is typed with spaces arrives as several words. */
 static int read_code(char **words, struct invite_code *ret_code)
 {
         char code[CODE_BYTES] = "";
@@ -183,6 +183,15 @@ static void put_join(const struct join *join)
         tool_put_json(object);
 }
 
+static const char *describe_vote(const struct join *join)
+{
+        if (join->votes)
+                return "votes";
+        if (strcmp(join->role, "guest") == 0)
+                return "is a guest, which never votes";
+        return "does not vote, because the cluster has enough voters";
+}
+
 static void print_join(const struct join *join)
 {
         struct address member;
@@ -195,9 +204,7 @@ static void print_join(const struct join *join)
                 return;
         (void)printf("%s has joined the cluster of %s (%s); it listens on %s and %s\n", join->name, join->member,
                      address_parse(join->join, JOIN_PORT, &member) ? member.host : join->join, join->address,
-                     join->votes                        ? "votes"
-                     : strcmp(join->role, "guest") == 0 ? "is a guest, which never votes"
-                                                        : "does not vote, because the cluster has enough voters");
+                     describe_vote(join));
 }
 
 static void print_member(struct join *join)

@@ -16,7 +16,7 @@
 struct join_node {
         enum {
                 JOIN_STAYS,      /* it is a member, or runs for another cluster, or is not there */
-                JOIN_END,        /* when the host has its node */
+                JOIN_END,        /* end it when the host has its new node */
                 JOIN_STOP_FIRST, /* the same, but it may listen where the new node will */
                 JOIN_END_FIRST,  /* it can never take part again */
         } fate;
@@ -45,10 +45,10 @@ struct join {
         char directory[JOIN_PATH_BYTES]; /* its state directory */
         char file[JOIN_PATH_BYTES];      /* its ini file */
         char socket[JOIN_PATH_BYTES];    /* for clients; "": it has none */
-        bool votes;                      /* when it is waited for no more */
+        bool votes;                      /* at the end of join_wait */
 };
 
-/* Programs and directories, which tests set to others. Without root, a test must set DLOCK_CONFIG_DIR. */
+/* Tests override these programs and directories. Without root, a test must set DLOCK_CONFIG_DIR. */
 const char *join_dlockd(void);           /* $DLOCK_DLOCKD, or the one that is installed with this program */
 const char *join_systemctl(void);        /* $DLOCK_SYSTEMCTL, or systemctl */
 const char *join_config_directory(void); /* $DLOCK_CONFIG_DIR, or /etc/dlock */
@@ -68,7 +68,7 @@ enum join_here {
 enum join_here join_look_here(struct join *join, const struct invite_code *code);
 
 unsigned join_number(const struct join *join);
-/* Whether the node has everything that anybody was told before. */
+/* True if the node has applied all changes that were committed before this call. */
 bool join_has_caught_up(struct dlock *dlock);
 /* The status that a node tells systemd: "follower, term 3, commit 40, leader web1". "": nothing. */
 struct status_line join_read_status(const char *unit, char text[STATUS_LINE_BYTES]);
@@ -90,7 +90,7 @@ int join_find_unit(struct join *join);
 /* Disables the nodes that are no members, and moves their directories away. */
 int join_end_others(const struct join *join);
 int join_start(struct join *join);
-/* Until it votes, or has caught up if it never does. */
+/* Waits until the node votes. A node that gets no vote only has to catch up. */
 int join_wait(struct join *join);
 
 /* Names members that belonged to an earlier installation of this host. Offers to remove them, or says how. */

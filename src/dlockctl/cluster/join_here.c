@@ -52,7 +52,7 @@ static bool ask_any_cluster(const struct tool *tool, struct dlock_answer *ret_an
                                                 dlock_forget_cluster(tool->dlock) == 0 && ask_status(tool, ret_answer));
 }
 
-/* As the fingerprint of that key begins. */
+/* A code contains the first bytes of the fingerprint of its maker's key. */
 static bool made_code(const struct member_link *link, const struct invite_code *code)
 {
         char hex[2 * INVITE_KEY_BYTES + 1];
@@ -90,7 +90,9 @@ static enum join_here find_members(struct join *join, const struct invite_code *
                         takes_part = member->voter || member->link.guest;
                 }
         }
-        return takes_part && join->member[0] ? JOIN_HERE_MEMBER : is_trial ? JOIN_HERE_TRIAL : JOIN_HERE_UNKNOWN;
+        if (takes_part && join->member[0])
+                return JOIN_HERE_MEMBER;
+        return is_trial ? JOIN_HERE_TRIAL : JOIN_HERE_UNKNOWN;
 }
 
 static enum join_here query_local_cluster(struct join *join, const struct tool *here, const struct invite_code *code)

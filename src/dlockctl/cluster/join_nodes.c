@@ -78,7 +78,7 @@ static int refuse_credential(unsigned number)
                          units.service, units.service);
 }
 
-/* One that runs is better than one that has to be started. */
+/* A running node is preferred to a stopped one. */
 static int keep_node(struct join *join, const struct known *known)
 {
         if (join->was_here && (!join->was_stopped || !known->runs))

@@ -8,7 +8,7 @@
 #include "join.h"
 #include "program.h"
 
-static const char *place(const char *variable, const char *usual)
+static const char *getenv_or(const char *variable, const char *usual)
 {
         const char *value = getenv(variable);
 
@@ -24,22 +24,22 @@ const char *join_dlockd(void)
 
         if (end)
                 (void)strcpy(end, "/sbin/dlockd");
-        return place("DLOCK_DLOCKD", end && access(path, X_OK) == 0 ? path : "/usr/sbin/dlockd");
+        return getenv_or("DLOCK_DLOCKD", end && access(path, X_OK) == 0 ? path : "/usr/sbin/dlockd");
 }
 
 const char *join_systemctl(void)
 {
-        return place("DLOCK_SYSTEMCTL", "systemctl");
+        return getenv_or("DLOCK_SYSTEMCTL", "systemctl");
 }
 
 const char *join_config_directory(void)
 {
-        return place("DLOCK_CONFIG_DIR", "/etc/dlock");
+        return getenv_or("DLOCK_CONFIG_DIR", "/etc/dlock");
 }
 
 const char *join_state_directory(void)
 {
-        return place("DLOCK_STATE_DIR", "/var/lib/dlock");
+        return getenv_or("DLOCK_STATE_DIR", "/var/lib/dlock");
 }
 
 unsigned join_number(const struct join *join)
@@ -65,7 +65,7 @@ static const char *name_file(unsigned number, char path[JOIN_PATH_BYTES])
         return path;
 }
 
-/* As dlockd understands the files, with all defaults. Sets the socket for clients. */
+/* Lets dlockd read the files, so that all defaults apply. Sets the socket for clients. */
 static int read_settings(struct join *join, char text[SETTINGS_BYTES])
 {
         char directory[JOIN_PATH_BYTES];

@@ -33,7 +33,7 @@ struct status_line join_read_status(const char *unit, char text[STATUS_LINE_BYTE
         return status_line_parse(text);
 }
 
-/* A witness has no socket for clients, but tells systemd how it is. */
+/* A witness has no socket for clients, but reports its status to systemd. */
 static void look_at_unit(const struct join *join, struct look *ret_look)
 {
         const struct status_line line = join_read_status(join->unit, ret_look->why);
@@ -84,7 +84,7 @@ static void print_wait_reason(const struct join *join, const char *why, char tol
         (void)tool_fail(0, "waiting for %s: %s", join->name, why);
 }
 
-static int wait_with(struct join *join, struct dlock *dlock)
+static int wait_for_vote(struct join *join, struct dlock *dlock)
 {
         uint64_t begin_ms = clock_boottime_ms(),
                  end_ms = begin_ms + (join->tool->timeout_ms ? join->tool->timeout_ms : PATIENCE_MS), caught_up_ms = 0,
@@ -125,7 +125,7 @@ static int wait_with(struct join *join, struct dlock *dlock)
 /* The remark of a witness names the voters that it does not reach. */
 static int wait_for_witness(struct join *join)
 {
-        int code = wait_with(join, NULL);
+        int code = wait_for_vote(join, NULL);
         char text[STATUS_LINE_BYTES];
 
         for (unsigned i = 0; code == EXIT_YES && join->votes && i < MISSING_LINK_PATIENCE_MS / LOOK_MS; i++) {
@@ -173,7 +173,7 @@ int join_wait(struct join *join)
                 return code;
         /* Root's clients on this host belong to this cluster from now on. */
         (void)dlock_forget_cluster(dlock);
-        code = wait_with(join, dlock);
+        code = wait_for_vote(join, dlock);
         if (code == EXIT_YES && join->votes)
                 warn_of_gaps(dlock);
         (void)dlock_free(dlock);

@@ -22,20 +22,22 @@ const char members_details[] =
         "(encrypted, this-host, plain, none), key, guest, version, host_name, in one\n"
         "object per node. host is the address without its port.\n";
 
-/* For people. */
-static const char *link_of(const struct member_link *link)
+static const char *describe_link(const struct member_link *link)
 {
-        return strcmp(link->kind, "plain") == 0       ? "PLAIN"
-               : strcmp(link->kind, "this-host") == 0 ? "this host"
-               : strcmp(link->kind, "encrypted") == 0 ? "encrypted"
-                                                      : "-";
+        if (strcmp(link->kind, "plain") == 0)
+                return "PLAIN";
+        if (strcmp(link->kind, "this-host") == 0)
+                return "this host";
+        return strcmp(link->kind, "encrypted") == 0 ? "encrypted" : "-";
 }
 
 static const char *note_of(const struct member *member)
 {
-        if (member->preferred && member->witness)
-                return "preferred,witness";
-        return member->preferred ? "preferred" : member->witness ? "witness" : member->link.guest ? "guest" : "";
+        if (member->preferred)
+                return member->witness ? "preferred,witness" : "preferred";
+        if (member->witness)
+                return "witness";
+        return member->link.guest ? "guest" : "";
 }
 
 static const char *or_dash(const char *text)
@@ -61,7 +63,7 @@ static void print_members(const struct members *members)
                 (void)printf("  %4" PRIu64 "  %-7s  %-13s  %7s  ", member->id, member->role, member->state,
                              behind_of(member, number));
                 tool_print_column(or_dash(member->address), 21);
-                (void)printf("  %-9s  %-9s  %-7s  ", or_dash(note_of(member)), link_of(&member->link),
+                (void)printf("  %-9s  %-9s  %-7s  ", or_dash(note_of(member)), describe_link(&member->link),
                              or_dash(member->version));
                 tool_print_line(or_dash(member->host_text));
         }
@@ -107,10 +109,10 @@ void members_print_table(const struct members *members)
 
         choose_spare_columns(members, &table);
         for (const struct member *member = members->all; member < members->all + members->count; member++) {
-                table_add(&table,
-                          (const char *const[]){ member->name, or_dash(member->host_text), or_dash(member->host),
-                                                 member->duty, member->state, behind_of(member, number),
-                                                 note_of(member), or_dash(member->version), link_of(&member->link) });
+                table_add(&table, (const char *const[]){ member->name, or_dash(member->host_text),
+                                                         or_dash(member->host), member->duty, member->state,
+                                                         behind_of(member, number), note_of(member),
+                                                         or_dash(member->version), describe_link(&member->link) });
                 if (!member->linked)
                         table_mark_bad(&table, STATE);
                 if (strcmp(member->link.kind, "plain") == 0)
@@ -129,7 +131,10 @@ static void print_answer(const struct tool *tool, const struct members *members)
         } else if (tool->keys) {
                 print_keys(members);
         } else {
-                (table_terminal_columns() > 0 ? members_print_table : print_members)(members);
+                if (table_terminal_columns() > 0)
+                        members_print_table(members);
+                else
+                        print_members(members);
                 if (members->connected < 0)
                         (void)printf("(this node does not lead, so it does not know how far the others are behind)\n");
         }

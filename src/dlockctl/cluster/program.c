@@ -10,8 +10,8 @@
 #include "base/os/child.h"
 #include "dlockctl/tool.h"
 
-/* Without the name of the program before the words: "dlockd: the code has expired". */
-static void tell_lines(int fd, const char *program)
+/* Strips the program's name from lines such as "dlockd: the code has expired". */
+static void relay_errors(int fd, const char *program)
 {
         const char *slash = strrchr(program, '/'), *name = slash ? slash + 1 : program;
         _cleanup_fclose_ FILE *file = fdopen(fd, "r");
@@ -37,7 +37,7 @@ int program_run(char *const argv[], const char *input, char *output, size_t size
                 return -errno;
         pid = child_start((const char *const *)argv, (int[]){ in, out, ends[1] }, 0);
         (void)close(ends[1]);
-        tell_lines(ends[0], argv[0]);
+        relay_errors(ends[0], argv[0]);
         status = child_wait(pid);
         if (status >= 0 && output) {
                 got = pread(out, output, size - 1, 0);

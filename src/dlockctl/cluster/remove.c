@@ -83,7 +83,7 @@ static int look_ahead(struct tool *tool, const char *name, struct outlook *ret_o
         return EXIT_YES;
 }
 
-static const char *describe(const struct outlook *outlook, char text[256])
+static const char *describe_outlook(const struct outlook *outlook, char text[256])
 {
         (void)snprintf(text, 256, "%d of %d voters %s connected, and ", outlook->connected, outlook->voters,
                        outlook->connected == 1 ? "is" : "are");
@@ -112,7 +112,7 @@ static int print_dry_run(const struct tool *tool, const char *name, const struct
         if (!outlook->is_member)
                 return tool_fail(EXIT_USAGE, "no member has this name; \"dlockctl members\" lists the members");
         if (!tool->json) {
-                (void)printf("without %s, %s. Nothing was removed.\n", name, describe(outlook, text));
+                (void)printf("without %s, %s. Nothing was removed.\n", name, describe_outlook(outlook, text));
                 print_host(name, outlook);
                 return EXIT_YES;
         }
@@ -123,9 +123,8 @@ static int print_dry_run(const struct tool *tool, const char *name, const struct
         return EXIT_YES;
 }
 
-/* How many are left; nothing, when the node that is asked does not know of the removal: it may be the removed one
- * itself. */
-static void print_rest(const struct tool *tool, const char *removed)
+/* Prints nothing if the answering node does not know of the removal, as the removed node itself may not. */
+static void print_remaining_members(const struct tool *tool, const char *removed)
 {
         struct dlock_answer answer;
         size_t voters = 0;
@@ -208,13 +207,13 @@ static int remove_node(struct tool *tool, char **operands, const struct outlook 
                 json_object_object_add(object, "note", json_object_new_string(kept->reason));
         if (!tool->json) {
                 (void)printf("%s is removed from the cluster", operands[0]);
-                print_rest(tool, operands[0]);
+                print_remaining_members(tool, operands[0]);
                 (void)printf("%s%s. It is cut off, and cannot come back with its key.\n", *kept->reason ? ". " : "",
                              kept->reason);
                 print_host(operands[0], outlook);
                 print_next_steps(operands[0]);
                 if (outlook->spare >= 0)
-                        (void)printf("Now %s.\n", describe(outlook, text));
+                        (void)printf("Now %s.\n", describe_outlook(outlook, text));
         }
         if (answer_removed_guest(kept)) {
                 locks = find_left_locks(tool);
@@ -244,6 +243,6 @@ int command_remove(struct tool *tool, char **operands)
         /* A refusal gets one line, which says why. */
         if (outlook.votes && outlook.spare >= 0 && !outlook.is_refused && !tool->quiet)
                 (void)tool_fail(0, "%swithout %s, %s", outlook.spare == 0 ? "warning: " : "", operands[0],
-                                describe(&outlook, text));
+                                describe_outlook(&outlook, text));
         return remove_node(tool, operands, &outlook);
 }

@@ -136,7 +136,9 @@ static void put_change(const struct change *change, bool changed)
 /* The separator before an item of a list such as "a, b and c". */
 static const char *separator(size_t at, size_t count)
 {
-        return at == 0 ? "" : at + 1 == count ? " and " : ", ";
+        if (at == 0)
+                return "";
+        return at + 1 == count ? " and " : ", ";
 }
 
 static int compare_names(const void *a, const void *b)
@@ -178,10 +180,11 @@ static void print_who(const struct tool *tool, const char *who)
         for (const char *rest = who; rule_take_word(&rest, &word);)
                 count++;
         for (size_t at = 0; rule_take_word(&who, &word); at++) {
-                (void)printf("%s%.*s%s", separator(at, count), (int)word.user_size, word.user,
-                             word.user_size == 0   ? "all users of "
-                             : word.hosts_size > 0 ? " on "
-                                                   : "");
+                (void)printf("%s%.*s", separator(at, count), (int)word.user_size, word.user);
+                if (word.user_size == 0)
+                        (void)printf("all users of ");
+                else if (word.hosts_size > 0)
+                        (void)printf(" on ");
                 if (word.hosts_size > 0)
                         print_hosts(&word, &members);
         }
@@ -317,7 +320,7 @@ static int change_rule(struct tool *tool, struct change *change)
         return EXIT_YES;
 }
 
-static int test(struct tool *tool, const char *lock)
+static int test_lock(struct tool *tool, const char *lock)
 {
         const struct dlock_request request = { .operation = DLOCK_OP_TEST_RULE, .lock = lock, .consistent = 1 };
         struct json_object *object;
@@ -369,7 +372,7 @@ int command_allow(struct tool *tool, char **operands)
         code = tool_open(tool);
         if (code)
                 return code;
-        return !change.name        ? allow_list(tool)
-               : tool->allow.tests ? test(tool, change.name)
-                                   : change_rule(tool, &change);
+        if (!change.name)
+                return allow_list(tool);
+        return tool->allow.tests ? test_lock(tool, change.name) : change_rule(tool, &change);
 }

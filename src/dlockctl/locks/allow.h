@@ -1,5 +1,5 @@
 /* allow.h - the rules that say who may take which locks: allow.c changes them, and allow_show.c shows them.
- * allow_known.c and allow_users.c warn of slips in a new rule. */
+ * allow_known.c and allow_users.c warn of mistakes in a new rule. */
 #pragma once
 
 #include "dlockctl/tool.h"

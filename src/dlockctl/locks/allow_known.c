@@ -50,16 +50,18 @@ static int measure_miss(const struct search *search, const char *name)
         char plain[NAME_BYTES];
 
         suggest_compare(&guess, make_plain(name, plain));
-        /* One wrong letter makes anything of a very short name. */
-        if (guess.word && (guess.slips == 0 || strlen(search->plain) > 2))
-                return guess.slips;
+        /* A very short name is one typo away from too many others. */
+        if (guess.word && (guess.typos == 0 || strlen(search->plain) > 2))
+                return guess.typos;
         if (strlen(search->plain) <= 2 || strlen(plain) <= 2)
                 return MISS_FAR;
-        return strstr(plain, search->plain) ? MISS_PART : strstr(search->plain, plain) ? MISS_MORE : MISS_FAR;
+        if (strstr(plain, search->plain))
+                return MISS_PART;
+        return strstr(search->plain, plain) ? MISS_MORE : MISS_FAR;
 }
 
 /* Compares the rule with the name, and with each of its beginnings that ends with "/". */
-static void look_at(struct search *search, const char *lock)
+static void compare_name(struct search *search, const char *lock)
 {
         char name[NAME_BYTES];
 
@@ -98,7 +100,7 @@ static bool look_at_held(struct search *search, struct dlock *dlock, const char 
                 if (!ask_node(dlock, &request, &answer))
                         return false;
                 for (size_t i = 0; i < answer.count; i++) {
-                        look_at(search, answer.rows[i].lock);
+                        compare_name(search, answer.rows[i].lock);
                         (void)snprintf(after, sizeof(after), "%s", answer.rows[i].lock);
                         request.after_token = answer.rows[i].token;
                 }
@@ -109,7 +111,7 @@ static bool look_at_held(struct search *search, struct dlock *dlock, const char 
 static void look_at_job(const struct job *job, void *search)
 {
         if (!job->removed)
-                look_at(search, job->name);
+                compare_name(search, job->name);
 }
 
 static bool look_at_jobs(struct search *search, struct dlock *dlock)
@@ -128,7 +130,7 @@ static bool look_at_services(struct search *search, struct dlock *dlock)
         if (services_ask(services, dlock, &answer) < 0 || answer.outcome != DLOCK_YES)
                 return false;
         for (size_t i = 0; i < services->count; i++)
-                look_at(search, services->all[i].lock);
+                compare_name(search, services->all[i].lock);
         return true;
 }
 
@@ -139,14 +141,14 @@ static void look_at_event(struct search *search, const struct dlock_event *event
 
         if (strcmp(event->kind, "preempt") != 0 && strcmp(event->kind, "wait") != 0)
                 return;
-        look_at(search, event->lock);
+        compare_name(search, event->lock);
         if (strncmp(event->detail, "with ", strlen("with ")) != 0)
                 return;
         for (const char *rest = event->detail + strlen("with"); *rest; rest += *rest == ',') {
                 size_t size = strcspn(++rest, ",");
 
                 (void)snprintf(name, sizeof(name), "%.*s", (int)size, rest);
-                look_at(search, name);
+                compare_name(search, name);
                 rest += size;
         }
 }

@@ -178,7 +178,7 @@ static int send_break(const struct tool *tool, const char *lock, struct dlock_an
 }
 
 /* -1: go on; else what to exit with. */
-static int choose(struct tool *tool, const char *lock)
+static int choose_token(struct tool *tool, const char *lock)
 {
         struct tool_holds holds;
         int code = tool_open(tool);
@@ -201,7 +201,7 @@ int command_break(struct tool *tool, char **operands)
 
         if (!tool->reason)
                 return tool_fail(EXIT_USAGE, "missing --reason: expected dlockctl break --reason TEXT NAME");
-        code = tool->token == 0 ? choose(tool, operands[0]) : -1;
+        code = tool->token == 0 ? choose_token(tool, operands[0]) : -1;
         if (code >= 0)
                 return code;
         return tool_ask(tool, operands[0],

@@ -5,7 +5,7 @@
 #include "base/cleanup.h"
 #include "dlockctl/user_text.h"
 
-/* The search begins with the newest entries, so many, and goes back in steps that grow by this factor. */
+/* The search begins with this many of the newest entries, and goes back in steps that grow by this factor. */
 #define NEWEST_ENTRIES 1000
 #define GROWTH 32
 

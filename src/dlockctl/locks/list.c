@@ -22,7 +22,7 @@ const char list_details[] =
         "unit, pid, note, waiting, slots, holders, in one object per holder.\n";
 
 /* "1": exclusive; "4 shared"; "2 of 3". */
-static const char *how_held(const struct dlock_row *row, char buffer[32])
+static const char *format_holders(const struct dlock_row *row, char buffer[32])
 {
         if (row->slots == DLOCK_SHARED)
                 (void)snprintf(buffer, 32, "%" PRIu32 " shared", row->holders);
@@ -34,7 +34,7 @@ static const char *how_held(const struct dlock_row *row, char buffer[32])
 }
 
 /* Prints the session or lease. The id of a lease is its token. */
-static void print_life(const struct dlock_row *row)
+static void print_session(const struct dlock_row *row)
 {
         char session[24] = "-", ttl[48] = "-", left[48] = "-", holders[32];
 
@@ -47,7 +47,7 @@ static void print_life(const struct dlock_row *row)
         if (row->session != 0 && row->expires_ms >= 0)
                 (void)tool_duration((uint64_t)row->expires_ms, left);
         (void)printf("  %10s  %12s  %12s  %7" PRIu32 "  %12s\n", session, ttl, left, row->waiting,
-                     how_held(row, holders));
+                     format_holders(row, holders));
 }
 
 static void print_row(const struct dlock_row *row)
@@ -59,7 +59,7 @@ static void print_row(const struct dlock_row *row)
         tool_print_column(row->owner, 36);
         (void)printf("  %10" PRIu64 "  %12s  %-19s", row->token, tool_duration(row->held_ms, held),
                      tool_time(row->since_wall_ms, since));
-        print_life(row);
+        print_session(row);
 }
 
 /* Scripts read these columns: they stay as they are. */

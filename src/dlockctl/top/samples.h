@@ -23,7 +23,7 @@ double samples_value(const char *text, const char *name);
 
 #define HISTOGRAM_LIMITS_MAX 32
 
-/* How long something took. */
+/* A cumulative histogram of durations. */
 struct samples_histogram {
         size_t count;
         double limits[HISTOGRAM_LIMITS_MAX]; /* seconds, rising; the last one is INFINITY */
@@ -32,7 +32,7 @@ struct samples_histogram {
 
 /* name: without "_bucket". */
 void samples_read_histogram(const char *text, const char *name, struct samples_histogram *ret_histogram);
-/* Takes away what an earlier sample of the same metric has. */
+/* Subtracts an earlier sample of the same metric. */
 void samples_subtract(struct samples_histogram *histogram, const struct samples_histogram *earlier);
 /* Returns the limit, in seconds, that percent % of the times did not exceed. INFINITY: it is above all others. NAN:
  * nothing was measured. */

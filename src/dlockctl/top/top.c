@@ -33,7 +33,7 @@ const char top_details[] =
         "state, behind, answer_ms, requests_per_second, sync_median_ms, sync_p99_ms,\n"
         "commit_median_ms, commit_p99_ms), most_waited and longest_held (as of list).\n";
 
-/* The server of all other questions has answered them. */
+/* True if the first server has answered all requests of this round. */
 static bool has_answered(const struct top *top)
 {
         return top->pending == 0 && top->servers[0].asked_ns == 0 && top->servers[0].counted == 0;
@@ -49,7 +49,7 @@ static bool all_have_answered(const struct top *top)
 }
 
 /* Returns when something has come, or at that time. screen: -1: there is none. */
-static void wait_for_something(struct top *top, int screen, uint64_t until_ms)
+static void wait_for_event(struct top *top, int screen, uint64_t until_ms)
 {
         struct pollfd ready[TOP_SERVERS_MAX + 1];
         uint64_t now_ms = clock_boottime_ms();
@@ -71,7 +71,7 @@ static void run_round(struct top *top)
 {
         top_ask(top);
         while (!all_have_answered(top))
-                wait_for_something(top, -1, clock_boottime_ms() + ROUND_MS);
+                wait_for_event(top, -1, clock_boottime_ms() + ROUND_MS);
 }
 
 static int show_once(struct top *top)
@@ -85,7 +85,7 @@ static int show_once(struct top *top)
         next_ms = clock_boottime_ms() + ROUND_MS;
         run_round(top);
         while (clock_boottime_ms() < next_ms)
-                wait_for_something(top, -1, next_ms);
+                wait_for_event(top, -1, next_ms);
         run_round(top);
         if (*top->trouble)
                 return tool_fail(EXIT_UNKNOWN, "%s", top->trouble);
@@ -103,7 +103,7 @@ static bool draw(const struct top *top)
         return fflush(stdout) == 0;
 }
 
-static void show_on(struct top *top, int screen)
+static void run_screen(struct top *top, int screen)
 {
         uint64_t next_ms = 0;
         bool drawn = true;
@@ -117,7 +117,7 @@ static void show_on(struct top *top, int screen)
                         top_ask(top);
                         drawn = false;
                 }
-                wait_for_something(top, screen, next_ms > now_ms ? next_ms : now_ms + ROUND_MS);
+                wait_for_event(top, screen, next_ms > now_ms ? next_ms : now_ms + ROUND_MS);
                 event = top_screen_hear();
                 if (event == TOP_END)
                         return;
@@ -137,7 +137,7 @@ static int show_always(struct top *top)
         (void)setvbuf(stdout, NULL, _IOFBF, PICTURE_BYTES);
         screen = top_screen_begin();
         if (screen >= 0)
-                show_on(top, screen);
+                run_screen(top, screen);
         top_screen_end();
         /* The terminal may be gone. */
         top->tool->reader_gone = ferror(stdout) != 0;

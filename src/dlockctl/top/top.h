@@ -24,7 +24,7 @@ struct top_hold {
 };
 
 struct top_ranking {
-        /* a lock with waiters stands here once, the one with the most first. Else each hold does, the oldest first */
+        /* True: one row for each lock with waiters, most waiters first. False: one for each hold, oldest first. */
         bool by_waiters;
         struct top_hold *holds[TOP_HOLDS_MAX];
         size_t count;
@@ -36,7 +36,7 @@ void top_rank(struct top_ranking *ranking, const struct dlock_row *row, unsigned
 void top_rank_forget(struct top_ranking *ranking, const char *lock, unsigned round);
 void top_rank_free(struct top_ranking *ranking);
 
-/* --- top_load.c: what a node has done since it was asked before --- */
+/* --- top_load.c: a node's load since the previous round --- */
 
 struct top_times {
         double median_ms, p99_ms;
@@ -65,9 +65,9 @@ struct top_server {
         struct dlock *dlock;
         char node[TOP_TEXT_BYTES]; /* which node answered last; "": none yet */
         uint64_t asked_ns;         /* 0: it has nothing to answer */
-        uint64_t requests;         /* that it was sent */
-        uint64_t counted;          /* of these, up to the one for its counts; 0: that has been answered */
-        unsigned too_old;          /* in this round it said that its version has no counts; 0: it did not */
+        uint64_t requests;         /* sent to it so far */
+        uint64_t counted;          /* the value of requests at the pending request for metrics; 0: none */
+        unsigned too_old;          /* the round in which it said that it has no metrics; 0: none */
         struct top_load load;
 };
 
@@ -123,7 +123,7 @@ void top_close(struct top *top);
 void top_show(const struct top *top, int columns, int lines);
 void top_put_json(const struct top *top);
 
-/* --- top_screen.c: the terminal, and how it was before --- */
+/* --- top_screen.c: takes the terminal, and restores it --- */
 
 enum top_event {
         TOP_NOTHING,

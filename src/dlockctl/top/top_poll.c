@@ -17,8 +17,8 @@
 #define PATIENCE_MS 3000
 /* With --once, all rounds wait for a node that hangs. */
 #define PATIENCE_ONCE_MS 1000
-/* A node without counts ends the connection when it is asked for them. It may be upgraded, so it is asked again after
- * so many rounds. */
+/* An old node closes the connection at a request for metrics. It is asked again after this many rounds,
+ * because it may have been upgraded. */
 #define OLD_ROUNDS 60
 
 /* --- questions --- */
@@ -59,7 +59,7 @@ static void ask_status(const struct top *top, struct top_server *server)
 }
 
 /* The first server reaches the same node, and one of them is enough. */
-static bool is_second(const struct top *top, const struct top_server *server)
+static bool is_duplicate(const struct top *top, const struct top_server *server)
 {
         return server != top->servers && *server->node && strcmp(server->node, top->servers[0].node) == 0;
 }
@@ -68,7 +68,7 @@ static void ask_counts(const struct top *top, struct top_server *server)
 {
         bool is_too_old = server->too_old != 0 && top->round - server->too_old < OLD_ROUNDS;
 
-        if (!is_too_old && !is_second(top, server) && server->counted == 0 &&
+        if (!is_too_old && !is_duplicate(top, server) && server->counted == 0 &&
             send_request(top, server, (struct dlock_request){ .operation = DLOCK_OP_METRICS }))
                 server->counted = server->requests;
 }
@@ -102,7 +102,7 @@ static void ask_again(struct top *top)
                                                             .lock = top->oldest.holds[i]->row.lock });
 }
 
-/* After the status, which this would delay. */
+/* These requests follow the status, so that they do not delay its answer. */
 static void ask_others(struct top *top)
 {
         submit(top, (struct dlock_request){ .operation = DLOCK_OP_MEMBERS });
@@ -336,7 +336,7 @@ static bool may_ask(const struct top *top, const struct top_server *server)
 {
         bool none_is_away = true;
 
-        if (is_second(top, server))
+        if (is_duplicate(top, server))
                 return false;
         for (size_t i = 0; i < top->node_count; i++) {
                 if (strcmp(top->nodes[i].name, server->node) == 0)

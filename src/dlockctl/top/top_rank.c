@@ -29,7 +29,7 @@ static void drop_known(struct top_ranking *ranking, const struct dlock_row *row)
         }
 }
 
-static struct top_hold *copy(const struct dlock_row *row, unsigned round)
+static struct top_hold *copy_hold(const struct dlock_row *row, unsigned round)
 {
         struct top_hold *hold = malloc(sizeof(*hold));
         const char **texts[] = { &hold->row.lock, &hold->row.owner, &hold->row.user,
@@ -61,7 +61,7 @@ void top_rank(struct top_ranking *ranking, const struct dlock_row *row, unsigned
                 drop_hold(ranking, TOP_HOLDS_MAX - 1);
         for (size_t i = ranking->count; i > at; i--)
                 ranking->holds[i] = ranking->holds[i - 1];
-        ranking->holds[at] = copy(row, round);
+        ranking->holds[at] = copy_hold(row, round);
         ranking->count++;
 }
 

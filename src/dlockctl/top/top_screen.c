@@ -1,6 +1,6 @@
 /* top_screen.c - takes a terminal, and gives it back as it was.
  *
- * The picture is on the other screen that terminals have for full-screen programs. The sequences are those of xterm,
+ * The picture is on the alternate screen. The sequences are those of xterm,
  * which terminals of today know. All signals that end a program from outside are read from a descriptor, so that the
  * terminal is restored first. */
 #include <errno.h>
@@ -13,7 +13,7 @@
 #include "base/cleanup.h"
 #include "top.h"
 
-/* The other screen, no cursor, and no second line for what is too long. */
+/* Switches to the alternate screen, hides the cursor, and turns line wrapping off. */
 #define ENTER "\033[?1049h\033[?25l\033[?7l"
 #define LEAVE "\033[?7h\033[?25h\033[?1049l"
 #define CLEAR "\033[H\033[2J"
@@ -82,7 +82,7 @@ int top_screen_begin(void)
 }
 
 /* ^Z stops this program as any other, with its usual terminal. */
-static void stop(void)
+static void suspend_program(void)
 {
         sigset_t signals;
 
@@ -91,7 +91,7 @@ static void stop(void)
         (void)sigaddset(&signals, SIGTSTP);
         (void)raise(SIGTSTP);
         (void)sigprocmask(SIG_UNBLOCK, &signals, NULL);
-        /* It goes on. */
+        /* The process continues here after SIGCONT. */
         (void)sigprocmask(SIG_BLOCK, &signals, NULL);
         take_terminal();
 }
@@ -107,7 +107,7 @@ static enum top_event hear_signals(void)
                 if (number != SIGTSTP && number != SIGCONT && number != SIGWINCH)
                         return TOP_END;
                 if (number == SIGTSTP)
-                        stop();
+                        suspend_program();
                 else if (number == SIGCONT)
                         take_keys(); /* the shell may have changed that */
                 event = TOP_REDRAW;

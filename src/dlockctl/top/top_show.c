@@ -88,11 +88,13 @@ static void print_nodes(const struct top *top, int columns, size_t most)
         struct table table = { .titles = titles, .whole = 1, .state = 3 };
         size_t shown = top->node_count <= most ? top->node_count : most - 1;
 
-        if (columns > 0)
-                titles[columns < COLUMNS_OF_MOST ? 3 : columns < COLUMNS_OF_ALL ? 5 : 8] = NULL;
+        if (columns >= COLUMNS_OF_ALL)
+                titles[8] = NULL;
+        else if (columns > 0)
+                titles[columns < COLUMNS_OF_MOST ? 3 : 5] = NULL;
         for (size_t i = 0; i < shown; i++) {
                 const struct top_node *node = &top->nodes[i];
-                const char *state = *top->trouble ? "-" : node->linked || node->away ? node->state : "no link";
+                const char *state = node->linked || node->away ? node->state : "no link";
                 const char *host = columns > 0 && *node->host_text ? node->host_text : node->host;
                 char behind[32], answer[32], requests[32], sync[32], commit[32];
 
@@ -100,7 +102,7 @@ static void print_nodes(const struct top *top, int columns, size_t most)
                 if (node->behind_known && !*top->trouble)
                         (void)snprintf(behind, sizeof(behind), "%" PRIu64, node->behind);
                 table_add(&table,
-                          (const char *const[]){ node->name, or_dash(host), state, behind,
+                          (const char *const[]){ node->name, or_dash(host), *top->trouble ? "-" : state, behind,
                                                  format_number(node->load->answer_ms, answer),
                                                  format_number(node->load->requests, requests),
                                                  format_times(&node->load->sync, sync),
@@ -137,20 +139,18 @@ static void print_holds(const struct top_ranking *ranking, int columns, size_t m
         table_print(&table, columns);
 }
 
-static size_t least(size_t a, size_t b)
-{
-        return a < b ? a : b;
-}
-
 /* Two lines are around all tables, and each has a title and a line behind it. A lower terminal shows only the first
  * tables, so that each has two rows. */
 void top_show(const struct top *top, int columns, int lines)
 {
-        size_t tables = lines == 0 ? TABLES : lines < 10 ? 1 : least(TABLES, ((size_t)lines - 2) / 4);
-        size_t rows = lines == 0 ? SIZE_MAX / 2 : lines > 5 ? (size_t)lines - 2 - 2 * tables : 1;
-        size_t nodes = least(top->node_count, tables > 1 ? rows / 2 : rows),
-               waited = tables < TABLES ? rows - nodes : least(top->waited.count, (rows - nodes) / 2);
+        size_t tables = TABLES, rows = SIZE_MAX / 2, nodes, waited;
 
+        if (lines != 0) {
+                tables = lines < 10 ? 1 : MIN(tables, ((size_t)lines - 2) / 4);
+                rows = lines > 5 ? (size_t)lines - 2 - 2 * tables : 1;
+        }
+        nodes = MIN(top->node_count, tables > 1 ? rows / 2 : rows);
+        waited = tables < TABLES ? rows - nodes : MIN(top->waited.count, (rows - nodes) / 2);
         print_summary(top, columns);
         print_nodes(top, columns, nodes);
         if (tables > 1) {

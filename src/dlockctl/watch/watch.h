@@ -17,14 +17,14 @@ struct watch_state {
         uint64_t after;      /* everything up to this log entry is done; 0: the list of held locks is not */
         /* number of changes behind that entry that are done, too. Without an entry: not 0 if a command has run */
         uint64_t done;
-        bool named; /* the directory has the file on the disk, too */
+        bool named; /* the file's directory entry is synced */
         bool fails; /* the last write failed, and the user was told */
 };
 
-/* Opens or creates the file. *ret_anew: it is of an earlier watch that this one cannot continue. Returns 0, or what to
- * exit with. */
+/* Opens or creates the file. *ret_anew: it is from an earlier watch that this one cannot continue. Returns 0, or what
+ * to exit with. */
 int watch_state_begin(struct watch_state *state, bool *ret_anew);
-/* False: the disk does not have what is done, so no command may run. */
+/* False: the progress is not on disk, so no command may run. */
 bool watch_state_is_written(struct watch_state *state);
 /* The work for this change is done. */
 void watch_state_done(struct watch_state *state, const struct dlock_change *change);

@@ -55,7 +55,7 @@ static void set_environment(const struct dlock_change *change)
         if (change->slots == DLOCK_SHARED)
                 set_text("DLOCK_SLOTS", "shared");
         else
-                set_number("DLOCK_SLOTS", change->token == 0 ? 0 : change->slots > 1 ? change->slots : 1);
+                set_number("DLOCK_SLOTS", change->token == 0 ? 0 : MAX(change->slots, 1U));
         set_text("DLOCK_HOST", change->host);
         set_text("DLOCK_UNIT", change->unit);
         set_number("DLOCK_PID", change->pid);
@@ -86,7 +86,7 @@ static int run_shell(const struct hook *hook, int *ret_status)
 }
 
 /* The host can lack memory or processes for a while. False: a signal ended this program first. */
-static bool run_at_last(const struct hook *hook, int *ret_status)
+static bool run_with_retries(const struct hook *hook, int *ret_status)
 {
         bool told = false;
         int r;
@@ -108,7 +108,7 @@ static bool run_hook(struct hook *hook, const struct dlock_change *change)
         int status = 0;
 
         set_environment(change);
-        if (!run_at_last(hook, &status))
+        if (!run_with_retries(hook, &status))
                 return false;
         if (WIFEXITED(status) && WEXITSTATUS(status) == 0)
                 return true;
@@ -144,14 +144,14 @@ static bool handle_change(const struct tool *tool, const struct dlock_change *ch
         return change->kind < DLOCK_CHANGE_LISTED;
 }
 
-static bool ready(void *data)
+static bool is_ready(void *data)
 {
         struct hook *hook = data;
 
         return !hook->tool->watch.state || watch_state_is_written(&hook->state);
 }
 
-static void passed(uint64_t index, void *data)
+static void on_passed(uint64_t index, void *data)
 {
         struct hook *hook = data;
 
@@ -179,15 +179,14 @@ int watch_exec(struct tool *tool, const char *prefix)
         hook.skipped = hook.state.after > 0 ? hook.state.done : 0;
         if (tool->watch.state)
                 tool->after_index = hook.state.after;
-        /* If the parent of this program ignores SIGCHLD, so does this program, and the exit status of a command would
-         * be lost. */
+        /* An ignored SIGCHLD is inherited, and would lose the exit status of each command. */
         (void)signal(SIGCHLD, SIG_DFL);
         (void)sigprocmask(SIG_SETMASK, NULL, &hook.mask);
         code = follow(tool, &(struct follow){ .lock = prefix,
                                               .silent = true,
-                                              .ready = ready,
+                                              .ready = is_ready,
                                               .tell = handle_change,
-                                              .passed = passed,
+                                              .passed = on_passed,
                                               .state = &hook });
         return code == EXIT_YES && hook.failed ? EXIT_NO : code;
 }

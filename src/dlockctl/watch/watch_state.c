@@ -1,6 +1,6 @@
 /* watch_state.c - a watch remembers which changes are done.
  *
- * The rule: before a command runs, the disk has that all earlier changes are done. So whatever ends a watch, the next
+ * The rule: before a command runs, the file records all earlier changes as done. So whatever ends a watch, the next
  * one misses no change, and repeats at most the last one. While the file cannot be written, no command runs.
  *
  * One log entry can change many locks, such as the end of a session, and a watch can only begin behind a whole entry.
@@ -28,8 +28,8 @@
 #define NUMBERS_BYTES (2 * PAIR_BYTES)
 #define PAUSE_MS 1000
 
-/* Returns the size. Behind the numbers stands what must be the same for the next watch. */
-static size_t format(const struct watch_state *state, char line[LINE_BYTES])
+/* Returns the size. The cluster and the prefix follow the numbers, and must match in the next watch. */
+static size_t format_state(const struct watch_state *state, char line[LINE_BYTES])
 {
         char cluster[37], pair[PAIR_BYTES + 1];
 
@@ -40,7 +40,7 @@ static size_t format(const struct watch_state *state, char line[LINE_BYTES])
                                 state->prefix ? state->prefix : "");
 }
 
-static void explain(struct watch_state *state)
+static void report_write_error(struct watch_state *state)
 {
         if (!state->fails)
                 (void)tool_fail(0, "cannot write %s: %s; no command runs until this works", state->path,
@@ -51,7 +51,7 @@ static void explain(struct watch_state *state)
 static void write_state(struct watch_state *state)
 {
         char line[LINE_BYTES];
-        size_t size = format(state, line);
+        size_t size = format_state(state, line);
         bool done;
 
         /* A full disk can take a part of the line, which is no error of the call. */
@@ -63,14 +63,13 @@ static void write_state(struct watch_state *state)
         if (done && !state->named)
                 done = state->named = file_sync_directory_of(state->path) == 0;
         if (!done)
-                explain(state);
+                report_write_error(state);
         else if (state->fails)
                 (void)tool_fail(0, "%s can be written again", state->path);
         state->fails = !done;
 }
 
-/* Also a part of a line, or zeros, as a crash of the host can leave them. They tell nothing, so the watch begins
- * anew. */
+/* Also accepts a partial line or zeros, which a crash of the host can leave. The watch then begins anew. */
 static bool is_state(const char *line, size_t size)
 {
         return *line == 0 || strspn(line, "0123456789 ") >= (size < NUMBERS_BYTES ? size : NUMBERS_BYTES);
@@ -88,14 +87,14 @@ static bool is_unused(const char *line)
         return strspn(line, "0 ") >= NUMBERS_BYTES;
 }
 
-/* Also a new file needs space. */
+/* Retries while the disk is too full to create the file. */
 static int open_file(struct watch_state *state)
 {
         struct stat status;
 
         while ((state->fd = open(state->path, O_RDWR | O_CREAT | O_CLOEXEC, 0600)) < 0 &&
                (errno == ENOSPC || errno == EDQUOT)) {
-                explain(state);
+                report_write_error(state);
                 (void)poll(NULL, 0, PAUSE_MS);
         }
         if (state->fd < 0)
@@ -124,7 +123,7 @@ int watch_state_begin(struct watch_state *state, bool *ret_anew)
         /* The state belongs to one cluster, and at a new address only an answer tells which one is there. */
         if (size > 0)
                 (void)dlock_ask(state->dlock, &(struct dlock_request){ .operation = DLOCK_OP_STATUS }, NULL);
-        (void)format(state, own);
+        (void)format_state(state, own);
         if (is_whole(line, own)) {
                 state->after = strtoull(line, &rest, 10);
                 state->done = strtoull(rest, NULL, 10);
