@@ -2,6 +2,7 @@
 
 clang-format, clang-tidy, shellcheck and ruff read all of them, mypy the Python outside tests/. The files in exempt.txt
 get only the warnings of clang. "lint.py --format" formats the C files, and checks nothing.
+"lint.py --conditionals" only looks for nested conditional operators in src/.
 Without the right clang-format, the other linters still run. NEEDS_FORMAT=1 makes that a failure.
 """
 import concurrent.futures
@@ -14,6 +15,8 @@ import shutil
 import subprocess
 import sys
 import tomllib
+
+import conditionals
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
 BUILD = pathlib.Path(os.environ.get("BUILD", "build")).resolve()
@@ -82,6 +85,12 @@ def wide_lines(name: str) -> list[str]:
     return [f"{name}:{number}" for number, line in enumerate(lines, 1) if len(line) > COLUMNS and not ONLY_STRING.fullmatch(line)]
 
 
+def nested_conditionals(files: list[str]) -> list[str]:
+    return [f"{name}:{number}: nested conditional operator: use if, a variable or a table"
+            for name in files if name.startswith("src/") and name.endswith((".c", ".h", ".js"))
+            for number in conditionals.nested_lines(pathlib.Path(name).read_text(encoding="utf-8"))]
+
+
 def other_word_size() -> list[str]:
     """On amd64, the flags for i386. The build and clang-tidy see the code with 64 bits."""
     if platform.machine() != "x86_64":
@@ -98,6 +107,8 @@ def main() -> int:
     os.chdir(ROOT)
     flags = sys.argv[1:]
     files = young_files()
+    if flags == ["--conditionals"]:
+        sys.exit("\n".join(nested_conditionals(files)) or 0)
     formatted = [name for name in files if name.endswith((".c", ".h"))]
     formatter = clang_format()
     if flags == ["--format"]:
@@ -118,7 +129,7 @@ def main() -> int:
         (ruff(python), python),
         (["mypy", "--strict", "--cache-dir", str(BUILD / "mypy"), *typed], typed),
     ]
-    faults = faults_of_exemptions()
+    faults = faults_of_exemptions() + nested_conditionals(files)
     faults += [f"{place}: the line is wider than {COLUMNS} columns" for name in formatted for place in wide_lines(name)]
     if formatter:
         runs.insert(0, ([formatter, "--dry-run", "--Werror", "--ferror-limit=1", *formatted], formatted))
