@@ -1,7 +1,13 @@
-/* complete.h - completion of command lines, for shells. */
+/* complete.h - "dlockctl --complete WORD...": what the last word of a command line can become, for shells. */
 #pragma once
 
-#include "tool.h"
+struct completion;
 
-/* words: those behind dlockctl; the last one is being typed, and may be empty. */
-void complete_line(const struct command *commands, char **words, int count);
+/* Offers the words that a value or an operand can be. */
+typedef void complete_word(struct completion *line);
+complete_word complete_commands, complete_files, complete_hosts, complete_jobs, complete_locks, complete_nodes,
+        complete_program, complete_rules, complete_servers, complete_units;
+
+/* Offers the word if it begins with what is typed. */
+void complete_offer(const struct completion *line, const char *word, const char *about);
+void complete_line(char **words, int count);

@@ -7,6 +7,7 @@
 #include "base/cleanup.h"
 #include "base/parse.h"
 #include "base/text.h"
+#include "format/calendar.h"
 
 #define WORD_BYTES 64
 #define DIGITS "0123456789"
@@ -71,11 +72,9 @@ static const char *guess(const struct value *value, const char *text, char meant
         return count == 1 ? span->schedule : NULL;
 }
 
-const char *duration_hint(const struct tool *tool, const struct value *value, const char *text,
-                          char hint[DURATION_HINT_BYTES])
+const char *duration_hint(const struct command_option *option, const char *text, char hint[DURATION_HINT_BYTES])
 {
-        bool repeats = tool->command && tool->command->kind == COMMAND_RUN &&
-                       (strcmp(value->name, "every") == 0 || strcmp(value->name, "once-per") == 0);
+        const struct value *value = &option->value;
         char meant[WORD_BYTES], problem[CALENDAR_PROBLEM_BYTES];
         const char *schedule = guess(value, text, meant);
         struct calendar calendar;
@@ -83,10 +82,10 @@ const char *duration_hint(const struct tool *tool, const struct value *value, co
         hint[0] = 0;
         if (fits(value, meant) && !strchr(meant, ' '))
                 text_add(hint, DURATION_HINT_BYTES, "; did you mean --%s%s%s", value->name,
-                         strcmp(value->name, "wait") == 0 ? "=" : " ", meant);
-        if (repeats && schedule && *hint)
+                         option->may_lack_value ? "=" : " ", meant);
+        if (option->suggests_at && schedule && *hint)
                 text_add(hint, DURATION_HINT_BYTES, ", or --at %s", schedule);
-        else if (repeats && !*hint && calendar_parse(text, &calendar, problem))
+        else if (option->suggests_at && !*hint && calendar_parse(text, &calendar, problem))
                 text_add(hint, DURATION_HINT_BYTES, "; did you mean --at '%s'", calendar.text);
         return text_add(hint, DURATION_HINT_BYTES, "%s", *hint ? "?" : "");
 }

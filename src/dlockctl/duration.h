@@ -7,8 +7,7 @@
 #define DURATION_HINT_BYTES 256
 
 /* For a value that was refused: "; did you mean --every 1d, or --at @daily?", or "". Returns hint. */
-const char *duration_hint(const struct tool *tool, const struct value *value, const char *text,
-                          char hint[DURATION_HINT_BYTES]);
+const char *duration_hint(const struct command_option *option, const char *text, char hint[DURATION_HINT_BYTES]);
 
 /* A value that was accepted, but may not be what was meant. */
 struct duration_doubt {

@@ -1,20 +1,19 @@
-/* help.c - two short screens for newcomers, and the full help. */
+/* help.c - a short screen for newcomers, and the full help. */
 #include "help.h"
 
-#define SUMMARY_COLUMN 27
+#include <string.h>
 
-const char help_of_options[] =
-        "Options of all commands:\n"
-        "  -s, --server ADDRESS[,ADDRESS...]\n"
-        "                          servers to try in turn: a socket's path, host:port, or\n"
-        "                          local for the sockets in /run/dlock (default:\n"
-        "                          $DLOCK_SERVER, else /etc/dlock/client.ini, else local)\n"
-        "  -c, --client ID         act as this client; '' gets a new id from the leader\n"
-        "                          (default: $DLOCK_CLIENT, else an id kept for you)\n"
-        "  -t, --timeout TIME      how long to wait for an answer (default: 10s)\n"
-        "  -j, --json              print JSON, one object on a line\n"
-        "  -h, --help              show this help, or that of a command\n"
-        "  -V, --version           show the version\n"
+#include "options.h"
+
+#define COLUMNS 80
+#define SUMMARY_COLUMN 27
+#define OPTION_COLUMN 26
+
+struct options {
+        bool all;
+};
+
+static const char syntax_help[] =
         "\n"
         "A TIME is a duration such as 500ms, 10s, 5min, 1h30m or 2d.\n"
         "Options may stand before or after a NAME. Put -- before a NAME that begins\n"
@@ -29,7 +28,7 @@ static const char exit_help[] =
         "  3  unknown: the request may or may not have taken effect\n"
         "  4  no server could be reached, and nothing has changed\n";
 
-/* The two screens have at most 23 lines, so that the prompt fits below them on a terminal of 24. */
+/* A short screen has at most 23 lines, so that the prompt fits below it on a terminal of 24. */
 static const char first_screen[] =
         "Usage: dlockctl COMMAND [OPTIONS] [NAME...]\n"
         "\n"
@@ -54,58 +53,59 @@ static const char first_screen[] =
         "  join ADDRESS CODE       Let this host join a cluster\n"
         "More: dlockctl help COMMAND, dlockctl help --all, man dlock\n";
 
-static const char run_screen[] =
-        "Usage: dlockctl run [OPTIONS] NAME COMMAND...\n"
-        "  dlockctl run --wait deploy -- ./deploy                   # one after another\n"
-        "  dlockctl run --at '30 2 * * *' backup -- backup.sh       # nightly, from cron\n"
-        "\n"
-        "  --at SCHEDULE           if cron starts it by SCHEDULE: only one host runs it\n"
-        "  --until-success         with --at: if the run fails, another host tries\n"
-        "  --once-for WORD         skip it once it has succeeded for WORD, e.g. a version\n"
-        "  -w TIME, --wait[=TIME]  wait for a held lock, for TIME or without a limit\n"
-        "  --shared                share the lock with other --shared holders\n"
-        "  --slots N               share the lock with up to N holders in all\n"
-        "  --ttl TIME              a dead host loses the lock after TIME (default: 30s)\n"
-        "  --note TEXT             tell people what the lock is for\n"
-        "  -E N                    exit with N if the lock is held\n"
-        "  -q, --quiet             do not tell who holds the lock\n"
-        "  --every TIME            as --at, for starts that have only an interval\n"
-        "\n"
-        "Exit status: that of COMMAND, or\n"
-        "  119  the lock is held (118: --wait timed out): see dlockctl show NAME\n"
-        "  120  the lock was lost, and COMMAND was stopped: check what it left undone\n"
-        "  121  the cluster did not answer, and COMMAND did not run: try again\n"
-        "  122  no node could be reached, and COMMAND did not run: see dlockctl status\n"
-        "All options: dlockctl help --all run. Details: man dlockctl.\n";
-
-/* A long usage gets a line of its own. */
-static void print_summary(const struct command *command)
+/* A long name gets a line of its own. */
+static void pad_to(int column, int width)
 {
-        int width = printf("  %s", command->name);
-
-        if (command->other_name)
-                width += printf(", %s", command->other_name);
-        width += printf(" %s", command->operands);
-        if (width + 2 > SUMMARY_COLUMN) {
+        if (width + 2 > column) {
                 (void)putchar('\n');
                 width = 0;
         }
-        (void)printf("%*s%s\n", SUMMARY_COLUMN - width, "", command->summary);
+        (void)printf("%*s", column - width, "");
 }
 
-static void print_all_commands(const struct command *commands)
+static void print_option(const struct command_option *option)
+{
+        int width = printf("  ");
+
+        if (option->may_lack_value) {
+                width += printf("-%c %s, --%s[=%s]", option->letter, option->word, option->value.name, option->word);
+        } else {
+                if (option->letter)
+                        width += printf("-%c, ", option->letter);
+                if (option->value.name)
+                        width += printf("--%s%s", option->value.name, option->word ? " " : "");
+                if (option->word)
+                        width += printf("%s", option->word);
+        }
+        for (const char *text = option->help; *text; width = 0) {
+                size_t size = strcspn(text, "\n");
+
+                while (size > COLUMNS - OPTION_COLUMN && memchr(text, ' ', size))
+                        size = (size_t)((const char *)memrchr(text, ' ', size) - text);
+                pad_to(OPTION_COLUMN, width);
+                (void)printf("%.*s\n", (int)size, text);
+                text += size + (text[size] != 0);
+        }
+}
+
+static void print_all_commands(void)
 {
         (void)printf(
                 "Usage: dlockctl [OPTIONS] COMMAND [OPTIONS] [NAME...]\n\n"
                 "Distributed locks for commands, services and scripts on several hosts.\n"
                 "Without a command, dlockctl shows the status.\n");
-        for (const struct command *command = commands; command->name; command++) {
-                if (command->group)
-                        (void)printf("\n%s:\n", command->group);
-                print_summary(command);
+        for (const struct listed_command *row = commands; row->command; row++) {
+                int width;
+
+                if (row->title)
+                        (void)printf("\n%s:\n", row->title);
+                width = printf("  %s", row->command->name);
+                if (row->command->other_name)
+                        width += printf(", %s", row->command->other_name);
+                pad_to(SUMMARY_COLUMN, width + printf(" %s", row->command->operands));
+                (void)puts(row->command->summary);
         }
-        (void)printf("\ndlockctl help --all COMMAND shows all options of a command.\n\n%s%s", help_of_options,
-                     exit_help);
+        (void)printf("\ndlockctl help --all COMMAND shows all options of a command.\n");
 }
 
 static void print_command(const struct command *command)
@@ -114,17 +114,53 @@ static void print_command(const struct command *command)
                      command->operands, command->summary);
         if (command->other_name)
                 (void)printf("dlockctl %s does the same.\n", command->other_name);
-        (void)printf("%s\n%s%s", command->details, help_of_options, command->kind == COMMAND_RUN ? "" : exit_help);
+        if (command->about)
+                (void)printf("\n%s", command->about);
+        if (command->options)
+                (void)putchar('\n');
+        for (const struct command_option *option = command->options; option && option->help; option++)
+                print_option(option);
+        if (command->notes)
+                (void)printf("\n%s", command->notes);
 }
 
-void help_print(const struct command *commands, const struct command *command, bool all)
+void help_print(const struct command *command, bool all)
 {
-        if (!command && all)
-                print_all_commands(commands);
-        else if (!command)
-                (void)fputs(first_screen, stdout);
-        else if (command->kind == COMMAND_RUN && !all)
-                (void)fputs(run_screen, stdout);
-        else
+        const char *screen = command ? command->short_help : first_screen;
+
+        if (screen && !all) {
+                (void)fputs(screen, stdout);
+                return;
+        }
+        if (command)
                 print_command(command);
+        else
+                print_all_commands();
+        (void)puts("\nOptions of all commands:");
+        for (size_t i = 0; options_at(NULL, i); i++)
+                print_option(options_at(NULL, i));
+        (void)printf("%s%s", syntax_help, command && command->is_wrapper ? "" : exit_help);
 }
+
+static int command_help(struct tool *tool, char **operands)
+{
+        const struct options *options = tool->options;
+        const struct command *command = *operands ? command_find(*operands) : NULL;
+
+        if (*operands && !command)
+                return command_refuse_unknown(*operands);
+        help_print(command, options->all);
+        return EXIT_YES;
+}
+
+static const struct command_option option_table[] = {
+        OPTION({ "all", VALUE_FLAG, VALUE_IN(struct options, all) },
+               .help = "list all commands, or all options of COMMAND"),
+        { .help = NULL },
+};
+
+const struct command help_command = {
+        COMMAND("help", "[COMMAND]", 0, 1, "Show this help, or that of a command", command_help,
+                .complete = { complete_commands }),
+        COMMAND_OPTIONS(option_table, struct options, 0),
+};

@@ -1,740 +1,432 @@
-/* options.c - the command line: options, the command, its options and operands. */
-#include <ctype.h>
-#include <limits.h>
+#include "options.h"
+
 #include <string.h>
 
 #include "base/alloc.h"
 #include "base/cleanup.h"
 #include "base/parse.h"
 #include "base/text.h"
-#include "base/value.h"
-#include "dlockctl/lease/waiting.h"
-#include "duration.h"
 #include "help.h"
-#include "locks/locks.h"
 #include "suggest.h"
-#include "tool.h"
 
-#define HOUR_MS UINT64_C(3600000)
-#define DAY_MS (24 * HOUR_MS)
+#define NAME_BYTES 32
 
-/* getopt(3) returns this for an operand. */
-#define OPERAND 1
-/* For an option without a letter, it returns this plus the index in known_options. */
-#define FIRST_LONG 256
+/* --- the options of all commands --- */
 
-#define ACQUIRES (COMMAND_LOCK | COMMAND_RUN | COMMAND_HOLD)
-#define INVITES (COMMAND_CREATE | COMMAND_INVITE)
-#define HAS_VERBOSE (COMMAND_STATUS | COMMAND_LOCK | COMMAND_UNLOCK | COMMAND_CHECK)
-#define FOLLOWS (COMMAND_WATCH | COMMAND_OBSERVE)
-
-#define OPTION(of, ...) .commands = (of), .value = { .name = __VA_ARGS__ }
-#define IN(member) VALUE_IN(struct tool, member)
-
-struct reader;
-struct known_option;
-/* Takes an option, whose value is optarg. Returns -1, or what to exit with. */
-typedef int take_option(const struct reader *reader, const struct known_option *known);
-static take_option take_help, take_version, take_wait, take_sharing, take_role;
-static bool parse_lock(const char *text, void *tool);
-static bool parse_unit(const char *text, void *tool);
-static bool parse_address(const char *text, void *tool);
-
-/* A flag takes no value. A pointer that says what is expected must not be empty. */
-static const struct known_option {
-        uint64_t commands;                   /* that have it; 0: all, and it may stand before the command */
-        struct value value;                  /* without a name, it has only its letter */
-        char letter;
-        take_option *take;                   /* NULL: take_value */
-} known_options[] = {
-        { OPTION(0, "server", VALUE_POINTER, IN(servers),
-                 .expected = "the path of a socket, host:port or local"), .letter = 's' },
-        { OPTION(0, "client", VALUE_POINTER, IN(client)), .letter = 'c' },
-        { OPTION(0, "timeout", VALUE_DURATION, IN(timeout_ms), 1, HOUR_MS,
-                 "a duration such as 500ms, 10s or 2min, up to 1h"), .letter = 't' },
-        { OPTION(0, "json", VALUE_FLAG, IN(json)), .letter = 'j' },
-        { OPTION(0, "help", VALUE_FLAG), .letter = 'h', .take = take_help },
-        { OPTION(0, "version", VALUE_FLAG), .letter = 'V', .take = take_version },
-        { OPTION(ACQUIRES, "wait", VALUE_OWN), .take = take_wait },
-        { OPTION(ACQUIRES, NULL, VALUE_OWN), .letter = 'w', .take = take_wait },
-        { OPTION(ACQUIRES, "try", VALUE_FLAG), .letter = 'n', .take = take_wait },
-        { OPTION(ACQUIRES, "exclusive", VALUE_FLAG), .letter = 'x', .take = take_sharing },
-        { OPTION(ACQUIRES, "shared", VALUE_FLAG), .take = take_sharing },
-        { OPTION(ACQUIRES, "slots", VALUE_NUMBER, IN(slots), 1, DLOCK_SLOTS_MAX), .take = take_sharing },
-        { OPTION(ACQUIRES, "lock-delay", VALUE_DURATION, IN(lock_delay_ms), 0, DLOCK_LOCK_DELAY_MAX,
-                 "a duration up to 10min, such as 2s, or 0 for none") },
-        { OPTION(ACQUIRES, "note", VALUE_POINTER, IN(note)) },
-        { OPTION(ACQUIRES | COMMAND_JOB, "exact-name", VALUE_FLAG, IN(exact_name)) },
-        { OPTION(ACQUIRES | INVITES | COMMAND_JOIN | COMMAND_UNLOCK, "quiet", VALUE_FLAG, IN(quiet)), .letter = 'q' },
-        { OPTION(COMMAND_LOCK, "hold-for", VALUE_NUMBER, IN(hold_for), 1, INT_MAX,
-                 "the number of a process, such as $$ in a script") },
-        { OPTION(ACQUIRES | COMMAND_RENEW, "ttl", VALUE_DURATION, IN(ttl_ms), DLOCK_TTL_MIN, DLOCK_TTL_MAX,
-                 "a duration from 1s to 24h") },
-        { OPTION(COMMAND_LOCK | COMMAND_RUN, "once-per", VALUE_DURATION, IN(period_ms), DLOCK_PERIOD_MIN, DLOCK_PERIOD_MAX,
-                 "a duration from 1s to 366d, such as 50min or 23h") },
-        { OPTION(COMMAND_RUN, "every", VALUE_DURATION, IN(run.every_ms), DLOCK_PERIOD_MIN, DLOCK_PERIOD_MAX,
-                 "a duration from 1s to 366d, such as 1h or 1d") },
-        { OPTION(COMMAND_RUN, "at", VALUE_POINTER, IN(run.at), .expected = "a schedule such as '30 2 * * *'") },
-        { OPTION(COMMAND_RUN | COMMAND_JOB, "late-after", VALUE_DURATION, IN(run.late_after_ms), DLOCK_PERIOD_MIN,
-                 DLOCK_PERIOD_MAX, "a duration from 1s to 366d, such as 3h") },
-        { OPTION(COMMAND_JOB, "user", VALUE_POINTER, IN(run.user), .expected = "the name of a user") },
-        { OPTION(COMMAND_RUN | COMMAND_JOB, "until-success", VALUE_FLAG, IN(run.until_success)) },
-        { OPTION(COMMAND_RUN, "once-for", VALUE_POINTER, IN(run.once_for), .expected = "a key, such as a version") },
-        { OPTION(COMMAND_RUN | COMMAND_HOLD, "also", VALUE_OWN, .parse = parse_lock) },
-        { OPTION(COMMAND_RUN | COMMAND_HOLD, "kill-after", VALUE_DURATION, IN(kill_after_ms), 0, DLOCK_TTL_MAX,
-                 "a duration such as 500ms, 5s or 1min") },
-        { OPTION(COMMAND_RUN, "hold-at-least", VALUE_DURATION, IN(run.hold_at_least_ms), 0, DLOCK_TTL_MAX,
-                 "a duration such as 30s or 5min, up to 24h") },
-        { OPTION(COMMAND_RUN, "on-lost", VALUE_POINTER, IN(run.on_lost), .expected = "term, kill, or a shell command") },
-        { OPTION(COMMAND_RUN, "conflict-exit-code", VALUE_NUMBER, IN(run.conflict_code), 0, 255), .letter = 'E' },
-        { OPTION(COMMAND_HOLD, "unit", VALUE_OWN, .parse = parse_unit,
-                 .expected = "the name of a systemd service, such as app.service") },
-        { OPTION(COMMAND_HOLD, "finish", VALUE_FLAG, IN(finish)) },
-        { OPTION(COMMAND_UNLOCK | COMMAND_CHECK | COMMAND_FENCE | COMMAND_BREAK, "token", VALUE_NUMBER, IN(token),
-                 1, LIMIT_TOKEN, "a number from 1 to 2^53 - 1, as lock and check print it") },
-        { OPTION(COMMAND_CHECK | COMMAND_SHOW | COMMAND_OBSERVE, "consistent", VALUE_FLAG, IN(consistent)) },
-        { OPTION(COMMAND_CHECK, "mine", VALUE_FLAG, IN(mine)) },
-        { OPTION(COMMAND_LIST | COMMAND_HISTORY, "wide", VALUE_FLAG, IN(wide)) },
-        { OPTION(COMMAND_HISTORY, "last", VALUE_NUMBER, IN(history.last), 1, LIMIT_TOKEN, "a number from 1 on"), .letter = 'n' },
-        { OPTION(COMMAND_HISTORY, "since", VALUE_OWN, .parse = history_parse_since,
-                 .expected = "a duration such as 2h, or today, yesterday, 14:30, 2027-01-31 or '2027-01-31 14:30'") },
-        { OPTION(COMMAND_STATUS | COMMAND_JOBS, "check", VALUE_FLAG, IN(check)) },
-        { OPTION(COMMAND_STATUS, "problems", VALUE_FLAG, IN(problems)) },
-        { OPTION(HAS_VERBOSE, "verbose", VALUE_FLAG, IN(verbose)) },
-        { OPTION(COMMAND_JOBS, "alarm", VALUE_FLAG, IN(alarm)) },
-        { OPTION(COMMAND_CHECK, "max-age", VALUE_DURATION, IN(max_age_ms), 0, HOUR_MS,
-                 "a duration such as 500ms or 10s, up to 1h") },
-        { OPTION(FOLLOWS, "after", VALUE_NUMBER, IN(after_index), 1, LIMIT_TOKEN,
-                 "a number from 1 to 2^53 - 1, as watch prints it") },
-        { OPTION(FOLLOWS, "count", VALUE_NUMBER, IN(count), 1, LIMIT_TOKEN, "a number from 1 on") },
-        { OPTION(FOLLOWS, "for", VALUE_DURATION, IN(for_ms), 0, 366 * DAY_MS,
-                 "a duration such as 500ms, 10s or 1h, up to 366d") },
-        { OPTION(INVITES, "for", VALUE_DURATION, IN(for_ms), 1000, LIMIT_INVITE_MS,
-                 "a duration from 1s to 30d, such as 2h") },
-        { OPTION(COMMAND_WATCH, "exec", VALUE_POINTER, IN(watch.exec), .expected = "a shell command") },
-        { OPTION(COMMAND_WATCH, "state", VALUE_POINTER, IN(watch.state), .expected = "the path of a file") },
-        { OPTION(INVITES, "uses", VALUE_NUMBER, IN(invite.uses), 1, LIMIT_MEMBERS) },
-        { OPTION(COMMAND_INVITE, "witness", VALUE_FLAG), .take = take_role },
-        { OPTION(COMMAND_INVITE, "guest", VALUE_FLAG), .take = take_role },
-        { OPTION(COMMAND_INVITE, "name", VALUE_POINTER, IN(invite.stem), .expected = "what the names of the new nodes begin with") },
-        { OPTION(COMMAND_INVITE, "list", VALUE_FLAG, IN(invite.lists)) },
-        { OPTION(COMMAND_INVITE, "cancel", VALUE_POINTER, IN(invite.cancelled),
-                 .expected = "the id of a code, as --list shows it, or all") },
-        { OPTION(COMMAND_JOIN | COMMAND_SERVICE | COMMAND_JOB, "print", VALUE_FLAG, IN(print)) },
-        { OPTION(COMMAND_SERVICE, "again", VALUE_FLAG, IN(service.again)) },
-        { OPTION(COMMAND_SERVICE, "check", VALUE_POINTER, IN(service.check), .expected = "a shell command") },
-        { OPTION(COMMAND_SERVICE, "address", VALUE_OWN, .parse = parse_address,
-                 .expected = "up to " TEXT_OF(TOOL_ADDRESSES_MAX) " addresses") },
-        { OPTION(COMMAND_DRAIN, "reason", VALUE_POINTER, IN(reason)) },
-        { OPTION(COMMAND_REMOVE, "dry-run", VALUE_FLAG, IN(dry_run)) },
-        { OPTION(COMMAND_MEMBERS, "keys", VALUE_FLAG, IN(keys)) },
-        { OPTION(COMMAND_OBSERVE | COMMAND_TOP, "once", VALUE_FLAG, IN(once)) },
-        { OPTION(COMMAND_OBSERVE, "note", VALUE_FLAG, IN(note_only)) },
-        { OPTION(COMMAND_FENCE, "into", VALUE_POINTER, IN(into)) },
-        { OPTION(COMMAND_BREAK | COMMAND_EVICT | COMMAND_RESET_PERIOD, "reason", VALUE_POINTER, IN(reason),
-                 .expected = "why you take the lock away") },
-        { OPTION(COMMAND_ALLOW, "yes", VALUE_FLAG, IN(allow.yes)) },
-        { OPTION(COMMAND_ALLOW, "remove", VALUE_FLAG, IN(allow.removes)) },
-        { OPTION(COMMAND_ALLOW, "test", VALUE_FLAG, IN(allow.tests)) },
-        { OPTION(COMMAND_BREAK, "now", VALUE_FLAG, IN(now)) },
-        { OPTION(COMMAND_BACKUP, "force", VALUE_FLAG, IN(force)) },
-        { OPTION(COMMAND_BENCH, "clients", VALUE_POINTER, IN(bench.clients)) },
-        { OPTION(COMMAND_BENCH, "seconds", VALUE_DURATION, IN(bench.seconds_ms), 100, HOUR_MS,
-                 "a duration from 100ms to 1h") },
-        { OPTION(COMMAND_BENCH, "prefix", VALUE_POINTER, IN(bench.prefix)) },
-        { OPTION(COMMAND_BENCH, "spread", VALUE_FLAG, IN(bench.spread)) },
-        { OPTION(COMMAND_HELP | COMMAND_HISTORY, "all", VALUE_FLAG, IN(all)) },
-};
-
-#define KNOWN_COUNT ARRAY_SIZE(known_options)
-
-/* These are older than the options that would make them ambiguous. */
-static const char *const abbreviations[][2] = { { "once", "once-per" }, { "a", "also" }, { "l", "lock-delay" },
-                                                { "v", "version" }, { "ve", "version" }, { "ver", "version" } };
-
-/* Reads the words of a command line in their order. */
-struct reader {
-        struct tool *tool;
-        const struct command *commands;
-        int argc;
-        char **argv;                         /* argv[optind] is the next word */
-        bool only_operands;                  /* no option follows */
-        char **whole;                        /* a copy of argv, which the operands overwrite */
-        const char *program;                 /* the name of a lock stands after "--", and is a program; else NULL */
-        struct duration_doubt *doubt;
-        /* The options of this command, in the form that getopt_long(3) takes. */
-        struct option options[KNOWN_COUNT + 1];
-        char letters[2 * KNOWN_COUNT + 3];
-};
-
-/* --- commands --- */
-
-const struct command *options_find_command(const struct command *commands, const char *name)
+/* For an option before the command, this is the first unread word that could be one. NULL: there is none. */
+static const struct command *guess_command(const struct command_line *line)
 {
-        static struct command renamed;
+        const struct command *command = line->tool.command;
 
-        for (const struct command *command = commands; command->name; command++) {
-                if (strcmp(command->name, name) == 0)
-                        return command;
-                if (command->other_name && strcmp(command->other_name, name) == 0) {
-                        renamed = *command;
-                        renamed.name = command->other_name;
-                        renamed.other_name = command->name;
-                        return &renamed;
-                }
-        }
-        return NULL;
-}
-
-/* For an option before the command: the first word behind it that could be one. NULL: there is none. */
-static const struct command *command_among(const struct reader *reader)
-{
-        const struct command *command = NULL;
-
-        for (int i = optind; !command && i < reader->argc; i++)
-                command = options_find_command(reader->commands, reader->argv[i]);
+        for (char **word = line->next; !command && *word; word++)
+                command = command_find(*word);
         return command;
 }
 
-/* Words of other tools, such as etcdctl, consul, redis-cli, terraform and systemctl. Each has a space on both sides. */
-static const struct {
-        const char *meant;                   /* NULL: dlockctl has no such command, and none that is spelled like it is meant */
-        const char *typed;
-} words_elsewhere[] = {
-        { "allow", " acl auth deny grant permit role rule rules " },
-        { "backup", " dump export save snapshot " },
-        { "break", " force force-release force-unlock forceunlock kill revoke steal " },
-        { "create", " bootstrap init setup " },
-        { "drain", " cordon maintenance standby " },
-        { "history", " audit events log logs " },
-        { "invite", " add add-member add-node member-add " },
-        { "list", " keys list-locks locks ls ps " },
-        { "lock", " acquire take try-lock trylock " },
-        { "members", " hosts list-members list-nodes list-peers member-list node nodes peers servers " },
-        { "metrics", " stats " },
-        { "observe", " elect " },
-        { "remove", " force-leave leave member-remove remove-node remove-peer " },
-        { "remove (for a node) or unlock (for a lock)", " del delete rm " },
-        { "renew", " extend keep-alive keepalive lease refresh " },
-        { "run", " exec " },
-        { "show", " describe get holder inspect owner queue waiters who " },
-        { "status", " cluster endpoint health info leader ping state " },
-        { "transfer", " failover move-leader step-down stepdown transfer-leader " },
-        { "undrain", " uncordon unstandby " },
-        { "unlock", " free " },
-        { "watch", " monitor tail " },
-        { "--version", " version " },
-        { "dlockd --restore", " restore " },
-        { "dlockd --recover", " recover " },
-        { "create (for a new cluster) or join (for an existing one)", " start " },
-        { NULL, " stop " },
+static int count_word(char **words, const char *word)
+{
+        int count = 0;
+
+        for (; *words; words++)
+                count += strcmp(*words, word) == 0;
+        return count;
+}
+
+static int take_information(struct command_line *line, const struct command_option *option, _unused_ const char *text)
+{
+        if (option->letter == 'V')
+                (void)printf("dlockctl %s\n", dlock_version());
+        else
+                help_print(guess_command(line), count_word(line->next, "--all") > 0);
+        return EXIT_YES;
+}
+
+static const struct command_option common_options[] = {
+        OPTION({ "server", VALUE_POINTER, VALUE_IN(struct tool, servers),
+                 .expected = "the path of a socket, host:port or local" },
+               "ADDRESS[,ADDRESS...]",
+               "servers to try in turn: a socket's path, host:port, or local for the sockets in /run/dlock (default: "
+               "$DLOCK_SERVER, else /etc/dlock/client.ini, else local)",
+               .letter = 's', .is_in_tool = true, .complete = complete_servers),
+        OPTION(TOOL_VALUE("client", VALUE_POINTER, client), .letter = 'c', .word = "ID",
+               "act as this client; '' gets a new id from the leader (default: $DLOCK_CLIENT, else an id kept for you)"),
+        OPTION(TOOL_TIMEOUT, .help = "how long to wait for an answer (default: 10s)"),
+        OPTION(TOOL_VALUE("json", VALUE_FLAG, json), .letter = 'j', .help = "print JSON, one object on a line"),
+        OPTION({ "help", .kind = VALUE_FLAG }, .help = "show this help, or that of a command", 'h',
+               .take = take_information),
+        OPTION({ "version", .kind = VALUE_FLAG }, .help = "show the version", 'V', .take = take_information),
 };
 
-static int unknown_command(const struct command *commands, const char *name)
-{
-        char typed[32], spaced[34];
-        struct suggest_guess guess = { .typed = typed };
+/* --- finding an option --- */
 
-        (void)snprintf(typed, sizeof(typed), "%s", name);
-        for (char *letter = typed; *letter; letter++)
-                *letter = (char)(*letter == '_' ? '-' : tolower((unsigned char)*letter));
-        (void)snprintf(spaced, sizeof(spaced), " %s ", typed);
-        for (const struct command *command = commands; command->name; command++) {
-                suggest_compare(&guess, command->name);
-                suggest_compare(&guess, command->other_name);
+const struct command_option *options_at(const struct command *command, size_t index)
+{
+        for (size_t i = 0; command && command->options && command->options[i].help; i++)
+                if (command->options[i].value.name && index-- == 0)
+                        return &command->options[i];
+        return index < ARRAY_SIZE(common_options) ? &common_options[index] : NULL;
+}
+
+/* As options_at, but some options of status may stand before the command. */
+static const struct command_option *accepted_at(const struct command *command, size_t index)
+{
+        for (const struct command_option *option = status_command.options; !command && option->help; option++)
+                if (option->may_precede && index-- == 0)
+                        return option;
+        return options_at(command, index);
+}
+
+const struct command_option *options_find(const struct command *command, const char *name, bool *ret_ambiguous)
+{
+        const struct command_option *option, *oldest = NULL;
+
+        *ret_ambiguous = false;
+        for (size_t i = 0; (option = accepted_at(command, i)); i++) {
+                if (strcmp(option->value.name, name) == 0)
+                        return option;
+                if (!text_after(option->value.name, name))
+                        continue;
+                if (!oldest || option->since < oldest->since) {
+                        oldest = option;
+                        *ret_ambiguous = false;
+                } else if (option->since == oldest->since && strcmp(option->value.name, oldest->value.name) != 0) {
+                        *ret_ambiguous = true;
+                }
         }
-        for (size_t i = 0; i < ARRAY_SIZE(words_elsewhere); i++)
-                if (strstr(words_elsewhere[i].typed, spaced))
-                        guess.word = words_elsewhere[i].meant;
-        if (guess.word)
-                return tool_fail(EXIT_USAGE, "unknown command %s: did you mean %s?", name, guess.word);
-        return tool_fail(EXIT_USAGE, "unknown command %s: dlockctl help --all lists the commands", name);
+        return *ret_ambiguous ? NULL : oldest;
 }
 
-/* --- options that are wrong --- */
-
-static int code_of(const struct known_option *known)
+const struct command_option *options_find_letter(const struct command *command, char letter)
 {
-        return known->letter ? known->letter : FIRST_LONG + (int)(known - known_options);
+        const struct command_option *option;
+
+        for (size_t i = 0; (option = options_at(command, i)); i++)
+                if (option->letter == letter)
+                        break;
+        return option;
 }
 
-/* status is the default command, so its own options need no command before them. */
-static bool has_option(const struct command *command, const struct known_option *known)
+/* typed: "-q" or "--quiet". */
+static bool has_option(const struct command *command, const char *typed)
 {
-        if (!command)
-                return known->commands == 0 || known->commands == COMMAND_STATUS || known->commands == HAS_VERBOSE;
-        return known->commands == 0 || (command->kind & known->commands) != 0;
+        const struct command_option *option;
+
+        if (typed[1] != '-')
+                return options_find_letter(command, typed[1]);
+        option = options_find(command, typed + 2, &(bool){ false });
+        return option && strcmp(option->value.name, typed + 2) == 0;
 }
 
-/* Two commands may use one letter for different options. */
-static const struct known_option *find_code(const struct command *command, int code)
+/* --- a program in the place of a name --- */
+
+static const char *insert_name(const struct command_line *line)
 {
-        const struct known_option *found = NULL;
+        static char text[1024];
+        const char *name = line->tool.command->operands;
 
-        for (size_t i = 0; i < KNOWN_COUNT; i++)
-                if (code_of(&known_options[i]) == code && (!found || has_option(command, &known_options[i])))
-                        found = &known_options[i];
-        return found;
-}
-
-/* "--help", or "lock --help" after that command. */
-static const char *where_help_is(const struct tool *tool)
-{
-        static char text[32];
-
-        if (tool->command && tool->command->kind == COMMAND_RUN)
-                return "help --all run";
-        (void)snprintf(text, sizeof(text), "%s%s--help", tool->command ? tool->command->name : "", tool->command ? " " : "");
+        (void)strcpy(text, "dlockctl");
+        for (char **word = line->words; *word; word++) {
+                if (name && strcmp(*word, "--") == 0) {
+                        text_add(text, sizeof(text), " %.*s", (int)strcspn(name, " "), name);
+                        name = NULL;
+                }
+                suggest_add_word(text, sizeof(text), *word);
+        }
         return text;
 }
 
-/* typed: with its dashes. */
-static int misplaced_option(const struct reader *reader, const struct known_option *known, const char *typed)
+static int refuse_missing_name(const struct command_line *line)
 {
-        char text[256] = "";
-        uint64_t left = 0;
-
-        /* One name or letter may be an option of its own for another command. */
-        for (size_t i = 0; i < KNOWN_COUNT; i++)
-                if (typed[1] == known_options[i].letter || (known->value.name && known_options[i].value.name && strcmp(known->value.name, known_options[i].value.name) == 0))
-                        left |= known_options[i].commands;
-        for (const struct command *command = reader->commands; command->name; command++)
-                if (command->kind & left) {
-                        left &= ~command->kind;
-                        text_add(text, sizeof(text), "%s%s", !*text ? "" : left != 0 ? ", " : " or ", command->name);
-                }
-        return tool_fail(EXIT_USAGE, "misplaced option %s: expected after %s", typed, text);
-}
-
-/* optopt is its letter; or the value of an option that takes none, but has one after '='. */
-static int unknown_letter(const struct reader *reader)
-{
-        const char typed[] = { '-', (char)optopt, 0 };
-        const struct known_option *known = find_code(reader->tool->command, optopt);
-
-        if (known && !has_option(reader->tool->command, known))
-                return misplaced_option(reader, known, typed);
-        if (known)
-                return tool_fail(EXIT_USAGE, "option --%s takes no value", known->value.name);
-        return tool_fail(EXIT_USAGE, "unknown option %s: dlockctl %s lists the options", typed, where_help_is(reader->tool));
-}
-
-static int unknown_name(const struct reader *reader)
-{
-        const struct tool *tool = reader->tool;
-        const struct known_option *elsewhere = NULL;
-        const char *word = reader->argv[optind - 1] + 2;
-        char typed[32];
-        struct suggest_guess guess = { .typed = typed };
-        unsigned matches = 0;
-
-        (void)snprintf(typed, sizeof(typed), "%.*s", (int)strcspn(word, "="), word);
-        for (size_t i = 0; i < KNOWN_COUNT; i++) {
-                const struct known_option *known = &known_options[i];
-                bool begins = known->value.name && strncmp(known->value.name, typed, strlen(typed)) == 0;
-
-                if (has_option(tool->command, known)) {
-                        matches += begins;
-                        suggest_compare(&guess, known->value.name);
-                } else if (begins && (!elsewhere || strcmp(known->value.name, typed) == 0)) {
-                        elsewhere = known;
-                }
-        }
-        if (matches > 1)
-                return tool_fail(EXIT_USAGE, "ambiguous option --%s: dlockctl %s lists the options", typed, where_help_is(tool));
-        if (elsewhere && strcmp(elsewhere->value.name, "force") == 0 && tool->command && tool->command->kind == COMMAND_UNLOCK)
-                return tool_fail(EXIT_USAGE, "unlock has no --force: expected dlockctl break --reason TEXT NAME");
-        if (elsewhere && strcmp(elsewhere->value.name, "force") == 0 && tool->command && tool->command->kind == COMMAND_BREAK)
-                return tool_fail(EXIT_USAGE, "break has no --force: did you mean --now?");
-        if (elsewhere) {
-                (void)snprintf(typed, sizeof(typed), "--%s", elsewhere->value.name);
-                return misplaced_option(reader, elsewhere, typed);
-        }
-        if (guess.word)
-                return tool_fail(EXIT_USAGE, "unknown option --%s: did you mean --%s?", typed, guess.word);
-        return tool_fail(EXIT_USAGE, "unknown option --%s: dlockctl %s lists the options", typed, where_help_is(tool));
-}
-
-static int lacks_value(const struct reader *reader)
-{
-        return tool_fail(EXIT_USAGE, "option %s needs a value: dlockctl %s shows which", reader->argv[optind - 1], where_help_is(reader->tool));
-}
-
-/* --- a command in the place of a name --- */
-
-/* The command line, with the first operand of the command before its "--". */
-static const char *line_with_name(const struct reader *reader)
-{
-        static char line[1024];
-        const char *name = reader->tool->command->kind == COMMAND_FENCE ? "FILE" : "NAME";
-
-        (void)strcpy(line, "dlockctl");
-        for (char **word = reader->whole + 1; *word; word++) {
-                if (name && strcmp(*word, "--") == 0)
-                        suggest_add_word(line, sizeof(line), TAKE_POINTER(name));
-                suggest_add_word(line, sizeof(line), *word);
-        }
-        return line;
-}
-
-static int lacks_name(const struct reader *reader)
-{
-        return tool_fail(EXIT_USAGE, "the name of the %s is missing: expected %s",
-                         reader->tool->command->kind == COMMAND_FENCE ? "fence's file" : "lock", line_with_name(reader));
-}
-
-/* In "run -- nice backup.sh", the lock is called nice. A shell's line may also begin with a variable or with exec. */
-static bool may_be_command(const struct reader *reader, const char *name)
-{
-        size_t variable = strspn(name, "ABCDEFGHIJKLMNOPQRSTUVWXYZ_");
-
-        return !reader->tool->exact_name && ((variable > 0 && name[variable] == '=') || strcmp(name, "exec") == 0 ||
-                                             strcmp(name, "command") == 0 || suggest_is_program(name));
+        return tool_fail(EXIT_USAGE, "the name of the %s is missing: expected %s", line->tool.command->noun,
+                         insert_name(line));
 }
 
 /* In "run -- sync -j -- true", the options before the second "--" are those of run. */
-static bool has_second_dashes(const struct reader *reader)
+static bool may_be_for_program(const struct command_line *line)
 {
-        size_t count = 0;
-
-        for (char **word = reader->whole; *word; word++)
-                count += strcmp(*word, "--") == 0;
-        return count > 1;
+        return line->program && count_word(line->words, "--") < 2;
 }
 
-/* "run -- backup /usr/bin/backup" names the lock after its command. */
-static void doubt_name(const struct reader *reader, char **operands)
+const char *options_doubt_name(const struct command_line *line)
 {
-        struct tool *tool = reader->tool;
-
-        if (!reader->program || tool->exact_name || (operands[1] && strcmp(basename(operands[1]), operands[0]) == 0))
-                return;
-        if (tool->command->kind == COMMAND_RUN)
-                tool->run.meant = line_with_name(reader);
-        else
-                (void)tool_fail(0, "warning: the program %s is taken as the FILE; if that is missing, write: %s", reader->program,
-                                line_with_name(reader));
+        /* "run -- backup /usr/bin/backup" names the lock after its program. */
+        if (!line->program || (line->operands[1] && strcmp(basename(line->operands[1]), line->program) == 0))
+                return NULL;
+        return insert_name(line);
 }
 
-/* "lock db -- backup.sh" acquires two locks. At a terminal, lock refuses it. */
-static void doubt_locks(const struct reader *reader, char **operands)
-{
-        char **word = reader->whole, line[1024] = "dlockctl run";
+/* --- wrong options --- */
 
-        while (*word && strcmp(*word, "--") != 0)
-                word++;
-        if (!*word || word[1] == operands[0] || reader->tool->exact_name || waiting_is_watched(reader->tool) || !suggest_is_program(word[1]))
-                return;
-        suggest_add_word(line, sizeof(line), operands[0]);
-        for (char **rest = word; *rest; rest++)
-                suggest_add_word(line, sizeof(line), *rest);
-        (void)tool_fail(0, "warning: the program %s is taken as the name of a lock; to run it, write: %s", word[1], line);
+/* The arguments that show all options of this command. */
+static const char *name_help(const struct command *command)
+{
+        static char text[NAME_BYTES];
+
+        if (!command)
+                return "--help";
+        (void)snprintf(text, sizeof(text), command->short_help ? "help --all %s" : "%s --help", command->name);
+        return text;
 }
 
-/* --- values: all return -1, or what to exit with --- */
+/* Names the commands that have the option. */
+static int refuse_option(const struct command_line *line, const char *typed)
+{
+        const char *last = NULL;
+        char others[256] = "";
 
-/* Before 1.2.0, such a word was no duration, and so a valid name of a lock in any place. */
-static bool has_weeks(const char *word)
+        for (const struct listed_command *row = commands; row->command; row++) {
+                if (!has_option(row->command, typed))
+                        continue;
+                if (last)
+                        text_add(others, sizeof(others), "%s%s", *others ? ", " : "", last);
+                last = row->command->name;
+        }
+        if (!last)
+                return tool_fail(EXIT_USAGE, "unknown option %s: dlockctl %s lists the options", typed,
+                                 name_help(line->tool.command));
+        return tool_fail(EXIT_USAGE, "misplaced option %s: expected after %s%s%s", typed, others, *others ? " or " : "",
+                         last);
+}
+
+static int refuse_name(const struct command_line *line, const char *name)
+{
+        const struct command *command = line->tool.command;
+        const struct command_option *option;
+        struct suggest_guess guess = { .typed = name };
+        const char *elsewhere = NULL;
+        char typed[NAME_BYTES + 2] = "";
+
+        for (const struct listed_command *row = commands; row->command; row++)
+                for (size_t i = 0; (option = options_at(row->command, i)); i++)
+                        if (text_after(option->value.name, name) && (!elsewhere || !option->value.name[strlen(name)]))
+                                elsewhere = option->value.name;
+        if (elsewhere && strcmp(elsewhere, "force") == 0 && command && command->force_refusal)
+                return tool_fail(EXIT_USAGE, "%s", command->force_refusal);
+        for (size_t i = 0; !elsewhere && (option = accepted_at(command, i)); i++)
+                suggest_compare(&guess, option->value.name);
+        if (guess.word)
+                return tool_fail(EXIT_USAGE, "unknown option --%s: did you mean --%s?", name, guess.word);
+        return refuse_option(line, text_add(typed, sizeof(typed), "--%s", elsewhere ? elsewhere : name));
+}
+
+/* --- options and their values --- */
+
+bool options_has_weeks(const char *word)
 {
         return strchr(word, 'w');
 }
 
-static int take_value(const struct reader *reader, const struct value *value)
+int options_take_value(struct command_line *line, const struct command_option *option, const char *text)
 {
-        const char *next = reader->argv[optind], *text = value->kind == VALUE_FLAG ? "yes" : optarg;
+        const struct value *value = &option->value;
+        const char *next = *line->next;
         char both[64], expected[VALUE_EXPECTED_BYTES], hint[DURATION_HINT_BYTES] = "";
-        uint64_t ms;
+        bool is_duration = value->kind == VALUE_DURATION;
 
+        if (!text)
+                text = "yes";
         /* A shell makes two words of 5 min. The second must not become the name of a lock. */
-        if (value->kind == VALUE_DURATION && next && snprintf(both, sizeof(both), "%s %s", text, next) < (int)sizeof(both) &&
-            parse_duration_ms(both, &ms) && !has_weeks(next))
-                return tool_fail(EXIT_USAGE, "--%s %s: expected quotes around a duration with a space, or -- before a lock name such as %s", value->name, both, next);
+        if (is_duration && next && snprintf(both, sizeof(both), "%s %s", text, next) < (int)sizeof(both) &&
+            parse_duration_ms(both, &(uint64_t){ 0 }) && !options_has_weeks(next))
+                return tool_fail(EXIT_USAGE,
+                                 "--%s %s: expected quotes around a duration with a space, or -- before a "
+                                 "lock name such as %s",
+                                 value->name, both, next);
         if (value->kind == VALUE_POINTER && value->expected && !*text)
-                return tool_fail(EXIT_USAGE, "option --%s has an empty value: expected %s", value->name, value->expected);
-        if (value_parse(value, text, reader->tool)) {
-                if (value->kind == VALUE_DURATION)
-                        duration_doubt(value, text, next, reader->doubt);
+                return tool_fail(EXIT_USAGE, "option --%s has an empty value: expected %s", value->name,
+                                 value->expected);
+        if (value_parse(value, text, option->is_in_tool ? &line->tool : line->options)) {
+                if (is_duration)
+                        duration_doubt(value, text, next, &line->doubt);
                 return -1;
         }
-        if (reader->program && !has_second_dashes(reader))
-                return lacks_name(reader);
-        if (value->kind == VALUE_DURATION)
-                (void)duration_hint(reader->tool, value, text, hint);
-        return tool_fail(EXIT_USAGE, "invalid --%s %s: expected %s%s", value->name, *text ? text : "''", value_describe(value, expected), hint);
+        if (may_be_for_program(line))
+                return refuse_missing_name(line);
+        if (is_duration)
+                (void)duration_hint(option, text, hint);
+        return tool_fail(EXIT_USAGE, "invalid --%s %s: expected %s%s", value->name, *text ? text : "''",
+                         value_describe(value, expected), hint);
 }
 
-static int take_help(const struct reader *reader, _unused_ const struct known_option *known)
+static int take_option(struct command_line *line, const struct command_option *option, const char *text)
 {
-        const struct command *command = reader->tool->command ? reader->tool->command : command_among(reader);
-        bool all = false;
-
-        for (int i = optind; i < reader->argc; i++)
-                all |= strcmp(reader->argv[i], "--all") == 0;
-        help_print(reader->commands, command, all);
-        return EXIT_YES;
+        /* As in "sh -c" and "df -h". */
+        if (may_be_for_program(line) && option->letter && strchr("chVj", option->letter))
+                return refuse_missing_name(line);
+        if (option->take)
+                return option->take(line, option, text);
+        return options_take_value(line, option, text);
 }
 
-static int take_version(_unused_ const struct reader *reader, _unused_ const struct known_option *known)
+static int take_next_word(struct command_line *line, const struct command_option *option)
 {
-        (void)printf("dlockctl %s\n", dlock_version());
-        return EXIT_YES;
+        if (*line->next)
+                return take_option(line, option, *line->next++);
+        if (line->program)
+                return refuse_missing_name(line);
+        return tool_fail(EXIT_USAGE, "option %s needs a value: dlockctl %s shows which", line->next[-1],
+                         name_help(line->tool.command));
 }
 
-/* The last one counts. */
-static int take_wait(const struct reader *reader, const struct known_option *known)
+/* word: "ttl" or "ttl=5s". */
+static int read_name(struct command_line *line, const char *word)
 {
-        static const struct value limit = { "wait", VALUE_DURATION, IN(wait_ms), 0, UINT64_MAX / 2,
-                                            "a duration such as 500ms, 30s or 2h, or --wait alone to wait without a limit" };
-        const char *next = reader->argv[optind];
-        struct tool *tool = reader->tool;
-        bool waits = known->letter != 'n';
-        int r = -1;
+        const char *equals = strchr(word, '=');
+        const struct command_option *option;
+        char name[NAME_BYTES];
+        bool is_ambiguous;
 
-        tool->wait_ms = waits ? DLOCK_WAIT_FOREVER : 0;
-        if (waits && optarg)
-                r = take_value(reader, &limit);
-        else if (waits && next && (strcmp(next, "forever") == 0 || strcmp(next, "infinity") == 0))
-                r = tool_fail(EXIT_USAGE, "--wait %s: expected --wait alone to wait without a limit, or --wait -- %s for a lock of that name", next, next);
-        else if (waits && next && has_weeks(next) && parse_duration_ms(next, &(uint64_t){ 0 }))
-                (void)tool_fail(0, "warning: %s is taken as the name of a lock; did you mean --wait=%s?", next, next);
-        else if (waits && next && parse_duration_ms(next, &tool->wait_ms))
-                r = tool_fail(EXIT_USAGE, "--wait %s: expected --wait=%s, or --wait -- %s for a lock of that name", next, next, next);
-        tool->tries = tool->wait_ms == 0;
-        return r;
+        (void)snprintf(name, sizeof(name), "%.*s", (int)strcspn(word, "="), word);
+        option = options_find(line->tool.command, name, &is_ambiguous);
+        if (line->program && (!option || (equals && !option->word)))
+                return refuse_missing_name(line);
+        if (!option && is_ambiguous)
+                return tool_fail(EXIT_USAGE, "ambiguous option --%s: dlockctl %s lists the options", name,
+                                 name_help(line->tool.command));
+        if (!option)
+                return refuse_name(line, name);
+        if (equals && !option->word)
+                return tool_fail(EXIT_USAGE, "option --%s takes no value", option->value.name);
+        if (option->may_precede && (!*line->early || !option->is_in_tool))
+                (void)snprintf(line->early, sizeof(line->early), "--%s", option->value.name);
+        if (!equals && option->word && !option->may_lack_value)
+                return take_next_word(line, option);
+        return take_option(line, option, equals ? equals + 1 : NULL);
 }
 
-/* Of --slots the last one counts. */
-static int take_sharing(const struct reader *reader, const struct known_option *known)
+/* Letters may share a dash, and a value may follow its letter at once. */
+static int read_letters(struct command_line *line, const char *letters)
 {
-        struct tool *tool = reader->tool;
-        int option = code_of(known), r;
+        int code = -1;
 
-        tool->slots = known->letter == 'x' ? 1 : DLOCK_SHARED;
-        r = known->value.kind == VALUE_NUMBER ? take_value(reader, &known->value) : -1;
-        if (r < 0 && tool->sharing != 0 && tool->sharing != option)
-                return tool_fail(EXIT_USAGE, "contradictory options: expected one of --exclusive, --shared and --slots");
-        tool->sharing = option;
-        return r;
-}
+        for (; *letters && code < 0; letters++) {
+                const struct command_option *option = options_find_letter(line->tool.command, *letters);
 
-static int take_role(const struct reader *reader, const struct known_option *known)
-{
-        if (reader->tool->invite.role && strcmp(reader->tool->invite.role, known->value.name) != 0)
-                return tool_fail(EXIT_USAGE, "contradictory options: expected one of --witness and --guest");
-        reader->tool->invite.role = known->value.name;
-        return -1;
-}
-
-static bool parse_lock(const char *text, void *tool)
-{
-        tool_add_lock(tool, text);
-        return true;
-}
-
-static bool parse_unit(const char *text, void *tool)
-{
-        ((struct tool *)tool)->unit = text;
-        return strlen(text) >= 9 && strcmp(text + strlen(text) - 8, ".service") == 0 && !strchr(text, '/');
-}
-
-static bool parse_address(const char *text, void *data)
-{
-        struct tool *tool = data;
-
-        if (tool->service.address_count == TOOL_ADDRESSES_MAX)
-                return false;
-        tool->service.addresses[tool->service.address_count++] = text;
-        return true;
-}
-
-/* code: what getopt_long has returned. */
-static int take_code(const struct reader *reader, int code)
-{
-        const struct known_option *known = find_code(reader->tool->command, code);
-
-        /* As in "sh -c" and "df -h": these are options of the program. */
-        if (reader->program &&
-            (!known || (!has_second_dashes(reader) && (code == 'c' || code == 'h' || code == 'V' || code == 'j'))))
-                return lacks_name(reader);
-        if (known)
-                return known->take ? known->take(reader, known) : take_value(reader, &known->value);
-        if (code == ':')
-                return lacks_value(reader);
-        return optopt != 0 ? unknown_letter(reader) : unknown_name(reader);
-}
-
-/* --- words --- */
-
-/* Goes on behind the word that was read last, with the options of the command. */
-static void go_on(struct reader *reader)
-{
-        struct option *option = reader->options;
-        char *letter = stpcpy(reader->letters, "-:");   /* operands in their place; problems are told here */
-
-        for (size_t i = 0; i < KNOWN_COUNT; i++) {
-                const struct known_option *known = &known_options[i];
-                int has_value = known->value.kind == VALUE_FLAG ? no_argument : required_argument;
-
-                if (!has_option(reader->tool->command, known))
-                        continue;
-                if (known->take == take_wait && !known->letter)
-                        has_value = optional_argument;
-                if (known->value.name)
-                        *option++ = (struct option){ known->value.name, has_value, NULL, code_of(known) };
-                for (size_t j = 0; known->value.name && j < ARRAY_SIZE(abbreviations); j++)
-                        if (strcmp(known->value.name, abbreviations[j][1]) == 0)
-                                *option++ = (struct option){ abbreviations[j][0], has_value, NULL, code_of(known) };
-                if (known->letter)
-                        *letter++ = known->letter;
-                if (known->letter && has_value == required_argument)
-                        *letter++ = ':';
+                if (!option && line->program)
+                        return refuse_missing_name(line);
+                if (!option)
+                        return refuse_option(line, (const char[]){ '-', *letters, 0 });
+                if (option->word)
+                        return letters[1] ? take_option(line, option, letters + 1) : take_next_word(line, option);
+                code = take_option(line, option, NULL);
         }
-        *option = (struct option){ 0 };
-        *letter = 0;
-        reader->only_operands = false;
-        reader->argc -= optind - 1;
-        reader->argv += optind - 1;
-        opterr = 0;
-        optind = 0;                          /* getopt begins anew */
+        return code;
 }
 
-/* Options that were pasted from a page or a letter may have another dash. */
+/* --- the command and its operands --- */
+
+/* An option that was pasted from a page may have another dash. */
 static bool begins_with_dash(const char *word)
 {
-        static const char *const dashes[] = { "-", "\u2010", "\u2011", "\u2012", "\u2013", "\u2014", "\u2015", "\u2212" };
+        static const char *const dashes[] = {
+                "-", "\u2010", "\u2011", "\u2012", "\u2013", "\u2014", "\u2015", "\u2212"
+        };
 
         for (size_t i = 0; i < ARRAY_SIZE(dashes); i++)
-                if (strncmp(word, dashes[i], strlen(dashes[i])) == 0)
+                if (text_after(word, dashes[i]))
                         return true;
         return false;
 }
 
-/* Reads options up to an operand. NULL: there is none, unless *ret_code, which is -1 before, is what to exit with. */
-static char *next_operand(struct reader *reader, int *ret_code)
+static void set_defaults(struct command_line *line, const struct command *command)
 {
-        const struct command *command = reader->tool->command;
-
-        while (!reader->only_operands) {
-                int option = getopt_long(reader->argc, reader->argv, reader->letters, reader->options, NULL);
-
-                reader->only_operands = option < 0;
-                if (option == OPERAND && begins_with_dash(optarg) && !(command && (command->kind & (COMMAND_BACKUP | COMMAND_JOIN))))
-                        *ret_code = tool_fail(EXIT_USAGE, "invalid argument %s: expected '-' in an option, or -- before a name that begins with a dash", optarg);
-                else if (option == OPERAND)
-                        return optarg;
-                else if (option >= 0)
-                        *ret_code = take_code(reader, option);
-                if (*ret_code >= 0)
-                        return NULL;
-        }
-        return optind < reader->argc ? reader->argv[optind++] : NULL;
+        free(line->options);
+        line->tool.options = line->options = alloc_zeroed(1, command->options_size + 1);
+        if (command->defaults)
+                memcpy(line->options, command->defaults, command->options_size);
+        if (line->tool.timeout_ms == 0)
+                line->tool.timeout_ms = command->timeout_ms;
 }
 
-/* Gathers them at *ret_operands, which is in argv. Returns -1, or what to exit with. */
-static int read_operands(struct reader *reader, char ***ret_operands, int *ret_count)
+static int read_command(struct command_line *line, const char *name)
 {
-        bool runs = (reader->tool->command->kind & (COMMAND_RUN | COMMAND_FENCE)) != 0;
-        bool is_job = reader->tool->command->kind == COMMAND_JOB;
-        char **operands = reader->argv, *word;
-        int count = 0, code = -1;
-
-        while ((word = next_operand(reader, &code))) {
-                if (runs && count == 0 && reader->only_operands && may_be_command(reader, word))
-                        reader->program = word;
-                operands[count++] = word;
-                if ((runs && count == 1) || (is_job && count == 2))
-                        go_on(reader);       /* options may follow a lock's name, also one after "--" */
-                else if (runs || (is_job && count == 4))
-                        reader->only_operands = true;        /* what follows a command is its own */
+        line->only_operands = false;
+        line->tool.command = command_find(name);
+        if (!line->tool.command) {
+                line->tool.command = &help_command;
+                return command_refuse_unknown(name);
         }
-        operands[count] = NULL;
-        *ret_operands = operands;
-        *ret_count = count;
-        return code;
+        if (*line->early && !has_option(line->tool.command, line->early))
+                return refuse_option(line, line->early);
+        if (line->tool.command != &status_command)
+                set_defaults(line, line->tool.command);
+        return -1;
 }
 
-static int check_operands(const struct reader *reader, int count)
+static int read_operand(struct command_line *line, char *word)
 {
-        const struct tool *tool = reader->tool;
-        const struct command *command = tool->command;
+        const struct command *command = line->tool.command;
 
-        /* Before the operands are counted, because flock(1) takes a shell command after -c. */
-        if (tool->client && command->kind == COMMAND_RUN)
-                return tool_fail(EXIT_USAGE, "run does not accept --client: each run has a client id of its own; expected sh -c for a shell command");
-        if (count >= command->operands_min && count <= command->operands_max)
-                return -1;
-        if (reader->program)
-                return lacks_name(reader);
-        if (tool->watch.exec)
-                return tool_fail(EXIT_USAGE, "too many arguments for watch: expected quotes around the command of --exec and its arguments");
-        return tool_fail(EXIT_USAGE, "%s for %s: expected dlockctl %s [OPTIONS]%s%s", count < command->operands_min ? "missing argument" : "too many arguments", command->name,
+        if (!line->only_operands && begins_with_dash(word) && !(command && command->takes_dash))
+                return tool_fail(EXIT_USAGE,
+                                 "invalid argument %s: expected '-' in an option, or -- before a name "
+                                 "that begins with a dash",
+                                 word);
+        if (!command)
+                return read_command(line, word);
+        line->operands[line->count++] = word;
+        if (line->count == command->name_at) {
+                if (line->only_operands && command->is_misplaced_program &&
+                    command->is_misplaced_program(&line->tool, word))
+                        line->program = word;
+                line->only_operands = false;
+        }
+        if (line->count == command->program_at)
+                line->only_operands = true;
+        return -1;
+}
+
+static int read_word(struct command_line *line)
+{
+        char *word = *line->next++;
+
+        if (line->only_operands || word[0] != '-' || !word[1])
+                return read_operand(line, word);
+        if (word[1] != '-')
+                return read_letters(line, word + 1);
+        if (word[2])
+                return read_name(line, word + 2);
+        line->only_operands = true;
+        return -1;
+}
+
+static int check_line(struct command_line *line)
+{
+        const struct command *command = line->tool.command;
+        int code = command->check ? command->check(line) : -1;
+
+        if (code >= 0 || (line->count >= command->operands_min && line->count <= command->operands_max))
+                return code;
+        if (line->program)
+                return refuse_missing_name(line);
+        return tool_fail(EXIT_USAGE, "%s for %s: expected dlockctl %s [OPTIONS]%s%s",
+                         line->count < command->operands_min ? "missing argument" : "too many arguments", command->name,
                          command->name, *command->operands ? " " : "", command->operands);
 }
 
-/* Locks that are there under such names can still be looked at and released. */
-static int check_names(const struct tool *tool, char **operands)
+int options_read(struct command_line *line, int argc, char **argv)
 {
-        bool acquires = (tool->command->kind & ACQUIRES) != 0 && !tool->exact_name && !tool->finish;
+        const struct command *command;
         int code = -1;
 
-        for (size_t i = 0; acquires && code < 0 && operands[i] && (i == 0 || tool->command->kind == COMMAND_LOCK); i++)
-                code = suggest_check_name(operands[i]);
-        for (size_t i = 0; acquires && code < 0 && i < tool->extra_lock_count; i++)
-                code = suggest_check_name(tool->extra_locks[i]);
-        return code;
-}
-
-static int help(const struct command *commands, const char *name, bool all)
-{
-        const struct command *command = name ? options_find_command(commands, name) : NULL;
-
-        if (name && !command)
-                return unknown_command(commands, name);
-        help_print(commands, command, all);
-        return EXIT_YES;
-}
-
-/* Wrong usage of a command that runs another has a status that the other one hardly has. */
-static int exit_code_of(const struct command *command, int code)
-{
-        return code == EXIT_USAGE && command && (command->kind & (COMMAND_RUN | COMMAND_HOLD)) ? EXIT_USAGE_BESIDE : code;
-}
-
-int options_read(struct tool *tool, const struct command *commands, int argc, char **argv, char ***ret_operands)
-{
-        _cleanup_free_ char **whole = alloc_zeroed((size_t)argc + 1, sizeof(*argv));
-        struct duration_doubt doubt = { .text = "" };
-        struct reader reader = { .tool = tool, .commands = commands, .argc = argc, .argv = argv, .whole = whole, .doubt = &doubt };
-        int count, code = -1;
-        const char *name;
-
-        memcpy(whole, argv, (size_t)argc * sizeof(*argv));
-        optind = 1;
-        go_on(&reader);
-        name = next_operand(&reader, &code);
-        if (code >= 0)
-                return exit_code_of(command_among(&reader), code);
-        tool->command = options_find_command(commands, name ? name : "status");
-        if (!tool->command)
-                return unknown_command(commands, name);
-        if (tool->problems && tool->command->kind != COMMAND_STATUS)
-                return exit_code_of(tool->command, tool_fail(EXIT_USAGE, "misplaced option --problems: expected after status"));
-        if (tool->verbose && !(tool->command->kind & HAS_VERBOSE))
-                return exit_code_of(tool->command, tool_fail(EXIT_USAGE, "misplaced option --verbose: expected after status, lock, unlock or check"));
-        if (name)
-                go_on(&reader);
-        code = read_operands(&reader, ret_operands, &count);
+        *line = (struct command_line){ .operands = alloc_zeroed((size_t)argc + 1, sizeof(*argv)) };
+        line->words = line->next = argv + (argc > 0);
+        set_defaults(line, &status_command);
+        while (code < 0 && *line->next)
+                code = read_word(line);
+        if (code < 0 && !line->tool.command)
+                line->tool.command = &status_command;
         if (code < 0)
-                code = check_operands(&reader, count);
-        if (code < 0 && tool->command->kind == COMMAND_HELP)
-                return help(commands, **ret_operands, tool->all);
+                code = check_line(line);
         if (code < 0)
-                code = check_names(tool, *ret_operands);
-        if (code < 0) {
-                duration_warn(&doubt);
-                doubt_name(&reader, *ret_operands);
-        }
-        if (code < 0 && tool->command->kind == COMMAND_LOCK)
-                doubt_locks(&reader, *ret_operands);
-        return exit_code_of(tool->command, code);
+                duration_warn(&line->doubt);
+        command = guess_command(line);
+        return code == EXIT_USAGE && command && command->usage_status ? command->usage_status : code;
+}
+
+void options_done(struct command_line *line)
+{
+        free(line->options);
+        free(line->operands);
+        (void)dlock_free(line->tool.dlock);
 }

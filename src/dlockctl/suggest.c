@@ -114,3 +114,11 @@ bool suggest_is_program(const char *word)
 
         return word && spawn_look_up(word, path) == 0;
 }
+
+bool suggest_begins_command(const char *word)
+{
+        size_t variable = strspn(word, "ABCDEFGHIJKLMNOPQRSTUVWXYZ_");
+
+        return (variable > 0 && word[variable] == '=') || strcmp(word, "exec") == 0 || strcmp(word, "command") == 0 ||
+               suggest_is_program(word);
+}

@@ -23,3 +23,5 @@ int suggest_check_name(const char *name);
 void suggest_add_word(char *text, size_t size, const char *word);
 /* The word can be run as a command. */
 bool suggest_is_program(const char *word);
+/* The same, or a line of a shell may begin with it: it sets a variable, or is "exec" or "command". */
+bool suggest_begins_command(const char *word);

@@ -17,7 +17,6 @@
 #include "base/os/journal.h"
 #include "base/parse.h"
 #include "base/sanitize.h"
-#include "base/text.h"
 #include "dlockctl/lease/waiting.h"
 
 #define LAST_MS 200
@@ -51,7 +50,7 @@ int tool_new_handle(const struct tool *tool, const char *servers, struct dlock *
 
 int tool_open(struct tool *tool)
 {
-        return tool_new_handle(tool, tool->servers, &tool->dlock);
+        return tool->dlock ? EXIT_YES : tool_new_handle(tool, tool->servers, &tool->dlock);
 }
 
 int tool_call_failed(const struct tool *tool)
@@ -120,42 +119,15 @@ int tool_catch_signals(sigset_t *ret_set)
         return signals < 0 ? -errno : signals;
 }
 
-int tool_ask(struct tool *tool, const char *lock, const struct tool_question *question)
-{
-        char label[TOOL_LABEL_SIZE];
-        struct dlock_answer answer;
-        int code = tool->dlock ? 0 : tool_open(tool);
-
-        if (code)
-                return code;
-        if (question->call(tool, lock, &answer) < 0)
-                return tool_call_failed(tool);
-        if (DLOCK_IS_FORBIDDEN(&answer))
-                answer.lock = tool_label(tool, lock, label);
-        code = tool_outcome(&answer);
-        /* A rejection names no hold, so the JSON gets only its cause and reason. */
-        if (tool->json && answer.outcome == DLOCK_REJECTED && answer.operation != DLOCK_OP_CHECK)
-                question->put_json(tool, &(struct dlock_answer){ .outcome = DLOCK_REJECTED, .lock = lock,
-                                                                 .cause = answer.cause, .reason = answer.reason });
-        if (code <= EXIT_NO && question->judge)
-                code = question->judge(tool, &answer);
-        if (code > EXIT_NO)
-                return code;
-        if (tool->json)
-                question->put_json(tool, &answer);
-        else
-                question->print(tool, &answer);
-        return code;
-}
-
 int tool_request(const struct tool *tool, const struct dlock_request *request, struct dlock_answer *ret_answer)
 {
+        *ret_answer = (struct dlock_answer){ .outcome = DLOCK_UNKNOWN };
         return waiting_ask(tool, request, ret_answer) < 0 ? tool_call_failed(tool) : tool_outcome(ret_answer);
 }
 
 int tool_ask_node(struct tool *tool, enum dlock_operation operation, const char *node, struct dlock_answer *ret_answer)
 {
-        int code = tool->dlock ? EXIT_YES : tool_open(tool);
+        int code = tool_open(tool);
 
         if (code)
                 return code;
@@ -304,15 +276,6 @@ const char *tool_free(const struct dlock_answer *answer, char buffer[80])
         return buffer;
 }
 
-uint32_t tool_lock_delay_ms(const struct tool *tool, uint64_t ttl_ms, uint64_t stop_ms)
-{
-        uint64_t drift_ms = ttl_ms / 100, usual_ms = (stop_ms > drift_ms ? stop_ms : drift_ms) + 1000;
-
-        if (tool->lock_delay_ms >= 0)
-                return (uint32_t)tool->lock_delay_ms;
-        return (uint32_t)(usual_ms < DLOCK_LOCK_DELAY_MAX ? usual_ms : DLOCK_LOCK_DELAY_MAX);
-}
-
 const char *tool_mode(uint32_t slots, char buffer[24])
 {
         buffer[0] = 0;
@@ -331,47 +294,20 @@ const char *tool_others(uint32_t holders, char buffer[32])
         return buffer;
 }
 
-/* --- several locks, all or nothing --- */
-
-void tool_add_lock(struct tool *tool, const char *lock)
-{
-        if (tool->extra_lock_count < DLOCK_LOCKS_MAX)
-                tool->extra_locks[tool->extra_lock_count++] = lock;
-}
-
-const char *tool_lock_of(const struct tool *tool, const char *first, size_t number)
-{
-        return number == 0 ? first : number <= tool->extra_lock_count ? tool->extra_locks[number - 1] : NULL;
-}
-
-const char *tool_label(const struct tool *tool, const char *first, char buffer[TOOL_LABEL_SIZE])
-{
-        const char *lock;
-
-        *buffer = 0;
-        for (size_t i = 0; tool->extra_lock_count > 0 && (lock = tool_lock_of(tool, first, i)); i++)
-                text_add(buffer, TOOL_LABEL_SIZE, "%s%s", i > 0 ? ", " : "", lock);
-        return tool->extra_lock_count > 0 ? buffer : first;
-}
-
 /* --- JSON --- */
 
-void tool_json_locks(struct json_object *object, const struct tool *tool, const char *first)
-{
-        struct json_object *locks = tool->extra_lock_count > 0 ? json_object_new_array() : NULL;
-        const char *lock;
-
-        for (size_t i = 0; locks && (lock = tool_lock_of(tool, first, i)); i++)
-                json_object_array_add(locks, json_object_new_string(lock));
-        if (locks)
-                json_object_object_add(object, "locks", locks);
-}
-
-void tool_json_life(struct json_object *object, const struct tool *tool, const struct dlock_answer *answer)
+void tool_json_life(struct json_object *object, uint32_t ttl_ms, const struct dlock_answer *answer)
 {
         json_object_object_add(object, "session", tool_json_token(answer->session));
-        json_object_object_add(object, "ttl_ms", tool_json_token(answer->session ? tool->ttl_ms : 0));
+        json_object_object_add(object, "ttl_ms", tool_json_token(answer->session ? ttl_ms : 0));
         json_object_object_add(object, "deadline_boottime_ms", tool_json_token(answer->deadline_ms));
+}
+
+bool tool_wants_json(const struct tool *tool, int code, struct dlock_answer *answer)
+{
+        if (answer->outcome == DLOCK_REJECTED)
+                *answer = (struct dlock_answer){ .outcome = DLOCK_REJECTED, .lock = answer->lock, .cause = answer->cause, .reason = answer->reason };
+        return tool->json && (code <= EXIT_NO || answer->outcome == DLOCK_REJECTED);
 }
 
 void tool_put_json(struct json_object *object)

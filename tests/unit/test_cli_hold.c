@@ -15,7 +15,8 @@
 #include "unit/suite.h"
 
 static char directory[] = "/tmp/dlock-hold-XXXXXX";
-static const struct tool tool = { .unit = "dlock-hold@app.service" };
+static const struct hold_options options = { .unit = "dlock-hold@app.service" };
+static const struct tool tool = { .options = &options };
 static struct hold hold;
 
 static void begin(void)
@@ -23,7 +24,9 @@ static void begin(void)
         ck_assert(mkdtemp(directory) && chdir(directory) == 0);
         ck_assert(setenv("RUNTIME_DIRECTORY", directory, 1) == 0 && setenv("DLOCK_CHECK_DIR", directory, 1) == 0 &&
                   setenv("DLOCK_CONFIG_DIR", directory, 1) == 0);
-        hold = (struct hold){ .tool = &tool, .record = { .lock = "app", .client = "me", .token = 4 } };
+        hold = (struct hold){ .tool = &tool,
+                              .options = &options,
+                              .record = { .lock = "app", .client = "me", .token = 4 } };
 }
 
 static void finish(void)
@@ -45,7 +48,9 @@ static void write_file(const char *name, const char *text, uint64_t age_ms)
 /* The hold has had the lock for that time, and hears that this client waits. */
 static bool leaves_for(const char *client, uint64_t held_ms)
 {
-        const struct dlock_row row = { .owner = client, .unit = tool.unit, .user = "uid:996", .host_verified = true };
+        const struct dlock_row row = {
+                .owner = client, .unit = options.unit, .user = "uid:996", .host_verified = true
+        };
 
         hold.granted_ms = clock_boottime_ms() - held_ms;
         hold.leaves = false;
@@ -90,7 +95,8 @@ TEST(the_gate_closes_by_itself_when_the_record_goes)
 TEST(finish_keeps_the_lock_while_a_mount_may_be_left)
 {
         const struct sockaddr_un address = { AF_UNIX, "notify" };
-        struct tool finishing = { .unit = tool.unit, .servers = "/nowhere", .finish = true };
+        struct tool finishing = { .options = &(struct hold_options){ .unit = options.unit, .finish = true },
+                                  .servers = "/nowhere" };
         int systemd = socket(AF_UNIX, SOCK_DGRAM, 0);
         struct pollfd ready[] = { { .fd = systemd, .events = POLLIN }, { .events = POLLIN } };
         char path[64], message[256] = "";
@@ -103,7 +109,7 @@ TEST(finish_keeps_the_lock_while_a_mount_may_be_left)
         write_file("dlock-hold@app.hold", "app\nme 4 1000 500 0\nsrv.mount -\n", 0);
         pid = fork();
         if (pid == 0)
-                _exit(freopen("/dev/null", "w", stderr) ? command_hold(&finishing, (char *[]){ "app", NULL }) : 1);
+                _exit(freopen("/dev/null", "w", stderr) ? hold_command.run(&finishing, (char *[]){ "app", NULL }) : 1);
         ready[1].fd = pidfd_open(pid, 0);
         for (int i = 0; i < 2 && poll(ready, 2, -1) > 0 && ready->revents; i++)
                 (void)!recv(systemd, message, sizeof(message) - 1, 0);

@@ -27,9 +27,6 @@
 /* A program that hangs must not keep the other hosts from sending the message. */
 #define ALARM_PROGRAM_MS 120000
 
-extern const char alarm_details[];
-int command_alarm(struct tool *tool, char **operands);
-
 /* --- look.c --- */
 
 enum alarm_role { ALARM_NO_NODE, ALARM_GUEST, ALARM_LEARNER, ALARM_VOTER };

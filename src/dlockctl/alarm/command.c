@@ -18,23 +18,6 @@
 #define LOOK_MS 2000
 #define NO_ALARM "no alarm is set up on this host: dlockctl alarm add mail"
 
-const char alarm_details[] =
-        "\n"
-        "The alarm sends a message when a problem begins and when it ends. Type add as\n"
-        "root on each host. It sets up a program, enables dlock-alarm.timer, and sends a\n"
-        "test message. See dlock-alarms(7).\n"
-        "\n"
-        "alarm add mail [ADDRESS...] sends mail by sendmail (default: to root).\n"
-        "alarm add webhook posts the JSON that Slack and Mattermost take.\n"
-        "alarm add ntfy posts plain text. Both read the secret URL from standard input.\n"
-        "alarm test [NAME] sends a test message by all programs, or by this one.\n"
-        "alarm remove NAME undoes add.\n"
-        "alarm list shows the programs of this host.\n"
-        "\n"
-        "Exits with 1 if a test message was not sent.\n"
-        "\n"
-        "--json: program. add, test: also sent, status, output. remove: also removed.\n";
-
 static const struct way {
         const char *name;    /* of the link in alarm.d */
         const char *program; /* in libexec */
@@ -69,10 +52,11 @@ static int check_node(struct tool *tool)
         enum alarm_role role;
         int code;
 
-        tool->timeout_ms = tool->timeout_ms ? tool->timeout_ms : LOOK_MS;
         code = tool_open(tool);
         if (code)
                 return code;
+        if (tool->timeout_ms == 0)
+                (void)dlock_set_timeout(tool->dlock, LOOK_MS);
         role = alarm_find_role(tool->dlock);
         if (role == ALARM_GUEST)
                 return tool_fail(EXIT_FORBIDDEN,
@@ -255,15 +239,15 @@ static int list_programs(const struct tool *tool)
         return EXIT_YES;
 }
 
-int command_alarm(struct tool *tool, char **operands)
+static int command_alarm(struct tool *tool, char **operands)
 {
         const char *verb = operands[0] ? operands[0] : "", *name = *verb ? operands[1] : NULL;
         const struct way *way = find_way(name);
         bool has_more = name && operands[2];
         bool adds = strcmp(verb, "add") == 0 && way, removes = strcmp(verb, "remove") == 0 && way && !has_more;
 
-        tool->only_lists = strcmp(verb, "list") == 0 && !name;
-        if (tool->only_lists)
+        tool->changes_nothing = strcmp(verb, "list") == 0 && !name;
+        if (tool->changes_nothing)
                 return list_programs(tool);
         if (!adds && !removes && (strcmp(verb, "test") != 0 || has_more))
                 return tool_fail(EXIT_USAGE,
@@ -277,3 +261,37 @@ int command_alarm(struct tool *tool, char **operands)
                 return add_way(tool, way, operands + 2);
         return removes ? remove_way(tool, way) : test_programs(tool, name);
 }
+
+static void offer_verbs(struct completion *line)
+{
+        complete_offer(line, "add", "set up a program, and send a test message");
+        complete_offer(line, "test", "send a test message");
+        complete_offer(line, "remove", "undo add");
+        complete_offer(line, "list", "show the programs of this host");
+}
+
+static void offer_ways(struct completion *line)
+{
+        complete_offer(line, "mail", "by sendmail");
+        complete_offer(line, "webhook", "JSON for Slack and Mattermost");
+        complete_offer(line, "ntfy", "plain text");
+}
+
+const struct command alarm_command = {
+        COMMAND("alarm", "VERB [NAME...]", 0, INT_MAX, "Set up messages about problems, or test them", command_alarm,
+                .changes = true, .complete = { offer_verbs, offer_ways }),
+        .about = "The alarm sends a message when a problem begins and when it ends. Type add as\n"
+                 "root on each host. It sets up a program, enables dlock-alarm.timer, and sends a\n"
+                 "test message. See dlock-alarms(7).\n"
+                 "\n"
+                 "alarm add mail [ADDRESS...] sends mail by sendmail (default: to root).\n"
+                 "alarm add webhook posts the JSON that Slack and Mattermost take.\n"
+                 "alarm add ntfy posts plain text. Both read the secret URL from standard input.\n"
+                 "alarm test [NAME] sends a test message by all programs, or by this one.\n"
+                 "alarm remove NAME undoes add.\n"
+                 "alarm list shows the programs of this host.\n"
+                 "\n"
+                 "Exits with 1 if a test message was not sent.\n"
+                 "\n"
+                 "--json: program. add, test: also sent, status, output. remove: also removed.\n",
+};

@@ -238,7 +238,7 @@ static int serve_programs(struct tool *tool, struct dirent **entries, int count)
 
 int alarm_look(struct tool *tool)
 {
-        static char client[ID128_TEXT_BYTES];
+        char client[ID128_TEXT_BYTES];
         struct dirent **entries;
         int count, code;
 
@@ -249,8 +249,9 @@ int alarm_look(struct tool *tool)
         if (count < 0)
                 return EXIT_USAGE;
         lease_make_client(true, client);
-        tool->client = client;
         code = tool_open(tool);
+        if (code == EXIT_YES && dlock_set_client(tool->dlock, client) < 0)
+                code = tool_call_failed(tool);
         if (code == EXIT_YES && count > 0)
                 code = serve_programs(tool, entries, count);
         alarm_free_programs(entries, count);

@@ -12,18 +12,9 @@
 /* A node copies its whole database before it answers. */
 #define BACKUP_TIMEOUT_MS 600000
 
-const char backup_details[] =
-        "\n"
-        "Copies the whole database of the node that answers, as of one moment. FILE is an\n"
-        "SQLite database that only you can read, and it appears when it is complete.\n"
-        "With - instead of FILE, the copy goes to standard output:\n"
-        "    dlockctl backup - | gzip >FILE\n"
-        "Only root and the user of the node can make a backup, on the node's host.\n"
-        "dlock-operations(7) shows how to make a new cluster from it.\n"
-        "\n"
-        "  --force                 replace FILE if it exists\n"
-        "\n"
-        "--json: file, index, bytes, leader_age_ms, server.\n";
+struct options {
+        bool force;
+};
 
 static bool is_output(const char *path)
 {
@@ -100,24 +91,41 @@ static int back_up(struct tool *tool, struct target *target)
         return code;
 }
 
-int command_backup(struct tool *tool, char **operands)
+static int command_backup(struct tool *tool, char **operands)
 {
+        const struct options *options = tool->options;
         struct target target = { .fd = -1 };
         int code;
 
         if (is_output(operands[0]) && tool->json)
                 return tool_fail(EXIT_USAGE, "--json cannot be used with backup -: standard output is the backup");
-        if (tool->timeout_ms == 0)
-                tool->timeout_ms = BACKUP_TIMEOUT_MS;
         code = tool_open(tool);
         if (code)
                 return code;
         if (is_output(operands[0]))
                 code = begin_output(&target, operands[0]);
         else
-                code = target_begin(&target, operands[0], tool->force ? TARGET_REPLACE : TARGET_NEW);
+                code = target_begin(&target, operands[0], options->force ? TARGET_REPLACE : TARGET_NEW);
         if (code == EXIT_YES)
                 code = back_up(tool, &target);
         target_end(&target);
         return code;
 }
+
+static const struct command_option option_table[] = {
+        OPTION({ "force", VALUE_FLAG, VALUE_IN(struct options, force) }, .help = "replace FILE if it exists"),
+        { .help = NULL },
+};
+
+const struct command backup_command = {
+        COMMAND("backup", "FILE", 1, 1, "Copy the database of a node to a file", command_backup,
+                .complete = { complete_files }, .timeout_ms = BACKUP_TIMEOUT_MS, .takes_dash = true),
+        COMMAND_OPTIONS(option_table, struct options, 0),
+        .about = "Copies the whole database of the node that answers, as of one moment. FILE is an\n"
+                 "SQLite database that only you can read, and it appears when it is complete.\n"
+                 "With - instead of FILE, the copy goes to standard output:\n"
+                 "    dlockctl backup - | gzip >FILE\n"
+                 "Only root and the user of the node can make a backup, on the node's host.\n"
+                 "dlock-operations(7) shows how to make a new cluster from it.\n",
+        .notes = "--json: file, index, bytes, leader_age_ms, server.\n",
+};

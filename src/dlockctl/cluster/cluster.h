@@ -14,24 +14,20 @@
 
 struct problems;
 
+/* create has the first two. */
+struct invite_options {
+        int64_t for_ms;
+        uint32_t uses;
+        const char *stem, *cancelled;
+        bool witness, guest, lists;
+};
+
+#define INVITE_RANGE 1000, LIMIT_INVITE_MS, "a duration from 1s to 30d, such as 2h"
+
 /* Prints the first problems, up to most. */
 void problems_print(const struct problems *problems, size_t most);
 /* "dlockctl status --problems". Returns the exit status. */
 int problems_show(struct tool *tool);
 
-int command_backup(struct tool *tool, char **operands);
-int command_create(struct tool *tool, char **operands);
-int command_forget_cluster(struct tool *tool, char **operands);
-int command_invite(struct tool *tool, char **operands);
-int command_join(struct tool *tool, char **operands);
-int command_members(struct tool *tool, char **operands);
-int command_remove(struct tool *tool, char **operands);
-int command_status(struct tool *tool, char **operands);
-int command_transfer(struct tool *tool, char **operands);
-int command_whoami(struct tool *tool, char **operands);
-
 /* The table of "dlockctl members" on a terminal. */
 void members_print_table(const struct members *members);
-
-extern const char backup_details[], create_details[], invite_details[], join_details[], members_details[],
-        remove_details[], status_details[], transfer_details[];

@@ -28,21 +28,6 @@
 #define PATIENCE_MS 60000
 #define ADDRESS_BYTES (LIMIT_ADDRESS_BYTES + 16)
 
-const char create_details[] =
-        "\n"
-        "Run this as root on the first host. ADDRESS is the IP address at which the other\n"
-        "hosts reach it, with a port if that is not 7402. The command writes it to\n"
-        "/etc/dlock/leader.ini, starts dlock-leader, and prints the command for the other\n"
-        "hosts. If you repeat it, it keeps the cluster and prints a new code.\n"
-        "If this host runs a trial, it offers to end that, and renames its directories.\n"
-        "\n"
-        "  --uses N                how many hosts can use the code (default: 2)\n"
-        "  --for TIME              how long the code can be used (default: 1h)\n"
-        "  -q, --quiet             print only the code\n"
-        "  -t, --timeout TIME      how long to wait for the node (default: 1min)\n"
-        "\n"
-        "--json: code, address, uses, expires_in_ms, id.\n";
-
 /* A node of this host, as its settings and its directory describe it. */
 struct node {
         char peers[ADDRESS_BYTES], join[ADDRESS_BYTES], socket[JOIN_PATH_BYTES], directory[JOIN_PATH_BYTES];
@@ -330,11 +315,11 @@ static int wait_for_leader(const struct tool *tool, const char *socket)
         return code;
 }
 
-int command_create(struct tool *tool, char **operands)
+static int command_create(struct tool *tool, char **operands)
 {
         char text[ADDRESS_BYTES];
         struct address address;
-        static struct node leader; /* tool keeps its socket */
+        struct node leader = { .has_database = false };
         bool is_repeated;
         int code = read_address(operands[0], &address);
 
@@ -364,7 +349,27 @@ int command_create(struct tool *tool, char **operands)
                 (void)printf("%s; its node listens on %s.\n",
                              is_repeated ? "This host has a cluster already" : "Created a cluster",
                              address_format(&address, text));
-        tool->servers = leader.socket;
-        tool->invite.uses = tool->invite.uses ? tool->invite.uses : 2;
-        return command_invite(tool, (char *[]){ NULL });
+        return command_call(&invite_command, tool, leader.socket, tool->options, (char *[]){ NULL });
 }
+
+#define IN(member) VALUE_IN(struct invite_options, member)
+static const struct command_option option_table[] = {
+        OPTION({ "uses", VALUE_NUMBER, IN(uses), 1, LIMIT_MEMBERS }, "N",
+               "how many hosts can use the code (default: 2)"),
+        OPTION({ "for", VALUE_DURATION, IN(for_ms), INVITE_RANGE }, "TIME",
+               "how long the code can be used (default: 1h)"),
+        OPTION(TOOL_QUIET, .help = "print only the code"),
+        OPTION(TOOL_TIMEOUT, .help = "how long to wait for the node (default: 1min)"),
+        { .help = NULL },
+};
+
+const struct command create_command = {
+        COMMAND("create", "ADDRESS", 1, 1, "Create a cluster on this host", command_create, .changes = true),
+        COMMAND_OPTIONS(option_table, struct invite_options, .uses = 2),
+        .about = "Run this as root on the first host. ADDRESS is the IP address at which the other\n"
+                 "hosts reach it, with a port if that is not 7402. The command writes it to\n"
+                 "/etc/dlock/leader.ini, starts dlock-leader, and prints the command for the other\n"
+                 "hosts. If you repeat it, it keeps the cluster and prints a new code.\n"
+                 "If this host runs a trial, it offers to end that, and renames its directories.\n",
+        .notes = "--json: code, address, uses, expires_in_ms, id.\n",
+};

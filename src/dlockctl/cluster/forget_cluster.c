@@ -1,6 +1,6 @@
 #include "cluster.h"
 
-int command_forget_cluster(struct tool *tool, char **operands)
+static int command_forget_cluster(struct tool *tool, char **operands)
 {
         char cluster[37] = "";
         int code = tool_open(tool);
@@ -24,3 +24,9 @@ int command_forget_cluster(struct tool *tool, char **operands)
         }
         return EXIT_YES;
 }
+
+const struct command forget_cluster_command = {
+        COMMAND("forget-cluster", "", 0, 0, "Forget which cluster your locks are in", command_forget_cluster),
+        .about = "dlockctl remembers the first cluster that answers at an address, and refuses all\n"
+                 "others there. This command forgets all addresses. --json: forgotten.\n",
+};

@@ -19,41 +19,6 @@
 #define KEY_TRIES 50
 #define KEY_PAUSE_MS 100
 
-const char invite_details[] =
-        "\n"
-        "Prints the command that lets a host join the cluster. Run it there as root. Each\n"
-        "code works once and for an hour, unless you say otherwise. With NODE, the new\n"
-        "node replaces the member of that name, for a host that has lost its disk.\n"
-        "If the nodes of a trial are still in the cluster, it says so. At a terminal it\n"
-        "offers to remove them, which keeps all locks.\n"
-        "\n"
-        "  --for TIME              how long the code can be used (1s to 30d; default: 1h)\n"
-        "  --uses N                how many hosts can use it (1 to 128; default: 1)\n"
-        "  --witness               the new nodes vote, but serve no clients\n"
-        "  --guest                 the new nodes serve the users of their own hosts only,\n"
-        "                          and never vote or lead\n"
-        "  --name WORD             call the new nodes WORD-1, WORD-2 and so on\n"
-        "  -q, --quiet             print only the code\n"
-        "  --list                  list the codes that can still be used, by their ids\n"
-        "  --cancel ID             cancel the code with this id, or all codes\n"
-        "\n"
-        "Only root and the user that a node runs as may do this, through the node's\n"
-        "socket in /run/dlock. Keep the code secret: whoever has it can join.\n"
-        "\n"
-        "Other hosts must reach that node. If it listens on this host only, set its\n"
-        "address in its file in /etc/dlock, here leader.ini:\n"
-        "    [listen]\n"
-        "    peers = 10.0.0.1\n"
-        "Then open its sockets again:\n"
-        "    systemctl daemon-reload\n"
-        "    systemctl stop dlock-leader.socket dlock-leader-peer.socket dlock-leader\n"
-        "    systemctl start dlock-leader\n"
-        "On a host that has joined, use the units of dlock-follower@N instead: there,\n"
-        "dlock-leader would make a second cluster.\n"
-        "\n"
-        "--json: code, address, uses, expires_in_ms, id. With --list: id, role, node,\n"
-        "uses, expires_in_ms, user, in one object per code. With --cancel: cancelled.\n";
-
 /* "one hour", "90 minutes". */
 static const char *format_validity(int64_t ms, char buffer[48])
 {
@@ -196,29 +161,33 @@ static int list_codes(struct tool *tool)
 
 static int cancel_code(struct tool *tool)
 {
+        const struct invite_options *options = tool->options;
         struct json_object *object;
         struct dlock_answer answer;
         int r;
 
         r = tool_request(tool,
-                         &(struct dlock_request){ .operation = DLOCK_OP_CANCEL_INVITE, .node = tool->invite.cancelled },
+                         &(struct dlock_request){ .operation = DLOCK_OP_CANCEL_INVITE, .node = options->cancelled },
                          &answer);
         if (r)
                 return r;
         if (tool->json) {
                 object = json_object_new_object();
-                json_object_object_add(object, "cancelled", json_object_new_string(tool->invite.cancelled));
+                json_object_object_add(object, "cancelled", json_object_new_string(options->cancelled));
                 tool_put_json(object);
         } else if (!tool->quiet) {
-                (void)printf("%s\n", strcmp(tool->invite.cancelled, "all") == 0 ? "all codes are cancelled"
-                                                                                : "the code is cancelled");
+                (void)printf("%s\n", strcmp(options->cancelled, "all") == 0 ? "all codes are cancelled"
+                                                                            : "the code is cancelled");
         }
         return EXIT_YES;
 }
 
 static bool has_invite_terms(const struct tool *tool, char **operands)
 {
-        return operands[0] || tool->invite.stem || tool->invite.role || tool->invite.uses || tool->for_ms >= 0;
+        const struct invite_options *options = tool->options;
+
+        return operands[0] || options->stem || options->witness || options->guest || options->uses ||
+               options->for_ms > 0;
 }
 
 /* --- a new code --- */
@@ -235,14 +204,16 @@ static int ask_for_code(const struct tool *tool, const struct dlock_request *req
         return r;
 }
 
-int command_invite(struct tool *tool, char **operands)
+static int command_invite(struct tool *tool, char **operands)
 {
-        int64_t for_ms = tool->for_ms >= 0 ? tool->for_ms : HOUR_MS;
+        const struct invite_options *options = tool->options;
+        int64_t for_ms = options->for_ms > 0 ? options->for_ms : HOUR_MS;
+        const char *role = options->witness ? "witness" : NULL;
         const struct invite_terms terms = {
                 .replaces = operands[0],
-                .stem = tool->invite.stem,
-                .role = tool->invite.role,
-                .uses = tool->invite.uses ? tool->invite.uses : 1,
+                .stem = options->stem,
+                .role = options->guest ? "guest" : role,
+                .uses = options->uses ? options->uses : 1,
                 .valid_ms = (uint64_t)for_ms,
         };
         const struct dlock_request request = request_invite(&terms);
@@ -251,20 +222,23 @@ int command_invite(struct tool *tool, char **operands)
         struct dlock_answer answer;
         int r;
 
-        if ((tool->invite.lists || tool->invite.cancelled) &&
-            (has_invite_terms(tool, operands) || (tool->invite.lists && tool->invite.cancelled)))
+        tool->changes_nothing = options->lists;
+        if (options->witness && options->guest)
+                return tool_fail(EXIT_USAGE, "contradictory options: expected one of --witness and --guest");
+        if ((options->lists || options->cancelled) &&
+            (has_invite_terms(tool, operands) || (options->lists && options->cancelled)))
                 return tool_fail(EXIT_USAGE, "contradictory options: expected %s alone",
-                                 tool->invite.lists ? "--list" : "--cancel");
-        if (tool->invite.stem && operands[0])
+                                 options->lists ? "--list" : "--cancel");
+        if (options->stem && operands[0])
                 return tool_fail(EXIT_USAGE, "contradictory options: expected --name or NODE");
         r = tool_open(tool);
         if (r)
                 return r;
         if (tool_refuse_old_member(tool, LEVEL_KEYS))
                 return EXIT_USAGE;
-        if (tool->invite.lists)
+        if (options->lists)
                 return list_codes(tool);
-        if (tool->invite.cancelled)
+        if (options->cancelled)
                 return cancel_code(tool);
         if (ask_for_code(tool, &request, &answer) < 0)
                 return tool_call_failed(tool);
@@ -279,3 +253,48 @@ int command_invite(struct tool *tool, char **operands)
         print_invite(tool, terms.uses, for_ms, shorten_address(address, &parsed), code, id);
         return EXIT_YES;
 }
+
+#define IN(member) VALUE_IN(struct invite_options, member)
+static const struct command_option option_table[] = {
+        OPTION({ "for", VALUE_DURATION, IN(for_ms), INVITE_RANGE }, "TIME",
+               "how long the code can be used (1s to 30d; default: 1h)"),
+        OPTION({ "uses", VALUE_NUMBER, IN(uses), 1, LIMIT_MEMBERS }, "N",
+               "how many hosts can use it (1 to 128; default: 1)"),
+        OPTION({ "witness", VALUE_FLAG, IN(witness) }, .help = "the new nodes vote, but serve no clients"),
+        OPTION({ "guest", VALUE_FLAG, IN(guest) },
+               .help = "the new nodes serve the users of their own hosts only, and never vote or lead"),
+        OPTION({ "name", VALUE_POINTER, IN(stem), .expected = "what the names of the new nodes begin with" }, "WORD",
+               "call the new nodes WORD-1, WORD-2 and so on"),
+        OPTION(TOOL_QUIET, .help = "print only the code"),
+        OPTION({ "list", VALUE_FLAG, IN(lists) }, .help = "list the codes that can still be used, by their ids"),
+        OPTION({ "cancel", VALUE_POINTER, IN(cancelled), .expected = "the id of a code, as --list shows it, or all" },
+               "ID", "cancel the code with this id, or all codes"),
+        { .help = NULL },
+};
+
+const struct command invite_command = {
+        COMMAND("invite", "[NODE]", 0, 1, "Let another host join the cluster", command_invite, .changes = true,
+                .complete = { complete_nodes }),
+        COMMAND_OPTIONS(option_table, struct invite_options, 0),
+        .about = "Prints the command that lets a host join the cluster. Run it there as root. Each\n"
+                 "code works once and for an hour, unless you say otherwise. With NODE, the new\n"
+                 "node replaces the member of that name, for a host that has lost its disk.\n"
+                 "If the nodes of a trial are still in the cluster, it says so. At a terminal it\n"
+                 "offers to remove them, which keeps all locks.\n",
+        .notes = "Only root and the user that a node runs as may do this, through the node's\n"
+                 "socket in /run/dlock. Keep the code secret: whoever has it can join.\n"
+                 "\n"
+                 "Other hosts must reach that node. If it listens on this host only, set its\n"
+                 "address in its file in /etc/dlock, here leader.ini:\n"
+                 "    [listen]\n"
+                 "    peers = 10.0.0.1\n"
+                 "Then open its sockets again:\n"
+                 "    systemctl daemon-reload\n"
+                 "    systemctl stop dlock-leader.socket dlock-leader-peer.socket dlock-leader\n"
+                 "    systemctl start dlock-leader\n"
+                 "On a host that has joined, use the units of dlock-follower@N instead: there,\n"
+                 "dlock-leader would make a second cluster.\n"
+                 "\n"
+                 "--json: code, address, uses, expires_in_ms, id. With --list: id, role, node,\n"
+                 "uses, expires_in_ms, user, in one object per code. With --cancel: cancelled.\n",
+};

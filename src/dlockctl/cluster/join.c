@@ -16,24 +16,9 @@
 
 #define CODE_BYTES 256
 
-const char join_details[] =
-        "\n"
-        "Makes this host a node of the cluster of the member at ADDRESS. CODE is what\n"
-        "dlockctl invite printed there; with - it is read from standard input, so that\n"
-        "it is not in the history of the shell. Only root can do this.\n"
-        "It writes the settings of the node to /etc/dlock, starts the node, and waits\n"
-        "until it votes. After an interruption, run the same command again.\n"
-        "A host that is in the cluster already keeps its node, which is started if it is\n"
-        "stopped. Other nodes of this host, such as those of a trial, are disabled, and\n"
-        "their state directories are renamed. If an earlier installation of this host\n"
-        "has left a member behind, it says so, and at a terminal offers to remove it.\n"
-        "\n"
-        "  --print                 print the files and commands, and change nothing\n"
-        "  -q, --quiet             print only warnings and errors\n"
-        "  -t, --timeout TIME      how long to wait for the vote (default: 5min)\n"
-        "\n"
-        "--json: name, role (voter, witness, guest), votes, address, unit, file, member,\n"
-        "join.\n";
+struct options {
+        bool print;
+};
 
 /* --- the command line --- */
 
@@ -262,8 +247,9 @@ static int join_cluster(struct join *join)
         return EXIT_YES;
 }
 
-int command_join(struct tool *tool, char **operands)
+static int command_join(struct tool *tool, char **operands)
 {
+        const struct options *options = tool->options;
         char address[LIMIT_ADDRESS_BYTES + 16];
         struct invite_code code;
         struct join join = { .tool = tool, .asked = address, .code = &code };
@@ -273,7 +259,8 @@ int command_join(struct tool *tool, char **operands)
                 r = read_code(operands + 1, &code);
         if (r != EXIT_YES)
                 return r;
-        if (tool->print) {
+        tool->changes_nothing = options->print;
+        if (options->print) {
                 print_plan(address);
                 return EXIT_YES;
         }
@@ -294,3 +281,28 @@ int command_join(struct tool *tool, char **operands)
         }
         return r == EXIT_YES ? join_cluster(&join) : r;
 }
+
+static const struct command_option option_table[] = {
+        OPTION({ "print", VALUE_FLAG, VALUE_IN(struct options, print) },
+               .help = "print the files and commands, and change nothing"),
+        OPTION(TOOL_QUIET, .help = "print only warnings and errors"),
+        OPTION(TOOL_TIMEOUT, .help = "how long to wait for the vote (default: 5min)"),
+        { .help = NULL },
+};
+
+const struct command join_command = {
+        COMMAND("join", "ADDRESS CODE", 2, INT_MAX, "Let this host join a cluster", command_join, .changes = true,
+                .takes_dash = true),
+        COMMAND_OPTIONS(option_table, struct options, 0),
+        .about = "Makes this host a node of the cluster of the member at ADDRESS. CODE is what\n"
+                 "dlockctl invite printed there; with - it is read from standard input, so that\n"
+                 "it is not in the history of the shell. Only root can do this.\n"
+                 "It writes the settings of the node to /etc/dlock, starts the node, and waits\n"
+                 "until it votes. After an interruption, run the same command again.\n"
+                 "A host that is in the cluster already keeps its node, which is started if it is\n"
+                 "stopped. Other nodes of this host, such as those of a trial, are disabled, and\n"
+                 "their state directories are renamed. If an earlier installation of this host\n"
+                 "has left a member behind, it says so, and at a terminal offers to remove it.\n",
+        .notes = "--json: name, role (voter, witness, guest), votes, address, unit, file, member,\n"
+                 "join.\n",
+};

@@ -23,9 +23,9 @@ struct former {
         bool has_turn;
 };
 
-static bool send_request(const struct tool *tool, const struct dlock_request *request, struct dlock_answer *ret_answer)
+static bool send_request(struct dlock *dlock, const struct dlock_request *request, struct dlock_answer *ret_answer)
 {
-        return dlock_ask(tool->dlock, request, ret_answer) == 0 && ret_answer->outcome == DLOCK_YES;
+        return dlock_ask(dlock, request, ret_answer) == 0 && ret_answer->outcome == DLOCK_YES;
 }
 
 static void find_reboot_lock(char lock[DLOCK_NAME_MAX + 1])
@@ -43,7 +43,7 @@ static void find_reboot_lock(char lock[DLOCK_NAME_MAX + 1])
 }
 
 /* The client id under which a host with this host's name has its turn to reboot. "": none has. */
-static void find_turn(const struct tool *tool, char client[CLIENT_ID_BYTES])
+static void find_turn(struct dlock *dlock, char client[CLIENT_ID_BYTES])
 {
         char lock[DLOCK_NAME_MAX + 1], host[HOST_NAME_MAX + 1] = "";
         struct dlock_answer answer;
@@ -51,7 +51,7 @@ static void find_turn(const struct tool *tool, char client[CLIENT_ID_BYTES])
         client[0] = 0;
         find_reboot_lock(lock);
         (void)gethostname(host, sizeof(host) - 1);
-        if (!send_request(tool, &(struct dlock_request){ .operation = DLOCK_OP_SHOW, .lock = lock }, &answer))
+        if (!send_request(dlock, &(struct dlock_request){ .operation = DLOCK_OP_SHOW, .lock = lock }, &answer))
                 return;
         for (size_t i = 0; i < answer.count; i++) {
                 const struct dlock_row *row = &answer.rows[i];
@@ -67,7 +67,7 @@ static bool is_missing(const struct join *join, const struct dlock_member *membe
 }
 
 /* Missing members that had the address of the new node, or have a turn to reboot under the name of this host. */
-static size_t find_former(const struct join *join, const struct tool *tool, struct former found[FORMER_MAX])
+static size_t find_former(const struct join *join, struct dlock *dlock, struct former found[FORMER_MAX])
 {
         const struct dlock_request members = { .operation = DLOCK_OP_MEMBERS };
         _cleanup_answer_ struct dlock_answer *kept = NULL;
@@ -77,11 +77,11 @@ static size_t find_former(const struct join *join, const struct tool *tool, stru
         struct member_link link;
         size_t count = 0;
 
-        find_turn(tool, turn);
-        if (!send_request(tool, &members, &answer))
+        find_turn(dlock, turn);
+        if (!send_request(dlock, &members, &answer))
                 return 0;
-        kept = dlock_answer_keep(tool->dlock);
-        links = turn[0] ? links_ask(tool->dlock) : NULL;
+        kept = dlock_answer_keep(dlock);
+        links = turn[0] ? links_ask(dlock) : NULL;
         for (size_t i = 0; i < kept->count && count < FORMER_MAX; i++) {
                 const struct dlock_member *member = &kept->members[i];
 
@@ -97,7 +97,6 @@ static size_t find_former(const struct join *join, const struct tool *tool, stru
 static void offer_removal(const struct join *join, struct former *former)
 {
         bool is_guest = strcmp(join->role, "guest") == 0;
-        struct tool here = *join->tool;
         char question[128];
 
         (void)tool_fail(0, "%s seems to be the node of an earlier installation of this host, and is still a member: %s",
@@ -110,22 +109,19 @@ static void offer_removal(const struct join *join, struct former *former)
                                 is_guest ? " on a host that votes" : "");
                 return;
         }
-        here.servers = join->socket;
-        here.dlock = NULL;
-        (void)command_remove(&here, (char *[]){ former->name, NULL });
-        (void)dlock_free(here.dlock);
+        (void)command_call(&remove_command, join->tool, join->socket, NULL, (char *[]){ former->name, NULL });
 }
 
 void join_offer_removal(const struct join *join)
 {
         struct former found[FORMER_MAX];
-        struct tool here = *join->tool;
+        struct dlock *dlock;
         size_t count;
 
-        if (!join->socket[0] || tool_new_handle(&here, join->socket, &here.dlock) != 0)
+        if (!join->socket[0] || tool_new_handle(join->tool, join->socket, &dlock) != 0)
                 return;
-        count = find_former(join, &here, found);
-        (void)dlock_free(here.dlock);
+        count = find_former(join, dlock, found);
+        (void)dlock_free(dlock);
         (void)fflush(stdout);
         for (size_t i = 0; i < count; i++)
                 offer_removal(join, &found[i]);

@@ -30,12 +30,12 @@ static bool may_settle(const struct dlock_status *status, uint64_t waited_ms)
         return join_read_status(units_of(0).service, text).role != STATUS_JOINING && *text;
 }
 
-static bool ask_status(const struct tool *tool, struct dlock_answer *ret_answer)
+static bool ask_status(struct dlock *dlock, struct dlock_answer *ret_answer)
 {
         const struct dlock_request request = { .operation = DLOCK_OP_STATUS, .timeout_ms = SETTLE_MS };
         uint64_t begin_ms = clock_boottime_ms();
 
-        while (dlock_ask(tool->dlock, &request, ret_answer) == 0 && ret_answer->outcome == DLOCK_YES) {
+        while (dlock_ask(dlock, &request, ret_answer) == 0 && ret_answer->outcome == DLOCK_YES) {
                 if (!may_settle(ret_answer->status, clock_boottime_ms() - begin_ms))
                         return true;
                 (void)poll(NULL, 0, LOOK_MS);
@@ -44,12 +44,12 @@ static bool ask_status(const struct tool *tool, struct dlock_answer *ret_answer)
 }
 
 /* Root may have used another cluster before. */
-static bool ask_any_cluster(const struct tool *tool, struct dlock_answer *ret_answer)
+static bool ask_any_cluster(struct dlock *dlock, struct dlock_answer *ret_answer)
 {
         char known[37];
 
-        return ask_status(tool, ret_answer) || (dlock_get_cluster(tool->dlock, known, sizeof(known)) == 0 &&
-                                                dlock_forget_cluster(tool->dlock) == 0 && ask_status(tool, ret_answer));
+        return ask_status(dlock, ret_answer) || (dlock_get_cluster(dlock, known, sizeof(known)) == 0 &&
+                                                 dlock_forget_cluster(dlock) == 0 && ask_status(dlock, ret_answer));
 }
 
 /* A code contains the first bytes of the fingerprint of its maker's key. */
@@ -95,34 +95,34 @@ static enum join_here find_members(struct join *join, const struct invite_code *
         return is_trial ? JOIN_HERE_TRIAL : JOIN_HERE_UNKNOWN;
 }
 
-static enum join_here query_local_cluster(struct join *join, const struct tool *here, const struct invite_code *code)
+static enum join_here query_local_cluster(struct join *join, struct dlock *dlock, const struct invite_code *code)
 {
         const struct dlock_request request = { .operation = DLOCK_OP_MEMBERS, .timeout_ms = ANSWER_MS };
         _cleanup_members_ struct members *members = NULL;
         struct dlock_answer answer;
         enum join_here found;
 
-        if (!ask_any_cluster(here, &answer))
+        if (!ask_any_cluster(dlock, &answer))
                 return JOIN_HERE_UNKNOWN;
         (void)snprintf(join->cluster_here, sizeof(join->cluster_here), "%s", answer.status->cluster);
         (void)snprintf(join->name, sizeof(join->name), "%s", answer.status->node);
-        if (!*answer.status->leader || dlock_ask(here->dlock, &request, &answer) < 0)
+        if (!*answer.status->leader || dlock_ask(dlock, &request, &answer) < 0)
                 return JOIN_HERE_UNKNOWN;
-        members = members_take(here->dlock);
-        members_ask_links(members, here->dlock);
+        members = members_take(dlock);
+        members_ask_links(members, dlock);
         found = members->has_links ? find_members(join, code, members) : JOIN_HERE_UNKNOWN;
         /* A node that was removed a moment ago may not know it. */
-        return found == JOIN_HERE_MEMBER && !join_has_caught_up(here->dlock) ? JOIN_HERE_UNKNOWN : found;
+        return found == JOIN_HERE_MEMBER && !join_has_caught_up(dlock) ? JOIN_HERE_UNKNOWN : found;
 }
 
 enum join_here join_look_here(struct join *join, const struct invite_code *code)
 {
-        struct tool here = *join->tool;
+        struct dlock *dlock;
         enum join_here found;
 
-        if (tool_new_handle(&here, here.servers ? here.servers : "local", &here.dlock) != 0)
+        if (tool_new_handle(join->tool, join->tool->servers ? join->tool->servers : "local", &dlock) != 0)
                 return JOIN_HERE_UNKNOWN;
-        found = query_local_cluster(join, &here, code);
-        (void)dlock_free(here.dlock);
+        found = query_local_cluster(join, dlock, code);
+        (void)dlock_free(dlock);
         return found;
 }

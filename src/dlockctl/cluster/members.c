@@ -5,22 +5,9 @@
 #include "cluster.h"
 #include "dlockctl/table.h"
 
-const char members_details[] =
-        "\n"
-        "Shows the host, role and state of each node, as the answering node sees them.\n"
-        "BEHIND is the number of log entries that a node lacks. Only the leader knows it.\n"
-        "LINK tells how that node is connected with the answering one: encrypted, within\n"
-        "this host, or PLAIN, which others can read and change.\n"
-        "VERSION is known of the nodes that are connected with it.\n"
-        "A narrow terminal leaves out the columns in which no node stands out.\n"
-        "\n"
-        "  --keys                  list only the names and keys of the nodes: if\n"
-        "                          two hosts show the same, nobody sits between them\n"
-        "\n"
-        "--json: name, id, role (leader, voter, learner), witness, preferred, state\n"
-        "(connected, stopped, not connected), behind, address, level, host, link\n"
-        "(encrypted, this-host, plain, none), key, guest, version, host_name, in one\n"
-        "object per node. host is the address without its port.\n";
+struct options {
+        bool keys;
+};
 
 static const char *describe_link(const struct member_link *link)
 {
@@ -123,12 +110,14 @@ void members_print_table(const struct members *members)
 
 static void print_answer(const struct tool *tool, const struct members *members)
 {
+        const struct options *options = tool->options;
+
         if (tool->json) {
                 for (size_t i = 0; i < members->count; i++)
                         tool_put_json(tool_json_member(&members->all[i]));
         } else if (members->count == 0) {
                 (void)printf("the node at %s has not joined a cluster yet\n", members->answer->server);
-        } else if (tool->keys) {
+        } else if (options->keys) {
                 print_keys(members);
         } else {
                 if (table_terminal_columns() > 0)
@@ -149,7 +138,7 @@ static bool is_upgraded(const struct tool *tool)
                answer.outcome == DLOCK_YES && strcmp(answer.status->version, "1.0.0") != 0;
 }
 
-int command_members(struct tool *tool, char **operands)
+static int command_members(struct tool *tool, char **operands)
 {
         _cleanup_members_ struct members *members = NULL;
         struct dlock_answer answer;
@@ -164,3 +153,25 @@ int command_members(struct tool *tool, char **operands)
         print_answer(tool, members);
         return EXIT_YES;
 }
+
+static const struct command_option option_table[] = {
+        OPTION({ "keys", VALUE_FLAG, VALUE_IN(struct options, keys) },
+               .help = "list only the names and keys of the nodes: if\ntwo hosts show the same, nobody sits between "
+                       "them"),
+        { .help = NULL },
+};
+
+const struct command members_command = {
+        COMMAND("members", "", 0, 0, "List the nodes of the cluster", command_members),
+        COMMAND_OPTIONS(option_table, struct options, 0),
+        .about = "Shows the host, role and state of each node, as the answering node sees them.\n"
+                 "BEHIND is the number of log entries that a node lacks. Only the leader knows it.\n"
+                 "LINK tells how that node is connected with the answering one: encrypted, within\n"
+                 "this host, or PLAIN, which others can read and change.\n"
+                 "VERSION is known of the nodes that are connected with it.\n"
+                 "A narrow terminal leaves out the columns in which no node stands out.\n",
+        .notes = "--json: name, id, role (leader, voter, learner), witness, preferred, state\n"
+                 "(connected, stopped, not connected), behind, address, level, host, link\n"
+                 "(encrypted, this-host, plain, none), key, guest, version, host_name, in one\n"
+                 "object per node. host is the address without its port.\n",
+};

@@ -11,23 +11,9 @@
 #include "report/requests.h"
 #include "units.h"
 
-const char remove_details[] =
-        "\n"
-        "Removes the node for good, and closes its connections within a second. It no\n"
-        "longer counts for majorities, and cannot come back with its key, or with the\n"
-        "code that it joined with. Codes that were made on it are cancelled. Its process\n"
-        "and its state directory stay: run systemctl disable --now for the node and its\n"
-        "sockets, or the next boot starts it again. To let its host join again,\n"
-        "run dlockctl invite on a member, and dlockctl join there. Only root and the\n"
-        "user that a node runs as may do this, through a node on their own host.\n"
-        "If a guest is removed, the locks that its users still hold without a lease are\n"
-        "listed. Nobody releases them: free them with dlockctl break.\n"
-        "Before and after a voter is removed, you are told how many others may fail.\n"
-        "\n"
-        "  --dry-run               only tell that, and remove nothing\n"
-        "\n"
-        "--json: removed; note, if codes were cancelled; locks, of a guest; may_fail,\n"
-        "with --dry-run.\n";
+struct options {
+        bool dry_run;
+};
 
 /* The cluster without the node. */
 struct outlook {
@@ -230,15 +216,16 @@ static int remove_node(struct tool *tool, char **operands, const struct outlook 
 }
 
 /* It asks no question, because scripts run on terminals, too. */
-int command_remove(struct tool *tool, char **operands)
+static int command_remove(struct tool *tool, char **operands)
 {
+        const struct options *options = tool->options;
         struct outlook outlook;
         char text[256];
         int code = look_ahead(tool, operands[0], &outlook);
 
         if (code != EXIT_YES)
                 return code;
-        if (tool->dry_run)
+        if (options->dry_run)
                 return print_dry_run(tool, operands[0], &outlook);
         /* A refusal gets one line, which says why. */
         if (outlook.votes && outlook.spare >= 0 && !outlook.is_refused && !tool->quiet)
@@ -246,3 +233,27 @@ int command_remove(struct tool *tool, char **operands)
                                 describe_outlook(&outlook, text));
         return remove_node(tool, operands, &outlook);
 }
+
+static const struct command_option option_table[] = {
+        OPTION({ "dry-run", VALUE_FLAG, VALUE_IN(struct options, dry_run) },
+               .help = "only tell that, and remove nothing"),
+        { .help = NULL },
+};
+
+const struct command remove_command = {
+        COMMAND("remove", "NODE", 1, 1, "Remove a node from the cluster", command_remove, .changes = true,
+                .complete = { complete_nodes }),
+        COMMAND_OPTIONS(option_table, struct options, 0),
+        .about = "Removes the node for good, and closes its connections within a second. It no\n"
+                 "longer counts for majorities, and cannot come back with its key, or with the\n"
+                 "code that it joined with. Codes that were made on it are cancelled. Its process\n"
+                 "and its state directory stay: run systemctl disable --now for the node and its\n"
+                 "sockets, or the next boot starts it again. To let its host join again,\n"
+                 "run dlockctl invite on a member, and dlockctl join there. Only root and the\n"
+                 "user that a node runs as may do this, through a node on their own host.\n"
+                 "If a guest is removed, the locks that its users still hold without a lease are\n"
+                 "listed. Nobody releases them: free them with dlockctl break.\n"
+                 "Before and after a voter is removed, you are told how many others may fail.\n",
+        .notes = "--json: removed; note, if codes were cancelled; locks, of a guest; may_fail,\n"
+                 "with --dry-run.\n",
+};

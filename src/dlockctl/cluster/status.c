@@ -14,26 +14,9 @@
 /* The nodes must fit on the screen, too. */
 #define PROBLEMS_SHOWN 7
 
-const char status_details[] =
-        "\n"
-        "On a terminal, it shows what needs a person, and then the nodes. In a pipe, it\n"
-        "shows whether there is a majority, the node that answers, its role, and the\n"
-        "leader. Without a majority, no lock can be acquired or released. Voters that\n"
-        "cannot reach each other are named, with the port to open.\n"
-        "\n"
-        "  --problems              list only what needs a person, worst first, and\n"
-        "                          exit with 1 unless all is well\n"
-        "  --verbose               also show the term, the log indexes, and the entry\n"
-        "                          at which the nodes' maps were last seen equal\n"
-        "  --check                 exit with 1 if there is no majority\n"
-        "\n"
-        "--json: node, role (leader, candidate, follower, learner, joining, removed),\n"
-        "term, commit, applied, leader, leader_age_ms, cluster, log_first, log_last,\n"
-        "locks, voters, members, version, server, majority, voters_connected, no_grants,\n"
-        "host, leader_host, guest, may_fail, warnings, rules, drained, no_leader,\n"
-        "host_name, leader_host_name, maps_equal_index.\n"
-        "With --problems: count, and problems with kind, subject, since_wall_ms, text,\n"
-        "command, may_heal.\n";
+struct options {
+        bool problems, check;
+};
 
 static void print_text(const char *label, const char *text)
 {
@@ -172,6 +155,7 @@ static void print_for_people(const struct tool *tool, const struct dlock_answer 
 
 static int show_status(struct tool *tool)
 {
+        const struct options *options = tool->options;
         _cleanup_members_ struct members *members = NULL;
         _cleanup_answer_ struct dlock_answer *kept = NULL;
         struct dlock_answer answer;
@@ -193,7 +177,7 @@ static int show_status(struct tool *tool)
                 allow_show_names(tool, kept->status, object);
                 tool_put_json(object);
         } else {
-                if (table_terminal_columns() > 0 && !tool->check)
+                if (table_terminal_columns() > 0 && !options->check)
                         print_for_people(tool, kept, members ? members : &members_none);
                 else
                         print_status(kept->status, kept->server, members ? members : &members_none);
@@ -203,10 +187,41 @@ static int show_status(struct tool *tool)
                 if (is_drained)
                         print_drained(&mark);
         }
-        return tool->check && !*kept->status->leader ? EXIT_NO : EXIT_YES;
+        return options->check && !*kept->status->leader ? EXIT_NO : EXIT_YES;
 }
 
-int command_status(struct tool *tool, _unused_ char **operands)
+static int command_status(struct tool *tool, _unused_ char **operands)
 {
-        return tool->problems ? problems_show(tool) : show_status(tool);
+        const struct options *options = tool->options;
+
+        return options->problems ? problems_show(tool) : show_status(tool);
 }
+
+#define IN(member) VALUE_IN(struct options, member)
+static const struct command_option option_table[] = {
+        OPTION({ "problems", VALUE_FLAG, IN(problems) },
+               .help = "list only what needs a person, worst first, and\nexit with 1 unless all is well",
+               .may_precede = true),
+        OPTION(TOOL_VERBOSE,
+               .help = "also show the term, the log indexes, and the entry\nat which the nodes' maps were last seen "
+                       "equal",
+               .may_precede = true),
+        OPTION({ "check", VALUE_FLAG, IN(check) }, .help = "exit with 1 if there is no majority"),
+        { .help = NULL },
+};
+
+const struct command status_command = {
+        COMMAND("status", "", 0, 0, "Show the state of a node and its cluster", command_status),
+        COMMAND_OPTIONS(option_table, struct options, 0),
+        .about = "On a terminal, it shows what needs a person, and then the nodes. In a pipe, it\n"
+                 "shows whether there is a majority, the node that answers, its role, and the\n"
+                 "leader. Without a majority, no lock can be acquired or released. Voters that\n"
+                 "cannot reach each other are named, with the port to open.\n",
+        .notes = "--json: node, role (leader, candidate, follower, learner, joining, removed),\n"
+                 "term, commit, applied, leader, leader_age_ms, cluster, log_first, log_last,\n"
+                 "locks, voters, members, version, server, majority, voters_connected, no_grants,\n"
+                 "host, leader_host, guest, may_fail, warnings, rules, drained, no_leader,\n"
+                 "host_name, leader_host_name, maps_equal_index.\n"
+                 "With --problems: count, and problems with kind, subject, since_wall_ms, text,\n"
+                 "command, may_heal.\n",
+};

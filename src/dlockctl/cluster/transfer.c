@@ -1,12 +1,5 @@
 #include "cluster.h"
 
-const char transfer_details[] =
-        "\n"
-        "The node first gets the whole log. Then it leads until it stops: leadership does\n"
-        "not go back to dlock-leader by itself. Requests wait in the meantime. Only root\n"
-        "and the user that a node runs as may do this, through a node on their own host.\n"
-        "--json: leader.\n";
-
 static void print_leader(const struct tool *tool, const char *name)
 {
         _cleanup_members_ struct members *members = members_ask(tool->dlock);
@@ -20,7 +13,7 @@ static void print_leader(const struct tool *tool, const char *name)
         (void)printf("\n");
 }
 
-int command_transfer(struct tool *tool, char **operands)
+static int command_transfer(struct tool *tool, char **operands)
 {
         struct json_object *object;
         struct dlock_answer answer;
@@ -37,3 +30,12 @@ int command_transfer(struct tool *tool, char **operands)
         tool_put_json(object);
         return EXIT_YES;
 }
+
+const struct command transfer_command = {
+        COMMAND("transfer", "NODE", 1, 1, "Make a node the leader", command_transfer, .changes = true,
+                .complete = { complete_nodes }),
+        .about = "The node first gets the whole log. Then it leads until it stops: leadership does\n"
+                 "not go back to dlock-leader by itself. Requests wait in the meantime. Only root\n"
+                 "and the user that a node runs as may do this, through a node on their own host.\n"
+                 "--json: leader.\n",
+};

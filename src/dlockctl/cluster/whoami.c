@@ -1,6 +1,6 @@
 #include "cluster.h"
 
-int command_whoami(struct tool *tool, char **operands)
+static int command_whoami(struct tool *tool, char **operands)
 {
         char cluster[37] = "";
         const char *client;
@@ -26,3 +26,8 @@ int command_whoami(struct tool *tool, char **operands)
         }
         return EXIT_YES;
 }
+
+const struct command whoami_command = {
+        COMMAND("whoami", "", 0, 0, "Show your client id", command_whoami),
+        .about = "Makes an id if this user has none on this machine. --json: client, cluster.\n",
+};

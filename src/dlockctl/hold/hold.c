@@ -26,41 +26,6 @@
 #define PING_MS_MAX 2000
 #define GIVE_BACK_MS 5000
 
-const char hold_details[] =
-        "\n"
-        "Waits for the lock, acquires it as a lease, and renews it until a signal comes.\n"
-        "Then it releases the lock. Each hold has a client id of its own, so two holds of\n"
-        "one user exclude each other. dlock-services(7) uses this command.\n"
-        "\n"
-        "  -n, --try               do not wait for a held lock or for a server\n"
-        "  -w TIME, --wait[=TIME]  wait in the queue of a held lock, for TIME or without\n"
-        "                          a limit (default); first come, first served\n"
-        LEASE_HELP
-        "                          (default: 1s more than it takes to stop the units)\n"
-        "  --kill-after TIME       if the lock is lost, time from SIGTERM to SIGKILL for\n"
-        "                          bound units, up to a quarter of --ttl (default: a\n"
-        "                          fifth of --ttl, at most 10s)\n"
-        "  --note TEXT             tell people what the lock is for (up to 255 bytes)\n"
-        "  --exact-name            accept a NAME that is easily mistaken for another one\n"
-        "  --unit UNIT             the systemd service that runs this command: keep the\n"
-        "                          lock until all units that are bound to it have stopped\n"
-        "  --finish                for ExecStopPost=: stop the bound units and release\n"
-        "                          the lock after this command was killed\n"
-        "  -q, --quiet             do not tell who holds the lock\n"
-        "\n"
-        "With --json it prints an object when it acquires the lock, and another when it\n"
-        "releases or loses it: lock, held, token, deadline_boottime_ms.\n"
-        "\n"
-        "Exit status:\n"
-        "    0  acquired, and released after a signal\n"
-        "  118  not acquired within the time of --wait\n"
-        "  119  held by another client\n"
-        "  120  lost\n"
-        "  121  outcome unknown\n"
-        "  122  no server could be reached\n"
-        "  125  wrong usage, or refused\n"
-        "128+N  signal N came before the lock was acquired\n";
-
 /* --- waiting --- */
 
 static void take_signals(struct hold *hold)
@@ -109,7 +74,7 @@ static void tell(const struct hold *hold, bool held)
                 struct json_object *object = json_object_new_object();
 
                 json_object_object_add(object, "lock", json_object_new_string(record->lock));
-                tool_json_locks(object, hold->tool, record->lock);
+                terms_json_locks(object, &hold->options->terms, record->lock);
                 json_object_object_add(object, "held", json_object_new_boolean(held));
                 json_object_object_add(object, "token", tool_json_token(record->token));
                 json_object_object_add(object, "deadline_boottime_ms", held ? json_object_new_int64((int64_t)record->deadline_ms) : NULL);
@@ -328,7 +293,7 @@ static int hold_it(struct hold *hold)
 
         /* systemd calls --finish before it starts the service again. So a record that still exists belongs to a --finish that was killed. */
         hold_close_gate(hold);
-        if (hold->tool->unit)
+        if (hold->options->unit)
                 hold_remove_record(hold);
         hold_former_begin(hold);
         code = hold_get(hold);
@@ -384,41 +349,108 @@ static int catch_signals(struct hold *hold)
 static int begin(struct hold *hold, const char *lock)
 {
         const char *added = getenv("SERVICE");
-        int code = lease_plan_times(hold->tool, false, &hold->times);
+        int code = lease_plan_times(&hold->options->terms, false, &hold->times);
 
         if (code)
                 return code;
         /* See SERVICE_TIMES. A --lock-delay there would not grow with the times in the administrator's OPTIONS. */
-        if (hold->tool->unit && added && *added && hold->tool->lock_delay_ms < 0)
+        if (hold->options->unit && added && *added && hold->options->terms.lock_delay_ms < 0)
                 hold->times.lock_delay_ms = MIN(hold->times.lock_delay_ms, hold->times.grace_ms + hold->times.margin_ms);
         if (strlen(lock) > DLOCK_NAME_MAX)
                 return tool_fail(LEASE_EXIT_FAILED, "invalid lock name: expected up to %d bytes", DLOCK_NAME_MAX);
         (void)snprintf(hold->record.lock, sizeof(hold->record.lock), "%s", lock);
-        (void)snprintf(hold->label, sizeof(hold->label), "%s", tool_label(hold->tool, lock, (char[TOOL_LABEL_SIZE]){ 0 }));
-        hold->lease = (struct lease){ .tool = hold->tool, .lock = hold->record.lock, .label = hold->label, .times = &hold->times, .pause = hold_pause, .data = hold };
-        bound_begin(&hold->bound, hold->tool->unit, hold->times.ttl_ms / 20 < PATIENCE_MS_MAX ? hold->times.ttl_ms / 20 : PATIENCE_MS_MAX);
+        (void)snprintf(hold->label, sizeof(hold->label), "%s", terms_label(&hold->options->terms, lock, (char[TERMS_LABEL_SIZE]){ 0 }));
+        hold->lease = (struct lease){ .tool = hold->tool, .terms = &hold->options->terms, .lock = hold->record.lock, .label = hold->label, .times = &hold->times, .pause = hold_pause, .data = hold };
+        bound_begin(&hold->bound, hold->options->unit, hold->times.ttl_ms / 20 < PATIENCE_MS_MAX ? hold->times.ttl_ms / 20 : PATIENCE_MS_MAX);
         hold->systemd = notify_open();
-        if (hold->tool->finish)
+        if (hold->options->finish)
                 return 0;
-        if (hold->tool->unit && hold->systemd < 0)
+        if (hold->options->unit && hold->systemd < 0)
                 return tool_fail(LEASE_EXIT_FAILED, "invalid --unit: expected only in a systemd service with Type=notify, for its main process");
         code = catch_signals(hold);
         return code ? code : hold_new_client(hold);
 }
 
-int command_hold(struct tool *tool, char **operands)
+static int command_hold(struct tool *tool, char **operands)
 {
-        struct hold hold = { .tool = tool, .systemd = -1, .signals = -1, .timer = -1 };
+        struct hold hold = { .tool = tool, .options = tool->options, .systemd = -1, .signals = -1, .timer = -1 };
         int code;
 
         if (tool->client)
                 return tool_fail(LEASE_EXIT_FAILED, "hold does not accept --client: each hold has a client id of its own");
         code = begin(&hold, operands[0]);
         if (code == 0)
-                code = tool->finish ? finish(&hold) : hold_it(&hold);
+                code = hold.options->finish ? finish(&hold) : hold_it(&hold);
         hold.hold = dlock_hold_free(hold.hold);
         hold.lease.dlock = dlock_free(hold.lease.dlock);
         hold.former.dlock = dlock_free(hold.former.dlock);
         bound_end(&hold.bound);
         return code;
 }
+
+static bool parse_unit(const char *text, void *options)
+{
+        const char *suffix = strrchr(text, '.');
+
+        ((struct hold_options *)options)->unit = text;
+        return suffix && suffix != text && strcmp(suffix, ".service") == 0 && !strchr(text, '/');
+}
+
+static int check_line(struct command_line *line)
+{
+        const struct hold_options *options = line->options;
+
+        return options->finish ? -1 : terms_check_names(&options->terms, line->operands[0]);
+}
+
+static const struct command_option option_table[] = {
+        OPTION(TERM_TRY, .help = "do not wait for a held lock or for a server"),
+        OPTION(TERM_WAIT,
+               .help = "wait in the queue of a held lock, for TIME or without a limit (default); first come, first "
+                       "served"),
+        OPTION(TERM_EXCLUSIVE, .help = "hold the lock alone (default)"),
+        OPTION(TERM_SHARED,
+               .help = "share the lock with other --shared holders; exclusive and --slots requests wait for all of "
+                       "them"),
+        OPTION(TERM_SLOTS, .help = "share the lock with up to N holders in all, which give the same N (1 to 4096)"),
+        OPTION(TERM_ALSO, .help = "acquire this lock too: all of them or none, up to 8"),
+        OPTION(TERM_TTL, .help = "duration of the lease, 1s to 24h (default: 30s)"),
+        OPTION(TERM_LOCK_DELAY,
+               .help = "nobody can acquire a lost lock for TIME, up to 10min (default: 1s more than it takes to stop "
+                       "the units)"),
+        OPTION(TERM_KILL_AFTER,
+               .help = "if the lock is lost, time from SIGTERM to SIGKILL for bound units, up to a quarter of --ttl "
+                       "(default: a fifth of --ttl, at most 10s)"),
+        OPTION(TERM_NOTE, .help = "tell people what the lock is for (up to 255 bytes)"),
+        OPTION(TERM_EXACT_NAME, .help = "accept a NAME that is easily mistaken for another one"),
+        OPTION({ "unit", .parse = parse_unit, .expected = "the name of a systemd service, such as app.service" },
+               "UNIT",
+               "the systemd service that runs this command: keep the lock until all units that are bound to it"
+               " have stopped",
+               .complete = complete_units),
+        OPTION({ "finish", VALUE_FLAG, VALUE_IN(struct hold_options, finish) },
+               .help = "for ExecStopPost=: stop the bound units and release the lock after this command was killed"),
+        OPTION(TOOL_QUIET, .help = "do not tell who holds the lock"),
+        { .help = NULL },
+};
+
+const struct command hold_command = {
+        COMMAND("hold", "NAME", 1, 1, "Hold a lock for a service until stopped", command_hold, .changes = true,
+                .complete = { complete_locks }, .check = check_line, .usage_status = EXIT_USAGE_BESIDE),
+        COMMAND_OPTIONS(option_table, struct hold_options, TERMS_DEFAULTS),
+        .about = "Waits for the lock, acquires it as a lease, and renews it until a signal comes.\n"
+                 "Then it releases the lock. Each hold has a client id of its own, so two holds of\n"
+                 "one user exclude each other. dlock-services(7) uses this command.\n",
+        .notes = "With --json it prints an object when it acquires the lock, and another when it\n"
+                 "releases or loses it: lock, held, token, deadline_boottime_ms.\n"
+                 "\n"
+                 "Exit status:\n"
+                 "    0  acquired, and released after a signal\n"
+                 "  118  not acquired within the time of --wait\n"
+                 "  119  held by another client\n"
+                 "  120  lost\n"
+                 "  121  outcome unknown\n"
+                 "  122  no server could be reached\n"
+                 "  125  wrong usage, or refused\n"
+                 "128+N  signal N came before the lock was acquired\n",
+};

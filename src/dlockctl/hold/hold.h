@@ -26,8 +26,15 @@ struct hold_record {
         uint64_t deadline_ms, margin_ms;
 };
 
+struct hold_options {
+        struct terms terms;
+        const char *unit;
+        bool finish;
+};
+
 struct hold {
         const struct tool *tool;
+        const struct hold_options *options;
         struct lease_times times;
         struct lease lease;
         struct hold_record record;
@@ -38,10 +45,10 @@ struct hold {
         int stopped_by; /* a signal; 0: none yet */
         bool hopeless;  /* the request itself is invalid, such as by a wrong name */
         bool lost;
-        uint64_t pinged_ms;          /* when it last fed the watchdog */
-        char label[TOOL_LABEL_SIZE]; /* of the locks, for people */
-        char reason[512];            /* why it was lost */
-        char status[1024];           /* the last reason for the wait that systemd got */
+        uint64_t pinged_ms;           /* when it last fed the watchdog */
+        char label[TERMS_LABEL_SIZE]; /* of the locks, for people */
+        char reason[512];             /* why it was lost */
+        char status[1024];            /* the last reason for the wait that systemd got */
 
         enum hold_standing standing;       /* at the last look */
         struct mark mark;                  /* of that standing */

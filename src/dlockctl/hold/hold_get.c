@@ -48,7 +48,7 @@ void hold_pause(struct lease *lease, int timeout_ms)
 
         if (!lease->unwanted)
                 tell_systemd(hold);
-        if (hold->tool->unit && (timeout_ms < 0 || timeout_ms > HOLD_MARKS_MS))
+        if (hold->options->unit && (timeout_ms < 0 || timeout_ms > HOLD_MARKS_MS))
                 timeout_ms = HOLD_MARKS_MS;
         hold_wait(hold, timeout_ms < 0 ? UINT64_MAX : clock_boottime_ms() + (uint64_t)timeout_ms);
         if (lease->unwanted)
@@ -81,7 +81,7 @@ static int handle_grant(struct hold *hold, const struct dlock_answer *answer)
         const char *ignored;
 
         hold->record.token = answer->token;
-        hold->record.session = hold->tool->extra_lock_count > 0 ? answer->session : 0;
+        hold->record.session = hold->options->terms.extra_lock_count > 0 ? answer->session : 0;
         if (dlock_hold_new(&hold->hold, hold->lease.dlock, answer, hold->times.grace_ms + hold->times.margin_ms, NULL,
                            NULL) < 0) {
                 code = tool_fail(LEASE_EXIT_FAILED, "%s", dlock_get_error(hold->lease.dlock));
@@ -149,14 +149,14 @@ static void wait_between_tries(struct hold *hold, uint64_t end_ms)
 
 int hold_get(struct hold *hold)
 {
-        const struct tool *tool = hold->tool;
+        const struct terms *terms = &hold->options->terms;
         uint64_t end_ms = UINT64_MAX;
         int code;
 
-        if (tool->tries)
+        if (terms->tries)
                 end_ms = 0;
-        else if (tool->wait_ms != 0 && tool->wait_ms != DLOCK_WAIT_FOREVER)
-                end_ms = clock_boottime_ms() + tool->wait_ms;
+        else if (terms->wait_ms != 0 && terms->wait_ms != DLOCK_WAIT_FOREVER)
+                end_ms = clock_boottime_ms() + terms->wait_ms;
         for (;;) {
                 uint64_t next_ms = next_try_ms();
 

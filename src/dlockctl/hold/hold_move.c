@@ -33,7 +33,7 @@ static bool read_state(struct hold *hold)
         struct mark line;
         bool runs;
 
-        hold->is_supervised = mark_read_state(hold->tool->unit, &line);
+        hold->is_supervised = mark_read_state(hold->options->unit, &line);
         service_state_parse(hold->is_supervised ? line.reason : "", &state);
         /* A supervisor that runs always names the addresses. */
         runs = *state.addresses;
@@ -57,7 +57,7 @@ bool hold_read_marks(struct hold *hold)
         char first[SERVICE_STATE_BYTES];
         bool can_start;
 
-        if (!hold->tool->unit)
+        if (!hold->options->unit)
                 return false;
         can_start = read_state(hold);
         if (mark_is_drained(&hold->mark)) {
@@ -67,7 +67,7 @@ bool hold_read_marks(struct hold *hold)
                 hold->mark = (struct mark){ .reason = "its supervisor does not run" };
         } else {
                 bool is_unhealthy =
-                        mark_is_unhealthy(hold->tool->unit, &hold->mark) && (!hold->was_chosen || is_mark_new(hold));
+                        mark_is_unhealthy(hold->options->unit, &hold->mark) && (!hold->was_chosen || is_mark_new(hold));
 
                 hold->standing = is_unhealthy ? HOLD_UNHEALTHY : HOLD_HEALTHY;
         }
@@ -154,7 +154,7 @@ void hold_ask_for_successor(struct hold *hold)
                 (void)dlock_submit(hold->lease.dlock, &move);
         if (wants_to_leave(hold) || *hold->chosen)
                 (void)dlock_submit(hold->lease.dlock, &queue);
-        if (hold->standing == HOLD_DRAINED && hold->tool->slots > 1)
+        if (hold->standing == HOLD_DRAINED && hold->options->terms.slots > 1)
                 (void)dlock_submit(hold->lease.dlock, &holders);
         (void)dlock_process(hold->lease.dlock);
 }
@@ -184,7 +184,7 @@ bool hold_passes_on(struct hold *hold)
         char text[HOLD_STANDING_BYTES];
         bool passes;
 
-        if (!hold->tool->unit)
+        if (!hold->options->unit)
                 return false;
         find_chosen(hold);
         (void)hold_read_marks(hold);

@@ -18,7 +18,7 @@ enum place { PLACE_OF_UNIT, PLACE_OF_INSTANCE, PLACE_OF_DIRECTORY, PLACES };
 /* In the first runtime directory of the service, which other services may share. False: there is none. */
 static bool make_path(const struct hold *hold, enum place place, const char *suffix, char path[RECORD_PATH_BYTES])
 {
-        const char *directory = getenv("RUNTIME_DIRECTORY"), *unit = hold->tool->unit,
+        const char *directory = getenv("RUNTIME_DIRECTORY"), *unit = hold->options->unit,
                    *instance = unit ? strchr(unit, '@') : NULL;
         int length = directory ? (int)strcspn(directory, ":") : 0,
             stem = unit ? (int)(strlen(unit) - strlen(".service")) : 0, size = 0;
@@ -151,7 +151,7 @@ void hold_remove_record(const struct hold *hold)
 
 static bool make_unit_path(const struct hold *hold, const char *suffix, char path[RECORD_PATH_BYTES])
 {
-        return hold->tool->unit && make_path(hold, PLACE_OF_UNIT, suffix, path);
+        return hold->options->unit && make_path(hold, PLACE_OF_UNIT, suffix, path);
 }
 
 void hold_retire_record(const struct hold *hold)

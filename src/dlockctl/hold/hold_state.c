@@ -57,7 +57,7 @@ void hold_tell_stopping(struct hold *hold, const char *unit)
 
         state.phase = SERVICE_STOPPING;
         (void)snprintf(state.reason, sizeof(state.reason), "it waits for %.120s", unit);
-        if (hold->tool->unit)
+        if (hold->options->unit)
                 send_state(hold, &state);
 }
 

@@ -29,6 +29,7 @@
 struct addition {
         const char *name;
         const struct job_units *units;
+        const struct schedule *schedule;
         char **command;
         char program[PATH_MAX]; /* absolute, because the service has another PATH and directory */
         const struct passwd *user;
@@ -49,7 +50,7 @@ static bool user_may_run(const struct addition *addition)
         return program_run((char *const *)words, NULL, NULL, 0) == 0;
 }
 
-static int check_command(struct addition *addition)
+static int check_program(struct addition *addition)
 {
         const char *typed = addition->command[0];
         char found[PATH_MAX], directory[PATH_MAX] = "";
@@ -98,16 +99,16 @@ static void add_program(char text[TEXT_BYTES], const char *path)
                         text_add(text, TEXT_BYTES, "%c", *path);
 }
 
-static void compose_timer(const struct tool *tool, char *text)
+static void compose_timer(const struct addition *addition, char *text)
 {
-        uint64_t minutes = calendar_utc_minutes(&tool->run.schedule, (int64_t)(clock_wall_ms() / 1000));
+        uint64_t minutes = calendar_utc_minutes(&addition->schedule->calendar, (int64_t)(clock_wall_ms() / 1000));
         const char *before = "*:";
 
         text_add(text, TEXT_BYTES,
                  HEAD
                  "[Unit]\nDescription=Asks whether a dlock job is due: %s\n"
                  "Documentation=man:dlock-jobs(7)\n\n[Timer]\nOnCalendar=",
-                 tool->run.schedule.text);
+                 addition->schedule->calendar.text);
         for (int minute = 0; minute < 60; minute++)
                 if (minutes >> minute & 1) {
                         text_add(text, TEXT_BYTES, "%s%02d", before, minute);
@@ -120,6 +121,7 @@ static void compose_timer(const struct tool *tool, char *text)
  * dlock-reboot. */
 static void compose_service(const struct tool *tool, struct addition *addition, const char *self)
 {
+        const struct job_options *options = tool->options;
         const char *servers = tool->servers ? tool->servers : getenv("DLOCK_SERVER");
         char *text = addition->service;
 
@@ -132,13 +134,13 @@ static void compose_service(const struct tool *tool, struct addition *addition, 
                  self, addition->user->pw_name);
         add_program(text, self);
         text_add(text, TEXT_BYTES, " run --at");
-        add_word(text, tool->run.schedule.text);
+        add_word(text, addition->schedule->calendar.text);
         if (servers && *servers)
                 add_word(text_add(text, TEXT_BYTES, " --server"), servers);
-        if (tool->run.late_after_ms != 0)
-                text_add(text, TEXT_BYTES, " --late-after %" PRIu64 "s", tool->run.late_after_ms / 1000);
-        text_add(text, TEXT_BYTES, "%s%s%s", tool->run.until_success ? " --until-success" : "",
-                 tool->exact_name ? " --exact-name" : "", *addition->name == '-' ? " --" : "");
+        if (options->late_after_ms != 0)
+                text_add(text, TEXT_BYTES, " --late-after %" PRIu64 "s", options->late_after_ms / 1000);
+        text_add(text, TEXT_BYTES, "%s%s%s", options->until_success ? " --until-success" : "",
+                 options->exact_name ? " --exact-name" : "", *addition->name == '-' ? " --" : "");
         add_word(text, addition->name);
         add_word(text_add(text, TEXT_BYTES, " --"), addition->program);
         for (char **word = addition->command + 1; *word; word++)
@@ -153,7 +155,7 @@ static int compose_units(const struct tool *tool, struct addition *addition)
         if (!self || strpbrk(self, "\t\n\"'\\%"))
                 return tool_fail(EXIT_USAGE,
                                  "a unit cannot name this dlockctl: expected a path without quotes, \\ and %%");
-        compose_timer(tool, addition->timer);
+        compose_timer(addition, addition->timer);
         compose_service(tool, addition, self);
         if (strlen(addition->service) == TEXT_BYTES - 1)
                 return tool_fail(EXIT_USAGE, "the command is too long: put it into a script");
@@ -196,7 +198,7 @@ static void adopt_spelling(const struct job *job, void *context)
 
 static int declare_job(struct tool *tool, const struct addition *addition)
 {
-        struct calendar spelled = tool->run.schedule;
+        struct calendar spelled = addition->schedule->calendar;
         struct dlock_answer answer;
         struct due_start start;
         struct dlock_due due;
@@ -205,9 +207,9 @@ static int declare_job(struct tool *tool, const struct addition *addition)
         if (code)
                 return code;
         (void)jobs_ask(tool->dlock, addition->name, true, adopt_spelling, &spelled, &answer);
-        if (!schedule_find_start(tool, &start))
+        if (!schedule_find_start(addition->schedule, &start))
                 return tool_fail(EXIT_USAGE, "no due time is near this host's clock");
-        due = schedule_describe(tool, DLOCK_DUE_ADD, &start);
+        due = schedule_describe(addition->schedule, DLOCK_DUE_ADD, &start);
         due.schedule = spelled.text;
         due.due_wall_ms = start.now_wall_ms;
         due.uid = addition->user->pw_uid;
@@ -220,16 +222,17 @@ static int declare_job(struct tool *tool, const struct addition *addition)
 
 static void print_addition(const struct tool *tool, const struct addition *addition)
 {
+        const struct job_options *options = tool->options;
         struct json_object *object = job_new_json(addition->name, addition->units), *times = json_object_new_array();
         int64_t due_s = (int64_t)(clock_wall_ms() / 1000);
         char next[256] = "", when[48];
 
         for (int i = 0; i < DUE_TIMES_SHOWN; i++) {
-                due_s = calendar_next(&tool->run.schedule, due_s);
+                due_s = calendar_next(&addition->schedule->calendar, due_s);
                 (void)json_object_array_add(times, json_object_new_int64(1000 * due_s));
-                text_add(next, sizeof(next), "  %s\n", calendar_format(&tool->run.schedule, due_s, when));
+                text_add(next, sizeof(next), "  %s\n", calendar_format(&addition->schedule->calendar, due_s, when));
         }
-        json_object_object_add(object, "schedule", json_object_new_string(tool->run.schedule.text));
+        json_object_object_add(object, "schedule", json_object_new_string(addition->schedule->calendar.text));
         json_object_object_add(object, "next_wall_ms", times);
         if (tool->json) {
                 tool_put_json(object);
@@ -238,7 +241,7 @@ static void print_addition(const struct tool *tool, const struct addition *addit
         (void)json_object_put(object);
         (void)printf("# " SERVICES_UNITS "/%s\n%s\n# " SERVICES_UNITS "/%s\n%s\n%s The next due times are:\n%s",
                      addition->units->timer, addition->timer, addition->units->service, addition->service,
-                     tool->print ? "Nothing was written." : "Wrote these files, and started the timer.", next);
+                     options->print ? "Nothing was written." : "Wrote these files, and started the timer.", next);
 }
 
 static bool has_alarm(void)
@@ -251,32 +254,34 @@ static bool has_alarm(void)
         return r == 0 && systemctl_is("dlock-alarm.timer", "active");
 }
 
-int job_add(struct tool *tool, const char *name, const struct job_units *units, char **command)
+int job_add(struct tool *tool, const char *name, const struct job_units *units, const struct schedule *schedule,
+            char **command)
 {
-        struct addition addition = { .name = name, .units = units, .command = command };
+        const struct job_options *options = tool->options;
+        struct addition addition = { .name = name, .units = units, .schedule = schedule, .command = command };
         int code;
 
-        if (!tool->print && !systemd_runs())
+        if (!options->print && !systemd_runs())
                 return tool_fail(
                         EXIT_USAGE,
                         "cannot add a job: systemd does not run on this host; a crontab can use dlockctl run --at");
-        addition.user = tool->run.user ? getpwnam(tool->run.user) : getpwuid(0);
+        addition.user = options->user ? getpwnam(options->user) : getpwuid(0);
         if (!addition.user)
                 return tool_fail(EXIT_USAGE, "invalid --user %s: expected the name of a user of this host",
-                                 tool->run.user ? tool->run.user : "root");
-        code = check_command(&addition);
+                                 options->user ? options->user : "root");
+        code = check_program(&addition);
         if (code == EXIT_YES)
                 code = compose_units(tool, &addition);
-        if (code == EXIT_YES && !tool->print)
+        if (code == EXIT_YES && !options->print)
                 code = declare_job(tool, &addition);
-        if (code == EXIT_YES && !tool->print)
+        if (code == EXIT_YES && !options->print)
                 code = install_units(&addition);
         if (code)
                 return code;
         print_addition(tool, &addition);
-        if (!tool->print)
+        if (!options->print)
                 units_warn_of_disabled();
-        if (!tool->print && fflush(stdout) == 0 && !has_alarm())
+        if (!options->print && fflush(stdout) == 0 && !has_alarm())
                 (void)tool_fail(
                         0, "no alarm is set up on this host, so it tells nobody of a failure: dlockctl alarm add mail");
         return EXIT_YES;

@@ -8,9 +8,6 @@
 #include "dlockctl/tool.h"
 #include "report/job_words.h"
 
-extern const char jobs_details[];
-int command_jobs(struct tool *tool, char **operands);
-
 /* As jobs_ask. Returns 0, or the exit status after a message. */
 int jobs_read(const struct tool *tool, const char *name, bool consistent,
               void (*each)(const struct job *job, void *data), void *data);

@@ -13,22 +13,9 @@
 #include "jobs.h"
 #include "report/jobs_json.h"
 
-const char jobs_details[] =
-        "\n"
-        "A job comes from job add, or from run with --at, --every, --once-per or\n"
-        "--once-for. Shows when and where each job last ran, and how it ended. Late\n"
-        "jobs come first. With the name of a JOB, shows its last 30 runs, the due times\n"
-        "that it missed, where its output is, and how to repeat it.\n"
-        "A job with a schedule is late when a run fails, hangs or does not begin.\n"
-        "A job with --every TIME is late after 9/8 of TIME without a success.\n"
-        "\n"
-        "  --check                 exit with 1 if a job is late\n"
-        "  --alarm                 tell the programs in /etc/dlock/alarm.d which problems\n"
-        "                          have begun or ended; dlock-alarm.timer does this\n"
-        "\n"
-        "--json: job, token, host, unit, since_wall_ms, took_ms, result, status, late,\n"
-        "expect_ms, succeeded_wall_ms, runs; with a schedule also schedule, trouble,\n"
-        "next_wall_ms, grace_ms.\n";
+struct options {
+        bool check, alarm;
+};
 
 struct row {
         bool has_failed;
@@ -266,22 +253,23 @@ static void print_end(const struct listing *listing)
                 tool_print_line("No majority: this list may be old, and no job can begin now.");
 }
 
-int command_jobs(struct tool *tool, char **operands)
+static int command_jobs(struct tool *tool, char **operands)
 {
+        const struct options *options = tool->options;
         struct listing listing = { .tool = tool, .name = operands[0] };
         int code;
 
-        if (tool->alarm && (listing.name || tool->check || tool->json))
+        if (options->alarm && (listing.name || options->check || tool->json))
                 return tool_fail(EXIT_USAGE, "--alarm is about all jobs: expected no name, --check or --json with it");
         if (listing.name && !*listing.name)
                 return tool_fail(EXIT_USAGE, "the name is empty: expected the name of a job, or none for all jobs");
-        if (tool->alarm)
+        if (options->alarm)
                 return alarm_look(tool);
         code = tool_open(tool);
         if (code)
                 return code;
         /* A node that is cut off must not tell a monitor that all is well. */
-        code = jobs_read(tool, listing.name, tool->check, on_job, &listing);
+        code = jobs_read(tool, listing.name, options->check, on_job, &listing);
         if (listing.rows)
                 print_table(&listing);
         free(listing.rows);
@@ -291,5 +279,29 @@ int command_jobs(struct tool *tool, char **operands)
                 return tool_fail(EXIT_NO, "%s: no run of such a job is known; dlockctl jobs lists all", listing.name);
         if (!tool->json)
                 print_end(&listing);
-        return tool->check && listing.late > 0 ? EXIT_NO : EXIT_YES;
+        return options->check && listing.late > 0 ? EXIT_NO : EXIT_YES;
 }
+
+#define IN(member) VALUE_IN(struct options, member)
+static const struct command_option option_table[] = {
+        OPTION({ "check", VALUE_FLAG, IN(check) }, .help = "exit with 1 if a job is late"),
+        OPTION({ "alarm", VALUE_FLAG, IN(alarm) },
+               .help = "tell the programs in /etc/dlock/alarm.d which problems have begun or ended; dlock-alarm.timer "
+                       "does this"),
+        { .help = NULL },
+};
+
+const struct command jobs_command = {
+        COMMAND("jobs", "[JOB]", 0, 1, "Show when and where jobs ran, and how they ended", command_jobs,
+                .complete = { complete_jobs }),
+        COMMAND_OPTIONS(option_table, struct options, 0),
+        .about = "A job comes from job add, or from run with --at, --every, --once-per or\n"
+                 "--once-for. Shows when and where each job last ran, and how it ended. Late\n"
+                 "jobs come first. With the name of a JOB, shows its last 30 runs, the due times\n"
+                 "that it missed, where its output is, and how to repeat it.\n"
+                 "A job with a schedule is late when a run fails, hangs or does not begin.\n"
+                 "A job with --every TIME is late after 9/8 of TIME without a success.\n",
+        .notes = "--json: job, token, host, unit, since_wall_ms, took_ms, result, status, late,\n"
+                 "expect_ms, succeeded_wall_ms, runs; with a schedule also schedule, trouble,\n"
+                 "next_wall_ms, grace_ms.\n",
+};

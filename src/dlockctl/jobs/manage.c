@@ -19,24 +19,6 @@
 #define PAUSE_MS_MIN 50
 #define PAUSE_MS_MAX 1000
 
-const char job_details[] =
-        "\n"
-        "job add JOB SCHEDULE -- COMMAND, typed as root on each host, writes a timer.\n"
-        "At each due time, one host runs COMMAND. SCHEDULE is as in a crontab, such as\n"
-        "'30 2 * * *' or @daily. See dlock-jobs(7).\n"
-        "job run JOB runs it now, and reports the result. The next due time stays.\n"
-        "job remove JOB deletes the timer of this host, and ends the job's alarm.\n"
-        "job list [JOB] is the same as dlockctl jobs.\n"
-        "\n"
-        "  --user USER             run COMMAND as USER (default: root)\n"
-        "  --until-success         if a run fails, another host tries; three runs at most\n"
-        "  --late-after TIME       the job is late TIME after a due time (default: 1h)\n"
-        "  --exact-name            accept a JOB that is easily mistaken for another one\n"
-        "  --print                 show the files that add would write, change nothing\n"
-        "\n"
-        "--json: job, files. add: also schedule, next_wall_ms. run: also result, status,\n"
-        "host. remove: also removed.\n";
-
 /* --- what the verbs share --- */
 
 /* False: the name is too long for a unit. */
@@ -276,6 +258,7 @@ static const char *find_missing(char **words)
 
 static int check_usage(const struct tool *tool, char **operands)
 {
+        const struct job_options *options = tool->options;
         const char *verb = operands[0] ? operands[0] : "";
         bool adds = strcmp(verb, "add") == 0, lists = strcmp(verb, "list") == 0, has_job = *verb && operands[1];
         bool changes = adds || strcmp(verb, "run") == 0 || strcmp(verb, "remove") == 0;
@@ -289,36 +272,38 @@ static int check_usage(const struct tool *tool, char **operands)
                                  find_missing(operands + 1), is_schedule(operands[1]) ? operands[1] : "30 2 * * *");
         if (adds && (!operands[2] || !operands[3]))
                 return tool_fail(EXIT_USAGE, "missing argument: expected dlockctl job add JOB '30 2 * * *' -- COMMAND");
-        if (!adds && (tool->run.user || tool->run.until_success || tool->run.late_after_ms != 0 || tool->print))
+        if (!adds && (options->user || options->until_success || options->late_after_ms != 0 || options->print))
                 return tool_fail(EXIT_USAGE,
                                  "misplaced option: --user, --until-success, --late-after and --print belong to "
                                  "job add");
-        return adds && !tool->exact_name ? MAX(suggest_check_name(operands[1]), 0) : EXIT_YES;
+        return adds && !options->exact_name ? MAX(suggest_check_name(operands[1]), 0) : EXIT_YES;
 }
 
-int command_job(struct tool *tool, char **operands)
+static int command_job(struct tool *tool, char **operands)
 {
+        const struct job_options *options = tool->options;
+        struct schedule schedule = { .late_after_ms = options->late_after_ms, .until_success = options->until_success };
         struct job_units units;
         bool adds, fits, has_units;
         int code = check_usage(tool, operands);
 
         if (code)
                 return code;
-        tool->only_lists = strcmp(operands[0], "list") == 0;
-        if (tool->only_lists)
-                return command_jobs(tool, operands + 1);
+        tool->changes_nothing = options->print || strcmp(operands[0], "list") == 0;
+        if (strcmp(operands[0], "list") == 0)
+                return command_call(&jobs_command, tool, tool->servers, NULL, operands + 1);
         adds = strcmp(operands[0], "add") == 0;
         fits = find_units(operands[1], &units);
         has_units = fits && is_written(units.service);
         if (adds && !fits)
                 return tool_fail(EXIT_USAGE, "the name is too long for a unit: expected up to %d letters",
                                  ESCAPED_BYTES_MAX);
-        if (adds && !schedule_take(tool, operands[2]))
+        if (adds && !schedule_parse(operands[2], false, &schedule.calendar))
                 return EXIT_USAGE;
-        if ((adds || has_units) && !tool->print && geteuid() != 0)
+        if ((adds || has_units) && !options->print && geteuid() != 0)
                 return tool_fail(EXIT_USAGE, "only root can %s a job with a timer", operands[0]);
         if (adds)
-                return job_add(tool, operands[1], &units, operands + 3);
+                return job_add(tool, operands[1], &units, &schedule, operands + 3);
         code = tool_open(tool);
         if (code)
                 return code;
@@ -326,3 +311,40 @@ int command_job(struct tool *tool, char **operands)
                 return run_now(tool, operands[1], has_units ? &units : NULL);
         return remove_job(tool, operands[1], has_units ? &units : NULL);
 }
+
+static void offer_verbs(struct completion *line)
+{
+        complete_offer(line, "add", "run a command on one host at each due time");
+        complete_offer(line, "run", "run it now");
+        complete_offer(line, "remove", "delete its timer here, and end its alarm");
+        complete_offer(line, "list", "show when and where jobs ran");
+}
+
+#define IN(member) VALUE_IN(struct job_options, member)
+static const struct command_option option_table[] = {
+        OPTION({ "user", VALUE_POINTER, IN(user), .expected = "the name of a user" }, "USER",
+               "run COMMAND as USER (default: root)"),
+        OPTION({ "until-success", VALUE_FLAG, IN(until_success) },
+               .help = "if a run fails, another host tries; three runs at most"),
+        OPTION({ "late-after", VALUE_DURATION, IN(late_after_ms), PERIOD_RANGE("3h") }, "TIME",
+               "the job is late TIME after a due time (default: 1h)"),
+        OPTION({ "exact-name", VALUE_FLAG, IN(exact_name) },
+               .help = "accept a JOB that is easily mistaken for another one"),
+        OPTION({ "print", VALUE_FLAG, IN(print) }, .help = "show the files that add would write, change nothing"),
+        { .help = NULL },
+};
+
+const struct command job_command = {
+        COMMAND("job", "VERB JOB [WORD...]", 0, INT_MAX, "Add a job with a schedule, run it now, or remove it",
+                command_job, .changes = true, .complete = { offer_verbs, complete_jobs }, .name_at = 2,
+                .program_at = 4),
+        COMMAND_OPTIONS(option_table, struct job_options, 0),
+        .about = "job add JOB SCHEDULE -- COMMAND, typed as root on each host, writes a timer.\n"
+                 "At each due time, one host runs COMMAND. SCHEDULE is as in a crontab, such as\n"
+                 "'30 2 * * *' or @daily. See dlock-jobs(7).\n"
+                 "job run JOB runs it now, and reports the result. The next due time stays.\n"
+                 "job remove JOB deletes the timer of this host, and ends the job's alarm.\n"
+                 "job list [JOB] is the same as dlockctl jobs.\n",
+        .notes = "--json: job, files. add: also schedule, next_wall_ms. run: also result, status,\n"
+                 "host. remove: also removed.\n",
+};

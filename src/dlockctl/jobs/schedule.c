@@ -8,48 +8,49 @@
 
 #define GRACE_MS 3600000
 
-bool schedule_take(struct tool *tool, const char *text)
+bool schedule_parse(const char *text, bool has_every, struct calendar *ret_calendar)
 {
         char problem[CALENDAR_PROBLEM_BYTES], ignored[CALENDAR_PROBLEM_BYTES], word[32] = "", hint[64] = "";
         struct calendar meant;
         uint64_t ms;
 
-        if (calendar_parse(text, &tool->run.schedule, problem))
+        if (calendar_parse(text, ret_calendar, problem))
                 return true;
         if (calendar_parse(text_add(word, sizeof(word), "@%s", text), &meant, ignored))
                 text_add(hint, sizeof(hint), "; did you mean %s?", word);
-        else if (tool->run.at && !strchr(text, ' ') && strpbrk(text, "smhdw") && parse_duration_ms(text, &ms))
+        else if (has_every && !strchr(text, ' ') && strpbrk(text, "smhdw") && parse_duration_ms(text, &ms))
                 text_add(hint, sizeof(hint), "; did you mean --every %.20s?", text);
         (void)tool_fail(0, "schedule '%.80s': %s%s", text, problem, hint);
         return false;
 }
 
-bool schedule_find_start(const struct tool *tool, struct due_start *ret_start)
+bool schedule_find_start(const struct schedule *schedule, struct due_start *ret_start)
 {
         uint64_t now_ms = clock_wall_ms();
-        int64_t due_s = calendar_latest(&tool->run.schedule, (int64_t)(now_ms / 1000));
+        int64_t due_s = calendar_latest(&schedule->calendar, (int64_t)(now_ms / 1000));
 
         *ret_start = (struct due_start){
-                .before_wall_ms = 1000 * (uint64_t)calendar_latest(&tool->run.schedule, due_s - 1),
+                .before_wall_ms = 1000 * (uint64_t)calendar_latest(&schedule->calendar, due_s - 1),
                 .due_wall_ms = 1000 * (uint64_t)due_s,
                 .now_wall_ms = now_ms,
-                .next_wall_ms = 1000 * (uint64_t)calendar_next(&tool->run.schedule, (int64_t)(now_ms / 1000)),
-                .until_success = tool->run.until_success,
+                .next_wall_ms = 1000 * (uint64_t)calendar_next(&schedule->calendar, (int64_t)(now_ms / 1000)),
+                .until_success = schedule->until_success,
         };
         return ret_start->before_wall_ms != 0 && ret_start->next_wall_ms != 0;
 }
 
-struct dlock_due schedule_describe(const struct tool *tool, enum dlock_due_kind kind, const struct due_start *start)
+struct dlock_due schedule_describe(const struct schedule *schedule, enum dlock_due_kind kind,
+                                   const struct due_start *start)
 {
         return (struct dlock_due){
                 .kind = kind,
-                .schedule = tool->run.schedule.text,
+                .schedule = schedule->calendar.text,
                 .before_wall_ms = start->before_wall_ms,
                 .due_wall_ms = start->due_wall_ms,
                 .now_wall_ms = start->now_wall_ms,
                 .next_wall_ms = start->next_wall_ms,
-                .grace_ms = tool->run.late_after_ms != 0 ? tool->run.late_after_ms : GRACE_MS,
-                .until_success = tool->run.until_success,
+                .grace_ms = schedule->late_after_ms != 0 ? schedule->late_after_ms : GRACE_MS,
+                .until_success = schedule->until_success,
         };
 }
 

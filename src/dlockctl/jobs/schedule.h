@@ -10,28 +10,40 @@
 #include <limits.h>
 
 #include "base/due.h"
+#include "format/calendar.h"
 #include "jobs.h"
 
 /* "dlock-job-", 200 bytes of an escaped name, and ".service". */
 #define JOB_UNIT_BYTES 224
 
+struct job_options {
+        const char *user;
+        uint64_t late_after_ms;
+        bool until_success, exact_name, print;
+};
+
+struct schedule {
+        struct calendar calendar;
+        uint64_t late_after_ms; /* 0: the default */
+        bool until_success;
+};
+
 struct job_units {
         char timer[JOB_UNIT_BYTES], service[JOB_UNIT_BYTES];
 };
 
-extern const char job_details[];
-int command_job(struct tool *tool, char **operands);
-
-/* Parses the text into tool->run.schedule. False: it is invalid, after a message. */
-bool schedule_take(struct tool *tool, const char *text);
+/* has_every: the command has --every. False: it is invalid, after a message. */
+bool schedule_parse(const char *text, bool has_every, struct calendar *ret_calendar);
 /* The due times around this moment. False: the clock is so wrong that there are none. */
-bool schedule_find_start(const struct tool *tool, struct due_start *ret_start);
-struct dlock_due schedule_describe(const struct tool *tool, enum dlock_due_kind kind, const struct due_start *start);
+bool schedule_find_start(const struct schedule *schedule, struct due_start *ret_start);
+struct dlock_due schedule_describe(const struct schedule *schedule, enum dlock_due_kind kind,
+                                   const struct due_start *start);
 /* True: members are too old for schedules, and text names them. */
 bool schedule_find_old_members(struct dlock *dlock, char *text, size_t size);
 
 /* command: the words after the schedule. These two return 0, or the exit status after a message. */
-int job_add(struct tool *tool, const char *name, const struct job_units *units, char **command);
+int job_add(struct tool *tool, const char *name, const struct job_units *units, const struct schedule *schedule,
+            char **command);
 /* The answer to a declaration or a removal. */
 int job_outcome(const struct tool *tool, const char *name, const struct dlock_answer *answer);
 const char *job_unit_path(const char *unit, char path[PATH_MAX]);

@@ -110,17 +110,17 @@ static bool has_other_waiter(struct dlock *dlock, const char *lock, uint32_t slo
         return false;
 }
 
-bool callers_block(const struct tool *tool, struct dlock *dlock, const char *lock, uint64_t wait_ms)
+bool callers_block(const struct terms *terms, struct dlock *dlock, const char *lock, uint64_t wait_ms)
 {
         const char *name;
 
-        for (size_t i = 0; wait_ms > 0 && (name = tool_lock_of(tool, lock, i)); i++) {
+        for (size_t i = 0; wait_ms > 0 && (name = terms_lock_of(terms, lock, i)); i++) {
                 struct held held = find_held(dlock, name);
                 const char *why = NULL;
 
                 if (held.count == 0)
                         continue;
-                if (held.slots == 0 || held.slots != tool->slots || held.count >= held.slots)
+                if (held.slots == 0 || held.slots != terms->slots || held.count >= held.slots)
                         why = "it releases the lock only after this command has ended";
                 else if (wait_ms == DLOCK_WAIT_FOREVER && held.waiting > 0 && has_other_waiter(dlock, name, held.slots))
                         why = "this command would wait behind a client that waits for that run";

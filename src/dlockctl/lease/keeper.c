@@ -31,16 +31,16 @@ struct keeping {
         char reason[512];                             /* why the lease was lost */
 };
 
-int keeper_begin(struct keeper *keeper, const struct tool *tool, const char *lock)
+int keeper_begin(struct keeper *keeper)
 {
-        *keeper = (struct keeper){ .tool = tool, .lock = lock, .process = pidfd_open(tool->hold_for, 0) };
+        keeper->process = pidfd_open(keeper->pid, 0);
         if (keeper->process < 0 || pidfd_send_signal(keeper->process, 0, NULL, 0) < 0)
                 return tool_fail(
                         EXIT_USAGE,
                         "invalid --hold-for %d: expected a process that you may signal, such as $$ in a script: %s",
-                        tool->hold_for,
+                        keeper->pid,
                         errno == EINVAL || errno == ENOENT ? "this is the number of a thread" : strerror(errno));
-        return lease_plan_times(tool, false, &keeper->times);
+        return lease_plan_times(keeper->terms, false, &keeper->times);
 }
 
 /* True: all locks were released, as "dlockctl unlock" does it. */
@@ -91,21 +91,21 @@ static bool keep_lease(struct keeping *keeping)
 /* Says why on the standard error of the process, where a person looks for it. */
 static void stop_process(const struct keeping *keeping)
 {
-        const struct tool *tool = keeping->keeper->tool;
-        char path[32], label[TOOL_LABEL_SIZE];
+        const struct keeper *keeper = keeping->keeper;
+        char path[32], label[TERMS_LABEL_SIZE];
         int file;
 
-        (void)snprintf(path, sizeof(path), "/proc/%d/fd/2", tool->hold_for);
+        (void)snprintf(path, sizeof(path), "/proc/%d/fd/2", keeper->pid);
         file = open(path, O_WRONLY | O_APPEND | O_NOCTTY | O_NONBLOCK | O_CLOEXEC);
         if (file >= 0) {
                 (void)dup2(file, STDERR_FILENO);
                 (void)close(file);
         }
         (void)tool_fail(0, "%s: the lock was lost, so process %d gets SIGTERM: %s",
-                        tool_label(tool, keeping->keeper->lock, label), tool->hold_for,
+                        terms_label(keeper->terms, keeper->lock, label), keeper->pid,
                         *keeping->reason ? keeping->reason : "the lease was not renewed in time");
         spawn_leave_files(KEPT_FILE);
-        if (!tree_signal_other(tool->hold_for, SIGTERM))
+        if (!tree_signal_other(keeper->pid, SIGTERM))
                 (void)pidfd_send_signal(KEPT_FILE, SIGTERM, NULL, 0);
 }
 
@@ -126,7 +126,7 @@ static bool begin_keeping(struct keeping *keeping, const char *client, const str
 
         if (tool_make_handle(keeper->tool, client, &keeping->dlock, keeping->reason, sizeof(keeping->reason)) < 0)
                 return false;
-        for (size_t i = 0; (lock = tool_lock_of(keeper->tool, keeper->lock, i)); i++)
+        for (size_t i = 0; (lock = terms_lock_of(keeper->terms, keeper->lock, i)); i++)
                 if (dlock_watch_new(&keeping->watches[i], keeping->dlock, lock, true, granted->token) < 0)
                         return false;
         return dlock_hold_new(&keeping->hold, keeping->dlock, granted, keeping->stop_ms, NULL, NULL) >= 0;

@@ -42,13 +42,13 @@ static uint64_t least_ttl(uint64_t grace_ms)
         return ttl_ms;
 }
 
-int lease_plan_times(const struct tool *tool, bool kills_at_once, struct lease_times *ret_times)
+int lease_plan_times(const struct terms *terms, bool kills_at_once, struct lease_times *ret_times)
 {
-        uint64_t ttl_ms = tool->ttl_ms ? tool->ttl_ms : TTL_MS, usual_ms = ttl_ms / 5 < GRACE_MS_MAX ? ttl_ms / 5 : GRACE_MS_MAX;
-        uint64_t grace_ms = tool->kill_after_ms >= 0 ? (uint64_t)tool->kill_after_ms : usual_ms;
+        uint64_t ttl_ms = terms->ttl_ms ? terms->ttl_ms : TTL_MS, usual_ms = ttl_ms / 5 < GRACE_MS_MAX ? ttl_ms / 5 : GRACE_MS_MAX;
+        uint64_t grace_ms = terms->kill_after_ms >= 0 ? (uint64_t)terms->kill_after_ms : usual_ms;
         char grace[48], ttl[48], most[48], least[48];
 
-        *ret_times = (struct lease_times){ .ttl_ms = (uint32_t)ttl_ms, .lock_delay_ms = tool_lock_delay_ms(tool, ttl_ms, grace_ms + margin_of(ttl_ms)), .grace_ms = (uint32_t)grace_ms, .margin_ms = (uint32_t)margin_of(ttl_ms) };
+        *ret_times = (struct lease_times){ .ttl_ms = (uint32_t)ttl_ms, .lock_delay_ms = terms_lock_delay_ms(terms, ttl_ms, grace_ms + margin_of(ttl_ms)), .grace_ms = (uint32_t)grace_ms, .margin_ms = (uint32_t)margin_of(ttl_ms) };
         if (grace_ms <= most_grace(ttl_ms) || kills_at_once)
                 return 0;
         return tool_fail(LEASE_EXIT_FAILED, "invalid --kill-after %s: expected up to %s with --ttl %s, or --ttl %s or more", tool_duration(grace_ms, grace), tool_duration(most_grace(ttl_ms), most),
@@ -95,9 +95,9 @@ bool lease_is_heard(void)
         return isatty(STDERR_FILENO) || journal_has_stderr();
 }
 
-bool lease_is_silent(const struct tool *tool)
+bool lease_is_silent(const struct terms *terms)
 {
-        return (tool->run.every_ms != 0 || tool->run.at) && !lease_is_heard();
+        return terms->has_alarm && !lease_is_heard();
 }
 
 void lease_log_quietly(const struct tool *tool, char *text)

@@ -1,5 +1,6 @@
 /* lease.h - what run, hold and lock --hold-for share: they renew a lease, and stop processes before it ends.
  *
+ *   terms.c                the options that they share
  *   lease.c, lease_get.c   the times of a lease, and how it is acquired and released
  *   waiting.c, callers.c   why a request waits, and whether it would wait for its own caller
  *   keeper.c               the process that renews for lock --hold-for
@@ -10,17 +11,6 @@
 #include "base/id128.h"
 #include "report/requests.h"
 #include "waiting.h"
-
-/* The help for the options that run and hold share. */
-#define LEASE_HELP                                                                           \
-        "  -x, --exclusive         hold the lock alone (default)\n"                          \
-        "  --shared                share the lock with other --shared holders; exclusive\n"  \
-        "                          and --slots requests wait for all of them\n"              \
-        "  --slots N               share the lock with up to N holders in all, which give\n" \
-        "                          the same N (1 to 4096)\n"                                 \
-        "  --also NAME             acquire this lock too: all of them or none, up to 8\n"    \
-        "  --ttl TIME              duration of the lease, 1s to 24h (default: 30s)\n"        \
-        "  --lock-delay TIME       nobody can acquire a lost lock for TIME, up to 10min\n"
 
 /* Exit statuses of run and hold. run also passes on its command's status. */
 enum lease_exit {
@@ -41,7 +31,7 @@ struct lease_times {
 
 /* Computes the times from the options. kills_at_once: SIGKILL comes without SIGTERM. 0, or the exit status after a line
  * on standard error. */
-int lease_plan_times(const struct tool *tool, bool kills_at_once, struct lease_times *ret_times);
+int lease_plan_times(const struct terms *terms, bool kills_at_once, struct lease_times *ret_times);
 
 /* Writes "NAME is held by ..., for 3 min". row: of a SHOW. */
 void lease_tell_holder(const char *lock, const struct dlock_row *row, uint32_t slots, char *text, size_t size);
@@ -56,7 +46,7 @@ bool lease_is_of_job(const char *client);
 /* Standard error is a terminal or the journal. Otherwise cron may mail every line. */
 bool lease_is_heard(void);
 /* With --at or --every, cron gets no line about the cluster or other hosts: the alarm tells when the job is late. */
-bool lease_is_silent(const struct tool *tool);
+bool lease_is_silent(const struct terms *terms);
 /* For a line that cron should not mail, such as that another host did the job. It goes to the system log instead. */
 void lease_log_quietly(const struct tool *tool, char *text);
 
@@ -65,6 +55,7 @@ void lease_log_quietly(const struct tool *tool, char *text);
 /* The locks of run or hold, from the first request to the release. */
 struct lease {
         const struct tool *tool;
+        const struct terms *terms;
         const char *lock;  /* the first, of several */
         const char *label; /* all of them, for people */
         const struct lease_times *times;

@@ -49,6 +49,7 @@ int lease_ask(struct lease *lease, const struct dlock_request *request, struct d
         lease->is_queued = request->wait_ms > 0;
         lease->end_ms = UINT64_MAX;
         waiting->tool = lease->tool;
+        waiting->terms = lease->terms;
         waiting->dlock = lease->dlock;
         waiting->lock = lease->lock;
         waiting->tells_at_once = lease->is_queued && (!lease->runs || (lease->stands_in && lease_is_heard()));
@@ -83,7 +84,7 @@ bool lease_release(struct lease *lease, uint64_t token, uint64_t session, uint32
 
         lease->unwanted = true;
         lease->was_held = false;
-        for (size_t i = 0; (lock = tool_lock_of(lease->tool, lease->lock, i)) && (session == 0 || i == 0); i++) {
+        for (size_t i = 0; (lock = terms_lock_of(lease->terms, lease->lock, i)) && (session == 0 || i == 0); i++) {
                 struct dlock_request request = { .operation = DLOCK_OP_CLOSE, .session = session };
                 int r;
 
@@ -117,7 +118,7 @@ bool lease_reset_period(struct lease *lease, uint64_t token, const char **ret_re
                                                .lock = lease->lock,
                                                .ttl_ms = PERIOD_TTL_MS,
                                                .period_ms = PERIOD_MS,
-                                               .slots = tool->slots,
+                                               .slots = lease->terms->slots,
                                                .note = "resets --once-per after a command that could not be run",
                                                .pid = lease->pid };
         uint64_t end_ms = clock_boottime_ms() + (tool->timeout_ms ? tool->timeout_ms : DLOCK_TIMEOUT_DEFAULT);
@@ -163,7 +164,7 @@ static bool describe_lock(struct lease *lease, const char *lock, char *text, siz
         if (lease->unwanted || lease_ask(lease, &request, &answer) < 0 || !is_answered(&answer))
                 return false;
         if (answer.count > 0)
-                lease_tell_holder(lock, answer.rows, lease->tool->slots, text, size);
+                lease_tell_holder(lock, answer.rows, lease->terms->slots, text, size);
         else if (answer.free_in_ms > 0)
                 (void)snprintf(text, size, "%s is %s", lock, tool_free(&answer, words));
         return true;
@@ -175,7 +176,7 @@ static void tell_skip(struct lease *lease)
         const struct dlock_request request = { .operation = DLOCK_OP_LAST_GRANT,
                                                .lock = lease->lock,
                                                .timeout_ms = LOOK_MS };
-        uint64_t period_ms = lease->tool->period_ms, age_ms, left_ms;
+        uint64_t period_ms = lease->terms->period_ms, age_ms, left_ms;
         struct dlock_answer answer;
         char age[48], left[48];
 
@@ -196,7 +197,7 @@ static void tell_holders(struct lease *lease, int code, const char *reason)
         char all[sizeof(lease->text)] = "", one[sizeof(lease->text)];
         const char *lock;
 
-        for (size_t i = 0; (lock = tool_lock_of(lease->tool, lease->lock, i)) && strlen(all) + 1 < sizeof(all) &&
+        for (size_t i = 0; (lock = terms_lock_of(lease->terms, lease->lock, i)) && strlen(all) + 1 < sizeof(all) &&
                            describe_lock(lease, lock, one, sizeof(one));
              i++)
                 if (*one)
@@ -209,7 +210,7 @@ static void tell_holders(struct lease *lease, int code, const char *reason)
 static void explain_refusal(struct lease *lease, const struct dlock_answer *answer)
 {
         const char *client = dlock_get_client(lease->dlock);
-        bool several = lease->tool->extra_lock_count > 0;
+        bool several = lease->terms->extra_lock_count > 0;
         char words[80];
 
         lease->was_refused_by_job = lease_is_of_job(answer->owner);
@@ -225,7 +226,7 @@ static void explain_refusal(struct lease *lease, const struct dlock_answer *answ
                 tell_skip(lease);
         } else if (answer->free_in_ms > 0 || answer->owner || answer->timed_out) {
                 tell_holders(lease, answer->timed_out ? LEASE_EXIT_TIMED_OUT : LEASE_EXIT_HELD, answer->reason);
-        } else if (lease->tool->wait_ms == 0) {
+        } else if (lease->terms->wait_ms == 0) {
                 /* The lock is free, but reserved for a waiter that also waits for others. */
                 set_result(lease, LEASE_EXIT_HELD, "%s: %s%s", lease->label, several ? "one of them: " : "",
                            answer->reason);
@@ -271,28 +272,28 @@ bool lease_begin(struct lease *lease, uint64_t token, const struct run_rhythm *r
 
 static int get_once(struct lease *lease, uint64_t wait_ms, struct dlock_answer *ret_answer)
 {
-        const struct tool *tool = lease->tool;
+        const struct terms *terms = lease->terms;
         struct dlock_request request = { .operation = DLOCK_OP_PREEMPT,
                                          .lock = lease->lock,
                                          .ttl_ms = lease->times->ttl_ms,
                                          .lock_delay_ms = lease->times->lock_delay_ms,
-                                         .period_ms = tool->period_ms,
+                                         .period_ms = terms->period_ms,
                                          .wait_ms = wait_ms,
-                                         .slots = tool->slots,
-                                         .further = tool->extra_locks,
-                                         .further_count = tool->extra_lock_count,
-                                         .note = tool->note,
+                                         .slots = terms->slots,
+                                         .further = terms->extra_locks,
+                                         .further_count = terms->extra_lock_count,
+                                         .note = terms->note,
                                          .pid = lease->pid,
                                          .state = lease->state };
         uint64_t begin_ms = clock_boottime_ms();
         int r;
 
-        if (callers_block(tool, lease->dlock, lease->lock, wait_ms)) {
+        if (callers_block(terms, lease->dlock, lease->lock, wait_ms)) {
                 set_result(lease, LEASE_EXIT_HELD, "%s", "");
                 return -EDEADLK;
         }
         lease->unwanted = false;
-        lease->at_begin = lease->runs && tool->period_ms != 0;
+        lease->at_begin = lease->runs && terms->period_ms != 0;
         if (lease->at_begin && lease->stands_in)
                 request.period_ms = 0;
         else if (lease->at_begin)
@@ -300,7 +301,7 @@ static int get_once(struct lease *lease, uint64_t wait_ms, struct dlock_answer *
         r = lease_ask(lease, &request, ret_answer);
         if (r == 0 && lease->at_begin && !lease->stands_in && ret_answer->cause == DLOCK_CAUSE_OLD_VERSION) {
                 lease->at_begin = false;
-                request.period_ms = tool->period_ms;
+                request.period_ms = terms->period_ms;
                 r = lease_ask(lease, &request, ret_answer);
         }
         set_result(lease, LEASE_EXIT_FAILED, "%s", r < 0 && r != -ECANCELED ? dlock_get_error(lease->dlock) : "");
@@ -333,7 +334,7 @@ static bool is_forbidden(struct lease *lease)
         struct dlock_request request = { .operation = DLOCK_OP_TEST_RULE, .timeout_ms = LOOK_MS };
         struct dlock_answer answer;
 
-        for (size_t i = 0; (request.lock = tool_lock_of(lease->tool, lease->lock, i)); i++)
+        for (size_t i = 0; (request.lock = terms_lock_of(lease->terms, lease->lock, i)); i++)
                 if (lease_ask(lease, &request, &answer) == 0 && DLOCK_IS_FORBIDDEN(&answer))
                         return true;
         return false;
@@ -357,7 +358,7 @@ int lease_get(struct lease *lease, uint64_t wait_ms, struct dlock_answer *ret_an
         uint64_t end_ms = wait_ms == DLOCK_WAIT_FOREVER ? UINT64_MAX : clock_boottime_ms() + wait_ms, now_ms;
         int r = get_once(lease, wait_ms, ret_answer);
 
-        while (r == 0 && wait_ms > 0 && !lease->tool->run.waits_for_job && DLOCK_IS_FORBIDDEN(ret_answer)) {
+        while (r == 0 && wait_ms > 0 && !lease->terms->waits_for_job && DLOCK_IS_FORBIDDEN(ret_answer)) {
                 if (strcmp(lease->waiting.told, lease->text) != 0)
                         (void)tool_fail(0, "%s", lease->text);
                 (void)waiting_is_news(&lease->waiting, lease->text);

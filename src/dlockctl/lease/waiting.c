@@ -52,7 +52,7 @@ bool waiting_is_news(struct waiting *waiting, const char *text)
 
 static void print_reason(struct waiting *waiting, const char *text)
 {
-        if (waiting_is_news(waiting, text) && !waiting->tool->quiet && !lease_is_silent(waiting->tool))
+        if (waiting_is_news(waiting, text) && !waiting->tool->quiet && !lease_is_silent(waiting->terms))
                 (void)tool_fail(0, "waiting: %s", text);
 }
 
@@ -71,7 +71,7 @@ static void tell_run(struct waiting *waiting, const struct dlock_row *row)
 static void ask_for_holder(struct waiting *waiting, size_t number)
 {
         const struct dlock_request request = { .operation = DLOCK_OP_SHOW,
-                                               .lock = tool_lock_of(waiting->tool, waiting->lock, number),
+                                               .lock = terms_lock_of(waiting->terms, waiting->lock, number),
                                                .timeout_ms = SILENT_MS };
 
         waiting->looked_at = number;
@@ -86,16 +86,16 @@ static void handle_answer(struct waiting *waiting, const struct dlock_answer *an
         /* Without a terminal, a wait is silent. But another number of slots is a mistake, which keeps others waiting.
          */
         bool is_told = waiting_is_watched(waiting->tool) || waiting->tells_at_once ||
-                       (answer->count > 0 && *lease_compare_slots(waiting->tool->slots, answer->rows->slots, differ));
+                       (answer->count > 0 && *lease_compare_slots(waiting->terms->slots, answer->rows->slots, differ));
 
         if (trouble) {
                 print_reason(waiting, trouble);
         } else if (!waiting->queues || !is_told) {
                 return;
-        } else if (answer->count > 0 && waiting->tool->run.until_success && lease_is_of_job(answer->owner)) {
+        } else if (answer->count > 0 && waiting->terms->until_success && lease_is_of_job(answer->owner)) {
                 tell_run(waiting, answer->rows);
         } else if (answer->count > 0) {
-                lease_tell_holder(answer->lock, answer->rows, waiting->tool->slots, text, sizeof(text));
+                lease_tell_holder(answer->lock, answer->rows, waiting->terms->slots, text, sizeof(text));
                 print_reason(waiting, text);
         } else if (answer->free_in_ms > 0) {
                 (void)snprintf(text, sizeof(text), "%s cannot be acquired yet, %s", answer->lock,
@@ -136,7 +136,7 @@ int waiting_for(struct waiting *waiting, const struct dlock_request *request, st
         waiting->queues = request->operation == DLOCK_OP_PREEMPT && request->wait_ms > 0;
         waiting->looked_at = 0;
         waiting->look_ms = UINT64_MAX;
-        if (waiting_is_watched(waiting->tool) || (waiting->queues && waiting->tool->slots > 1))
+        if (waiting_is_watched(waiting->tool) || (waiting->queues && waiting->terms->slots > 1))
                 waiting->look_ms = clock_boottime_ms() + SILENT_MS;
         if (waiting->tells_at_once)
                 waiting->look_ms = 0;
@@ -158,7 +158,8 @@ int waiting_for(struct waiting *waiting, const struct dlock_request *request, st
 int waiting_ask(const struct tool *tool, const struct dlock_request *request, struct dlock_answer *ret_answer)
 {
         /* A command may ask several times, and tells a reason once. An answer about any lock shows the reason. */
-        static struct waiting waiting = { .lock = "any" };
+        static const struct terms none;
+        static struct waiting waiting = { .terms = &none, .lock = "any" };
 
         waiting.tool = tool;
         waiting.dlock = tool->dlock;

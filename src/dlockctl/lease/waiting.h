@@ -5,11 +5,12 @@
  * of a cluster that grants no locks for a while. */
 #pragma once
 
-#include "dlockctl/tool.h"
+#include "terms.h"
 
 /* The caller sets the first group of fields, and zeroes the rest once. A reason is not repeated for later requests. */
 struct waiting {
         const struct tool *tool;
+        const struct terms *terms;
         struct dlock *dlock;
         const char *lock;   /* the first, of several */
         bool tells_at_once; /* it names the holder without a delay, and also to a service */

@@ -14,20 +14,9 @@
 #define TAKERS_SHOWN 20
 #define HOSTS_SHOWN 4
 
-const char allow_details[] =
-        "\n"
-        "Sets the rule for NAME: only WHO may acquire that lock, or with a final / all\n"
-        "locks below it. The NAME '*' covers all locks. The longest rule wins. Without\n"
-        "operands, it lists the rules. It warns of unknown locks, users and hosts.\n"
-        "WHO is USER, USER@HOSTS or @HOSTS. HOSTS is the name of a member, with * for any\n"
-        "text. USER alone does not count on guests. See dlock-rules(7).\n"
-        "\n"
-        "  --yes                   change the rule even if recent users would be refused\n"
-        "  --remove                remove the rule for NAME\n"
-        "  --test                  tell whether you may acquire the lock NAME (125: no)\n"
-        "\n"
-        "--json: locks, who, set_by, set_wall_ms, in one object per rule. For a change:\n"
-        "locks, who, changed, refused, other_holders. With --test: lock, allowed, reason.\n";
+struct options {
+        bool yes, removes, tests;
+};
 
 /* --- who would be refused --- */
 
@@ -277,6 +266,7 @@ static int read_who(char **operands, char who[LIMIT_RULE_BYTES + 1], const char 
 
 static int change_rule(struct tool *tool, struct change *change)
 {
+        const struct options *options = tool->options;
         struct dlock_request request = request_preview_rule(change->name, change->who);
         _cleanup_answer_ struct dlock_answer *preview = NULL;
         struct dlock_answer answer;
@@ -288,7 +278,7 @@ static int change_rule(struct tool *tool, struct change *change)
         preview = dlock_answer_keep(tool->dlock);
         change->takers = preview->data;
         count_takers(change);
-        if (change->refused > 0 && !tool->allow.yes) {
+        if (change->refused > 0 && !options->yes) {
                 if (tool->json)
                         put_change(change, false);
                 else
@@ -343,10 +333,11 @@ static int test_lock(struct tool *tool, const char *lock)
         return code;
 }
 
-int command_allow(struct tool *tool, char **operands)
+static int command_allow(struct tool *tool, char **operands)
 {
+        const struct options *options = tool->options;
         struct change change = { .name = operands[0] };
-        bool sets = change.name && !tool->allow.tests && !tool->allow.removes;
+        bool sets = change.name && !options->tests && !options->removes;
         const char *verb = sets ? allow_verb_hint(change.name) : NULL;
         char hint[128] = "";
         int code;
@@ -356,10 +347,10 @@ int command_allow(struct tool *tool, char **operands)
         code = sets ? read_who(operands + 1, change.who, hint) : 0;
         if (code)
                 return code;
-        if (tool->allow.tests && tool->allow.removes)
+        if (options->tests && options->removes)
                 return tool_fail(EXIT_USAGE, "contradictory options: expected --test or --remove");
-        if ((tool->allow.tests || tool->allow.removes) && (!change.name || operands[1]))
-                return tool_fail(EXIT_USAGE, "expected one NAME with %s", tool->allow.tests ? "--test" : "--remove");
+        if ((options->tests || options->removes) && (!change.name || operands[1]))
+                return tool_fail(EXIT_USAGE, "expected one NAME with %s", options->tests ? "--test" : "--remove");
         if (sets && !*change.who)
                 return tool_fail(EXIT_USAGE, "missing users or hosts: expected dlockctl allow NAME WHO...%s", hint);
         if (sets && !*change.name)
@@ -374,5 +365,26 @@ int command_allow(struct tool *tool, char **operands)
                 return code;
         if (!change.name)
                 return allow_list(tool);
-        return tool->allow.tests ? test_lock(tool, change.name) : change_rule(tool, &change);
+        return options->tests ? test_lock(tool, change.name) : change_rule(tool, &change);
 }
+
+#define IN(member) VALUE_IN(struct options, member)
+static const struct command_option option_table[] = {
+        OPTION({ "yes", VALUE_FLAG, IN(yes) }, .help = "change the rule even if recent users would be refused"),
+        OPTION({ "remove", VALUE_FLAG, IN(removes) }, .help = "remove the rule for NAME"),
+        OPTION({ "test", VALUE_FLAG, IN(tests) }, .help = "tell whether you may acquire the lock NAME (125: no)"),
+        { .help = NULL },
+};
+
+const struct command allow_command = {
+        COMMAND("allow", "[NAME WHO...]", 0, INT_MAX, "Say who may acquire which locks", command_allow, .changes = true,
+                .complete = { complete_rules }, .complete_more = complete_hosts),
+        COMMAND_OPTIONS(option_table, struct options, 0),
+        .about = "Sets the rule for NAME: only WHO may acquire that lock, or with a final / all\n"
+                 "locks below it. The NAME '*' covers all locks. The longest rule wins. Without\n"
+                 "operands, it lists the rules. It warns of unknown locks, users and hosts.\n"
+                 "WHO is USER, USER@HOSTS or @HOSTS. HOSTS is the name of a member, with * for any\n"
+                 "text. USER alone does not count on guests. See dlock-rules(7).\n",
+        .notes = "--json: locks, who, set_by, set_wall_ms, in one object per rule. For a change:\n"
+                 "locks, who, changed, refused, other_holders. With --test: lock, allowed, reason.\n",
+};

@@ -4,9 +4,6 @@
 
 #include "dlockctl/tool.h"
 
-extern const char allow_details[];
-int command_allow(struct tool *tool, char **operands);
-
 /* Warns if the rule covers no known lock. True: the name was meant as a verb, so the words of who are no users. */
 bool allow_warn_of_name(const struct tool *tool, const char *name, const char *who);
 /* The command for a word such as "remove". NULL: the word is no verb. */

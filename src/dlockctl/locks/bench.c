@@ -22,18 +22,11 @@
 /* For the last release of a client whose request had no answer. */
 #define LAST_MS 1000
 
-const char bench_details[] =
-        "\n"
-        "Each client acquires and releases a lock of its own, named PREFIX/N. Prints the\n"
-        "operations per second and how long they took. Acquiring and releasing count as\n"
-        "one operation each. --json prints one object per measurement.\n"
-        "\n"
-        "  --clients N[,N...]      how many clients run at the same time, with one\n"
-        "                          measurement for each N (default: 1,16,64,256)\n"
-        "  --seconds TIME          how long each measurement takes (default: 5s)\n"
-        "  --prefix TEXT           how the names of the locks begin (default: bench and a\n"
-        "                          number)\n"
-        "  --spread                let clients begin with different servers of --server\n";
+struct options {
+        const char *clients, *prefix;
+        uint64_t seconds_ms;
+        bool spread;
+};
 
 struct samples {
         uint64_t *values;                    /* ns */
@@ -194,8 +187,9 @@ static void stop(struct bench *bench)
 
 static int start_runner(struct bench *bench, unsigned i)
 {
+        const struct options *options = bench->tool->options;
         const char *servers = named_servers(bench->tool);
-        char *rotated = bench->tool->bench.spread && servers ? rotate(servers, i) : NULL;
+        char *rotated = options->spread && servers ? rotate(servers, i) : NULL;
         struct runner *runner = &bench->runners[i];
         struct epoll_event event = { .events = EPOLLIN, .data.u32 = i };
         int code = tool_new_handle(bench->tool, rotated ? rotated : servers, &runner->dlock), size;
@@ -203,10 +197,10 @@ static int start_runner(struct bench *bench, unsigned i)
         free(rotated);
         if (code)
                 return code;
-        if (bench->tool->bench.prefix) {
-                size = snprintf(runner->lock, sizeof(runner->lock), "%s/%u", bench->tool->bench.prefix, i);
+        if (options->prefix) {
+                size = snprintf(runner->lock, sizeof(runner->lock), "%s/%u", options->prefix, i);
                 if (size >= (int)sizeof(runner->lock))
-                        return tool_fail(EXIT_USAGE, "invalid --prefix of %zu bytes: expected at most %d with /%u behind it", strlen(bench->tool->bench.prefix), DLOCK_NAME_MAX, i);
+                        return tool_fail(EXIT_USAGE, "invalid --prefix of %zu bytes: expected at most %d with /%u behind it", strlen(options->prefix), DLOCK_NAME_MAX, i);
         } else {
                 (void)snprintf(runner->lock, sizeof(runner->lock), "bench-%d-%" PRIx64 "/%u", (int)getpid(), clock_monotonic_ns() & 0xffffffff, i);
         }
@@ -325,6 +319,7 @@ static void show(const struct bench *bench, double seconds, bool first)
 
 static int measure(const struct tool *tool, unsigned clients, bool first)
 {
+        const struct options *options = tool->options;
         struct bench bench = { .tool = tool, .count = clients, .epoll = -1 };
         uint64_t began;
         int code;
@@ -334,11 +329,11 @@ static int measure(const struct tool *tool, unsigned clients, bool first)
                 code = warm_up(&bench);
         if (code == 0) {
                 began = clock_monotonic_ns();
-                bench.until = began + tool->bench.seconds_ms * 1000000;
+                bench.until = began + options->seconds_ms * 1000000;
                 run_and_release(&bench);
                 code = bench.code;
                 if (bench.until)
-                        show(&bench, (double)tool->bench.seconds_ms / 1000, first);
+                        show(&bench, (double)options->seconds_ms / 1000, first);
         }
         stop(&bench);
         return code;
@@ -368,19 +363,40 @@ static bool numbers_are_right(const char *cursor)
         return true;
 }
 
-int command_bench(struct tool *tool, char **operands)
+static int command_bench(struct tool *tool, char **operands)
 {
+        const struct options *options = tool->options;
         int code = EXIT_YES;
 
         (void)operands;
-        if (!numbers_are_right(tool->bench.clients))
-                return tool_fail(EXIT_USAGE, "invalid --clients %s: expected numbers from 1 to %d, separated by commas", tool->bench.clients, CLIENTS_MAX);
-        if (tool->bench.spread && !named_servers(tool))
+        if (!numbers_are_right(options->clients))
+                return tool_fail(EXIT_USAGE, "invalid --clients %s: expected numbers from 1 to %d, separated by commas", options->clients, CLIENTS_MAX);
+        if (options->spread && !named_servers(tool))
                 return tool_fail(EXIT_USAGE, "missing servers for --spread: expected --server ADDRESS,ADDRESS...");
-        for (const char *cursor = tool->bench.clients; code == EXIT_YES && *cursor;) {
-                bool first = cursor == tool->bench.clients;
+        for (const char *cursor = options->clients; code == EXIT_YES && *cursor;) {
+                bool first = cursor == options->clients;
 
                 code = measure(tool, next_number(&cursor), first);
         }
         return code;
 }
+
+#define IN(member) VALUE_IN(struct options, member)
+static const struct command_option option_table[] = {
+        OPTION({ "clients", VALUE_POINTER, IN(clients) }, "N[,N...]",
+               "how many clients run at the same time, with one measurement for each N (default: 1,16,64,256)"),
+        OPTION({ "seconds", VALUE_DURATION, IN(seconds_ms), 100, 3600000, "a duration from 100ms to 1h" }, "TIME",
+               "how long each measurement takes (default: 5s)"),
+        OPTION({ "prefix", VALUE_POINTER, IN(prefix) }, "TEXT",
+               "how the names of the locks begin (default: bench and a number)"),
+        OPTION({ "spread", VALUE_FLAG, IN(spread) }, .help = "let clients begin with different servers of --server"),
+        { .help = NULL },
+};
+
+const struct command bench_command = {
+        COMMAND("bench", "", 0, 0, "Measure how fast locks are acquired and released", command_bench),
+        COMMAND_OPTIONS(option_table, struct options, .clients = "1,16,64,256", .seconds_ms = 5000),
+        .about = "Each client acquires and releases a lock of its own, named PREFIX/N. Prints the\n"
+                 "operations per second and how long they took. Acquiring and releasing count as\n"
+                 "one operation each. --json prints one object per measurement.\n",
+};

@@ -8,21 +8,11 @@
 #include "locks.h"
 #include "report/requests.h"
 
-const char break_details[] =
-        "\n"
-        "A lease can no longer be renewed: its holder is told to stop, and the lock is\n"
-        "free when it is released or the lease expires. A lock without a lease is free at\n"
-        "once. Only root and the user that the node runs as may do this, through a node\n"
-        "on their own host. history shows who did it, and why.\n"
-        "\n"
-        "  --reason TEXT           why you do it (up to 255 bytes); required\n"
-        "  --token TOKEN           take away only the hold with this fencing token;\n"
-        "                          required if several clients share the lock\n"
-        "  --now                   end a lease at once; its lock-delay applies. Its\n"
-        "                          holder goes on until it notices. Use this only if the\n"
-        "                          holder is dead, or if the resource checks tokens.\n"
-        "\n"
-        "--json: broken, token, owner, free_in_ms.\n";
+struct options {
+        const char *reason;
+        uint64_t token;
+        bool now;
+};
 
 /* Only the leader knows how much of a lease is left. */
 static uint64_t free_in_ms(const struct dlock_row *hold)
@@ -56,7 +46,7 @@ static void print_word(const char *text)
         (void)printf("%s", quote);
 }
 
-void break_print_command(const struct tool *tool, const struct dlock_row *hold, const char *indent)
+void break_print_command(const struct tool *tool, const struct dlock_row *hold, const char *reason, const char *indent)
 {
         char delay[48];
 
@@ -69,7 +59,7 @@ void break_print_command(const struct tool *tool, const struct dlock_row *hold, 
                 print_word(tool->servers);
         }
         (void)printf(" --reason");
-        print_word(tool->reason ? tool->reason : "its holder is dead");
+        print_word(reason);
         (void)printf("%s", *hold->lock == '-' ? " --" : "");
         print_word(hold->lock);
         (void)printf("\n");
@@ -82,7 +72,7 @@ struct result {
         const struct dlock_row *hold; /* the broken one, if it still holds the lock */
 };
 
-static struct result look_again(const struct tool *tool, const char *lock)
+static struct result look_again(const struct tool *tool, uint64_t token, const char *lock)
 {
         struct dlock_request request = { .operation = DLOCK_OP_SHOW, .lock = lock };
         struct result result = { .hold = NULL };
@@ -93,30 +83,31 @@ static struct result look_again(const struct tool *tool, const char *lock)
                         return result;
                 for (size_t i = 0; i < answer->count; i++) {
                         request.after_token = answer->rows[i].token;
-                        if (request.after_token == tool->token)
+                        if (request.after_token == token)
                                 result.hold = &answer->rows[i];
                 }
-        } while (answer->more && request.after_token < tool->token);
+        } while (answer->more && request.after_token < token);
         result.is_known = answer->outcome == DLOCK_YES || answer->outcome == DLOCK_NO;
         return result;
 }
 
-static void print_broken(const struct tool *tool, const char *lock)
+static void print_broken(const struct tool *tool, uint64_t token, const char *lock)
 {
-        const struct result result = look_again(tool, lock);
+        const struct options *options = tool->options;
+        const struct result result = look_again(tool, token, lock);
         char words[80];
 
         tool_print(stdout, lock);
         if (result.is_known && result.answer.count == 0) {
-                (void)printf(": %s, token %" PRIu64 " was broken\n", tool_free(&result.answer, words), tool->token);
+                (void)printf(": %s, token %" PRIu64 " was broken\n", tool_free(&result.answer, words), token);
                 return;
         }
-        (void)printf(": broken, token %" PRIu64 "; ", tool->token);
+        (void)printf(": broken, token %" PRIu64 "; ", token);
         if (result.hold) {
                 (void)printf("it is free ");
                 break_print_when(result.hold);
                 (void)printf("\n");
-                break_print_command(tool, result.hold, "");
+                break_print_command(tool, result.hold, options->reason, "");
         } else if (result.is_known) {
                 (void)printf("now ");
                 tool_print(stdout, result.answer.rows->owner);
@@ -126,21 +117,21 @@ static void print_broken(const struct tool *tool, const char *lock)
         }
 }
 
-static void print_answer(const struct tool *tool, const struct dlock_answer *answer)
+static void print_answer(const struct tool *tool, uint64_t token, const struct dlock_answer *answer)
 {
         char lock[DLOCK_NAME_MAX + 1];
 
         /* The next request overwrites the answer. */
         (void)snprintf(lock, sizeof(lock), "%s", answer->lock);
         if (answer->outcome == DLOCK_YES) {
-                print_broken(tool, lock);
+                print_broken(tool, token, lock);
                 return;
         }
         tool_print(stdout, lock);
         (void)printf(": not broken, %s\n", answer->owner ? "it is held under another token" : "nobody owns it");
 }
 
-static void put_answer(const struct tool *tool, const struct dlock_answer *answer)
+static void put_answer(const struct tool *tool, uint64_t token, const struct dlock_answer *answer)
 {
         struct json_object *object = json_object_new_object();
         bool broken = answer->outcome == DLOCK_YES;
@@ -153,57 +144,60 @@ static void put_answer(const struct tool *tool, const struct dlock_answer *answe
         json_object_object_add(object, "token", tool_json_token(answer->token));
         json_object_object_add(object, "owner", broken ? NULL : tool_json_text(answer->owner));
         if (broken)
-                result = look_again(tool, lock);
+                result = look_again(tool, token, lock);
         json_object_object_add(object, "free_in_ms",
                                tool_json_token(result.hold ? free_in_ms(result.hold) : result.answer.free_in_ms));
         tool_put_json(object);
 }
 
-static int send_break(const struct tool *tool, const char *lock, struct dlock_answer *ret_answer)
+static int command_break(struct tool *tool, char **operands)
 {
-        const struct dlock_request request =
-                request_break(lock, tool->token, tool->now, tool->reason, (uint32_t)getppid());
+        const struct options *options = tool->options;
+        struct dlock_request request =
+                request_break(operands[0], options->token, options->now, options->reason, (uint32_t)getppid());
+        struct dlock_answer answer = { .outcome = DLOCK_NO, .cause = DLOCK_CAUSE_NOT_HELD, .lock = operands[0] };
+        struct tool_holds holds = { .first = options->token };
+        int code;
 
-        /* Nobody has it. */
-        if (tool->token == 0) {
-                *ret_answer = (struct dlock_answer){ .operation = DLOCK_OP_BREAK,
-                                                     .outcome = DLOCK_NO,
-                                                     .cause = DLOCK_CAUSE_NOT_HELD,
-                                                     .lock = lock,
-                                                     .reason = "",
-                                                     .server = "" };
-                return 0;
-        }
-        return waiting_ask(tool, &request, ret_answer);
-}
-
-/* -1: go on; else what to exit with. */
-static int choose_token(struct tool *tool, const char *lock)
-{
-        struct tool_holds holds;
-        int code = tool_open(tool);
-
-        if (code == 0)
-                code = tool_find_holds(tool, lock, NULL, &holds);
+        if (!options->reason)
+                return tool_fail(EXIT_USAGE, "missing --reason: expected dlockctl break --reason TEXT NAME");
+        code = tool_open(tool);
+        if (code == EXIT_YES && request.token == 0)
+                code = tool_find_holds(tool, request.lock, NULL, &holds);
         if (code)
                 return code;
         if (holds.count > 1)
                 return tool_fail(EXIT_USAGE,
-                                 "%s: %zu clients share this lock (tokens %s): choose one with --token TOKEN", lock,
-                                 holds.count, holds.text);
-        tool->token = holds.first;
-        return -1;
+                                 "%s: %zu clients share this lock (tokens %s): choose one with --token TOKEN",
+                                 request.lock, holds.count, holds.text);
+        request.token = holds.first;
+        code = request.token != 0 ? tool_request(tool, &request, &answer) : EXIT_NO;
+        if (tool_wants_json(tool, code, &answer))
+                put_answer(tool, request.token, &answer);
+        else if (code <= EXIT_NO)
+                print_answer(tool, request.token, &answer);
+        return code;
 }
 
-int command_break(struct tool *tool, char **operands)
-{
-        int code;
+#define IN(member) VALUE_IN(struct options, member)
+static const struct command_option option_table[] = {
+        OPTION({ "reason", VALUE_POINTER, IN(reason), .expected = "why you take the lock away" }, "TEXT",
+               "why you do it (up to 255 bytes); required"),
+        OPTION({ "token", VALUE_NUMBER, IN(token), TOKEN_RANGE }, "TOKEN",
+               "take away only the hold with this fencing token; required if several clients share the lock"),
+        OPTION({ "now", VALUE_FLAG, IN(now) },
+               .help = "end a lease at once; its lock-delay applies. Its holder goes on until it notices. Use this "
+                       "only if the holder is dead, or if the resource checks tokens."),
+        { .help = NULL },
+};
 
-        if (!tool->reason)
-                return tool_fail(EXIT_USAGE, "missing --reason: expected dlockctl break --reason TEXT NAME");
-        code = tool->token == 0 ? choose_token(tool, operands[0]) : -1;
-        if (code >= 0)
-                return code;
-        return tool_ask(tool, operands[0],
-                        &(struct tool_question){ .call = send_break, .print = print_answer, .put_json = put_answer });
-}
+const struct command break_command = {
+        COMMAND("break", "NAME", 1, 1, "Take a lock away from its holder", command_break, .changes = true,
+                .complete = { complete_locks }, .force_refusal = "break has no --force: did you mean --now?"),
+        COMMAND_OPTIONS(option_table, struct options, 0),
+        .about = "A lease can no longer be renewed: its holder is told to stop, and the lock is\n"
+                 "free when it is released or the lease expires. A lock without a lease is free at\n"
+                 "once. Only root and the user that the node runs as may do this, through a node\n"
+                 "on their own host. history shows who did it, and why.\n",
+        .notes = "--json: broken, token, owner, free_in_ms.\n",
+};

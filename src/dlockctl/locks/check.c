@@ -7,21 +7,11 @@
 #include "holder.h"
 #include "locks.h"
 
-const char check_details[] =
-        "\n"
-        "Asks one node, which can be behind the cluster for a moment. If several clients\n"
-        "share the lock, one of them is shown, with its user, host and note.\n"
-        "\n"
-        "  --consistent            include all earlier changes; needs a majority\n"
-        "  --max-age TIME          exit with 3 if the node has not heard from the leader\n"
-        "                          within TIME (up to 1h)\n"
-        "  --mine                  exit with 0 only if you hold the lock\n"
-        "  --token TOKEN           exit with 0 only if the hold with this token exists\n"
-        "  --verbose               on a terminal, also show the client id and log index\n"
-        "\n"
-        "Nobody can acquire a lost lock before its lock-delay is over. The output shows\n"
-        "how long that takes.\n"
-        "--json: lock, owner, token, slots, holders, free_in_ms, index, leader_age_ms.\n";
+struct options {
+        bool consistent, mine;
+        int64_t max_age_ms;
+        uint64_t token;
+};
 
 /* The answer to a check has only the client id. It is invalid after this. */
 static void print_holder(const struct tool *tool, const struct dlock_answer *checked)
@@ -59,6 +49,7 @@ void tool_print_check(const struct tool *tool, const struct dlock_answer *answer
 
 static void print_on_terminal(const struct tool *tool)
 {
+        const struct options *options = tool->options;
         struct dlock_answer *answer = dlock_answer_keep(tool->dlock);
         char text[DLOCK_NAME_MAX + 96], words[80], age[64];
 
@@ -70,24 +61,15 @@ static void print_on_terminal(const struct tool *tool)
         }
         if (tool->verbose)
                 (void)printf("  as of entry %" PRIu64 ", %s\n", answer->index, tool_age(answer->leader_age_ms, age));
-        else if (!tool->consistent && waiting_find_trouble(answer))
+        else if (!options->consistent && waiting_find_trouble(answer))
                 (void)printf("This may be old (%s): see dlockctl status.\n", tool_age(answer->leader_age_ms, age));
         (void)dlock_answer_free(answer);
 }
 
-static void print_answer(const struct tool *tool, const struct dlock_answer *answer)
-{
-        if (table_terminal_columns() > 0)
-                print_on_terminal(tool);
-        else
-                tool_print_check(tool, answer);
-}
-
-static void put_answer(const struct tool *tool, const struct dlock_answer *answer)
+static void put_answer(const struct dlock_answer *answer)
 {
         struct json_object *object = json_object_new_object();
 
-        (void)tool;
         json_object_object_add(object, "lock", json_object_new_string(answer->lock));
         json_object_object_add(object, "owner", tool_json_text(answer->owner));
         json_object_object_add(object, "token", tool_json_token(answer->token));
@@ -99,32 +81,66 @@ static void put_answer(const struct tool *tool, const struct dlock_answer *answe
         tool_put_json(object);
 }
 
-static int ask(const struct tool *tool, const char *lock, struct dlock_answer *ret_answer)
-{
-        const struct dlock_request request = { .operation = DLOCK_OP_CHECK, .lock = lock, .token = tool->token, .consistent = tool->consistent };
-
-        if (tool->mine && !tool->client && dlock_set_client(tool->dlock, NULL) < 0)
-                return -1;
-        return waiting_ask(tool, &request, ret_answer);
-}
-
 /* An answer that is too old is none: it never looks like a fresh one. */
 static int judge(const struct tool *tool, const struct dlock_answer *answer)
 {
-        const char *self = tool->mine ? dlock_get_client(tool->dlock) : NULL;
+        const struct options *options = tool->options;
+        const char *self = options->mine ? dlock_get_client(tool->dlock) : NULL;
         char age[64];
 
-        if (!tool->consistent && tool->max_age_ms >= 0 && (answer->leader_age_ms < 0 || answer->leader_age_ms > tool->max_age_ms))
+        if (!options->consistent && options->max_age_ms >= 0 && (answer->leader_age_ms < 0 || answer->leader_age_ms > options->max_age_ms))
                 return tool_fail(EXIT_UNKNOWN, "%s: the answer of %s is too old (%s): use --consistent or another --server", answer->lock, answer->server,
                                  tool_age(answer->leader_age_ms, age));
-        if (tool->token != 0 && answer->token != tool->token)
+        if (options->token != 0 && answer->token != options->token)
                 return EXIT_NO;
-        if (tool->mine)
+        if (options->mine)
                 return self && answer->owner && strcmp(self, answer->owner) == 0 ? EXIT_YES : EXIT_NO;
         return answer->outcome == DLOCK_YES ? EXIT_YES : EXIT_NO;
 }
 
-int command_check(struct tool *tool, char **operands)
+static int command_check(struct tool *tool, char **operands)
 {
-        return tool_ask(tool, operands[0], &(struct tool_question){ .call = ask, .print = print_answer, .put_json = put_answer, .judge = judge });
+        const struct options *options = tool->options;
+        const struct dlock_request request = { .operation = DLOCK_OP_CHECK, .lock = operands[0], .token = options->token, .consistent = options->consistent };
+        struct dlock_answer answer;
+        int code = tool_open(tool);
+
+        if (code)
+                return code;
+        if (options->mine && !tool->client && dlock_set_client(tool->dlock, NULL) < 0)
+                return tool_call_failed(tool);
+        code = tool_request(tool, &request, &answer);
+        if (code <= EXIT_NO)
+                code = judge(tool, &answer);
+        if (code > EXIT_NO)
+                return code;
+        if (tool->json)
+                put_answer(&answer);
+        else if (table_terminal_columns() > 0)
+                print_on_terminal(tool);
+        else
+                tool_print_check(tool, &answer);
+        return code;
 }
+
+#define IN(member) VALUE_IN(struct options, member)
+static const struct command_option option_table[] = {
+        OPTION({ "consistent", VALUE_FLAG, IN(consistent) }, .help = "include all earlier changes; needs a majority"),
+        OPTION({ "max-age", VALUE_DURATION, IN(max_age_ms), 0, 3600000, "a duration such as 500ms or 10s, up to 1h" },
+               "TIME", "exit with 3 if the node has not heard from the leader within TIME (up to 1h)"),
+        OPTION({ "mine", VALUE_FLAG, IN(mine) }, .help = "exit with 0 only if you hold the lock"),
+        OPTION({ "token", VALUE_NUMBER, IN(token), TOKEN_RANGE }, "TOKEN",
+               "exit with 0 only if the hold with this token exists"),
+        OPTION(TOOL_VERBOSE, .help = "on a terminal, also show the client id and log index"),
+        { .help = NULL },
+};
+
+const struct command check_command = {
+        COMMAND("check", "NAME", 1, 1, "Show who holds a lock", command_check, .complete = { complete_locks }),
+        COMMAND_OPTIONS(option_table, struct options, .max_age_ms = -1),
+        .about = "Asks one node, which can be behind the cluster for a moment. If several clients\n"
+                 "share the lock, one of them is shown, with its user, host and note.\n",
+        .notes = "Nobody can acquire a lost lock before its lock-delay is over. The output shows\n"
+                 "how long that takes.\n"
+                 "--json: lock, owner, token, slots, holders, free_in_ms, index, leader_age_ms.\n",
+};

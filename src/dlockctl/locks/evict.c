@@ -5,19 +5,9 @@
 #include "locks.h"
 #include "report/requests.h"
 
-const char evict_details[] =
-        "\n"
-        "Ends everything that the user holds or waits for: locks, leases, sessions and\n"
-        "places in queues, and the times that --once-per remembers. Leases end at once,\n"
-        "even if they are renewed. Their holders continue until they notice. The user can\n"
-        "acquire locks again afterwards, so stop the user's processes first.\n"
-        "USER is as show prints it: uid:1000 on every host, or uid:1000@web1 on one host.\n"
-        "Only root and the user that the node runs as may do this, through the node's\n"
-        "socket in /run/dlock. history shows who did it, and why.\n"
-        "\n"
-        "  --reason TEXT           why you do it (up to 255 bytes); required\n"
-        "\n"
-        "--json: evicted, user. Exit status 1: the user had nothing.\n";
+struct options {
+        const char *reason;
+};
 
 /* "uid:1000", "uid:1000@web1", or "tcp" for all clients that use TCP. */
 static bool is_user(const char *text)
@@ -25,14 +15,15 @@ static bool is_user(const char *text)
         return strcmp(text, PRINCIPAL_TCP) == 0 || principal_uid(text) != PRINCIPAL_NO_UID;
 }
 
-int command_evict(struct tool *tool, char **operands)
+static int command_evict(struct tool *tool, char **operands)
 {
-        const struct dlock_request request = request_evict(operands[0], tool->reason, (uint32_t)getppid());
+        const struct options *options = tool->options;
+        const struct dlock_request request = request_evict(operands[0], options->reason, (uint32_t)getppid());
         struct json_object *object;
         struct dlock_answer answer;
         int code;
 
-        if (!tool->reason)
+        if (!options->reason)
                 return tool_fail(EXIT_USAGE, "missing --reason: expected dlockctl evict --reason TEXT USER");
         if (!is_user(operands[0]))
                 return tool_fail(EXIT_USAGE, "invalid user %s: expected uid:1000 or uid:1000@web1", operands[0]);
@@ -55,3 +46,22 @@ int command_evict(struct tool *tool, char **operands)
         tool_put_json(object);
         return code;
 }
+
+static const struct command_option option_table[] = {
+        OPTION({ "reason", VALUE_POINTER, VALUE_IN(struct options, reason), .expected = "why you take the lock away" },
+               "TEXT", "why you do it (up to 255 bytes); required"),
+        { .help = NULL },
+};
+
+const struct command evict_command = {
+        COMMAND("evict", "USER", 1, 1, "Take away everything that a user holds", command_evict, .changes = true),
+        COMMAND_OPTIONS(option_table, struct options, 0),
+        .about = "Ends everything that the user holds or waits for: locks, leases, sessions and\n"
+                 "places in queues, and the times that --once-per remembers. Leases end at once,\n"
+                 "even if they are renewed. Their holders continue until they notice. The user can\n"
+                 "acquire locks again afterwards, so stop the user's processes first.\n"
+                 "USER is as show prints it: uid:1000 on every host, or uid:1000@web1 on one host.\n"
+                 "Only root and the user that the node runs as may do this, through the node's\n"
+                 "socket in /run/dlock. history shows who did it, and why.\n",
+        .notes = "--json: evicted, user. Exit status 1: the user had nothing.\n",
+};

@@ -9,7 +9,10 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/cleanup.h"
 #include "base/os/clock.h"
+#include "dlockctl/options.h"
+#include "dlockctl/suggest.h"
 #include "locks.h"
 #include "target.h"
 
@@ -21,29 +24,10 @@
 #define EXIT_NOT_RUN 126
 #define EXIT_NOT_FOUND 127
 
-const char fence_details[] =
-        "\n"
-        "Protects a resource from a former lock holder that still writes. FILE, next to\n"
-        "the resource, stores the highest fencing token that was accepted. A lower token\n"
-        "is refused. No server is asked.\n"
-        "\n"
-        "  --token TOKEN           fencing token of the grant (default: $DLOCK_TOKEN)\n"
-        "  --into PATH             replace PATH with the output of COMMAND, unless that\n"
-        "                          fails or the token is refused; without COMMAND,\n"
-        "                          replace it with standard input\n"
-        "  COMMAND...              run COMMAND if the token is accepted, and exit with\n"
-        "                          its status; without --into, no other token is\n"
-        "                          accepted until it ends\n"
-        "\n"
-        "In a pipe, dlockctl cannot see whether the program that writes the input failed.\n"
-        "--json: accepted, token, highest.\n"
-        "\n"
-        "Exit status with COMMAND: that of COMMAND, or\n"
-        "  121  token refused\n"
-        "  122  wrong usage, or a local error\n"
-        "  124  FILE is in use\n"
-        "  126  the command cannot be run\n"
-        "  127  the command was not found\n";
+struct options {
+        uint64_t token;
+        const char *into;
+};
 
 struct fence {
         const char *file;
@@ -55,10 +39,11 @@ struct fence {
 
 static int find_token(const struct tool *tool, uint64_t *ret_token)
 {
+        const struct options *options = tool->options;
         const char *given = getenv("DLOCK_TOKEN");
 
-        *ret_token = tool->token;
-        if (tool->token)
+        *ret_token = options->token;
+        if (options->token)
                 return EXIT_YES;
         if (!given || !*given)
                 return tool_fail(EXIT_USAGE, "no fencing token: expected --token TOKEN or the variable DLOCK_TOKEN");
@@ -236,11 +221,12 @@ static int check_before(const struct tool *tool, struct fence *fence)
 
 static int put_into_place(const struct tool *tool, struct fence *fence)
 {
+        const struct options *options = tool->options;
         struct target target = { .fd = -1 };
-        int code = check_apart(fence->file, tool->into);
+        int code = check_apart(fence->file, options->into);
 
         if (code == EXIT_YES)
-                code = target_begin(&target, tool->into, TARGET_SHARED);
+                code = target_begin(&target, options->into, TARGET_SHARED);
         if (code == EXIT_YES && fence->command)
                 code = check_before(tool, fence);
         if (code == EXIT_YES)
@@ -250,7 +236,7 @@ static int put_into_place(const struct tool *tool, struct fence *fence)
                 code = ask_fence(tool, fence);
         /* Neither file may have existed before. */
         if (code == EXIT_YES)
-                code = check_apart(fence->file, tool->into);
+                code = check_apart(fence->file, options->into);
         if (code == EXIT_YES)
                 code = target_finish(&target);
         if (code <= EXIT_NO)
@@ -259,8 +245,9 @@ static int put_into_place(const struct tool *tool, struct fence *fence)
         return code;
 }
 
-int command_fence(struct tool *tool, char **operands)
+static int command_fence(struct tool *tool, char **operands)
 {
+        const struct options *options = tool->options;
         struct fence fence = { .file = operands[0], .command = operands[1] ? operands + 1 : NULL, .fd = -1 };
         int code;
 
@@ -270,10 +257,58 @@ int command_fence(struct tool *tool, char **operands)
                 return tool_fail(EXIT_USAGE, "--json cannot be used with a COMMAND: expected one of them");
         code = find_token(tool, &fence.token);
         if (code == EXIT_YES)
-                code = tool->into ? put_into_place(tool, &fence) : check(tool, &fence);
+                code = options->into ? put_into_place(tool, &fence) : check(tool, &fence);
         if (fence.fd >= 0)
                 (void)close(fence.fd);
         if (fence.status != 0)
                 return fence.status;
         return fence.command && code != EXIT_YES ? EXIT_BESIDE + code : code;
 }
+
+static bool is_misplaced_program(_unused_ const struct tool *tool, const char *name)
+{
+        return suggest_begins_command(name);
+}
+
+static int check_line(struct command_line *line)
+{
+        const char *meant = options_doubt_name(line);
+
+        if (meant)
+                (void)tool_fail(0, "warning: the program %s is taken as the FILE; if that is missing, write: %s",
+                                line->program, meant);
+        return -1;
+}
+
+#define IN(member) VALUE_IN(struct options, member)
+static const struct command_option option_table[] = {
+        OPTION({ "token", VALUE_NUMBER, IN(token), TOKEN_RANGE }, "TOKEN",
+               "fencing token of the grant (default: $DLOCK_TOKEN)"),
+        OPTION({ "into", VALUE_POINTER, IN(into) }, "PATH",
+               "replace PATH with the output of COMMAND, unless that fails or the token is refused; without "
+               "COMMAND, replace it with standard input",
+               .complete = complete_files),
+        { .word = "COMMAND...",
+          "run COMMAND if the token is accepted, and exit with its status; without --into, no other token"
+          " is\naccepted until it ends" },
+        { .help = NULL },
+};
+
+const struct command fence_command = {
+        COMMAND("fence", "FILE [COMMAND...]", 1, INT_MAX, "Refuse former holders of a lock", command_fence,
+                .changes = true, .complete = { complete_files }, .check = check_line, .name_at = 1, .program_at = 2,
+                .noun = "fence's file", .is_misplaced_program = is_misplaced_program),
+        COMMAND_OPTIONS(option_table, struct options, 0),
+        .about = "Protects a resource from a former lock holder that still writes. FILE, next to\n"
+                 "the resource, stores the highest fencing token that was accepted. A lower token\n"
+                 "is refused. No server is asked.\n",
+        .notes = "In a pipe, dlockctl cannot see whether the program that writes the input failed.\n"
+                 "--json: accepted, token, highest.\n"
+                 "\n"
+                 "Exit status with COMMAND: that of COMMAND, or\n"
+                 "  121  token refused\n"
+                 "  122  wrong usage, or a local error\n"
+                 "  124  FILE is in use\n"
+                 "  126  the command cannot be run\n"
+                 "  127  the command was not found\n",
+};

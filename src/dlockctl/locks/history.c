@@ -19,26 +19,11 @@
 /* The command, the titles, the hint and the next prompt share the screen with the rows. */
 #define LINES_AROUND 4
 
-const char history_details[] =
-        "\n"
-        "NAME limits the list to one lock. The log keeps recent changes only. What\n"
-        "operators did stays for 10,000 such entries, and the top says since when.\n"
-        "Each line shows when a request came, its kind, the lock, the user and the host.\n"
-        "On a terminal, a client id that somebody chose follows: root@web1 as alice.\n"
-        "A waiter that gets the lock has a line of its own, \"granted\".\n"
-        "A terminal gets the last screenful, without internal entries. A pipe gets all.\n"
-        "\n"
-        "  -n, --last N            show only the newest N changes\n"
-        "  --since TIME            show the changes from then on: 2h, today, yesterday,\n"
-        "                          14:30, 2027-01-31 or '2027-01-31 14:30'\n"
-        "  --all                   show all entries, also internal ones and those of\n"
-        "                          nodes, on a terminal too\n"
-        "  --wide                  show long texts whole, as on a very wide terminal\n"
-        "\n"
-        "--json: index, term, kind, lock, client, token, detail, cluster_ms, wall_ms,\n"
-        "user, host, host_verified, note, granted, in one object per change. granted has\n"
-        "lock, owner, token, host, host_verified and note of each waiter that got a lock\n"
-        "by this change.\n";
+struct options {
+        uint64_t since_wall_ms; /* first, for history_parse_since */
+        uint64_t last;
+        bool all, wide;
+};
 
 /* A waiter that got a lock by this entry. */
 struct grant {
@@ -279,16 +264,19 @@ static const struct grant *next_grant(const struct grants *grants, const struct 
 
 static bool is_wanted(const struct history *history, const struct dlock_event *event)
 {
-        return event->wall_ms >= history->tool->history.since_wall_ms;
+        const struct options *options = history->tool->options;
+
+        return event->wall_ms >= options->since_wall_ms;
 }
 
 /* A terminal hides the bookkeeping of the cluster. It still shows the waiters that such an entry has served. */
 static bool is_hidden(const struct history *history, const struct dlock_event *event)
 {
+        const struct options *options = history->tool->options;
         static const char *const kinds[] = { "noop", "configuration", "address", "client", "cancel",
                                              "open", "keep",          "grant",   "begin" };
 
-        if (history->columns == 0 || history->tool->json || history->tool->all)
+        if (history->columns == 0 || history->tool->json || options->all)
                 return false;
         for (size_t i = 0; i < ARRAY_SIZE(kinds); i++)
                 if (strcmp(event->kind, kinds[i]) == 0)
@@ -309,9 +297,10 @@ static size_t weigh(const struct history *history, const struct page *page, cons
 
 static void show_event(struct history *history, const struct page *page, size_t at, size_t next)
 {
+        const struct options *options = history->tool->options;
         const struct dlock_event *event = &page->answer->events[at];
         struct json_object *object = history->tool->json ? describe_event(event) : NULL;
-        bool is_for_people = history->tool->wide || history->columns > 0;
+        bool is_for_people = options->wide || history->columns > 0;
         const struct grant *grant;
 
         history->has_shown = true;
@@ -343,6 +332,8 @@ static void drop_first_page(struct history *history)
 /* Shows the newest events of the pages that are within the limit, and frees the pages. */
 static void show_pages(struct history *history)
 {
+        const struct options *options = history->tool->options;
+
         for (; history->count > 0; drop_first_page(history)) {
                 const struct page *page = history->pages;
 
@@ -357,7 +348,7 @@ static void show_pages(struct history *history)
                         history->weight -= weight;
                 }
         }
-        table_print(&history->table, history->tool->wide ? 0 : history->columns);
+        table_print(&history->table, options->wide ? 0 : history->columns);
 }
 
 /* Takes over the answer that the handle has just returned. Drops the older pages that are beyond the limit. */
@@ -399,14 +390,15 @@ static void describe_span(const struct dlock_answer *answer, char *text, size_t 
 static void choose_limit(struct history *history)
 {
         const struct tool *tool = history->tool;
+        const struct options *options = tool->options;
         int lines = table_terminal_lines();
 
         history->fills_screen =
-                lines > 0 && !tool->json && !tool->all && tool->history.last == 0 && tool->history.since_wall_ms == 0;
+                lines > 0 && !tool->json && !options->all && options->last == 0 && options->since_wall_ms == 0;
         if (history->fills_screen)
                 history->limit = (uint64_t)MAX(lines - LINES_AROUND, 1);
         else
-                history->limit = tool->history.last != 0 ? tool->history.last : UINT64_MAX;
+                history->limit = options->last != 0 ? options->last : UINT64_MAX;
 }
 
 /* Without a limit, each page is shown when it comes. Returns what to exit with. */
@@ -437,8 +429,9 @@ static int read_pages(struct history *history, const char *lock, bool *ret_is_em
         return EXIT_YES;
 }
 
-int command_history(struct tool *tool, char **operands)
+static int command_history(struct tool *tool, char **operands)
 {
+        const struct options *options = tool->options;
         static const char *const titles[] = { "TIME", "EVENT", "LOCK", "WHO", "TOKEN", "NOTE", NULL };
         struct history history = { .tool = tool,
                                    .table = { .titles = titles, .whole = 1, .state = 2 },
@@ -460,7 +453,37 @@ int command_history(struct tool *tool, char **operands)
         if (code == EXIT_YES && is_empty && operands[0] && !tool->json)
                 (void)tool_fail(0, "%s: the log has no change of this lock; dlockctl history lists those of all locks",
                                 operands[0]);
-        else if (code == EXIT_YES && !history.has_shown && history.columns > 0 && !tool->json && !tool->all)
+        else if (code == EXIT_YES && !history.has_shown && history.columns > 0 && !tool->json && !options->all)
                 (void)printf("(no changes of locks: --all also shows internal entries)\n");
         return code;
 }
+
+#define IN(member) VALUE_IN(struct options, member)
+static const struct command_option option_table[] = {
+        OPTION({ "last", VALUE_NUMBER, IN(last), 1, LIMIT_TOKEN, "a number from 1 on" }, "N",
+               "show only the newest N changes", 'n'),
+        OPTION({ "since", .parse = history_parse_since,
+                 .expected = "a duration such as 2h, or today, yesterday, 14:30, 2027-01-31 or '2027-01-31 14:30'" },
+               "TIME", "show the changes from then on: 2h, today, yesterday, 14:30, 2027-01-31 or '2027-01-31 14:30'",
+               .since = 1),
+        OPTION({ "all", VALUE_FLAG, IN(all) },
+               .help = "show all entries, also internal ones and those of nodes, on a terminal too"),
+        OPTION({ "wide", VALUE_FLAG, IN(wide) }, .help = "show long texts whole, as on a very wide terminal"),
+        { .help = NULL },
+};
+
+const struct command history_command = {
+        COMMAND("history", "[NAME]", 0, 1, "List past changes of locks", command_history,
+                .complete = { complete_locks }),
+        COMMAND_OPTIONS(option_table, struct options, 0),
+        .about = "NAME limits the list to one lock. The log keeps recent changes only. What\n"
+                 "operators did stays for 10,000 such entries, and the top says since when.\n"
+                 "Each line shows when a request came, its kind, the lock, the user and the host.\n"
+                 "On a terminal, a client id that somebody chose follows: root@web1 as alice.\n"
+                 "A waiter that gets the lock has a line of its own, \"granted\".\n"
+                 "A terminal gets the last screenful, without internal entries. A pipe gets all.\n",
+        .notes = "--json: index, term, kind, lock, client, token, detail, cluster_ms, wall_ms,\n"
+                 "user, host, host_verified, note, granted, in one object per change. granted has\n"
+                 "lock, owner, token, host, host_verified and note of each waiter that got a lock\n"
+                 "by this change.\n",
+};

@@ -53,7 +53,7 @@ static bool parse_moment(const char *text, time_t now, time_t *ret_time)
         return false;
 }
 
-bool history_parse_since(const char *text, void *tool)
+bool history_parse_since(const char *text, void *ret_wall_ms)
 {
         uint64_t now_ms = clock_wall_ms(), age_ms, since_ms;
         time_t moment;
@@ -64,6 +64,6 @@ bool history_parse_since(const char *text, void *tool)
                 since_ms = moment > 0 ? (uint64_t)moment * 1000 : 0;
         else
                 return false;
-        ((struct tool *)tool)->history.since_wall_ms = MAX(since_ms, (uint64_t)1);
+        *(uint64_t *)ret_wall_ms = MAX(since_ms, (uint64_t)1);
         return true;
 }

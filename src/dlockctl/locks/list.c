@@ -5,21 +5,9 @@
 #include "dlockctl/user_text.h"
 #include "locks.h"
 
-const char list_details[] =
-        "\n"
-        "PREFIX limits the list to locks whose names begin with it.\n"
-        "On a terminal, each line shows the lock, the user and host that hold it, since\n"
-        "when, how many clients wait, and the note. Long texts are cut to fit.\n"
-        "A client id that somebody chose follows the host: root@web1 as alice.\n"
-        "A host with a question mark is what the client reported: no node verified it.\n"
-        "In a pipe, each line has LOCK, OWNER (the client id), TOKEN, HELD, SINCE,\n"
-        "SESSION, TTL, LEFT, WAITING and HOLDERS.\n"
-        "\n"
-        "  --wide                  show long texts whole, as on a very wide terminal\n"
-        "\n"
-        "--json: lock, owner, token, held_ms, since_wall_ms, session, ttl_ms,\n"
-        "lock_delay_ms, expires_ms, lease, fixed, broken, user, host, host_verified,\n"
-        "unit, pid, note, waiting, slots, holders, in one object per holder.\n";
+struct options {
+        bool wide;
+};
 
 /* "1": exclusive; "4 shared"; "2 of 3". */
 static const char *format_holders(const struct dlock_row *row, char buffer[32])
@@ -74,6 +62,7 @@ static void print_page(const struct dlock_answer *answer, bool first)
 
 static void print_page_for_people(const struct tool *tool, const struct dlock_answer *answer)
 {
+        const struct options *options = tool->options;
         static const char *const titles[] = { "LOCK", "HOLDER", "SINCE", "WAITING", "NOTE", NULL };
         struct table table = { .titles = titles, .whole = 3 };
         char who[USER_TEXT_SIZE], host[USER_TEXT_SIZE], since[48], waiting[16];
@@ -88,7 +77,7 @@ static void print_page_for_people(const struct tool *tool, const struct dlock_an
                 (void)snprintf(waiting, sizeof(waiting), "%" PRIu32, row->waiting);
                 table_add(&table, (const char *const[]){ row->lock, who, since, waiting, row->note });
         }
-        table_print(&table, tool->wide ? 0 : table_terminal_columns());
+        table_print(&table, options->wide ? 0 : table_terminal_columns());
 }
 
 /* An empty list, and the loss of the majority, need words. */
@@ -115,9 +104,10 @@ static void put_row(const struct dlock_row *row)
         tool_put_json(object);
 }
 
-int command_list(struct tool *tool, char **operands)
+static int command_list(struct tool *tool, char **operands)
 {
-        bool is_for_people = !tool->json && (tool->wide || table_terminal_columns() > 0), first = true;
+        const struct options *options = tool->options;
+        bool is_for_people = !tool->json && (options->wide || table_terminal_columns() > 0), first = true;
         char after[DLOCK_NAME_MAX + 1] = "";
         struct dlock_request request = { .operation = DLOCK_OP_LIST, .lock = operands[0], .after = after };
         struct dlock_answer answer;
@@ -145,3 +135,24 @@ int command_list(struct tool *tool, char **operands)
                 print_end(tool, operands[0], first);
         return EXIT_YES;
 }
+
+static const struct command_option option_table[] = {
+        OPTION({ "wide", VALUE_FLAG, VALUE_IN(struct options, wide) },
+               .help = "show long texts whole, as on a very wide terminal"),
+        { .help = NULL },
+};
+
+const struct command list_command = {
+        COMMAND("list", "[PREFIX]", 0, 1, "List the locks that are held", command_list, .complete = { complete_locks }),
+        COMMAND_OPTIONS(option_table, struct options, 0),
+        .about = "PREFIX limits the list to locks whose names begin with it.\n"
+                 "On a terminal, each line shows the lock, the user and host that hold it, since\n"
+                 "when, how many clients wait, and the note. Long texts are cut to fit.\n"
+                 "A client id that somebody chose follows the host: root@web1 as alice.\n"
+                 "A host with a question mark is what the client reported: no node verified it.\n"
+                 "In a pipe, each line has LOCK, OWNER (the client id), TOKEN, HELD, SINCE,\n"
+                 "SESSION, TTL, LEFT, WAITING and HOLDERS.\n",
+        .notes = "--json: lock, owner, token, held_ms, since_wall_ms, session, ttl_ms,\n"
+                 "lock_delay_ms, expires_ms, lease, fixed, broken, user, host, host_verified,\n"
+                 "unit, pid, note, waiting, slots, holders, in one object per holder.\n",
+};

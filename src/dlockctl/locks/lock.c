@@ -13,9 +13,16 @@
 #include "dlockctl/user_text.h"
 #include "locks.h"
 
+struct options {
+        struct terms terms;
+        pid_t hold_for;
+};
+
 /* For questions whose answer is only printed. */
 #define LOOK_MS 2000
 
+/* The terms of the options, completed for the request. */
+static struct terms plan;
 /* For --hold-for. */
 static struct keeper keeper = { .process = -1 };
 
@@ -73,7 +80,7 @@ static void put_refusals(struct json_object *object)
 static void print_answer(const struct tool *tool, const struct dlock_answer *answer)
 {
         const char *client = dlock_get_client(tool->dlock);
-        char life[96], mode[24], words[80], label[TOOL_LABEL_SIZE];
+        char life[96], mode[24], words[80], label[TERMS_LABEL_SIZE];
 
         if (tool->quiet) {
                 if (answer->outcome == DLOCK_YES)
@@ -81,20 +88,20 @@ static void print_answer(const struct tool *tool, const struct dlock_answer *ans
                 return;
         }
         /* After a wait, the first line says why it ended. */
-        if (refusal_count > 0 && tool->wait_ms == 0) {
+        if (refusal_count > 0 && plan.wait_ms == 0) {
                 print_refusals(tool);
                 return;
         }
-        tool_print(stdout, tool_label(tool, answer->lock, label));
+        tool_print(stdout, terms_label(&plan, answer->lock, label));
         if (answer->outcome == DLOCK_YES)
-                (void)printf(": granted%s, token %" PRIu64, tool_mode(tool->slots, mode), answer->token);
+                (void)printf(": granted%s, token %" PRIu64, tool_mode(plan.slots, mode), answer->token);
         else if (answer->cause == DLOCK_CAUSE_TOO_SOON)
                 (void)printf(": %s, token %" PRIu64, answer->reason, answer->token);
         else if (answer->timed_out && answer->owner)
                 (void)printf(": %s: held%s%s, token %" PRIu64, answer->reason, tool_mode(answer->slots, mode), client && strcmp(answer->owner, client) == 0 ? " by you" : "", answer->token);
         else if (answer->timed_out && answer->free_in_ms > 0)
                 (void)printf(": %s: %s", answer->reason, tool_free(answer, words));
-        else if (tool->extra_lock_count > 0 && answer->cause == DLOCK_CAUSE_RESERVED)
+        else if (plan.extra_lock_count > 0 && answer->cause == DLOCK_CAUSE_RESERVED)
                 (void)printf(": one of them %s", answer->reason + strnlen(answer->reason, strlen("it ")));
         else if (!answer->owner)
                 (void)printf(": %s", answer->reason);       /* not granted in time, or in its lock-delay */
@@ -104,14 +111,14 @@ static void print_answer(const struct tool *tool, const struct dlock_answer *ans
                 (void)printf(": held%s, token %" PRIu64, tool_mode(answer->slots, mode), answer->token);
         if (answer->owner)
                 print_owner(tool, answer);
-        if (answer->outcome == DLOCK_YES && tool->hold_for)
-                (void)printf(", until process %d ends\n", tool->hold_for);
+        if (answer->outcome == DLOCK_YES && keeper.pid)
+                (void)printf(", until process %d ends\n", keeper.pid);
         else
                 (void)printf("%s\n", tool_life(answer, life));
         print_refusals(tool);
 }
 
-static void put_answer(const struct tool *tool, const struct dlock_answer *answer)
+static void put_answer(const struct dlock_answer *answer)
 {
         struct json_object *object = json_object_new_object();
         bool granted = answer->outcome == DLOCK_YES;
@@ -120,16 +127,16 @@ static void put_answer(const struct tool *tool, const struct dlock_answer *answe
         /* Never the token of the holder: a script that ignores "granted" must not use it. */
         json_object_object_add(object, "token", tool_json_token(granted ? answer->token : 0));
         json_object_object_add(object, "owner", tool_json_text(answer->owner));
-        json_object_object_add(object, "slots", granted ? tool_json_slots(true, tool->slots) : tool_json_slots(answer->holders > 0, answer->slots));
+        json_object_object_add(object, "slots", granted ? tool_json_slots(true, plan.slots) : tool_json_slots(answer->holders > 0, answer->slots));
         json_object_object_add(object, "holders", tool_json_token(answer->holders));
         json_object_object_add(object, "too_soon", json_object_new_boolean(answer->cause == DLOCK_CAUSE_TOO_SOON));
         json_object_object_add(object, "free_in_ms", tool_json_token(answer->free_in_ms));
         json_object_object_add(object, "timed_out", json_object_new_boolean(answer->timed_out));
         json_object_object_add(object, "reason", granted ? NULL : tool_json_text(answer->reason));
         tool_json_cause(object, answer->cause);
-        tool_json_life(object, tool, answer);
-        tool_json_locks(object, tool, answer->lock);
-        if (tool->extra_lock_count > 0 && !granted)
+        tool_json_life(object, plan.ttl_ms, answer);
+        terms_json_locks(object, &plan, answer->lock);
+        if (plan.extra_lock_count > 0 && !granted)
                 put_refusals(object);
         tool_put_json(object);
 }
@@ -181,7 +188,7 @@ static void leave_nothing(const struct tool *tool, const char *first, const stru
                 (void)tool_fail(0, "%s: outcome unknown: %s", first, answer->reason);
         if (answer->outcome != DLOCK_YES)
                 return;
-        for (size_t i = 0; (lock = tool_lock_of(tool, first, i)); i++) {
+        for (size_t i = 0; (lock = terms_lock_of(&plan, first, i)); i++) {
                 why = dlock_release_token(tool->dlock, lock, token, &released) < 0 ? dlock_get_error(tool->dlock) : released.reason;
                 if (*why)
                         (void)tool_fail(0, "%s: acquired, token %" PRIu64 ", and maybe not released: %s", lock, token, why);
@@ -191,7 +198,7 @@ static void leave_nothing(const struct tool *tool, const char *first, const stru
 static int wait_for(const struct tool *tool, const struct dlock_request *request, struct dlock_answer *ret_answer)
 {
         struct stop stop = { .signals = -1, .process = keeper.process };
-        struct waiting waiting = { .tool = tool, .dlock = tool->dlock, .lock = request->lock,
+        struct waiting waiting = { .tool = tool, .terms = &plan, .dlock = tool->dlock, .lock = request->lock,
                                    .pause = pause_for, .data = &stop };
         int r = 0;
 
@@ -247,7 +254,7 @@ static void look_at_each(const struct tool *tool, const char *first)
         struct dlock_request request = { .operation = DLOCK_OP_CHECK, .timeout_ms = LOOK_MS };
         struct dlock_answer check;
 
-        for (size_t i = 0; (request.lock = tool_lock_of(tool, first, i)); i++) {
+        for (size_t i = 0; (request.lock = terms_lock_of(&plan, first, i)); i++) {
                 if (dlock_ask(tool->dlock, &request, &check) < 0 || (check.outcome != DLOCK_YES && check.outcome != DLOCK_NO))
                         return;
                 if (check.outcome == DLOCK_YES || check.free_in_ms > 0)
@@ -258,22 +265,22 @@ static void look_at_each(const struct tool *tool, const char *first)
 static int ask(const struct tool *tool, const char *lock, struct dlock_answer *ret_answer)
 {
         /* This program ends at once, so the lock belongs to its parent process. */
-        const uint32_t lock_delay_ms = tool->ttl_ms ? tool_lock_delay_ms(tool, tool->ttl_ms, 0) : 0;
-        const struct dlock_request request = { .operation = DLOCK_OP_PREEMPT, .lock = lock, .ttl_ms = tool->ttl_ms, .lock_delay_ms = lock_delay_ms, .period_ms = tool->period_ms, .wait_ms = tool->wait_ms,
-                                               .slots = tool->slots, .further = tool->extra_locks, .further_count = tool->extra_lock_count, .note = tool->note, .consistent = 1, .pid = (uint32_t)(tool->hold_for ? tool->hold_for : getppid()) };
+        const uint32_t lock_delay_ms = plan.ttl_ms ? terms_lock_delay_ms(&plan, plan.ttl_ms, 0) : 0;
+        const struct dlock_request request = { .operation = DLOCK_OP_PREEMPT, .lock = lock, .ttl_ms = plan.ttl_ms, .lock_delay_ms = lock_delay_ms, .period_ms = plan.period_ms, .wait_ms = plan.wait_ms,
+                                               .slots = plan.slots, .further = plan.extra_locks, .further_count = plan.extra_lock_count, .note = plan.note, .consistent = 1, .pid = (uint32_t)(keeper.pid ? keeper.pid : getppid()) };
         char differ[LEASE_SLOTS_BYTES];
         int r = wait_for(tool, &request, ret_answer);
 
         if (r < 0 || ret_answer->outcome != DLOCK_NO)
                 return r;
         refused = dlock_answer_keep(tool->dlock);
-        if (tool->extra_lock_count > 0)
+        if (plan.extra_lock_count > 0)
                 look_at_each(tool, lock);
         else if (refused->timed_out)
                 look_who_has_it(tool, lock, ret_answer);
         else
                 look_at_holders(tool, lock, ret_answer);
-        if (!tool->quiet && *lease_compare_slots(tool->slots, ret_answer->slots, differ))
+        if (!tool->quiet && *lease_compare_slots(plan.slots, ret_answer->slots, differ))
                 (void)tool_fail(0, "%s: %s", lock, differ);
         return r;
 }
@@ -296,40 +303,127 @@ static int keep(const struct tool *tool, const struct dlock_answer *answer)
  * checked, because their host may get a program of any name. */
 static bool is_command(const struct tool *tool, const char *word)
 {
-        return !tool->exact_name && waiting_is_watched(tool) && suggest_is_program(word);
+        return !plan.exact_name && waiting_is_watched(tool) && suggest_is_program(word);
 }
 
-int command_preempt(struct tool *tool, char **operands)
+static int acquire(const struct tool *tool, const char *lock)
 {
-        struct tool_question question = { .call = ask, .print = print_answer, .put_json = put_answer };
-        bool waits = tool->wait_ms > 0;
-        int code = tool->hold_for ? keeper_begin(&keeper, tool, operands[0]) : 0;
+        char label[TERMS_LABEL_SIZE];
+        struct dlock_answer answer;
+        int code;
 
+        if (ask(tool, lock, &answer) < 0)
+                return tool_call_failed(tool);
+        answer.lock = terms_label(&plan, lock, label);
+        code = tool_outcome(&answer);
+        answer.lock = lock;
+        if (code <= EXIT_NO && keeper.pid)
+                code = keep(tool, &answer);
+        if (tool_wants_json(tool, code, &answer))
+                put_answer(&answer);
+        else if (code <= EXIT_NO)
+                print_answer(tool, &answer);
+        return code;
+}
+
+static int command_preempt(struct tool *tool, char **operands)
+{
+        const struct options *options = tool->options;
+        int code;
+
+        plan = options->terms;
+        keeper = (struct keeper){ tool, &plan, options->hold_for, operands[0], .process = -1 };
+        code = keeper.pid ? keeper_begin(&keeper) : 0;
         if (code)
                 return code;
         if (is_command(tool, operands[1]))
                 return tool_fail(EXIT_USAGE, "%s is a program: expected dlockctl run %s %s, or --exact-name for a lock of that name", operands[1], operands[0], operands[1]);
-        if (tool->hold_for) {
-                tool->ttl_ms = keeper.times.ttl_ms;
-                tool->lock_delay_ms = keeper.times.lock_delay_ms;
-                question.judge = keep;
+        if (keeper.pid) {
+                plan.ttl_ms = keeper.times.ttl_ms;
+                plan.lock_delay_ms = keeper.times.lock_delay_ms;
         }
-        if (tool->lock_delay_ms >= 0 && tool->ttl_ms == 0)
+        if (plan.lock_delay_ms >= 0 && plan.ttl_ms == 0)
                 return tool_fail(EXIT_USAGE, "invalid --lock-delay: expected a lease, with --ttl TIME");
-        for (char **further = operands + 1; *further; further++)
-                tool_add_lock(tool, *further);
         code = tool_open(tool);
         if (code)
                 return code;
         /* The refusal is then that of a request that does not wait. */
-        if (callers_block(tool, tool->dlock, operands[0], tool->wait_ms))
-                tool->wait_ms = 0;
-        code = tool_ask(tool, operands[0], &question);
+        if (callers_block(&plan, tool->dlock, operands[0], plan.wait_ms))
+                plan.wait_ms = 0;
+        code = acquire(tool, operands[0]);
         refused = dlock_answer_free(refused);
         while (refusal_count > 0)
                 (void)dlock_answer_free(refusals[--refusal_count]);
         /* Someone who waited was told already, and several locks can have several holders. */
-        if (code == EXIT_NO && !waits && tool->extra_lock_count == 0)
+        if (code == EXIT_NO && options->terms.wait_ms == 0 && plan.extra_lock_count == 0)
                 waiting_tell_holder(tool, operands[0]);
         return code;
 }
+
+/* "lock db -- backup.sh" acquires two locks. At a terminal, command_preempt refuses it. */
+static void warn_of_program(const struct command_line *line)
+{
+        char **word = line->words, text[1024] = "dlockctl run";
+
+        while (*word && strcmp(*word, "--") != 0)
+                word++;
+        if (!*word || word[1] == line->operands[0] || waiting_is_watched(&line->tool) || !suggest_is_program(word[1]))
+                return;
+        suggest_add_word(text, sizeof(text), line->operands[0]);
+        for (char **rest = word; *rest; rest++)
+                suggest_add_word(text, sizeof(text), *rest);
+        (void)tool_fail(0, "warning: the program %s is taken as the name of a lock; to run it, write: %s", word[1],
+                        text);
+}
+
+static int check_line(struct command_line *line)
+{
+        struct options *options = line->options;
+        int code;
+
+        for (int i = 1; i < line->count; i++)
+                (void)terms_add_lock(line->operands[i], &options->terms);
+        code = terms_check_names(&options->terms, line->operands[0]);
+        if (code < 0 && line->count > 0 && !options->terms.exact_name)
+                warn_of_program(line);
+        return code;
+}
+
+static const struct command_option option_table[] = {
+        OPTION(TERM_WAIT,
+               .help = "wait in the queue of a held lock, for TIME or without a limit; first come, first served"),
+        OPTION(TERM_TRY, .help = "do not wait (default)"),
+        OPTION(TERM_TTL, .help = "make it a lease: the lock expires unless it is renewed within TIME (1s to 24h)"),
+        OPTION(TERM_LOCK_DELAY,
+               .help = "after a lease is lost, nobody can acquire the lock for TIME, so that writes of the old holder "
+                       "can finish\n(up to 10min; default: 1 s and 1 % of the ttl)"),
+        OPTION(TERM_ONCE_PER, .help = "refuse if a request with --once-per got the lock within TIME (1s to 366d)"),
+        OPTION(TERM_EXCLUSIVE, .help = "hold the lock alone (default)"),
+        OPTION(TERM_SHARED, .help = "share the lock with other --shared holders"),
+        OPTION(TERM_SLOTS, .help = "share the lock with up to N holders in all, which give the same N (1 to 4096)"),
+        OPTION({ "hold-for", VALUE_NUMBER, VALUE_IN(struct options, hold_for), 1, INT_MAX,
+                 "the number of a process, such as $$ in a script" },
+               "PID",
+               "for scripts, with $$: renew the lease until process PID ends, then release it; if the lease is"
+               " lost, send SIGTERM to PID and its child processes"),
+        OPTION(TERM_NOTE, .help = "tell people what the lock is for (up to 255 bytes)"),
+        OPTION(TERM_EXACT_NAME,
+               .help = "accept a name that is easily mistaken for another one: not in NFC, with invisible characters, "
+                       "or with a space at either end"),
+        OPTION(TOOL_QUIET, .help = "print only the token of an acquired lock"),
+        OPTION(TOOL_VERBOSE, .help = "on a terminal, also show generated client ids"),
+        { .help = NULL },
+};
+
+const struct command lock_command = {
+        COMMAND("lock", "NAME...", 1, INT_MAX, "Acquire a lock, or several at once", command_preempt, .changes = true,
+                .other_name = "preempt", .complete_more = complete_locks, .check = check_line),
+        COMMAND_OPTIONS(option_table, struct options, TERMS_DEFAULTS),
+        .about = "Prints the fencing token of the lock, which is higher than all tokens before.\n"
+                 "Refuses a lock that is held, even if you hold it. With several names, up to 8,\n"
+                 "you get all of the locks or none.\n",
+        .notes = "--shared, --slots and --once-per are for a single lock.\n"
+                 "--json: granted, token, owner, slots, holders, too_soon, free_in_ms, timed_out,\n"
+                 "reason, session, ttl_ms, deadline_boottime_ms; with several names also locks,\n"
+                 "and if refused held, with the lock and owner of each held lock.\n",
+};

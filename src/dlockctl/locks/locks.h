@@ -9,21 +9,5 @@
 
 #include "dlockctl/tool.h"
 
-int command_bench(struct tool *tool, char **operands);
-int command_break(struct tool *tool, char **operands);
-int command_check(struct tool *tool, char **operands);
-int command_evict(struct tool *tool, char **operands);
-int command_fence(struct tool *tool, char **operands);
-int command_history(struct tool *tool, char **operands);
-int command_list(struct tool *tool, char **operands);
-int command_preempt(struct tool *tool, char **operands);
-int command_renew(struct tool *tool, char **operands);
-int command_reset_period(struct tool *tool, char **operands);
-int command_show(struct tool *tool, char **operands);
-int command_release(struct tool *tool, char **operands);
-
-/* Reads the value of --since into a struct tool. False: it is no time. */
-bool history_parse_since(const char *text, void *tool);
-
-extern const char bench_details[], break_details[], check_details[], evict_details[], fence_details[],
-        history_details[], list_details[], reset_period_details[], show_details[];
+/* Reads the value of --since into a uint64_t. False: it is no time. */
+bool history_parse_since(const char *text, void *ret_wall_ms);

@@ -3,32 +3,57 @@
 #include "dlockctl/lease/waiting.h"
 #include "locks.h"
 
-static void print_answer(const struct tool *tool, const struct dlock_answer *answer)
+struct options {
+        uint32_t ttl_ms;
+};
+
+static void print_answer(uint64_t token, const struct dlock_answer *answer)
 {
         char life[96];
 
-        (void)printf("%" PRIu64 ": %s%s\n", tool->token, answer->outcome == DLOCK_YES ? "renewed" : "not renewed, it has ended", tool_life(answer, life));
+        (void)printf("%" PRIu64 ": %s%s\n", token, answer->outcome == DLOCK_YES ? "renewed" : "not renewed, it has ended", tool_life(answer, life));
 }
 
-static void put_answer(const struct tool *tool, const struct dlock_answer *answer)
+static void put_answer(uint32_t ttl_ms, const struct dlock_answer *answer)
 {
         struct json_object *object = json_object_new_object();
 
         json_object_object_add(object, "renewed", json_object_new_boolean(answer->outcome == DLOCK_YES));
         tool_json_cause(object, answer->cause);
-        tool_json_life(object, tool, answer);
+        tool_json_life(object, ttl_ms, answer);
         tool_put_json(object);
 }
 
-static int ask(const struct tool *tool, const char *lock, struct dlock_answer *ret_answer)
+static int command_renew(struct tool *tool, char **operands)
 {
-        (void)lock;
-        return waiting_ask(tool, &(struct dlock_request){ .operation = DLOCK_OP_RENEW, .session = tool->token, .ttl_ms = tool->ttl_ms }, ret_answer);
+        const struct options *options = tool->options;
+        struct dlock_request request = { .operation = DLOCK_OP_RENEW, .ttl_ms = options->ttl_ms };
+        struct dlock_answer answer;
+        int code;
+
+        if (!tool_parse_token(operands[0], &request.session))
+                return tool_fail(EXIT_USAGE, "invalid token %s: expected a number from 1 to 2^53 - 1, as lock --ttl prints it", operands[0]);
+        code = tool_open(tool);
+        if (code)
+                return code;
+        code = tool_request(tool, &request, &answer);
+        if (tool_wants_json(tool, code, &answer))
+                put_answer(request.ttl_ms, &answer);
+        else if (code <= EXIT_NO)
+                print_answer(request.session, &answer);
+        return code;
 }
 
-int command_renew(struct tool *tool, char **operands)
-{
-        if (!tool_parse_token(operands[0], &tool->token))
-                return tool_fail(EXIT_USAGE, "invalid token %s: expected a number from 1 to 2^53 - 1, as lock --ttl prints it", operands[0]);
-        return tool_ask(tool, NULL, &(struct tool_question){ .call = ask, .print = print_answer, .put_json = put_answer });
-}
+static const struct command_option option_table[] = {
+        OPTION({ "ttl", VALUE_DURATION, VALUE_IN(struct options, ttl_ms), TTL_RANGE }, "TIME",
+               "the ttl of the lease, to print when it expires"),
+        { .help = NULL },
+};
+
+const struct command renew_command = {
+        COMMAND("renew", "TOKEN", 1, 1, "Renew a lease", command_renew, .changes = true),
+        COMMAND_OPTIONS(option_table, struct options, 0),
+        .about = "TOKEN is the number that lock --ttl printed. A lease that has ended cannot be\n"
+                 "renewed, and another client may hold the lock.\n",
+        .notes = "--json: renewed, session, ttl_ms, deadline_boottime_ms.\n",
+};

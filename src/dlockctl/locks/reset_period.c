@@ -5,18 +5,9 @@
 #include "report/jobs.h"
 #include "report/requests.h"
 
-const char reset_period_details[] =
-        "\n"
-        "The cluster forgets the last run that --once-per counts for lock NAME. So the\n"
-        "next request with --once-per can acquire the lock now. A held lock stays held.\n"
-        "A job keeps its runs, and may run once more. This does not move its next run.\n"
-        "A job with a schedule keeps its alarm. One with --every has none until it runs.\n"
-        "Only root, the user of the nodes, and the user who acquired the lock can do\n"
-        "this, and only through the Unix socket of a node.\n"
-        "\n"
-        "  --reason TEXT           why (up to 255 bytes); history shows it\n"
-        "\n"
-        "--json: reset, lock, owner, token.\n";
+struct options {
+        const char *reason;
+};
 
 static void put_json(const char *lock, const char *owner, uint64_t token)
 {
@@ -62,8 +53,9 @@ static void note_expected(const struct job *job, void *token)
                 *(uint64_t *)token = job->period_token;
 }
 
-int command_reset_period(struct tool *tool, char **operands)
+static int command_reset_period(struct tool *tool, char **operands)
 {
+        const struct options *options = tool->options;
         struct dlock_request request = { .operation = DLOCK_OP_LAST_GRANT, .lock = operands[0], .consistent = 1 };
         char owner[DLOCK_CLIENT_MAX + 1] = "";
         struct dlock_answer answer;
@@ -88,7 +80,26 @@ int command_reset_period(struct tool *tool, char **operands)
         }
         if (token == 0)
                 return print_result(tool, operands[0], "", 0);
-        request = request_reset_period(operands[0], token, tool->reason, (uint32_t)getppid());
+        request = request_reset_period(operands[0], token, options->reason, (uint32_t)getppid());
         code = tool_request(tool, &request, &answer);
         return code ? code : print_result(tool, operands[0], owner, request.token);
 }
+
+static const struct command_option option_table[] = {
+        OPTION({ "reason", VALUE_POINTER, VALUE_IN(struct options, reason), .expected = "why you take the lock away" },
+               "TEXT", "why (up to 255 bytes); history shows it"),
+        { .help = NULL },
+};
+
+const struct command reset_period_command = {
+        COMMAND("reset-period", "NAME", 1, 1, "Let --once-per acquire a lock again now", command_reset_period,
+                .changes = true, .complete = { complete_jobs }),
+        COMMAND_OPTIONS(option_table, struct options, 0),
+        .about = "The cluster forgets the last run that --once-per counts for lock NAME. So the\n"
+                 "next request with --once-per can acquire the lock now. A held lock stays held.\n"
+                 "A job keeps its runs, and may run once more. This does not move its next run.\n"
+                 "A job with a schedule keeps its alarm. One with --every has none until it runs.\n"
+                 "Only root, the user of the nodes, and the user who acquired the lock can do\n"
+                 "this, and only through the Unix socket of a node.\n",
+        .notes = "--json: reset, lock, owner, token.\n",
+};

@@ -9,23 +9,9 @@
 #include "last_hold.h"
 #include "locks.h"
 
-const char show_details[] =
-        "\n"
-        "For a held lock, shows the client id, token, user, host, unit and process of\n"
-        "each holder, since when it has held the lock, its note and state, and the rest\n"
-        "of its lease. Then follow the waiters, in their order.\n"
-        "For a free lock, shows the last holder, if the log still has it, and when\n"
-        "--once-per allows the lock again.\n"
-        "A host with a question mark is what the client reported: no node verified it.\n"
-        "\n"
-        "  --consistent            include all earlier changes; needs a majority\n"
-        "\n"
-        "--json: lock, owner, token, held_ms, since_wall_ms, session, ttl_ms,\n"
-        "lock_delay_ms, expires_ms, lease, fixed, broken, user, host, host_verified,\n"
-        "unit, pid, note, state, waiting, slots, holders (an object for each),\n"
-        "free_in_ms, last (owner, user, host, host_verified, token, since_wall_ms and\n"
-        "until_wall_ms of the last hold), once_per_free_in_ms, queue, rule, index,\n"
-        "leader_age_ms.\n";
+struct options {
+        bool consistent;
+};
 
 /* The most waiters that a person is shown. */
 #define QUEUE_SHOWN 20
@@ -98,7 +84,7 @@ static void print_hold(const struct tool *tool, const struct dlock_row *row, con
                 (void)printf("  %-8s", "free");
                 break_print_when(row);
                 (void)printf("\n");
-                break_print_command(tool, row, "          ");
+                break_print_command(tool, row, "its holder is dead", "          ");
         }
         print_user(row);
         print_line("host", user_text_host(row->host, row->host_verified, host));
@@ -216,7 +202,8 @@ static void print_waiter(size_t place, const struct dlock_row *row)
 /* Shows the waiters in order; people see only the first ones. They can be newer than the holders. */
 static void show_queue(struct tool *tool, const char *lock, struct json_object *object)
 {
-        const struct dlock_request request = { .operation = DLOCK_OP_QUEUE, .lock = lock, .consistent = tool->consistent };
+        const struct options *options = tool->options;
+        const struct dlock_request request = { .operation = DLOCK_OP_QUEUE, .lock = lock, .consistent = options->consistent };
         struct dlock_answer answer;
         size_t count;
 
@@ -287,7 +274,8 @@ static void take_grant(struct last_hold *hold, const struct dlock_row *row)
 /* Shows the last hold of a free lock. object NULL: for people. */
 static void show_last(const struct tool *tool, const char *lock, uint64_t index, struct json_object *object)
 {
-        const struct dlock_request request = { .operation = DLOCK_OP_LAST_GRANT, .lock = lock, .consistent = tool->consistent };
+        const struct options *options = tool->options;
+        const struct dlock_request request = { .operation = DLOCK_OP_LAST_GRANT, .lock = lock, .consistent = options->consistent };
         struct last_hold hold;
         struct dlock_answer answer;
         bool is_known = last_hold_find(tool, lock, index, &hold), counts = dlock_ask(tool->dlock, &request, &answer) == 0 && answer.outcome == DLOCK_YES;
@@ -349,9 +337,10 @@ static int show_all(struct tool *tool, struct dlock_request *request, struct jso
         return first_code;
 }
 
-int command_show(struct tool *tool, char **operands)
+static int command_show(struct tool *tool, char **operands)
 {
-        struct dlock_request request = { .operation = DLOCK_OP_SHOW, .lock = operands[0], .consistent = tool->consistent };
+        const struct options *options = tool->options;
+        struct dlock_request request = { .operation = DLOCK_OP_SHOW, .lock = operands[0], .consistent = options->consistent };
         struct json_object *object = NULL;
         int code = tool_open(tool);
 
@@ -360,3 +349,27 @@ int command_show(struct tool *tool, char **operands)
         (void)json_object_put(object);
         return code;
 }
+
+static const struct command_option option_table[] = {
+        OPTION({ "consistent", VALUE_FLAG, VALUE_IN(struct options, consistent) },
+               .help = "include all earlier changes; needs a majority"),
+        { .help = NULL },
+};
+
+const struct command show_command = {
+        COMMAND("show", "NAME", 1, 1, "Show all details of a lock and its holders", command_show,
+                .complete = { complete_locks }),
+        COMMAND_OPTIONS(option_table, struct options, 0),
+        .about = "For a held lock, shows the client id, token, user, host, unit and process of\n"
+                 "each holder, since when it has held the lock, its note and state, and the rest\n"
+                 "of its lease. Then follow the waiters, in their order.\n"
+                 "For a free lock, shows the last holder, if the log still has it, and when\n"
+                 "--once-per allows the lock again.\n"
+                 "A host with a question mark is what the client reported: no node verified it.\n",
+        .notes = "--json: lock, owner, token, held_ms, since_wall_ms, session, ttl_ms,\n"
+                 "lock_delay_ms, expires_ms, lease, fixed, broken, user, host, host_verified,\n"
+                 "unit, pid, note, state, waiting, slots, holders (an object for each),\n"
+                 "free_in_ms, last (owner, user, host, host_verified, token, since_wall_ms and\n"
+                 "until_wall_ms of the last hold), once_per_free_in_ms, queue, rule, index,\n"
+                 "leader_age_ms.\n",
+};

@@ -10,6 +10,10 @@
 #include "holder.h"
 #include "locks.h"
 
+struct options {
+        uint64_t token;
+};
+
 /* Prints a sentence, and below it a command about the lock that can be pasted. */
 static void advise(const struct tool *tool, const char *sentence, const char *const words[], const char *lock)
 {
@@ -39,14 +43,15 @@ static bool is_of_this_user(const struct dlock_row *hold)
 
 static void explain_held(const struct tool *tool, const struct dlock_answer *answer)
 {
+        const struct options *options = tool->options;
         const struct dlock_row *hold = holder_find(tool, answer);
         const char *self = dlock_get_client(tool->dlock);
         char token[24];
 
         (void)snprintf(token, sizeof(token), "%" PRIu64, answer->token);
         holder_print(tool, answer, hold, "not released, held");
-        if (tool->token != 0 && self && strcmp(self, answer->owner) == 0) {
-                (void)printf("You hold it, but not with token %" PRIu64 ": use --token %s.\n", tool->token, token);
+        if (options->token != 0 && self && strcmp(self, answer->owner) == 0) {
+                (void)printf("You hold it, but not with token %" PRIu64 ": use --token %s.\n", options->token, token);
                 return;
         }
         tool_print_line("Only the client that holds a lock can release it.");
@@ -90,12 +95,11 @@ static void print_answer(const struct tool *tool, const struct dlock_answer *ans
         }
 }
 
-static void put_answer(const struct tool *tool, const struct dlock_answer *answer)
+static void put_answer(const struct dlock_answer *answer)
 {
         struct json_object *object = json_object_new_object();
         bool released = answer->outcome == DLOCK_YES;
 
-        (void)tool;
         json_object_object_add(object, "lock", json_object_new_string(answer->lock));
         json_object_object_add(object, "released", json_object_new_boolean(released));
         if (answer->outcome == DLOCK_REJECTED)
@@ -105,22 +109,15 @@ static void put_answer(const struct tool *tool, const struct dlock_answer *answe
         tool_put_json(object);
 }
 
-static int ask(const struct tool *tool, const char *lock, struct dlock_answer *ret_answer)
-{
-        return waiting_ask(tool, &(struct dlock_request){ .operation = DLOCK_OP_RELEASE, .lock = lock, .token = tool->token }, ret_answer);
-}
-
 /* Of a lock that is held together one client may have several holds. -1: go on; else what to exit with. */
-static int choose(struct tool *tool, const char *lock)
+static int choose(const struct tool *tool, const char *lock, uint64_t *token)
 {
         const struct dlock_request check = { .operation = DLOCK_OP_CHECK, .lock = lock, .consistent = 1 };
         struct tool_holds holds;
         struct dlock_answer answer;
         const char *self;
-        int code = tool->dlock ? 0 : tool_open(tool);
+        int code;
 
-        if (code)
-                return code;
         /* Of several the second is asked about by the same handle. */
         if ((!tool->client && !dlock_get_client(tool->dlock) && dlock_set_client(tool->dlock, NULL) < 0) || waiting_ask(tool, &check, &answer) < 0)
                 return tool_call_failed(tool);
@@ -133,7 +130,7 @@ static int choose(struct tool *tool, const char *lock)
         /* Whoever has it otherwise is told by the release. */
         if (code == EXIT_NO || !self || strcmp(answer.owner, self) != 0)
                 return -1;
-        tool->token = answer.token;
+        *token = answer.token;
         if (answer.holders < 2)
                 return -1;
         code = tool_find_holds(tool, lock, self, &holds);
@@ -144,26 +141,31 @@ static int choose(struct tool *tool, const char *lock)
 
 static int release(struct tool *tool, const char *lock)
 {
-        int code = tool->token == 0 ? choose(tool, lock) : -1;
+        const struct options *options = tool->options;
+        struct dlock_request request = { .operation = DLOCK_OP_RELEASE, .lock = lock, .token = options->token };
+        struct dlock_answer answer;
+        int code = request.token == 0 ? choose(tool, lock, &request.token) : -1;
 
         if (code >= 0)
                 return code;
-        code = tool_ask(tool, lock, &(struct tool_question){ .call = ask, .print = print_answer, .put_json = put_answer });
+        code = tool_request(tool, &request, &answer);
+        if (tool_wants_json(tool, code, &answer))
+                put_answer(&answer);
+        else if (code <= EXIT_NO)
+                print_answer(tool, &answer);
         if (code == EXIT_NO && !isatty(STDOUT_FILENO))
                 waiting_tell_holder(tool, lock);
         return code;
 }
 
-int command_release(struct tool *tool, char **operands)
+static int command_release(struct tool *tool, char **operands)
 {
-        uint64_t token = tool->token, begin_ms = clock_boottime_ms();
-        int worst = EXIT_YES;
+        uint64_t begin_ms = clock_boottime_ms();
+        int worst = tool_open(tool);
 
-        for (size_t i = 0; operands[i]; i++) {
-                int code;
+        for (size_t i = 0; tool->dlock && operands[i]; i++) {
+                int code = release(tool, operands[i]);
 
-                tool->token = token;
-                code = release(tool, operands[i]);
                 if (code > EXIT_NO && operands[1])
                         (void)tool_fail(0, "%s may still be held", operands[i]);
                 if (code >= EXIT_UNKNOWN)
@@ -172,3 +174,21 @@ int command_release(struct tool *tool, char **operands)
         }
         return worst;
 }
+
+static const struct command_option option_table[] = {
+        OPTION({ "token", VALUE_NUMBER, VALUE_IN(struct options, token), TOKEN_RANGE }, "TOKEN",
+               "release only the hold with this fencing token; needed if you hold a shared lock several times"),
+        OPTION(TOOL_QUIET, .help = "print only errors; the exit status tells the result"),
+        OPTION(TOOL_VERBOSE, .help = "on a terminal, also show the holder's client id"),
+        { .help = NULL },
+};
+
+const struct command unlock_command = {
+        COMMAND("unlock", "NAME...", 1, INT_MAX, "Release locks that you hold", command_release, .changes = true,
+                .other_name = "release", .complete_more = complete_locks,
+                .force_refusal = "unlock has no --force: expected dlockctl break --reason TEXT NAME"),
+        COMMAND_OPTIONS(option_table, struct options, 0),
+        .about = "Releases the locks one after the other. Exits with 0 if all of them were\n"
+                 "released, else with the highest exit status of a single lock.\n",
+        .notes = "--json: lock, released, token, owner, in one object per lock.\n",
+};

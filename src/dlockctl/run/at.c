@@ -10,7 +10,6 @@
 #include "base/cleanup.h"
 #include "base/os/clock.h"
 #include "base/text.h"
-#include "dlockctl/jobs/schedule.h"
 #include "job.h"
 
 /* The pause between two attempts doubles. */
@@ -22,9 +21,9 @@
 
 enum step { STEP_GO, STEP_AGAIN, STEP_END };
 
-static const char *format_time(const struct tool *tool, uint64_t wall_ms, char buffer[48])
+static const char *format_time(const struct run_plan *plan, uint64_t wall_ms, char buffer[48])
 {
-        return calendar_format(&tool->run.schedule, (int64_t)(wall_ms / 1000), buffer);
+        return calendar_format(&plan->schedule.calendar, (int64_t)(wall_ms / 1000), buffer);
 }
 
 static enum step judge_failure(const struct lease *lease)
@@ -33,10 +32,11 @@ static enum step judge_failure(const struct lease *lease)
 }
 
 /* Even a skipped start keeps the job watched. */
-static void skip(struct lease *lease, const struct job *job, const struct due_start *start)
+static void skip(struct run_job *run, const struct job *job, const struct due_start *start)
 {
-        const struct tool *tool = lease->tool;
-        const struct dlock_due due = schedule_describe(tool, DLOCK_DUE_REVIVE, start);
+        struct lease *lease = run->lease;
+        const struct run_plan *plan = run->plan;
+        const struct dlock_due due = schedule_describe(&plan->schedule, DLOCK_DUE_REVIVE, start);
         struct dlock_answer answer;
         char here[48], there[48];
 
@@ -44,13 +44,13 @@ static void skip(struct lease *lease, const struct job *job, const struct due_st
                 (void)lease_ask(lease,
                                 &(struct dlock_request){ .operation = DLOCK_OP_DUE, .lock = lease->lock, .due = &due },
                                 &answer);
-        (void)format_time(tool, start->next_wall_ms, here);
+        (void)format_time(plan, start->next_wall_ms, here);
         if (*job->schedule && job->due.next_wall_ms != start->next_wall_ms)
                 (void)tool_fail(0,
                                 "%s: this host has its next due time at %s, by '%s', but the cluster at %s, by '%s'; "
                                 "expected the same schedule, time zone and clock on all hosts",
-                                lease->label, here, tool->run.schedule.text,
-                                format_time(tool, job->due.next_wall_ms, there), job->schedule);
+                                lease->label, here, plan->schedule.calendar.text,
+                                format_time(plan, job->due.next_wall_ms, there), job->schedule);
         if (!*job->schedule && job->expect_ms != 0 && 2 * job->expect_ms <= start->next_wall_ms - start->due_wall_ms &&
             2 * job->expect_ms <= start->due_wall_ms - start->before_wall_ms)
                 run_job_warn_of_interval(lease, "--every", tool_duration(job->expect_ms, there));
@@ -71,7 +71,7 @@ static enum step judge_start(struct run_job *run, struct job *ret_job, struct du
         }
         if (outcome != DLOCK_YES)
                 return judge_failure(lease);
-        if (!schedule_find_start(lease->tool, ret_start)) {
+        if (!schedule_find_start(&run->plan->schedule, ret_start)) {
                 run_job_conclude(lease, LEASE_EXIT_FAILED, "%s: no due time is near this host's clock", lease->label);
                 return STEP_END;
         }
@@ -84,19 +84,19 @@ static enum step judge_start(struct run_job *run, struct job *ret_job, struct du
                                  lease->label);
                 return STEP_AGAIN;
         }
-        skip(lease, ret_job, ret_start);
+        skip(run, ret_job, ret_start);
         return STEP_END;
 }
 
 /* 0: the following due time has come, or the time of --wait or --try is over. */
 static uint64_t find_time_left_ms(const struct run_job *run)
 {
-        const struct tool *tool = run->lease->tool;
+        const struct run_plan *plan = run->plan;
         uint64_t now_ms = clock_wall_ms(), passed_ms = clock_boottime_ms() - run->since_ms;
 
-        if (now_ms >= run->until_wall_ms || passed_ms >= tool->wait_ms)
+        if (now_ms >= run->until_wall_ms || passed_ms >= plan->terms.wait_ms)
                 return 0;
-        return MIN(run->until_wall_ms - now_ms, tool->wait_ms - passed_ms);
+        return MIN(run->until_wall_ms - now_ms, plan->terms.wait_ms - passed_ms);
 }
 
 static void tell_wait(struct run_job *run)
@@ -106,7 +106,7 @@ static void tell_wait(struct run_job *run)
 
         run->has_told = true;
         text_add(text, sizeof(text), "%s; trying again, at most until %s", lease->text,
-                 format_time(lease->tool, run->until_wall_ms, until));
+                 format_time(run->plan, run->until_wall_ms, until));
         lease_log_quietly(lease->tool, text);
 }
 
@@ -128,7 +128,7 @@ static bool pause_attempts(struct run_job *run)
         run->is_routine = lease->was_refused_by_job || lease->code == LEASE_EXIT_TIMED_OUT;
         if (lease->code == LEASE_EXIT_HELD || lease->code == LEASE_EXIT_TIMED_OUT)
                 lease->code =
-                        lease->tool->run.waits_for_job || lease->tool->tries ? LEASE_EXIT_HELD : LEASE_EXIT_TIMED_OUT;
+                        lease->terms->waits_for_job || lease->terms->tries ? LEASE_EXIT_HELD : LEASE_EXIT_TIMED_OUT;
         return false;
 }
 
@@ -157,7 +157,7 @@ bool run_at_acquire(struct run_job *run, struct dlock_answer *ret_answer)
 
         if (run->since_ms == 0) {
                 run->since_ms = clock_boottime_ms();
-                run->until_wall_ms = 1000 * (uint64_t)calendar_next(&run->lease->tool->run.schedule,
+                run->until_wall_ms = 1000 * (uint64_t)calendar_next(&run->plan->schedule.calendar,
                                                                     (int64_t)(clock_wall_ms() / 1000));
                 run->lease->stands_in = true;
                 step = try_once(run, ret_answer);
@@ -167,14 +167,14 @@ bool run_at_acquire(struct run_job *run, struct dlock_answer *ret_answer)
         return step == STEP_GO;
 }
 
-static uint32_t count_missed(const struct tool *tool, const struct job *job, const struct due_start *start)
+static uint32_t count_missed(const struct run_plan *plan, const struct job *job, const struct due_start *start)
 {
         uint64_t from_ms = due_missed_from(&job->due, start, job->age_ms);
         int64_t due_s = (int64_t)(start->before_wall_ms / 1000);
         uint32_t count = 0;
 
         for (; due_s > 0 && 1000 * (uint64_t)due_s >= from_ms && count < MISSED_MAX; count++)
-                due_s = calendar_latest(&tool->run.schedule, due_s - 1);
+                due_s = calendar_latest(&plan->schedule.calendar, due_s - 1);
         return count;
 }
 
@@ -192,8 +192,8 @@ bool run_at_begin(struct run_job *run, uint64_t token)
         run->tries_again = step == STEP_AGAIN;
         if (step != STEP_GO)
                 return false;
-        due = schedule_describe(lease->tool, DLOCK_DUE_RUN, &start);
-        due.missed = verdict == DUE_FIRST && !job.removed ? count_missed(lease->tool, &job, &start) : 0;
+        due = schedule_describe(&run->plan->schedule, DLOCK_DUE_RUN, &start);
+        due.missed = verdict == DUE_FIRST && !job.removed ? count_missed(run->plan, &job, &start) : 0;
         r = lease_ask(
                 lease,
                 &(struct dlock_request){ .operation = DLOCK_OP_DUE, .lock = lease->lock, .token = token, .due = &due },
@@ -206,7 +206,7 @@ bool run_at_begin(struct run_job *run, uint64_t token)
         return false;
 }
 
-void run_at_declare(const struct tool *tool, const char *lock, const char *client)
+void run_at_declare(const struct run_plan *plan)
 {
         struct dlock *dlock = NULL;
         struct dlock_answer answer;
@@ -214,12 +214,13 @@ void run_at_declare(const struct tool *tool, const char *lock, const char *clien
         struct dlock_due due;
         char ignored[512];
 
-        if (!schedule_find_start(tool, &start) || tool_make_handle(tool, client, &dlock, ignored, sizeof(ignored)) < 0)
+        if (!schedule_find_start(&plan->schedule, &start) ||
+            tool_make_handle(plan->tool, plan->client, &dlock, ignored, sizeof(ignored)) < 0)
                 return;
-        due = schedule_describe(tool, DLOCK_DUE_REVIVE, &start);
+        due = schedule_describe(&plan->schedule, DLOCK_DUE_REVIVE, &start);
         due.due_wall_ms = start.before_wall_ms;
         due.now_wall_ms = due.next_wall_ms = start.due_wall_ms;
-        (void)dlock_ask(dlock, &(struct dlock_request){ .operation = DLOCK_OP_DUE, .lock = lock, .due = &due },
+        (void)dlock_ask(dlock, &(struct dlock_request){ .operation = DLOCK_OP_DUE, .lock = plan->lock, .due = &due },
                         &answer);
         (void)dlock_free(dlock);
 }

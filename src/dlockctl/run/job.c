@@ -6,7 +6,6 @@
 
 #include "base/fields.h"
 #include "base/os/clock.h"
-#include "dlockctl/jobs/schedule.h"
 
 /* The timeout of a read whose answer is only printed. */
 #define LOOK_MS 2000
@@ -15,45 +14,52 @@
 
 /* --- options --- */
 
-static const char *find_problem(const struct tool *tool)
+static const char *find_problem(const struct run_plan *plan)
 {
-        const char *key = tool->run.once_for;
+        const char *key = plan->options->once_for;
 
-        if ((tool->period_ms != 0) + (tool->run.every_ms != 0) + (key != NULL) + (tool->run.at != NULL) > 1)
+        if ((plan->terms.period_ms != 0) + (plan->options->every_ms != 0) + (key != NULL) +
+                    (plan->options->at != NULL) >
+            1)
                 return "contradictory options: expected one of --at, --every, --once-per and --once-for";
-        if (tool->run.at && (tool->slots > 1 || tool->extra_lock_count > 0))
+        if (plan->options->at && (plan->terms.slots > 1 || plan->terms.extra_lock_count > 0))
                 return "--at needs one exclusive lock: expected no --shared, --slots, --also";
-        if (tool->run.late_after_ms != 0 && !tool->run.at)
+        if (plan->options->late_after_ms != 0 && !plan->options->at)
                 return "--late-after without a schedule: expected --at";
-        if (key && tool->note)
+        if (key && plan->terms.note)
                 return "contradictory options: expected one of --once-for and --note, because the word is the note";
         if (key && (strlen(key) > DLOCK_NOTE_MAX || !name_is_clean_utf8(key, strlen(key))))
                 return "invalid --once-for: expected up to 255 bytes of UTF-8 without control characters";
-        if (tool->run.until_success && tool->period_ms == 0 && tool->run.every_ms == 0 && !key && !tool->run.at)
+        if (plan->terms.until_success && plan->terms.period_ms == 0 && plan->options->every_ms == 0 && !key &&
+            !plan->options->at)
                 return "--until-success without a period: expected --at, --every or --once-per";
-        if ((tool->run.until_success || key) && (tool->slots > 1 || tool->extra_lock_count > 0))
+        if ((plan->terms.until_success || key) && (plan->terms.slots > 1 || plan->terms.extra_lock_count > 0))
                 return "--until-success and --once-for need one exclusive lock: expected no --shared, --slots, --also";
         return NULL;
 }
 
-int run_job_plan(struct tool *tool)
+int run_job_plan(struct run_plan *plan)
 {
-        const char *problem = find_problem(tool);
+        const char *problem = find_problem(plan);
 
         if (problem)
                 return tool_fail(LEASE_EXIT_FAILED, "%s", problem);
-        if (tool->run.at && !schedule_take(tool, tool->run.at))
+        if (plan->options->at && !schedule_parse(plan->options->at, true, &plan->schedule.calendar))
                 return LEASE_EXIT_FAILED;
-        if (tool->run.every_ms != 0)
-                tool->period_ms = run_period_ms(RUN_EVERY, tool->run.every_ms);
-        if (tool->run.once_for) {
-                tool->note = tool->run.once_for;
-                tool->period_ms = DLOCK_PERIOD_MAX;
-                tool->run.until_success = true;
+        if (plan->options->every_ms != 0)
+                plan->terms.period_ms = run_period_ms(RUN_EVERY, plan->options->every_ms);
+        if (plan->options->once_for) {
+                plan->terms.note = plan->options->once_for;
+                plan->terms.period_ms = DLOCK_PERIOD_MAX;
+                plan->terms.until_success = true;
         }
-        tool->run.waits_for_job = (tool->run.until_success || tool->run.at) && tool->wait_ms == 0 && !tool->tries;
-        if (tool->run.waits_for_job)
-                tool->wait_ms = DLOCK_WAIT_FOREVER;
+        plan->schedule.late_after_ms = plan->options->late_after_ms;
+        plan->schedule.until_success = plan->terms.until_success;
+        plan->terms.has_alarm = plan->options->every_ms != 0 || plan->options->at;
+        plan->terms.waits_for_job =
+                (plan->terms.until_success || plan->options->at) && plan->terms.wait_ms == 0 && !plan->terms.tries;
+        if (plan->terms.waits_for_job)
+                plan->terms.wait_ms = DLOCK_WAIT_FOREVER;
         return 0;
 }
 
@@ -97,7 +103,7 @@ static enum dlock_outcome read_first(struct run_job *run, uint64_t *wait_ms, str
                 outcome = run_job_read(run, true, 0, ret_job);
                 passed_ms = clock_boottime_ms() - begin_ms;
                 if ((outcome != DLOCK_UNKNOWN && outcome != DLOCK_UNREACHABLE) || lease->unwanted ||
-                    lease->tool->run.waits_for_job || passed_ms >= *wait_ms)
+                    lease->terms->waits_for_job || passed_ms >= *wait_ms)
                         break;
                 lease->pause(lease, AGAIN_MS);
         }
@@ -115,9 +121,8 @@ static const struct job_run *find_success(const struct job *job)
         return NULL;
 }
 
-static void conclude_done(struct lease *lease, const struct job_run *run)
+static void conclude_done(struct lease *lease, const struct job_run *run, const char *key)
 {
-        const char *key = lease->tool->run.once_for;
         char took[48];
 
         run_job_conclude(lease, EXIT_SUCCESS, "%s: %s did it%s%s, in %s", lease->label, run->host, key ? " for " : "",
@@ -128,17 +133,18 @@ static void conclude_done(struct lease *lease, const struct job_run *run)
 static bool is_wanted(struct run_job *run, const struct job *job)
 {
         struct lease *lease = run->lease;
-        const struct tool *tool = lease->tool;
+        const struct run_plan *plan = run->plan;
         const struct job_run *success = find_success(job);
-        bool is_same = tool->run.once_for ? job->once_for && strcmp(job->note, tool->run.once_for) == 0
-                                          : job->period_passed_ms < tool->period_ms;
+        bool is_same = plan->options->once_for ? job->once_for && strcmp(job->note, plan->options->once_for) == 0
+                                               : job->period_passed_ms < plan->terms.period_ms;
         bool counts = is_same && job->period_left_ms > 0 && job->period_token == job->runs->token;
         char left[48];
 
         run->has_failed = counts && job->runs->result != JOB_OK;
         /* A run may outlast its period. Its success still counts for the hosts that waited for it. */
-        if (success && ((counts && success == job->runs) || (!tool->run.once_for && success->token > run->succeeded))) {
-                conclude_done(lease, success);
+        if (success &&
+            ((counts && success == job->runs) || (!plan->options->once_for && success->token > run->succeeded))) {
+                conclude_done(lease, success, plan->options->once_for);
                 return false;
         }
         if (!run->has_failed || job->pause_left_ms == 0)
@@ -191,7 +197,7 @@ static void skip_if_running(struct lease *lease)
 
 static void log_warning(const struct lease *lease, const char *text)
 {
-        if (lease_is_silent(lease->tool))
+        if (lease_is_silent(lease->terms))
                 syslog(LOG_USER | LOG_WARNING, "%s: %s", lease->label, text);
         else
                 (void)tool_fail(0, "%s: %s", lease->label, text);
@@ -201,14 +207,14 @@ static void log_warning(const struct lease *lease, const char *text)
 static bool prepare_stand_in(struct run_job *run, uint64_t *wait_ms)
 {
         struct lease *lease = run->lease;
-        const struct tool *tool = lease->tool;
+        const struct run_plan *plan = run->plan;
         char ignored[1];
         struct job job;
         enum dlock_outcome outcome = read_first(run, wait_ms, &job);
 
-        if (outcome == DLOCK_REJECTED && !tool->run.once_for) {
+        if (outcome == DLOCK_REJECTED && !plan->options->once_for) {
                 log_warning(lease, "--until-success has no effect while a node runs an older version");
-                *wait_ms = tool->run.waits_for_job ? 0 : *wait_ms;
+                *wait_ms = plan->terms.waits_for_job ? 0 : *wait_ms;
                 return true;
         }
         if (outcome != DLOCK_YES || lease->unwanted)
@@ -218,7 +224,7 @@ static bool prepare_stand_in(struct run_job *run, uint64_t *wait_ms)
         if (!is_wanted(run, &job))
                 return false;
         /* Do not wait for a holder that is no run. It may be a forgotten lock, and cron should mail that. */
-        if (tool->run.every_ms != 0 && tool->run.waits_for_job &&
+        if (plan->options->every_ms != 0 && plan->terms.waits_for_job &&
             find_keeper(lease, ignored, sizeof(ignored)) == KEEPER_OTHER)
                 *wait_ms = 0;
         return true;
@@ -227,13 +233,13 @@ static bool prepare_stand_in(struct run_job *run, uint64_t *wait_ms)
 static bool acquire(struct run_job *run, struct dlock_answer *ret_answer)
 {
         struct lease *lease = run->lease;
-        uint64_t wait_ms = lease->tool->wait_ms;
+        uint64_t wait_ms = lease->terms->wait_ms;
         int r;
 
-        if (lease->tool->run.until_success && !prepare_stand_in(run, &wait_ms))
+        if (lease->terms->until_success && !prepare_stand_in(run, &wait_ms))
                 return false;
         r = lease_get(lease, wait_ms, ret_answer);
-        if (r == 0 && lease->tool->run.every_ms != 0 && lease->at_begin && !lease->unwanted &&
+        if (r == 0 && run->plan->options->every_ms != 0 && lease->at_begin && !lease->unwanted &&
             (lease->code == LEASE_EXIT_HELD || lease->code == LEASE_EXIT_TIMED_OUT))
                 skip_if_running(lease);
         return r > 0;
@@ -251,7 +257,7 @@ static void look_for_record(struct run_job *run)
         if (job.run_count == 0)
                 (void)tool_fail(0, "%s: nobody watches this job, and no host stands in: the limit of jobs is reached",
                                 lease->label);
-        else if (lease->tool->run.every_ms != 0 && waiting_is_watched(lease->tool))
+        else if (run->plan->options->every_ms != 0 && waiting_is_watched(lease->tool))
                 (void)tool_fail(0, "%s: --every will skip it on all hosts until %s", lease->label,
                                 jobs_when(clock_wall_ms() + job.period_left_ms, until));
 }
@@ -259,12 +265,12 @@ static void look_for_record(struct run_job *run)
 static bool begin(struct run_job *run, uint64_t token)
 {
         struct lease *lease = run->lease;
-        const struct tool *tool = lease->tool;
+        const struct run_plan *plan = run->plan;
         const struct run_rhythm rhythm = {
-                .period_ms = tool->run.every_ms != 0 ? tool->run.every_ms : tool->period_ms,
-                .every = tool->run.every_ms != 0,
-                .until_success = lease->stands_in && !tool->run.once_for,
-                .once_for = lease->stands_in && tool->run.once_for,
+                .period_ms = plan->options->every_ms != 0 ? plan->options->every_ms : plan->terms.period_ms,
+                .every = plan->options->every_ms != 0,
+                .until_success = lease->stands_in && !plan->options->once_for,
+                .once_for = lease->stands_in && plan->options->once_for,
         };
         struct job job;
 
@@ -279,7 +285,7 @@ static bool begin(struct run_job *run, uint64_t token)
                                          lease->label);
                 return false;
         }
-        if (tool->run.every_ms != 0 || (lease->stands_in && !tool->run.once_for))
+        if (plan->options->every_ms != 0 || (lease->stands_in && !plan->options->once_for))
                 look_for_record(run);
         return true;
 }
@@ -297,12 +303,12 @@ void run_job_warn_of_interval(const struct lease *lease, const char *option, con
 static void look_for_other_interval(struct run_job *run)
 {
         const struct lease skipped = *run->lease;
-        const struct tool *tool = skipped.tool;
+        const struct run_plan *plan = run->plan;
         char other[JOBS_WORDS_SIZE];
         uint64_t period_ms;
         struct job job;
 
-        if (skipped.code != EXIT_SUCCESS || tool->run.once_for || !(skipped.at_begin || skipped.stands_in))
+        if (skipped.code != EXIT_SUCCESS || plan->options->once_for || !(skipped.at_begin || skipped.stands_in))
                 return;
         if (run_job_read(run, false, LOOK_MS, &job) != DLOCK_YES) {
                 *run->lease = skipped;
@@ -313,11 +319,11 @@ static void look_for_other_interval(struct run_job *run)
                 return;
         /* The period of a schedule is shorter than that of --every with the same rhythm. */
         if (*job.schedule) {
-                if (job.period_left_ms > 0 && 2 * period_ms <= tool->period_ms)
+                if (job.period_left_ms > 0 && 2 * period_ms <= plan->terms.period_ms)
                         run_job_warn_of_interval(run->lease, "--at", job.schedule);
-        } else if (tool->run.every_ms != 0 && job.expect_ms != 0
-                           ? job.expect_ms != tool->run.every_ms
-                           : job.period_left_ms > 0 && period_ms + period_ms / 4 <= tool->period_ms) {
+        } else if (plan->options->every_ms != 0 && job.expect_ms != 0
+                           ? job.expect_ms != plan->options->every_ms
+                           : job.period_left_ms > 0 && period_ms + period_ms / 4 <= plan->terms.period_ms) {
                 run_job_warn_of_interval(run->lease, job.expect_ms != 0 ? "--every" : "--once-per",
                                          tool_duration(job.expect_ms != 0 ? job.expect_ms : period_ms, other));
         }
@@ -325,7 +331,7 @@ static void look_for_other_interval(struct run_job *run)
 
 bool run_job_acquire(struct run_job *run, struct dlock_answer *ret_answer)
 {
-        if (run->lease->tool->run.at)
+        if (run->plan->options->at)
                 return run_at_acquire(run, ret_answer);
         if (acquire(run, ret_answer))
                 return true;
@@ -335,7 +341,7 @@ bool run_job_acquire(struct run_job *run, struct dlock_answer *ret_answer)
 
 bool run_job_begin(struct run_job *run, uint64_t token)
 {
-        if (run->lease->tool->run.at)
+        if (run->plan->options->at)
                 return run_at_begin(run, token);
         if (begin(run, token))
                 return true;

@@ -6,13 +6,14 @@
  * their period. If a function returns false, the code and text of the lease say why the command does not run. */
 #pragma once
 
-#include "dlockctl/lease/lease.h"
 #include "report/jobs.h"
+#include "run.h"
 
 #define run_job_conclude(lease, status, ...) \
         ((lease)->code = (status), (void)snprintf((lease)->text, sizeof((lease)->text), __VA_ARGS__))
 
 struct run_job {
+        const struct run_plan *plan;
         struct lease *lease;
         uint64_t succeeded; /* the token of the last success before the wait; 0: none */
         bool has_failed;    /* the last read showed only failures in this period */
@@ -27,8 +28,8 @@ struct run_job {
         bool tries_again;       /* run_job_begin has failed: release the lock, and call run_job_acquire again */
 };
 
-/* Checks these options, and sets those that follow from them. 0, or the exit status after a message. */
-int run_job_plan(struct tool *tool);
+/* Checks the options of a job, and completes the plan. 0, or the exit status after a message. */
+int run_job_plan(struct run_plan *plan);
 /* True: ret_answer is the grant. */
 bool run_job_acquire(struct run_job *job, struct dlock_answer *ret_answer);
 /* After the grant. True: the command may start. */
@@ -44,4 +45,4 @@ bool run_at_acquire(struct run_job *job, struct dlock_answer *ret_answer);
 bool run_at_begin(struct run_job *job, uint64_t token);
 /* The command cannot start. If the job is unknown, this declares it with the latest due time open, so it will be late.
  */
-void run_at_declare(const struct tool *tool, const char *lock, const char *client);
+void run_at_declare(const struct run_plan *plan);

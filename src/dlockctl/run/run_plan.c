@@ -9,57 +9,9 @@
 #include "base/cleanup.h"
 #include "base/text.h"
 #include "dlockctl/lease/spawn.h"
+#include "dlockctl/suggest.h"
 #include "job.h"
 #include "run.h"
-
-const char run_details[] =
-        "\n"
-        "Acquires the lock as a lease, and renews it while the command runs. Releases it\n"
-        "when the command and everything it started have ended. What the command leaves\n"
-        "behind has 2 s, or 10 s in a job. Then it gets SIGTERM, and later SIGKILL. If\n"
-        "the lease is lost, all of it is stopped before another client gets the lock.\n"
-        "If the lock is held, dlockctl names the holder and does not run the command.\n"
-        "\n"
-        "  -n, --try               do not wait for a held lock (default)\n"
-        "  -w TIME, --wait[=TIME]  wait in the queue of a held lock, for TIME or without\n"
-        "                          a limit; first come, first served\n" LEASE_HELP
-        "                          (default: 1s more than it takes to stop the command)\n"
-        "  --kill-after TIME       time from SIGTERM to SIGKILL, up to a quarter of --ttl\n"
-        "                          (default: a fifth of --ttl, at most 10s)\n"
-        "  --hold-at-least TIME    keep the lock for TIME, even if the command\n"
-        "                          ends sooner\n"
-        "  --at SCHEDULE           run it on one host for each due time of a crontab's\n"
-        "                          five fields; exit 0 if the latest one has had its run\n"
-        "  --late-after TIME       with --at: the job is late TIME after a due time\n"
-        "                          (default: 1h)\n"
-        "  --once-per TIME         skip the command and exit 0 if a run with --once-per\n"
-        "                          began within TIME (1s to 366d)\n"
-        "  --every TIME            run it on one host every TIME; exit 0 if another host\n"
-        "                          runs it or did so. Without a success, the job is late\n"
-        "  --until-success         with --at, --every or --once-per: wait while another\n"
-        "                          host runs it, and take over if that run fails\n"
-        "  --once-for WORD         the same, once for WORD instead of once in a period\n"
-        "  --on-lost ACTION        if the lock is lost, send SIGTERM first (TERM, the\n"
-        "                          default), send SIGKILL at once (KILL), or run ACTION\n"
-        "                          in a shell first; $DLOCK_PID is the command's process\n"
-        "  --note TEXT             tell people what the lock is for (up to 255 bytes)\n"
-        "  --exact-name            accept a NAME that is easily mistaken for another one\n"
-        "  -E, --conflict-exit-code N\n"
-        "                          exit with N if the lock is held, or --wait times out\n"
-        "  -q, --quiet             do not tell who holds the lock\n"
-        "\n"
-        "The command has DLOCK_NAME, DLOCK_TOKEN, DLOCK_DEADLINE_BOOTTIME_NS and\n"
-        "DLOCK_HELD in its environment. dlockctl passes signals on to it.\n"
-        "\n"
-        "Exit status: that of the command, 128+N if signal N ended it, or\n"
-        "  118  not acquired within the time of --wait\n"
-        "  119  held by another client, or three runs in a row failed\n"
-        "  120  lost: the command was stopped\n"
-        "  121  outcome unknown: the command was not run\n"
-        "  122  no server could be reached\n"
-        "  125  wrong usage, or refused\n"
-        "  126  the command cannot be run\n"
-        "  127  the command was not found\n";
 
 /* Signals have the names of kill(1), in any case; all else is a command line. */
 static const char *plan_on_lost(const char *text)
@@ -138,49 +90,52 @@ static int refuse_command(char **operands, int problem)
 
 int run_make_plan(struct run_plan *plan, struct tool *tool, char **operands)
 {
+        const struct run_options *options = tool->options;
         struct sigaction child;
-        static char label[TOOL_LABEL_SIZE], program[PATH_MAX];
+        static char label[TERMS_LABEL_SIZE], program[PATH_MAX];
         int code;
 
         *plan = (struct run_plan){ .tool = tool,
+                                   .options = options,
+                                   .terms = options->terms,
                                    .lock = operands[0],
-                                   .label = tool_label(tool, operands[0], label),
+                                   .label = terms_label(&options->terms, operands[0], label),
                                    .command = operands + 1,
                                    .program = program,
-                                   .on_lost = plan_on_lost(tool->run.on_lost),
+                                   .on_lost = plan_on_lost(options->on_lost),
                                    .parent = getpid(),
                                    .group = getpgrp() };
         if (tool->json)
                 return tool_fail(LEASE_EXIT_FAILED,
                                  "run does not accept --json: standard output is that of the command");
-        if (tool->run.on_lost && plan->on_lost == tool->run.on_lost && names_signal(plan->on_lost))
+        if (options->on_lost && plan->on_lost == options->on_lost && names_signal(plan->on_lost))
                 return tool_fail(
                         LEASE_EXIT_FAILED,
                         "invalid --on-lost %s: expected TERM, KILL or a shell command, such as 'kill -HUP $DLOCK_PID'",
                         plan->on_lost);
-        code = run_job_plan(tool);
+        code = run_job_plan(plan);
         if (code == 0)
-                code = lease_plan_times(tool, run_kills_at_once(plan), &plan->times);
+                code = lease_plan_times(&plan->terms, run_kills_at_once(plan), &plan->times);
         if (code)
                 return code;
         /* A new client id, so that two jobs of one user exclude each other. */
-        lease_make_client(run_is_job(tool), plan->client);
+        lease_make_client(run_is_job(plan), plan->client);
         /* After the lock was granted, this would use up the period of --once-per for all hosts. */
         code = spawn_look_up(plan->command[0], program);
-        if (code < 0 && tool->run.meant)
+        if (code < 0 && options->meant)
                 return tool_fail((int)run_exit_of(-code),
                                  "%s cannot be run, so the name of the lock is missing: expected %s", plan->command[0],
-                                 tool->run.meant);
+                                 options->meant);
         if (code < 0)
                 return refuse_command(operands, -code);
         /* Cron must mail this: all jobs behind the same wrapper would share one name, and skip each other. */
-        if (tool->run.meant)
+        if (options->meant)
                 (void)tool_fail(
                         0,
                         "warning: the program %s is taken as the name of the lock, and is not run. If the name is "
                         "missing, write: %s. To keep this name, put it before --",
-                        plan->lock, tool->run.meant);
-        code = tool->run.at ? run_check_interpreter(program) : 0;
+                        plan->lock, options->meant);
+        code = options->at ? run_check_interpreter(program) : 0;
         if (code)
                 return code;
         plan->shared = mmap(NULL, sizeof(*plan->shared), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
@@ -190,3 +145,131 @@ int run_make_plan(struct run_plan *plan, struct tool *tool, char **operands)
         plan->ignores_child = child.sa_handler == SIG_IGN;
         return 0;
 }
+
+/* In "run -- nice backup.sh", the lock is called nice. */
+static bool is_misplaced_program(const struct tool *tool, const char *name)
+{
+        const struct run_options *options = tool->options;
+
+        return !options->terms.exact_name && suggest_begins_command(name);
+}
+
+static int check_line(struct command_line *line)
+{
+        struct run_options *options = line->options;
+
+        /* flock(1) takes a shell command after -c. */
+        if (line->tool.client)
+                return tool_fail(EXIT_USAGE,
+                                 "run does not accept --client: each run has a client id of its own; "
+                                 "expected sh -c for a shell command");
+        if (!options->terms.exact_name)
+                options->meant = options_doubt_name(line);
+        return terms_check_names(&options->terms, line->operands[0]);
+}
+
+static void offer_signals(struct completion *line)
+{
+        complete_offer(line, "term", "send SIGTERM, and later SIGKILL");
+        complete_offer(line, "kill", "send SIGKILL at once");
+}
+
+static const char run_screen[] =
+        "Usage: dlockctl run [OPTIONS] NAME COMMAND...\n"
+        "  dlockctl run --wait deploy -- ./deploy                   # one after another\n"
+        "  dlockctl run --at '30 2 * * *' backup -- backup.sh       # nightly, from cron\n"
+        "\n"
+        "  --at SCHEDULE           if cron starts it by SCHEDULE: only one host runs it\n"
+        "  --until-success         with --at: if the run fails, another host tries\n"
+        "  --once-for WORD         skip it once it has succeeded for WORD, e.g. a version\n"
+        "  -w TIME, --wait[=TIME]  wait for a held lock, for TIME or without a limit\n"
+        "  --shared                share the lock with other --shared holders\n"
+        "  --slots N               share the lock with up to N holders in all\n"
+        "  --ttl TIME              a dead host loses the lock after TIME (default: 30s)\n"
+        "  --note TEXT             tell people what the lock is for\n"
+        "  -E N                    exit with N if the lock is held\n"
+        "  -q, --quiet             do not tell who holds the lock\n"
+        "  --every TIME            as --at, for starts that have only an interval\n"
+        "\n"
+        "Exit status: that of COMMAND, or\n"
+        "  119  the lock is held (118: --wait timed out): see dlockctl show NAME\n"
+        "  120  the lock was lost, and COMMAND was stopped: check what it left undone\n"
+        "  121  the cluster did not answer, and COMMAND did not run: try again\n"
+        "  122  no node could be reached, and COMMAND did not run: see dlockctl status\n"
+        "All options: dlockctl help --all run. Details: man dlockctl.\n";
+
+#define IN(member) VALUE_IN(struct run_options, member)
+static const struct command_option option_table[] = {
+        OPTION(TERM_TRY, .help = "do not wait for a held lock (default)"),
+        OPTION(TERM_WAIT,
+               .help = "wait in the queue of a held lock, for TIME or without a limit; first come, first served"),
+        OPTION(TERM_EXCLUSIVE, .help = "hold the lock alone (default)"),
+        OPTION(TERM_SHARED,
+               .help = "share the lock with other --shared holders; exclusive and --slots requests wait for all of "
+                       "them"),
+        OPTION(TERM_SLOTS, .help = "share the lock with up to N holders in all, which give the same N (1 to 4096)"),
+        OPTION(TERM_ALSO, .help = "acquire this lock too: all of them or none, up to 8"),
+        OPTION(TERM_TTL, .help = "duration of the lease, 1s to 24h (default: 30s)"),
+        OPTION(TERM_LOCK_DELAY,
+               .help = "nobody can acquire a lost lock for TIME, up to 10min (default: 1s more than it takes to stop "
+                       "the command)"),
+        OPTION(TERM_KILL_AFTER,
+               .help = "time from SIGTERM to SIGKILL, up to a quarter of --ttl (default: a fifth of --ttl, at most "
+                       "10s)"),
+        OPTION({ "hold-at-least", VALUE_DURATION, IN(hold_at_least_ms), 0, DLOCK_TTL_MAX,
+                 "a duration such as 30s or 5min, up to 24h" },
+               "TIME", "keep the lock for TIME, even if the command\nends sooner"),
+        OPTION({ "at", VALUE_POINTER, IN(at), .expected = "a schedule such as '30 2 * * *'" }, "SCHEDULE",
+               "run it on one host for each due time of a crontab's five fields; exit 0 if the latest one has "
+               "had its run",
+               .since = 2),
+        OPTION({ "late-after", VALUE_DURATION, IN(late_after_ms), PERIOD_RANGE("3h") }, "TIME",
+               "with --at: the job is late TIME after a due time (default: 1h)", .since = 2),
+        OPTION(TERM_ONCE_PER,
+               .help = "skip the command and exit 0 if a run with --once-per began within TIME (1s to 366d)",
+               .suggests_at = true),
+        OPTION({ "every", VALUE_DURATION, IN(every_ms), PERIOD_RANGE("1h or 1d") }, "TIME",
+               "run it on one host every TIME; exit 0 if another host runs it or did so. Without a success, "
+               "the job is late",
+               .suggests_at = true),
+        OPTION({ "until-success", VALUE_FLAG, IN(terms.until_success) },
+               .help = "with --at, --every or --once-per: wait while another host runs it, and take over if that run "
+                       "fails"),
+        OPTION({ "once-for", VALUE_POINTER, IN(once_for), .expected = "a key, such as a version" }, "WORD",
+               "the same, once for WORD instead of once in a period", .since = 1),
+        OPTION({ "on-lost", VALUE_POINTER, IN(on_lost), .expected = "term, kill, or a shell command" }, "ACTION",
+               "if the lock is lost, send SIGTERM first (TERM, the default), send SIGKILL at once (KILL), or "
+               "run ACTION in a shell first; $DLOCK_PID is the command's process",
+               .complete = offer_signals),
+        OPTION(TERM_NOTE, .help = "tell people what the lock is for (up to 255 bytes)"),
+        OPTION(TERM_EXACT_NAME, .help = "accept a NAME that is easily mistaken for another one"),
+        OPTION({ "conflict-exit-code", VALUE_NUMBER, IN(conflict_code), 0, 255 }, "N",
+               "exit with N if the lock is held, or --wait times out", 'E'),
+        OPTION(TOOL_QUIET, .help = "do not tell who holds the lock"),
+        { .help = NULL },
+};
+
+const struct command run_command = {
+        COMMAND("run", "NAME COMMAND...", 2, INT_MAX, "Run a command while holding a lock", command_run,
+                .complete = { complete_locks }, .check = check_line, .name_at = 1, .program_at = 2, .noun = "lock",
+                .is_misplaced_program = is_misplaced_program, .keeps_sigpipe = true, .is_wrapper = true,
+                .usage_status = EXIT_USAGE_BESIDE, .short_help = run_screen),
+        COMMAND_OPTIONS(option_table, struct run_options, TERMS_DEFAULTS, .conflict_code = -1),
+        .about = "Acquires the lock as a lease, and renews it while the command runs. Releases it\n"
+                 "when the command and everything it started have ended. What the command leaves\n"
+                 "behind has 2 s, or 10 s in a job. Then it gets SIGTERM, and later SIGKILL. If\n"
+                 "the lease is lost, all of it is stopped before another client gets the lock.\n"
+                 "If the lock is held, dlockctl names the holder and does not run the command.\n",
+        .notes = "The command has DLOCK_NAME, DLOCK_TOKEN, DLOCK_DEADLINE_BOOTTIME_NS and\n"
+                 "DLOCK_HELD in its environment. dlockctl passes signals on to it.\n"
+                 "\n"
+                 "Exit status: that of the command, 128+N if signal N ended it, or\n"
+                 "  118  not acquired within the time of --wait\n"
+                 "  119  held by another client, or three runs in a row failed\n"
+                 "  120  lost: the command was stopped\n"
+                 "  121  outcome unknown: the command was not run\n"
+                 "  122  no server could be reached\n"
+                 "  125  wrong usage, or refused\n"
+                 "  126  the command cannot be run\n"
+                 "  127  the command was not found\n",
+};

@@ -36,6 +36,7 @@ struct add {
 /* With --again, the rest of the group still gets its gate. */
 static int find_group(struct add *add)
 {
+        const struct service_options *options = add->tool->options;
         struct group *group = &add->group;
         char unit[UNIT_NAME_BYTES];
 
@@ -53,7 +54,7 @@ static int find_group(struct add *add)
                                  add->setup->name, strerror(-add->systemd.error));
         if (!*group->refused)
                 return EXIT_YES;
-        return tool_fail(add->tool->service.again && group->count > 0 ? EXIT_YES : EXIT_USAGE, "%s", group->problem);
+        return tool_fail(options->again && group->count > 0 ? EXIT_YES : EXIT_USAGE, "%s", group->problem);
 }
 
 /* The first member that is not stopped. NULL: there is none. */
@@ -121,6 +122,7 @@ static void add_escaped(char text[SERVICE_TEXT_BYTES], const char *value)
 static void compose_drop_ins(struct add *add)
 {
         const struct tool *tool = add->tool;
+        const struct service_options *options = tool->options;
         const struct setup *setup = add->setup;
         char *check = add->texts[PART_CHECK], *address = add->texts[PART_ADDRESS];
 
@@ -129,19 +131,19 @@ static void compose_drop_ins(struct add *add)
                  setup->units[PART_HOLD]);
         /* This keeps the service loaded while it is stopped, so that the hold and the supervisor find the group. */
         (void)strcpy(add->texts[PART_HOLD], SERVICE_HOLD_ALONE "[Unit]\nPropagatesStopTo=%i.service\n");
-        if (tool->service.again) {
+        if (options->again) {
                 (void)drop_in_read(setup->units[PART_CHECK], check);
                 (void)drop_in_read(setup->units[PART_ADDRESS], address);
         }
-        if (tool->service.check) {
+        if (options->check) {
                 text_add(check, SERVICE_TEXT_BYTES, SERVICE_HEAD "[Service]\nEnvironment=\"CHECK=");
-                add_escaped(check, tool->service.check);
+                add_escaped(check, options->check);
                 text_add(check, SERVICE_TEXT_BYTES, "\"\n");
         }
-        for (size_t i = 0; i < tool->service.address_count; i++)
+        for (size_t i = 0; i < options->address_count; i++)
                 text_add(address, SERVICE_TEXT_BYTES, "%s%s%s",
-                         i == 0 ? SERVICE_HEAD "[Service]\nEnvironment=\"ADDRESS=" : " ", tool->service.addresses[i],
-                         i + 1 == tool->service.address_count ? "\"\n" : "");
+                         i == 0 ? SERVICE_HEAD "[Service]\nEnvironment=\"ADDRESS=" : " ", options->addresses[i],
+                         i + 1 == options->address_count ? "\"\n" : "");
 }
 
 static bool changes(const struct add *add, enum part part)
@@ -226,13 +228,14 @@ static int release_former_members(struct add *add)
 
 static int write_files(struct add *add)
 {
+        const struct service_options *options = add->tool->options;
         int code = upgrade_restore_links(add->setup);
 
         for (size_t i = 0; code == EXIT_YES && i < add->gated.count; i++)
                 code = drop_in_write(add->gated.units[i], add->texts[PART_SERVICE]);
         for (enum part part = PART_HOLD; code == EXIT_YES && part < PARTS; part++)
                 code = write_part(add, part);
-        return code || add->tool->service.again ? code : release_former_members(add);
+        return code || options->again ? code : release_former_members(add);
 }
 
 /* --- the steps --- */
@@ -300,12 +303,13 @@ static int make_gate(const struct setup *setup)
  * a maintenance, in which the supervisor is stopped and the hold runs. */
 static int apply_setup(struct add *add)
 {
+        const struct service_options *options = add->tool->options;
         const struct setup *setup = add->setup;
         const char *hold = setup->units[PART_HOLD], *supervisor = setup->units[PART_CHECK];
         bool waits = systemctl_is(hold, "activating"), runs = waits || systemctl_is(hold, "active");
-        bool enables = !add->tool->service.again || setup_has_link(setup, "dlock-hold-boot@");
-        bool starts = !add->tool->service.again ||
-                      (runs ? changes(add, PART_HOLD) : enables || setup_has_link(setup, "dlock-check@"));
+        bool enables = !options->again || setup_has_link(setup, "dlock-hold-boot@");
+        bool starts =
+                !options->again || (runs ? changes(add, PART_HOLD) : enables || setup_has_link(setup, "dlock-check@"));
         int code = runs ? make_gate(setup) : EXIT_YES;
 
         if (code == EXIT_YES)
@@ -454,11 +458,12 @@ static int add_again(struct add *add)
 static int add_anew(struct add *add)
 {
         const struct tool *tool = add->tool;
+        const struct service_options *options = tool->options;
         int code = check_lock(add);
 
         if (code == EXIT_YES)
                 code = service_check_members(tool);
-        if (code == EXIT_YES && tool->service.check && *tool->service.check && changes(add, PART_CHECK) &&
+        if (code == EXIT_YES && options->check && *options->check && changes(add, PART_CHECK) &&
             systemctl_is(add->setup->units[PART_SERVICE], "active"))
                 code = service_try_check(tool, add->setup, add->texts[PART_CHECK]);
         if (code == EXIT_YES)
@@ -474,13 +479,14 @@ static int add_anew(struct add *add)
 
 static int check_request(struct add *add)
 {
+        const struct service_options *options = add->tool->options;
         const struct setup *setup = add->setup;
         int code;
 
-        if (add->tool->service.again && !drop_in_read(setup->units[PART_HOLD], (char[SERVICE_TEXT_BYTES]){ 0 }))
+        if (options->again && !drop_in_read(setup->units[PART_HOLD], (char[SERVICE_TEXT_BYTES]){ 0 }))
                 return tool_fail(EXIT_NO, "%s was not added on this host: run \"dlockctl service add %s\"", setup->name,
                                  setup->name);
-        if (add->tool->service.again)
+        if (options->again)
                 return EXIT_YES;
         code = service_check_arguments(add->tool, setup);
         if (code || !systemd_runs())
@@ -491,6 +497,7 @@ static int check_request(struct add *add)
 
 int service_add(struct tool *tool, const struct setup *setup)
 {
+        const struct service_options *options = tool->options;
         _cleanup_free_ struct add *add = alloc_zeroed(1, sizeof(*add));
         int code;
 
@@ -501,15 +508,15 @@ int service_add(struct tool *tool, const struct setup *setup)
         (void)umask(022);
         compose_drop_ins(add);
         /* systemd must know the mounts and parts that the administrator has just written. */
-        code = tool->print ? EXIT_YES : SYSTEMCTL("daemon-reload");
+        code = options->print ? EXIT_YES : SYSTEMCTL("daemon-reload");
         if (code == EXIT_YES)
                 code = check_request(add);
         if (code == EXIT_YES)
                 code = find_group(add);
-        if (code == EXIT_YES && tool->print)
+        if (code == EXIT_YES && options->print)
                 print_files(add);
         else if (code == EXIT_YES)
-                code = tool->service.again ? add_again(add) : add_anew(add);
+                code = options->again ? add_again(add) : add_anew(add);
         view_close(&add->view);
         systemd_done(&add->systemd);
         return code;

@@ -22,17 +22,9 @@
 /* A hold that has just given its service up needs a second to wait for it again. */
 #define SUCCESSOR_MS 2000
 
-const char drain_details[] =
-        "\n"
-        "Run it as root before maintenance. It waits until the services run on other\n"
-        "hosts. If one has nowhere to go or does not start there, the exit status is 1.\n"
-        "This host takes no services until undrain, also after a reboot.\n"
-        "\n"
-        "  --reason TEXT           tell people why (up to 255 bytes)\n"
-        "\n"
-        "--json: service, moved, host, after_ms, state, in one object per service.\n";
-
-const char undrain_details[] = "\nRun it as root. Nothing moves back by itself. --json: drained.\n";
+struct options {
+        const char *reason;
+};
 
 /* The state of one service during a drain. */
 struct progress {
@@ -246,10 +238,11 @@ static int write_mark(const char *reason, struct mark *ret_mark)
         return EXIT_YES;
 }
 
-int command_drain(struct tool *tool, _unused_ char **operands)
+static int command_drain(struct tool *tool, _unused_ char **operands)
 {
+        const struct options *options = tool->options;
         struct drain drain = { .tool = tool, .begin_ms = clock_boottime_ms() };
-        const char *reason = tool->reason;
+        const char *reason = options->reason;
         struct mark mark = { .age_ms = 0 };
         int code, marked;
 
@@ -276,7 +269,7 @@ int command_drain(struct tool *tool, _unused_ char **operands)
         return code;
 }
 
-int command_undrain(struct tool *tool, _unused_ char **operands)
+static int command_undrain(struct tool *tool, _unused_ char **operands)
 {
         _cleanup_view_ struct view view = { 0 };
         char path[PATH_MAX];
@@ -302,3 +295,23 @@ int command_undrain(struct tool *tool, _unused_ char **operands)
         }
         return EXIT_YES;
 }
+
+static const struct command_option option_table[] = {
+        OPTION({ "reason", VALUE_POINTER, VALUE_IN(struct options, reason) }, "TEXT",
+               "tell people why (up to 255 bytes)"),
+        { .help = NULL },
+};
+
+const struct command drain_command = {
+        COMMAND("drain", "", 0, 0, "Move all services away from this host", command_drain, .changes = true),
+        COMMAND_OPTIONS(option_table, struct options, 0),
+        .about = "Run it as root before maintenance. It waits until the services run on other\n"
+                 "hosts. If one has nowhere to go or does not start there, the exit status is 1.\n"
+                 "This host takes no services until undrain, also after a reboot.\n",
+        .notes = "--json: service, moved, host, after_ms, state, in one object per service.\n",
+};
+
+const struct command undrain_command = {
+        COMMAND("undrain", "", 0, 0, "Let this host run services again", command_undrain, .changes = true),
+        .about = "Run it as root. Nothing moves back by itself. --json: drained.\n",
+};

@@ -1,6 +1,7 @@
 /* options.c - reads the options that dlock-hold@ will get, so that "add" can refuse before it changes anything. */
 #include <string.h>
 
+#include "base/cleanup.h"
 #include "base/text.h"
 #include "dlockctl/lease/lease.h"
 #include "service.h"
@@ -39,26 +40,28 @@ static const char *find_options(char *environment)
 
 int service_check_options(const struct tool *tool, const struct setup *setup)
 {
-        static const struct command commands[] = { { "hold", "NAME", 1, 1, "", "", .kind = COMMAND_HOLD }, { 0 } };
-        struct tool hold = { .lock_delay_ms = -1, .kill_after_ms = -1 };
-        char environment[SERVICE_TEXT_BYTES], line[2 * SERVICE_TEXT_BYTES] = "", *rest = line, **operands;
+        const struct service_options *options = tool->options;
+
+        _cleanup_(options_done) struct command_line hold = { .count = 0 };
+        char environment[SERVICE_TEXT_BYTES], line[2 * SERVICE_TEXT_BYTES] = "", *rest = line;
         char *words[WORDS_MAX + 1] = { NULL };
         struct lease_times times;
-        const char *options;
+        const char *extra;
         int count = 0;
 
         (void)snprintf(environment, sizeof(environment), "%s", systemctl_get(setup->units[PART_HOLD], "Environment"));
-        options = find_options(environment);
-        text_add(line, sizeof(line), "dlockctl hold " SERVICE_TIMES " %s -- lock", options);
+        extra = find_options(environment);
+        text_add(line, sizeof(line), "dlockctl hold " SERVICE_TIMES " %s -- lock", extra);
         while (count < WORDS_MAX && (words[count] = take_word(&rest)))
                 count++;
-        if (options_read(&hold, commands, count, words, &operands) >= 0 || lease_plan_times(&hold, false, &times) != 0)
+        if (options_read(&hold, count, words) >= 0 || lease_plan_times(hold.options, false, &times) != 0)
                 return tool_fail(EXIT_USAGE, "nothing was changed: %s has OPTIONS=%s, which come after " SERVICE_TIMES,
-                                 setup->units[PART_HOLD], options);
-        if (tool->service.address_count > 0 && (hold.slots > 1 || times.ttl_ms < ADDRESS_TTL_MS_MIN))
+                                 setup->units[PART_HOLD], extra);
+        if (options->address_count > 0 &&
+            (((const struct terms *)hold.options)->slots > 1 || times.ttl_ms < ADDRESS_TTL_MS_MIN))
                 return tool_fail(EXIT_USAGE,
                                  "--address does not fit OPTIONS=%s of %s: expected one holder, "
                                  "and a --ttl of 4s or more",
-                                 options, setup->units[PART_HOLD]);
+                                 extra, setup->units[PART_HOLD]);
         return EXIT_YES;
 }

@@ -10,7 +10,7 @@
 
 #define CHECK_BYTES_MAX 4096
 
-static_assert(TOOL_ADDRESSES_MAX <= FLOATING_MAX, "dlock-address takes all of them");
+static_assert(SERVICE_ADDRESSES_MAX <= FLOATING_MAX, "dlock-address takes all of them");
 
 /* --- addresses --- */
 
@@ -67,25 +67,27 @@ static bool host_has(const char *host, const struct floating *floating)
 
 int service_check_members(const struct tool *tool)
 {
-        _cleanup_members_ struct members *members = tool->service.address_count > 0 ? members_ask(tool->dlock) : NULL;
+        const struct service_options *options = tool->options;
+        _cleanup_members_ struct members *members = options->address_count > 0 ? members_ask(tool->dlock) : NULL;
         struct floating floating;
 
-        if (tool->service.address_count > 0 && !members)
+        if (options->address_count > 0 && !members)
                 return tool_fail(EXIT_UNKNOWN, "nothing was changed: no node tells the addresses of the members");
-        for (size_t i = 0; i < tool->service.address_count; i++)
+        for (size_t i = 0; i < options->address_count; i++)
                 for (size_t at = 0; at < members->count; at++)
-                        if (!floating_parse(tool->service.addresses[i], &floating) && *members->all[at].host &&
+                        if (!floating_parse(options->addresses[i], &floating) && *members->all[at].host &&
                             host_has(members->all[at].host, &floating))
                                 return tool_fail(EXIT_USAGE,
                                                  "invalid --address %s: it is the address of the member "
                                                  "%s; expected one that no host has",
-                                                 tool->service.addresses[i], members->all[at].name);
+                                                 options->addresses[i], members->all[at].name);
         return EXIT_YES;
 }
 
 int service_check_arguments(const struct tool *tool, const struct setup *setup)
 {
-        const char *check = tool->service.check;
+        const struct service_options *options = tool->options;
+        const char *check = options->check;
 
         if (check && strlen(check) > CHECK_BYTES_MAX)
                 return tool_fail(EXIT_USAGE, "invalid --check: expected up to %d bytes", CHECK_BYTES_MAX);
@@ -94,14 +96,14 @@ int service_check_arguments(const struct tool *tool, const struct setup *setup)
                 if (!name_is_clean_utf8(check, size))
                         return tool_fail(EXIT_USAGE, "invalid --check: expected UTF-8 without control characters");
         }
-        for (size_t i = 0; i < tool->service.address_count; i++) {
+        for (size_t i = 0; i < options->address_count; i++) {
                 struct floating floating;
-                const char *problem = floating_parse(tool->service.addresses[i], &floating);
+                const char *problem = floating_parse(options->addresses[i], &floating);
 
-                if (!problem && !tool->print)
+                if (!problem && !options->print)
                         problem = judge_address(setup, &floating);
                 if (problem)
-                        return tool_fail(EXIT_USAGE, "invalid --address %s: %s", tool->service.addresses[i], problem);
+                        return tool_fail(EXIT_USAGE, "invalid --address %s: %s", options->addresses[i], problem);
         }
         return EXIT_YES;
 }

@@ -8,24 +8,6 @@
 #include "dlockctl/cluster/join.h"
 #include "dlockctl/cluster/program.h"
 
-const char service_details[] =
-        "\n"
-        "Alone or with list, it shows the host and the state of each service, and the\n"
-        "next hosts. status UNIT shows one service.\n"
-        "add UNIT, run as root on each host, lets the unit run on only one of them.\n"
-        "remove UNIT undoes that on this host. move UNIT [HOST], run as root on any host,\n"
-        "moves it to HOST or to the next host. See dlock-services(7).\n"
-        "\n"
-        "  --check SCRIPT          move the service if this shell command keeps failing\n"
-        "  --address IP            move this IP address with the service; up to 8 times\n"
-        "  --again                 find the group anew; keep the check and the addresses\n"
-        "  --print                 show the files that add would write, change nothing\n"
-        "\n"
-        "--json: services (service, lock, host, host_verified, token, held_ms,\n"
-        "since_wall_ms, state, reason, holders, next, blocked, warnings), drained,\n"
-        "incomplete. add: service, lock, host, files, group. remove: the same without\n"
-        "group. move: service, moved, host, after_ms, state.\n";
-
 /* --- systemd --- */
 
 bool systemd_runs(void)
@@ -186,22 +168,23 @@ static bool only_lists(char **operands)
 
 static int check_usage(const struct tool *tool, char **operands)
 {
+        const struct service_options *options = tool->options;
         const char *verb = *operands ? *operands : "";
         bool adds = strcmp(verb, "add") == 0, moves = strcmp(verb, "move") == 0;
-        bool has_settings = tool->service.check || tool->service.address_count > 0;
+        bool has_settings = options->check || options->address_count > 0;
         bool has_unit = *operands && operands[1], changes = adds || moves || strcmp(verb, "remove") == 0;
 
         if (!(only_lists(operands) || (changes && has_unit)) || (has_unit && operands[2] && !moves))
                 return tool_fail(EXIT_USAGE,
                                  "expected dlockctl service, service add UNIT, service remove UNIT, "
                                  "service status UNIT or service move UNIT [HOST]");
-        if (!adds && (tool->print || tool->service.again || has_settings))
+        if (!adds && (options->print || options->again || has_settings))
                 return tool_fail(EXIT_USAGE,
                                  "misplaced option: --check, --address, --again and --print belong to "
                                  "service add");
-        if (tool->service.again && has_settings)
+        if (options->again && has_settings)
                 return tool_fail(EXIT_USAGE, "contradictory options: --again keeps the check and the addresses");
-        if (only_lists(operands) || tool->print)
+        if (only_lists(operands) || options->print)
                 return EXIT_YES;
         if (geteuid() != 0)
                 return tool_fail(EXIT_USAGE, "only root can %s a service", verb);
@@ -210,7 +193,7 @@ static int check_usage(const struct tool *tool, char **operands)
         return EXIT_YES;
 }
 
-int command_service(struct tool *tool, char **operands)
+static int command_service(struct tool *tool, char **operands)
 {
         struct setup setup;
         int code = check_usage(tool, operands);
@@ -228,3 +211,49 @@ int command_service(struct tool *tool, char **operands)
                 return service_move(tool, &setup, operands[2]);
         return strcmp(*operands, "add") == 0 ? service_add(tool, &setup) : service_remove(tool, &setup);
 }
+
+static bool parse_address(const char *text, void *target)
+{
+        struct service_options *options = target;
+
+        if (options->address_count == SERVICE_ADDRESSES_MAX)
+                return false;
+        options->addresses[options->address_count++] = text;
+        return true;
+}
+
+static void offer_verbs(struct completion *line)
+{
+        complete_offer(line, "add", "let a unit run on only one host");
+        complete_offer(line, "remove", "undo that on this host");
+        complete_offer(line, "move", "move it to another host");
+        complete_offer(line, "list", "show all services");
+        complete_offer(line, "status", "show one service");
+}
+
+#define IN(member) VALUE_IN(struct service_options, member)
+static const struct command_option option_table[] = {
+        OPTION({ "check", VALUE_POINTER, IN(check), .expected = "a shell command" }, "SCRIPT",
+               "move the service if this shell command keeps failing"),
+        OPTION({ "address", .parse = parse_address, .expected = "up to " TEXT_OF(SERVICE_ADDRESSES_MAX) " addresses" },
+               "IP", "move this IP address with the service; up to 8 times"),
+        OPTION({ "again", VALUE_FLAG, IN(again) }, .help = "find the group anew; keep the check and the addresses",
+               .since = 2),
+        OPTION({ "print", VALUE_FLAG, IN(print) }, .help = "show the files that add would write, change nothing"),
+        { .help = NULL },
+};
+
+const struct command service_command = {
+        COMMAND("service", "[VERB UNIT [HOST]]", 0, 3, "Run a service on one host of several, or list them",
+                command_service, .other_name = "services", .complete = { offer_verbs, complete_units }),
+        COMMAND_OPTIONS(option_table, struct service_options, 0),
+        .about = "Alone or with list, it shows the host and the state of each service, and the\n"
+                 "next hosts. status UNIT shows one service.\n"
+                 "add UNIT, run as root on each host, lets the unit run on only one of them.\n"
+                 "remove UNIT undoes that on this host. move UNIT [HOST], run as root on any host,\n"
+                 "moves it to HOST or to the next host. See dlock-services(7).\n",
+        .notes = "--json: services (service, lock, host, host_verified, token, held_ms,\n"
+                 "since_wall_ms, state, reason, holders, next, blocked, warnings), drained,\n"
+                 "incomplete. add: service, lock, host, files, group. remove: the same without\n"
+                 "group. move: service, moved, host, after_ms, state.\n",
+};

@@ -35,6 +35,14 @@
 
 enum part { PART_SERVICE, PART_HOLD, PART_CHECK, PART_ADDRESS, PARTS };
 
+#define SERVICE_ADDRESSES_MAX 8
+
+struct service_options {
+        const char *check, *addresses[SERVICE_ADDRESSES_MAX];
+        size_t address_count;
+        bool again, print;
+};
+
 struct setup {
         char name[UNIT_NAME_BYTES];    /* "my-app" */
         char lock[DLOCK_NAME_MAX + 1]; /* "my/app" */
@@ -53,11 +61,6 @@ struct view {
         char here[LIMIT_HOST_BYTES + 1];
         uint64_t voters;
 };
-
-extern const char service_details[], drain_details[], undrain_details[];
-int command_service(struct tool *tool, char **operands);
-int command_drain(struct tool *tool, char **operands);
-int command_undrain(struct tool *tool, char **operands);
 
 /* Functions that return an int return 0, or the exit status after a message. */
 

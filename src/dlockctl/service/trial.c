@@ -39,12 +39,13 @@ static int run_copy(const struct setup *setup, const char *drop_in)
 /* An address that the service gets by this command is not there yet. */
 static bool names_address(const struct tool *tool)
 {
+        const struct service_options *options = tool->options;
         char address[64];
 
-        for (size_t i = 0; i < tool->service.address_count; i++) {
-                (void)snprintf(address, sizeof(address), "%.*s", (int)strcspn(tool->service.addresses[i], "/"),
-                               tool->service.addresses[i]);
-                if (strstr(tool->service.check, address))
+        for (size_t i = 0; i < options->address_count; i++) {
+                (void)snprintf(address, sizeof(address), "%.*s", (int)strcspn(options->addresses[i], "/"),
+                               options->addresses[i]);
+                if (strstr(options->check, address))
                         return true;
         }
         return false;
@@ -52,7 +53,8 @@ static bool names_address(const struct tool *tool)
 
 int service_try_check(const struct tool *tool, const struct setup *setup, const char *drop_in)
 {
-        bool lacks_address = tool->service.address_count > 0 && !systemctl_is(setup->units[PART_ADDRESS], "active");
+        const struct service_options *options = tool->options;
+        bool lacks_address = options->address_count > 0 && !systemctl_is(setup->units[PART_ADDRESS], "active");
         struct mark result = { .reason = "it has no result" };
         char path[PATH_MAX];
         int code;

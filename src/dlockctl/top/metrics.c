@@ -6,15 +6,6 @@
 #include "dlockctl/tool.h"
 #include "samples.h"
 
-const char metrics_details[] =
-        "\n"
-        "Each line has a metric, its value and its meaning. Kinds with a count of 0, such\n"
-        "as reasons of refusals, are left out. Times are given as the median and the 99th\n"
-        "percentile.\n"
-        "\n"
-        "--json: node, server, and a field for each metric. If a metric has kinds, its\n"
-        "field is an object with a number for each of them.\n";
-
 static bool ends_with(const char *text, const char *end)
 {
         size_t size = strlen(text), end_size = strlen(end);
@@ -122,7 +113,7 @@ static void put_metrics(const char *text, const char *server)
         tool_put_json(object);
 }
 
-int command_metrics(struct tool *tool, char **operands)
+static int command_metrics(struct tool *tool, char **operands)
 {
         struct dlock_answer answer;
         const char *text;
@@ -141,3 +132,13 @@ int command_metrics(struct tool *tool, char **operands)
                 print_metrics(text);
         return EXIT_YES;
 }
+
+const struct command metrics_command = {
+        COMMAND("metrics", "", 0, 0, "Show what a node counts, for monitoring", command_metrics),
+        .about = "Each line has a metric, its value and its meaning. Kinds with a count of 0, such\n"
+                 "as reasons of refusals, are left out. Times are given as the median and the 99th\n"
+                 "percentile.\n"
+                 "\n"
+                 "--json: node, server, and a field for each metric. If a metric has kinds, its\n"
+                 "field is an object with a number for each of them.\n",
+};

@@ -15,23 +15,9 @@
 #define ROUND_MS 1000
 #define PICTURE_BYTES 65536
 
-const char top_details[] =
-        "\n"
-        "Shows the nodes, the locks that most clients wait for, and the locks that were\n"
-        "held for the longest time, and refreshes this every second. q ends it.\n"
-        "  BEHIND     number of log entries that a node lacks; only the leader knows it\n"
-        "  ANSWER MS  how long the node took to answer\n"
-        "  REQ/S      requests of clients per second\n"
-        "  SYNC MS    time to write to the disk: median/99th percentile\n"
-        "  COMMIT MS  the same from a change to its answer; only the leader knows it\n"
-        "The last four are about the last second, and known for nodes on this host and\n"
-        "for those of --server. With many locks, each second reads a part of them.\n"
-        "\n"
-        "  --once                  print this once, of all locks, and exit\n"
-        "\n"
-        "--json, with --once: leader, term, locks, changes_per_second, nodes (name, host,\n"
-        "state, behind, answer_ms, requests_per_second, sync_median_ms, sync_p99_ms,\n"
-        "commit_median_ms, commit_p99_ms), most_waited and longest_held (as of list).\n";
+struct options {
+        bool once;
+};
 
 /* True if the first server has answered all requests of this round. */
 static bool has_answered(const struct top *top)
@@ -159,13 +145,14 @@ static bool has_screen(void)
         return isatty(STDOUT_FILENO) && terminal && *terminal && strcmp(terminal, "dumb") != 0;
 }
 
-int command_top(struct tool *tool, char **operands)
+static int command_top(struct tool *tool, char **operands)
 {
-        struct top top = { .tool = tool };
+        const struct options *options = tool->options;
+        struct top top = { .tool = tool, .once = options->once };
         int code;
 
         (void)operands;
-        if (!tool->once && (tool->json || !has_screen()))
+        if (!options->once && (tool->json || !has_screen()))
                 return tool_fail(EXIT_USAGE, "%s: expected --once",
                                  tool->json ? "--json prints one object"
                                             : "standard output is not a terminal with a screen");
@@ -173,7 +160,30 @@ int command_top(struct tool *tool, char **operands)
         if (code == 0)
                 code = try_servers(&top);
         if (code == 0)
-                code = tool->once ? show_once(&top) : show_always(&top);
+                code = options->once ? show_once(&top) : show_always(&top);
         top_close(&top);
         return code;
 }
+
+static const struct command_option option_table[] = {
+        OPTION({ "once", VALUE_FLAG, VALUE_IN(struct options, once) },
+               .help = "print this once, of all locks, and exit"),
+        { .help = NULL },
+};
+
+const struct command top_command = {
+        COMMAND("top", "", 0, 0, "Show nodes and busy locks, and refresh it", command_top),
+        COMMAND_OPTIONS(option_table, struct options, 0),
+        .about = "Shows the nodes, the locks that most clients wait for, and the locks that were\n"
+                 "held for the longest time, and refreshes this every second. q ends it.\n"
+                 "  BEHIND     number of log entries that a node lacks; only the leader knows it\n"
+                 "  ANSWER MS  how long the node took to answer\n"
+                 "  REQ/S      requests of clients per second\n"
+                 "  SYNC MS    time to write to the disk: median/99th percentile\n"
+                 "  COMMIT MS  the same from a change to its answer; only the leader knows it\n"
+                 "The last four are about the last second, and known for nodes on this host and\n"
+                 "for those of --server. With many locks, each second reads a part of them.\n",
+        .notes = "--json, with --once: leader, term, locks, changes_per_second, nodes (name, host,\n"
+                 "state, behind, answer_ms, requests_per_second, sync_median_ms, sync_p99_ms,\n"
+                 "commit_median_ms, commit_p99_ms), most_waited and longest_held (as of list).\n",
+};

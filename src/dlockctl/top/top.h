@@ -86,6 +86,7 @@ struct top_node {
 
 struct top {
         struct tool *tool;
+        bool once;
         struct top_server servers[TOP_SERVERS_MAX];
         size_t server_count;
 

@@ -26,7 +26,7 @@
 /* 0: the time that the user gave, or the default. */
 static uint32_t patience_for(const struct top *top, const struct top_server *server)
 {
-        if (!top->tool->once)
+        if (!top->once)
                 return PATIENCE_MS;
         return server == top->servers ? 0 : PATIENCE_ONCE_MS;
 }
@@ -106,9 +106,9 @@ static void ask_again(struct top *top)
 static void ask_others(struct top *top)
 {
         submit(top, (struct dlock_request){ .operation = DLOCK_OP_MEMBERS });
-        if (top->tool->once && top->round < TOP_ROUNDS_ONCE)
+        if (top->once && top->round < TOP_ROUNDS_ONCE)
                 return;
-        top->pages = top->tool->once ? UINT32_MAX : PAGES_PER_ROUND;
+        top->pages = top->once ? UINT32_MAX : PAGES_PER_ROUND;
         if (!*top->after) {
                 top->read = 0;
                 top->pass = top->round;

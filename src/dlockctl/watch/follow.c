@@ -81,7 +81,7 @@ static void write_out(struct follower *follower)
 
 static bool is_counted_out(const struct follower *follower)
 {
-        return follower->tool->count > 0 && follower->counted >= follower->tool->count;
+        return follower->plan->limits.count > 0 && follower->counted >= follower->plan->limits.count;
 }
 
 static bool is_ready(const struct follow *plan)
@@ -186,21 +186,21 @@ static int follow_all(struct follower *follower)
 int follow(struct tool *tool, const struct follow *plan)
 {
         struct follower follower = { .tool = tool, .plan = plan, .until = UINT64_MAX, .signals = hear_signals(plan) };
-        int code = tool->dlock ? 0 : tool_open(tool);
+        int code = tool_open(tool);
 
         if (code)
                 return code;
         if (follower.signals < 0)
                 return tool_fail(EXIT_USAGE, "cannot wait for signals: %s", strerror(errno));
         (void)setvbuf(stdout, NULL, _IOFBF, 4 * OUT_BYTES);
-        if (tool->for_ms > 0 && tool->for_ms < patience_of(tool))
-                (void)dlock_set_timeout(tool->dlock, (uint32_t)tool->for_ms);
-        if (dlock_watch_new(&follower.watch, tool->dlock, plan->lock, plan->exact, tool->after_index) < 0)
+        if (plan->limits.for_ms > 0 && plan->limits.for_ms < patience_of(tool))
+                (void)dlock_set_timeout(tool->dlock, (uint32_t)plan->limits.for_ms);
+        if (dlock_watch_new(&follower.watch, tool->dlock, plan->lock, plan->exact, plan->limits.after_index) < 0)
                 return tool_call_failed(tool);
         /* Counted from here, the first request ends earlier, and its answer has the reason. */
         follower.begun = clock_boottime_ms();
-        if (tool->for_ms >= 0)
-                follower.until = follower.begun + (uint64_t)tool->for_ms;
+        if (plan->limits.for_ms >= 0)
+                follower.until = follower.begun + (uint64_t)plan->limits.for_ms;
         code = follow_all(&follower);
         dlock_watch_free(follower.watch);
         (void)close(follower.signals);

@@ -3,7 +3,18 @@
 
 #include "dlockctl/tool.h"
 
+/* The options that watch and observe share. */
+struct follow_limits {
+        uint64_t after_index, count; /* 0: not given */
+        int64_t for_ms;              /* -1: not given */
+};
+
+#define AFTER_RANGE 1, LIMIT_TOKEN, "a number from 1 to 2^53 - 1, as watch prints it"
+#define COUNT_RANGE 1, LIMIT_TOKEN, "a number from 1 on"
+#define FOR_RANGE 0, 366 * UINT64_C(86400000), "a duration such as 500ms, 10s or 1h, up to 366d"
+
 struct follow {
+        struct follow_limits limits;
         const char *lock; /* NULL: all locks */
         bool exact;       /* the lock with this name; else all whose names begin with it */
         bool silent;      /* nothing is written to standard output */

@@ -12,28 +12,13 @@
 /* After this time, a person is told that there is no leader yet. */
 #define SILENT_MS 1000
 
-const char observe_details[] =
-        "\n"
-        "The holder of lock NAME is the leader. Prints the current leader, then every\n"
-        "change. Output can lag: guard work done for a leader with its fencing token.\n"
-        "While several clients share the lock (--shared, --slots), there is no leader.\n"
-        "\n"
-        "  --once                  print the current leader and exit; if there is none,\n"
-        "                          wait for one, up to --for, or else up to --timeout if\n"
-        "                          that is given\n"
-        "  --note                  print only the note of the leader, such as an address,\n"
-        "                          or an empty line if there is no leader\n"
-        "  --consistent            with --once: include all earlier changes; needs a\n"
-        "                          majority\n"
-        "  --count N               exit after N lines\n"
-        "  --for TIME              exit after TIME (up to 366d)\n"
-        "  --after INDEX           print only changes after this index, as for watch\n"
-        "\n"
-        "Exit status of --once: 0 for a leader; 1 if there was none in that time, or if\n"
-        "it has no note for --note; 3 or 4 if no server could tell.\n"
-        "--json: as for watch. The kind \"complete\" means that there is no leader.\n";
+struct observe_options {
+        struct follow_limits limits;
+        bool once, note_only, consistent;
+};
 
 struct observer {
+        const char *lock;
         uint64_t token;                      /* of the leader that was printed; 0: none */
         bool known;                          /* something was printed */
         bool listed;                         /* the last report was of a lock held before the watch began */
@@ -61,21 +46,23 @@ static void print_note(const char *note)
         tool_print_line(note);
 }
 
-static void print_nobody(const struct tool *tool, const struct dlock_change *change)
+static void print_nobody(const struct tool *tool, const char *lock, const struct dlock_change *change)
 {
-        if (tool->note_only) {
+        const struct observe_options *options = tool->options;
+
+        if (options->note_only) {
                 print_note("");
                 return;
         }
-        tool_print(stdout, tool->observed);
+        tool_print(stdout, lock);
         (void)printf(" has no leader%s%s\n", change->kind < DLOCK_CHANGE_LISTED ? ": " : "", change->kind < DLOCK_CHANGE_LISTED ? dlock_change_name(change->kind) : "");
 }
 
-static void put_json(const struct tool *tool, const struct dlock_change *change)
+static void put_json(const char *lock, const struct dlock_change *change)
 {
         struct dlock_change named = *change;
 
-        named.lock = tool->observed;
+        named.lock = lock;
         tool_put_json(tool_json_change(&named));
 }
 
@@ -98,6 +85,7 @@ static bool is_news(struct observer *observer, const struct dlock_change *change
 
 static bool tell(const struct tool *tool, const struct dlock_change *change, void *state)
 {
+        const struct observe_options *options = tool->options;
         struct observer *observer = state;
         char host[USER_TEXT_SIZE];
         bool leads = change->kind == DLOCK_CHANGE_GRANTED || change->kind == DLOCK_CHANGE_LISTED;
@@ -105,10 +93,10 @@ static bool tell(const struct tool *tool, const struct dlock_change *change, voi
         if (!is_news(observer, change))
                 return false;
         if (tool->json)
-                put_json(tool, change);
+                put_json(observer->lock, change);
         else if (!leads)
-                print_nobody(tool, change);
-        else if (tool->note_only)
+                print_nobody(tool, observer->lock, change);
+        else if (options->note_only)
                 print_note(change->note);
         else
                 print_leader(change->lock, change->owner, user_text_host(change->host, change->host_verified, host), change->note, change->token);
@@ -120,29 +108,32 @@ static bool tell(const struct tool *tool, const struct dlock_change *change, voi
 /* How long to wait for a leader: --for, else --timeout. Without both it waits until there is one. */
 static uint64_t end_of_wait(const struct tool *tool)
 {
-        if (tool->for_ms >= 0)
-                return clock_boottime_ms() + (uint64_t)tool->for_ms;
+        const struct observe_options *options = tool->options;
+
+        if (options->limits.for_ms >= 0)
+                return clock_boottime_ms() + (uint64_t)options->limits.for_ms;
         return tool->timeout_ms > 0 ? clock_boottime_ms() + tool->timeout_ms : UINT64_MAX;
 }
 
 /* Waits in pieces that the library allows. Without an end, servers may be silent for the default timeout. */
-static int wait_for_leader(struct tool *tool, struct dlock_answer *ret_answer)
+static int wait_for_leader(struct tool *tool, const char *lock, struct dlock_answer *ret_answer)
 {
+        const struct observe_options *options = tool->options;
         uint32_t patience = DLOCK_TIMEOUT_DEFAULT;
         uint64_t until = end_of_wait(tool), now = clock_boottime_ms();
 
         if (waiting_is_watched(tool) && until > now + SILENT_MS) {
-                if (dlock_observe(tool->dlock, tool->observed, tool->consistent, SILENT_MS, ret_answer) < 0)
+                if (dlock_observe(tool->dlock, lock, options->consistent, SILENT_MS, ret_answer) < 0)
                         return tool_call_failed(tool);
                 if (ret_answer->outcome == DLOCK_YES || ret_answer->outcome == DLOCK_REJECTED)
                         return tool_outcome(ret_answer);
-                (void)tool_fail(0, "waiting: %s%s", ret_answer->outcome == DLOCK_NO ? tool->observed : ret_answer->reason, ret_answer->outcome == DLOCK_NO ? " has no leader" : "");
+                (void)tool_fail(0, "waiting: %s%s", ret_answer->outcome == DLOCK_NO ? lock : ret_answer->reason, ret_answer->outcome == DLOCK_NO ? " has no leader" : "");
         }
         do {
                 now = clock_boottime_ms();
                 if (until != UINT64_MAX)
                         patience = until <= now ? 1 : until - now < PIECE_MS ? (uint32_t)(until - now) : PIECE_MS;
-                if (dlock_observe(tool->dlock, tool->observed, tool->consistent, patience, ret_answer) < 0)
+                if (dlock_observe(tool->dlock, lock, options->consistent, patience, ret_answer) < 0)
                         return tool_call_failed(tool);
         } while (ret_answer->outcome == DLOCK_NO && clock_boottime_ms() + 200 < until);
         return tool_outcome(ret_answer);
@@ -150,16 +141,17 @@ static int wait_for_leader(struct tool *tool, struct dlock_answer *ret_answer)
 
 static int print_once(const struct tool *tool, const struct dlock_row *row)
 {
+        const struct observe_options *options = tool->options;
         struct json_object *object;
         char host[USER_TEXT_SIZE];
 
-        if (tool->note_only && !*row->note)
+        if (options->note_only && !*row->note)
                 return tool_fail(EXIT_NO, "%s has a leader without a note: start it with run --note TEXT", row->lock);
         if (tool->json) {
                 object = json_object_new_object();
                 tool_json_row(object, row);
                 tool_put_json(object);
-        } else if (tool->note_only) {
+        } else if (options->note_only) {
                 print_note(row->note);
         } else {
                 print_leader(row->lock, row->owner, user_text_host(row->host, row->host_verified, host), row->note, row->token);
@@ -167,27 +159,55 @@ static int print_once(const struct tool *tool, const struct dlock_row *row)
         return EXIT_YES;
 }
 
-static int observe_once(struct tool *tool)
+static int observe_once(struct tool *tool, const char *lock)
 {
         struct dlock_answer answer;
         int code = tool_open(tool);
 
         if (code)
                 return code;
-        code = wait_for_leader(tool, &answer);
+        code = wait_for_leader(tool, lock, &answer);
         if (code == EXIT_NO)
-                return tool_fail(EXIT_NO, "%s has no leader", tool->observed);
+                return tool_fail(EXIT_NO, "%s has no leader", lock);
         return code ? code : print_once(tool, answer.rows);
 }
 
-int command_observe(struct tool *tool, char **operands)
+static int command_observe(struct tool *tool, char **operands)
 {
-        struct observer observer = { .token = 0 };
+        const struct observe_options *options = tool->options;
+        struct observer observer = { .lock = operands[0] };
 
-        tool->observed = operands[0];
-        if (tool->once && (tool->count > 0 || tool->after_index > 0))
+        if (options->once && (options->limits.count > 0 || options->limits.after_index > 0))
                 return tool_fail(EXIT_USAGE, "--once prints one line: expected no --count and no --after");
-        if (!tool->once && tool->consistent)
+        if (!options->once && options->consistent)
                 return tool_fail(EXIT_USAGE, "--consistent works only with --once");
-        return tool->once ? observe_once(tool) : follow(tool, &(struct follow){ .lock = operands[0], .exact = true, .tell = tell, .state = &observer });
+        return options->once ? observe_once(tool, operands[0]) : follow(tool, &(struct follow){ .limits = options->limits, .lock = operands[0], .exact = true, .tell = tell, .state = &observer });
 }
+
+#define IN(member) VALUE_IN(struct observe_options, member)
+static const struct command_option option_table[] = {
+        OPTION({ "once", VALUE_FLAG, IN(once) },
+               .help = "print the current leader and exit; if there is none, wait for one, up to --for, or else up to "
+                       "--timeout if that is given"),
+        OPTION({ "note", VALUE_FLAG, IN(note_only) },
+               .help = "print only the note of the leader, such as an address, or an empty line if there is no leader"),
+        OPTION({ "consistent", VALUE_FLAG, IN(consistent) },
+               .help = "with --once: include all earlier changes; needs a majority"),
+        OPTION({ "count", VALUE_NUMBER, IN(limits.count), COUNT_RANGE }, "N", "exit after N lines"),
+        OPTION({ "for", VALUE_DURATION, IN(limits.for_ms), FOR_RANGE }, "TIME", "exit after TIME (up to 366d)"),
+        OPTION({ "after", VALUE_NUMBER, IN(limits.after_index), AFTER_RANGE }, "INDEX",
+               "print only changes after this index, as for watch"),
+        { .help = NULL },
+};
+
+const struct command observe_command = {
+        COMMAND("observe", "NAME", 1, 1, "Show the leader: the holder of a lock, and its note", command_observe,
+                .complete = { complete_locks }),
+        COMMAND_OPTIONS(option_table, struct observe_options, .limits.for_ms = -1),
+        .about = "The holder of lock NAME is the leader. Prints the current leader, then every\n"
+                 "change. Output can lag: guard work done for a leader with its fencing token.\n"
+                 "While several clients share the lock (--shared, --slots), there is no leader.\n",
+        .notes = "Exit status of --once: 0 for a leader; 1 if there was none in that time, or if\n"
+                 "it has no note for --note; 3 or 4 if no server could tell.\n"
+                 "--json: as for watch. The kind \"complete\" means that there is no leader.\n",
+};

@@ -1,32 +1,7 @@
 #include <inttypes.h>
 
-#include "follow.h"
+#include "dlockctl/options.h"
 #include "watch.h"
-
-const char watch_details[] =
-        "\n"
-        "Prints the locks that are held, then a line for each change: granted, released,\n"
-        "expired (the lease has run out), closed (the client ended its session) or\n"
-        "broken. It reports each change once, in log order, across server failures. If\n"
-        "it missed changes, it says so and lists the locks again. Reports can lag.\n"
-        "\n"
-        "  --after INDEX           print only changes after this index: the number before\n"
-        "                          a line, or \"after\" of --json\n"
-        "  --count N               exit after N changes\n"
-        "  --for TIME              exit after TIME (up to 366d)\n"
-        "  --exec COMMAND          print nothing, and run this shell command instead of\n"
-        "                          each line, one after the other. Its environment has\n"
-        "                          DLOCK_CHANGE, DLOCK_NAME, DLOCK_OWNER, DLOCK_TOKEN,\n"
-        "                          DLOCK_HOST, DLOCK_NOTE and others: see dlockctl(1)\n"
-        "  --state FILE            with --exec: remember in FILE which changes are done,\n"
-        "                          and go on there next time\n"
-        "\n"
-        "SIGINT, SIGTERM and a closed pipe end it with exit status 0. If no server\n"
-        "answers, it keeps trying. It exits with 3 or 4 if none answers within --timeout\n"
-        "at the start, or at the end of --for; with 1 if a command of --exec failed.\n"
-        "--json: kind (held, complete, granted, released, expired, closed, broken, freed,\n"
-        "anew), lock, owner, token, slots, session, ttl_ms, host, host_verified, unit,\n"
-        "pid, note, index, wall_ms, after, in one object per line.\n";
 
 static void print_change(const struct dlock_change *change)
 {
@@ -59,11 +34,57 @@ static bool report_change(const struct tool *tool, const struct dlock_change *ch
         return change->kind < DLOCK_CHANGE_LISTED;
 }
 
-int command_watch(struct tool *tool, char **operands)
+static int command_watch(struct tool *tool, char **operands)
 {
-        if (tool->watch.exec)
+        const struct watch_options *options = tool->options;
+
+        if (options->exec)
                 return watch_exec(tool, operands[0]);
-        if (tool->watch.state)
+        if (options->state)
                 return tool_fail(EXIT_USAGE, "--state works only with --exec");
-        return follow(tool, &(struct follow){ .lock = operands[0], .tell = report_change });
+        return follow(tool, &(struct follow){ .limits = options->limits, .lock = operands[0], .tell = report_change });
 }
+
+static int check_line(struct command_line *line)
+{
+        const struct watch_options *options = line->options;
+
+        if (options->exec && line->count > 1)
+                return tool_fail(EXIT_USAGE,
+                                 "too many arguments for watch: expected quotes around the command of "
+                                 "--exec and its arguments");
+        return -1;
+}
+
+#define IN(member) VALUE_IN(struct watch_options, member)
+static const struct command_option option_table[] = {
+        OPTION({ "after", VALUE_NUMBER, IN(limits.after_index), AFTER_RANGE }, "INDEX",
+               "print only changes after this index: the number before a line, or \"after\" of --json"),
+        OPTION({ "count", VALUE_NUMBER, IN(limits.count), COUNT_RANGE }, "N", "exit after N changes"),
+        OPTION({ "for", VALUE_DURATION, IN(limits.for_ms), FOR_RANGE }, "TIME", "exit after TIME (up to 366d)"),
+        OPTION({ "exec", VALUE_POINTER, IN(exec), .expected = "a shell command" }, "COMMAND",
+               "print nothing, and run this shell command instead of each line, one after the other. Its "
+               "environment has DLOCK_CHANGE, DLOCK_NAME, DLOCK_OWNER, DLOCK_TOKEN, DLOCK_HOST, DLOCK_NOTE and"
+               " others: see dlockctl(1)",
+               .complete = complete_program),
+        OPTION({ "state", VALUE_POINTER, IN(state), .expected = "the path of a file" }, "FILE",
+               "with --exec: remember in FILE which changes are done, and go on there next time",
+               .complete = complete_files),
+        { .help = NULL },
+};
+
+const struct command watch_command = {
+        COMMAND("watch", "[PREFIX]", 0, 1, "Report changes of locks as they happen", command_watch,
+                .complete = { complete_locks }, .check = check_line, .keeps_sigpipe = true),
+        COMMAND_OPTIONS(option_table, struct watch_options, .limits.for_ms = -1),
+        .about = "Prints the locks that are held, then a line for each change: granted, released,\n"
+                 "expired (the lease has run out), closed (the client ended its session) or\n"
+                 "broken. It reports each change once, in log order, across server failures. If\n"
+                 "it missed changes, it says so and lists the locks again. Reports can lag.\n",
+        .notes = "SIGINT, SIGTERM and a closed pipe end it with exit status 0. If no server\n"
+                 "answers, it keeps trying. It exits with 3 or 4 if none answers within --timeout\n"
+                 "at the start, or at the end of --for; with 1 if a command of --exec failed.\n"
+                 "--json: kind (held, complete, granted, released, expired, closed, broken, freed,\n"
+                 "anew), lock, owner, token, slots, session, ttl_ms, host, host_verified, unit,\n"
+                 "pid, note, index, wall_ms, after, in one object per line.\n",
+};

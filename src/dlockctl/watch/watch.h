@@ -4,7 +4,12 @@
  * watch_exec.c runs a command for each change, and watch_state.c remembers which changes are done. */
 #pragma once
 
-#include "dlockctl/tool.h"
+#include "follow.h"
+
+struct watch_options {
+        struct follow_limits limits;
+        const char *exec, *state;
+};
 
 /* Runs the command of --exec for each change of the locks with this prefix. Returns the exit status. */
 int watch_exec(struct tool *tool, const char *prefix);

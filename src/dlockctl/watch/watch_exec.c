@@ -12,9 +12,9 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/cleanup.h"
 #include "base/message.h"
 #include "dlockctl/lease/spawn.h"
-#include "follow.h"
 #include "watch.h"
 
 #define PAUSE_MS 1000
@@ -68,7 +68,8 @@ static void set_environment(const struct dlock_change *change)
 
 static int run_shell(const struct hook *hook, int *ret_status)
 {
-        char shell[] = "/bin/sh", option[] = "-c", *line = strdup(hook->tool->watch.exec);
+        const struct watch_options *options = hook->tool->options;
+        char shell[] = "/bin/sh", option[] = "-c", *line = strdup(options->exec);
         char *argv[] = { shell, option, line, NULL };
         pid_t pid;
         int r = line ? spawn(&(struct spawn){ .argv = argv,
@@ -122,7 +123,7 @@ static bool run_hook(struct hook *hook, const struct dlock_change *change)
         return !follow_must_end();
 }
 
-static bool handle_change(const struct tool *tool, const struct dlock_change *change, void *data)
+static bool handle_change(_unused_ const struct tool *tool, const struct dlock_change *change, void *data)
 {
         struct hook *hook = data;
 
@@ -139,7 +140,7 @@ static bool handle_change(const struct tool *tool, const struct dlock_change *ch
                 return false;
         }
         hook->skipped = 0;
-        if (run_hook(hook, change) && tool->watch.state)
+        if (run_hook(hook, change) && hook->state.path)
                 watch_state_done(&hook->state, change);
         return change->kind < DLOCK_CHANGE_LISTED;
 }
@@ -148,41 +149,44 @@ static bool is_ready(void *data)
 {
         struct hook *hook = data;
 
-        return !hook->tool->watch.state || watch_state_is_written(&hook->state);
+        return !hook->state.path || watch_state_is_written(&hook->state);
 }
 
 static void on_passed(uint64_t index, void *data)
 {
         struct hook *hook = data;
 
-        if (hook->tool->watch.state && hook->skipped == 0)
+        if (hook->state.path && hook->skipped == 0)
                 watch_state_passed(&hook->state, index);
 }
 
 int watch_exec(struct tool *tool, const char *prefix)
 {
+        const struct watch_options *options = tool->options;
+        struct follow_limits limits = options->limits;
         struct hook hook = { .tool = tool };
         int code;
 
         if (tool->json)
                 return tool_fail(EXIT_USAGE,
                                  "contradictory options: with --exec, watch prints nothing; expected no --json");
-        if (tool->watch.state && tool->after_index > 0)
+        if (options->state && options->limits.after_index > 0)
                 return tool_fail(EXIT_USAGE, "contradictory options: expected one of --after and --state");
         code = tool_open(tool);
-        if (code == 0 && tool->watch.state) {
-                hook.state = (struct watch_state){ .path = tool->watch.state, .prefix = prefix, .dlock = tool->dlock };
+        if (code == 0 && options->state) {
+                hook.state = (struct watch_state){ .path = options->state, .prefix = prefix, .dlock = tool->dlock };
                 code = watch_state_begin(&hook.state, &hook.anew);
         }
         if (code)
                 return code;
         hook.skipped = hook.state.after > 0 ? hook.state.done : 0;
-        if (tool->watch.state)
-                tool->after_index = hook.state.after;
+        if (options->state)
+                limits.after_index = hook.state.after;
         /* An ignored SIGCHLD is inherited, and would lose the exit status of each command. */
         (void)signal(SIGCHLD, SIG_DFL);
         (void)sigprocmask(SIG_SETMASK, NULL, &hook.mask);
-        code = follow(tool, &(struct follow){ .lock = prefix,
+        code = follow(tool, &(struct follow){ .limits = limits,
+                                              .lock = prefix,
                                               .silent = true,
                                               .ready = is_ready,
                                               .tell = handle_change,

@@ -1,0 +1,99 @@
+/* command.h - describes a command and its options. The parser, the help and the completion read the same rows. */
+#pragma once
+
+#include <limits.h>
+
+#include "base/value.h"
+#include "complete.h"
+
+struct command_line;
+struct tool;
+
+struct command_option {
+        /* A flag takes no value. A pointer that says what is expected must not be empty. */
+        struct value value;
+        const char *word; /* stands for the value in the help, such as "TIME" */
+        const char *help; /* is wrapped to the screen. NULL ends the table */
+        char letter;
+        /* An option that joins a released command in version 1.N has N. The older option keeps an abbreviation. */
+        int since;
+        bool is_in_tool;     /* the member belongs to struct tool */
+        bool may_lack_value; /* the long form takes its value only after "=" */
+        bool may_precede;    /* an option of status, the default command, that needs no command before it */
+        bool suggests_at;    /* a wrong duration may be meant as the schedule of --at */
+        complete_word *complete;
+        /* Replaces options_take_value. */
+        int (*take)(struct command_line *line, const struct command_option *option, const char *text);
+};
+
+/* A row of a table. */
+#define OPTION(...)                  \
+        {                            \
+                .value = __VA_ARGS__ \
+        }
+#define TOOL_VALUE(name, kind, member) { name, kind, VALUE_IN(struct tool, member) }, .is_in_tool = true
+#define TOOL_QUIET TOOL_VALUE("quiet", VALUE_FLAG, quiet), .letter = 'q'
+#define TOOL_VERBOSE TOOL_VALUE("verbose", VALUE_FLAG, verbose), .since = 1
+#define TIMEOUT_RANGE 1, 3600000, "a duration such as 500ms, 10s or 2min, up to 1h"
+#define TOOL_TIMEOUT                                                                                                 \
+        { "timeout", VALUE_DURATION, VALUE_IN(struct tool, timeout_ms), TIMEOUT_RANGE }, "TIME", .is_in_tool = true, \
+                                                                                                 .letter = 't'
+#define TOKEN_RANGE 1, LIMIT_TOKEN, "a number from 1 to 2^53 - 1, as lock and check print it"
+
+struct command {
+        const char *name, *operands; /* operands: for people, such as "[NAME]" */
+        int operands_min, operands_max;
+        const char *summary;
+        int (*run)(struct tool *tool, char **operands); /* returns the exit status */
+        const char *other_name;
+        const char *about, *notes; /* the help above and below the options */
+        const char *short_help;    /* replaces the help, unless --all is given */
+
+        const struct command_option *options;
+        const void *defaults; /* the struct that the options fill */
+        size_t options_size;
+        uint32_t timeout_ms; /* the default of --timeout; 0: that of the library */
+        /* Judges the whole line, before the operands are counted. Returns -1, or the exit status after a message. */
+        int (*check)(struct command_line *line);
+        const char *force_refusal;                  /* for people who try --force */
+        complete_word *complete[3], *complete_more; /* the first operands, and the others */
+
+        /* For operands that end with a program and its arguments. They count from 1. */
+        int name_at;      /* options may follow this operand, even if it stands after "--" */
+        int program_at;   /* all words after this one belong to the program */
+        const char *noun; /* what the name stands for */
+        bool (*is_misplaced_program)(const struct tool *tool, const char *name);
+
+        bool changes;       /* its outcome matters even if it cannot be shown */
+        bool takes_dash;    /* "-" is an operand */
+        bool keeps_sigpipe; /* for the programs that it starts */
+        bool is_wrapper;    /* standard output and the exit status are those of its program */
+        int usage_status;   /* 0: EXIT_USAGE */
+};
+
+/* Begins a struct command: the fields from name to run, then any others. */
+#define COMMAND(...) .name = __VA_ARGS__
+/* The table, the struct that it fills, and the initializers of the defaults. */
+#define COMMAND_OPTIONS(table, type, ...) \
+        .options = (table), .defaults = &(const type){ __VA_ARGS__ }, .options_size = sizeof(type)
+
+extern const struct command alarm_command, allow_command, backup_command, bench_command, break_command, check_command,
+        create_command, drain_command, evict_command, fence_command, forget_cluster_command, help_command,
+        history_command, hold_command, invite_command, job_command, jobs_command, join_command, list_command,
+        lock_command, members_command, metrics_command, observe_command, remove_command, renew_command,
+        reset_period_command, run_command, service_command, show_command, status_command, top_command, transfer_command,
+        undrain_command, unlock_command, watch_command, whoami_command;
+
+/* In the order of the help. A row without a command ends the list. */
+extern const struct listed_command {
+        const struct command *command;
+        const char *title; /* of the group that begins here */
+} commands[];
+
+/* Finds a command by either of its names. The result has that name. NULL: there is none. */
+const struct command *command_find(const char *name);
+/* Says which command may be meant. Returns the exit status. */
+int command_refuse_unknown(const char *name);
+/* Runs another command, with a handle of its own. options NULL: its defaults. Returns the exit status. */
+int command_call(const struct command *command, const struct tool *caller, const char *servers, const void *options,
+                 char **operands);
