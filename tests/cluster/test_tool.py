@@ -58,7 +58,8 @@ def test_json_has_the_documented_keys():
                         "bench --clients 1 --seconds 1", "forget-cluster"):
             command = command.split()
             for line in tool(cluster, "--json", *command)[1].splitlines():
-                assert sorted(json.loads(line)) == documented[command[0]], (command, line)
+                of_refusal = ["cause", "temporary"] if command[0] == "renew" else []
+                assert sorted(json.loads(line)) == sorted(documented[command[0]] + of_refusal), (command, line)
 
 
 def test_a_lease_is_renewed_or_ends():
