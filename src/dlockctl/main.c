@@ -66,7 +66,7 @@ int main(int argc, char **argv)
         code = options_read(&line, argc, argv);
         command = line.tool.command ? line.tool.command : &help_command;
         if (!has_output && (code == EXIT_YES || (code < 0 && !command->is_wrapper)))
-                return tool_fail(command->usage_status ? command->usage_status : EXIT_USAGE,
+                return tool_fail(code < 0 && command->usage_status ? command->usage_status : EXIT_USAGE,
                                  "standard output is closed: expected an open one, such as /dev/null");
         if (code < 0) {
                 /* The exit status tells the outcome, even if nobody reads the output. */
