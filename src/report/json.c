@@ -4,6 +4,15 @@
 #include "format/principal.h"
 #include "report/maps.h"
 
+struct json_object *tool_json_object(const struct json_member *members)
+{
+        struct json_object *object = json_object_new_object();
+
+        for (; members->name; members++)
+                json_object_object_add(object, members->name, members->value);
+        return object;
+}
+
 struct json_object *tool_json_text(const char *text)
 {
         return text && *text ? json_object_new_string(text) : NULL;
@@ -89,30 +98,24 @@ void tool_json_row(struct json_object *object, const struct dlock_row *row)
 
 struct json_object *tool_json_waiter(const struct dlock_row *row)
 {
-        struct json_object *object = json_object_new_object();
+        struct json_object *object =
+                JSON_OBJECT(JSON_STRING("owner", row->owner), JSON_NUMBER("waiter", row->token),
+                            JSON_NUMBER("waiting_ms", row->held_ms), JSON_NUMBER("since_wall_ms", row->since_wall_ms),
+                            { "session", tool_json_token(row->session) }, { "ttl_ms", tool_json_token(row->ttl_ms) },
+                            { "slots", tool_json_slots(true, row->slots) });
 
-        json_object_object_add(object, "owner", json_object_new_string(row->owner));
-        json_object_object_add(object, "waiter", json_object_new_uint64(row->token));
-        json_object_object_add(object, "waiting_ms", json_object_new_uint64(row->held_ms));
-        json_object_object_add(object, "since_wall_ms", json_object_new_uint64(row->since_wall_ms));
-        json_object_object_add(object, "session", tool_json_token(row->session));
-        json_object_object_add(object, "ttl_ms", tool_json_token(row->ttl_ms));
-        json_object_object_add(object, "slots", tool_json_slots(true, row->slots));
         add_holder(object, row);
         return object;
 }
 
 struct json_object *tool_json_change(const struct dlock_change *change)
 {
-        struct json_object *object = json_object_new_object();
+        struct json_object *object = JSON_OBJECT(
+                JSON_STRING("kind", dlock_change_name(change->kind)), { "lock", tool_json_text(change->lock) },
+                { "owner", tool_json_text(change->owner) }, { "token", tool_json_token(change->token) },
+                { "slots", tool_json_slots(change->token != 0, change->slots) },
+                { "session", tool_json_token(change->session) }, { "ttl_ms", tool_json_token(change->ttl_ms) });
 
-        json_object_object_add(object, "kind", json_object_new_string(dlock_change_name(change->kind)));
-        json_object_object_add(object, "lock", tool_json_text(change->lock));
-        json_object_object_add(object, "owner", tool_json_text(change->owner));
-        json_object_object_add(object, "token", tool_json_token(change->token));
-        json_object_object_add(object, "slots", tool_json_slots(change->token != 0, change->slots));
-        json_object_object_add(object, "session", tool_json_token(change->session));
-        json_object_object_add(object, "ttl_ms", tool_json_token(change->ttl_ms));
         tool_json_host(object, change->host, change->host_verified);
         json_object_object_add(object, "unit", tool_json_text(change->unit));
         json_object_object_add(object, "pid", tool_json_token(change->pid));
@@ -125,24 +128,14 @@ struct json_object *tool_json_change(const struct dlock_change *change)
 
 struct json_object *tool_json_member(const struct member *member)
 {
-        struct json_object *object = json_object_new_object();
-
-        json_object_object_add(object, "name", json_object_new_string(member->name));
-        json_object_object_add(object, "id", json_object_new_uint64(member->id));
-        json_object_object_add(object, "role", json_object_new_string(member->role));
-        json_object_object_add(object, "witness", json_object_new_boolean(member->witness));
-        json_object_object_add(object, "preferred", json_object_new_boolean(member->preferred));
-        json_object_object_add(object, "state", json_object_new_string(member->state));
-        json_object_object_add(object, "behind", tool_json_age(member->behind));
-        json_object_object_add(object, "address", tool_json_text(member->address));
-        json_object_object_add(object, "level", tool_json_token(member->level));
-        json_object_object_add(object, "host", tool_json_text(member->host));
-        json_object_object_add(object, "link", tool_json_text(member->link.kind));
-        json_object_object_add(object, "key", tool_json_text(member->link.key));
-        json_object_object_add(object, "guest", json_object_new_boolean(member->link.guest));
-        json_object_object_add(object, "version", tool_json_text(member->version));
-        json_object_object_add(object, "host_name", tool_json_text(member->link.host_name));
-        return object;
+        return JSON_OBJECT(JSON_STRING("name", member->name), JSON_NUMBER("id", member->id),
+                           JSON_STRING("role", member->role), JSON_BOOL("witness", member->witness),
+                           JSON_BOOL("preferred", member->preferred), JSON_STRING("state", member->state),
+                           { "behind", tool_json_age(member->behind) }, { "address", tool_json_text(member->address) },
+                           { "level", tool_json_token(member->level) }, { "host", tool_json_text(member->host) },
+                           { "link", tool_json_text(member->link.kind) }, { "key", tool_json_text(member->link.key) },
+                           JSON_BOOL("guest", member->link.guest), { "version", tool_json_text(member->version) },
+                           { "host_name", tool_json_text(member->link.host_name) });
 }
 
 struct json_object *tool_json_status(const struct dlock_answer *answer, const struct members *members)

@@ -7,6 +7,18 @@
 
 #include "report/members.h"
 
+struct json_member {
+        const char *name;
+        struct json_object *value;
+};
+
+/* Makes an object, which owns the values: JSON_OBJECT(JSON_STRING("lock", name), { "rows", array }). */
+#define JSON_OBJECT(...) tool_json_object((const struct json_member[]){ __VA_ARGS__, { NULL, NULL } })
+struct json_object *tool_json_object(const struct json_member *members);
+#define JSON_STRING(name, text) ((struct json_member){ name, json_object_new_string(text) })
+#define JSON_NUMBER(name, number) ((struct json_member){ name, json_object_new_uint64(number) })
+#define JSON_BOOL(name, flag) ((struct json_member){ name, json_object_new_boolean(flag) })
+
 /* NULL or "" becomes null. */
 struct json_object *tool_json_text(const char *text);
 /* 0 becomes null: there is no token 0, nor a session, nor a time to live. */

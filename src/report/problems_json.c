@@ -7,15 +7,13 @@ struct json_object *problems_json(const struct problems *problems, size_t most)
 
         for (size_t i = 0; i < MIN(problems->count, most); i++) {
                 const struct problem *problem = &problems->all[i];
-                struct json_object *object = json_object_new_object();
 
-                json_object_object_add(object, "kind", json_object_new_string(problem_kind_name(problem->kind)));
-                json_object_object_add(object, "subject", json_object_new_string(problem->subject));
-                json_object_object_add(object, "since_wall_ms", json_object_new_uint64(problem->since_wall_ms));
-                json_object_object_add(object, "text", json_object_new_string(problem->sentence));
-                json_object_object_add(object, "command", json_object_new_string(problem->command));
-                json_object_object_add(object, "may_heal", json_object_new_boolean(problem->may_heal));
-                (void)json_object_array_add(list, object);
+                (void)json_object_array_add(list, JSON_OBJECT(JSON_STRING("kind", problem_kind_name(problem->kind)),
+                                                              JSON_STRING("subject", problem->subject),
+                                                              JSON_NUMBER("since_wall_ms", problem->since_wall_ms),
+                                                              JSON_STRING("text", problem->sentence),
+                                                              JSON_STRING("command", problem->command),
+                                                              JSON_BOOL("may_heal", problem->may_heal)));
         }
         json_object_object_add(whole, "problems", list);
         json_object_object_add(whole, "count", json_object_new_uint64(problems->count));

@@ -41,13 +41,8 @@ struct json_object *rules_json_who(const char *who)
 
 struct json_object *rules_json_one(const struct reported_rule *rule)
 {
-        struct json_object *object = json_object_new_object();
-
-        json_object_object_add(object, "locks", json_object_new_string(rule->name));
-        json_object_object_add(object, "who", rules_json_who(rule->who));
-        json_object_object_add(object, "set_by", tool_json_text(rule->by));
-        json_object_object_add(object, "set_wall_ms", tool_json_token(rule->wall_ms));
-        return object;
+        return JSON_OBJECT(JSON_STRING("locks", rule->name), { "who", rules_json_who(rule->who) },
+                           { "set_by", tool_json_text(rule->by) }, { "set_wall_ms", tool_json_token(rule->wall_ms) });
 }
 
 struct json_object *rules_json(const char *text)

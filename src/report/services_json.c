@@ -56,10 +56,9 @@ struct json_object *services_json(const struct services *services)
 
         for (size_t i = 0; i < services->count; i++) {
                 const struct service *service = &services->all[i];
-                struct json_object *object = json_object_new_object();
+                struct json_object *object =
+                        JSON_OBJECT(JSON_STRING("service", service->name), JSON_STRING("lock", service->lock));
 
-                json_object_object_add(object, "service", json_object_new_string(service->name));
-                json_object_object_add(object, "lock", json_object_new_string(service->lock));
                 add_holder(object, service->holders.count > 0 ? service->holders.all : NULL);
                 if (services->unsure)
                         json_object_object_add(object, "state", tool_json_text(service_phase_name(SERVICE_UNKNOWN)));

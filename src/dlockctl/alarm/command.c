@@ -200,11 +200,7 @@ static int remove_way(struct tool *tool, const struct way *way)
         if (tool_open(tool) == EXIT_YES && alarm_find_role(tool->dlock) > ALARM_GUEST)
                 (void)told_forget_all(tool, text_add(lock, sizeof(lock), "%s", way->name));
         if (tool->json) {
-                struct json_object *object = json_object_new_object();
-
-                json_object_object_add(object, "program", json_object_new_string(way->name));
-                json_object_object_add(object, "removed", json_object_new_boolean(true));
-                tool_put_json(object);
+                tool_put_json(JSON_OBJECT(JSON_STRING("program", way->name), JSON_BOOL("removed", true)));
         } else {
                 (void)printf("Deleted %s and %s%s.\n", path, destination, is_last ? ", and disabled " ALARM_TIMER : "");
         }
@@ -223,10 +219,7 @@ static int list_programs(const struct tool *tool)
                 return EXIT_USAGE;
         for (int i = 0; i < count; i++) {
                 if (tool->json) {
-                        struct json_object *object = json_object_new_object();
-
-                        json_object_object_add(object, "program", tool_json_text(entries[i]->d_name));
-                        tool_put_json(object);
+                        tool_put_json(JSON_OBJECT({ "program", tool_json_text(entries[i]->d_name) }));
                 } else {
                         tool_print_line(entries[i]->d_name);
                 }

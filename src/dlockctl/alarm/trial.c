@@ -82,13 +82,9 @@ static int print_result(const struct tool *tool, char *line)
         const char *program = strsep(&line, "\t"), *said = line ? strsep(&line, "\n") : "";
 
         if (tool->json) {
-                struct json_object *object = json_object_new_object();
-
-                json_object_object_add(object, "program", tool_json_text(program));
-                json_object_object_add(object, "sent", json_object_new_boolean(status == 0));
-                json_object_object_add(object, "status", json_object_new_int(status));
-                json_object_object_add(object, "output", tool_json_text(said));
-                tool_put_json(object);
+                tool_put_json(JSON_OBJECT({ "program", tool_json_text(program) }, JSON_BOOL("sent", status == 0),
+                                          { "status", json_object_new_int(status) },
+                                          { "output", tool_json_text(said) }));
         } else if (status == 0) {
                 (void)printf("%s: sent a test message%s%s. Look whether it has arrived.\n", program, *said ? ": " : "",
                              said);

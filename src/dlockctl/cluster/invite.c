@@ -49,14 +49,9 @@ static void print_invite(const struct tool *tool, uint32_t uses, int64_t for_ms,
         char words[48];
 
         if (tool->json) {
-                struct json_object *object = json_object_new_object();
-
-                json_object_object_add(object, "code", json_object_new_string(code));
-                json_object_object_add(object, "address", json_object_new_string(address));
-                json_object_object_add(object, "uses", json_object_new_uint64(uses));
-                json_object_object_add(object, "expires_in_ms", json_object_new_int64(for_ms));
-                json_object_object_add(object, "id", tool_json_text(id));
-                tool_put_json(object);
+                tool_put_json(JSON_OBJECT(JSON_STRING("code", code), JSON_STRING("address", address),
+                                          JSON_NUMBER("uses", uses), { "expires_in_ms", json_object_new_int64(for_ms) },
+                                          { "id", tool_json_text(id) }));
         } else if (tool->quiet) {
                 (void)printf("%s\n", code);
         } else {
@@ -111,15 +106,10 @@ static bool read_line(const char **text, struct open_code *ret_code)
 
 static void put_code(const struct open_code *code)
 {
-        struct json_object *object = json_object_new_object();
-
-        json_object_object_add(object, "id", json_object_new_string(code->id));
-        json_object_object_add(object, "role", json_object_new_string(code->role));
-        json_object_object_add(object, "node", tool_json_text(strcmp(code->node, "-") == 0 ? NULL : code->node));
-        json_object_object_add(object, "uses", json_object_new_uint64(code->uses));
-        json_object_object_add(object, "expires_in_ms", json_object_new_uint64(code->left_ms));
-        json_object_object_add(object, "user", tool_json_text(strcmp(code->user, "-") == 0 ? NULL : code->user));
-        tool_put_json(object);
+        tool_put_json(JSON_OBJECT(JSON_STRING("id", code->id), JSON_STRING("role", code->role),
+                                  { "node", tool_json_text(strcmp(code->node, "-") == 0 ? NULL : code->node) },
+                                  JSON_NUMBER("uses", code->uses), JSON_NUMBER("expires_in_ms", code->left_ms),
+                                  { "user", tool_json_text(strcmp(code->user, "-") == 0 ? NULL : code->user) }));
 }
 
 static void add_code(struct table *table, const struct open_code *code)
@@ -162,7 +152,6 @@ static int list_codes(struct tool *tool)
 static int cancel_code(struct tool *tool)
 {
         const struct invite_options *options = tool->options;
-        struct json_object *object;
         struct dlock_answer answer;
         int r;
 
@@ -172,9 +161,7 @@ static int cancel_code(struct tool *tool)
         if (r)
                 return r;
         if (tool->json) {
-                object = json_object_new_object();
-                json_object_object_add(object, "cancelled", json_object_new_string(options->cancelled));
-                tool_put_json(object);
+                tool_put_json(JSON_OBJECT(JSON_STRING("cancelled", options->cancelled)));
         } else if (!tool->quiet) {
                 (void)printf("%s\n", strcmp(options->cancelled, "all") == 0 ? "all codes are cancelled"
                                                                             : "the code is cancelled");

@@ -155,17 +155,10 @@ static void print_plan(const char *address)
 
 static void put_join(const struct join *join)
 {
-        struct json_object *object = json_object_new_object();
-
-        json_object_object_add(object, "name", json_object_new_string(join->name));
-        json_object_object_add(object, "role", json_object_new_string(join->role));
-        json_object_object_add(object, "votes", json_object_new_boolean(join->votes));
-        json_object_object_add(object, "address", json_object_new_string(join->address));
-        json_object_object_add(object, "unit", tool_json_text(join->unit));
-        json_object_object_add(object, "file", tool_json_text(join->file));
-        json_object_object_add(object, "member", json_object_new_string(join->member));
-        json_object_object_add(object, "join", json_object_new_string(join->join));
-        tool_put_json(object);
+        tool_put_json(JSON_OBJECT(JSON_STRING("name", join->name), JSON_STRING("role", join->role),
+                                  JSON_BOOL("votes", join->votes), JSON_STRING("address", join->address),
+                                  { "unit", tool_json_text(join->unit) }, { "file", tool_json_text(join->file) },
+                                  JSON_STRING("member", join->member), JSON_STRING("join", join->join)));
 }
 
 static const char *describe_vote(const struct join *join)

@@ -92,7 +92,6 @@ static void print_host(const char *name, const struct outlook *outlook)
 
 static int print_dry_run(const struct tool *tool, const char *name, const struct outlook *outlook)
 {
-        struct json_object *object;
         char text[256];
 
         if (!outlook->is_member)
@@ -102,10 +101,8 @@ static int print_dry_run(const struct tool *tool, const char *name, const struct
                 print_host(name, outlook);
                 return EXIT_YES;
         }
-        object = json_object_new_object();
-        json_object_object_add(object, "removed", NULL);
-        json_object_object_add(object, "may_fail", outlook->spare >= 0 ? json_object_new_int(outlook->spare) : NULL);
-        tool_put_json(object);
+        tool_put_json(JSON_OBJECT({ "removed", NULL },
+                                  { "may_fail", outlook->spare >= 0 ? json_object_new_int(outlook->spare) : NULL }));
         return EXIT_YES;
 }
 
@@ -187,8 +184,7 @@ static int remove_node(struct tool *tool, char **operands, const struct outlook 
 
         if (!kept)
                 return code;
-        object = json_object_new_object();
-        json_object_object_add(object, "removed", json_object_new_string(operands[0]));
+        object = JSON_OBJECT(JSON_STRING("removed", operands[0]));
         if (*kept->reason)
                 json_object_object_add(object, "note", json_object_new_string(kept->reason));
         if (!tool->json) {

@@ -15,7 +15,6 @@ static void print_leader(const struct tool *tool, const char *name)
 
 static int command_transfer(struct tool *tool, char **operands)
 {
-        struct json_object *object;
         struct dlock_answer answer;
         int code = tool_ask_node(tool, DLOCK_OP_TRANSFER, operands[0], &answer);
 
@@ -25,9 +24,7 @@ static int command_transfer(struct tool *tool, char **operands)
                 print_leader(tool, operands[0]);
                 return EXIT_YES;
         }
-        object = json_object_new_object();
-        json_object_object_add(object, "leader", json_object_new_string(operands[0]));
-        tool_put_json(object);
+        tool_put_json(JSON_OBJECT(JSON_STRING("leader", operands[0])));
         return EXIT_YES;
 }
 

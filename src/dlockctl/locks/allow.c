@@ -101,16 +101,14 @@ static void put_change(const struct change *change, bool changed)
         struct taker taker;
 
         for (const char *text = change->takers; next_taker(&text, &taker);) {
-                struct json_object *one;
-
                 if (!taker.is_new)
                         continue;
-                one = json_object_new_object();
-                json_object_object_add(one, "user", tool_json_text(strcmp(taker.user, "*") == 0 ? NULL : taker.user));
-                json_object_object_add(one, "host", tool_json_text(strcmp(taker.host, "-") == 0 ? NULL : taker.host));
-                json_object_object_add(one, "times", json_object_new_uint64(taker.times));
-                json_object_object_add(one, "last_wall_ms", json_object_new_uint64(taker.last_wall_ms));
-                (void)json_object_array_add(refused, one);
+                (void)json_object_array_add(
+                        refused,
+                        JSON_OBJECT({ "user", tool_json_text(strcmp(taker.user, "*") == 0 ? NULL : taker.user) },
+                                    { "host", tool_json_text(strcmp(taker.host, "-") == 0 ? NULL : taker.host) },
+                                    JSON_NUMBER("times", taker.times),
+                                    JSON_NUMBER("last_wall_ms", taker.last_wall_ms)));
         }
         json_object_object_add(object, "locks", json_object_new_string(change->name));
         json_object_object_add(object, "who", rules_json_who(change->who));
@@ -320,10 +318,8 @@ static int test_lock(struct tool *tool, const char *lock)
         if (code != EXIT_YES && !DLOCK_IS_FORBIDDEN(&answer))
                 return code;
         if (tool->json) {
-                object = json_object_new_object();
-                json_object_object_add(object, "lock", json_object_new_string(lock));
-                json_object_object_add(object, "allowed", json_object_new_boolean(code == EXIT_YES));
-                json_object_object_add(object, "reason", tool_json_text(answer.reason));
+                object = JSON_OBJECT(JSON_STRING("lock", lock), JSON_BOOL("allowed", code == EXIT_YES),
+                                     { "reason", tool_json_text(answer.reason) });
                 tool_json_cause(object, answer.cause);
                 tool_put_json(object);
         } else if (code == EXIT_YES) {

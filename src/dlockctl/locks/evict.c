@@ -19,7 +19,6 @@ static int command_evict(struct tool *tool, char **operands)
 {
         const struct options *options = tool->options;
         const struct dlock_request request = request_evict(operands[0], options->reason, (uint32_t)getppid());
-        struct json_object *object;
         struct dlock_answer answer;
         int code;
 
@@ -40,10 +39,7 @@ static int command_evict(struct tool *tool, char **operands)
                 (void)printf(code == EXIT_YES ? "%s holds nothing now\n" : "%s held nothing\n", operands[0]);
                 return code;
         }
-        object = json_object_new_object();
-        json_object_object_add(object, "evicted", json_object_new_boolean(code == EXIT_YES));
-        json_object_object_add(object, "user", json_object_new_string(operands[0]));
-        tool_put_json(object);
+        tool_put_json(JSON_OBJECT(JSON_BOOL("evicted", code == EXIT_YES), JSON_STRING("user", operands[0])));
         return code;
 }
 

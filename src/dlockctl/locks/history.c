@@ -217,11 +217,9 @@ static void add_granted(struct table *table, const struct dlock_answer *answer, 
 
 static struct json_object *describe_grant(const struct grant *grant)
 {
-        struct json_object *object = json_object_new_object();
+        struct json_object *object = JSON_OBJECT(JSON_STRING("lock", grant->lock), JSON_STRING("owner", grant->owner),
+                                                 JSON_NUMBER("token", grant->token));
 
-        json_object_object_add(object, "lock", json_object_new_string(grant->lock));
-        json_object_object_add(object, "owner", json_object_new_string(grant->owner));
-        json_object_object_add(object, "token", json_object_new_uint64(grant->token));
         user_text_put_host(object, grant->host);
         json_object_object_add(object, "note", tool_json_text(grant->note));
         return object;
@@ -229,20 +227,16 @@ static struct json_object *describe_grant(const struct grant *grant)
 
 static struct json_object *describe_event(const struct dlock_event *event)
 {
-        struct json_object *object = json_object_new_object();
         struct requester who = { .note = NULL };
         bool is_said = user_text_read_event(event, &who);
+        struct json_object *object =
+                JSON_OBJECT(JSON_NUMBER("index", event->index), JSON_NUMBER("term", event->term),
+                            JSON_STRING("kind", event->kind), { "lock", tool_json_text(event->lock) },
+                            { "client", tool_json_text(event->client) }, { "token", tool_json_token(event->token) },
+                            { "detail", is_said ? NULL : tool_json_text(event->detail) },
+                            JSON_NUMBER("cluster_ms", event->cluster_ms), JSON_NUMBER("wall_ms", event->wall_ms),
+                            { "user", tool_json_text(who.user) });
 
-        json_object_object_add(object, "index", json_object_new_uint64(event->index));
-        json_object_object_add(object, "term", json_object_new_uint64(event->term));
-        json_object_object_add(object, "kind", json_object_new_string(event->kind));
-        json_object_object_add(object, "lock", tool_json_text(event->lock));
-        json_object_object_add(object, "client", tool_json_text(event->client));
-        json_object_object_add(object, "token", tool_json_token(event->token));
-        json_object_object_add(object, "detail", is_said ? NULL : tool_json_text(event->detail));
-        json_object_object_add(object, "cluster_ms", json_object_new_uint64(event->cluster_ms));
-        json_object_object_add(object, "wall_ms", json_object_new_uint64(event->wall_ms));
-        json_object_object_add(object, "user", tool_json_text(who.user));
         user_text_put_host(object, who.host);
         json_object_object_add(object, "note", tool_json_text(who.note));
         json_object_object_add(object, "granted", json_object_new_array());

@@ -11,13 +11,8 @@ struct options {
 
 static void put_json(const char *lock, const char *owner, uint64_t token)
 {
-        struct json_object *object = json_object_new_object();
-
-        json_object_object_add(object, "reset", json_object_new_boolean(token != 0));
-        json_object_object_add(object, "lock", json_object_new_string(lock));
-        json_object_object_add(object, "owner", tool_json_text(owner));
-        json_object_object_add(object, "token", tool_json_token(token));
-        tool_put_json(object);
+        tool_put_json(JSON_OBJECT(JSON_BOOL("reset", token != 0), JSON_STRING("lock", lock),
+                                  { "owner", tool_json_text(owner) }, { "token", tool_json_token(token) }));
 }
 
 static void note_schedule(const struct job *job, void *has_schedule)

@@ -39,15 +39,10 @@ int arrival_tell(const struct tool *tool, const char *name, const struct service
         char line[1024] = "", after[48];
 
         if (tool->json) {
-                struct json_object *object = json_object_new_object();
-
-                json_object_object_add(object, "service", json_object_new_string(name));
-                json_object_object_add(object, "moved", json_object_new_boolean(has_moved));
-                json_object_object_add(object, "host", tool_json_text(holder ? holder->name : NULL));
-                json_object_object_add(object, "after_ms", json_object_new_uint64(after_ms));
-                json_object_object_add(object, "state",
-                                       tool_json_text(holder ? service_phase_name(holder->state.phase) : NULL));
-                tool_put_json(object);
+                tool_put_json(JSON_OBJECT(
+                        JSON_STRING("service", name), JSON_BOOL("moved", has_moved),
+                        { "host", tool_json_text(holder ? holder->name : NULL) }, JSON_NUMBER("after_ms", after_ms),
+                        { "state", tool_json_text(holder ? service_phase_name(holder->state.phase) : NULL) }));
         } else if (problem || !holder) {
                 tool_print_line(text_add(line, sizeof(line), "%s: %s", name,
                                          problem ? problem : "was stopped, but no other host has it yet"));

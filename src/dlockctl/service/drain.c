@@ -286,10 +286,7 @@ static int command_undrain(struct tool *tool, _unused_ char **operands)
                                  "this host takes services again, but other hosts may still show it as "
                                  "drained: run this command again");
         if (tool->json) {
-                struct json_object *object = json_object_new_object();
-
-                json_object_object_add(object, "drained", json_object_new_boolean(false));
-                tool_put_json(object);
+                tool_put_json(JSON_OBJECT(JSON_BOOL("drained", false)));
         } else if (!was_drained) {
                 (void)printf("This host was not drained.\n");
         }

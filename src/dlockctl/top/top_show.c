@@ -176,21 +176,18 @@ static struct json_object *describe_nodes(const struct top *top)
 
         for (size_t i = 0; i < top->node_count; i++) {
                 const struct top_node *node = &top->nodes[i];
-                struct json_object *object = json_object_new_object();
 
-                json_object_object_add(object, "name", json_object_new_string(node->name));
-                json_object_object_add(object, "host", tool_json_text(node->host));
-                json_object_object_add(object, "host_name", tool_json_text(node->host_name));
-                json_object_object_add(object, "state", json_object_new_string(node->state));
-                json_object_object_add(object, "behind",
-                                       node->behind_known ? json_object_new_uint64(node->behind) : NULL);
-                json_object_object_add(object, "answer_ms", describe_number(node->load->answer_ms));
-                json_object_object_add(object, "requests_per_second", describe_number(node->load->requests));
-                json_object_object_add(object, "sync_median_ms", describe_number(node->load->sync.median_ms));
-                json_object_object_add(object, "sync_p99_ms", describe_number(node->load->sync.p99_ms));
-                json_object_object_add(object, "commit_median_ms", describe_number(node->load->commit.median_ms));
-                json_object_object_add(object, "commit_p99_ms", describe_number(node->load->commit.p99_ms));
-                (void)json_object_array_add(array, object);
+                (void)json_object_array_add(
+                        array,
+                        JSON_OBJECT(JSON_STRING("name", node->name), { "host", tool_json_text(node->host) },
+                                    { "host_name", tool_json_text(node->host_name) }, JSON_STRING("state", node->state),
+                                    { "behind", node->behind_known ? json_object_new_uint64(node->behind) : NULL },
+                                    { "answer_ms", describe_number(node->load->answer_ms) },
+                                    { "requests_per_second", describe_number(node->load->requests) },
+                                    { "sync_median_ms", describe_number(node->load->sync.median_ms) },
+                                    { "sync_p99_ms", describe_number(node->load->sync.p99_ms) },
+                                    { "commit_median_ms", describe_number(node->load->commit.median_ms) },
+                                    { "commit_p99_ms", describe_number(node->load->commit.p99_ms) }));
         }
         return array;
 }
@@ -210,14 +207,9 @@ static struct json_object *describe_holds(const struct top_ranking *ranking)
 
 void top_put_json(const struct top *top)
 {
-        struct json_object *object = json_object_new_object();
-
-        json_object_object_add(object, "leader", tool_json_text(top->leader));
-        json_object_object_add(object, "term", json_object_new_uint64(top->term));
-        json_object_object_add(object, "locks", json_object_new_uint64(top->locks));
-        json_object_object_add(object, "changes_per_second", describe_number(top->changes));
-        json_object_object_add(object, "nodes", describe_nodes(top));
-        json_object_object_add(object, "most_waited", describe_holds(&top->waited));
-        json_object_object_add(object, "longest_held", describe_holds(&top->oldest));
-        tool_put_json(object);
+        tool_put_json(JSON_OBJECT({ "leader", tool_json_text(top->leader) }, JSON_NUMBER("term", top->term),
+                                  JSON_NUMBER("locks", top->locks),
+                                  { "changes_per_second", describe_number(top->changes) },
+                                  { "nodes", describe_nodes(top) }, { "most_waited", describe_holds(&top->waited) },
+                                  { "longest_held", describe_holds(&top->oldest) }));
 }

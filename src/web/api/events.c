@@ -56,8 +56,7 @@ static void tell_skipped(void *context, uint32_t events)
         (void)events;
         if (listener->skipped == 0)
                 return;
-        object = json_object_new_object();
-        json_object_object_add(object, "changes", json_object_new_uint64(listener->skipped));
+        object = JSON_OBJECT(JSON_NUMBER("changes", listener->skipped));
         listener->skipped = 0;
         send_object(listener, "skipped", 0, object);
 }

@@ -24,11 +24,8 @@ struct question {
 /* reason NULL: yes. Other hosts may read this answer, so it does not name the holder. */
 static void send_answer(struct question *question, const char *reason)
 {
-        struct json_object *object = json_object_new_object();
-
-        json_object_object_add(object, "here", json_object_new_boolean(!reason));
-        json_object_object_add(object, "reason", tool_json_text(reason));
-        server_json(question->request, reason ? 503 : 200, object);
+        server_json(question->request, reason ? 503 : 200,
+                    JSON_OBJECT(JSON_BOOL("here", !reason), { "reason", tool_json_text(reason) }));
         free(question);
 }
 

@@ -20,10 +20,9 @@
 
 static void answer_held(struct holding *holding, unsigned status, const struct dlock_answer *answer, uint64_t token)
 {
-        struct json_object *object = json_object_new_object();
         uint64_t now = clock_boottime_ms();
+        struct json_object *object = JSON_OBJECT(JSON_STRING("lock", holding->lock));
 
-        json_object_object_add(object, "lock", json_object_new_string(holding->lock));
         if (holding->lock_count > 1) {
                 struct json_object *locks = json_object_new_array();
 
@@ -42,12 +41,10 @@ static void answer_held(struct holding *holding, unsigned status, const struct d
 
 static void answer_taken(struct holding *holding, const struct dlock_answer *answer, const char *detail)
 {
-        struct json_object *fields = json_object_new_object();
+        struct json_object *fields = JSON_OBJECT(
+                JSON_STRING("lock", answer->lock), { "owner", tool_json_text(answer->owner) },
+                { "token", tool_json_token(answer->token) }, { "free_in_ms", tool_json_token(answer->free_in_ms) });
 
-        json_object_object_add(fields, "lock", json_object_new_string(answer->lock));
-        json_object_object_add(fields, "owner", tool_json_text(answer->owner));
-        json_object_object_add(fields, "token", tool_json_token(answer->token));
-        json_object_object_add(fields, "free_in_ms", tool_json_token(answer->free_in_ms));
         tool_json_cause(fields, holding->cause);
         server_problem_with(holding->request, 409, "held", *detail ? detail : "Another client holds the lock.", fields);
         holding_free(holding);

@@ -101,15 +101,14 @@ static const char *read_query(struct listing *listing)
 
 static void finish_listing(struct listing *listing, const struct dlock_answer *answer, bool has_more)
 {
-        struct json_object *object = json_object_new_object();
         char next[DLOCK_NAME_MAX + 24];
 
         (void)snprintf(next, sizeof(next), "%" PRIu64 ":%s", listing->after_token, listing->after);
-        json_object_object_add(object, "locks", json_object_get(listing->locks));
-        json_object_object_add(object, "next", has_more ? json_object_new_string(next) : NULL);
-        json_object_object_add(object, "index", json_object_new_uint64(answer->index));
-        json_object_object_add(object, "leader_age_ms", tool_json_age(answer->leader_age_ms));
-        server_json(listing->request, 200, object);
+        server_json(listing->request, 200,
+                    JSON_OBJECT({ "locks", json_object_get(listing->locks) },
+                                { "next", has_more ? json_object_new_string(next) : NULL },
+                                JSON_NUMBER("index", answer->index),
+                                { "leader_age_ms", tool_json_age(answer->leader_age_ms) }));
         listing_free(listing);
 }
 

@@ -23,13 +23,12 @@ static const char *find_obstacle(const struct cluster_view *view)
 static void show_health(const struct cluster_view *view, void *context)
 {
         const struct dlock_status *status = view->status->status;
-        struct json_object *object = json_object_new_object();
         const char *obstacle = find_obstacle(view);
 
-        json_object_object_add(object, "healthy", json_object_new_boolean(!obstacle));
-        json_object_object_add(object, "leader", tool_json_text(status ? status->leader : NULL));
-        json_object_object_add(object, "reason", tool_json_text(obstacle));
-        server_json(context, obstacle ? 503 : 200, object);
+        server_json(context, obstacle ? 503 : 200,
+                    JSON_OBJECT(JSON_BOOL("healthy", !obstacle),
+                                { "leader", tool_json_text(status ? status->leader : NULL) },
+                                { "reason", tool_json_text(obstacle) }));
 }
 
 void health_answer(struct server_request *request)

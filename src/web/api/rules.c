@@ -1,4 +1,5 @@
 /* rules.c - /v1/rules. */
+#include "report/json.h"
 #include "report/rules.h"
 
 #include "web/api/outcome.h"
@@ -6,15 +7,11 @@
 
 static void on_answer(const struct dlock_answer *answer, void *context)
 {
-        struct json_object *object;
-
         if (answer->outcome != DLOCK_YES && answer->cause != DLOCK_CAUSE_OLD_VERSION) {
                 outcome_answer(context, answer);
                 return;
         }
-        object = json_object_new_object();
-        json_object_object_add(object, "rules", rules_json(answer->data));
-        server_json(context, 200, object);
+        server_json(context, 200, JSON_OBJECT({ "rules", rules_json(answer->data) }));
 }
 
 void rules_answer(struct server_request *request)

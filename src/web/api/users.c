@@ -15,8 +15,7 @@ static void on_answer(const struct dlock_answer *answer, void *context)
         }
         if (answer->outcome == DLOCK_YES && answer->data)
                 name = json_object_new_string_len(answer->data, (int)strcspn(answer->data, "\n"));
-        object = json_object_new_object();
-        json_object_object_add(object, "name", name);
+        object = JSON_OBJECT({ "name", name });
         server_json(context, 200, object);
 }
 
