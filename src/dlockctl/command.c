@@ -5,44 +5,44 @@
 #include "suggest.h"
 #include "tool.h"
 
-const struct listed_command commands[] = {
-        { &lock_command, "Locks" },
-        { &unlock_command, NULL },
-        { &check_command, NULL },
-        { &list_command, NULL },
-        { &run_command, NULL },
-        { &show_command, "More about locks" },
-        { &renew_command, NULL },
-        { &hold_command, NULL },
-        { &fence_command, NULL },
-        { &observe_command, NULL },
-        { &watch_command, NULL },
-        { &top_command, NULL },
-        { &history_command, NULL },
-        { &job_command, "Jobs" },
-        { &jobs_command, NULL },
-        { &service_command, "Services" },
-        { &drain_command, NULL },
-        { &undrain_command, NULL },
-        { &status_command, "Administration" },
-        { &members_command, NULL },
-        { &alarm_command, NULL },
-        { &metrics_command, NULL },
-        { &create_command, NULL },
-        { &invite_command, NULL },
-        { &join_command, NULL },
-        { &transfer_command, NULL },
-        { &remove_command, NULL },
-        { &allow_command, NULL },
-        { &break_command, NULL },
-        { &evict_command, NULL },
-        { &reset_period_command, NULL },
-        { &backup_command, NULL },
-        { &bench_command, NULL },
-        { &whoami_command, "This client" },
-        { &forget_cluster_command, NULL },
-        { &help_command, NULL },
-        { 0 },
+const struct command *const commands[] = {
+        &lock_command,
+        &unlock_command,
+        &check_command,
+        &list_command,
+        &run_command,
+        &show_command,
+        &renew_command,
+        &hold_command,
+        &fence_command,
+        &observe_command,
+        &watch_command,
+        &top_command,
+        &history_command,
+        &job_command,
+        &jobs_command,
+        &service_command,
+        &drain_command,
+        &undrain_command,
+        &status_command,
+        &members_command,
+        &alarm_command,
+        &metrics_command,
+        &create_command,
+        &invite_command,
+        &join_command,
+        &transfer_command,
+        &remove_command,
+        &allow_command,
+        &break_command,
+        &evict_command,
+        &reset_period_command,
+        &backup_command,
+        &bench_command,
+        &whoami_command,
+        &forget_cluster_command,
+        &help_command,
+        NULL,
 };
 
 /* Words of other tools, such as etcdctl, consul, redis-cli, terraform and systemctl. Each has a space on both sides. */
@@ -83,13 +83,13 @@ const struct command *command_find(const char *name)
 {
         static struct command renamed;
 
-        for (const struct listed_command *row = commands; row->command; row++) {
-                if (strcmp(row->command->name, name) == 0)
-                        return row->command;
-                if (row->command->other_name && strcmp(row->command->other_name, name) == 0) {
-                        renamed = *row->command;
-                        renamed.name = row->command->other_name;
-                        renamed.other_name = row->command->name;
+        for (size_t at = 0; commands[at]; at++) {
+                if (strcmp(commands[at]->name, name) == 0)
+                        return commands[at];
+                if (commands[at]->other_name && strcmp(commands[at]->other_name, name) == 0) {
+                        renamed = *commands[at];
+                        renamed.name = commands[at]->other_name;
+                        renamed.other_name = commands[at]->name;
                         return &renamed;
                 }
         }
@@ -105,9 +105,9 @@ int command_refuse_unknown(const char *name)
         for (char *letter = typed; *letter; letter++)
                 *letter = (char)(*letter == '_' ? '-' : tolower((unsigned char)*letter));
         (void)snprintf(spaced, sizeof(spaced), " %s ", typed);
-        for (const struct listed_command *row = commands; row->command; row++) {
-                suggest_compare(&guess, row->command->name);
-                suggest_compare(&guess, row->command->other_name);
+        for (size_t at = 0; commands[at]; at++) {
+                suggest_compare(&guess, commands[at]->name);
+                suggest_compare(&guess, commands[at]->other_name);
         }
         for (size_t i = 0; i < ARRAY_SIZE(words_elsewhere); i++)
                 if (strstr(words_elsewhere[i].typed, spaced))
@@ -115,6 +115,16 @@ int command_refuse_unknown(const char *name)
         if (guess.word)
                 return tool_fail(EXIT_USAGE, "unknown command %s: did you mean %s?", name, guess.word);
         return tool_fail(EXIT_USAGE, "unknown command %s: dlockctl help --all lists the commands", name);
+}
+
+int command_execute(struct tool *tool, char **operands)
+{
+        int code = tool->command->opens ? tool_open(tool) : EXIT_YES;
+
+        if (code == EXIT_YES)
+                code = tool->command->run(tool, operands);
+        tool->dlock = dlock_free(tool->dlock);
+        return code;
 }
 
 int command_call(const struct command *command, const struct tool *caller, const char *servers, const void *options,
@@ -127,8 +137,6 @@ int command_call(const struct command *command, const struct tool *caller, const
                              caller->timeout_ms,
                              .json = caller->json,
                              .quiet = caller->quiet };
-        int code = command->run(&tool, operands);
 
-        (void)dlock_free(tool.dlock);
-        return code;
+        return command_execute(&tool, operands);
 }

@@ -3,6 +3,7 @@
 
 #include <limits.h>
 
+#include "base/cleanup.h"
 #include "base/value.h"
 #include "complete.h"
 
@@ -13,7 +14,7 @@ struct command_option {
         /* A flag takes no value. A pointer that says what is expected must not be empty. */
         struct value value;
         const char *word; /* stands for the value in the help, such as "TIME" */
-        const char *help; /* is wrapped to the screen. NULL ends the table */
+        const char *help; /* is wrapped to the screen */
         char letter;
         /* An option that joins a released command in version 1.N has N. The older option keeps an abbreviation. */
         int since;
@@ -46,12 +47,13 @@ struct command {
         const char *summary;
         int (*run)(struct tool *tool, char **operands); /* returns the exit status */
         const char *other_name;
+        const char *title;         /* of the group that it begins in the list of commands */
         const char *about, *notes; /* the help above and below the options */
         const char *short_help;    /* replaces the help, unless --all is given */
 
         const struct command_option *options;
         const void *defaults; /* the struct that the options fill */
-        size_t options_size;
+        size_t option_count, options_size;
         uint32_t timeout_ms; /* the default of --timeout; 0: that of the library */
         /* Judges the whole line, before the operands are counted. Returns -1, or the exit status after a message. */
         int (*check)(struct command_line *line);
@@ -64,6 +66,7 @@ struct command {
         const char *noun; /* what the name stands for */
         bool (*is_misplaced_program)(const struct tool *tool, const char *name);
 
+        bool opens;         /* run finds tool->dlock open */
         bool changes;       /* its outcome matters even if it cannot be shown */
         bool takes_dash;    /* "-" is an operand */
         bool keeps_sigpipe; /* for the programs that it starts */
@@ -74,8 +77,9 @@ struct command {
 /* Begins a struct command: the fields from name to run, then any others. */
 #define COMMAND(...) .name = __VA_ARGS__
 /* The table, the struct that it fills, and the initializers of the defaults. */
-#define COMMAND_OPTIONS(table, type, ...) \
-        .options = (table), .defaults = &(const type){ __VA_ARGS__ }, .options_size = sizeof(type)
+#define COMMAND_OPTIONS(table, type, ...)                                                                \
+        .options = (table), .option_count = ARRAY_SIZE(table), .defaults = &(const type){ __VA_ARGS__ }, \
+        .options_size = sizeof(type)
 
 extern const struct command alarm_command, allow_command, backup_command, bench_command, break_command, check_command,
         create_command, drain_command, evict_command, fence_command, forget_cluster_command, help_command,
@@ -84,16 +88,15 @@ extern const struct command alarm_command, allow_command, backup_command, bench_
         reset_period_command, run_command, service_command, show_command, status_command, top_command, transfer_command,
         undrain_command, unlock_command, watch_command, whoami_command;
 
-/* In the order of the help. A row without a command ends the list. */
-extern const struct listed_command {
-        const struct command *command;
-        const char *title; /* of the group that begins here */
-} commands[];
+/* In the order of the help. NULL ends the list. */
+extern const struct command *const commands[];
 
 /* Finds a command by either of its names. The result has that name. NULL: there is none. */
 const struct command *command_find(const char *name);
 /* Says which command may be meant. Returns the exit status. */
 int command_refuse_unknown(const char *name);
+/* Runs tool->command, and frees its handle. Returns the exit status. */
+int command_execute(struct tool *tool, char **operands);
 /* Runs another command, with a handle of its own. options NULL: its defaults. Returns the exit status. */
 int command_call(const struct command *command, const struct tool *caller, const char *servers, const void *options,
                  char **operands);

@@ -189,10 +189,10 @@ void complete_units(struct completion *line)
 /* A second name only to somebody who types it. */
 void complete_commands(struct completion *line)
 {
-        for (const struct listed_command *row = commands; row->command; row++) {
-                complete_offer(line, row->command->name, row->command->summary);
-                if (row->command->other_name && !begins(line, row->command->name))
-                        complete_offer(line, row->command->other_name, row->command->summary);
+        for (size_t at = 0; commands[at]; at++) {
+                complete_offer(line, commands[at]->name, commands[at]->summary);
+                if (commands[at]->other_name && !begins(line, commands[at]->name))
+                        complete_offer(line, commands[at]->other_name, commands[at]->summary);
         }
 }
 

@@ -94,16 +94,16 @@ static void print_all_commands(void)
                 "Usage: dlockctl [OPTIONS] COMMAND [OPTIONS] [NAME...]\n\n"
                 "Distributed locks for commands, services and scripts on several hosts.\n"
                 "Without a command, dlockctl shows the status.\n");
-        for (const struct listed_command *row = commands; row->command; row++) {
+        for (size_t at = 0; commands[at]; at++) {
                 int width;
 
-                if (row->title)
-                        (void)printf("\n%s:\n", row->title);
-                width = printf("  %s", row->command->name);
-                if (row->command->other_name)
-                        width += printf(", %s", row->command->other_name);
-                pad_to(SUMMARY_COLUMN, width + printf(" %s", row->command->operands));
-                (void)puts(row->command->summary);
+                if (commands[at]->title)
+                        (void)printf("\n%s:\n", commands[at]->title);
+                width = printf("  %s", commands[at]->name);
+                if (commands[at]->other_name)
+                        width += printf(", %s", commands[at]->other_name);
+                pad_to(SUMMARY_COLUMN, width + printf(" %s", commands[at]->operands));
+                (void)puts(commands[at]->summary);
         }
         (void)printf("\ndlockctl help --all COMMAND shows all options of a command.\n");
 }
@@ -118,8 +118,8 @@ static void print_command(const struct command *command)
                 (void)printf("\n%s", command->about);
         if (command->options)
                 (void)putchar('\n');
-        for (const struct command_option *option = command->options; option && option->help; option++)
-                print_option(option);
+        for (size_t i = 0; i < command->option_count; i++)
+                print_option(&command->options[i]);
         if (command->notes)
                 (void)printf("\n%s", command->notes);
 }
@@ -156,7 +156,6 @@ static int command_help(struct tool *tool, char **operands)
 static const struct command_option option_table[] = {
         OPTION({ "all", VALUE_FLAG, VALUE_IN(struct options, all) },
                .help = "list all commands, or all options of COMMAND"),
-        { .help = NULL },
 };
 
 const struct command help_command = {

@@ -73,7 +73,7 @@ int main(int argc, char **argv)
                 if (!command->keeps_sigpipe)
                         (void)signal(SIGPIPE, SIG_IGN);
                 user_text_ask_servers(&line.tool);
-                code = command->run(&line.tool, line.operands);
+                code = command_execute(&line.tool, line.operands);
         }
         return flush(&line.tool, code);
 }

@@ -61,7 +61,7 @@ static const struct command_option common_options[] = {
 
 const struct command_option *options_at(const struct command *command, size_t index)
 {
-        for (size_t i = 0; command && command->options && command->options[i].help; i++)
+        for (size_t i = 0; command && i < command->option_count; i++)
                 if (command->options[i].value.name && index-- == 0)
                         return &command->options[i];
         return index < ARRAY_SIZE(common_options) ? &common_options[index] : NULL;
@@ -70,9 +70,9 @@ const struct command_option *options_at(const struct command *command, size_t in
 /* As options_at, but some options of status may stand before the command. */
 static const struct command_option *accepted_at(const struct command *command, size_t index)
 {
-        for (const struct command_option *option = status_command.options; !command && option->help; option++)
-                if (option->may_precede && index-- == 0)
-                        return option;
+        for (size_t i = 0; !command && i < status_command.option_count; i++)
+                if (status_command.options[i].may_precede && index-- == 0)
+                        return &status_command.options[i];
         return options_at(command, index);
 }
 
@@ -174,12 +174,12 @@ static int refuse_option(const struct command_line *line, const char *typed)
         const char *last = NULL;
         char others[256] = "";
 
-        for (const struct listed_command *row = commands; row->command; row++) {
-                if (!has_option(row->command, typed))
+        for (size_t at = 0; commands[at]; at++) {
+                if (!has_option(commands[at], typed))
                         continue;
                 if (last)
                         text_add(others, sizeof(others), "%s%s", *others ? ", " : "", last);
-                last = row->command->name;
+                last = commands[at]->name;
         }
         if (!last)
                 return tool_fail(EXIT_USAGE, "unknown option %s: dlockctl %s lists the options", typed,
@@ -196,8 +196,8 @@ static int refuse_name(const struct command_line *line, const char *name)
         const char *elsewhere = NULL;
         char typed[NAME_BYTES + 2] = "";
 
-        for (const struct listed_command *row = commands; row->command; row++)
-                for (size_t i = 0; (option = options_at(row->command, i)); i++)
+        for (size_t at = 0; commands[at]; at++)
+                for (size_t i = 0; (option = options_at(commands[at], i)); i++)
                         if (text_after(option->value.name, name) && (!elsewhere || !option->value.name[strlen(name)]))
                                 elsewhere = option->value.name;
         if (elsewhere && strcmp(elsewhere, "force") == 0 && command && command->force_refusal)
@@ -428,5 +428,4 @@ void options_done(struct command_line *line)
 {
         free(line->options);
         free(line->operands);
-        (void)dlock_free(line->tool.dlock);
 }

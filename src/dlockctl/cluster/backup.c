@@ -99,9 +99,6 @@ static int command_backup(struct tool *tool, char **operands)
 
         if (is_output(operands[0]) && tool->json)
                 return tool_fail(EXIT_USAGE, "--json cannot be used with backup -: standard output is the backup");
-        code = tool_open(tool);
-        if (code)
-                return code;
         if (is_output(operands[0]))
                 code = begin_output(&target, operands[0]);
         else
@@ -114,11 +111,10 @@ static int command_backup(struct tool *tool, char **operands)
 
 static const struct command_option option_table[] = {
         OPTION({ "force", VALUE_FLAG, VALUE_IN(struct options, force) }, .help = "replace FILE if it exists"),
-        { .help = NULL },
 };
 
 const struct command backup_command = {
-        COMMAND("backup", "FILE", 1, 1, "Copy the database of a node to a file", command_backup,
+        COMMAND("backup", "FILE", 1, 1, "Copy the database of a node to a file", command_backup, .opens = true,
                 .complete = { complete_files }, .timeout_ms = BACKUP_TIMEOUT_MS, .takes_dash = true),
         COMMAND_OPTIONS(option_table, struct options, 0),
         .about = "Copies the whole database of the node that answers, as of one moment. FILE is an\n"

@@ -360,7 +360,6 @@ static const struct command_option option_table[] = {
                "how long the code can be used (default: 1h)"),
         OPTION(TOOL_QUIET, .help = "print only the code"),
         OPTION(TOOL_TIMEOUT, .help = "how long to wait for the node (default: 1min)"),
-        { .help = NULL },
 };
 
 const struct command create_command = {

@@ -1,13 +1,9 @@
 #include "cluster.h"
 
-static int command_forget_cluster(struct tool *tool, char **operands)
+static int command_forget_cluster(struct tool *tool, _unused_ char **operands)
 {
         char cluster[37] = "";
-        int code = tool_open(tool);
 
-        (void)operands;
-        if (code)
-                return code;
         /* Whatever the file holds, it is to go. */
         (void)dlock_get_cluster(tool->dlock, cluster, sizeof(cluster));
         if (dlock_forget_cluster(tool->dlock) < 0)
@@ -26,7 +22,7 @@ static int command_forget_cluster(struct tool *tool, char **operands)
 }
 
 const struct command forget_cluster_command = {
-        COMMAND("forget-cluster", "", 0, 0, "Forget which cluster your locks are in", command_forget_cluster),
+        COMMAND("forget-cluster", "", 0, 0, "Forget which cluster your locks are in", command_forget_cluster, .opens = true),
         .about = "dlockctl remembers the first cluster that answers at an address, and refuses all\n"
                  "others there. This command forgets all addresses. --json: forgotten.\n",
 };

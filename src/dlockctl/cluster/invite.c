@@ -218,9 +218,6 @@ static int command_invite(struct tool *tool, char **operands)
                                  options->lists ? "--list" : "--cancel");
         if (options->stem && operands[0])
                 return tool_fail(EXIT_USAGE, "contradictory options: expected --name or NODE");
-        r = tool_open(tool);
-        if (r)
-                return r;
         if (tool_refuse_old_member(tool, LEVEL_KEYS))
                 return EXIT_USAGE;
         if (options->lists)
@@ -256,12 +253,11 @@ static const struct command_option option_table[] = {
         OPTION({ "list", VALUE_FLAG, IN(lists) }, .help = "list the codes that can still be used, by their ids"),
         OPTION({ "cancel", VALUE_POINTER, IN(cancelled), .expected = "the id of a code, as --list shows it, or all" },
                "ID", "cancel the code with this id, or all codes"),
-        { .help = NULL },
 };
 
 const struct command invite_command = {
-        COMMAND("invite", "[NODE]", 0, 1, "Let another host join the cluster", command_invite, .changes = true,
-                .complete = { complete_nodes }),
+        COMMAND("invite", "[NODE]", 0, 1, "Let another host join the cluster", command_invite, .opens = true,
+                .changes = true, .complete = { complete_nodes }),
         COMMAND_OPTIONS(option_table, struct invite_options, 0),
         .about = "Prints the command that lets a host join the cluster. Run it there as root. Each\n"
                  "code works once and for an hour, unless you say otherwise. With NODE, the new\n"

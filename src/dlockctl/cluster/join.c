@@ -280,7 +280,6 @@ static const struct command_option option_table[] = {
                .help = "print the files and commands, and change nothing"),
         OPTION(TOOL_QUIET, .help = "print only warnings and errors"),
         OPTION(TOOL_TIMEOUT, .help = "how long to wait for the vote (default: 5min)"),
-        { .help = NULL },
 };
 
 const struct command join_command = {

@@ -138,13 +138,12 @@ static bool is_upgraded(const struct tool *tool)
                answer.outcome == DLOCK_YES && strcmp(answer.status->version, "1.0.0") != 0;
 }
 
-static int command_members(struct tool *tool, char **operands)
+static int command_members(struct tool *tool, _unused_ char **operands)
 {
         _cleanup_members_ struct members *members = NULL;
         struct dlock_answer answer;
         int code = tool_ask_node(tool, DLOCK_OP_MEMBERS, NULL, &answer);
 
-        (void)operands;
         if (code)
                 return code;
         members = members_take(tool->dlock);
@@ -158,11 +157,10 @@ static const struct command_option option_table[] = {
         OPTION({ "keys", VALUE_FLAG, VALUE_IN(struct options, keys) },
                .help = "list only the names and keys of the nodes: if\ntwo hosts show the same, nobody sits between "
                        "them"),
-        { .help = NULL },
 };
 
 const struct command members_command = {
-        COMMAND("members", "", 0, 0, "List the nodes of the cluster", command_members),
+        COMMAND("members", "", 0, 0, "List the nodes of the cluster", command_members, .opens = true),
         COMMAND_OPTIONS(option_table, struct options, 0),
         .about = "Shows the host, role and state of each node, as the answering node sees them.\n"
                  "BEHIND is the number of log entries that a node lacks. Only the leader knows it.\n"

@@ -233,12 +233,11 @@ static int command_remove(struct tool *tool, char **operands)
 static const struct command_option option_table[] = {
         OPTION({ "dry-run", VALUE_FLAG, VALUE_IN(struct options, dry_run) },
                .help = "only tell that, and remove nothing"),
-        { .help = NULL },
 };
 
 const struct command remove_command = {
-        COMMAND("remove", "NODE", 1, 1, "Remove a node from the cluster", command_remove, .changes = true,
-                .complete = { complete_nodes }),
+        COMMAND("remove", "NODE", 1, 1, "Remove a node from the cluster", command_remove, .opens = true,
+                .changes = true, .complete = { complete_nodes }),
         COMMAND_OPTIONS(option_table, struct options, 0),
         .about = "Removes the node for good, and closes its connections within a second. It no\n"
                  "longer counts for majorities, and cannot come back with its key, or with the\n"

@@ -207,11 +207,11 @@ static const struct command_option option_table[] = {
                        "equal",
                .may_precede = true),
         OPTION({ "check", VALUE_FLAG, IN(check) }, .help = "exit with 1 if there is no majority"),
-        { .help = NULL },
 };
 
 const struct command status_command = {
-        COMMAND("status", "", 0, 0, "Show the state of a node and its cluster", command_status),
+        COMMAND("status", "", 0, 0, "Show the state of a node and its cluster", command_status,
+                .title = "Administration", .opens = true),
         COMMAND_OPTIONS(option_table, struct options, 0),
         .about = "On a terminal, it shows what needs a person, and then the nodes. In a pipe, it\n"
                  "shows whether there is a majority, the node that answers, its role, and the\n"

@@ -42,10 +42,7 @@ void problems_print(const struct problems *problems, size_t most)
 int problems_show(struct tool *tool)
 {
         _cleanup_problems_ struct problems *problems = problems_new();
-        int code = tool_open(tool);
 
-        if (code)
-                return code;
         problems_ask(problems, tool->dlock);
         if (tool->json)
                 tool_put_json(problems_json(problems, SIZE_MAX));

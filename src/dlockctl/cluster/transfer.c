@@ -29,7 +29,7 @@ static int command_transfer(struct tool *tool, char **operands)
 }
 
 const struct command transfer_command = {
-        COMMAND("transfer", "NODE", 1, 1, "Make a node the leader", command_transfer, .changes = true,
+        COMMAND("transfer", "NODE", 1, 1, "Make a node the leader", command_transfer, .opens = true, .changes = true,
                 .complete = { complete_nodes }),
         .about = "The node first gets the whole log. Then it leads until it stops: leadership does\n"
                  "not go back to dlock-leader by itself. Requests wait in the meantime. Only root\n"

@@ -1,14 +1,10 @@
 #include "cluster.h"
 
-static int command_whoami(struct tool *tool, char **operands)
+static int command_whoami(struct tool *tool, _unused_ char **operands)
 {
         char cluster[37] = "";
         const char *client;
-        int code = tool_open(tool);
 
-        (void)operands;
-        if (code)
-                return code;
         if (tool->client && !*tool->client)
                 return tool_fail(EXIT_USAGE, "empty --client: expected an id, or no --client, because the leader assigns a new id only with a request");
         if (!tool->client && dlock_set_client(tool->dlock, NULL) < 0)
@@ -28,6 +24,6 @@ static int command_whoami(struct tool *tool, char **operands)
 }
 
 const struct command whoami_command = {
-        COMMAND("whoami", "", 0, 0, "Show your client id", command_whoami),
+        COMMAND("whoami", "", 0, 0, "Show your client id", command_whoami, .title = "This client", .opens = true),
         .about = "Makes an id if this user has none on this machine. --json: client, cluster.\n",
 };

@@ -431,7 +431,6 @@ static const struct command_option option_table[] = {
         OPTION({ "finish", VALUE_FLAG, VALUE_IN(struct hold_options, finish) },
                .help = "for ExecStopPost=: stop the bound units and release the lock after this command was killed"),
         OPTION(TOOL_QUIET, .help = "do not tell who holds the lock"),
-        { .help = NULL },
 };
 
 const struct command hold_command = {

@@ -288,7 +288,6 @@ static const struct command_option option_table[] = {
         OPTION({ "alarm", VALUE_FLAG, IN(alarm) },
                .help = "tell the programs in /etc/dlock/alarm.d which problems have begun or ended; dlock-alarm.timer "
                        "does this"),
-        { .help = NULL },
 };
 
 const struct command jobs_command = {

@@ -331,12 +331,11 @@ static const struct command_option option_table[] = {
         OPTION({ "exact-name", VALUE_FLAG, IN(exact_name) },
                .help = "accept a JOB that is easily mistaken for another one"),
         OPTION({ "print", VALUE_FLAG, IN(print) }, .help = "show the files that add would write, change nothing"),
-        { .help = NULL },
 };
 
 const struct command job_command = {
         COMMAND("job", "VERB JOB [WORD...]", 0, INT_MAX, "Add a job with a schedule, run it now, or remove it",
-                command_job, .changes = true, .complete = { offer_verbs, complete_jobs }, .name_at = 2,
+                command_job, .title = "Jobs", .changes = true, .complete = { offer_verbs, complete_jobs }, .name_at = 2,
                 .program_at = 4),
         COMMAND_OPTIONS(option_table, struct job_options, 0),
         .about = "job add JOB SCHEDULE -- COMMAND, typed as root on each host, writes a timer.\n"

@@ -356,9 +356,6 @@ static int command_allow(struct tool *tool, char **operands)
                                  "%s: the name of a rule cannot contain *: end it with / to cover all "
                                  "locks below it, or write '*' alone for all names",
                                  change.name);
-        code = tool_open(tool);
-        if (code)
-                return code;
         if (!change.name)
                 return allow_list(tool);
         return options->tests ? test_lock(tool, change.name) : change_rule(tool, &change);
@@ -369,12 +366,11 @@ static const struct command_option option_table[] = {
         OPTION({ "yes", VALUE_FLAG, IN(yes) }, .help = "change the rule even if recent users would be refused"),
         OPTION({ "remove", VALUE_FLAG, IN(removes) }, .help = "remove the rule for NAME"),
         OPTION({ "test", VALUE_FLAG, IN(tests) }, .help = "tell whether you may acquire the lock NAME (125: no)"),
-        { .help = NULL },
 };
 
 const struct command allow_command = {
-        COMMAND("allow", "[NAME WHO...]", 0, INT_MAX, "Say who may acquire which locks", command_allow, .changes = true,
-                .complete = { complete_rules }, .complete_more = complete_hosts),
+        COMMAND("allow", "[NAME WHO...]", 0, INT_MAX, "Say who may acquire which locks", command_allow, .opens = true,
+                .changes = true, .complete = { complete_rules }, .complete_more = complete_hosts),
         COMMAND_OPTIONS(option_table, struct options, 0),
         .about = "Sets the rule for NAME: only WHO may acquire that lock, or with a final / all\n"
                  "locks below it. The NAME '*' covers all locks. The longest rule wins. Without\n"

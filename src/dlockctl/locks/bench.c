@@ -363,12 +363,11 @@ static bool numbers_are_right(const char *cursor)
         return true;
 }
 
-static int command_bench(struct tool *tool, char **operands)
+static int command_bench(struct tool *tool, _unused_ char **operands)
 {
         const struct options *options = tool->options;
         int code = EXIT_YES;
 
-        (void)operands;
         if (!numbers_are_right(options->clients))
                 return tool_fail(EXIT_USAGE, "invalid --clients %s: expected numbers from 1 to %d, separated by commas", options->clients, CLIENTS_MAX);
         if (options->spread && !named_servers(tool))
@@ -390,7 +389,6 @@ static const struct command_option option_table[] = {
         OPTION({ "prefix", VALUE_POINTER, IN(prefix) }, "TEXT",
                "how the names of the locks begin (default: bench and a number)"),
         OPTION({ "spread", VALUE_FLAG, IN(spread) }, .help = "let clients begin with different servers of --server"),
-        { .help = NULL },
 };
 
 const struct command bench_command = {

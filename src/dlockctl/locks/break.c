@@ -161,9 +161,7 @@ static int command_break(struct tool *tool, char **operands)
 
         if (!options->reason)
                 return tool_fail(EXIT_USAGE, "missing --reason: expected dlockctl break --reason TEXT NAME");
-        code = tool_open(tool);
-        if (code == EXIT_YES && request.token == 0)
-                code = tool_find_holds(tool, request.lock, NULL, &holds);
+        code = request.token == 0 ? tool_find_holds(tool, request.lock, NULL, &holds) : EXIT_YES;
         if (code)
                 return code;
         if (holds.count > 1)
@@ -188,12 +186,12 @@ static const struct command_option option_table[] = {
         OPTION({ "now", VALUE_FLAG, IN(now) },
                .help = "end a lease at once; its lock-delay applies. Its holder goes on until it notices. Use this "
                        "only if the holder is dead, or if the resource checks tokens."),
-        { .help = NULL },
 };
 
 const struct command break_command = {
-        COMMAND("break", "NAME", 1, 1, "Take a lock away from its holder", command_break, .changes = true,
-                .complete = { complete_locks }, .force_refusal = "break has no --force: did you mean --now?"),
+        COMMAND("break", "NAME", 1, 1, "Take a lock away from its holder", command_break, .opens = true,
+                .changes = true, .complete = { complete_locks },
+                .force_refusal = "break has no --force: did you mean --now?"),
         COMMAND_OPTIONS(option_table, struct options, 0),
         .about = "A lease can no longer be renewed: its holder is told to stop, and the lock is\n"
                  "free when it is released or the lease expires. A lock without a lease is free at\n"

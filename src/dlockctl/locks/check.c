@@ -103,10 +103,8 @@ static int command_check(struct tool *tool, char **operands)
         const struct options *options = tool->options;
         const struct dlock_request request = { .operation = DLOCK_OP_CHECK, .lock = operands[0], .token = options->token, .consistent = options->consistent };
         struct dlock_answer answer;
-        int code = tool_open(tool);
+        int code;
 
-        if (code)
-                return code;
         if (options->mine && !tool->client && dlock_set_client(tool->dlock, NULL) < 0)
                 return tool_call_failed(tool);
         code = tool_request(tool, &request, &answer);
@@ -132,11 +130,10 @@ static const struct command_option option_table[] = {
         OPTION({ "token", VALUE_NUMBER, IN(token), TOKEN_RANGE }, "TOKEN",
                "exit with 0 only if the hold with this token exists"),
         OPTION(TOOL_VERBOSE, .help = "on a terminal, also show the client id and log index"),
-        { .help = NULL },
 };
 
 const struct command check_command = {
-        COMMAND("check", "NAME", 1, 1, "Show who holds a lock", command_check, .complete = { complete_locks }),
+        COMMAND("check", "NAME", 1, 1, "Show who holds a lock", command_check, .opens = true, .complete = { complete_locks }),
         COMMAND_OPTIONS(option_table, struct options, .max_age_ms = -1),
         .about = "Asks one node, which can be behind the cluster for a moment. If several clients\n"
                  "share the lock, one of them is shown, with its user, host and note.\n",

@@ -26,9 +26,6 @@ static int command_evict(struct tool *tool, char **operands)
                 return tool_fail(EXIT_USAGE, "missing --reason: expected dlockctl evict --reason TEXT USER");
         if (!is_user(operands[0]))
                 return tool_fail(EXIT_USAGE, "invalid user %s: expected uid:1000 or uid:1000@web1", operands[0]);
-        code = tool_open(tool);
-        if (code)
-                return code;
         /* A node of version 1.0.0 takes the request for malformed, and it would be asked again and again. */
         if (tool_refuse_old_member(tool, LEVEL_USERS))
                 return EXIT_USAGE;
@@ -46,11 +43,11 @@ static int command_evict(struct tool *tool, char **operands)
 static const struct command_option option_table[] = {
         OPTION({ "reason", VALUE_POINTER, VALUE_IN(struct options, reason), .expected = "why you take the lock away" },
                "TEXT", "why you do it (up to 255 bytes); required"),
-        { .help = NULL },
 };
 
 const struct command evict_command = {
-        COMMAND("evict", "USER", 1, 1, "Take away everything that a user holds", command_evict, .changes = true),
+        COMMAND("evict", "USER", 1, 1, "Take away everything that a user holds", command_evict, .opens = true,
+                .changes = true),
         COMMAND_OPTIONS(option_table, struct options, 0),
         .about = "Ends everything that the user holds or waits for: locks, leases, sessions and\n"
                  "places in queues, and the times that --once-per remembers. Leases end at once,\n"

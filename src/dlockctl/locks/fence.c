@@ -291,7 +291,6 @@ static const struct command_option option_table[] = {
         { .word = "COMMAND...",
           "run COMMAND if the token is accepted, and exit with its status; without --into, no other token"
           " is\naccepted until it ends" },
-        { .help = NULL },
 };
 
 const struct command fence_command = {

@@ -431,10 +431,8 @@ static int command_history(struct tool *tool, char **operands)
                                    .table = { .titles = titles, .whole = 1, .state = 2 },
                                    .columns = table_terminal_columns() };
         bool is_empty = true;
-        int code = tool_open(tool);
+        int code;
 
-        if (code)
-                return code;
         choose_limit(&history);
         code = read_pages(&history, operands[0], &is_empty);
         while (history.count > 0)
@@ -463,11 +461,10 @@ static const struct command_option option_table[] = {
         OPTION({ "all", VALUE_FLAG, IN(all) },
                .help = "show all entries, also internal ones and those of nodes, on a terminal too"),
         OPTION({ "wide", VALUE_FLAG, IN(wide) }, .help = "show long texts whole, as on a very wide terminal"),
-        { .help = NULL },
 };
 
 const struct command history_command = {
-        COMMAND("history", "[NAME]", 0, 1, "List past changes of locks", command_history,
+        COMMAND("history", "[NAME]", 0, 1, "List past changes of locks", command_history, .opens = true,
                 .complete = { complete_locks }),
         COMMAND_OPTIONS(option_table, struct options, 0),
         .about = "NAME limits the list to one lock. The log keeps recent changes only. What\n"

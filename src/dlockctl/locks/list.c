@@ -111,10 +111,8 @@ static int command_list(struct tool *tool, char **operands)
         char after[DLOCK_NAME_MAX + 1] = "";
         struct dlock_request request = { .operation = DLOCK_OP_LIST, .lock = operands[0], .after = after };
         struct dlock_answer answer;
-        int code = tool_open(tool);
+        int code;
 
-        if (code)
-                return code;
         do {
                 code = tool_request(tool, &request, &answer);
                 if (code)
@@ -139,11 +137,11 @@ static int command_list(struct tool *tool, char **operands)
 static const struct command_option option_table[] = {
         OPTION({ "wide", VALUE_FLAG, VALUE_IN(struct options, wide) },
                .help = "show long texts whole, as on a very wide terminal"),
-        { .help = NULL },
 };
 
 const struct command list_command = {
-        COMMAND("list", "[PREFIX]", 0, 1, "List the locks that are held", command_list, .complete = { complete_locks }),
+        COMMAND("list", "[PREFIX]", 0, 1, "List the locks that are held", command_list, .opens = true,
+                .complete = { complete_locks }),
         COMMAND_OPTIONS(option_table, struct options, 0),
         .about = "PREFIX limits the list to locks whose names begin with it.\n"
                  "On a terminal, each line shows the lock, the user and host that hold it, since\n"

@@ -344,9 +344,6 @@ static int command_preempt(struct tool *tool, char **operands)
         }
         if (plan.lock_delay_ms >= 0 && plan.ttl_ms == 0)
                 return tool_fail(EXIT_USAGE, "invalid --lock-delay: expected a lease, with --ttl TIME");
-        code = tool_open(tool);
-        if (code)
-                return code;
         /* The refusal is then that of a request that does not wait. */
         if (callers_block(&plan, tool->dlock, operands[0], plan.wait_ms))
                 plan.wait_ms = 0;
@@ -412,11 +409,10 @@ static const struct command_option option_table[] = {
                        "or with a space at either end"),
         OPTION(TOOL_QUIET, .help = "print only the token of an acquired lock"),
         OPTION(TOOL_VERBOSE, .help = "on a terminal, also show generated client ids"),
-        { .help = NULL },
 };
 
 const struct command lock_command = {
-        COMMAND("lock", "NAME...", 1, INT_MAX, "Acquire a lock, or several at once", command_preempt, .changes = true,
+        COMMAND("lock", "NAME...", 1, INT_MAX, "Acquire a lock, or several at once", command_preempt, .title = "Locks", .opens = true, .changes = true,
                 .other_name = "preempt", .complete_more = complete_locks, .check = check_line),
         COMMAND_OPTIONS(option_table, struct options, TERMS_DEFAULTS),
         .about = "Prints the fencing token of the lock, which is higher than all tokens before.\n"

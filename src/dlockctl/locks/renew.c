@@ -33,9 +33,6 @@ static int command_renew(struct tool *tool, char **operands)
 
         if (!tool_parse_token(operands[0], &request.session))
                 return tool_fail(EXIT_USAGE, "invalid token %s: expected a number from 1 to 2^53 - 1, as lock --ttl prints it", operands[0]);
-        code = tool_open(tool);
-        if (code)
-                return code;
         code = tool_request(tool, &request, &answer);
         if (tool_wants_json(tool, code, &answer))
                 put_answer(request.ttl_ms, &answer);
@@ -47,11 +44,10 @@ static int command_renew(struct tool *tool, char **operands)
 static const struct command_option option_table[] = {
         OPTION({ "ttl", VALUE_DURATION, VALUE_IN(struct options, ttl_ms), TTL_RANGE }, "TIME",
                "the ttl of the lease, to print when it expires"),
-        { .help = NULL },
 };
 
 const struct command renew_command = {
-        COMMAND("renew", "TOKEN", 1, 1, "Renew a lease", command_renew, .changes = true),
+        COMMAND("renew", "TOKEN", 1, 1, "Renew a lease", command_renew, .opens = true, .changes = true),
         COMMAND_OPTIONS(option_table, struct options, 0),
         .about = "TOKEN is the number that lock --ttl printed. A lease that has ended cannot be\n"
                  "renewed, and another client may hold the lock.\n",

@@ -55,11 +55,8 @@ static int command_reset_period(struct tool *tool, char **operands)
         char owner[DLOCK_CLIENT_MAX + 1] = "";
         struct dlock_answer answer;
         uint64_t token = 0;
-        int code = tool_open(tool);
+        int code = tool_request(tool, &request, &answer);
 
-        if (code)
-                return code;
-        code = tool_request(tool, &request, &answer);
         /* A node of version 1.0.0 does not report such a grant. */
         if (code == EXIT_NO && tool_refuse_old_member(tool, LEVEL_USERS))
                 return EXIT_USAGE;
@@ -83,12 +80,11 @@ static int command_reset_period(struct tool *tool, char **operands)
 static const struct command_option option_table[] = {
         OPTION({ "reason", VALUE_POINTER, VALUE_IN(struct options, reason), .expected = "why you take the lock away" },
                "TEXT", "why (up to 255 bytes); history shows it"),
-        { .help = NULL },
 };
 
 const struct command reset_period_command = {
         COMMAND("reset-period", "NAME", 1, 1, "Let --once-per acquire a lock again now", command_reset_period,
-                .changes = true, .complete = { complete_jobs }),
+                .opens = true, .changes = true, .complete = { complete_jobs }),
         COMMAND_OPTIONS(option_table, struct options, 0),
         .about = "The cluster forgets the last run that --once-per counts for lock NAME. So the\n"
                  "next request with --once-per can acquire the lock now. A held lock stays held.\n"

@@ -342,10 +342,8 @@ static int command_show(struct tool *tool, char **operands)
         const struct options *options = tool->options;
         struct dlock_request request = { .operation = DLOCK_OP_SHOW, .lock = operands[0], .consistent = options->consistent };
         struct json_object *object = NULL;
-        int code = tool_open(tool);
+        int code = show_all(tool, &request, &object);
 
-        if (code == 0)
-                code = show_all(tool, &request, &object);
         (void)json_object_put(object);
         return code;
 }
@@ -353,11 +351,10 @@ static int command_show(struct tool *tool, char **operands)
 static const struct command_option option_table[] = {
         OPTION({ "consistent", VALUE_FLAG, VALUE_IN(struct options, consistent) },
                .help = "include all earlier changes; needs a majority"),
-        { .help = NULL },
 };
 
 const struct command show_command = {
-        COMMAND("show", "NAME", 1, 1, "Show all details of a lock and its holders", command_show,
+        COMMAND("show", "NAME", 1, 1, "Show all details of a lock and its holders", command_show, .title = "More about locks", .opens = true,
                 .complete = { complete_locks }),
         COMMAND_OPTIONS(option_table, struct options, 0),
         .about = "For a held lock, shows the client id, token, user, host, unit and process of\n"

@@ -161,9 +161,9 @@ static int release(struct tool *tool, const char *lock)
 static int command_release(struct tool *tool, char **operands)
 {
         uint64_t begin_ms = clock_boottime_ms();
-        int worst = tool_open(tool);
+        int worst = EXIT_YES;
 
-        for (size_t i = 0; tool->dlock && operands[i]; i++) {
+        for (size_t i = 0; operands[i]; i++) {
                 int code = release(tool, operands[i]);
 
                 if (code > EXIT_NO && operands[1])
@@ -180,11 +180,10 @@ static const struct command_option option_table[] = {
                "release only the hold with this fencing token; needed if you hold a shared lock several times"),
         OPTION(TOOL_QUIET, .help = "print only errors; the exit status tells the result"),
         OPTION(TOOL_VERBOSE, .help = "on a terminal, also show the holder's client id"),
-        { .help = NULL },
 };
 
 const struct command unlock_command = {
-        COMMAND("unlock", "NAME...", 1, INT_MAX, "Release locks that you hold", command_release, .changes = true,
+        COMMAND("unlock", "NAME...", 1, INT_MAX, "Release locks that you hold", command_release, .opens = true, .changes = true,
                 .other_name = "release", .complete_more = complete_locks,
                 .force_refusal = "unlock has no --force: expected dlockctl break --reason TEXT NAME"),
         COMMAND_OPTIONS(option_table, struct options, 0),

@@ -246,7 +246,6 @@ static const struct command_option option_table[] = {
         OPTION({ "conflict-exit-code", VALUE_NUMBER, IN(conflict_code), 0, 255 }, "N",
                "exit with N if the lock is held, or --wait times out", 'E'),
         OPTION(TOOL_QUIET, .help = "do not tell who holds the lock"),
-        { .help = NULL },
 };
 
 const struct command run_command = {

@@ -296,7 +296,6 @@ static int command_undrain(struct tool *tool, _unused_ char **operands)
 static const struct command_option option_table[] = {
         OPTION({ "reason", VALUE_POINTER, VALUE_IN(struct options, reason) }, "TEXT",
                "tell people why (up to 255 bytes)"),
-        { .help = NULL },
 };
 
 const struct command drain_command = {

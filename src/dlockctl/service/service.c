@@ -240,12 +240,12 @@ static const struct command_option option_table[] = {
         OPTION({ "again", VALUE_FLAG, IN(again) }, .help = "find the group anew; keep the check and the addresses",
                .since = 2),
         OPTION({ "print", VALUE_FLAG, IN(print) }, .help = "show the files that add would write, change nothing"),
-        { .help = NULL },
 };
 
 const struct command service_command = {
         COMMAND("service", "[VERB UNIT [HOST]]", 0, 3, "Run a service on one host of several, or list them",
-                command_service, .other_name = "services", .complete = { offer_verbs, complete_units }),
+                command_service, .title = "Services", .other_name = "services",
+                .complete = { offer_verbs, complete_units }),
         COMMAND_OPTIONS(option_table, struct service_options, 0),
         .about = "Alone or with list, it shows the host and the state of each service, and the\n"
                  "next hosts. status UNIT shows one service.\n"

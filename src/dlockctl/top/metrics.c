@@ -113,16 +113,12 @@ static void put_metrics(const char *text, const char *server)
         tool_put_json(object);
 }
 
-static int command_metrics(struct tool *tool, char **operands)
+static int command_metrics(struct tool *tool, _unused_ char **operands)
 {
         struct dlock_answer answer;
         const char *text;
-        int code = tool_open(tool);
+        int code = tool_request(tool, &(struct dlock_request){ .operation = DLOCK_OP_METRICS }, &answer);
 
-        (void)operands;
-        if (code)
-                return code;
-        code = tool_request(tool, &(struct dlock_request){ .operation = DLOCK_OP_METRICS }, &answer);
         if (code)
                 return code;
         text = answer.data ? answer.data : "";
@@ -134,7 +130,7 @@ static int command_metrics(struct tool *tool, char **operands)
 }
 
 const struct command metrics_command = {
-        COMMAND("metrics", "", 0, 0, "Show what a node counts, for monitoring", command_metrics),
+        COMMAND("metrics", "", 0, 0, "Show what a node counts, for monitoring", command_metrics, .opens = true),
         .about = "Each line has a metric, its value and its meaning. Kinds with a count of 0, such\n"
                  "as reasons of refusals, are left out. Times are given as the median and the 99th\n"
                  "percentile.\n"

@@ -145,13 +145,12 @@ static bool has_screen(void)
         return isatty(STDOUT_FILENO) && terminal && *terminal && strcmp(terminal, "dumb") != 0;
 }
 
-static int command_top(struct tool *tool, char **operands)
+static int command_top(struct tool *tool, _unused_ char **operands)
 {
         const struct options *options = tool->options;
         struct top top = { .tool = tool, .once = options->once };
         int code;
 
-        (void)operands;
         if (!options->once && (tool->json || !has_screen()))
                 return tool_fail(EXIT_USAGE, "%s: expected --once",
                                  tool->json ? "--json prints one object"
@@ -168,7 +167,6 @@ static int command_top(struct tool *tool, char **operands)
 static const struct command_option option_table[] = {
         OPTION({ "once", VALUE_FLAG, VALUE_IN(struct options, once) },
                .help = "print this once, of all locks, and exit"),
-        { .help = NULL },
 };
 
 const struct command top_command = {

@@ -186,10 +186,8 @@ static int follow_all(struct follower *follower)
 int follow(struct tool *tool, const struct follow *plan)
 {
         struct follower follower = { .tool = tool, .plan = plan, .until = UINT64_MAX, .signals = hear_signals(plan) };
-        int code = tool_open(tool);
+        int code;
 
-        if (code)
-                return code;
         if (follower.signals < 0)
                 return tool_fail(EXIT_USAGE, "cannot wait for signals: %s", strerror(errno));
         (void)setvbuf(stdout, NULL, _IOFBF, 4 * OUT_BYTES);

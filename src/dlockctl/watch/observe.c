@@ -162,11 +162,8 @@ static int print_once(const struct tool *tool, const struct dlock_row *row)
 static int observe_once(struct tool *tool, const char *lock)
 {
         struct dlock_answer answer;
-        int code = tool_open(tool);
+        int code = wait_for_leader(tool, lock, &answer);
 
-        if (code)
-                return code;
-        code = wait_for_leader(tool, lock, &answer);
         if (code == EXIT_NO)
                 return tool_fail(EXIT_NO, "%s has no leader", lock);
         return code ? code : print_once(tool, answer.rows);
@@ -197,11 +194,10 @@ static const struct command_option option_table[] = {
         OPTION({ "for", VALUE_DURATION, IN(limits.for_ms), FOR_RANGE }, "TIME", "exit after TIME (up to 366d)"),
         OPTION({ "after", VALUE_NUMBER, IN(limits.after_index), AFTER_RANGE }, "INDEX",
                "print only changes after this index, as for watch"),
-        { .help = NULL },
 };
 
 const struct command observe_command = {
-        COMMAND("observe", "NAME", 1, 1, "Show the leader: the holder of a lock, and its note", command_observe,
+        COMMAND("observe", "NAME", 1, 1, "Show the leader: the holder of a lock, and its note", command_observe, .opens = true,
                 .complete = { complete_locks }),
         COMMAND_OPTIONS(option_table, struct observe_options, .limits.for_ms = -1),
         .about = "The holder of lock NAME is the leader. Prints the current leader, then every\n"

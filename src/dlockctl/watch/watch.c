@@ -70,11 +70,10 @@ static const struct command_option option_table[] = {
         OPTION({ "state", VALUE_POINTER, IN(state), .expected = "the path of a file" }, "FILE",
                "with --exec: remember in FILE which changes are done, and go on there next time",
                .complete = complete_files),
-        { .help = NULL },
 };
 
 const struct command watch_command = {
-        COMMAND("watch", "[PREFIX]", 0, 1, "Report changes of locks as they happen", command_watch,
+        COMMAND("watch", "[PREFIX]", 0, 1, "Report changes of locks as they happen", command_watch, .opens = true,
                 .complete = { complete_locks }, .check = check_line, .keeps_sigpipe = true),
         COMMAND_OPTIONS(option_table, struct watch_options, .limits.for_ms = -1),
         .about = "Prints the locks that are held, then a line for each change: granted, released,\n"

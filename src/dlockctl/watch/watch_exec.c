@@ -165,15 +165,14 @@ int watch_exec(struct tool *tool, const char *prefix)
         const struct watch_options *options = tool->options;
         struct follow_limits limits = options->limits;
         struct hook hook = { .tool = tool };
-        int code;
+        int code = EXIT_YES;
 
         if (tool->json)
                 return tool_fail(EXIT_USAGE,
                                  "contradictory options: with --exec, watch prints nothing; expected no --json");
         if (options->state && options->limits.after_index > 0)
                 return tool_fail(EXIT_USAGE, "contradictory options: expected one of --after and --state");
-        code = tool_open(tool);
-        if (code == 0 && options->state) {
+        if (options->state) {
                 hook.state = (struct watch_state){ .path = options->state, .prefix = prefix, .dlock = tool->dlock };
                 code = watch_state_begin(&hook.state, &hook.anew);
         }
