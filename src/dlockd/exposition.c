@@ -2,9 +2,7 @@
 
 #include <inttypes.h>
 #include <stdio.h>
-#include <string.h>
 
-#include "base/cleanup.h"
 #include "format/line.h"
 
 static const struct {

@@ -4,7 +4,6 @@
  * tried until the cluster is certain. */
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include "base/alloc.h"
 #include "base/os/clock.h"

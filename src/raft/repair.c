@@ -1,6 +1,5 @@
 #include "raft/repair.h"
 
-#include "base/cleanup.h"
 #include "raft/internal.h"
 
 void raft_mark_damaged(struct raft *raft)

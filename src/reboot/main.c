@@ -8,7 +8,6 @@
 #include <systemd/sd-daemon.h>
 #include <unistd.h>
 
-#include "base/diag.h"
 #include "turns.h"
 
 #define SETTINGS_FILE "/etc/dlock/reboot.ini"

@@ -6,10 +6,8 @@
  * Each stage begins when every entry appended before it is applied. So it sees what the previous stage did not end: a
  * lock that its holder has just kept without a session, or a lock that another client of the user was granted
  * meanwhile. */
-#include <stdlib.h>
 #include <string.h>
 
-#include "base/cleanup.h"
 #include "replica/internal.h"
 
 /* The limits of one iteration. Scanning this many records takes about 1 ms. */

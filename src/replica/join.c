@@ -3,11 +3,8 @@
  * A node on this host needs no invite, because the kernel vouches for its user. It says its name. An invited node gets
  * its name from the leader. */
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
-#include "base/alloc.h"
-#include "base/cleanup.h"
 #include "base/parse.h"
 #include "lock/rules.h"
 #include "replica/internal.h"

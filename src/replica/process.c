@@ -1,7 +1,6 @@
 /* process.c - which process a member is (P9). */
 #include <string.h>
 
-#include "base/cleanup.h"
 #include "base/parse.h"
 #include "replica/internal.h"
 

@@ -1,8 +1,5 @@
 #include "replica/question.h"
 
-#include <stdlib.h>
-
-#include "base/alloc.h"
 #include "base/cleanup.h"
 #include "replica/internal.h"
 

@@ -2,7 +2,6 @@
 
 #include <string.h>
 
-#include "base/cleanup.h"
 #include "base/fields.h"
 #include "format/line.h"
 #include "report/job_state.h"

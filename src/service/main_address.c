@@ -7,7 +7,6 @@
  *    0.2 s   this program reads the record, and sets a lifetime of 8 s
  *    8.2 s   without another renewal, the kernel deletes the address, up to a second late
  *   12.0 s   after the lock-delay, another host gets the lock */
-#include <errno.h>
 #include <signal.h>
 #include <string.h>
 #include <systemd/sd-daemon.h>

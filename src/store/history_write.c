@@ -1,5 +1,4 @@
 /* Fills the tables granted, audit and audit_span, inside the writer's transaction. */
-#include <stdlib.h>
 
 #include "store/history.h"
 #include "store/internal.h"

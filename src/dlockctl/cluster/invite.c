@@ -1,6 +1,5 @@
 #include <inttypes.h>
 #include <poll.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/parse.h"

@@ -3,7 +3,6 @@
  * That member still counts for the majority, and its turn to reboot keeps all other hosts from theirs. Its key is lost,
  * so only a person can say that it belonged to this host. */
 #include <limits.h>
-#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 

@@ -1,8 +1,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/cleanup.h"
-#include "base/limits.h"
 #include "base/parse.h"
 #include "base/text.h"
 #include "cluster.h"

@@ -1,9 +1,7 @@
 #include "trial.h"
 
-#include <stdlib.h>
 #include <string.h>
 
-#include "base/cleanup.h"
 #include "base/limits.h"
 #include "base/parse.h"
 #include "base/host.h"

@@ -4,7 +4,6 @@
 #include <sys/random.h>
 
 #include "base/os/clock.h"
-#include "base/os/random.h"
 #include "dlockctl/lease/notify.h"
 #include "hold.h"
 #include "report/services.h"

@@ -1,10 +1,8 @@
 /* list.c - dlockctl jobs: the table of all jobs, and the runs of one job. */
 #include <inttypes.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include "base/alloc.h"
-#include "base/cleanup.h"
 #include "base/fields.h"
 #include "base/text.h"
 #include "dlockctl/table.h"

@@ -1,4 +1,3 @@
-#include <inttypes.h>
 #include <unistd.h>
 
 #include "locks.h"

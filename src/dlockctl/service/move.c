@@ -2,7 +2,6 @@
  *
  * While it runs, this command holds a lease whose note names the holder and the chosen waiter. The holder stops the
  * service in its own time, and the waiters before the chosen one pass the lock on: see hold/hold_move.c. */
-#include <inttypes.h>
 #include <poll.h>
 #include <string.h>
 

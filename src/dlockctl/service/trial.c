@@ -2,7 +2,6 @@
  *
  * The check must have the sandbox and the user that it will have later, also those of the administrator's drop-ins.
  * So it runs in a copy of the supervisor's unit, which exists only for this moment. */
-#include <errno.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>

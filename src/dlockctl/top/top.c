@@ -1,7 +1,6 @@
 /* top.c - a picture of the cluster, each second. */
 #include "top.h"
 
-#include <errno.h>
 #include <poll.h>
 #include <stdlib.h>
 #include <string.h>

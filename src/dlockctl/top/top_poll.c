@@ -2,7 +2,6 @@
  *
  * There can be millions of locks, so a round reads only some pages of the list, and the next round goes on there. The
  * holds that are shown are asked for in each round. So are the locks with waiters, which a node lists by themselves. */
-#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>

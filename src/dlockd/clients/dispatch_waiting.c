@@ -2,7 +2,6 @@
 #include <stdlib.h>
 
 #include "base/alloc.h"
-#include "base/cleanup.h"
 #include "dlockd/clients/connection_internal.h"
 
 /* How many rows the page for this request may have. request may be NULL. */

@@ -3,9 +3,7 @@
 
 #include <assert.h>
 #include <stdio.h>
-#include <string.h>
 
-#include "base/cleanup.h"
 #include "base/os/clock.h"
 #include "dlockd/clients/page.h"
 #include "replica/entry.h"

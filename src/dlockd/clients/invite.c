@@ -8,7 +8,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/cleanup.h"
 #include "base/os/random.h"
 #include "dlock.h"
 #include "dlockd/clients/page.h"

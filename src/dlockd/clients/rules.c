@@ -1,5 +1,4 @@
 /* rules.c - answers about rules, and the requests that wait for the name of a user. */
-#include <assert.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>

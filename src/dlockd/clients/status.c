@@ -3,7 +3,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/cleanup.h"
 #include "dlockd/clients/host.h"
 #include "dlockd/clients/outcome.h"
 #include "dlockd/clients/page.h"

@@ -2,7 +2,6 @@
 
 #include <errno.h>
 #include <glob.h>
-#include <inttypes.h>
 #include <string.h>
 
 #include "base/cleanup.h"

@@ -4,7 +4,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/diag.h"
 #include "base/message.h"
 #include "base/os/file.h"
 #include "base/text.h"
