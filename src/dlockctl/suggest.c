@@ -122,3 +122,15 @@ bool suggest_begins_command(const char *word)
         return (variable > 0 && word[variable] == '=') || strcmp(word, "exec") == 0 || strcmp(word, "command") == 0 ||
                suggest_is_program(word);
 }
+
+void suggest_print_arguments(const char *servers, const char *const words[], const char *lock)
+{
+        char line[4096] = "";
+
+        if (servers)
+                suggest_add_word(text_add(line, sizeof(line), " --server"), sizeof(line), servers);
+        for (; *words; words++)
+                suggest_add_word(line, sizeof(line), *words);
+        suggest_add_word(text_add(line, sizeof(line), "%s", *lock == '-' ? " --" : ""), sizeof(line), lock);
+        tool_print_line(line);
+}

@@ -25,3 +25,5 @@ void suggest_add_word(char *text, size_t size, const char *word);
 bool suggest_is_program(const char *word);
 /* The same, or a line of a shell may begin with it: it sets a variable, or is "exec" or "command". */
 bool suggest_begins_command(const char *word);
+/* Ends the line of a command that can be pasted. servers may be NULL, and words ends with NULL. */
+void suggest_print_arguments(const char *servers, const char *const words[], const char *lock);

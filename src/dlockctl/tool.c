@@ -223,12 +223,10 @@ int tool_fail_explained(int code, const char *id, const char *format, ...)
         return journal_send(DIAG_WARNING, id, text, code != 0) ? code : tool_fail(code, "%s", text + begin);
 }
 
-/* Tokens are exact in JSON numbers. One that no grant can have is a slip, and a fence that took it would refuse everybody from then on. */
-#define TOKEN_MAX ((UINT64_C(1) << 53) - 1)
-
+/* A token that no grant can have is a slip. A fence that took it would refuse everybody from then on. */
 bool tool_parse_token(const char *text, uint64_t *ret_token)
 {
-        return parse_u64(text, ret_token) && *ret_token > 0 && *ret_token <= TOKEN_MAX;
+        return parse_u64(text, ret_token) && *ret_token > 0 && *ret_token <= LIMIT_TOKEN;
 }
 
 const char *tool_time(uint64_t wall_ms, char buffer[48])

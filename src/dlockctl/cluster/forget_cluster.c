@@ -9,10 +9,7 @@ static int command_forget_cluster(struct tool *tool, _unused_ char **operands)
         if (dlock_forget_cluster(tool->dlock) < 0)
                 return tool_call_failed(tool);
         if (tool->json) {
-                struct json_object *object = json_object_new_object();
-
-                json_object_object_add(object, "forgotten", tool_json_text(cluster));
-                tool_put_json(object);
+                tool_put_json(JSON_OBJECT({ "forgotten", tool_json_text(cluster) }));
         } else if (*cluster) {
                 (void)printf("cluster %s is forgotten\n", cluster);
         } else {

@@ -11,12 +11,8 @@ static int command_whoami(struct tool *tool, _unused_ char **operands)
                 return tool_call_failed(tool);
         client = dlock_get_client(tool->dlock);
         if (tool->json) {
-                struct json_object *object = json_object_new_object();
-
                 (void)dlock_get_cluster(tool->dlock, cluster, sizeof(cluster));
-                json_object_object_add(object, "client", tool_json_text(client));
-                json_object_object_add(object, "cluster", tool_json_text(cluster));
-                tool_put_json(object);
+                tool_put_json(JSON_OBJECT({ "client", tool_json_text(client) }, { "cluster", tool_json_text(cluster) }));
         } else {
                 tool_print_line(client);
         }

@@ -4,7 +4,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "dlockctl/lease/waiting.h"
+#include "dlockctl/suggest.h"
 #include "locks.h"
 #include "report/requests.h"
 
@@ -28,24 +28,6 @@ void break_print_when(const struct dlock_row *hold)
                      tool_duration(free_in_ms(hold), left));
 }
 
-/* A space, and the text as one word of a shell. */
-static void print_word(const char *text)
-{
-        static const char plain[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_./:@%+,-";
-        const char *quote = *text && !text[strspn(text, plain)] ? "" : "'";
-        char part[1024];
-
-        (void)printf(" %s", quote);
-        while (*text) {
-                size_t size = strcspn(text, "'");
-
-                (void)snprintf(part, sizeof(part), "%.*s%s", (int)size, text, text[size] ? "'\\''" : "");
-                tool_print(stdout, part);
-                text += size + (text[size] != 0);
-        }
-        (void)printf("%s", quote);
-}
-
 void break_print_command(const struct tool *tool, const struct dlock_row *hold, const char *reason, const char *indent)
 {
         char delay[48];
@@ -54,15 +36,7 @@ void break_print_command(const struct tool *tool, const struct dlock_row *hold, 
         if (hold->lock_delay_ms > 0)
                 (void)printf(" (a lock-delay of %s follows)", tool_duration(hold->lock_delay_ms, delay));
         (void)printf(":\n%s  dlockctl break --now --token %" PRIu64, indent, hold->token);
-        if (tool->servers) {
-                (void)printf(" --server");
-                print_word(tool->servers);
-        }
-        (void)printf(" --reason");
-        print_word(reason);
-        (void)printf("%s", *hold->lock == '-' ? " --" : "");
-        print_word(hold->lock);
-        (void)printf("\n");
+        suggest_print_arguments(tool->servers, (const char *[]){ "--reason", reason, NULL }, hold->lock);
 }
 
 /* The state of the lock after a break. The answer to the break does not tell it. */
@@ -117,12 +91,8 @@ static void print_broken(const struct tool *tool, uint64_t token, const char *lo
         }
 }
 
-static void print_answer(const struct tool *tool, uint64_t token, const struct dlock_answer *answer)
+static void print_answer(const struct tool *tool, uint64_t token, const char *lock, const struct dlock_answer *answer)
 {
-        char lock[DLOCK_NAME_MAX + 1];
-
-        /* The next request overwrites the answer. */
-        (void)snprintf(lock, sizeof(lock), "%s", answer->lock);
         if (answer->outcome == DLOCK_YES) {
                 print_broken(tool, token, lock);
                 return;
@@ -131,14 +101,12 @@ static void print_answer(const struct tool *tool, uint64_t token, const struct d
         (void)printf(": not broken, %s\n", answer->owner ? "it is held under another token" : "nobody owns it");
 }
 
-static void put_answer(const struct tool *tool, uint64_t token, const struct dlock_answer *answer)
+static void put_answer(const struct tool *tool, uint64_t token, const char *lock, const struct dlock_answer *answer)
 {
         struct json_object *object = json_object_new_object();
         bool broken = answer->outcome == DLOCK_YES;
         struct result result = { .hold = NULL };
-        char lock[DLOCK_NAME_MAX + 1];
 
-        (void)snprintf(lock, sizeof(lock), "%s", answer->lock);
         json_object_object_add(object, "broken", json_object_new_boolean(broken));
         tool_json_cause(object, answer->cause);
         json_object_object_add(object, "token", tool_json_token(answer->token));
@@ -171,9 +139,9 @@ static int command_break(struct tool *tool, char **operands)
         request.token = holds.first;
         code = request.token != 0 ? tool_request(tool, &request, &answer) : EXIT_NO;
         if (tool_wants_json(tool, code, &answer))
-                put_answer(tool, request.token, &answer);
+                put_answer(tool, request.token, request.lock, &answer);
         else if (code <= EXIT_NO)
-                print_answer(tool, request.token, &answer);
+                print_answer(tool, request.token, request.lock, &answer);
         return code;
 }
 

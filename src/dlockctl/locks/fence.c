@@ -89,8 +89,6 @@ static int ask_fence(const struct tool *tool, struct fence *fence)
 /* The answer is the output only if nothing else is to do. Otherwise only a refusal is printed, as an error. */
 static void show(const struct tool *tool, const struct fence *fence, bool accepted, bool alone)
 {
-        struct json_object *object;
-
         if (!alone && accepted)
                 return;
         if (!alone) {
@@ -98,11 +96,8 @@ static void show(const struct tool *tool, const struct fence *fence, bool accept
                 return;
         }
         if (tool->json) {
-                object = json_object_new_object();
-                json_object_object_add(object, "accepted", json_object_new_boolean(accepted));
-                json_object_object_add(object, "token", tool_json_token(fence->token));
-                json_object_object_add(object, "highest", tool_json_token(accepted ? fence->token : fence->highest));
-                tool_put_json(object);
+                tool_put_json(JSON_OBJECT(JSON_BOOL("accepted", accepted), { "token", tool_json_token(fence->token) },
+                                          { "highest", tool_json_token(accepted ? fence->token : fence->highest) }));
                 return;
         }
         tool_print(stdout, fence->file);

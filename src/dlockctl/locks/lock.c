@@ -66,14 +66,9 @@ static void put_refusals(struct json_object *object)
 {
         struct json_object *held = json_object_new_array();
 
-        for (size_t i = 0; i < refusal_count; i++) {
-                struct json_object *one = json_object_new_object();
-
-                json_object_object_add(one, "lock", json_object_new_string(refusals[i]->lock));
-                json_object_object_add(one, "owner", tool_json_text(refusals[i]->owner));
-                json_object_object_add(one, "free_in_ms", tool_json_token(refusals[i]->free_in_ms));
-                json_object_array_add(held, one);
-        }
+        for (size_t i = 0; i < refusal_count; i++)
+                json_object_array_add(held, JSON_OBJECT(JSON_STRING("lock", refusals[i]->lock), { "owner", tool_json_text(refusals[i]->owner) },
+                                                        { "free_in_ms", tool_json_token(refusals[i]->free_in_ms) }));
         json_object_object_add(object, "held", held);
 }
 

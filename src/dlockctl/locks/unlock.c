@@ -17,19 +17,8 @@ struct options {
 /* Prints a sentence, and below it a command about the lock that can be pasted. */
 static void advise(const struct tool *tool, const char *sentence, const char *const words[], const char *lock)
 {
-        char line[4096] = "  dlockctl";
-
-        if (tool->servers) {
-                suggest_add_word(line, sizeof(line), "--server");
-                suggest_add_word(line, sizeof(line), tool->servers);
-        }
-        for (; *words; words++)
-                suggest_add_word(line, sizeof(line), *words);
-        if (*lock == '-')
-                suggest_add_word(line, sizeof(line), "--");
-        suggest_add_word(line, sizeof(line), lock);
-        tool_print_line(sentence);
-        tool_print_line(line);
+        (void)printf("%s\n  dlockctl", sentence);
+        suggest_print_arguments(tool->servers, words, lock);
 }
 
 /* A client id belongs to one user of one host. */

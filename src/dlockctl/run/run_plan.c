@@ -203,12 +203,7 @@ static const struct command_option option_table[] = {
         OPTION(TERM_TRY, .help = "do not wait for a held lock (default)"),
         OPTION(TERM_WAIT,
                .help = "wait in the queue of a held lock, for TIME or without a limit; first come, first served"),
-        OPTION(TERM_EXCLUSIVE, .help = "hold the lock alone (default)"),
-        OPTION(TERM_SHARED,
-               .help = "share the lock with other --shared holders; exclusive and --slots requests wait for all of "
-                       "them"),
-        OPTION(TERM_SLOTS, .help = "share the lock with up to N holders in all, which give the same N (1 to 4096)"),
-        OPTION(TERM_ALSO, .help = "acquire this lock too: all of them or none, up to 8"),
+        TERMS_OF_SHARING,
         OPTION(TERM_TTL, .help = "duration of the lease, 1s to 24h (default: 30s)"),
         OPTION(TERM_LOCK_DELAY,
                .help = "nobody can acquire a lost lock for TIME, up to 10min (default: 1s more than it takes to stop "

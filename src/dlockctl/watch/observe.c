@@ -41,17 +41,12 @@ static void print_leader(const char *lock, const char *owner, const char *host, 
         (void)printf("\n");
 }
 
-static void print_note(const char *note)
-{
-        tool_print_line(note);
-}
-
 static void print_nobody(const struct tool *tool, const char *lock, const struct dlock_change *change)
 {
         const struct observe_options *options = tool->options;
 
         if (options->note_only) {
-                print_note("");
+                tool_print_line("");
                 return;
         }
         tool_print(stdout, lock);
@@ -97,7 +92,7 @@ static bool tell(const struct tool *tool, const struct dlock_change *change, voi
         else if (!leads)
                 print_nobody(tool, observer->lock, change);
         else if (options->note_only)
-                print_note(change->note);
+                tool_print_line(change->note);
         else
                 print_leader(change->lock, change->owner, user_text_host(change->host, change->host_verified, host), change->note, change->token);
         return true;
@@ -152,7 +147,7 @@ static int print_once(const struct tool *tool, const struct dlock_row *row)
                 tool_json_row(object, row);
                 tool_put_json(object);
         } else if (options->note_only) {
-                print_note(row->note);
+                tool_print_line(row->note);
         } else {
                 print_leader(row->lock, row->owner, user_text_host(row->host, row->host_verified, host), row->note, row->token);
         }
