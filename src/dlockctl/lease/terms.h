@@ -56,12 +56,12 @@ struct terms {
 #define TERM_NOTE TERM("note", VALUE_POINTER, note, 0), "TEXT"
 #define TERM_EXACT_NAME TERM("exact-name", VALUE_FLAG, exact_name, 0)
 /* Whole rows, for run and hold. */
-#define TERMS_OF_SHARING                                                                                                           \
-        OPTION(TERM_EXCLUSIVE, .help = "hold the lock alone (default)"),                                                           \
-                OPTION(TERM_SHARED,                                                                                                \
-                       .help = "share the lock with other --shared holders; exclusive and --slots requests wait for all of them"), \
-                OPTION(TERM_SLOTS,                                                                                                 \
-                       .help = "share the lock with up to N holders in all, which give the same N (1 to 4096)"),                   \
+#define TERMS_OF_SHARING                                                                                         \
+        OPTION(TERM_EXCLUSIVE, .help = "hold the lock alone (default)"),                                         \
+                OPTION(TERM_SHARED, .help = "share the lock with other --shared holders; "                       \
+                                            "exclusive and --slots requests wait for all of them"),              \
+                OPTION(TERM_SLOTS,                                                                               \
+                       .help = "share the lock with up to N holders in all, which give the same N (1 to 4096)"), \
                 OPTION(TERM_ALSO, .help = "acquire this lock too: all of them or none, up to 8")
 
 /* These three return -1, or the exit status after a message. */
