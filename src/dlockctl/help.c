@@ -116,7 +116,7 @@ static void print_command(const struct command *command)
                 (void)printf("dlockctl %s does the same.\n", command->other_name);
         if (command->about)
                 (void)printf("\n%s", command->about);
-        if (command->options)
+        if (command->option_count > 0)
                 (void)putchar('\n');
         for (size_t i = 0; i < command->option_count; i++)
                 print_option(&command->options[i]);
