@@ -264,3 +264,15 @@ static inline uint16_t slots_capacity(uint16_t slots)
 
 /* Fencing tokens stay exact in JSON numbers, which are doubles. */
 #define LIMIT_TOKEN ((UINT64_C(1) << 53) - 1)
+
+/* Between two renewals after dlock_hold_renew_often (T10). The lower bound limits the load of short leases. The upper one limits how late the
+ * holder of a long lease learns of a break if its node does not tell it. */
+#define LIMIT_RENEWAL_MS_MIN 500
+#define LIMIT_RENEWAL_MS_MAX 10000
+
+static inline uint64_t limit_renewal_ms(uint64_t ttl_ms)
+{
+        if (ttl_ms / 10 < LIMIT_RENEWAL_MS_MIN)
+                return LIMIT_RENEWAL_MS_MIN;
+        return ttl_ms / 10 < LIMIT_RENEWAL_MS_MAX ? ttl_ms / 10 : LIMIT_RENEWAL_MS_MAX;
+}

@@ -44,6 +44,7 @@ struct dlock_hold {
         uint64_t next_try;                   /* not before that the next request for it */
         struct request *renewal;             /* in flight */
         bool of_waiter;                      /* time alone does not end it, and it does not ask to be told of its end */
+        bool renews_often;
         bool bound;                          /* it ends with this process */
         struct request *news;                /* in flight: the node tells when it has ended */
         uint64_t next_news;                  /* not before that the next request for those */
@@ -88,6 +89,8 @@ static uint64_t interval(const struct dlock_hold *hold)
 {
         uint64_t ms = MIN((uint64_t)hold->ttl_ms / 3, life_of(hold->ttl_ms) - 2 * (uint64_t)hold->stop_ms - tenth_of(hold));
 
+        if (hold->renews_often)
+                ms = MIN(ms, limit_renewal_ms(hold->ttl_ms));
         return ms - ms / 10 + random_u64() % (ms / 5 + 1);
 }
 
@@ -146,6 +149,8 @@ static void renew(struct dlock_hold *hold, uint64_t now)
         struct request *request = request_new(hold->dlock);
 
         hold->next_try = now + tenth_of(hold);
+        if (hold->renews_often)
+                hold->next_try = MIN(hold->next_try, now + LIMIT_RENEWAL_MS_MAX);
         link_look_up_servers(hold->dlock);
         if (request) {
                 request->operation = DLOCK_OP_RENEW;
@@ -389,6 +394,16 @@ int dlock_hold_bind(struct dlock_hold *hold)
                 request_drop(hold->dlock, hold->news);
         hold->news = NULL;
         hold->next_news = 0;
+        plan(hold, clock_boottime_ms());
+        return 0;
+}
+
+int dlock_hold_renew_often(struct dlock_hold *hold)
+{
+        if (is_alone(hold))
+                return -ECHILD;
+        hold->renews_often = true;
+        hold->next_try = MIN(hold->next_try, hold->deadline - life_of(hold->ttl_ms) + interval(hold));
         plan(hold, clock_boottime_ms());
         return 0;
 }

@@ -190,6 +190,8 @@ static struct dlock_hold *hold(struct program *program, const struct dlock_answe
 
         if (dlock_hold_new(&made, program->dlock, answer, stop_ms, NULL, NULL) < 0)
                 sim_fail(program->sim, "program %u cannot hold: %s", program->number, dlock_get_error(program->dlock));
+        if (stop_ms > 0)
+                (void)dlock_hold_renew_often(made);
         return made;
 }
 

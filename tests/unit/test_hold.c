@@ -23,6 +23,23 @@ TEST(hold_is_renewed_after_a_third_and_lives)
         ck_assert_uint_gt(dlock_hold_get_deadline(hold), renewed_at + 8910 - SLACK_MS);
 }
 
+/* T10 */
+TEST_LOOP(hold_that_renews_often_does_so_after_a_tenth_and_keeps_its_deadline, 0, 4)
+{
+        static const uint32_t ttls[] = { 1200, 4000, 10000, 300000 }, intervals[] = { 400, 500, 1000, 10000 };
+        struct dlock_hold *hold = held(1, ttls[_i], 100);
+        uint64_t before = dlock_hold_get_deadline(hold);
+
+        ck_assert_int_eq(dlock_hold_renew_often(hold), 0);
+        ck_assert_uint_eq(dlock_hold_get_deadline(hold), before);
+        run_ms(intervals[_i] * 3 / 2);
+        ck_assert_uint_eq(renewals, 1);
+        run_ms(intervals[_i] * 5);
+        ck_assert_uint_ge(wait_min, intervals[_i] * 9 / 10);
+        ck_assert_uint_le(wait_max, intervals[_i] * 11 / 10 + SLACK_MS);
+        ck_assert_uint_le(dlock_hold_get_deadline(hold), renewed_at + ttls[_i] * 99 / 100);
+}
+
 /* However long it takes to stop: an answer that comes at once never leaves it at risk. */
 TEST(hold_that_takes_long_to_stop_is_renewed_earlier)
 {
