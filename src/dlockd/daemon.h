@@ -82,6 +82,7 @@ struct daemon {
         struct saved_peers saved_peers;
         char address[LIMIT_ADDRESS_BYTES + 1];       /* where this node is reached; "": not known yet */
         uint64_t members_next, news_next, linked_at, led_at;
+        uint64_t likely_leader;              /* the last one that this node has followed, or was told of */
         struct members_seen members_seen;    /* at the last look at the members, */
         uint64_t position_seen;              /* and how far the log was */
         uint64_t calm_at;                    /* the last change of members_seen needs no more looks from then on */

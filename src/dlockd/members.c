@@ -288,6 +288,7 @@ static void list_member(struct daemon *daemon, const struct view *view, const st
 
 static void look_at_members(struct daemon *daemon)
 {
+        uint64_t leader = raft_leader(replica_raft(daemon->replica));
         struct view view;
         bool alone = true;
 
@@ -297,6 +298,8 @@ static void look_at_members(struct daemon *daemon)
         peer_hub_members_begin(daemon->hub);
         for (const struct raft_member *member = replica_next_member(daemon->replica, 0); member; member = replica_next_member(daemon->replica, member->id)) {
                 list_member(daemon, &view, member);
+                if (member->id == leader || (leader == 0 && gossip_leads(&view.gossip, member->id)))
+                        daemon->likely_leader = member->id;
                 if (member->id == daemon->identity.node) {
                         compare_self(daemon, member);
                         continue;            /* its log says that it stopped: no reason not to look for the others */

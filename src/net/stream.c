@@ -279,6 +279,14 @@ void stream_probe_seldom(int fd, bool seldom)
         (void)setsockopt(fd, IPPROTO_TCP, TCP_KEEPIDLE, &idle_s, sizeof(idle_s));
 }
 
+bool stream_is_stuck(int fd)
+{
+        struct tcp_info info;
+        socklen_t size = sizeof(info);
+
+        return getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &size) == 0 && info.tcpi_backoff >= 2 && info.tcpi_last_ack_recv >= 1000;
+}
+
 /* TCP keeps its window, which a long path needs. The kernel doubles the size of a send buffer. */
 void stream_limit_kernel(int fd)
 {

@@ -88,6 +88,29 @@ void peer_hub_join(struct peer_hub *hub, const char *address, const struct peer_
                 dial_join(hub);
 }
 
+void peer_hub_set_urgent(struct peer_hub *hub, uint64_t node)
+{
+        hub->urgent_node = node;
+}
+
+bool hub_is_urgent(const struct peer_hub *hub, const struct member *member)
+{
+        return member->need == PEER_NEED_VOTERS || member->node == hub->urgent_node;
+}
+
+static bool needs_new_link(struct peer_hub *hub, const struct member *member)
+{
+        const struct peer_link *link;
+
+        if (member->links_up == 0 || (member->was_exposed && hub_is_exposed(hub, member)))
+                return true;
+        if (!hub_is_urgent(hub, member))
+                return false;
+        /* D4: after a cut of 3.5 s, TCP would stay silent for two more seconds. A new link is up sooner. */
+        link = hub_link_to(hub, member->node);
+        return link && stream_is_stuck(link->stream.fd);
+}
+
 void hub_dial(struct peer_hub *hub)
 {
         if (hub->join_due)
@@ -96,7 +119,7 @@ void hub_dial(struct peer_hub *hub)
                 struct member *member = &hub->members[i];
 
                 if (member->listed && !member->dialling && member->address[0] && hub->now >= member->redial_ms &&
-                    (member->links_up == 0 || (member->was_exposed && hub_is_exposed(hub, member))))
+                    needs_new_link(hub, member))
                         dial_member(hub, member);
         }
 }

@@ -145,6 +145,8 @@ void peer_hub_flush(struct peer_hub *hub);
 
 /* Dials who is due, closes who is silent. now: monotonic ms. */
 void peer_hub_tick(struct peer_hub *hub, uint64_t now);
+/* A stuck link to this member is replaced, like one between two voters (D4). 0: to none. */
+void peer_hub_set_urgent(struct peer_hub *hub, uint64_t node);
 /* No process waits to be accepted as a member, so ticks may be half a second apart. */
 bool peer_hub_may_rest(const struct peer_hub *hub);
 bool peer_hub_is_linked(const struct peer_hub *hub, uint64_t node);

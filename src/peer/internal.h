@@ -93,6 +93,7 @@ struct peer_hub {
         struct peer_handler handler;
         struct peer_hello self;
         const struct tls_key *key; /* of this node; NULL: all links are plain */
+        uint64_t urgent_node;      /* see peer_hub_set_urgent */
         bool encrypts_all;         /* also links within the host */
         struct id128 run;          /* of this process */
         struct listen_sockets sockets;
@@ -163,6 +164,8 @@ void hub_review_link(struct peer_link *link, const struct member *member);
 
 /* --- dial.c --- */
 
+/* Leases depend on the link to this member (D4). */
+bool hub_is_urgent(const struct peer_hub *hub, const struct member *member);
 void hub_schedule_redial(struct peer_hub *hub, struct member *member);
 /* Dials the members and the join address that are due. */
 void hub_dial(struct peer_hub *hub);

@@ -31,6 +31,7 @@ void hub_close_link(struct peer_link *link, const char *reason)
         struct member *member = hub_member_of(link);
         enum link_state state = link->state;
         bool for_join = hub->join == link;
+        bool has_timed_out = state == LINK_CONNECTING && hub->now >= link->give_up_ms;
         uint64_t node = link->node;
 
         TAILQ_REMOVE(&hub->links, link, link);
@@ -54,7 +55,9 @@ void hub_close_link(struct peer_link *link, const char *reason)
         } else if (member && (state == LINK_CONNECTING || state == LINK_SECURING || state == LINK_GREETING ||
                               state == LINK_MEETING)) {
                 member->dialling = false;
-                hub_schedule_redial(hub, member);
+                /* D4: an attempt that timed out was pause enough. */
+                if (!has_timed_out || !hub_is_urgent(hub, member))
+                        hub_schedule_redial(hub, member);
         }
         if (for_join)
                 hub->handler.join_down(hub->handler.context, reason ? reason : "closed");
