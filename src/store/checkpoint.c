@@ -80,6 +80,9 @@ void checkpoint_consider(struct store *store)
                 /* Both numbers are 0 until a commit of this process has added frames. */
                 if (store->writer.wal_frames == 0 || store->writer.wal_frames < store->writer.checkpoint_at)
                         return;
+                space_reserve(store);
+                if (space_delays_checkpoint(store))
+                        return;
                 store->checkpoint_state = CHECKPOINT_RUNNING;
                 worker_push(&store->checkpointer, &store->checkpoint_job);
                 return;
