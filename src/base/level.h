@@ -36,7 +36,8 @@ enum {
 
         /* Version 1.3.0. */
         LEVEL_1_3 = 6,
-        LEVEL_SUM = LEVEL_1_3, /* nodes store and compare the sums of their tables (U1, U3) */
+        LEVEL_SUM = LEVEL_1_3,  /* nodes store and compare the sums of their tables (U1, U3) */
+        LEVEL_DISK = LEVEL_1_3, /* members tell that their disk is nearly full */
 
         LEVEL_NEXT, /* stands for a later release, in tests of upgrades */
 };

@@ -338,8 +338,8 @@ static void on_timer(void *context, uint32_t events)
         backup_tick(daemon);
         peer_hub_set_urgent(daemon->hub, connection_count(daemon->connections) > 0 ? daemon->likely_leader : 0);
         peer_hub_tick(daemon->hub, daemon->now);
-        daemon_members_tick(daemon);
         daemon_storage_tick(daemon);
+        daemon_members_tick(daemon);
         daemon_memory_tick(daemon);
         if (daemon->well_at != 0 && daemon->now >= daemon->well_at) {
                 daemon->well_at = 0;

@@ -41,9 +41,9 @@ struct in_flight {
         bool staged;
 };
 
-/* If any of this changes, the node may need other links. */
+/* If any of this changes, the node may need other links, or has news. */
 struct members_seen {
-        uint64_t links, leader, members, committed_members;
+        uint64_t links, leader, members, committed_members, is_disk_low;
 };
 
 struct daemon {
@@ -72,6 +72,8 @@ struct daemon {
 
         uint64_t disk_judged_at, disk_worst_ms;      /* when it was last said that the disk is slow, and how slow */
         bool disk_is_quick;                  /* so was the last write */
+        bool is_disk_low;                    /* it is nearly full */
+        uint64_t space_next;                 /* when to look at that again */
         uint64_t write_ms;                   /* what the last write in the loop took */
         uint64_t wary_until;                 /* until then, the loop writes only if one entry is in flight */
         uint64_t snapshot_again;             /* 0: none failed */

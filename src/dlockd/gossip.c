@@ -119,6 +119,7 @@ bool daemon_send_gossip(struct daemon *daemon, const struct gossip *gossip)
                 news.is_copy = daemon->is_copy;
                 news.is_set_back = copy_check_lacks_entries(daemon);
         }
+        news.is_disk_low = daemon->is_disk_low && members->level >= LEVEL_DISK;
         news.lacks_members = news.searches && names_unknown_leader(daemon, gossip);
         for (size_t i = 0; i < members->count; i++) {
                 const struct raft_member *member = &members->members[i];

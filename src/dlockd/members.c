@@ -331,6 +331,7 @@ static struct members_seen see_members(const struct daemon *daemon)
                 .leader = raft_has_quorum(raft) ? raft_leader(raft) : 0,
                 .members = replica_members(daemon->replica)->index,
                 .committed_members = raft_configuration_at(raft, raft_commit(raft))->index,
+                .is_disk_low = daemon->is_disk_low,
         };
 }
 

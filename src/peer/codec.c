@@ -175,7 +175,7 @@ bool peer_is_address(const char *text)
 static void code_news(struct codec codec, struct peer_news *news)
 {
         codec_u64(codec, &news->leader);
-        codec_flags(codec, 4, (bool *const[]){ &news->lacks_members, &news->searches, &news->is_copy, &news->is_set_back });
+        codec_flags(codec, 5, (bool *const[]){ &news->lacks_members, &news->searches, &news->is_copy, &news->is_set_back, &news->is_disk_low });
         codec_u8(codec, &news->linked_count);
         codec_u8(codec, &news->place_count);
         if (news->linked_count > ARRAY_SIZE(news->linked) || news->place_count > ARRAY_SIZE(news->places)) {

@@ -33,10 +33,23 @@ bool peer_hub_send_gossip(struct peer_hub *hub, const struct peer_news *news)
 
 bool hub_receive_gossip(struct peer_link *link, const struct peer_frame *frame)
 {
+        struct member *member = hub_find_member(link->hub, link->node);
+
         link->hub->changes++;
         if (!link->news)
                 link->news = alloc_zeroed(1, sizeof(*link->news));
-        return peer_read_news(frame, link->news);
+        if (!peer_read_news(frame, link->news))
+                return false;
+        if (member)
+                member->is_disk_low = link->news->is_disk_low;
+        return true;
+}
+
+bool peer_hub_was_disk_low(const struct peer_hub *hub, uint64_t node)
+{
+        const struct member *member = hub_find_member((struct peer_hub *)hub, node);
+
+        return member && member->is_disk_low && peer_is_needed(member->need);
 }
 
 const struct peer_news *peer_hub_gossip(const struct peer_hub *hub, uint64_t node)

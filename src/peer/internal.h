@@ -78,6 +78,7 @@ struct member {
         bool complained;
         bool removed_self;   /* it said that this node is no member any more, and nothing else since */
         bool refuses;        /* it dialled, and then refused this node. Its next attempts are not logged */
+        bool is_disk_low;    /* as its last news said */
         bool wants_tls;      /* it refused a plain link, and its key is not known */
         unsigned hangups;    /* TLS handshakes that it ended since it was linked */
         uint64_t warn_again; /* when to log again that its key is not proved */

@@ -48,6 +48,7 @@ bool links_next(const char **links, struct member_link *ret_link)
         line_read_optional(&line, ret_link->map_fault, sizeof(ret_link->map_fault));
         ret_link->map_equal_index = line_read_number(&line);
         ret_link->map_repaired_ago_ms = line_read_number(&line);
+        line_read_optional(&line, ret_link->disk, sizeof(ret_link->disk));
         return true;
 }
 

@@ -21,6 +21,8 @@ struct member_link {
         char map_fault[16];           /* "damaged", "differs" or "" */
         uint64_t map_equal_index;     /* where its map last equalled the answering node's; 0: not seen */
         uint64_t map_repaired_ago_ms; /* 0: it was not repaired lately */
+
+        char disk[8]; /* its free space: "ok" or "low"; "": not known */
 };
 
 /* Asks for DLOCK_OP_LINKS, which nodes below LEVEL_KEYS refuse. Returns the text, which is valid until the next

@@ -48,6 +48,7 @@ static const struct {
         [PROBLEM_SERVICE_NOWHERE] = { "service-nowhere", TOPIC_SERVICE },
         [PROBLEM_SERVICE_UNHEALTHY] = { "service-unhealthy", TOPIC_SERVICE },
         [PROBLEM_VOTER_AWAY] = { "voter-away", TOPIC_VOTER },
+        [PROBLEM_DISK_FULL] = { "disk-full", TOPIC_DISK },
         [PROBLEM_JOB_FAILED] = { "job-failed", TOPIC_JOB },
         [PROBLEM_JOB_LOST] = { "job-lost", TOPIC_JOB },
         [PROBLEM_JOB_MISSED] = { "job-missed", TOPIC_JOB },
@@ -145,7 +146,8 @@ enum problem_verdict problems_judge(const struct problems *problems, enum proble
         /* The lock of a loop also ends when its host dies. */
         if (topic == TOPIC_REBOOTS && problems_host_in_loop(subject))
                 return VERDICT_GONE;
-        if (topic == TOPIC_SERVICE || topic == TOPIC_VOTER || topic == TOPIC_JOB || topic == TOPIC_MAP)
+        if (topic == TOPIC_SERVICE || topic == TOPIC_VOTER || topic == TOPIC_JOB || topic == TOPIC_MAP ||
+            topic == TOPIC_DISK)
                 return VERDICT_GONE;
         return VERDICT_WELL;
 }
@@ -183,6 +185,7 @@ static void finish_reading(struct problems *problems)
                                                                            : "systemctl status 'dlock-*'" },
                              "It is not known whether all is well: %s", reading->failure);
         problems_find_maps(problems);
+        problems_find_disks(problems);
         problems->seen[TOPIC_READING] = !*reading->failure && problems->seen[TOPIC_JOB];
         if (problems->count > 1)
                 qsort(problems->all, problems->count, sizeof(*problems->all), compare_problems);

@@ -22,6 +22,7 @@ enum problem_kind {
         PROBLEM_SERVICE_NOWHERE,
         PROBLEM_SERVICE_UNHEALTHY,
         PROBLEM_VOTER_AWAY,
+        PROBLEM_DISK_FULL,
         PROBLEM_JOB_FAILED, /* also: it was stopped */
         PROBLEM_JOB_LOST,
         PROBLEM_JOB_MISSED,
@@ -38,6 +39,7 @@ enum problem_topic {
         TOPIC_GRANTS,
         TOPIC_SERVICE,
         TOPIC_VOTER,
+        TOPIC_DISK,
         TOPIC_JOB,
         TOPIC_REBOOTS,
         TOPIC_MAP,       /* of one node */

@@ -20,6 +20,33 @@ static uint64_t wall_ms_before(uint64_t ago_ms)
         return now_ms - MIN(ago_ms, now_ms - 1);
 }
 
+/* --- disks --- */
+
+static void judge_disk(struct problems *problems, const struct member *member)
+{
+        const struct problem problem = { .kind = PROBLEM_DISK_FULL, .subject = member->name, .command = "df -h" };
+        char label[MEMBER_LABEL_BYTES];
+        const char *name = members_label(problems->members, member->name, label);
+
+        if (strcmp(member->link.disk, "ok") == 0)
+                problems_add_other(problems, TOPIC_DISK, member->name, VERDICT_WELL);
+        else if (strcmp(member->link.disk, "low") != 0)
+                problems_add_other(problems, TOPIC_DISK, member->name, VERDICT_UNKNOWN);
+        else if (member->linked)
+                problems_add(problems, problem, "The disk of %s is nearly full: free some space on that host", name);
+        else
+                problems_add(problems, problem, "The disk of %s was nearly full, and its node is away now", name);
+}
+
+/* A guest may report anything, so it must not raise an alarm. */
+void problems_find_disks(struct problems *problems)
+{
+        problems->seen[TOPIC_DISK] = problems->seen[TOPIC_VOTER];
+        for (size_t i = 0; problems->members && i < problems->members->count; i++)
+                if (!problems->members->all[i].link.guest)
+                        judge_disk(problems, &problems->members->all[i]);
+}
+
 /* --- nodes --- */
 
 /* Returns the number of voters that the node does not reach, and appends their names. */

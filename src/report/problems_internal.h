@@ -22,6 +22,8 @@ void problems_find_no_grants(struct problems *problems);
 bool problems_find_voter(struct problems *problems, const struct member *member);
 /* maps.c. It needs no majority, because damage may be why there is none. */
 void problems_find_maps(struct problems *problems);
+/* It needs no majority either. */
+void problems_find_disks(struct problems *problems);
 void problems_find_job(struct problems *problems, const struct job *job);
 /* changed_wall_ms: of the last change of its lock or state; 0: not known. */
 void problems_find_service(struct problems *problems, const struct service *service, uint64_t changed_wall_ms);

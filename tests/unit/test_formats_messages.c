@@ -147,6 +147,8 @@ static void expect_frames(void)
         expect_frame("PEER_NEWS", "copy", &out);
         peer_write_news(&out, &(struct peer_news){ .searches = true, .is_set_back = true });
         expect_frame("PEER_NEWS", "set back", &out);
+        peer_write_news(&out, &(struct peer_news){ .is_disk_low = true });
+        expect_frame("PEER_NEWS", "low disk", &out);
         expect_ready("");
         expect_ready("1.2.0");
 }

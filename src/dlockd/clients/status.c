@@ -163,6 +163,17 @@ static void write_map(const struct daemon *daemon, struct bytes *text, uint64_t 
                     compare_repaired_ago_ms(daemon->replica, report));
 }
 
+static const char *describe_disk(const struct daemon *daemon, uint64_t node)
+{
+        const struct peer_news *news = peer_hub_gossip(daemon->hub, node);
+
+        if (node == raft_id(replica_raft(daemon->replica)))
+                return daemon->is_disk_low ? "low" : "ok";
+        if (news && replica_members(daemon->replica)->level >= LEVEL_DISK)
+                return news->is_disk_low ? "low" : "ok";
+        return peer_hub_was_disk_low(daemon->hub, node) ? "low" : "-";
+}
+
 void page_write_links(const struct daemon *daemon, const struct wire_request *request, struct bytes *text)
 {
         const struct raft_configuration *configuration = raft_configuration(replica_raft(daemon->replica));
@@ -182,7 +193,7 @@ void page_write_links(const struct daemon *daemon, const struct wire_request *re
                 line_printf(text, " %" PRIu64 " %s", reach_absent_ms(daemon->replica, member->id),
                             name_vote_block(daemon, member->id));
                 write_map(daemon, text, member->id);
-                line_printf(text, "\n");
+                line_printf(text, " %s\n", describe_disk(daemon, member->id));
         }
 }
 
