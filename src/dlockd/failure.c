@@ -16,8 +16,10 @@
 
 #include "base/cleanup.h"
 #include "base/diag.h"
+#include "base/os/clock.h"
 #include "base/os/journal.h"
 #include "dlockd/notify.h"
+#include "dlockd/turn_away.h"
 
 #define NAME "failure"
 #define TEXT_BYTES 1024
@@ -130,7 +132,8 @@ void failure_forget(void)
 /* FAILURE_STOPPED: a start after it shall be told anew what is wrong. */
 static enum failure_next wait_a_second(const char *why)
 {
-        const struct timespec second = { .tv_sec = 1 };
+        const struct timespec moment = { .tv_nsec = 1000000 };
+        uint64_t end_ms = clock_monotonic_ms() + 1000;
         sigset_t stop;
 
         notify_status("waiting for the repair: %s", why);
@@ -139,9 +142,12 @@ static enum failure_next wait_a_second(const char *why)
         (void)sigaddset(&stop, SIGTERM);
         (void)sigaddset(&stop, SIGINT);
         (void)pthread_sigmask(SIG_BLOCK, &stop, NULL);
-        if (sigtimedwait(&stop, NULL, &second) < 0) {
-                waited++;
-                return FAILURE_TRY_AGAIN;
+        while (sigtimedwait(&stop, NULL, &moment) < 0) {
+                if (clock_monotonic_ms() >= end_ms) {
+                        waited++;
+                        return FAILURE_TRY_AGAIN;
+                }
+                turn_away_clients(why, 100);
         }
         memory_drop();
         return FAILURE_STOPPED;

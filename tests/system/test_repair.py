@@ -138,6 +138,9 @@ def test_a_leader_with_a_full_disk_comes_back_after_room_is_made_and_has_lost_no
     fill(a, "/var/lib/dlock/leader")
     kept = until_it_fails(a, LEADER)
     wait_until(lambda: waits_for_repair(a, LEADER, "/var/lib/dlock/leader needs 4 MiB of free space", "dlock.db"), "the leader to wait for room")
+    for server, words in (AT[LEADER], "disk is full"), ("127.0.0.1:7401", "waits for a repair: the journal"):
+        done = a.run(["dlockctl", "--server", server, "--timeout", "2s", "status"], check=False)
+        assert done.returncode == UNREACHABLE and words in done.stderr, done
     stays_silent(a, LEADER)
     assert a.is_active(*SOCKETS[LEADER]) and not a.is_active(LEADER), a.unit(LEADER, "ActiveState")
     assert_said_once([line for line in lines_since(a, LEADER, begin) if " by owner at " not in line], "make room")

@@ -1,0 +1,63 @@
+#include "dlockd/turn_away.h"
+
+#include <poll.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/socket.h>
+
+#include "base/cleanup.h"
+#include "base/name.h"
+#include "net/listen.h"
+#include "wire/wire.h"
+
+#define HELLO_MS 100
+
+static bool is_unix_socket(int fd)
+{
+        int domain = 0;
+        socklen_t size = sizeof(domain);
+
+        return getsockopt(fd, SOL_SOCKET, SO_DOMAIN, &domain, &size) == 0 && domain == AF_UNIX;
+}
+
+/* A cause that is too long loses its last clause. */
+static void write_reason(const char *cause, char reason[LIMIT_REASON_BYTES + 1])
+{
+        if (snprintf(reason, LIMIT_REASON_BYTES + 1, "the node waits for a repair: %s", cause) > LIMIT_REASON_BYTES)
+                *strrchr(reason, ':') = 0;
+        for (size_t size = strlen(reason); !name_is_clean_utf8(reason, size);)
+                reason[--size] = 0;
+}
+
+static void refuse_client(int fd, const char *cause)
+{
+        struct wire_refusal refusal = { .code = WIRE_REFUSAL_STOPPING };
+        struct bytes out = { 0 };
+        char hello[1024];
+
+        write_reason(is_unix_socket(fd) ? cause : "the journal of its host says why", refusal.reason);
+        /* A client that cannot send its hello reads no answer. */
+        (void)poll(&(struct pollfd){ .fd = fd, .events = POLLIN }, 1, HELLO_MS);
+        (void)!recv(fd, hello, sizeof(hello), 0);
+        wire_write_refusal(&out, &refusal);
+        (void)send(fd, out.data, out.size, MSG_NOSIGNAL);
+        bytes_done(&out);
+}
+
+void turn_away_clients(const char *cause, int timeout_ms)
+{
+        struct listen_sockets sockets = { 0 };
+        struct pollfd ready[LISTEN_FDS_MAX];
+
+        (void)listen_adopt("clients", &sockets);
+        for (size_t i = 0; i < sockets.count; i++)
+                ready[i] = (struct pollfd){ .fd = sockets.fds[i], .events = POLLIN };
+        if (poll(ready, sockets.count, timeout_ms) <= 0)
+                return;
+        for (size_t i = 0; i < sockets.count; i++) {
+                _cleanup_close_ int fd = listen_accept(sockets.fds[i]);
+
+                if (fd >= 0)
+                        refuse_client(fd, cause);
+        }
+}
