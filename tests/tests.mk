@@ -108,7 +108,7 @@ KIT_strangers := hub_kit
 STORE_TESTS := $(patsubst tests/unit/test_%.c,%,$(wildcard tests/unit/test_store*.c))
 LIBS_config := $(INIH_LIBS)
 LIBS_reboot := $(INIH_LIBS)
-LIBS_hub := $(SYSTEMD_LIBS) $(GNUTLS_LIBS) -Wl,--wrap=stream_connect -Wl,--wrap=owner_of_peer
+LIBS_hub := $(SYSTEMD_LIBS) $(GNUTLS_LIBS) -Wl,--wrap=stream_connect,--wrap=stream_is_stuck -Wl,--wrap=owner_of_peer
 LIBS_tls_policy := $(SYSTEMD_LIBS) $(GNUTLS_LIBS) -Wl,--wrap=owner_of_peer
 LIBS_links := $(LIBS_tls_policy)
 LIBS_strangers := $(LIBS_tls_policy)
@@ -408,7 +408,10 @@ soak-nodes: $(BUILD)/dlockd $(FAULTS)
 	BUILD=$(BUILD) SOAK_SECONDS=$(SOAK_SECONDS) SEED=$(SEED) python3 tests/cluster/soak.py
 
 # From a fault to the next granted lock, TRIALS of each; and FULL_LOAD_SECONDS without an election.
-failover: $(BUILD)/dlockd $(BUILD)/dlockctl $(FAULTS)
+# The job only waits, so it runs beside the hosts.
+failover: $(BUILD)/dlockd $(BUILD)/dlockctl $(FAULTS) deb
+	export BUILD=$(BUILD); KINDS=long python3 tests/cluster/run.py gone_for_200_seconds & \
+		python3 tests/system/failover.py; hosts=$$?; wait $$! && exit $$hosts
 	BUILD=$(BUILD) python3 tests/cluster/failover.py
 
 # The threads are those of the store; the daemon runs a part of its tests under TSan because that is slow.

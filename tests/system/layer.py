@@ -16,6 +16,7 @@ POSTGRESQL = {"bookworm": "15", "trixie": "17"}.get(SUITE)
 # Each layer's packages, and the units that they enable.
 LAYERS = {
     "nginx": ("nginx", "nginx"),
+    "keepalived": ("keepalived", "keepalived"),
     "ansible": ("ansible-core openssh-server sudo", "ssh"),
     "redis": ("adduser liblua5.4-0 python3-redis redis-server", "redis-server"),
     "mail": ("cron exim4-daemon-light bsd-mailx", "cron exim4"),

@@ -53,6 +53,44 @@ TEST(who_is_not_there_is_dialled_again_within_the_longest_pause)
         loop_free(loop);
 }
 
+/* --- a link on which TCP backs off (D4) --- */
+
+static unsigned stuck_until_dials;
+static enum peer_need need;
+
+/* Instead of stream_is_stuck (tests.mk). */
+__typeof__(stream_is_stuck) __wrap_stream_is_stuck;
+bool __wrap_stream_is_stuck(int fd _unused_)
+{
+        return dials < stuck_until_dials;
+}
+
+static bool get_stuck(unsigned step)
+{
+        if (step == 0)
+                return are_linked() && has_lasted(3000);
+        if (step == 1) {
+                peer_hub_advise(nodes[0].hub, 2, need, NULL);
+                peer_hub_advise(nodes[1].hub, 1, need, NULL);
+                dials = 0;
+                stuck_until_dials = 1;
+        }
+        return has_lasted(step == 1 ? 0 : 5000);
+}
+
+TEST_LOOP(only_voters_and_learners_with_clients_replace_a_stuck_link, 0, 3)
+{
+        is_anybody_there = true;
+        need = _i == 1 ? PEER_NEED_VOTERS : PEER_NEED_RESERVE;
+        start_nodes(2);
+        is_quiet = true;
+        peer_hub_set_urgent(nodes[0].hub, _i == 2 ? 2 : 0);
+        play(get_stuck, 3);
+        ck_assert_uint_eq(dials, _i > 0);
+        ck_assert(are_linked() && nodes[0].downs == 0 && nodes[1].downs == 0);
+        stop_nodes();
+}
+
 /* --- a stranger at the other end --- */
 
 static struct {
