@@ -5,7 +5,8 @@
  *
  *    0.0 s   the hold sends a renewal, which moves the deadline to 9.9 s
  *    0.2 s   this program reads the record, and sets a lifetime of 8 s
- *    8.2 s   without another renewal, the kernel deletes the address, up to a second late
+ *    7.8 s   without another renewal, it sets a last lifetime of 1 s
+ *    8.8 s   the kernel deletes the address, up to a second late
  *   12.0 s   after the lock-delay, another host gets the lock */
 #include <signal.h>
 #include <string.h>
@@ -45,6 +46,14 @@ static uint32_t lifetime_until(uint64_t deadline_ms)
         uint64_t late_ms = MAX(left_ms / 8, (uint64_t)KERNEL_MS);
 
         return left_ms > late_ms ? (uint32_t)((left_ms - late_ms) / 1000) : 0;
+}
+
+/* Lifetimes are whole seconds. A last one uses the fraction that is left, which is much of a short lease. */
+static bool is_last_lifetime_due(uint64_t deadline_ms)
+{
+        uint64_t end_ms = clock_boottime_ms() + 1000 + KERNEL_MS + LOOK_MS / 4;
+
+        return end_ms < deadline_ms && deadline_ms - end_ms < 2 * (uint64_t)LOOK_MS;
 }
 
 static int follow_deadline(const struct floating *floating, uint64_t deadline_ms)
@@ -102,7 +111,7 @@ static bool keep_addresses(const struct addresses *addresses, const char *record
                 /* Lifetimes stand still while the host is suspended, but the deadline does not. */
                 if (deadline_ms <= clock_boottime_ms())
                         deadline_ms = 0;
-                if (!interface_lost_address(watch) && deadline_ms == followed_ms)
+                if (!interface_lost_address(watch) && deadline_ms == followed_ms && !is_last_lifetime_due(deadline_ms))
                         continue;
                 if (!follow_all(addresses, deadline_ms))
                         return false;
