@@ -362,7 +362,7 @@ $(BUILD)/released-5/Makefile: COMMIT := 4255361
 $(BUILD)/released/Makefile $(BUILD)/released-3/Makefile $(BUILD)/released-4/Makefile $(BUILD)/released-5/Makefile:
 	@mkdir -p $(@D)
 	@git archive $(COMMIT) | tar -x -m -C $(@D)
-.PHONY: released-dlockd released-deb released-3-deb released-3-programs released-4-deb released-4-programs released-5-dlockd
+.PHONY: released-dlockd released-deb released-3-deb released-3-programs released-4-deb released-4-programs released-5-deb released-5-dlockd
 IN_RELEASED = env -u MAKEFLAGS -u CPPFLAGS -u CFLAGS -u LDFLAGS -u SANITIZE DEB_BUILD_OPTIONS=nocheck \
 	make --no-print-directory -j$$(nproc) -C $(<D) BUILD=build
 released-dlockd: $(BUILD)/released/Makefile
@@ -373,7 +373,7 @@ released-3-programs released-4-programs: %-programs: $(BUILD)/%/Makefile
 released-5-dlockd: $(BUILD)/released-5/Makefile
 	@$(IN_RELEASED) CFLAGS=-O0 build/dlockd
 # Their source never changes, so their packages are built once.
-released-deb released-3-deb released-4-deb: %-deb: $(BUILD)/%/packaged
+released-deb released-3-deb released-4-deb released-5-deb: %-deb: $(BUILD)/%/packaged
 $(BUILD)/%/packaged: $(BUILD)/%/Makefile
 	@$(IN_RELEASED) deb
 	@touch $@

@@ -38,6 +38,7 @@ enum {
         LEVEL_1_3 = 6,
         LEVEL_SUM = LEVEL_1_3,  /* nodes store and compare the sums of their tables (U1, U3) */
         LEVEL_DISK = LEVEL_1_3, /* members tell that their disk is nearly full */
+        LEVEL_STOP = LEVEL_1_3, /* hold units obey "dlockctl service stop" (V11) */
 
         LEVEL_NEXT, /* stands for a later release, in tests of upgrades */
 };

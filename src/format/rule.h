@@ -12,6 +12,7 @@
 #define RULE_ALARM RULE_RESERVED "alarm/"
 #define RULE_DRAINED RULE_RESERVED "drained"          /* drained hosts share it; the note is the reason */
 #define RULE_MOVE RULE_RESERVED "move/"               /* the lock of a service follows */
+#define RULE_STOPPED RULE_RESERVED "stopped/"         /* the name of a service follows; the state is its last host */
 #define RULE_REBOOT_LOOP RULE_RESERVED "reboot-loop/" /* the name of a host that stopped rebooting follows */
 /* The locks of dlock-redis begin with this. It needs a rule for them. */
 #define RULE_REDIS "redis-key/"

@@ -8,6 +8,11 @@
 
 #define SEPARATOR "; "
 
+static const char *const fault_keys[FAULTS] = {
+        [FAULT_STOP_FAILED] = "failed=", [FAULT_STOP_LATE] = "late=",  [FAULT_OUTSIDE] = "outside=",
+        [FAULT_NO_GATE] = "ungated=",    [FAULT_MISSING] = "missing=",
+};
+
 const char *service_phase_name(enum service_phase phase)
 {
         static const char *const names[] = {
@@ -24,6 +29,19 @@ bool service_phase_serves(enum service_phase phase)
         return phase == SERVICE_RUNNING || phase == SERVICE_NOT_WATCHED;
 }
 
+void service_state_set_fault(struct service_state *state, enum service_fault fault, const char *unit)
+{
+        *state->faults[fault] = 0;
+        text_add(state->faults[fault], SERVICE_STATE_BYTES, "%s", unit);
+}
+
+void service_state_await(struct service_state *state, const char *unit)
+{
+        *state->awaited = *state->reason = 0;
+        text_add(state->awaited, SERVICE_STATE_BYTES, "%s", unit);
+        text_add(state->reason, SERVICE_STATE_BYTES, "it waits for %s", unit);
+}
+
 static void add_field(char text[SERVICE_STATE_BYTES], const char *key, const char *value)
 {
         if (*value)
@@ -34,7 +52,9 @@ const char *service_state_format(const struct service_state *state, char text[SE
 {
         (void)strcpy(text, service_phase_name(state->phase));
         add_field(text, "address=", state->addresses);
-        add_field(text, "outside=", state->outside);
+        for (enum service_fault fault = 0; fault < FAULTS; fault++)
+                add_field(text, fault_keys[fault], state->faults[fault]);
+        add_field(text, "unit=", state->awaited);
         add_field(text, "reason=", state->reason);
         for (size_t size = strlen(text); !name_is_clean_utf8(text, size);)
                 text[--size] = 0;
@@ -69,7 +89,9 @@ void service_state_parse(const char *text, struct service_state *ret_state)
         while ((text = strstr(text, SEPARATOR))) {
                 text += strlen(SEPARATOR);
                 (void)read_field(text, "address=", ";", state.addresses, sizeof(state.addresses));
-                (void)read_field(text, "outside=", ";", state.outside, sizeof(state.outside));
+                for (enum service_fault fault = 0; fault < FAULTS; fault++)
+                        (void)read_field(text, fault_keys[fault], ";", state.faults[fault], SERVICE_STATE_BYTES);
+                (void)read_field(text, "unit=", ";", state.awaited, sizeof(state.awaited));
                 if (read_field(text, "reason=", "", state.reason, sizeof(state.reason)))
                         break;
         }

@@ -20,20 +20,36 @@ enum service_phase {
         SERVICE_RUNNING,
         SERVICE_STOPPING,
         SERVICE_STOPPED,
-        SERVICE_FAILING, /* it runs, but its check fails, or its link has no carrier */
+        SERVICE_FAILING, /* it runs, but its check or a part fails, or its link has no carrier */
         SERVICE_UNKNOWN, /* the node has no majority, or the word is of a later version */
+};
+
+/* What can be wrong with a unit on any host, worst first. */
+enum service_fault {
+        FAULT_STOP_FAILED, /* its stop command has failed */
+        FAULT_STOP_LATE,   /* its stop command has not ended, and the lock is gone */
+        FAULT_OUTSIDE,     /* it belongs into the group, but was never added */
+        FAULT_NO_GATE,     /* somebody has removed its gate */
+        FAULT_MISSING,     /* it is masked, or not installed */
+        FAULTS
 };
 
 struct service_state {
         enum service_phase phase;
-        char addresses[SERVICE_ADDRESSES_BYTES]; /* sorted, with commas, or "none"; "": not known */
-        char outside[SERVICE_STATE_BYTES];       /* a unit that belongs into the group, but has no gate; "": none */
-        char reason[SERVICE_STATE_BYTES];        /* may be "" */
+        char addresses[SERVICE_ADDRESSES_BYTES];  /* sorted, with commas, or "none"; "": not known */
+        char faults[FAULTS][SERVICE_STATE_BYTES]; /* a unit that has this fault; "": none */
+        char awaited[SERVICE_STATE_BYTES];        /* the unit that a start or stop waits for; "": none */
+        char reason[SERVICE_STATE_BYTES];         /* may be "" */
 };
 
 const char *service_phase_name(enum service_phase phase);
 /* Clients may use the service on this host. */
 bool service_phase_serves(enum service_phase phase);
+
+/* These cut a name that does not fit. unit "" clears the fault. */
+void service_state_set_fault(struct service_state *state, enum service_fault fault, const char *unit);
+/* Also sets the reason. */
+void service_state_await(struct service_state *state, const char *unit);
 
 /* Cuts what does not fit. The result is clean UTF-8. Returns text. */
 const char *service_state_format(const struct service_state *state, char text[SERVICE_STATE_BYTES]);

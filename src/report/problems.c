@@ -25,6 +25,7 @@ enum step {
         STEP_JOBS,
         STEP_SERVICES,
         STEP_CHANGES,
+        STEP_FOREIGN, /* in the place of STEP_CHANGES: the name of a user who holds the lock of a service */
         STEP_DONE,
 };
 
@@ -32,6 +33,7 @@ struct problem_reading {
         enum step step;
         char failure[PROBLEM_TEXT_BYTES]; /* of a request. The reading then begins again, to look for the majority */
         char after[LIMIT_LOCK_NAME_BYTES + 1];
+        char foreign[LIMIT_LOCK_NAME_BYTES + 1]; /* "uid:1000@web1" */
         size_t service, searches;
         uint64_t index, after_index, changed_wall_ms;
 };
@@ -45,10 +47,12 @@ static const struct {
         [PROBLEM_NO_GRANTS] = { "no-grants", TOPIC_GRANTS },
         [PROBLEM_MAPS_DIFFER] = { "maps-differ", TOPIC_AGREEMENT },
         [PROBLEM_MAP_DAMAGED] = { "map-damaged", TOPIC_MAP },
+        [PROBLEM_SERVICE_NOT_STOPPED] = { "service-not-stopped", TOPIC_SERVICE },
         [PROBLEM_SERVICE_NOWHERE] = { "service-nowhere", TOPIC_SERVICE },
         [PROBLEM_SERVICE_UNHEALTHY] = { "service-unhealthy", TOPIC_SERVICE },
         [PROBLEM_VOTER_AWAY] = { "voter-away", TOPIC_VOTER },
         [PROBLEM_DISK_FULL] = { "disk-full", TOPIC_DISK },
+        [PROBLEM_SERVICE_SETUP] = { "service-setup", TOPIC_SERVICE },
         [PROBLEM_JOB_FAILED] = { "job-failed", TOPIC_JOB },
         [PROBLEM_JOB_LOST] = { "job-lost", TOPIC_JOB },
         [PROBLEM_JOB_MISSED] = { "job-missed", TOPIC_JOB },
@@ -280,9 +284,16 @@ static void judge_services(struct problems *problems)
         for (; reading->service < problems->services->count; reading->service++) {
                 const struct service *service = &problems->services->all[reading->service];
 
-                if (!problems_service_is_well(service) && reading->searches++ < CHANGE_SERVICES)
-                        return;
-                problems_find_service(problems, service, 0);
+                if (problems_service_is_well(service) || reading->searches++ >= CHANGE_SERVICES) {
+                        problems_find_service(problems, service, 0);
+                        continue;
+                }
+                if (service->holders.count == 0 && service->foreign.token != 0) {
+                        reading->step = STEP_FOREIGN;
+                        (void)snprintf(reading->foreign, sizeof(reading->foreign), "%s@%s", service->foreign.user,
+                                       service->foreign.name);
+                }
+                return;
         }
         problems->seen[TOPIC_SERVICE] = !problems->services->incomplete;
         problems->seen[TOPIC_REBOOTS] = true;
@@ -323,6 +334,19 @@ static void take_changes(struct problems *problems, const struct dlock_answer *a
         judge_services(problems);
 }
 
+/* Without a name, the problem has the user's number. */
+static void take_foreign(struct problems *problems, const struct dlock_answer *answer)
+{
+        struct service service = problems->services->all[problems->reading->service++];
+        const char *name = answer->data;
+
+        if (answer->outcome == DLOCK_YES && name)
+                (void)snprintf(service.foreign.user, sizeof(service.foreign.user), "%.*s", (int)strcspn(name, "\n"),
+                               name);
+        problems_find_service(problems, &service, service.foreign.since_wall_ms);
+        judge_services(problems);
+}
+
 bool problems_next(struct problems *problems, struct dlock_request *ret_request)
 {
         const struct problem_reading *reading = problems->reading;
@@ -351,6 +375,9 @@ bool problems_next(struct problems *problems, struct dlock_request *ret_request)
                                                        .lock = problems->services->all[reading->service].lock,
                                                        .after_index = reading->after_index };
                 break;
+        case STEP_FOREIGN:
+                *ret_request = (struct dlock_request){ .operation = DLOCK_OP_USER_NAME, .lock = reading->foreign };
+                break;
         case STEP_DONE:
                 return false;
         }
@@ -361,7 +388,7 @@ bool problems_next(struct problems *problems, struct dlock_request *ret_request)
 static bool is_usable(enum step step, const struct dlock_answer *answer)
 {
         /* A cluster with a node of version 1.0.0 rejects the question, and has no jobs. */
-        if (step == STEP_CHANGES || (step == STEP_JOBS && answer->outcome == DLOCK_REJECTED))
+        if (step == STEP_CHANGES || step == STEP_FOREIGN || (step == STEP_JOBS && answer->outcome == DLOCK_REJECTED))
                 return true;
         return answer->outcome == DLOCK_YES || (answer->outcome == DLOCK_NO && step >= STEP_REBOOT);
 }
@@ -403,6 +430,9 @@ void problems_take(struct problems *problems, struct dlock *dlock, const struct 
                 break;
         case STEP_CHANGES:
                 take_changes(problems, answer);
+                break;
+        case STEP_FOREIGN:
+                take_foreign(problems, answer);
                 break;
         case STEP_DONE:
                 break;

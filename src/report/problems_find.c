@@ -164,87 +164,12 @@ void problems_find_job(struct problems *problems, const struct job *job)
                      trouble == JOB_FAILING && job->trouble == JOB_NO_SUCCESS ? ", and is late" : "");
 }
 
-/* --- services --- */
+/* --- reboots --- */
 
-static const char *name_host(const char *name)
+const char *problems_name_host(const char *name)
 {
         return *name ? name : "a host without a name";
 }
-
-/* The holder that needs a person most. NULL: all of them serve. */
-static const struct service_host *find_worst_holder(const struct service *service)
-{
-        const struct service_host *worst = NULL;
-
-        for (const struct service_host *host = service->holders.all;
-             host < service->holders.all + service->holders.count; host++)
-                if (!service_phase_serves(host->state.phase) && (!worst || host->state.phase == SERVICE_FAILING))
-                        worst = host;
-        return worst;
-}
-
-bool problems_service_is_well(const struct service *service)
-{
-        return service->holders.count > 0 && !find_worst_holder(service);
-}
-
-static void add_without_holder(struct problems *problems, const struct service *service, struct problem problem)
-{
-        char name[JOBS_QUOTED_SIZE], command[JOBS_COMMAND_SIZE];
-        const char *why = "no host asks for it";
-
-        problem.is_local = service->next.count == 0;
-        if (service->next.count > 0 || service->blocked) {
-                why = service->blocked ? "another client waits for its lock" : "the next host waits for its lock";
-                problem.may_heal = !service->blocked && !service->next.all->unhealthy && problem.may_heal;
-                (void)snprintf(command, sizeof(command), "dlockctl show %s", jobs_quote(service->lock, name));
-        } else if (problems->services->drained.count > 0) {
-                problem.may_heal = false;
-                why = "no host asks for it, and hosts are drained";
-                (void)snprintf(command, sizeof(command), "dlockctl undrain");
-        } else {
-                char unit[LIMIT_UNIT_BYTES + sizeof("dlock-hold@")];
-
-                problem.may_heal = false;
-                (void)snprintf(unit, sizeof(unit), "dlock-hold@%s", service->name);
-                (void)snprintf(command, sizeof(command), "systemctl start --no-block %s", jobs_quote(unit, name));
-        }
-        problem.command = command;
-        problems_add(problems, problem, "The service %s runs nowhere: %s", service->name, why);
-}
-
-void problems_find_service(struct problems *problems, const struct service *service, uint64_t changed_wall_ms)
-{
-        const struct service_host *host = find_worst_holder(service);
-        struct problem problem = { .kind = PROBLEM_SERVICE_NOWHERE,
-                                   .subject = service->name,
-                                   .command = "dlockctl service",
-                                   .since_wall_ms = MAX(changed_wall_ms, host ? host->since_wall_ms : 0) };
-        bool was_unhealthy, serves_elsewhere = false;
-
-        if (problems_service_is_well(service)) {
-                problems_add_other(problems, TOPIC_SERVICE, service->name, VERDICT_WELL);
-                return;
-        }
-        problem.may_heal = problem.since_wall_ms > wall_ms_before(LIMIT_AWAY_MS);
-        if (!host) {
-                add_without_holder(problems, service, problem);
-                return;
-        }
-        for (size_t i = 0; i < service->holders.count; i++)
-                serves_elsewhere = serves_elsewhere || service_phase_serves(service->holders.all[i].state.phase);
-        was_unhealthy = client_id_is_unhealthy(host->client);
-        if (was_unhealthy || (host->state.phase != SERVICE_STARTING && host->state.phase != SERVICE_STOPPING))
-                problem.may_heal = false;
-        if (host->state.phase == SERVICE_FAILING || host->state.phase == SERVICE_UNKNOWN || serves_elsewhere)
-                problem.kind = PROBLEM_SERVICE_UNHEALTHY;
-        problems_add(problems, problem, "The service %s %s: it is %s on %s%s%s%s", service->name,
-                     problem.kind == PROBLEM_SERVICE_NOWHERE ? "runs nowhere" : "is unhealthy",
-                     service_phase_name(host->state.phase), name_host(host->name), *host->state.reason ? " (" : "",
-                     host->state.reason, *host->state.reason ? ")" : "");
-}
-
-/* --- reboots --- */
 
 void problems_find_reboot(struct problems *problems, const struct dlock_answer *answer, size_t row)
 {
@@ -265,7 +190,7 @@ void problems_find_reboot(struct problems *problems, const struct dlock_answer *
                                        .command = command,
                                        .since_wall_ms = hold->since_wall_ms + patience_ms },
                      "Reboots are stopped: %s began its reboot %s ago, and has not come back healthy",
-                     name_host(hold->host), jobs_span(hold->held_ms, span));
+                     problems_name_host(hold->host), jobs_span(hold->held_ms, span));
 }
 
 void problems_find_reboot_loop(struct problems *problems, const struct dlock_row *hold)
@@ -277,5 +202,5 @@ void problems_find_reboot_loop(struct problems *problems, const struct dlock_row
                                        .subject = hold->lock,
                                        .command = "systemctl status dlock-reboot",
                                        .since_wall_ms = hold->since_wall_ms },
-                     "Reboots are stopped on %s: it needs another one after each boot", name_host(hold->host));
+                     "Reboots are stopped on %s: it needs another one after each boot", problems_name_host(hold->host));
 }

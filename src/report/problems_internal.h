@@ -1,7 +1,8 @@
-/* problems_internal.h - what the two halves of problems.h share.
+/* problems_internal.h - what the files of problems.h share.
  *
- *   problems.c        the list, and the order of the requests
- *   problems_find.c   decides what is a problem, and says it in words */
+ *   problems.c           the list, and the order of the requests
+ *   problems_find.c      decides what is a problem, and says it in words
+ *   problems_service.c   the same for services */
 #pragma once
 
 #include "report/problems.h"
@@ -32,5 +33,6 @@ void problems_find_reboot(struct problems *problems, const struct dlock_answer *
 /* hold: of a lock below RULE_REBOOT_LOOP. */
 void problems_find_reboot_loop(struct problems *problems, const struct dlock_row *hold);
 
+const char *problems_name_host(const char *name);
 /* It has a holder, and each holder serves. */
 bool problems_service_is_well(const struct service *service);

@@ -1,13 +1,16 @@
 #include "services.h"
 
 #include <ctype.h>
+#include <fcntl.h>
 #include <glob.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/alloc.h"
+#include "base/cleanup.h"
 #include "base/name.h"
 #include "base/text.h"
 #include "format/principal.h"
@@ -93,6 +96,19 @@ bool services_read_move(const struct dlock_answer *show, struct service_move *re
         return note_parse_move(show->rows->note, &ret_move->token, ret_move->client);
 }
 
+bool services_stop_lock(const char *hold, char ret_lock[DLOCK_NAME_MAX + 1])
+{
+        char name[LIMIT_UNIT_BYTES + 1];
+
+        return find_instance(hold, "dlock-hold@", name) &&
+               snprintf(ret_lock, DLOCK_NAME_MAX + 1, RULE_STOPPED "%s", name) <= DLOCK_NAME_MAX;
+}
+
+bool services_is_stop(const struct dlock_row *row)
+{
+        return text_after(row->lock, RULE_STOPPED) && principal_is_root(row->user);
+}
+
 /* --- states --- */
 
 bool services_is_stale(const struct dlock_answer *answer)
@@ -109,52 +125,6 @@ void services_state_of(const struct dlock_answer *answer, size_t row, struct ser
                 return;
         ret_state->phase = SERVICE_UNKNOWN;
         COPY(ret_state->reason, "the node has no majority");
-}
-
-/* The holders, then the waiters. NULL: there are no more. */
-static const struct service_host *host_at(const struct service *service, size_t at)
-{
-        if (at < service->holders.count)
-                return &service->holders.all[at];
-        at -= service->holders.count;
-        return at < service->next.count ? &service->next.all[at] : NULL;
-}
-
-static bool warn_of_addresses(const struct service *service, char text[SERVICES_WARNING_BYTES])
-{
-        const struct service_host *host;
-        const char *first = NULL;
-        bool differ = false;
-
-        (void)snprintf(text, SERVICES_WARNING_BYTES, "The hosts have different addresses for %s:", service->name);
-        for (size_t i = 0; (host = host_at(service, i)); i++) {
-                if (!*host->state.addresses)
-                        continue;
-                text_add(text, SERVICES_WARNING_BYTES, "%s %s has %s", first ? ";" : "", host->name,
-                         host->state.addresses);
-                first = first ? first : host->state.addresses;
-                differ = differ || strcmp(first, host->state.addresses) != 0;
-        }
-        text_add(text, SERVICES_WARNING_BYTES, ". Run \"dlockctl service add\" with the same --address on each.");
-        return differ;
-}
-
-bool services_next_warning(const struct service *service, size_t *at, char text[SERVICES_WARNING_BYTES])
-{
-        const struct service_host *host;
-
-        while ((host = host_at(service, *at))) {
-                ++*at;
-                if (!*host->state.outside)
-                        continue;
-                *text = 0;
-                text_add(text, SERVICES_WARNING_BYTES,
-                         "%s on %s is outside the group of %s, so it may run on several "
-                         "hosts. Run add again there: \"dlockctl service add --again %s\".",
-                         host->state.outside, host->name, service->name, service->name);
-                return true;
-        }
-        return (*at)++ == service->holders.count + service->next.count && warn_of_addresses(service, text);
 }
 
 /* --- the list --- */
@@ -221,21 +191,62 @@ static void add_enabled(struct services *services, const char *template)
         globfree(&found);
 }
 
+static void read_host(const struct dlock_row *row, struct service_host *host)
+{
+        *host = (struct service_host){ .verified = row->host_verified,
+                                       .token = row->token,
+                                       .held_ms = row->held_ms,
+                                       .since_wall_ms = row->since_wall_ms };
+        COPY(host->name, row->host);
+        COPY(host->client, row->owner);
+        COPY(host->note, row->note);
+        COPY(host->user, row->user);
+}
+
 static struct service_host *add_host(struct service_hosts *hosts, const struct dlock_row *row, bool unhealthy)
 {
         struct service_host *host;
 
         ARRAY_RESERVE(hosts->all, hosts->capacity, hosts->count + 1);
         host = &hosts->all[hosts->count++];
-        *host = (struct service_host){ .verified = row->host_verified,
-                                       .token = row->token,
-                                       .held_ms = row->held_ms,
-                                       .since_wall_ms = row->since_wall_ms,
-                                       .unhealthy = unhealthy };
-        COPY(host->name, row->host);
-        COPY(host->client, row->owner);
-        COPY(host->note, row->note);
+        read_host(row, host);
+        host->unhealthy = unhealthy;
         return host;
+}
+
+static void add_stopped(struct services *services, const struct dlock_row *row)
+{
+        const char *name = row->lock + strlen(RULE_STOPPED);
+        char lock[DLOCK_NAME_MAX + 1];
+
+        if (!services_lock_of(name, lock))
+                return;
+        services_add(services, name, lock);
+        read_host(row, &find_service(services, name)->stop);
+}
+
+/* A lock with several holders has several rows. */
+static void add_contended(struct services *services, const char *lock)
+{
+        size_t count = services->contended_count;
+
+        if (count < SERVICES_CONTENDED_MAX && (count == 0 || strcmp(services->contended[count - 1], lock) != 0))
+                (void)snprintf(services->contended[services->contended_count++], DLOCK_NAME_MAX + 1, "%s", lock);
+}
+
+/* A host that is in no queue, such as a drained one, tells the cluster nothing. */
+static void read_local_state(struct service *service)
+{
+        char path[PATH_MAX], line[SERVICE_STATE_BYTES] = "";
+        _cleanup_close_ int fd = -1;
+
+        (void)snprintf(path, sizeof(path), SERVICES_STATES "/%s.state", service->name);
+        fd = open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+        if (fd < 0 || read(fd, line, sizeof(line) - 1) < 0)
+                return;
+        line[strcspn(line, "\n")] = 0;
+        service_state_parse(line, &service->here.state);
+        (void)gethostname(service->here.name, sizeof(service->here.name) - 1);
 }
 
 /* --- a reading --- */
@@ -266,6 +277,14 @@ bool services_next(struct services *services, struct dlock_request *ret_request)
                 ret_request->after = services->after;
                 ret_request->after_token = services->after_token;
                 return true;
+        case SERVICES_STOPS:
+                ret_request->operation = DLOCK_OP_LIST;
+                ret_request->lock = RULE_STOPPED;
+                return true;
+        case SERVICES_CONTENDED:
+                ret_request->operation = DLOCK_OP_QUEUE;
+                ret_request->lock = services->contended[services->contended_count - 1];
+                return true;
         case SERVICES_QUEUE:
                 ret_request->operation = DLOCK_OP_QUEUE;
                 ret_request->lock = services->all[services->at].lock;
@@ -282,17 +301,43 @@ bool services_next(struct services *services, struct dlock_request *ret_request)
         return false;
 }
 
-static void take_page(struct services *services, const struct dlock_answer *answer)
+static void find_services(struct services *services, const struct dlock_answer *answer)
 {
         char name[LIMIT_UNIT_BYTES + 1];
 
-        for (size_t i = 0; i < answer->count; i++)
-                if (find_instance(answer->rows[i].unit, "dlock-hold@", name))
-                        services_add(services, name, answer->rows[i].lock);
-        if (!answer->more || answer->count == 0 || services->step == SERVICES_WAITED) {
+        for (size_t i = 0; i < answer->count; i++) {
+                const struct dlock_row *row = &answer->rows[i];
+
+                if (find_instance(row->unit, "dlock-hold@", name))
+                        services_add(services, name, row->lock);
+                else if (services_is_stop(row))
+                        add_stopped(services, row);
+                else if (row->waiting > 0 && services->step != SERVICES_CONTENDED)
+                        add_contended(services, row->lock);
+        }
+}
+
+/* After the pages of locks. */
+static void continue_search(struct services *services)
+{
+        if (services->step == SERVICES_WAITED) {
+                services->step = SERVICES_STOPS;
+        } else if (services->contended_count > 0) {
+                services->step = SERVICES_CONTENDED;
+        } else {
                 add_enabled(services, "dlock-check@");
                 add_enabled(services, "dlock-hold-boot@");
                 services_again(services);
+        }
+}
+
+static void take_page(struct services *services, const struct dlock_answer *answer)
+{
+        find_services(services, answer);
+        if (services->step == SERVICES_CONTENDED)
+                services->contended_count--;
+        if (!answer->more || answer->count == 0 || services->step != SERVICES_HELD) {
+                continue_search(services);
                 return;
         }
         COPY(services->after, answer->rows[answer->count - 1].lock);
@@ -307,9 +352,13 @@ static void take_page(struct services *services, const struct dlock_answer *answ
 static void take_holders(struct service *service, const struct dlock_answer *answer)
 {
         service->holders.count = 0;
+        service->foreign.token = 0;
         for (size_t i = 0; i < answer->count; i++)
                 if (services_looks_like_hold(&answer->rows[i]))
                         services_state_of(answer, i, &add_host(&service->holders, &answer->rows[i], false)->state);
+                else
+                        read_host(&answer->rows[i], &service->foreign);
+        read_local_state(service);
 }
 
 /* An unhealthy host passes the lock on, so all others come before it. */
@@ -331,6 +380,8 @@ void services_take(struct services *services, const struct dlock_answer *answer)
         switch (services->step) {
         case SERVICES_HELD:
         case SERVICES_WAITED:
+        case SERVICES_STOPS:
+        case SERVICES_CONTENDED:
                 take_page(services, answer);
                 break;
         case SERVICES_HOLDERS:

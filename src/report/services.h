@@ -13,7 +13,10 @@
 #include "report/report.h"
 
 #define SERVICES_UNITS "/etc/systemd/system"
-#define SERVICES_WARNING_BYTES 1024
+/* The files of the supervisors of this host. */
+#define SERVICES_STATES "/run/dlock-check"
+/* A reading looks for holds in the queues of so many locks that other clients hold. */
+#define SERVICES_CONTENDED_MAX 64
 
 /* A holder, a waiter, or a drained host. */
 struct service_host {
@@ -21,9 +24,10 @@ struct service_host {
         int verified;                    /* as host_verified of struct dlock_row */
         char client[DLOCK_CLIENT_MAX + 1];
         char note[DLOCK_NOTE_MAX + 1];
+        char user[LIMIT_PRINCIPAL_BYTES + 1]; /* "uid:1000" */
         uint64_t token, held_ms, since_wall_ms;
         bool unhealthy;             /* only of a waiter */
-        struct service_state state; /* of a waiter, only the addresses and the unit outside count */
+        struct service_state state; /* of a waiter, only the addresses and the faults count */
 };
 
 struct service_hosts {
@@ -38,6 +42,9 @@ struct service {
         struct service_hosts next;       /* the holds that wait, in the order in which they would run it */
         bool blocked;                    /* a client that is no hold is first in the queue */
         bool movable;                    /* services_has_successor, for a drained holder */
+        struct service_host foreign;     /* a holder that is no hold; token 0: none */
+        struct service_host stop;        /* who ran "service stop"; token 0: nobody */
+        struct service_host here;        /* from the file of this host's supervisor; name "": there is none */
 };
 
 struct services {
@@ -49,11 +56,22 @@ struct services {
 
         /* Where the reading is. */
         const char *units;
-        enum { SERVICES_HELD, SERVICES_WAITED, SERVICES_HOLDERS, SERVICES_QUEUE, SERVICES_DRAINS, SERVICES_DONE } step;
+        enum {
+                SERVICES_HELD,
+                SERVICES_WAITED,
+                SERVICES_STOPS,
+                SERVICES_CONTENDED,
+                SERVICES_HOLDERS,
+                SERVICES_QUEUE,
+                SERVICES_DRAINS,
+                SERVICES_DONE,
+        } step;
         unsigned pages_left;
         size_t at;
         char after[DLOCK_NAME_MAX + 1];
         uint64_t after_token;
+        char contended[SERVICES_CONTENDED_MAX][DLOCK_NAME_MAX + 1];
+        size_t contended_count;
 };
 
 /* The holder under this token shall give the service up, and the waiter with this client id shall get it. */
@@ -89,9 +107,6 @@ bool services_looks_like_hold(const struct dlock_row *row);
 void services_state_of(const struct dlock_answer *answer, size_t row, struct service_state *ret_state);
 /* The node that gave this answer has not heard from a leader for so long that a holder may have stopped. */
 bool services_is_stale(const struct dlock_answer *answer);
-/* Writes the next thing that is wrong with the setup of a service, as sentences. *at begins with 0.
- * False: there are no more. */
-bool services_next_warning(const struct service *service, size_t *at, char text[SERVICES_WARNING_BYTES]);
 /* Would a hold get the lock if it were released now? queue: the answer to DLOCK_OP_QUEUE.
  * healthy: only a healthy host counts. Unhealthy hosts before it pass the lock on. */
 bool services_has_successor(const struct dlock_answer *queue, bool healthy);
@@ -101,6 +116,10 @@ bool services_can_reach(const struct dlock_answer *queue, const char *client);
 bool services_move_lock(const char *lock, char ret_lock[DLOCK_NAME_MAX + 1]);
 /* show: the answer about that lock. False: root asks for no move. */
 bool services_read_move(const struct dlock_answer *show, struct service_move *ret_move);
+/* The lock that keeps the service of this hold unit stopped. False: it can have none. */
+bool services_stop_lock(const char *hold, char ret_lock[DLOCK_NAME_MAX + 1]);
+/* The row is of such a lock, and root holds it. */
+bool services_is_stop(const struct dlock_row *row);
 
 /* services_json.c: {"services": [...], "drained": [...], "incomplete": false} */
 struct json_object *services_json(const struct services *services);

@@ -1,5 +1,5 @@
 #include "json.h"
-#include "services.h"
+#include "service_words.h"
 
 /* host NULL: all fields are null. */
 static void add_holder(struct json_object *object, const struct service_host *host)
@@ -26,6 +26,19 @@ static void add_drained(struct json_object *object, const struct service_host *h
         json_object_object_add(object, "reason", tool_json_text(host->note));
 }
 
+/* NULL: nobody has stopped the service. */
+static struct json_object *describe_stop(const struct service_host *host)
+{
+        struct json_object *object;
+
+        if (host->token == 0)
+                return NULL;
+        object = json_object_new_object();
+        add_drained(object, host);
+        json_object_object_add(object, "user", json_object_new_string(host->user));
+        return object;
+}
+
 static struct json_object *list_hosts(const struct service_hosts *hosts,
                                       void (*add)(struct json_object *object, const struct service_host *host))
 {
@@ -43,10 +56,10 @@ static struct json_object *list_hosts(const struct service_hosts *hosts,
 static struct json_object *list_warnings(const struct service *service)
 {
         struct json_object *list = json_object_new_array();
-        char text[SERVICES_WARNING_BYTES];
+        struct service_warning warning;
 
-        for (size_t at = 0; services_next_warning(service, &at, text);)
-                (void)json_object_array_add(list, json_object_new_string(text));
+        for (size_t at = 0; service_next_warning(service, &at, &warning);)
+                (void)json_object_array_add(list, json_object_new_string(warning.text));
         return list;
 }
 
@@ -60,12 +73,15 @@ struct json_object *services_json(const struct services *services)
                         JSON_OBJECT(JSON_STRING("service", service->name), JSON_STRING("lock", service->lock));
 
                 add_holder(object, service->holders.count > 0 ? service->holders.all : NULL);
+                if (service->holders.count == 0 && service->stop.token != 0)
+                        json_object_object_add(object, "state", tool_json_text(service_phase_name(SERVICE_STOPPED)));
                 if (services->unsure)
                         json_object_object_add(object, "state", tool_json_text(service_phase_name(SERVICE_UNKNOWN)));
                 json_object_object_add(object, "holders", list_hosts(&service->holders, add_holder));
                 json_object_object_add(object, "next", list_hosts(&service->next, add_waiter));
                 json_object_object_add(object, "blocked", json_object_new_boolean(service->blocked));
                 json_object_object_add(object, "warnings", list_warnings(service));
+                json_object_object_add(object, "stopped_by", describe_stop(&service->stop));
                 (void)json_object_array_add(list, object);
         }
         json_object_object_add(whole, "services", list);

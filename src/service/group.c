@@ -1,7 +1,9 @@
 #include "group.h"
 
+#include <errno.h>
 #include <stdarg.h>
 #include <string.h>
+#include <unistd.h>
 
 #define HOLD "dlock-hold@"
 
@@ -144,6 +146,11 @@ static void add_member(struct systemd *systemd, struct group *group, const char 
                 (void)snprintf(group->members[group->count++], UNIT_NAME_BYTES, "%s", unit);
 }
 
+bool group_find_owner(struct systemd *systemd, const char *unit, char ret_service[UNIT_NAME_BYTES])
+{
+        return find_other_service(systemd, unit, "StopPropagatedFrom", unit, ret_service);
+}
+
 void group_find(struct systemd *systemd, const char *service, struct group *ret_group)
 {
         struct group *group = ret_group;
@@ -151,7 +158,7 @@ void group_find(struct systemd *systemd, const char *service, struct group *ret_
 
         group->count = 0;
         *group->refused = 0;
-        if (find_other_service(systemd, service, "StopPropagatedFrom", service, other)) {
+        if (group_find_owner(systemd, service, other)) {
                 refuse_unit(group, service,
                             "%s is in the group of %s, and moves with it already: to add it by itself, run "
                             "\"dlockctl service remove %s\" first",
@@ -199,4 +206,45 @@ bool group_find_outside(struct systemd *systemd, const struct group *group, char
                         (void)strcpy(ret_unit, group->members[i]);
         }
         return *ret_unit;
+}
+
+/* systemd notices that only at its next reload. */
+static bool has_lost_drop_in(struct systemd *systemd, const char *unit)
+{
+        _cleanup_free_ char *paths = systemd_get(systemd, unit, "DropInPaths");
+
+        FOREACH_LINE(path, paths)
+                if (strstr(path, "/" GROUP_DROP_IN) && access(path, F_OK) < 0 && errno == ENOENT)
+                        return true;
+        return false;
+}
+
+const char *group_find_ungated(struct systemd *systemd, const struct group *group, const char *gate)
+{
+        for (size_t i = 0; i < group->count; i++)
+                if (!unit_has(systemd, group->members[i], "Conditions", gate) ||
+                    has_lost_drop_in(systemd, group->members[i]))
+                        return group->members[i];
+        return "";
+}
+
+bool group_find_neighbour(struct systemd *systemd, const struct group *group, const char *property,
+                          char ret_service[UNIT_NAME_BYTES])
+{
+        for (size_t i = 0; i < group->count; i++) {
+                _cleanup_free_ char *units = systemd_get(systemd, group->members[i], property);
+
+                FOREACH_LINE(unit, units)
+                        if (follows_other_lock(systemd, unit, group->members[0], ret_service))
+                                return true;
+        }
+        return false;
+}
+
+bool group_is_program(struct systemd *systemd, const struct group *group, const char *member)
+{
+        for (size_t i = 0; i < group->count; i++)
+                if (unit_is_kind(group->members[i], ".mount") && unit_has(systemd, member, "Before", group->members[i]))
+                        return false;
+        return unit_is_kind(member, ".service");
 }

@@ -13,6 +13,7 @@
 
 /* For printf, with the name of the service. The hold makes this link while the group may run. */
 #define GROUP_GATE "/run/dlock-hold/dlock-hold@%s.gate"
+#define GROUP_DROP_IN "dlock.conf"
 #define GROUP_MAX 64
 #define GROUP_PROBLEM_BYTES 1024
 
@@ -31,3 +32,13 @@ void group_find_gated(struct systemd *systemd, const struct group *group, const 
                       char ret_unit[UNIT_NAME_BYTES]);
 /* Finds a unit that belongs into the group, but has no gate. False: there is none. */
 bool group_find_outside(struct systemd *systemd, const struct group *group, char ret_unit[UNIT_NAME_BYTES]);
+/* Returns a member whose drop-in was deleted, or whose condition another drop-in has reset. "": there is none.
+ * gate: the path of GROUP_GATE. */
+const char *group_find_ungated(struct systemd *systemd, const struct group *group, const char *gate);
+/* Finds the other service in whose group this unit is. False: there is none. */
+bool group_find_owner(struct systemd *systemd, const char *unit, char ret_service[UNIT_NAME_BYTES]);
+/* Finds another service of dlock in this property of a member, such as Requires. False: there is none. */
+bool group_find_neighbour(struct systemd *systemd, const struct group *group, const char *property,
+                          char ret_service[UNIT_NAME_BYTES]);
+/* The member is a service, and no helper of a mount. */
+bool group_is_program(struct systemd *systemd, const struct group *group, const char *member);

@@ -6,10 +6,15 @@
 #include <netinet/icmp6.h>
 #include <netinet/if_ether.h>
 #include <netpacket/packet.h>
+#include <poll.h>
 #include <string.h>
 #include <sys/ioctl.h>
 
 #include "base/cleanup.h"
+#include "base/os/clock.h"
+
+#define PROBES 3
+#define PROBE_MS 300
 
 /* --- addresses --- */
 
@@ -103,8 +108,8 @@ bool interface_lost_address(int watch)
 
 /* --- announcements --- */
 
-/* RFC 5227, section 2.3. */
-static int announce_by_arp(int fd, const struct floating *floating, const void *mac)
+/* RFC 5227, sections 2.1 and 2.3. A probe has no sender's address, so it changes no neighbour's cache. */
+static int send_arp(int fd, const struct floating *floating, const void *mac, bool is_probe)
 {
         struct sockaddr_ll all = { .sll_family = AF_PACKET,
                                    .sll_protocol = htons(ETH_P_ARP),
@@ -118,7 +123,8 @@ static int announce_by_arp(int fd, const struct floating *floating, const void *
 
         memset(all.sll_addr, 0xff, ETH_ALEN);
         memcpy(arp.arp_sha, mac, ETH_ALEN);
-        memcpy(arp.arp_spa, floating->bytes, sizeof(arp.arp_spa));
+        if (!is_probe)
+                memcpy(arp.arp_spa, floating->bytes, sizeof(arp.arp_spa));
         memcpy(arp.arp_tpa, floating->bytes, sizeof(arp.arp_tpa));
         return sendto(fd, &arp, sizeof(arp), 0, (struct sockaddr *)&all, sizeof(all)) < 0 ? -errno : 0;
 }
@@ -150,19 +156,112 @@ static int announce_by_advertisement(int fd, const struct floating *floating, co
         return sendto(fd, &packet, sizeof(packet), 0, (struct sockaddr *)&all, sizeof(all)) < 0 ? -errno : 0;
 }
 
-int interface_announce(const struct floating *floating)
+static int open_socket(const struct floating *floating)
 {
-        bool is_ipv6 = floating->family == AF_INET6;
-        _cleanup_close_ int fd = is_ipv6 ? socket(AF_INET6, SOCK_RAW | SOCK_CLOEXEC | SOCK_NONBLOCK, IPPROTO_ICMPV6)
-                                         : socket(AF_PACKET, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+        if (floating->family == AF_INET6)
+                return socket(AF_INET6, SOCK_RAW | SOCK_CLOEXEC | SOCK_NONBLOCK, IPPROTO_ICMPV6);
+        return socket(AF_PACKET, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+}
+
+/* 1 or -errno. 0: the interface has no neighbours, like a tunnel. */
+static int find_mac(int fd, const struct floating *floating, unsigned char ret_mac[ETH_ALEN])
+{
         struct ifreq link = { 0 };
 
         if (fd < 0 || !if_indextoname(floating->interface, link.ifr_name) || ioctl(fd, SIOCGIFHWADDR, &link) < 0)
                 return -errno;
-        /* A tunnel has no neighbours to tell. */
-        if (link.ifr_hwaddr.sa_family != ARPHRD_ETHER)
-                return 0;
-        if (is_ipv6)
-                return announce_by_advertisement(fd, floating, link.ifr_hwaddr.sa_data);
-        return announce_by_arp(fd, floating, link.ifr_hwaddr.sa_data);
+        memcpy(ret_mac, link.ifr_hwaddr.sa_data, ETH_ALEN);
+        return link.ifr_hwaddr.sa_family == ARPHRD_ETHER;
+}
+
+int interface_announce(const struct floating *floating)
+{
+        _cleanup_close_ int fd = open_socket(floating);
+        unsigned char mac[ETH_ALEN] = { 0 };
+        int r = find_mac(fd, floating, mac);
+
+        if (r <= 0)
+                return r;
+        if (floating->family == AF_INET6)
+                return announce_by_advertisement(fd, floating, mac);
+        return send_arp(fd, floating, mac, false);
+}
+
+/* --- probes --- */
+
+static int probe_by_arp(int fd, const struct floating *floating, const void *mac)
+{
+        struct sockaddr_ll link = { .sll_family = AF_PACKET,
+                                    .sll_protocol = htons(ETH_P_ARP),
+                                    .sll_ifindex = (int)floating->interface };
+
+        return bind(fd, (struct sockaddr *)&link, sizeof(link)) < 0 ? -errno : send_arp(fd, floating, mac, true);
+}
+
+/* RFC 4861, section 7.2.2. */
+static int probe_by_solicitation(int fd, const struct floating *floating, const void *mac)
+{
+        struct sockaddr_in6 owners = { .sin6_family = AF_INET6,
+                                       .sin6_scope_id = floating->interface,
+                                       .sin6_addr.s6_addr = { 0xff, 0x02, [11] = 1, 0xff } };
+        struct {
+                struct nd_neighbor_solicit solicit;
+                struct nd_opt_hdr option;
+                unsigned char mac[ETH_ALEN];
+        } packet = {
+                .solicit = { .nd_ns_hdr = { .icmp6_type = ND_NEIGHBOR_SOLICIT } },
+                .option = { .nd_opt_type = ND_OPT_SOURCE_LINKADDR, .nd_opt_len = 1 },
+        };
+        int hops = 255;
+
+        memcpy(owners.sin6_addr.s6_addr + 13, floating->bytes + 13, 3);
+        memcpy(&packet.solicit.nd_ns_target, floating->bytes, floating->size);
+        memcpy(packet.mac, mac, ETH_ALEN);
+        if (setsockopt(fd, IPPROTO_IPV6, IPV6_MULTICAST_HOPS, &hops, sizeof(hops)) < 0)
+                return -errno;
+        return sendto(fd, &packet, sizeof(packet), 0, (struct sockaddr *)&owners, sizeof(owners)) < 0 ? -errno : 0;
+}
+
+/* Reads one packet. True: its sender has the address. */
+static bool receive_claim(int fd, const struct floating *floating)
+{
+        struct nd_neighbor_advert advert;
+        struct ether_arp arp;
+
+        if (floating->family == AF_INET)
+                return recv(fd, &arp, sizeof(arp), 0) == (ssize_t)sizeof(arp) &&
+                       memcmp(arp.arp_spa, floating->bytes, sizeof(arp.arp_spa)) == 0;
+        return recv(fd, &advert, sizeof(advert), 0) == (ssize_t)sizeof(advert) &&
+               advert.nd_na_type == ND_NEIGHBOR_ADVERT &&
+               memcmp(advert.nd_na_target.s6_addr, floating->bytes, sizeof(floating->bytes)) == 0;
+}
+
+static bool wait_for_claim(int fd, const struct floating *floating)
+{
+        uint64_t now_ms = clock_monotonic_ms(), end_ms = now_ms + PROBE_MS;
+
+        for (; now_ms < end_ms; now_ms = clock_monotonic_ms())
+                if (poll(&(struct pollfd){ .fd = fd, .events = POLLIN }, 1, (int)(end_ms - now_ms)) > 0 &&
+                    receive_claim(fd, floating))
+                        return true;
+        return false;
+}
+
+int interface_probe(const struct floating *floating)
+{
+        _cleanup_close_ int fd = open_socket(floating);
+        unsigned char mac[ETH_ALEN] = { 0 };
+        int r = find_mac(fd, floating, mac);
+
+        if (r <= 0)
+                return r;
+        for (int i = 0; i < PROBES; i++) {
+                r = floating->family == AF_INET6 ? probe_by_solicitation(fd, floating, mac)
+                                                 : probe_by_arp(fd, floating, mac);
+                if (r < 0)
+                        return r;
+                if (wait_for_claim(fd, floating))
+                        return 1;
+        }
+        return 0;
 }

@@ -13,6 +13,8 @@ int interface_add(const struct floating *floating, uint32_t seconds);
 int interface_delete(const struct floating *floating);
 /* Tells the neighbours that this host has the address now. 0 or -errno. */
 int interface_announce(const struct floating *floating);
+/* Asks the neighbours for up to a second. 1: another machine has the address. 0: none has answered. Else -errno. */
+int interface_probe(const struct floating *floating);
 
 /* A socket for interface_lost_address, or -errno. */
 int interface_watch(void);

@@ -7,7 +7,8 @@
  * $CHECK is a shell command, or empty. $EVERY and $GRACE are durations. The hold reads the files in DIRECTORY:
  *
  *   NAME.state    a line of format/service_state.h
- *   NAME          the mark: why the service is unhealthy here. A second line "down" says that it does not run
+ *   NAME          the mark: why the service is unhealthy here. A second line "down" says that it does not run,
+ *                 and "part" that only a part fails
  *   NAME.tried    with $ONCE, it only runs the check once, and writes the result here for "dlockctl service add" */
 #include <errno.h>
 #include <fcntl.h>
@@ -85,10 +86,13 @@ static void write_state(struct program *program)
 /* Each failure writes the file again, because the hold ignores an old one. */
 static void write_mark(const struct program *program)
 {
+        static const char *const second_lines[] = {
+                [MARK_UNHEALTHY] = "", [MARK_PART_FAILS] = "part\n", [MARK_DOWN] = "down\n"
+        };
         enum supervisor_mark mark = program->supervisor.mark;
 
-        if (mark == MARK_UNHEALTHY || mark == MARK_DOWN)
-                write_file(program, "", program->supervisor.mark_reason, mark == MARK_DOWN ? "down\n" : "");
+        if (second_lines[mark])
+                write_file(program, "", program->supervisor.mark_reason, second_lines[mark]);
         if (mark == MARK_HEALTHY && unlinkat(program->directory, program->name, 0) == 0)
                 diag_notice("%s is healthy again on this host", program->name);
 }
@@ -113,23 +117,38 @@ static bool dpkg_runs(void)
 
 /* --- the setup --- */
 
-static void read_setup(struct program *program)
+static void find_faults(struct program *program)
 {
-        struct supervisor *supervisor = &program->supervisor;
-        _cleanup_free_ char *variables = systemd_get(&program->systemd, supervisor->address, "Service.Environment");
-        char outside[UNIT_NAME_BYTES];
+        struct service_state *state = &program->supervisor.state;
+        const char *service = program->supervisor.service, *ungated = "";
+        bool is_loaded = unit_has(&program->systemd, service, "LoadState", "loaded");
+        char outside[UNIT_NAME_BYTES], gate[PATH_MAX];
         struct group group;
 
-        group_find(&program->systemd, supervisor->service, &group);
-        (void)group_find_outside(&program->systemd, &group, outside);
+        (void)snprintf(gate, sizeof(gate), GROUP_GATE, program->name);
+        group_find(&program->systemd, service, &group);
+        if (!group_find_outside(&program->systemd, &group, outside) && is_loaded)
+                ungated = group_find_ungated(&program->systemd, &group, gate);
         if (program->systemd.error)
                 return;
-        if (*outside && strncmp(outside, supervisor->state.outside, SERVICE_STATE_BYTES - 1) != 0)
+        if (*outside && strncmp(outside, state->faults[FAULT_OUTSIDE], SERVICE_STATE_BYTES - 1) != 0)
                 diag_warning(
                         "%s is outside the group of %s, so it may run on several hosts: run "
                         "\"dlockctl service add --again %s\"",
                         outside, program->name, program->name);
-        (void)snprintf(supervisor->state.outside, SERVICE_STATE_BYTES, "%.*s", SERVICE_STATE_BYTES - 1, outside);
+        service_state_set_fault(state, FAULT_OUTSIDE, outside);
+        service_state_set_fault(state, FAULT_NO_GATE, ungated);
+        service_state_set_fault(state, FAULT_MISSING, is_loaded ? "" : service);
+}
+
+static void read_setup(struct program *program)
+{
+        struct supervisor *supervisor = &program->supervisor;
+        _cleanup_free_ char *variables = systemd_get(&program->systemd, supervisor->address, "Service.Environment");
+
+        find_faults(program);
+        if (program->systemd.error)
+                return;
         supervisor->has_address = false;
         program->address_count = 0;
         FOREACH_LINE(variable, variables)

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/diag.h"
-#include "group.h"
+#include "watched.h"
 
 /* A script may stop a service, and start it again within this time. */
 #define STOPPED_MS 5000
@@ -20,19 +20,20 @@
 #define STARTING_MS UINT64_C(1000)
 #define DEAD_LINK_MS 3000
 #define STRAY_LOG_MS 10000
-
-struct units {
-        struct unit all[2 * GROUP_MAX];
-        size_t count;
-};
+/* After this time, the state names the unit that a start waits for. Each new state is an entry in the log. */
+#define SLOW_START_MS 3000
+/* From the third failed check to a restart in place. The hold needs less to find a better host. */
+#define PAUSE_MS_MIN 15000
+#define PAUSE_MS_MAX UINT64_C(600000)
+/* The exit status of "dlockctl hold" after a lost lease. */
+#define EXIT_LOST 120
 
 void supervisor_init(struct supervisor *supervisor, struct systemd *systemd, const char *name)
 {
-        *supervisor = (struct supervisor){ .systemd = systemd };
+        *supervisor = (struct supervisor){ .systemd = systemd, .name = name, .pause_ms = PAUSE_MS_MIN };
         (void)snprintf(supervisor->service, UNIT_NAME_BYTES, "%s.service", name);
         (void)snprintf(supervisor->hold, UNIT_NAME_BYTES, "dlock-hold@%s.service", name);
         (void)snprintf(supervisor->address, UNIT_NAME_BYTES, "dlock-address@%s.service", name);
-        (void)snprintf(supervisor->self, UNIT_NAME_BYTES, "dlock-check@%s", name);
 }
 
 static void _printf_(3, 4) set_phase(struct supervisor *supervisor, enum service_phase phase, const char *format, ...)
@@ -42,9 +43,18 @@ static void _printf_(3, 4) set_phase(struct supervisor *supervisor, enum service
         if (supervisor->systemd->error)
                 return;
         supervisor->state.phase = phase;
+        *supervisor->state.awaited = 0;
         va_start(values, format);
         (void)vsnprintf(supervisor->state.reason, sizeof(supervisor->state.reason), format, values);
         va_end(values);
+}
+
+static void await_unit(struct supervisor *supervisor, enum service_phase phase, const char *unit)
+{
+        if (supervisor->systemd->error)
+                return;
+        supervisor->state.phase = phase;
+        service_state_await(&supervisor->state, unit);
 }
 
 static void set_mark(struct supervisor *supervisor, enum supervisor_mark mark, const char *reason)
@@ -54,14 +64,6 @@ static void set_mark(struct supervisor *supervisor, enum supervisor_mark mark, c
 }
 
 /* --- units --- */
-
-static void add_unit(struct units *units, const char *name)
-{
-        if (units->count == ARRAY_SIZE(units->all))
-                return;
-        units->all[units->count] = (struct unit){ .phase = UNIT_INACTIVE };
-        (void)snprintf(units->all[units->count++].name, UNIT_NAME_BYTES, "%s", name);
-}
 
 static uint64_t get_time_ms(const struct supervisor *supervisor, const char *unit, const char *property)
 {
@@ -73,33 +75,18 @@ static bool has_type(const struct supervisor *supervisor, const char *unit, cons
         return unit_is_kind(unit, ".service") && unit_has(supervisor->systemd, unit, "Service.Type", type);
 }
 
-/* The hold, and then the units that have its gate. */
-static void read_group(const struct supervisor *supervisor, struct units *ret_group)
+/* A later start may fail because the old work is still there. systemd then knows only of that failure. */
+static bool has_failed_to_stop(const struct supervisor *supervisor, const struct unit *unit)
 {
-        _cleanup_free_ char *members = systemd_get(supervisor->systemd, supervisor->hold, "PropagatesStopTo");
-
-        ret_group->count = 0;
-        add_unit(ret_group, supervisor->hold);
-        FOREACH_LINE(member, members)
-                add_unit(ret_group, member);
-        systemd_get_units(supervisor->systemd, ret_group->all, ret_group->count);
+        if (strcmp(unit->name, supervisor->unstopped) == 0)
+                return unit->phase != UNIT_ACTIVE && unit->phase != UNIT_INACTIVE;
+        return unit->phase == UNIT_FAILED && unit_stop_has_failed(supervisor->systemd, unit->name);
 }
 
-/* The service, its address, and the parts that it wants or requires. */
-static void read_watched(const struct supervisor *supervisor, struct units *ret_watched)
+static void reset_failure(const struct supervisor *supervisor, const struct unit *unit)
 {
-        struct systemd *systemd = supervisor->systemd;
-        const char *service = supervisor->service;
-        _cleanup_free_ char *parts = systemd_get(systemd, service, "ConsistsOf");
-
-        ret_watched->count = 0;
-        add_unit(ret_watched, service);
-        if (supervisor->has_address)
-                add_unit(ret_watched, supervisor->address);
-        FOREACH_LINE(part, parts)
-                if (unit_has(systemd, service, "Wants", part) || unit_has(systemd, service, "Requires", part))
-                        add_unit(ret_watched, part);
-        systemd_get_units(systemd, ret_watched->all, ret_watched->count);
+        if (unit->phase == UNIT_FAILED && !has_failed_to_stop(supervisor, unit))
+                systemd_reset_failed(supervisor->systemd, unit->name);
 }
 
 /* --- on a standby --- */
@@ -107,8 +94,7 @@ static void read_watched(const struct supervisor *supervisor, struct units *ret_
 /* systemd 252 does not stop the group when somebody restarts the hold. And "mount" knows no gate. */
 static void stop_stray(struct supervisor *supervisor, const struct unit *unit, uint64_t now_ms)
 {
-        if (unit->phase == UNIT_FAILED)
-                systemd_reset_failed(supervisor->systemd, unit->name);
+        reset_failure(supervisor, unit);
         if (unit_is_off(unit) || unit->phase == UNIT_STOPPING || unit->is_stop_job)
                 return;
         if (supervisor->stray_ms == 0 || now_ms - supervisor->stray_ms >= STRAY_LOG_MS) {
@@ -116,6 +102,50 @@ static void stop_stray(struct supervisor *supervisor, const struct unit *unit, u
                 supervisor->stray_ms = now_ms;
         }
         systemd_stop(supervisor->systemd, unit->name);
+}
+
+/* A lost lease can leave them failed, and then the whole host is "degraded". */
+static void reset_own_units(const struct supervisor *supervisor, const struct unit *hold)
+{
+        struct systemd *systemd = supervisor->systemd;
+
+        if (supervisor->has_address && unit_has(systemd, supervisor->address, "ActiveState", "failed"))
+                systemd_reset_failed(systemd, supervisor->address);
+        if (hold->phase == UNIT_FAILED && unit_get_number(systemd, hold->name, "Service.ExecMainStatus") == EXIT_LOST)
+                systemd_reset_failed(systemd, hold->name);
+}
+
+/* The work of such units may be in effect on two hosts (V10). While the hold stops, it still waits for them. */
+static void find_bad_stops(struct supervisor *supervisor, const struct units *group)
+{
+        const char *failed = "", *late = "";
+
+        for (size_t i = 1; i < group->count; i++) {
+                const struct unit *unit = &group->all[i];
+
+                if (has_failed_to_stop(supervisor, unit))
+                        failed = unit->name;
+                if (!unit_is_off(unit) && !supervisor->holds && group->all->phase != UNIT_STOPPING &&
+                    unit_stops_by_command(supervisor->systemd, unit->name))
+                        late = unit->name;
+        }
+        if (supervisor->systemd->error)
+                return;
+        (void)strcpy(supervisor->unstopped, failed);
+        service_state_set_fault(&supervisor->state, FAULT_STOP_FAILED, supervisor->holds ? "" : failed);
+        service_state_set_fault(&supervisor->state, FAULT_STOP_LATE, late);
+}
+
+/* The service must not come to a host that cannot load its unit. */
+static void judge_unit_file(struct supervisor *supervisor)
+{
+        bool is_missing = *supervisor->state.faults[FAULT_MISSING];
+
+        if (is_missing)
+                set_mark(supervisor, MARK_UNHEALTHY, "its unit is masked or not installed");
+        else if (supervisor->was_missing)
+                set_mark(supervisor, MARK_HEALTHY, "");
+        supervisor->was_missing = is_missing;
 }
 
 static void stand_by(struct supervisor *supervisor, const struct units *group, uint64_t now_ms)
@@ -127,6 +157,8 @@ static void stand_by(struct supervisor *supervisor, const struct units *group, u
                 systemd_cancel(supervisor->systemd, hold->job);
         for (size_t i = 1; i < group->count; i++)
                 stop_stray(supervisor, &group->all[i], now_ms);
+        reset_own_units(supervisor, hold);
+        judge_unit_file(supervisor);
         supervisor->is_changing = hold->job != 0 || hold->phase == UNIT_STOPPING || hold->phase == UNIT_CRASHED;
         supervisor->was_standby = true;
         /* The hold tells this to the cluster as soon as it gets the lock. */
@@ -143,8 +175,7 @@ static void start_all(struct supervisor *supervisor, const struct units *group, 
 
         /* This also resets the start limits. */
         for (size_t i = 1; i < group->count; i++)
-                if (group->all[i].phase == UNIT_FAILED)
-                        systemd_reset_failed(systemd, group->all[i].name);
+                reset_failure(supervisor, &group->all[i]);
         if (supervisor->has_address)
                 systemd_start(systemd, supervisor->address);
         systemd_start(systemd, supervisor->service);
@@ -167,17 +198,26 @@ static bool was_never_started(const struct supervisor *supervisor, const struct 
         return false;
 }
 
-static uint64_t count_restarts(const struct supervisor *supervisor, const struct units *watched)
+/* ret_worst: the unit that systemd has restarted most often. */
+static uint64_t count_restarts(const struct supervisor *supervisor, const struct units *watched, const char **ret_worst)
 {
-        uint64_t restarts = 0;
+        uint64_t sum = 0, most = 0;
 
-        for (size_t i = 0; i < watched->count; i++)
-                if (unit_is_kind(watched->all[i].name, ".service"))
-                        restarts += unit_get_number(supervisor->systemd, watched->all[i].name, "Service.NRestarts");
-        return restarts;
+        *ret_worst = supervisor->service;
+        for (const struct unit *unit = watched->all; unit < watched->all + watched->count; unit++) {
+                uint64_t restarts = 0;
+
+                if (unit_is_kind(unit->name, ".service"))
+                        restarts = unit_get_number(supervisor->systemd, unit->name, "Service.NRestarts");
+                if (restarts > most)
+                        *ret_worst = unit->name;
+                most = MAX(most, restarts);
+                sum += restarts;
+        }
+        return sum;
 }
 
-static void count_failure(struct supervisor *supervisor, const char *reason, uint64_t now_ms)
+static void count_failure(struct supervisor *supervisor, const char *unit, const char *reason, uint64_t now_ms)
 {
         uint64_t *times_ms = supervisor->failures_ms;
         unsigned count = 0;
@@ -187,8 +227,11 @@ static void count_failure(struct supervisor *supervisor, const char *reason, uin
         while (count < SUPERVISOR_FAILURES && times_ms[count] != 0 && now_ms - times_ms[count] < FAILURES_MS)
                 count++;
         diag_warning("failure %u of %d: %s", count, SUPERVISOR_FAILURES, reason);
-        if (count == SUPERVISOR_FAILURES)
-                set_mark(supervisor, MARK_DOWN, reason);
+        if (count < SUPERVISOR_FAILURES)
+                return;
+        set_mark(supervisor, MARK_DOWN, reason);
+        if (!*supervisor->failing_part)
+                (void)strcpy(supervisor->failing_part, unit);
 }
 
 /* --- units that do not run --- */
@@ -242,13 +285,22 @@ static void restart_when_due(struct supervisor *supervisor, const struct units *
         supervisor->due_ms = has_failed ? off_ms + FAILED_MS : MAX(off_ms, supervisor->dpkg_ms) + STOPPED_MS;
         if (facts->now_ms < supervisor->due_ms || supervisor->systemd->error)
                 return;
-        count_failure(supervisor, supervisor->state.reason, facts->now_ms);
+        count_failure(supervisor, dead->name, supervisor->state.reason, facts->now_ms);
         if (!has_failed)
                 diag_notice(
                         "starting %s again, because this host holds its lock. To keep it stopped for maintenance, "
-                        "first run \"systemctl stop %s\", and afterwards \"systemctl start %s\"",
-                        supervisor->service, supervisor->self, supervisor->self);
+                        "run \"dlockctl service stop %s\"",
+                        supervisor->service, supervisor->name);
         start_all(supervisor, group, facts->now_ms);
+}
+
+/* A unit that only has a job waits for another one, perhaps for its mount. */
+static const struct unit *find_busy(const struct units *group, const struct unit *waiting, enum unit_phase phase)
+{
+        for (size_t i = 1; waiting->phase != phase && i < group->count; i++)
+                if (group->all[i].phase == phase)
+                        return &group->all[i];
+        return waiting;
 }
 
 /* True if all watched units run. Otherwise it sets the phase. */
@@ -271,11 +323,13 @@ static bool all_run(struct supervisor *supervisor, const struct units *group, co
         }
         supervisor->is_changing = stopping || crashed || starting;
         if (stopping)
-                set_phase(supervisor, SERVICE_STOPPING, "it waits for %s", stopping->name);
+                await_unit(supervisor, SERVICE_STOPPING, find_busy(group, stopping, UNIT_STOPPING)->name);
         else if (dead)
                 restart_when_due(supervisor, group, dead, facts);
         else if (crashed)
                 set_phase(supervisor, SERVICE_STOPPED, "%s has ended, and systemd restarts it", crashed->name);
+        else if (starting && facts->now_ms >= supervisor->started_ms + SLOW_START_MS)
+                await_unit(supervisor, SERVICE_STARTING, find_busy(group, starting, UNIT_STARTING)->name);
         else if (starting)
                 set_phase(supervisor, SERVICE_STARTING, "%s", "");
         return !stopping && !dead && !crashed && !starting;
@@ -318,12 +372,31 @@ static void record_check_result(struct supervisor *supervisor, const char *resul
                 (void)snprintf(check->reason, sizeof(check->reason), "%s", result);
         if (!*result || is_excused) {
                 check->failures = 0;
+                check->restart_ms = 0;
                 return;
         }
         if (check->failures < SUPERVISOR_FAILURES)
                 diag_warning("failed check %u of %d: %s", ++check->failures, SUPERVISOR_FAILURES, result);
-        if (check->failures == SUPERVISOR_FAILURES)
-                set_mark(supervisor, MARK_UNHEALTHY, result);
+        if (check->failures < SUPERVISOR_FAILURES)
+                return;
+        set_mark(supervisor, MARK_UNHEALTHY, result);
+        if (check->restart_ms == 0)
+                check->restart_ms = now_ms + supervisor->pause_ms;
+}
+
+/* This host still has the lock, so no other host is better. */
+static void restart_in_place(struct supervisor *supervisor, const struct supervisor_facts *facts)
+{
+        uint64_t restart_ms = supervisor->check.restart_ms;
+
+        if (restart_ms == 0 || facts->now_ms < restart_ms + (facts->dpkg_runs ? DPKG_MS : 0))
+                return;
+        diag_notice("restarting %s, because its check keeps failing, and no other host has taken it",
+                    supervisor->service);
+        systemd_restart(supervisor->systemd, supervisor->service);
+        supervisor->pause_ms = MIN(2 * supervisor->pause_ms, PAUSE_MS_MAX);
+        supervisor->check.restart_ms = 0;
+        supervisor->started_ms = facts->now_ms;
 }
 
 /* The result of a check that began before the last start does not count. */
@@ -331,6 +404,7 @@ static void run_check(struct supervisor *supervisor, const struct supervisor_fac
 {
         if (facts->check_result && supervisor->check.begun_ms != 0)
                 record_check_result(supervisor, facts->check_result, facts->now_ms);
+        restart_in_place(supervisor, facts);
         if (facts->check_runs)
                 return;
         supervisor->due_ms = supervisor->check.next_ms;
@@ -353,7 +427,8 @@ static void judge_health(struct supervisor *supervisor, const struct units *watc
         supervisor->is_changing = !has_settled;
         if (facts->dead_link)
                 set_phase(supervisor, SERVICE_FAILING, "the link of %s has no carrier", facts->dead_link);
-        else if (supervisor->check.failures > 0)
+        /* After a restart in place, the grace only delays the next restart. */
+        else if (supervisor->check.failures > 0 || (supervisor->pause_ms > PAUSE_MS_MIN && *supervisor->check.reason))
                 set_phase(supervisor, SERVICE_FAILING, "%s", supervisor->check.reason);
         else if (has_settled && !awaits_check)
                 set_phase(supervisor, SERVICE_RUNNING, "%s", "");
@@ -364,14 +439,34 @@ static void judge_health(struct supervisor *supervisor, const struct units *watc
 
 /* --- on the holder --- */
 
+/* A service is not down while its other parts run (V6). Its state stays the same through all tries of that part. */
+static void judge_parts(struct supervisor *supervisor, const struct units *watched, uint64_t now_ms)
+{
+        enum service_phase phase = supervisor->state.phase;
+
+        if (!*supervisor->failing_part)
+                return;
+        if (!watched_run_in_part(supervisor, watched, now_ms) && !supervisor->systemd->error) {
+                *supervisor->failing_part = 0;
+                return;
+        }
+        if (supervisor->mark == MARK_DOWN)
+                supervisor->mark = MARK_PART_FAILS;
+        if (phase == SERVICE_RUNNING)
+                *supervisor->failing_part = 0;
+        else if (phase != SERVICE_FAILING)
+                set_phase(supervisor, SERVICE_FAILING, "%s keeps failing", supervisor->failing_part);
+}
+
 static void keep_running(struct supervisor *supervisor, const struct units *group, const struct supervisor_facts *facts)
 {
         uint64_t granted_ms = get_time_ms(supervisor, supervisor->hold, "ActiveEnterTimestampMonotonic"), restarts;
         struct units watched;
+        const char *crashed;
         bool must_start;
 
-        read_watched(supervisor, &watched);
-        restarts = count_restarts(supervisor, &watched);
+        watched_read(supervisor, group, &watched);
+        restarts = count_restarts(supervisor, &watched, &crashed);
         must_start = granted_ms != supervisor->granted_ms &&
                      (supervisor->was_standby || was_never_started(supervisor, &watched, granted_ms));
         if (must_start)
@@ -381,14 +476,16 @@ static void keep_running(struct supervisor *supervisor, const struct units *grou
         if (granted_ms != supervisor->granted_ms) {
                 supervisor->granted_ms = granted_ms;
                 supervisor->restarts = restarts;
+                supervisor->pause_ms = PAUSE_MS_MIN;
                 memset(supervisor->failures_ms, 0, sizeof(supervisor->failures_ms));
         }
         supervisor->was_standby = false;
         for (; supervisor->restarts < restarts; supervisor->restarts++)
-                count_failure(supervisor, "it has crashed, and systemd has restarted it", facts->now_ms);
+                count_failure(supervisor, crashed, "it has crashed, and systemd has restarted it", facts->now_ms);
         supervisor->restarts = restarts;
         if (!must_start && all_run(supervisor, group, &watched, facts))
                 judge_health(supervisor, &watched, facts);
+        judge_parts(supervisor, &watched, facts->now_ms);
 }
 
 /* A standby without a carrier is unhealthy too, so that the service does not come here. */
@@ -415,7 +512,7 @@ void supervisor_look(struct supervisor *supervisor, const struct supervisor_fact
         supervisor->mark = MARK_KEEP;
         supervisor->is_changing = supervisor->wants_check = false;
         supervisor->due_ms = UINT64_MAX;
-        read_group(supervisor, &group);
+        watched_read_group(supervisor, &group);
         if (supervisor->systemd->error)
                 return;
         supervisor->holds = group.all->phase == UNIT_ACTIVE;
@@ -423,6 +520,7 @@ void supervisor_look(struct supervisor *supervisor, const struct supervisor_fact
                 keep_running(supervisor, &group, facts);
         else
                 stand_by(supervisor, &group, facts->now_ms);
+        find_bad_stops(supervisor, &group);
         if (supervisor->systemd->error)
                 supervisor->due_ms = UINT64_MAX;
         judge_link(supervisor, facts);
@@ -433,4 +531,6 @@ void supervisor_look(struct supervisor *supervisor, const struct supervisor_fact
                 supervisor->running_ms = facts->now_ms;
         else if (facts->now_ms - supervisor->running_ms >= HEALTHY_MS && supervisor->mark == MARK_KEEP)
                 set_mark(supervisor, MARK_HEALTHY, "");
+        if (supervisor->mark == MARK_HEALTHY)
+                supervisor->pause_ms = PAUSE_MS_MIN;
 }

@@ -23,20 +23,22 @@ struct supervisor_facts {
 
 enum supervisor_mark {
         MARK_KEEP,
-        MARK_HEALTHY,   /* delete the mark */
-        MARK_UNHEALTHY, /* a healthy host would be better */
-        MARK_DOWN,      /* any other host would be better */
+        MARK_HEALTHY,    /* delete the mark */
+        MARK_UNHEALTHY,  /* a healthy host would be better */
+        MARK_PART_FAILS, /* the same, until all hosts have tried */
+        MARK_DOWN,       /* any other host would be better */
 };
 
 struct supervisor {
         /* Settings. */
         struct systemd *systemd;
-        char service[UNIT_NAME_BYTES], hold[UNIT_NAME_BYTES], address[UNIT_NAME_BYTES], self[UNIT_NAME_BYTES];
+        const char *name;
+        char service[UNIT_NAME_BYTES], hold[UNIT_NAME_BYTES], address[UNIT_NAME_BYTES];
         bool has_address, has_check;
         uint64_t every_ms, grace_ms; /* of the check */
 
         /* Results of a look. */
-        struct service_state state; /* a look sets the phase and the reason */
+        struct service_state state; /* the caller sets the addresses and the faults of the setup */
         bool holds;                 /* the hold is active */
         bool is_changing;           /* look again soon */
         bool wants_check;
@@ -45,7 +47,7 @@ struct supervisor {
         char mark_reason[SERVICE_STATE_BYTES];
 
         /* Memory. Times are 0 for never. */
-        bool was_standby;                          /* at the last look */
+        bool was_standby, was_missing;             /* at the last look */
         uint64_t granted_ms;                       /* when the hold became active */
         uint64_t started_ms;                       /* when the supervisor last started the service */
         uint64_t dpkg_ms;                          /* when dpkg last ran */
@@ -55,8 +57,11 @@ struct supervisor {
         uint64_t restarts;                         /* the sum of NRestarts= */
         uint64_t failures_ms[SUPERVISOR_FAILURES]; /* newest first */
         uint64_t stray_ms;                         /* when it last logged that it stops a unit */
+        uint64_t pause_ms;                         /* before the next restart in place */
+        char failing_part[UNIT_NAME_BYTES];        /* it keeps failing while other parts run; "": none */
+        char unstopped[UNIT_NAME_BYTES];           /* its stop has failed; "": none */
         struct {
-                uint64_t begun_ms, next_ms;
+                uint64_t begun_ms, next_ms, restart_ms;
                 bool has_passed;                  /* since up_ms */
                 unsigned failures;                /* in a row, after the grace */
                 char reason[SERVICE_STATE_BYTES]; /* of the first failure in a row; "": the last one passed */

@@ -10,6 +10,8 @@
 #define ROOT "/org/freedesktop/systemd1"
 #define MANAGER BUS_SYSTEMD ".Manager"
 #define SERVICE "Service."
+#define CONDITION "(sbbsi)"
+#define COMMAND "sasbttttuii"
 
 static void free_message(sd_bus_message **message)
 {
@@ -48,10 +50,39 @@ static int begin_call(struct systemd *systemd, const char *unit, const char *met
 
 static int end_call(struct systemd *systemd, sd_bus_message *call, sd_bus_message **ret_reply)
 {
-        return libsystemd.sd_bus_call(systemd->bus, call, systemd->patience_ms * UINT64_C(1000), NULL, ret_reply);
+        uint64_t now_us = bus_now_us(), end_us = now_us + systemd->patience_ms * UINT64_C(1000);
+
+        if (systemd->end_us != 0)
+                end_us = MIN(end_us, systemd->end_us);
+        if (now_us >= end_us)
+                return -ETIMEDOUT;
+        return libsystemd.sd_bus_call(systemd->bus, call, end_us - now_us, NULL, ret_reply);
 }
 
 /* --- questions --- */
+
+static int print_conditions(sd_bus_message *reply, FILE *file)
+{
+        const char *parameter;
+        int r = libsystemd.sd_bus_message_enter_container(reply, 'a', CONDITION);
+
+        while (r >= 0 && (r = libsystemd.sd_bus_message_read(reply, CONDITION, NULL, NULL, NULL, &parameter, NULL)) > 0)
+                (void)fprintf(file, "%s\n", parameter);
+        return r;
+}
+
+static int print_first_program(sd_bus_message *reply, FILE *file)
+{
+        const char *program = "";
+        int r = libsystemd.sd_bus_message_enter_container(reply, 'a', "(" COMMAND ")");
+
+        if (r > 0)
+                r = libsystemd.sd_bus_message_enter_container(reply, 'r', COMMAND);
+        if (r > 0)
+                r = libsystemd.sd_bus_message_read(reply, "s", &program);
+        (void)fputs(program, file);
+        return r;
+}
 
 static int print_value(sd_bus_message *reply, const char *type, FILE *file)
 {
@@ -60,7 +91,11 @@ static int print_value(sd_bus_message *reply, const char *type, FILE *file)
         uint32_t small = 0;
         int r = 0;
 
-        if (strcmp(type, "t") == 0 || strcmp(type, "u") == 0 || strcmp(type, "b") == 0) {
+        if (strcmp(type, "a" CONDITION) == 0)
+                return print_conditions(reply, file);
+        if (strcmp(type, "a(" COMMAND ")") == 0)
+                return print_first_program(reply, file);
+        if (strchr("tuib", *type)) {
                 r = libsystemd.sd_bus_message_read(reply, type, *type == 't' ? (void *)&large : &small);
                 (void)fprintf(file, "%" PRIu64, large + small);
                 return r;
@@ -181,6 +216,11 @@ void systemd_start(struct systemd *systemd, const char *unit)
 void systemd_stop(struct systemd *systemd, const char *unit)
 {
         call_manager(systemd, "StopUnit", unit, "replace", 0);
+}
+
+void systemd_restart(struct systemd *systemd, const char *unit)
+{
+        call_manager(systemd, "RestartUnit", unit, "fail", 0);
 }
 
 void systemd_reset_failed(struct systemd *systemd, const char *unit)

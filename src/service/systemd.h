@@ -15,6 +15,7 @@
 
 struct systemd {
         uint32_t patience_ms; /* for each answer */
+        uint64_t end_us;      /* of bus_now_us: no call waits beyond it; 0: no such limit */
         int error;            /* 0, or the -errno of the question that got no answer */
         struct sd_bus *bus;
 };
@@ -39,7 +40,8 @@ void systemd_retry(struct systemd *systemd);
 void systemd_done(struct systemd *systemd);
 
 /* Returns a property as text, with a line for each item of a list. The name of a property of services begins with
- * "Service.". Never NULL; the caller frees it. */
+ * "Service.". Conditions gives their parameters, and a list of commands its first program.
+ * Never NULL; the caller frees it. */
 char *systemd_get(struct systemd *systemd, const char *unit, const char *property);
 /* Fills in the units that have a name, all as of one moment. */
 void systemd_get_units(struct systemd *systemd, struct unit *units, size_t count);
@@ -47,6 +49,7 @@ void systemd_get_units(struct systemd *systemd, struct unit *units, size_t count
 /* These do not wait for the job. A start never replaces a job that stops a unit. */
 void systemd_start(struct systemd *systemd, const char *unit);
 void systemd_stop(struct systemd *systemd, const char *unit);
+void systemd_restart(struct systemd *systemd, const char *unit);
 void systemd_reset_failed(struct systemd *systemd, const char *unit);
 void systemd_cancel(struct systemd *systemd, uint32_t job);
 
@@ -64,3 +67,7 @@ uint64_t unit_get_number(struct systemd *systemd, const char *unit, const char *
 /* suffix: such as ".mount". */
 bool unit_is_kind(const char *unit, const char *suffix);
 bool unit_is_off(const struct unit *unit);
+/* The service stays active without a process, and only its stop command undoes its work, as with wg-quick@. */
+bool unit_stops_by_command(struct systemd *systemd, const char *unit);
+/* Such a service had started, and its stop has failed. This lasts until it is reset or started. */
+bool unit_stop_has_failed(struct systemd *systemd, const char *unit);

@@ -33,3 +33,29 @@ bool unit_is_off(const struct unit *unit)
 {
         return unit->phase == UNIT_INACTIVE || unit->phase == UNIT_FAILED;
 }
+
+static bool is_set(struct systemd *systemd, const char *unit, const char *property)
+{
+        _cleanup_free_ char *text = systemd_get(systemd, unit, property);
+
+        return *text;
+}
+
+bool unit_stops_by_command(struct systemd *systemd, const char *unit)
+{
+        return unit_is_kind(unit, ".service") && unit_get_number(systemd, unit, "Service.RemainAfterExit") &&
+               (is_set(systemd, unit, "Service.ExecStop") || is_set(systemd, unit, "Service.ExecStopPost"));
+}
+
+bool unit_stop_has_failed(struct systemd *systemd, const char *unit)
+{
+        if (!unit_has(systemd, unit, "ActiveState", "failed") || !unit_stops_by_command(systemd, unit))
+                return false;
+        /* Its start has failed. */
+        if (unit_get_number(systemd, unit, "ActiveEnterTimestampMonotonic") <
+            unit_get_number(systemd, unit, "InactiveExitTimestampMonotonic"))
+                return false;
+        /* Other types are active while their main process can still fail. */
+        return unit_has(systemd, unit, "Service.Type", "oneshot") ||
+               unit_get_number(systemd, unit, "Service.ExecMainStatus") == 0;
+}

@@ -97,6 +97,11 @@ void systemd_stop(struct systemd *systemd, const char *unit)
         note_action(systemd, "stop", unit);
 }
 
+void systemd_restart(struct systemd *systemd, const char *unit)
+{
+        note_action(systemd, "restart", unit);
+}
+
 void systemd_reset_failed(struct systemd *systemd, const char *unit)
 {
         note_action(systemd, "reset", unit);

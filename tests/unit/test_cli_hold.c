@@ -127,6 +127,26 @@ static const char *unhealthy_client(void)
         return client;
 }
 
+/* No record names a lease, so the heir can renew nothing. */
+TEST(a_reload_that_cannot_renew_the_lease_leaves_the_old_process_alone)
+{
+        pid_t old = fork(), self = getpid();
+        char number[16];
+        int code, status;
+
+        if (old == 0)
+                _exit(pause());
+        (void)snprintf(number, sizeof(number), "%d", (int)old);
+        ck_assert(setenv("MAINPID", number, 1) == 0 && freopen("/dev/null", "w", stderr));
+        hold.bound.unit = "dlock-hold@app.service";
+        hold.systemd = -1;
+        code = hold_inherit(&hold);
+        if (getpid() != self)
+                _exit(0);
+        ck_assert(kill(old, SIGUSR1) == 0 && waitpid(old, &status, 0) == old);
+        ck_assert(code == LEASE_EXIT_UNKNOWN && WTERMSIG(status) == SIGUSR1);
+}
+
 TEST(a_service_that_runs_goes_only_to_a_healthy_host)
 {
         ck_assert(!leaves_for("other", 20000));
@@ -141,6 +161,41 @@ TEST(a_service_that_is_down_goes_to_any_host_after_its_turn)
         /* It has not failed since. */
         write_file("app", "app.service has failed\ndown\n", 10000);
         ck_assert(!leaves_for(unhealthy_client(), 20000));
+}
+
+TEST(a_part_that_has_failed_on_all_hosts_moves_nothing_any_more)
+{
+        write_file("app", "part.service has failed\npart\n", 0);
+        ck_assert(leaves_for("other", 20000) && !leaves_for("ill-other", 20000) && !leaves_for("other", 20000));
+        write_file("app", "app.service has failed\ndown\n", 0);
+        ck_assert(leaves_for("other", 20000));
+}
+
+TEST(a_unit_with_a_stop_command_has_stopped_only_when_systemd_reports_a_success)
+{
+        struct bound_unit *unit;
+
+        write_file("dlock-hold@app.hold", "app\nme 4 1000 500 0\nwg.service - +by-command +no-daemon\n", 0);
+        ck_assert(hold_read_record(&hold));
+        hold_remove_record(&hold);
+        unit = hold.bound.units;
+        ck_assert(bound_first_alive(&hold.bound, false) && !bound_must_kill(unit, true));
+        unit->no_daemon = false;
+        ck_assert(bound_must_kill(unit, true));
+        unit->active = false;
+        ck_assert(!bound_first_alive(&hold.bound, true));
+        unit->stop_failed = true;
+        ck_assert(bound_first_alive(&hold.bound, true));
+        bound_end(&hold.bound);
+}
+
+TEST(a_hold_starts_nothing_if_it_cannot_know_whether_the_service_is_stopped)
+{
+        hold.bound.unit = "dlock-hold@app.service";
+        ck_assert_int_eq(dlock_new(&hold.lease.dlock, "/nowhere", NULL, 0), 0);
+        ck_assert_int_eq(dlock_set_client(hold.lease.dlock, "me"), 0);
+        ck_assert(!hold_may_start(&hold));
+        hold.lease.dlock = dlock_free(hold.lease.dlock);
 }
 
 TEST(only_root_moves_a_service_and_only_from_the_named_holder_to_the_named_waiter)

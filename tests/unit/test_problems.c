@@ -77,3 +77,30 @@ TEST(a_service_that_starts_may_heal_for_five_minutes)
         ck_assert(problems->all[0].may_heal);
         ck_assert(!problems->all[1].may_heal);
 }
+
+TEST(a_failed_stop_on_a_standby_is_a_problem_although_the_service_runs)
+{
+        _cleanup_problems_ struct problems *problems = problems_new();
+        struct service_host holder = { .name = "a", .state.phase = SERVICE_RUNNING }, standby = { .name = "b" };
+        const struct service service = { .name = "app", .holders = { &holder, 1, 1 }, .next = { &standby, 1, 1 } };
+
+        service_state_parse("starting; failed=wg.service; outside=srv.mount", &standby.state);
+        problems_find_service(problems, &service, 0);
+        ck_assert(problems->count == 1 && problems->all->kind == PROBLEM_SERVICE_NOT_STOPPED);
+        ck_assert_str_eq(problems->all->command, "systemctl reset-failed wg.service");
+        ck_assert_ptr_nonnull(strstr(problems->all->sentence, "srv.mount on b is outside"));
+}
+
+TEST(a_break_is_advised_for_a_slow_daemon_but_not_for_a_busy_mount)
+{
+        _cleanup_problems_ struct problems *problems = problems_new();
+        struct service_host holder = { .token = 4 };
+        const struct service service = { .name = "my-app", .lock = "my/app", .holders = { &holder, 1, 1 } };
+
+        service_state_parse("stopping; unit=my-app.service", &holder.state);
+        problems_find_service(problems, &service, 0);
+        service_state_parse("stopping; unit=srv.mount", &holder.state);
+        problems_find_service(problems, &service, 0);
+        ck_assert_str_eq(problems->all[0].command, "dlockctl break --token 4 --reason hangs my/app");
+        ck_assert_str_eq(problems->all[1].command, "dlockctl service");
+}

@@ -36,6 +36,7 @@ static void begin(void)
 static void change(const char *unit, enum unit_phase phase)
 {
         fake_unit(unit)->phase = phase;
+        fake_set(unit, "ActiveState", phase == UNIT_FAILED ? "failed" : "");
         if (phase == UNIT_ACTIVE || unit_is_off(fake_unit(unit)))
                 fake_set_time(unit,
                               phase == UNIT_ACTIVE ? "ActiveEnterTimestampMonotonic"
@@ -95,6 +96,28 @@ TEST(a_standby_stops_what_runs_and_resets_what_has_failed)
         ck_assert_str_eq(fake_actions(), "reset " APP ", stop srv.mount");
 }
 
+TEST(a_standby_reports_a_late_or_failed_stop_but_resets_a_failed_start_and_its_address)
+{
+        fake_set(APP, "Service.RemainAfterExit", "1");
+        fake_set(APP, "Service.ExecStop", "/bin/undo");
+        change(APP, UNIT_ACTIVE);
+        change(APP, UNIT_STOPPING);
+        ck_assert_str_eq(look_after(100), "starting; late=" APP);
+        change(APP, UNIT_FAILED);
+        ck_assert_str_eq(look_after(100), "starting; failed=" APP);
+        ck_assert_str_eq(fake_actions(), "");
+        fake_set_time(APP, "InactiveExitTimestampMonotonic", facts.now_ms);
+        ck_assert_str_eq(look_after(100), "starting; failed=" APP);
+        /* A person resets it, and another start fails. */
+        change(APP, UNIT_INACTIVE);
+        ck_assert_str_eq(look_after(100), "starting");
+        change(APP, UNIT_FAILED);
+        supervisor.has_address = true;
+        change(supervisor.address, UNIT_FAILED);
+        ck_assert_str_eq(look_after(100), "starting");
+        ck_assert_str_eq(fake_actions(), "reset " APP ", reset dlock-address@app.service");
+}
+
 TEST(without_an_answer_of_systemd_nothing_is_stopped)
 {
         get_lock_and_start();
@@ -119,8 +142,9 @@ TEST(a_grant_starts_the_address_the_service_and_the_enabled_members_once)
         ck_assert_str_eq(fake_actions(),
                          "start dlock-address@app.service, start " APP ", start worker.service, start " HOLD);
         change("dlock-address@app.service", UNIT_ACTIVE);
+        change("worker.service", UNIT_ACTIVE);
         change(APP, UNIT_STARTING);
-        ck_assert_str_eq(look_after(3600000), "starting");
+        ck_assert_str_eq(look_after(3600000), "starting; unit=" APP "; reason=it waits for " APP);
         ck_assert_str_eq(fake_actions(), "");
 }
 
@@ -154,7 +178,7 @@ TEST(a_stopped_service_starts_again_after_five_seconds_and_the_journal_names_the
         ck_assert_uint_eq(supervisor.due_ms, facts.now_ms + 1);
         ck_assert_str_eq(look_after(1), "starting");
         ck_assert_str_eq(fake_actions(), START);
-        ck_assert_ptr_nonnull(strstr(journal, "systemctl stop dlock-check@app"));
+        ck_assert_ptr_nonnull(strstr(journal, "dlockctl service stop app"));
 }
 
 TEST(dpkg_keeps_a_service_stopped_for_ten_minutes_but_not_a_failed_one)
@@ -178,7 +202,7 @@ TEST(an_umbrella_does_not_run_without_its_part)
         change(PART, UNIT_ACTIVE);
         ck_assert_str_eq(look_after(100), "running");
         change(PART, UNIT_STOPPING);
-        ck_assert_str_eq(look_after(60000), "stopping; reason=it waits for " PART);
+        ck_assert_str_eq(look_after(60000), "stopping; unit=" PART "; reason=it waits for " PART);
         change(PART, UNIT_FAILED);
         ck_assert_str_eq(look_after(100), "stopped; reason=" PART " has failed");
         /* A oneshot may end. */
@@ -218,6 +242,26 @@ TEST(the_third_restart_by_systemd_makes_the_host_unhealthy)
         ck_assert_int_eq(supervisor.mark, MARK_DOWN);
 }
 
+TEST_LOOP(a_member_that_keeps_failing_takes_the_service_down_only_if_nothing_else_works, 0, 2)
+{
+        bool is_umbrella = _i == 1;
+
+        fake_set(APP, "Service.Type", is_umbrella ? "oneshot" : "notify");
+        get_lock_and_start();
+        fake_set(HOLD, "PropagatesStopTo", APP " " PART);
+        fake_set(PART, "UnitFileState", "enabled");
+        for (int i = 0; i < SUPERVISOR_FAILURES; i++) {
+                change(PART, UNIT_FAILED);
+                (void)look_after(4000);
+                ck_assert_ptr_nonnull(strstr(fake_actions(), "start " PART));
+        }
+        ck_assert_int_eq(supervisor.mark, is_umbrella ? MARK_DOWN : MARK_PART_FAILS);
+        change(PART, UNIT_STARTING);
+        ck_assert_str_eq(look_after(100), is_umbrella ? "starting" : "failing; reason=" PART " keeps failing");
+        change(PART, UNIT_ACTIVE);
+        ck_assert_str_eq(look_after(100), "running");
+}
+
 /* --- the check and the link --- */
 
 TEST(failed_checks_count_after_the_first_success_and_three_make_the_host_unhealthy)
@@ -236,6 +280,26 @@ TEST(failed_checks_count_after_the_first_success_and_three_make_the_host_unhealt
                 ck_assert_int_eq(supervisor.mark, i < 3 ? MARK_KEEP : MARK_UNHEALTHY);
         }
         ck_assert_str_eq(fake_actions(), "");
+}
+
+TEST(a_check_that_keeps_failing_restarts_the_service_after_growing_pauses)
+{
+        static const uint64_t pauses_s[] = { 15, 30, 60, 120, 240, 480, 600, 600 };
+
+        supervisor.has_check = true;
+        supervisor.grace_ms = 0;
+        get_lock_and_start();
+        for (size_t i = 0; i < ARRAY_SIZE(pauses_s); i++) {
+                for (int failures = 0; failures < SUPERVISOR_FAILURES; failures++) {
+                        (void)look_after(5000);
+                        (void)end_check("no");
+                }
+                (void)look_after(pauses_s[i] * 1000 - 1);
+                ck_assert_str_eq(fake_actions(), "");
+                (void)look_after(1);
+                ck_assert_str_eq(fake_actions(), "restart " APP);
+                change(APP, UNIT_ACTIVE);
+        }
 }
 
 TEST(each_start_begins_a_new_grace_and_an_older_check_does_not_count)

@@ -123,6 +123,8 @@ def test_the_card_says_where_each_service_runs_since_when_and_where_it_would_go(
         web.services["drained"] = [host("web4", reason=HOSTILE[0])]
         web.services["services"].append({**service("db", []), "warnings": [HOSTILE[1]],
                                          "holders": [host("web2", state="stopped", reason="dpkg runs")]})
+        web.services["services"].append(service("proxy", [], stopped_by=host("web5", reason="power work")))
+        page.wait_for("#services", "proxy was stopped by root on web5 at ")
         page.wait_for("#services", "db is stopped on web2: dpkg runs")
         page.wait_for("#services", HOSTILE[1])
         page.wait_for("#services", "my-app\n\tweb1\trunning\t3 days\tweb2, web3\u00a0(unhealthy)")

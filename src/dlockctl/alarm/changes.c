@@ -99,6 +99,10 @@ static void describe_end(const struct changes *changes, const struct change *ite
                 text_add(line, MESSAGE_LINE_BYTES, "%s %s", members_label(members, name, label),
                          is_over ? "is connected again" : "is no longer a voter");
                 break;
+        case TOPIC_DISK:
+                text_add(line, MESSAGE_LINE_BYTES, "%s %s", members_label(members, name, label),
+                         is_over ? "has enough free space again" : "is no longer a member");
+                break;
         case TOPIC_JOB:
                 text_add(line, MESSAGE_LINE_BYTES, "%s %s", name, is_over ? "is well again" : "is no longer watched");
                 break;
@@ -158,7 +162,7 @@ static void write_item(const struct changes *changes, const struct change *item,
         text_add(text, MESSAGE_TEXT_BYTES, "%s\n", line);
         if (item->kind == CHANGE_GONE)
                 text_add(text, MESSAGE_TEXT_BYTES, "  It was removed%s. Nobody saw the problem end.\n",
-                         item->told->topic == TOPIC_SERVICE ? ", or its hosts are down" : " or reset");
+                         item->told->topic == TOPIC_SERVICE ? " or stopped, or its hosts are down" : " or reset");
         if (!item->problem)
                 return;
         if (localtime_r(&(time_t){ (time_t)(item->problem->since_wall_ms / 1000) }, &local))

@@ -21,7 +21,7 @@ static const struct folder {
 } folders[] = {
         { "service/", TOPIC_SERVICE, false }, { "voter/", TOPIC_VOTER, false },     { "job/", TOPIC_JOB, false },
         { "user-job/", TOPIC_JOB, true },     { "reboots/", TOPIC_REBOOTS, false }, { "map/", TOPIC_MAP, false },
-        { "maps/", TOPIC_AGREEMENT, false },
+        { "maps/", TOPIC_AGREEMENT, false },  { "disk/", TOPIC_DISK, false },
 };
 
 static void add_row(struct told_list *list, const struct dlock_row *row, const char *rest, const char *here)

@@ -1,21 +1,14 @@
 #include "bound.h"
 
-#include <dirent.h>
 #include <errno.h>
-#include <fcntl.h>
-#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "base/cleanup.h"
-#include "base/os/pidfd.h"
+#include "processes.h"
 #include "service/bus.h"
-
-#define DEPTH_MAX 16
-#define PROCESSES_MAX 4096                   /* killed in one pass */
-#define PASSES_MAX 32
+#include "service/systemd.h"
 
 /* --- a set of units --- */
 
@@ -84,20 +77,19 @@ void bound_end(struct bound *bound)
         *bound = (struct bound){ 0 };
 }
 
-bool bound_add(struct bound *bound, const char *name, const char *cgroup)
+struct bound_unit *bound_add(struct bound *bound, const char *name, const char *cgroup)
 {
         struct bound_unit *units;
 
         if (bound->count == BOUND_UNITS_MAX || !is_name(name) || (*cgroup && !is_path(cgroup)))
-                return false;
+                return NULL;
         units = reallocarray(bound->units, bound->count + 1, sizeof(*units));
         if (!units)
-                return false;
+                return NULL;
         bound->units = units;
         units[bound->count] = (struct bound_unit){ .active = true, .cgroup = *cgroup ? strdup(cgroup) : NULL };
         (void)snprintf(units[bound->count].name, sizeof(units[bound->count].name), "%s", name);
-        bound->count++;
-        return true;
+        return &units[bound->count++];
 }
 
 /* --- systemd --- */
@@ -261,15 +253,53 @@ static int look_at_state(struct look *look, const char *path, bool *ret_active, 
         return 0;
 }
 
+/* A oneshot may have left a daemon behind. systemd gives each command its own session, which tells the two apart. */
+static bool has_no_daemon(struct systemd *systemd, const struct bound_unit *unit, bool had_none)
+{
+        uint64_t command;
+        bool has_none;
+
+        /* Its stop command may begin further sessions. */
+        if (unit->stopping && had_none)
+                return true;
+        if (!unit->stopping && !unit_has(systemd, unit->name, "SubState", "exited"))
+                return had_none && !unit_has(systemd, unit->name, "ActiveState", "activating");
+        do {
+                command = unit_get_number(systemd, unit->name, "Service.ControlPID");
+                has_none = !processes_exist(unit->cgroup, (pid_t)command);
+        } while (!systemd->error && command != unit_get_number(systemd, unit->name, "Service.ControlPID"));
+        return has_none;
+}
+
+static int look_at_stop_command(struct look *look, struct bound_unit *unit)
+{
+        struct bound *bound = look->bound;
+        const struct bound_unit *before = find(bound->units, bound->count, unit->name);
+        struct systemd systemd = { .bus = bound->bus, .patience_ms = bound->patience_ms, .end_us = look->end_us };
+        struct unit shutdown = { .name = "shutdown.target" };
+
+        unit->by_command = unit_stops_by_command(&systemd, unit->name);
+        if (unit->by_command && unit->active)
+                unit->no_daemon = has_no_daemon(&systemd, unit, before && before->no_daemon);
+        else if (unit->by_command)
+                unit->stop_failed = unit_stop_has_failed(&systemd, unit->name);
+        if (unit->stop_failed) {
+                systemd_get_units(&systemd, &shutdown, 1);
+                bound->shuts_down = shutdown.is_start_job;
+        }
+        return systemd.error ? fail(bound, systemd.error, unit->name) : 0;
+}
+
 static int look_at_unit(struct look *look, const char *path, struct bound_unit *unit)
 {
         const char *interface = interface_of(unit->name);
         sd_bus_message *reply;
-        bool stopping;
-        int r = look_at_state(look, path, &unit->active, &stopping);
+        int r = look_at_state(look, path, &unit->active, &unit->stopping);
 
         if (r >= 0 && interface)
                 r = find_cgroup(look, path, interface, unit);
+        if (r >= 0)
+                r = look_at_stop_command(look, unit);
         if (r < 0 || !interface)
                 return r;
         r = get(look, path, interface, strcmp(interface, BUS_SYSTEMD ".Service") == 0 || strcmp(interface, BUS_SYSTEMD ".Scope") == 0 ? "TimeoutStopUSec" : "TimeoutUSec", "t", &reply);
@@ -355,129 +385,79 @@ bool bound_look(struct bound *bound)
         return false;
 }
 
-/* --- cgroups --- */
-
-/* In the hierarchy of systemd, which with cgroups version 1 is one of several. -1: there is no such cgroup. */
-static int open_cgroup(const char *cgroup)
-{
-        static const char *const roots[] = { "/sys/fs/cgroup", "/sys/fs/cgroup/unified", "/sys/fs/cgroup/systemd" };
-        char path[4096 + 64];
-        int fd = -1;
-
-        for (size_t i = 0; fd < 0 && i < ARRAY_SIZE(roots); i++) {
-                (void)snprintf(path, sizeof(path), "%s%s/cgroup.procs", roots[i], cgroup);
-                if (access(path, F_OK) < 0)
-                        continue;
-                (void)snprintf(path, sizeof(path), "%s%s", roots[i], cgroup);
-                fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-        }
-        return fd;
-}
-
-static int compare(const void *one, const void *two)
-{
-        const pid_t *a = one, *b = two;
-
-        return (*a > *b) - (*a < *b);
-}
-
-/* Returns how many; pids is sorted. */
-static size_t list_processes(int directory, pid_t *pids, size_t room)
-{
-        int fd = openat(directory, "cgroup.procs", O_RDONLY | O_CLOEXEC);
-        FILE *file = fd >= 0 ? fdopen(fd, "r") : NULL;
-        size_t count = 0;
-
-        while (file && count < room && fscanf(file, "%d", &pids[count]) == 1)
-                if (pids[count] > 1)                         /* 0: in another pid namespace */
-                        count++;
-        if (file)
-                (void)fclose(file);
-        else if (fd >= 0)
-                (void)close(fd);
-        qsort(pids, count, sizeof(*pids), compare);
-        return count;
-}
-
-/* A number that is listed before and after its pidfd was opened still belongs to the same process. Returns how many were found. */
-static size_t kill_here(int directory)
-{
-        pid_t pids[256], again[PROCESSES_MAX];
-        size_t count = list_processes(directory, pids, ARRAY_SIZE(pids)), found;
-        int fds[256];
-
-        for (size_t i = 0; i < count; i++)
-                fds[i] = pidfd_open(pids[i], 0);
-        found = list_processes(directory, again, PROCESSES_MAX);
-        for (size_t i = 0; i < count; i++) {
-                if (fds[i] < 0)
-                        continue;
-                if (bsearch(&pids[i], again, found, sizeof(*again), compare))
-                        (void)pidfd_send_signal(fds[i], SIGKILL, NULL, 0);
-                (void)close(fds[i]);
-        }
-        return count;
-}
-
-static size_t count_here(int directory)
-{
-        pid_t pid;
-
-        return list_processes(directory, &pid, 1);
-}
-
-/* The sum of what visit returns for this cgroup and all below it. Closes directory. */
-static size_t visit_all(int directory, size_t (*visit)(int directory), int depth)
-{
-        DIR *entries = fdopendir(directory);
-        size_t count = visit(directory);
-
-        if (!entries) {
-                (void)close(directory);
-                return count;
-        }
-        for (struct dirent *entry; (entry = readdir(entries));) {
-                int below;
-
-                if (entry->d_name[0] == '.' || depth == DEPTH_MAX || (entry->d_type != DT_DIR && entry->d_type != DT_UNKNOWN))
-                        continue;
-                below = openat(directory, entry->d_name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-                if (below >= 0)
-                        count += visit_all(below, visit, depth + 1);
-        }
-        (void)closedir(entries);
-        return count;
-}
-
-static size_t visit_unit(const struct bound_unit *unit, size_t (*visit)(int directory))
-{
-        int directory = unit->cgroup ? open_cgroup(unit->cgroup) : -1;
-
-        return directory < 0 ? 0 : visit_all(directory, visit, 0);
-}
+/* --- units that are left --- */
 
 static bool lasts_without_processes(const char *name)
 {
-        const char *suffix = strrchr(name, '.');
+        return unit_is_kind(name, ".mount") || unit_is_kind(name, ".swap");
+}
 
-        return suffix && (strcmp(suffix, ".mount") == 0 || strcmp(suffix, ".swap") == 0);
+static bool is_address(const struct bound_unit *unit)
+{
+        return strncmp(unit->name, "dlock-address@", strlen("dlock-address@")) == 0;
+}
+
+static bool is_alive(const struct bound_unit *unit, bool looked)
+{
+        if (processes_exist(unit->cgroup, 0))
+                return true;
+        if (looked)
+                return unit->active || unit->stop_failed;
+        return unit->by_command || lasts_without_processes(unit->name);
 }
 
 const struct bound_unit *bound_first_alive(const struct bound *bound, bool looked)
 {
+        const struct bound_unit *found = NULL;
+
         for (size_t i = 0; i < bound->count; i++) {
                 const struct bound_unit *unit = bound->units + i;
 
-                if (visit_unit(unit, count_here) > 0 || (unit->active && (looked || lasts_without_processes(unit->name))))
+                if (!is_alive(unit, looked))
+                        continue;
+                if (unit->stopping)
                         return unit;
+                /* The address stops last. */
+                if (!found || is_address(found))
+                        found = unit;
         }
-        return NULL;
+        return found;
 }
 
-void bound_kill(const struct bound *bound, bool all)
+bool bound_only_commands_left(const struct bound *bound)
 {
-        for (size_t i = 0; i < bound->count; i++)
-                if (all || !bound->units[i].active)
-                        for (int pass = 0; pass < PASSES_MAX && visit_unit(bound->units + i, kill_here) > 0;)
-                                pass++;
+        for (size_t i = 0; i < bound->count; i++) {
+                const struct bound_unit *unit = bound->units + i;
+
+                if (!unit->no_daemon && (unit->active || processes_exist(unit->cgroup, 0)))
+                        return false;
+        }
+        return true;
+}
+
+/* SIGKILL would leave the addresses until their lifetime ends. After a break, another host has them before that. */
+static void end_address(struct bound *bound, const struct bound_unit *unit)
+{
+        if (!bound->address_ends)
+                processes_terminate(unit->cgroup);
+        bound->address_ends = true;
+}
+
+bool bound_must_kill(const struct bound_unit *unit, bool all)
+{
+        return !unit->no_daemon && (all || !unit->active);
+}
+
+void bound_kill(struct bound *bound, bool all)
+{
+        for (size_t i = 0; i < bound->count; i++) {
+                const struct bound_unit *unit = bound->units + i;
+
+                if (!bound_must_kill(unit, all))
+                        continue;
+                if (!is_address(unit))
+                        processes_kill(unit->cgroup);
+                else if (all)
+                        end_address(bound, unit);
+        }
 }

@@ -16,6 +16,10 @@ struct bound_unit {
         char *cgroup;     /* path below the root of cgroups; NULL: the unit has no processes */
         uint64_t stop_us; /* TimeoutStopSec=; UINT64_MAX: infinity; 0: the unit has none */
         bool active;      /* or starting or stopping, at the last look */
+        bool stopping;    /* its stop has begun */
+        bool by_command;  /* as unit_stops_by_command: it has stopped only when systemd says so */
+        bool no_daemon;   /* such a unit has started, and has no process but its stop command */
+        bool stop_failed; /* as unit_stop_has_failed */
         bool loose;       /* stops if somebody stops the main unit, but not if the main unit fails */
         bool told;        /* its problem was logged; bound_look keeps this flag */
 };
@@ -24,7 +28,9 @@ struct bound {
         const char *unit; /* the main unit */
         struct bound_unit *units;
         size_t count;
-        bool stopping; /* systemd stops the main unit, and starts no bound unit any more */
+        bool stopping;     /* systemd stops the main unit, and starts no bound unit any more */
+        bool shuts_down;   /* the host does; known only if a stop has failed */
+        bool address_ends; /* dlock-address@ has had its signal */
         uint32_t patience_ms;
         struct sd_bus *bus;
         char problem[256]; /* why the last look failed */
@@ -37,11 +43,15 @@ void bound_end(struct bound *bound);
 /* Asks systemd for the bound units and their states. False: no answer in time. Then problem says why, and the units are
  * as before. */
 bool bound_look(struct bound *bound);
-/* Adds a unit from a record, as active. False: an invalid name or cgroup, or too many units. */
-bool bound_add(struct bound *bound, const char *name, const char *cgroup);
+/* Adds a unit from a record, as active. NULL: an invalid name or cgroup, or too many units. */
+struct bound_unit *bound_add(struct bound *bound, const char *name, const char *cgroup);
 
-/* The first unit that is active or has processes. looked: the states are fresh; if not, only mounts count as active.
- * NULL: all units have ended. */
+/* The unit that the hold must wait for, preferably one whose stop has begun or failed. NULL: all units have stopped.
+ * looked: the states are fresh. If not, a unit that lasts without processes counts as alive. */
 const struct bound_unit *bound_first_alive(const struct bound *bound, bool looked);
-/* Sends SIGKILL to the processes of all units, or only to those that inactive units have left behind. */
-void bound_kill(const struct bound *bound, bool all);
+/* After a look: nothing is left but stop commands that have not ended, or have failed. */
+bool bound_only_commands_left(const struct bound *bound);
+/* Ends the processes of all units, or only those that inactive units have left behind. It spares units without a
+ * daemon (V9). */
+void bound_kill(struct bound *bound, bool all);
+bool bound_must_kill(const struct bound_unit *unit, bool all);

@@ -90,7 +90,7 @@ static void warn_of_slow(const struct hold *hold, const struct bound_unit *unit)
 {
         char stop[48], grace[48];
 
-        if (unit->stop_us / 1000 > hold->times.grace_ms)
+        if (!unit->by_command && unit->stop_us / 1000 > hold->times.grace_ms)
                 (void)tool_fail_explained(0, MESSAGE_UNIT_SETTINGS, "%s has TimeoutStopSec=%s, but is killed %s after the lock is lost", unit->name,
                                 unit->stop_us == UINT64_MAX ? "infinity" : tool_duration(unit->stop_us / 1000, stop), tool_duration(hold->times.grace_ms, grace));
 }
@@ -163,6 +163,8 @@ static void take_state(struct hold *hold, enum dlock_hold_state *state)
 
 static void look(struct hold *hold)
 {
+        /* Somebody may have deleted it. */
+        (void)hold_open_gate(hold);
         if (!bound_look(&hold->bound))
                 return;
         (void)hold_write_record(hold);
@@ -180,14 +182,20 @@ static void keep(struct hold *hold)
                 uint64_t now_ms = clock_boottime_ms(), lost_ms = hold->record.deadline_ms - hold->record.margin_ms - hold->times.grace_ms, next_ms;
 
                 take_state(hold, &state);
-                if (hold->lost || hold->stopped_by || hold->leaves)
+                if (hold->lost || hold->stopped_by || hold->leaves || hold->stop.is_on)
                         return;
                 if (now_ms >= marks_ms) {
+                        enum service_phase before = hold->service.phase;
+
                         (void)hold_read_marks(hold);
+                        /* The record must say at once which of the started units have a daemon. */
+                        if (hold->service.phase != before)
+                                look_ms = now_ms;
                         hold_tell_state(hold);
                         marks_ms = now_ms + (hold->service.phase == SERVICE_STARTING ? STARTING_MS : HOLD_MARKS_MS);
                 }
                 if (now_ms >= successor_ms) {
+                        hold_ask_for_stop(hold);
                         hold_ask_for_successor(hold);
                         successor_ms = now_ms + SUCCESSOR_MS;
                 }
@@ -222,27 +230,38 @@ static void wait_at_end(struct hold *hold)
 }
 
 /* True if all bound units have ended and systemd starts no others. If systemd does not answer, only the first part counts. */
-static bool is_over(struct hold *hold, bool looked, const char **ret_who)
+static bool is_over(const struct hold *hold, bool looked, const struct bound_unit *alive)
 {
-        const struct bound_unit *unit = bound_first_alive(&hold->bound, looked);
-
-        *ret_who = unit ? unit->name : "a unit that is bound to it";
-        return !unit && (!looked || !hold->bound.unit || hold->bound.stopping);
+        return !alive && (!looked || !hold->bound.unit || hold->bound.stopping);
 }
 
-/* While the lease can be renewed, systemd stops the units in its own time. Returns when all of them have ended, and prints a message if that is
- * after the deadline. */
-static void see_off(struct hold *hold)
+/* A stop command has failed or is late, and waiting protects nothing any more. The next process of this unit tells the cluster of it (V10). */
+static bool may_abandon(struct hold *hold, bool has_expired)
+{
+        const struct dlock_request holders = { .operation = DLOCK_OP_SHOW, .lock = hold->record.lock, .timeout_ms = SUCCESSOR_MS };
+
+        if (!hold->bound.stopping || !bound_only_commands_left(&hold->bound))
+                return false;
+        /* "break --now" takes the lock away before its deadline. */
+        if (hold->lost)
+                (void)dlock_submit(hold->lease.dlock, &holders);
+        return has_expired || hold->bound.shuts_down;
+}
+
+/* While the lease can be renewed, systemd stops the units in its own time. True: all of them have stopped. It prints a message if that is after the
+ * deadline. False: a stop command has failed or is late, so the lock must not be released. */
+static bool see_off(struct hold *hold)
 {
         uint64_t kill_ms = UINT64_MAX;
-        const char *who;
-        bool told = false;
+        bool told = false, told_of_failure = false;
 
         /* After a pause of the host, another one may run the service already. So this does not wait for systemd. */
         if (clock_boottime_ms() >= last_moment_ms(hold))
                 bound_kill(&hold->bound, true);
         for (;;) {
-                bool looked = bound_look(&hold->bound);
+                bool looked = bound_look(&hold->bound), has_expired;
+                const struct bound_unit *alive;
+                const char *who;
 
                 record_deadline(hold);
                 if (hold->hold && !hold->lost)
@@ -251,13 +270,22 @@ static void see_off(struct hold *hold)
                 if (hold->lost)
                         kill_ms = MIN(kill_ms, clock_boottime_ms() + hold->times.grace_ms);
                 bound_kill(&hold->bound, clock_boottime_ms() >= MIN(kill_ms, last_moment_ms(hold)));
-                if (is_over(hold, looked, &who))
-                        return;
-                if (!told && clock_boottime_ms() >= last_moment_ms(hold) + hold->record.margin_ms) {
+                alive = bound_first_alive(&hold->bound, looked);
+                if (is_over(hold, looked, alive))
+                        return true;
+                who = alive ? alive->name : "a unit that is bound to it";
+                has_expired = hold->is_gone || clock_boottime_ms() >= last_moment_ms(hold) + hold->record.margin_ms;
+                if (!told_of_failure && alive && alive->stop_failed) {
+                        (void)tool_fail(0, "%s has failed to stop: undo its work, and then run \"systemctl reset-failed %s\"", who, who);
+                        told_of_failure = true;
+                }
+                if (!told && has_expired) {
                         (void)tool_fail_explained(0, MESSAGE_PROCESSES_LEFT, "%s: the lock has expired, but %s still runs", hold->label, who);
                         told = true;
                 }
-                hold_tell_stopping(hold, who);
+                if (looked && may_abandon(hold, has_expired))
+                        return false;
+                hold_tell_stopping(hold, alive);
                 /* Again, because systemd may have dropped the first one. */
                 (void)notify(hold->systemd, "STOPPING=1\nEXTEND_TIMEOUT_USEC=10000000\nSTATUS=%s %s until %s is stopped", hold->lost ? "has lost" : "keeps", hold->label, who);
                 wait_at_end(hold);
@@ -285,18 +313,31 @@ static bool return_lock(struct hold *hold)
         return done || hold->lost;
 }
 
+/* False: the lock was not lost, but was not released either. */
+static bool stop_and_release(struct hold *hold)
+{
+        if (see_off(hold))
+                return return_lock(hold);
+        hold_remove_record(hold);
+        return hold->lost;
+}
+
 /* --- the command --- */
 
-static int hold_it(struct hold *hold)
+static int acquire_lock(struct hold *hold)
 {
-        int code;
-
         /* systemd calls --finish before it starts the service again. So a record that still exists belongs to a --finish that was killed. */
         hold_close_gate(hold);
         if (hold->options->unit)
                 hold_remove_record(hold);
         hold_former_begin(hold);
-        code = hold_get(hold);
+        return hold_get(hold);
+}
+
+static int hold_it(struct hold *hold)
+{
+        int code = hold->options->inherit ? hold_inherit(hold) : acquire_lock(hold);
+
         if (code >= 0)
                 return code;
         tell(hold, true);
@@ -308,11 +349,12 @@ static int hold_it(struct hold *hold)
         (void)notify(hold->systemd, "STOPPING=1");
         if (hold->lost)
                 (void)tool_fail_explained(0, MESSAGE_LOCK_LOST, "%s was lost: %s", hold->label, *hold->reason ? hold->reason : "its lease was not renewed in time");
+        else if (hold->stop.is_on)
+                (void)tool_fail(0, "%s: " HOLD_STOPPED, hold->label);
         else if (hold->leaves)
                 (void)tool_fail(0, "%s goes to another host, because %s", hold->label,
                                 hold_tell_standing(hold, (char[HOLD_STANDING_BYTES]){ 0 }));
-        see_off(hold);
-        code = return_lock(hold) ? 0 : LEASE_EXIT_UNKNOWN;
+        code = stop_and_release(hold) ? 0 : LEASE_EXIT_UNKNOWN;
         /* Else a message has already said what happened. */
         if (hold->tool->json || (code == 0 && !hold->lost))
                 tell(hold, false);
@@ -332,8 +374,7 @@ static int finish(struct hold *hold)
         if (hold->timer >= 0)
                 (void)tool_make_handle(hold->tool, hold->record.client, &hold->lease.dlock, text, sizeof(text));
         (void)hold_read_marks(hold);
-        see_off(hold);
-        (void)return_lock(hold);
+        (void)stop_and_release(hold);
         return 0;
 }
 
@@ -425,6 +466,8 @@ static const struct command_option option_table[] = {
                .complete = complete_units),
         OPTION({ "finish", VALUE_FLAG, VALUE_IN(struct hold_options, finish) },
                .help = "for ExecStopPost=: stop the bound units and release the lock after this command was killed"),
+        OPTION({ "inherit", VALUE_FLAG, VALUE_IN(struct hold_options, inherit) },
+               .help = "for ExecReload=: take the lease over from the main process, and replace it", .since = 3),
         OPTION(TOOL_QUIET, .help = "do not tell who holds the lock"),
 };
 

@@ -3,7 +3,8 @@
  * hold_get.c waits for the lock, and hold.c renews it. When the lock is lost, bound.c finds the bound units and ends
  * their processes in time. hold_record.c keeps a record, from which ExecStopPost= does the same for a killed hold.
  * It also has the gate. hold_move.c decides when the hold gives the lock up to another host. hold_state.c tells the
- * cluster what the service does. hold_former.c releases a lock that the unit lost without a majority. */
+ * cluster what the service does. hold_former.c releases a lock that the unit lost without a majority.
+ * hold_stop.c obeys "dlockctl service stop". hold_inherit.c takes the lease over after an upgrade. */
 #pragma once
 
 #include "bound.h"
@@ -29,7 +30,7 @@ struct hold_record {
 struct hold_options {
         struct terms terms;
         const char *unit;
-        bool finish;
+        bool finish, inherit;
 };
 
 struct hold {
@@ -45,6 +46,7 @@ struct hold {
         int stopped_by; /* a signal; 0: none yet */
         bool hopeless;  /* the request itself is invalid, such as by a wrong name */
         bool lost;
+        bool is_gone;                 /* the cluster no longer lists it as a holder */
         uint64_t pinged_ms;           /* when it last fed the watchdog */
         char label[TERMS_LABEL_SIZE]; /* of the locks, for people */
         char reason[512];             /* why it was lost */
@@ -58,6 +60,13 @@ struct hold {
         uint64_t granted_ms;               /* 0: it waits */
         char chosen[DLOCK_CLIENT_MAX + 1]; /* the waiter that a move wants in its place; "": none */
         bool was_chosen;                   /* by a move, so an older mark does not count */
+        bool all_have_tried;               /* a part fails here, and the other hosts were all unhealthy too */
+
+        struct {
+                bool is_on;        /* "dlockctl service stop" */
+                bool was_here;     /* this host ran the service until then */
+                uint64_t until_ms; /* after "service start", it leaves the lock to that host until then */
+        } stop;
 
         struct service_state service;          /* as the supervisor last wrote it */
         bool is_supervised;                    /* the service has a supervisor, which may be stopped */
@@ -77,6 +86,8 @@ struct hold {
 
 /* -1: acquired, with record.token and hold set. Else the exit status, after a message. */
 int hold_get(struct hold *hold);
+/* Sets hold, from a yes to a preempt or a renewal. 0 or -errno. */
+int hold_begin_renewals(struct hold *hold, const struct dlock_answer *answer);
 /* For struct lease, whose data is a struct hold. */
 void hold_pause(struct lease *lease, int timeout_ms);
 /* Gives the hold a new client id, and a handle for it. 0, or the exit status after a message. */
@@ -101,8 +112,25 @@ void hold_hear(struct hold *hold, const struct dlock_answer *answer);
 const char *hold_first_state(const struct hold *hold, char text[SERVICE_STATE_BYTES]);
 /* These send the state if it has changed, and do not wait. */
 void hold_tell_state(struct hold *hold);
-void hold_tell_stopping(struct hold *hold, const char *unit);
+void hold_tell_stopping(struct hold *hold, const struct bound_unit *unit);
 void hold_hear_of_state(struct hold *hold, const struct dlock_answer *answer);
+
+/* --- hold_stop.c --- */
+
+#define HOLD_STOPPED "\"dlockctl service stop\" has stopped the service"
+/* Before it enters the queue. */
+bool hold_may_wait(struct hold *hold);
+/* After the grant. False also if the node does not answer. */
+bool hold_may_start(struct hold *hold);
+/* While it holds the lock. It does not wait for the answer. */
+void hold_ask_for_stop(struct hold *hold);
+/* Sets stop. False: the answer says nothing about it. */
+bool hold_hear_of_stop(struct hold *hold, const struct dlock_answer *answer);
+
+/* --- hold_inherit.c --- */
+
+/* Forks. -1: this process is now the main process of the unit, and renews the lease. Else the exit status. */
+int hold_inherit(struct hold *hold);
 
 /* --- hold_former.c --- */
 
@@ -124,6 +152,7 @@ void hold_remove_former(const struct hold *hold);
 /* The units of the group can start only while the gate is open. False: failed, after a message. */
 bool hold_open_gate(const struct hold *hold);
 void hold_close_gate(const struct hold *hold);
+bool hold_gate_is_open(const struct hold *hold);
 
 /* --- hold.c --- */
 

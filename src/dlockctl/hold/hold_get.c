@@ -73,6 +73,12 @@ static void report_failure(struct hold *hold)
         tell_systemd(hold);
 }
 
+int hold_begin_renewals(struct hold *hold, const struct dlock_answer *answer)
+{
+        return dlock_hold_new(&hold->hold, hold->lease.dlock, answer, hold->times.grace_ms + hold->times.margin_ms,
+                              NULL, NULL);
+}
+
 /* -1: from now on the lease is renewed. Else the exit status. */
 static int handle_grant(struct hold *hold, const struct dlock_answer *answer)
 {
@@ -81,10 +87,9 @@ static int handle_grant(struct hold *hold, const struct dlock_answer *answer)
 
         hold->record.token = answer->token;
         hold->record.session = hold->options->terms.extra_lock_count > 0 ? answer->session : 0;
-        if (dlock_hold_new(&hold->hold, hold->lease.dlock, answer, hold->times.grace_ms + hold->times.margin_ms, NULL,
-                           NULL) < 0) {
+        if (hold_begin_renewals(hold, answer) < 0) {
                 code = tool_fail(LEASE_EXIT_FAILED, "%s", dlock_get_error(hold->lease.dlock));
-        } else if (hold_passes_on(hold)) {
+        } else if (!hold_may_start(hold) || hold_passes_on(hold)) {
                 code = LEASE_EXIT_HELD;
         } else {
                 hold->record.deadline_ms = dlock_hold_get_deadline(hold->hold);
@@ -122,6 +127,9 @@ static int try_once(struct hold *hold, uint64_t end_ms)
         if (hold->standing == HOLD_DRAINED) {
                 lease->code = LEASE_EXIT_HELD;
                 (void)hold_tell_standing(hold, lease->text);
+        } else if (!hold_may_wait(hold)) {
+                lease->code = LEASE_EXIT_HELD;
+                (void)strcpy(lease->text, HOLD_STOPPED);
         } else if (bound_look(&hold->bound)) {
                 r = lease_get(lease, wait_ms, &answer);
         } else {

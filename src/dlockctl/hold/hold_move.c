@@ -3,7 +3,8 @@
  *   the host is    while it waits                  while it holds the lock, it gives it up if
  *   drained        it stays out of the queue       another hold is next, or shares the lock
  *   unhealthy      its client id begins with ill-  the hold of a healthy host is next; or any hold, if the service is
- *                                                  down here, and has had its time
+ *                                                  down here, and has had its time. A part that has failed on
+ *                                                  all hosts moves nothing any more
  *   any                                            "dlockctl service move" has chosen a hold that waits
  *
  * The cluster knows nothing of this, and grants the lock in the order of the queue. So a hold that gets the lock looks
@@ -39,7 +40,7 @@ static bool read_state(struct hold *hold)
         runs = *state.addresses;
         if (!runs) {
                 (void)strcpy(state.addresses, hold->service.addresses);
-                (void)strcpy(state.outside, hold->service.outside);
+                (void)memcpy(state.faults[FAULT_OUTSIDE], hold->service.faults[FAULT_OUTSIDE], SERVICE_STATE_BYTES);
         }
         hold->service = state;
         hold->was_watched = hold->was_watched || (runs && hold->granted_ms != 0);
@@ -49,6 +50,11 @@ static bool read_state(struct hold *hold)
 static bool is_mark_new(const struct hold *hold)
 {
         return hold->granted_ms != 0 && hold->mark.age_ms < clock_boottime_ms() - hold->granted_ms;
+}
+
+static bool has_failing_part(const struct hold *hold)
+{
+        return hold->standing == HOLD_UNHEALTHY && hold->mark.is_of_part && is_mark_new(hold);
 }
 
 bool hold_read_marks(struct hold *hold)
@@ -71,6 +77,8 @@ bool hold_read_marks(struct hold *hold)
 
                 hold->standing = is_unhealthy ? HOLD_UNHEALTHY : HOLD_HEALTHY;
         }
+        if (!has_failing_part(hold))
+                hold->all_have_tried = false;
         return hold->standing != before || strcmp(hold_first_state(hold, first), hold->first_state) != 0;
 }
 
@@ -95,7 +103,7 @@ static bool is_down(const struct hold *hold)
 static bool wants_to_leave(const struct hold *hold)
 {
         return hold->standing == HOLD_DRAINED || is_down(hold) ||
-               (hold->standing == HOLD_UNHEALTHY && clock_boottime_ms() >= hold->stay_ms);
+               (hold->standing == HOLD_UNHEALTHY && !hold->all_have_tried && clock_boottime_ms() >= hold->stay_ms);
 }
 
 /* --- the other hosts --- */
@@ -116,6 +124,14 @@ static bool is_shared_with_hold(const struct hold *hold, const struct dlock_answ
         return false;
 }
 
+static bool lacks_hold(const struct hold *hold, const struct dlock_answer *holders)
+{
+        for (size_t i = 0; i < holders->count; i++)
+                if (holders->rows[i].token == hold->record.token)
+                        return false;
+        return holders->outcome == DLOCK_NO || (holders->outcome == DLOCK_YES && !holders->more);
+}
+
 static bool has_better_host(const struct hold *hold, const struct dlock_answer *queue)
 {
         if (*hold->chosen && services_can_reach(queue, hold->chosen))
@@ -132,10 +148,15 @@ void hold_hear(struct hold *hold, const struct dlock_answer *answer)
 
         if (answer->operation == DLOCK_OP_QUEUE && has_better_host(hold, answer))
                 hold->leaves = true;
-        if (answer->operation != DLOCK_OP_SHOW)
+        /* Their marks end after ten minutes, and each new round would interrupt the parts that work. */
+        if (answer->operation == DLOCK_OP_QUEUE && !hold->leaves && has_failing_part(hold) &&
+            services_has_successor(answer, false) && !services_has_successor(answer, true))
+                hold->all_have_tried = true;
+        if (answer->operation != DLOCK_OP_SHOW || hold_hear_of_stop(hold, answer))
                 return;
         if (strcmp(answer->lock, hold->record.lock) == 0) {
                 hold->leaves = hold->leaves || (hold->standing == HOLD_DRAINED && is_shared_with_hold(hold, answer));
+                hold->is_gone = lacks_hold(hold, answer);
                 return;
         }
         *hold->chosen = 0;

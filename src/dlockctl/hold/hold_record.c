@@ -10,6 +10,9 @@
 #include "hold.h"
 
 #define RECORD_PATH_BYTES 4096
+/* Flags in the line of a unit. */
+#define BY_COMMAND " +by-command"
+#define NO_DAEMON " +no-daemon"
 
 /* Where a record may be, in the order of the search. This version writes only the first. Holds of version 1.0.0 may
  * still use the others. */
@@ -55,9 +58,12 @@ static bool write_all(const struct hold *hold, FILE *file)
 
         (void)fprintf(file, "%s\n%s %" PRIu64 " %" PRIu64 " %" PRIu64 " %" PRIu64 "\n", record->lock, record->client,
                       record->token, record->deadline_ms, record->margin_ms, record->session);
-        for (size_t i = 0; i < hold->bound.count; i++)
-                (void)fprintf(file, "%s %s\n", hold->bound.units[i].name,
-                              hold->bound.units[i].cgroup ? hold->bound.units[i].cgroup : "-");
+        for (size_t i = 0; i < hold->bound.count; i++) {
+                const struct bound_unit *unit = &hold->bound.units[i];
+
+                (void)fprintf(file, "%s %s%s%s\n", unit->name, unit->cgroup ? unit->cgroup : "-",
+                              unit->by_command ? BY_COMMAND : "", unit->no_daemon ? NO_DAEMON : "");
+        }
         return !ferror(file);
 }
 
@@ -119,9 +125,22 @@ static void adopt_record(const struct hold *hold)
                         return;
 }
 
+static void read_unit(struct bound *bound, const char *line)
+{
+        char name[BOUND_NAME_MAX + 1], cgroup[4096];
+        struct bound_unit *unit = NULL;
+
+        if (sscanf(line, "%255s %4095s", name, cgroup) == 2)
+                unit = bound_add(bound, name, strcmp(cgroup, "-") == 0 ? "" : cgroup);
+        if (!unit)
+                return;
+        unit->by_command = strstr(line, BY_COMMAND);
+        unit->no_daemon = strstr(line, NO_DAEMON);
+}
+
 bool hold_read_record(struct hold *hold)
 {
-        char path[RECORD_PATH_BYTES], line[8192], name[BOUND_NAME_MAX + 1], cgroup[4096];
+        char path[RECORD_PATH_BYTES], line[8192];
         FILE *file;
         bool done;
 
@@ -131,8 +150,7 @@ bool hold_read_record(struct hold *hold)
                 return false;
         done = read_head(file, &hold->record);
         while (done && fgets(line, sizeof(line), file))
-                if (sscanf(line, "%255s %4095s", name, cgroup) == 2)
-                        (void)bound_add(&hold->bound, name, strcmp(cgroup, "-") == 0 ? "" : cgroup);
+                read_unit(&hold->bound, line);
         (void)fclose(file);
         if (!done)
                 (void)tool_fail(0, "%s is damaged: expected a record of dlockctl hold", path);
@@ -196,4 +214,11 @@ void hold_close_gate(const struct hold *hold)
 
         if (make_unit_path(hold, "gate", gate))
                 (void)unlink(gate);
+}
+
+bool hold_gate_is_open(const struct hold *hold)
+{
+        char gate[RECORD_PATH_BYTES];
+
+        return make_unit_path(hold, "gate", gate) && access(gate, F_OK) == 0;
 }

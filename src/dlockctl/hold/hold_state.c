@@ -17,7 +17,7 @@ const char *hold_first_state(const struct hold *hold, char text[SERVICE_STATE_BY
 
         *text = 0;
         state.phase = SERVICE_STARTING;
-        *state.reason = 0;
+        *state.reason = *state.awaited = 0;
         return hold->is_supervised ? service_state_format(&state, text) : text;
 }
 
@@ -44,19 +44,21 @@ void hold_tell_state(struct hold *hold)
 
         if (!hold->is_supervised && !*hold->told)
                 return;
-        if (hold->is_supervised && !hold->was_watched && !bound_first_alive(&hold->bound, false)) {
+        if (hold->is_supervised && !hold->was_watched && !bound_first_alive(&hold->bound, true)) {
                 state.phase = SERVICE_STOPPED;
                 (void)strcpy(state.reason, "its supervisor does not run");
         }
         send_state(hold, &state);
 }
 
-void hold_tell_stopping(struct hold *hold, const char *unit)
+void hold_tell_stopping(struct hold *hold, const struct bound_unit *unit)
 {
         struct service_state state = hold->service;
 
         state.phase = SERVICE_STOPPING;
-        (void)snprintf(state.reason, sizeof(state.reason), "it waits for %.120s", unit);
+        service_state_await(&state, unit ? unit->name : "systemd");
+        if (unit && unit->stop_failed)
+                service_state_set_fault(&state, FAULT_STOP_FAILED, unit->name);
         if (hold->options->unit)
                 send_state(hold, &state);
 }

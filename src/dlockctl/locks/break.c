@@ -7,6 +7,7 @@
 #include "dlockctl/suggest.h"
 #include "locks.h"
 #include "report/requests.h"
+#include "report/services.h"
 
 struct options {
         const char *reason;
@@ -91,14 +92,40 @@ static void print_broken(const struct tool *tool, uint64_t token, const char *lo
         }
 }
 
+/* The service redis-server has the lock redis/server. */
+static bool find_service_lock(const struct tool *tool, const char *name, char ret_lock[DLOCK_NAME_MAX + 1])
+{
+        const struct dlock_request show = { .operation = DLOCK_OP_SHOW, .lock = ret_lock };
+        struct dlock_answer answer;
+        char *suffix;
+
+        if (!services_lock_of(name, ret_lock))
+                return false;
+        suffix = strrchr(ret_lock, '.');
+        if (suffix && strcmp(suffix, ".service") == 0)
+                *suffix = 0;
+        return strcmp(ret_lock, name) != 0 && dlock_ask(tool->dlock, &show, &answer) >= 0 && answer.count > 0 &&
+               services_looks_like_hold(answer.rows);
+}
+
 static void print_answer(const struct tool *tool, uint64_t token, const char *lock, const struct dlock_answer *answer)
 {
+        const struct options *options = tool->options;
+        char meant[DLOCK_NAME_MAX + 1];
+
         if (answer->outcome == DLOCK_YES) {
                 print_broken(tool, token, lock);
                 return;
         }
         tool_print(stdout, lock);
-        (void)printf(": not broken, %s\n", answer->owner ? "it is held under another token" : "nobody owns it");
+        if (answer->owner) {
+                (void)printf(": not broken, it is held under another token\n");
+        } else if (find_service_lock(tool, lock, meant)) {
+                (void)printf(": not broken, that is a service. Its lock has another name:\n  dlockctl break");
+                suggest_print_arguments(tool->servers, (const char *[]){ "--reason", options->reason, NULL }, meant);
+        } else {
+                (void)printf(": not broken, nobody owns it\n");
+        }
 }
 
 static void put_answer(const struct tool *tool, uint64_t token, const char *lock, const struct dlock_answer *answer)

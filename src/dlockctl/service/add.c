@@ -26,9 +26,10 @@ struct add {
         struct systemd systemd;
         struct group group;
         struct drop_ins gated;                 /* of the group */
+        struct drop_ins parts;                 /* those of them that start after the address, besides the service */
         char texts[PARTS][SERVICE_TEXT_BYTES]; /* of the drop-ins; "": none. The group has that of the service */
         struct view view;
-        bool is_drained, ran;
+        bool is_drained, is_stopped, ran;
 };
 
 /* --- the group --- */
@@ -48,6 +49,8 @@ static int find_group(struct add *add)
         for (size_t i = 0; i < group->count; i++) {
                 group_find_gated(&add->systemd, group, group->members[i], unit);
                 drop_ins_add(&add->gated, unit);
+                if (i > 0 && group_is_program(&add->systemd, group, group->members[i]))
+                        drop_ins_add(&add->parts, unit);
         }
         if (add->systemd.error)
                 return tool_fail(EXIT_USAGE, "cannot find the units of %s: systemd does not answer: %s",
@@ -66,7 +69,7 @@ static const char *find_running(struct add *add)
                 (void)strcpy(unit.name, add->group.members[i]);
                 systemd_retry(&add->systemd);
                 systemd_get_units(&add->systemd, &unit, 1);
-                if (!unit_is_off(&unit))
+                if (!unit_is_off(&unit) || unit_stop_has_failed(&add->systemd, unit.name))
                         return add->group.members[i];
         }
         return NULL;
@@ -78,12 +81,12 @@ static int check_lock(struct add *add)
         const struct setup *setup = add->setup;
         const struct dlock_request show = { .operation = DLOCK_OP_SHOW, .lock = setup->lock, .consistent = true };
         struct dlock_answer answer;
-        int code = view_open(add->tool, &add->view);
+        int code = view_open_one(add->tool, setup, &add->view);
 
         if (code)
                 return code;
         add->ran = find_running(add);
-        services_add(add->view.services, setup->name, setup->lock);
+        add->is_stopped = service_is_stopped(add->tool, setup);
         code = tool_request(add->tool, &show, &answer);
         if (code > EXIT_NO)
                 return code;
@@ -96,6 +99,12 @@ static int check_lock(struct add *add)
                                  "%s would stop, because another client holds the lock %s: "
                                  "\"dlockctl show %s\" names it",
                                  setup->name, setup->lock, setup->lock);
+        if (add->is_stopped)
+                return tool_fail(
+                        EXIT_NO,
+                        "%s would stop, because it must stay off on all hosts: run \"dlockctl service start %s\", "
+                        "or stop it here first",
+                        setup->name, setup->name);
         if (add->is_drained)
                 return tool_fail(EXIT_NO,
                                  "%s would stop, because this host is drained: run \"dlockctl undrain\", or "
@@ -146,6 +155,16 @@ static void compose_drop_ins(struct add *add)
                          i + 1 == options->address_count ? "\"\n" : "");
 }
 
+/* dlock-address@ itself comes only before the service. */
+static const char *compose_gate(const struct add *add, const char *unit, char text[SERVICE_TEXT_BYTES])
+{
+        (void)strcpy(text, add->texts[PART_SERVICE]);
+        for (size_t i = 0; *add->texts[PART_ADDRESS] && i < add->parts.count; i++)
+                if (strcmp(add->parts.units[i], unit) == 0)
+                        text_add(text, SERVICE_TEXT_BYTES, "After=%s\n", add->setup->units[PART_ADDRESS]);
+        return text;
+}
+
 static bool changes(const struct add *add, enum part part)
 {
         char old[SERVICE_TEXT_BYTES];
@@ -166,7 +185,7 @@ static void print_changes(const struct add *add, const char *host, const char *l
 
 static void print_files(const struct add *add)
 {
-        char path[PATH_MAX];
+        char path[PATH_MAX], text[SERVICE_TEXT_BYTES];
 
         if (add->tool->json) {
                 print_changes(add, NULL, "");
@@ -174,7 +193,7 @@ static void print_files(const struct add *add)
         }
         for (size_t i = 0; i < add->gated.count; i++)
                 (void)printf("%s%s\n%s", i > 0 ? "\n" : "", drop_in_path(add->gated.units[i], path),
-                             add->texts[PART_SERVICE]);
+                             compose_gate(add, add->gated.units[i], text));
         for (enum part part = PART_HOLD; part < PARTS; part++)
                 if (*add->texts[part])
                         (void)printf("\n%s\n%s", drop_in_path(add->setup->units[part], path), add->texts[part]);
@@ -230,9 +249,10 @@ static int write_files(struct add *add)
 {
         const struct service_options *options = add->tool->options;
         int code = upgrade_restore_links(add->setup);
+        char text[SERVICE_TEXT_BYTES];
 
         for (size_t i = 0; code == EXIT_YES && i < add->gated.count; i++)
-                code = drop_in_write(add->gated.units[i], add->texts[PART_SERVICE]);
+                code = drop_in_write(add->gated.units[i], compose_gate(add, add->gated.units[i], text));
         for (enum part part = PART_HOLD; code == EXIT_YES && part < PARTS; part++)
                 code = write_part(add, part);
         return code || options->again ? code : release_former_members(add);
@@ -252,7 +272,7 @@ static int wait_for_hold(struct add *add)
                 bool is_late = clock_boottime_ms() >= end_ms;
                 int code = view_read(add->tool, &add->view);
 
-                if (code || add->is_drained || strcmp(state, "active") == 0)
+                if (code || add->is_drained || add->is_stopped || strcmp(state, "active") == 0)
                         return code;
                 if (view_find_here(&add->view, &service->next) && (service->holders.count > 0 || is_late))
                         return EXIT_YES;
@@ -306,7 +326,7 @@ static int apply_setup(struct add *add)
         const struct service_options *options = add->tool->options;
         const struct setup *setup = add->setup;
         const char *hold = setup->units[PART_HOLD], *supervisor = setup->units[PART_CHECK];
-        bool waits = systemctl_is(hold, "activating"), runs = waits || systemctl_is(hold, "active");
+        bool runs = systemctl_is(hold, "activating") || systemctl_is(hold, "active");
         bool enables = !options->again || setup_has_link(setup, "dlock-hold-boot@");
         bool starts =
                 !options->again || (runs ? changes(add, PART_HOLD) : enables || setup_has_link(setup, "dlock-check@"));
@@ -323,21 +343,10 @@ static int apply_setup(struct add *add)
                 code = SYSTEMCTL("daemon-reload");
         if (code == EXIT_YES)
                 code = SYSTEMCTL(starts ? "restart" : "try-restart", supervisor);
-        /* Only the new program tells the cluster the state of the service. */
-        if (code == EXIT_YES && waits && upgrade_runs_old_program(hold) && systemctl_is(hold, "activating"))
-                code = SYSTEMCTL("restart", "--no-block", hold);
-        return code;
+        return code ? code : upgrade_replace_hold(hold);
 }
 
 /* --- the result --- */
-
-static void read_state(const struct setup *setup, struct service_state *ret_state)
-{
-        struct mark line = { .reason = "" };
-
-        (void)mark_read_state(setup->units[PART_HOLD], &line);
-        service_state_parse(line.reason, ret_state);
-}
 
 /* Waits until the holder has started the service or has failed to, or until a standby has stopped it. */
 static bool wait_for_supervisor(struct add *add, struct service_state *ret_state)
@@ -349,10 +358,11 @@ static bool wait_for_supervisor(struct add *add, struct service_state *ret_state
 
                 systemd_retry(&add->systemd);
                 holds = unit_has(&add->systemd, add->setup->units[PART_HOLD], "ActiveState", "active");
-                read_state(add->setup, ret_state);
+                setup_read_state(add->setup, ret_state);
                 is_settled = ret_state->phase == SERVICE_RUNNING || ret_state->phase == SERVICE_STOPPED ||
                              ret_state->phase == SERVICE_FAILING;
-                if ((holds ? is_settled : !find_running(add)) || clock_boottime_ms() >= end_ms)
+                if ((holds ? is_settled : !find_running(add)) || *ret_state->faults[FAULT_STOP_FAILED] ||
+                    clock_boottime_ms() >= end_ms)
                         return holds;
                 (void)poll(NULL, 0, SERVICE_POLL_MS);
         }
@@ -369,7 +379,7 @@ static void wait_for_cluster(struct add *add, bool holds, const struct service_s
                         view_find_here(&add->view, holds ? &service->holders : &service->next);
 
                 if (here ? here->state.phase == state->phase && strcmp(here->state.addresses, state->addresses) == 0
-                         : add->is_drained)
+                         : add->is_drained || add->is_stopped)
                         return;
                 (void)poll(NULL, 0, SERVICE_POLL_MS);
         }
@@ -377,10 +387,10 @@ static void wait_for_cluster(struct add *add, bool holds, const struct service_s
 
 static void print_warnings(const struct add *add)
 {
-        char text[SERVICES_WARNING_BYTES];
+        struct service_warning warning;
 
-        for (size_t at = 0; services_next_warning(add->view.services->all, &at, text);)
-                (void)tool_fail(0, "%s", text);
+        for (size_t at = 0; service_next_warning(add->view.services->all, &at, &warning);)
+                (void)tool_fail(0, "%s", warning.text);
         if (add->view.voters == 2)
                 (void)tool_fail(0,
                                 "the cluster has two voters, so %s stops if either host fails, even the standby. "
@@ -423,6 +433,8 @@ static int conclude_as_standby(struct add *add)
                 text_add(line, sizeof(line), "%s", holder ? ", so it was stopped here" : ", and was stopped here");
         if (add->is_drained)
                 text_add(line, sizeof(line), ". This host is drained.");
+        else if (add->is_stopped)
+                text_add(line, sizeof(line), ". It stays off until \"dlockctl service start %s\".", service->name);
         else
                 text_add(line, sizeof(line), ". This host %s.",
                          place && place == service->next.all ? "is next" : "waits in line");
@@ -466,14 +478,18 @@ static int add_anew(struct add *add)
         if (code == EXIT_YES && options->check && *options->check && changes(add, PART_CHECK) &&
             systemctl_is(add->setup->units[PART_SERVICE], "active"))
                 code = service_try_check(tool, add->setup, add->texts[PART_CHECK]);
-        if (code == EXIT_YES)
-                code = start_hold(add);
+        if (code)
+                return code;
+        advise_on_addresses(&add->view, options->addresses, options->address_count);
+        code = start_hold(add);
         if (code == EXIT_YES)
                 code = apply_setup(add);
         if (code)
                 return code;
         code = conclude_add(add);
         units_warn_of_disabled();
+        advise_on_group(&add->systemd, add->setup, &add->group);
+        advise_on_rule(tool, add->setup);
         return code;
 }
 

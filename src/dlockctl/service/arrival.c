@@ -8,6 +8,7 @@
 #define TROUBLE_MS 30000
 /* A hold that began to wait before the cluster kept states has none at its grant, but tells it at once. */
 #define UNWATCHED_MS 500
+#define SLOW_STOP_MS 5000
 
 static bool has_lasted(uint64_t *since_ms, uint64_t ms)
 {
@@ -16,6 +17,30 @@ static bool has_lasted(uint64_t *since_ms, uint64_t ms)
         if (*since_ms == 0)
                 *since_ms = now_ms;
         return now_ms - *since_ms >= ms;
+}
+
+bool departure_has_failed(struct departure *departure, const struct service *service, const struct service_host *holder)
+{
+        char command[SERVICE_WORDS_BYTES], advice[2 * SERVICE_WORDS_BYTES] = "";
+        struct service_warning warning;
+
+        if (holder->state.phase != SERVICE_STOPPING)
+                return false;
+        if (*holder->state.faults[FAULT_STOP_FAILED]) {
+                service_describe_fault(service->name, holder, FAULT_STOP_FAILED, &warning);
+                (void)snprintf(departure->problem, sizeof(departure->problem), "%s Until then, %s keeps the lock.",
+                               warning.text, holder->name);
+                return true;
+        }
+        if (departure->is_told || !has_lasted(&departure->since_ms, SLOW_STOP_MS))
+                return false;
+        if (service_stop_can_break(holder))
+                text_add(advice, sizeof(advice), ". If it hangs, run \"%s\". " SERVICE_BREAK_COSTS,
+                         service_break_command(service, holder, "hangs", command));
+        (void)tool_fail(0, "%s is still stopping on %s: %s%s", service->name, holder->name, holder->state.reason,
+                        advice);
+        departure->is_told = true;
+        return false;
 }
 
 bool arrival_is_over(struct arrival *arrival, const struct service_host *holder)
@@ -35,7 +60,7 @@ int arrival_tell(const struct tool *tool, const char *name, const struct service
 {
         bool has_moved = !problem && holder && service_phase_serves(holder->state.phase);
         uint64_t after_ms = clock_boottime_ms() - begin_ms;
-        char line[1024] = "", after[48];
+        char line[SERVICE_TEXT_BYTES] = "", after[48];
 
         if (tool->json) {
                 tool_put_json(JSON_OBJECT(

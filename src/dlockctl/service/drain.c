@@ -31,6 +31,7 @@ struct progress {
         bool was_here, is_told;
         bool had_ended;    /* at the last look, its hold was neither active nor stopping */
         uint64_t since_ms; /* of the present wait */
+        struct departure departure;
         struct arrival arrival;
 };
 
@@ -150,7 +151,12 @@ static bool judge_held(struct drain *drain, const struct service *service, struc
 {
         bool can_go = service->movable || view_find_other(&drain->view, &service->holders);
         const char *problem = "stays here, because no other host can take it";
+        const struct service_host *here = view_find_here(&drain->view, &service->holders);
 
+        if (departure_has_failed(&progress->departure, service, here)) {
+                print_arrival(drain, service, here, progress->departure.problem);
+                return true;
+        }
         if (clock_boottime_ms() - progress->since_ms < (can_go ? SERVICE_PATIENCE_MS : SUCCESSOR_MS))
                 return false;
         if (is_leaving(service, progress)) {

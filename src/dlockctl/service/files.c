@@ -8,9 +8,9 @@
 #include <unistd.h>
 
 #include "base/os/file.h"
+#include "marks.h"
 #include "service.h"
 
-#define DROP_IN "dlock.conf"
 #define UNIT_LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789:-_.\\@"
 /* The directory dlock-hold-boot@NAME.service.d must be a file name. */
 #define NAME_BYTES_MAX 200
@@ -40,7 +40,7 @@ int setup_find(const char *typed, struct setup *ret_setup)
 
 const char *drop_in_path(const char *unit, char path[PATH_MAX])
 {
-        (void)snprintf(path, PATH_MAX, SERVICES_UNITS "/%s.d/" DROP_IN, unit);
+        (void)snprintf(path, PATH_MAX, SERVICES_UNITS "/%s.d/" GROUP_DROP_IN, unit);
         return path;
 }
 
@@ -70,7 +70,7 @@ int drop_in_write(const char *unit, const char *text)
         if (mkdir(directory, 0755) < 0 && errno != EEXIST)
                 r = -errno;
         else
-                r = file_replace(directory, DROP_IN, text, strlen(text), 0644);
+                r = file_replace(directory, GROUP_DROP_IN, text, strlen(text), 0644);
         return r < 0 ? tool_fail(EXIT_USAGE, "cannot write %s: %s", path, strerror(-r)) : EXIT_YES;
 }
 
@@ -92,7 +92,7 @@ void drop_ins_find(struct drop_ins *drop_ins, const char *pattern, const char *t
         for (size_t i = 0; i < found.gl_pathc; i++) {
                 char *unit = found.gl_pathv[i] + strlen(SERVICES_UNITS "/");
 
-                unit[strlen(unit) - strlen(".d/" DROP_IN)] = 0;
+                unit[strlen(unit) - strlen(".d/" GROUP_DROP_IN)] = 0;
                 if (drop_in_read(unit, content) && strstr(content, text))
                         drop_ins_add(drop_ins, unit);
         }
@@ -123,4 +123,12 @@ bool setup_has_link(const struct setup *setup, const char *template)
         (void)snprintf(path, sizeof(path), SERVICES_UNITS "/multi-user.target.wants/%s%s.service", template,
                        setup->name);
         return lstat(path, &status) == 0;
+}
+
+void setup_read_state(const struct setup *setup, struct service_state *ret_state)
+{
+        struct mark line = { .reason = "" };
+
+        (void)mark_read_state(setup->units[PART_HOLD], &line);
+        service_state_parse(line.reason, ret_state);
 }

@@ -30,13 +30,16 @@ static const char *name_hosts(const struct service_hosts *hosts, const char *non
 }
 
 /* Lists the state of each holder, unless they all agree. */
-static const char *name_states(const struct services *services, const struct service_hosts *holders,
+static const char *name_states(const struct services *services, const struct service *service,
                                char text[SERVICE_TEXT_BYTES])
 {
+        const struct service_hosts *holders = &service->holders;
         bool agree = true;
 
-        if (services->unsure || holders->count == 0)
-                return services->unsure ? service_phase_name(SERVICE_UNKNOWN) : "-";
+        if (services->unsure)
+                return service_phase_name(SERVICE_UNKNOWN);
+        if (holders->count == 0)
+                return service->stop.token != 0 ? service_phase_name(SERVICE_STOPPED) : "-";
         *text = 0;
         for (size_t i = 0; i < holders->count; i++) {
                 agree = agree && holders->all[i].state.phase == holders->all->state.phase;
@@ -54,6 +57,13 @@ static bool has_bad_state(const struct service_hosts *holders)
         return false;
 }
 
+static const char *name_age(const struct service *service, char age[48])
+{
+        if (service->holders.count > 0)
+                return service_age(service->holders.all->held_ms, age);
+        return service->stop.token != 0 ? service_age(service->stop.held_ms, age) : "-";
+}
+
 static void print_table(const struct services *services)
 {
         struct table table = { .titles = (const char *const[]){ "SERVICE", "HOST", "STATE", "SINCE", "NEXT", NULL },
@@ -69,13 +79,10 @@ static void print_table(const struct services *services)
                 if (service->blocked)
                         text_add(next, sizeof(next), "another client%s", service->next.count > 0 ? ", " : "");
                 text_add(next, sizeof(next), "%s", name_hosts(&service->next, service->blocked ? "" : "nobody", hosts));
-                table_add(&table,
-                          (const char *const[]){
-                                  service->name, name_hosts(&service->holders, "nowhere", holders),
-                                  name_states(services, &service->holders, states),
-                                  service->holders.count > 0 ? service_age(service->holders.all->held_ms, age) : "-",
-                                  next });
-                if (service->holders.count == 0)
+                table_add(&table, (const char *const[]){
+                                          service->name, name_hosts(&service->holders, "nowhere", holders),
+                                          name_states(services, service, states), name_age(service, age), next });
+                if (service->holders.count == 0 && service->stop.token == 0)
                         table_mark_bad(&table, 2);
                 else if (services->unsure || has_bad_state(&service->holders))
                         table_mark_bad(&table, 3);
@@ -83,10 +90,29 @@ static void print_table(const struct services *services)
         table_print(&table, table_terminal_columns());
 }
 
+/* Somebody other than its hosts keeps the service from running. */
+static void print_client(const struct service *service)
+{
+        const struct service_host *stop = &service->stop, *foreign = &service->foreign;
+        char line[2 * SERVICE_WORDS_BYTES] = "", who[USER_TEXT_SIZE], time[48];
+
+        if (stop->token != 0)
+                text_add(line, sizeof(line), "%s was stopped by %s at %s%s%s. \"dlockctl service start %s\" starts it.",
+                         service->name, user_text_format(stop->user, stop->name, who),
+                         tool_time(stop->since_wall_ms, time), *stop->note ? ": " : "", stop->note, service->name);
+        else if (foreign->token != 0 && service->holders.count == 0)
+                text_add(line, sizeof(line), "%s cannot run, because %s holds its lock.", service->name,
+                         user_text_format(foreign->user, foreign->name, who));
+        if (*line)
+                tool_print_line(line);
+}
+
 static void print_remarks(const struct service *service)
 {
-        char line[SERVICES_WARNING_BYTES];
+        struct service_warning warning;
+        char line[SERVICE_WORDS_BYTES];
 
+        print_client(service);
         for (size_t i = 0; i < service->holders.count; i++) {
                 const struct service_host *host = &service->holders.all[i];
 
@@ -96,8 +122,8 @@ static void print_remarks(const struct service *service)
                                                  service_phase_name(host->state.phase), host->name,
                                                  host->state.reason));
         }
-        for (size_t at = 0; services_next_warning(service, &at, line);)
-                tool_print_line(line);
+        for (size_t at = 0; service_next_warning(service, &at, &warning);)
+                tool_print_line(warning.text);
 }
 
 static void print_services(const struct services *services)

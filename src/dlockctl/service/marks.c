@@ -11,6 +11,7 @@
 #include "base/name.h"
 #include "base/os/clock.h"
 #include "dlockctl/cluster/join.h"
+#include "report/services.h"
 
 #define UNHEALTHY_MS 600000
 
@@ -24,7 +25,7 @@ const char *mark_path(const char *name, const char *suffix, char path[PATH_MAX])
 {
         const char *directory = getenv("DLOCK_CHECK_DIR");
 
-        (void)snprintf(path, PATH_MAX, "%s/%s%s", directory ? directory : "/run/dlock-check", name, suffix);
+        (void)snprintf(path, PATH_MAX, "%s/%s%s", directory ? directory : SERVICES_STATES, name, suffix);
         return path;
 }
 
@@ -46,6 +47,7 @@ bool mark_read(const char *path, struct mark *ret_mark)
         fd = open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
         size = fd < 0 ? 0 : read(fd, ret_mark->reason, sizeof(ret_mark->reason) - 1);
         ret_mark->is_down = strstr(ret_mark->reason, "\ndown\n");
+        ret_mark->is_of_part = strstr(ret_mark->reason, "\npart\n");
         while (size > 0 && !name_is_clean_utf8(ret_mark->reason, (size_t)size))
                 ret_mark->reason[--size] = 0;
         return true;

@@ -16,6 +16,7 @@
 struct mark {
         char reason[DLOCK_NOTE_MAX + 1]; /* the first line; may be "" */
         bool is_down;                    /* the service does not run at all */
+        bool is_of_part;                 /* only a part of it fails */
         uint64_t age_ms;
 };
 

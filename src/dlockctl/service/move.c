@@ -63,7 +63,7 @@ static int choose_hosts(struct move *move, const char *host)
         from = view_find_here(&move->view, &service->holders);
         from = from ? from : find_host(&service->holders, NULL);
         if (!from)
-                return tool_fail(EXIT_NO, "%s runs nowhere: \"dlockctl service\" lists the services", service->name);
+                return tool_fail(EXIT_NO, "%s runs nowhere: \"dlockctl status --problems\" says why", service->name);
         if (!to)
                 return refuse_host(move, host);
         if (service->blocked)
@@ -111,6 +111,7 @@ static int follow_move(struct move *move, const char *host, struct dlock_hold **
         const struct service_hosts *holders = &move->service->holders;
         uint64_t newest_token = holders->all[holders->count - 1].token, since_ms = clock_boottime_ms();
         struct arrival arrival = { 0 };
+        struct departure departure = { 0 };
 
         for (;;) {
                 const struct service_host *old = find_host(holders, move->from.name);
@@ -118,6 +119,8 @@ static int follow_move(struct move *move, const char *host, struct dlock_hold **
                 int code;
 
                 old = old && old->token == move->from.token ? old : NULL;
+                if (old && departure_has_failed(&departure, move->service, old))
+                        return arrival_tell(move->tool, move->service->name, old, move->begin_ms, departure.problem);
                 if (*lease && holder && strcmp(holder->client, move->to.client) == 0 && holder->held_ms >= PASS_MS) {
                         *lease = dlock_hold_free(*lease);
                         (void)dlock_ask(move->tool->dlock, release, NULL);
@@ -165,29 +168,31 @@ static int ask_holds(struct move *move, const char *host)
         return code;
 }
 
-int service_move(struct tool *tool, const struct setup *setup, const char *host)
+static int move_service(struct move *move, const struct setup *setup, const char *host)
 {
-        const struct dlock_request show = { .operation = DLOCK_OP_SHOW, .lock = setup->lock, .consistent = true };
-        struct move move = { .tool = tool, .begin_ms = clock_boottime_ms() };
-        const struct service_host *there;
-        struct dlock_answer answer;
-        int code = view_open(tool, &move.view);
+        const struct service_host *there = host ? find_host(&move->service->holders, host) : NULL;
+        int code = service_check_known(move->tool, setup, move->service);
 
         if (code)
                 return code;
-        services_add(move.view.services, setup->name, setup->lock);
-        move.service = move.view.services->all;
-        /* The node may lag. */
-        code = tool_request(tool, &show, &answer);
-        if (code <= EXIT_NO)
-                code = view_read(tool, &move.view);
-        there = code == EXIT_YES && host ? find_host(&move.service->holders, host) : NULL;
+        if (service_is_stopped(move->tool, setup))
+                return tool_fail(EXIT_NO, "%s is stopped: run \"dlockctl service start %s\" first", setup->name,
+                                 setup->name);
         if (there)
-                code = arrival_tell(tool, setup->name, there, move.begin_ms, NULL);
-        else if (code == EXIT_YES)
-                code = choose_hosts(&move, host);
-        if (!there && code == EXIT_YES)
-                code = ask_holds(&move, host);
+                return arrival_tell(move->tool, setup->name, there, move->begin_ms, NULL);
+        code = choose_hosts(move, host);
+        return code ? code : ask_holds(move, host);
+}
+
+int service_move(struct tool *tool, const struct setup *setup, const char *host)
+{
+        struct move move = { .tool = tool, .begin_ms = clock_boottime_ms() };
+        int code = view_open_one(tool, setup, &move.view);
+
+        if (code == EXIT_YES) {
+                move.service = move.view.services->all;
+                code = move_service(&move, setup, host);
+        }
         view_close(&move.view);
         return code;
 }

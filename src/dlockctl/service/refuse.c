@@ -193,7 +193,12 @@ int service_check_unit(struct systemd *systemd, const struct setup *setup)
                 return tool_fail(EXIT_USAGE, "%s would follow the lock %s, but such names belong to dlock itself", unit,
                                  setup->lock);
         if (strncmp(source, "/etc/init.d/", strlen("/etc/init.d/")) == 0)
-                return tool_fail(EXIT_USAGE, "%s is only an init script: expected a service with a unit file", unit);
+                return tool_fail(
+                        EXIT_USAGE,
+                        "%s is only an init script. Make a unit file of it: \"grep -v ^SourcePath= %s >" SERVICES_UNITS
+                        "/%s\". "
+                        "Then add it with a --check, because systemd does not see its daemon end",
+                        unit, systemctl_get(unit, "FragmentPath"), unit);
         FOREACH_LINE(trigger, triggers)
                 if (check_trigger(systemd, unit, trigger) != EXIT_YES)
                         return EXIT_USAGE;

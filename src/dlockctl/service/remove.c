@@ -3,6 +3,7 @@
  * The last host goes on running the service. Any other host stops it before the lock is free, or it would run twice.
  * Such a host also disables a group that mounts a disk, because its next boot would mount it beside the holder.
  * The drop-in of the hold goes last, so that the command can be repeated after an interruption. */
+#include <poll.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -15,7 +16,7 @@
 struct leftovers {
         char mount[UNIT_NAME_BYTES]; /* the first one that other hosts may share; "": none */
         struct drop_ins enabled;     /* the members that start at boot */
-        bool are_disabled;
+        bool are_disabled, had_address;
 };
 
 static int find_leftovers(const struct setup *setup, struct leftovers *left)
@@ -92,13 +93,34 @@ static int unbind(const struct setup *setup, const struct drop_ins *files)
         return code ? code : SYSTEMCTL("daemon-reload");
 }
 
+/* After a failed stop, the hold waits for a person. "systemctl stop" would wait with it, in silence. */
+static int wait_for_stop(const struct setup *setup)
+{
+        const char *hold = setup->units[PART_HOLD];
+        struct service_state state;
+        int code = SYSTEMCTL("stop", "--no-block", hold);
+
+        while (code == EXIT_YES && *systemctl_get(hold, "Job")) {
+                setup_read_state(setup, &state);
+                if (*state.faults[FAULT_STOP_FAILED])
+                        return tool_fail(EXIT_NO,
+                                         "%s has failed to stop: undo its work, run \"systemctl reset-failed %s\", "
+                                         "and then this command again",
+                                         state.faults[FAULT_STOP_FAILED], state.faults[FAULT_STOP_FAILED]);
+                (void)poll(NULL, 0, SERVICE_POLL_MS);
+        }
+        return code;
+}
+
 static int end_hold(const struct setup *setup)
 {
         char boot[UNIT_NAME_BYTES];
         int code = SYSTEMCTL("disable", "--no-reload", setup->units[PART_HOLD]);
 
         (void)snprintf(boot, sizeof(boot), "dlock-hold-boot@%.200s.service", setup->name);
-        return code ? code : SYSTEMCTL("stop", boot, setup->units[PART_HOLD]);
+        if (code == EXIT_YES)
+                code = SYSTEMCTL("stop", boot);
+        return code ? code : wait_for_stop(setup);
 }
 
 static void describe_boot(const struct leftovers *left, char line[SERVICE_TEXT_BYTES])
@@ -134,7 +156,11 @@ static void conclude_removal(const struct tool *tool, const struct setup *setup,
         if (by_hand) {
                 text_add(line, sizeof(line), "still follows the lock, as it was set up by hand.");
         } else if (systemctl_is(setup->units[PART_SERVICE], "active")) {
-                text_add(line, sizeof(line), "goes on running here, without the lock.");
+                text_add(line, sizeof(line), "%s",
+                         left->had_address
+                                 ? "still runs here, but its floating address is deleted: give this host that address "
+                                   "if clients need it."
+                                 : "goes on running here, without the lock.");
                 if (*left->mount)
                         text_add(line, sizeof(line),
                                  " If a host is down now and still has the service, its next boot mounts %s too.",
@@ -167,6 +193,7 @@ int service_remove(struct tool *tool, const struct setup *setup)
                 return tool_fail(EXIT_NO, "%s was not added on this host: there is no %s", setup->name,
                                  drop_in_path(setup->units[PART_SERVICE], text));
         code = upgrade_restore_links(setup);
+        left.had_address = drop_in_read(setup->units[PART_ADDRESS], text);
         by_hand = is_set_up_by_hand(setup);
         if (code == EXIT_YES)
                 code = find_leftovers(setup, &left);

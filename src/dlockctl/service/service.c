@@ -89,6 +89,20 @@ int view_read(const struct tool *tool, struct view *view)
         return view_finish(tool, view);
 }
 
+int view_open_one(struct tool *tool, const struct setup *setup, struct view *ret_view)
+{
+        const struct dlock_request show = { .operation = DLOCK_OP_SHOW, .lock = setup->lock, .consistent = true };
+        struct dlock_answer answer;
+        int code = view_open(tool, ret_view);
+
+        if (code)
+                return code;
+        services_add(ret_view->services, setup->name, setup->lock);
+        /* The node may lag. */
+        code = tool_request(tool, &show, &answer);
+        return code > EXIT_NO ? code : view_read(tool, ret_view);
+}
+
 void view_close(struct view *view)
 {
         services_free(&view->services);
@@ -172,29 +186,34 @@ static int check_usage(const struct tool *tool, char **operands)
         const char *verb = *operands ? *operands : "";
         bool adds = strcmp(verb, "add") == 0, moves = strcmp(verb, "move") == 0;
         bool has_settings = options->check || options->address_count > 0;
-        bool has_unit = *operands && operands[1], changes = adds || moves || strcmp(verb, "remove") == 0;
+        bool stops = strcmp(verb, "stop") == 0, is_local = adds || strcmp(verb, "remove") == 0;
+        bool has_unit = *operands && operands[1], changes = is_local || moves || stops || strcmp(verb, "start") == 0;
 
         if (!(only_lists(operands) || (changes && has_unit)) || (has_unit && operands[2] && !moves))
-                return tool_fail(EXIT_USAGE,
-                                 "expected dlockctl service, service add UNIT, service remove UNIT, "
-                                 "service status UNIT or service move UNIT [HOST]");
+                return tool_fail(
+                        EXIT_USAGE,
+                        "expected dlockctl service, service add UNIT, service remove UNIT, "
+                        "service status UNIT, service stop UNIT, service start UNIT or service move UNIT [HOST]");
         if (!adds && (options->print || options->again || has_settings))
                 return tool_fail(EXIT_USAGE,
                                  "misplaced option: --check, --address, --again and --print belong to "
                                  "service add");
         if (options->again && has_settings)
                 return tool_fail(EXIT_USAGE, "contradictory options: --again keeps the check and the addresses");
+        if (options->reason && !stops)
+                return tool_fail(EXIT_USAGE, "misplaced option: --reason belongs to service stop");
         if (only_lists(operands) || options->print)
                 return EXIT_YES;
         if (geteuid() != 0)
                 return tool_fail(EXIT_USAGE, "only root can %s a service", verb);
-        if (!moves && !systemd_runs())
+        if (is_local && !systemd_runs())
                 return tool_fail(EXIT_USAGE, "cannot %s a service: systemd does not run on this host", verb);
         return EXIT_YES;
 }
 
 static int command_service(struct tool *tool, char **operands)
 {
+        const struct service_options *options = tool->options;
         struct setup setup;
         int code = check_usage(tool, operands);
 
@@ -207,6 +226,10 @@ static int command_service(struct tool *tool, char **operands)
                 return code;
         if (only_lists(operands))
                 return service_list(tool, setup.name);
+        if (strcmp(*operands, "stop") == 0)
+                return service_stop(tool, &setup, options->reason);
+        if (strcmp(*operands, "start") == 0)
+                return service_start(tool, &setup);
         if (strcmp(*operands, "move") == 0)
                 return service_move(tool, &setup, operands[2]);
         return strcmp(*operands, "add") == 0 ? service_add(tool, &setup) : service_remove(tool, &setup);
@@ -227,6 +250,8 @@ static void offer_verbs(struct completion *line)
         complete_offer(line, "add", "let a unit run on only one host");
         complete_offer(line, "remove", "undo that on this host");
         complete_offer(line, "move", "move it to another host");
+        complete_offer(line, "stop", "keep it off on all hosts");
+        complete_offer(line, "start", "let it run again");
         complete_offer(line, "list", "show all services");
         complete_offer(line, "status", "show one service");
 }
@@ -240,6 +265,8 @@ static const struct command_option option_table[] = {
         OPTION({ "again", VALUE_FLAG, IN(again) }, .help = "find the group anew; keep the check and the addresses",
                .since = 2),
         OPTION({ "print", VALUE_FLAG, IN(print) }, .help = "show the files that add would write, change nothing"),
+        OPTION({ "reason", VALUE_POINTER, IN(reason) }, "TEXT", "with stop: tell people why (up to 255 bytes)",
+               .since = 3),
 };
 
 const struct command service_command = {
@@ -251,7 +278,8 @@ const struct command service_command = {
                  "next hosts. status UNIT shows one service.\n"
                  "add UNIT, run as root on each host, lets the unit run on only one of them.\n"
                  "remove UNIT undoes that on this host. move UNIT [HOST], run as root on any host,\n"
-                 "moves it to HOST or to the next host. See dlock-services(7).\n",
+                 "moves it to HOST or to the next host. stop UNIT keeps it off on all hosts, also\n"
+                 "after reboots, until start UNIT. See dlock-services(7).\n",
         .notes = "--json: services (service, lock, host, host_verified, token, held_ms,\n"
                  "since_wall_ms, state, reason, holders, next, blocked, warnings), drained,\n"
                  "incomplete. add: service, lock, host, files, group. remove: the same without\n"

@@ -4,17 +4,20 @@
  *   list.c               where each service runs
  *   add.c, remove.c      give a service and its group a gate and a supervisor, and undo that
  *   refuse.c, options.c  what "add" refuses before it changes anything
+ *   advice.c             what "add" warns of
  *   trial.c              tries the check once
  *   files.c              the drop-ins of a service
- *   upgrade.c            what 1.1.0 left behind
+ *   upgrade.c            what older versions left behind
  *   drain.c, move.c      ask holds to give services up, by the files of marks.c or by a lock; hold/hold_move.c does it
- *   arrival.c            waits until a service runs on its new host */
+ *   stop.c               keeps a service off on all hosts, and ends that
+ *   unknown.c            explains a name that is no service
+ *   arrival.c            waits until a service has left its old host, and runs on its new one */
 #pragma once
 
 #include <limits.h>
 
 #include "dlockctl/tool.h"
-#include "report/services.h"
+#include "report/service_words.h"
 #include "service/group.h"
 
 /* The hold of an added service has a lock-delay of kill-after + ttl / 20, without the usual spare second. So another
@@ -38,7 +41,7 @@ enum part { PART_SERVICE, PART_HOLD, PART_CHECK, PART_ADDRESS, PARTS };
 #define SERVICE_ADDRESSES_MAX 8
 
 struct service_options {
-        const char *check, *addresses[SERVICE_ADDRESSES_MAX];
+        const char *check, *reason, *addresses[SERVICE_ADDRESSES_MAX];
         size_t address_count;
         bool again, print;
 };
@@ -71,6 +74,8 @@ int view_open(struct tool *tool, struct view *ret_view);
 /* The same, but finds and reads all services. */
 int view_open_all(struct tool *tool, struct view *ret_view);
 int view_read(const struct tool *tool, struct view *view);
+/* Opens the view, and reads this one service as the leader has it. */
+int view_open_one(struct tool *tool, const struct setup *setup, struct view *ret_view);
 /* Completes the reading that has begun. */
 int view_finish(const struct tool *tool, struct view *view);
 void view_close(struct view *view);
@@ -97,6 +102,8 @@ void service_tell(const struct tool *tool, const struct setup *setup, const stru
 int setup_find(const char *typed, struct setup *ret_setup);
 /* The instance of this template, such as "dlock-check@", is enabled. */
 bool setup_has_link(const struct setup *setup, const char *template);
+/* What the supervisor of this host says. */
+void setup_read_state(const struct setup *setup, struct service_state *ret_state);
 const char *drop_in_path(const char *unit, char path[PATH_MAX]);
 /* False: there is no such file, and text is "". */
 bool drop_in_read(const char *unit, char text[SERVICE_TEXT_BYTES]);
@@ -117,6 +124,8 @@ void setup_sync(void);
 int upgrade_restore_links(const struct setup *setup);
 /* An upgrade leaves the holds running. */
 bool upgrade_runs_old_program(const char *hold);
+/* Gives such a hold the new program. A holder keeps its lock, and its service goes on. */
+int upgrade_replace_hold(const char *hold);
 
 /* --- refuse.c, options.c, trial.c --- */
 
@@ -127,7 +136,31 @@ int service_check_options(const struct tool *tool, const struct setup *setup);
 /* drop_in: the text that sets the check. */
 int service_try_check(const struct tool *tool, const struct setup *setup, const char *drop_in);
 
+/* --- advice.c, which writes to standard error --- */
+
+/* Before "add" changes anything. The view has read the service. */
+void advise_on_addresses(const struct view *view, const char *const addresses[], size_t count);
+void advise_on_group(struct systemd *systemd, const struct setup *setup, const struct group *group);
+/* On a terminal, it offers to set the rule. */
+void advise_on_rule(const struct tool *tool, const struct setup *setup);
+
+/* --- unknown.c --- */
+
+/* Refuses a name that is no service. service: as view_open_one has read it. */
+int service_check_known(const struct tool *tool, const struct setup *setup, const struct service *service);
+
 /* --- arrival.c --- */
+
+struct departure {
+        uint64_t since_ms; /* 0: the stop has not begun */
+        bool is_told;
+        char problem[4 * SERVICE_WORDS_BYTES];
+};
+
+/* Call it after each reading with the old holder. It says once which unit a slow stop waits for.
+ * True: the stop has failed, and problem says what helps. */
+bool departure_has_failed(struct departure *departure, const struct service *service,
+                          const struct service_host *holder);
 
 struct arrival {
         uint64_t since_ms, trouble_ms, unwatched_ms; /* 0: not yet */
@@ -150,3 +183,8 @@ int service_add(struct tool *tool, const struct setup *setup);
 int service_remove(struct tool *tool, const struct setup *setup);
 /* host NULL: the next one. */
 int service_move(struct tool *tool, const struct setup *setup, const char *host);
+/* reason may be NULL. */
+int service_stop(struct tool *tool, const struct setup *setup, const char *reason);
+int service_start(struct tool *tool, const struct setup *setup);
+/* False also if the cluster does not answer. */
+bool service_is_stopped(const struct tool *tool, const struct setup *setup);

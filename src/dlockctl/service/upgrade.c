@@ -1,6 +1,6 @@
-/* upgrade.c - what 1.1.0 left behind.
+/* upgrade.c - what older versions left behind.
  *
- * It took away the links that start a service at boot, and remembered each in the service's drop-in:
+ * Version 1.1.0 took away the links that start a service at boot, and remembered each in the service's drop-in:
  *
  *   # Link: multi-user.target.wants/app.service -> /lib/systemd/system/app.service */
 #include <errno.h>
@@ -55,4 +55,13 @@ bool upgrade_runs_old_program(const char *hold)
 
         (void)snprintf(path, sizeof(path), "/proc/%.20s/exe", systemctl_get(hold, "MainPID"));
         return readlink(path, program, sizeof(program) - 1) > 0 && strstr(program, " (deleted)");
+}
+
+int upgrade_replace_hold(const char *hold)
+{
+        if (!upgrade_runs_old_program(hold))
+                return EXIT_YES;
+        if (systemctl_is(hold, "activating"))
+                return SYSTEMCTL("restart", "--no-block", hold);
+        return systemctl_is(hold, "active") ? SYSTEMCTL("reload", hold) : EXIT_YES;
 }

@@ -17,21 +17,25 @@ function hostList(hosts) {
     return foreign(`${names.join(', ')}${hosts.length > NEXT_SHOWN ? ` and ${hosts.length - NEXT_SHOWN} more` : ''}`);
 }
 
-function stateCell({ holders, state }) {
+function stateCell({ holders, state, stop }) {
     const states = [...new Set(holders.length ? holders.map((each) => each.state) : [state ?? 'stopped'])];
-    const isBad = states.some((each) => ['stopped', 'failing', 'unknown'].includes(each));
+    const isBad = !stop && states.some((each) => ['stopped', 'failing', 'unknown'].includes(each));
     const usual = states.join() === 'running' ? 'td.state' : 'td';
     return element(isBad ? 'td.state.bad' : usual, states.join(', '));
 }
 
 /** The reasons of the states, and what is wrong with the setup. */
-function remarks({ service, holders, warnings }) {
+function remarks({ service, holders, warnings, stopped_by: stop }) {
     const reasons = holders.filter((each) => each.reason && each.state !== 'unknown')
         .map((each) => `${service} is ${each.state} on ${hostOf(each)}: ${each.reason}`);
+    if (stop) {
+        const why = stop.reason ? `: ${stop.reason}` : '';
+        reasons.push(`${service} was stopped by root on ${hostOf(stop)} at ${clock(stop.since_wall_ms)}${why}`);
+    }
     return [...reasons, ...warnings].map((text) => element('p.small', foreign(text)));
 }
 
-function serviceRow({ service, lock, holders, state, next, blocked, held_ms: held, since_wall_ms: since }) {
+function serviceRow({ service, lock, holders, state, next, blocked, held_ms: held, since_wall_ms: since, stopped_by: stop }) {
     const link = linkTo(lock);
     const name = element('th', link);
     const age = element('td', holders.length ? lasting(held, services.at) : '');
@@ -40,7 +44,7 @@ function serviceRow({ service, lock, holders, state, next, blocked, held_ms: hel
     age.title = holders.length ? `since ${clock(since)}` : '';
     return keyed(service, element('tr', name,
         element('td', holders.length ? hostList(holders) : 'nowhere'),
-        stateCell({ holders, state }),
+        stateCell({ holders, state, stop }),
         age,
         element('td', next.length ? hostList(next) : 'nobody',
             blocked ? element('span.small', 'Another client is first in the queue.') : null)));

@@ -1,0 +1,139 @@
+/* hold_inherit.c - replaces the main process of a hold unit by the installed program, while the service runs (V12).
+ *
+ * The old process need not know of this, so it may be of any version.
+ *
+ *   1. ExecReload= forks the heir, which reads the record and renews the lease under the same client id.
+ *   2. ExecReload= tells systemd that the heir is the main process.
+ *   3. When systemd confirms that, the heir kills the old process. SIGKILL releases nothing.
+ *
+ * Until step 3, the old process still kills the units in time. A failure in step 1 changes nothing. */
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <string.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "base/os/clock.h"
+#include "base/os/pidfd.h"
+#include "base/parse.h"
+#include "dlockctl/lease/notify.h"
+#include "hold.h"
+#include "service/systemd.h"
+
+/* The upgrade may be restarting the node, and systemd may be reloading. */
+#define ANSWER_MS 20000
+#define LOOK_MS 50
+
+/* The options or their defaults may have changed since the grant, but the lease keeps its times. */
+static void adopt_times(struct hold *hold, const struct dlock_row *row)
+{
+        struct lease_times *times = &hold->times;
+
+        times->ttl_ms = row->ttl_ms;
+        times->lock_delay_ms = row->lock_delay_ms;
+        times->margin_ms = (uint32_t)hold->record.margin_ms;
+        times->grace_ms = MIN(times->grace_ms, row->ttl_ms / 4);
+        if (row->lock_delay_ms >= times->margin_ms)
+                times->grace_ms = MIN(times->grace_ms, row->lock_delay_ms - times->margin_ms);
+        hold->bound.patience_ms = MIN(hold->bound.patience_ms, times->margin_ms);
+}
+
+static bool renew_lease(struct hold *hold)
+{
+        struct dlock_request request = { .operation = DLOCK_OP_SHOW,
+                                         .lock = hold->record.lock,
+                                         .after_token = hold->record.token - 1,
+                                         .consistent = true,
+                                         .timeout_ms = ANSWER_MS };
+        struct dlock_answer answer;
+        char error[512];
+
+        if (tool_make_handle(hold->tool, hold->record.client, &hold->lease.dlock, error, sizeof(error)) < 0 ||
+            dlock_ask(hold->lease.dlock, &request, &answer) < 0 || answer.count == 0 ||
+            answer.rows->token != hold->record.token)
+                return false;
+        adopt_times(hold, answer.rows);
+        request = (struct dlock_request){ .operation = DLOCK_OP_RENEW,
+                                          .session = answer.rows->session,
+                                          .ttl_ms = hold->times.ttl_ms,
+                                          .timeout_ms = hold->times.ttl_ms / 4 };
+        return dlock_ask(hold->lease.dlock, &request, &answer) >= 0 && hold_begin_renewals(hold, &answer) >= 0;
+}
+
+static bool wait_to_be_main(struct hold *hold)
+{
+        _cleanup_(systemd_done) struct systemd systemd = { .patience_ms = hold->bound.patience_ms };
+        uint64_t end_ms = clock_boottime_ms() + ANSWER_MS;
+
+        while (unit_get_number(&systemd, hold->bound.unit, "Service.MainPID") != (uint64_t)getpid()) {
+                if (clock_boottime_ms() >= end_ms)
+                        return false;
+                /* It may be the main process already, and then systemd ignores the old one. */
+                if (systemd.error)
+                        (void)notify(hold->systemd, "WATCHDOG=1");
+                systemd_retry(&systemd);
+                hold_wait(hold, clock_boottime_ms() + LOOK_MS);
+        }
+        return true;
+}
+
+/* Writes its pid to the pipe after step 1, and again after step 3. */
+static bool run_heir(struct hold *hold, int old, int pipe)
+{
+        pid_t self = getpid();
+
+        if (!hold_read_record(hold) || !renew_lease(hold) || write(pipe, &self, sizeof(self)) < 0 ||
+            !wait_to_be_main(hold))
+                return false;
+        (void)pidfd_send_signal(old, SIGKILL, NULL, 0);
+        (void)poll(&(struct pollfd){ .fd = old, .events = POLLIN }, 1, (int)hold->bound.patience_ms);
+        hold->granted_ms = clock_boottime_ms();
+        /* A maintenance without the supervisor goes on. */
+        hold->was_watched = true;
+        /* The old process had begun to stop. */
+        if (!hold_gate_is_open(hold))
+                hold->stopped_by = SIGTERM;
+        (void)!write(pipe, &self, sizeof(self));
+        return true;
+}
+
+static int appoint_heir(const struct hold *hold, int pipe)
+{
+        pid_t heir;
+
+        if (read(pipe, &heir, sizeof(heir)) > 0 && notify(hold->systemd, "MAINPID=%d", (int)heir) &&
+            read(pipe, &heir, sizeof(heir)) > 0)
+                return 0;
+        return tool_fail(LEASE_EXIT_UNKNOWN, "%s: cannot take the lease over, so the old process keeps it",
+                         hold->label);
+}
+
+int hold_inherit(struct hold *hold)
+{
+        const char *variable = getenv("MAINPID");
+        _cleanup_close_ int old = -1, from_heir = -1, to_parent = -1;
+        uint64_t pid;
+        int ends[2];
+        pid_t child;
+
+        if (!hold->bound.unit || !variable || !parse_u64(variable, &pid) || pid > INT_MAX)
+                return tool_fail(LEASE_EXIT_FAILED, "invalid --inherit: expected only with --unit, in ExecReload=");
+        old = pidfd_open((pid_t)pid, 0);
+        if (old < 0 || pipe2(ends, O_CLOEXEC) < 0)
+                return tool_fail(LEASE_EXIT_FAILED, "cannot take the lease over: %s", strerror(errno));
+        from_heir = ends[0];
+        to_parent = ends[1];
+        hold->lease.dlock = dlock_free(hold->lease.dlock);
+        child = fork();
+        if (child == 0) {
+                /* systemd sees the end only of its own children. */
+                if (fork() != 0)
+                        _exit(0);
+                return run_heir(hold, old, to_parent) ? -1 : LEASE_EXIT_UNKNOWN;
+        }
+        cleanup_close(&to_parent);
+        to_parent = -1;
+        (void)waitpid(child, NULL, 0);
+        return appoint_heir(hold, from_heir);
+}

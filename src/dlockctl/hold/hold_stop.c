@@ -1,0 +1,73 @@
+/* hold_stop.c - keeps the service off while the lock of "dlockctl service stop" exists (V11).
+ *
+ * The holder stops the group as for a move. Each waiter then gets the lock, and releases it without opening its gate.
+ * All holds stay out of the queue, and ask their node once a second. */
+#include <string.h>
+#include <unistd.h>
+
+#include "base/os/clock.h"
+#include "base/text.h"
+#include "format/rule.h"
+#include "hold.h"
+#include "report/services.h"
+
+#define ANSWER_MS 2000
+/* The last host may have data that the others lack, so it gets a head start. */
+#define HEAD_START_MS 3000
+
+/* False: this hold is no service. */
+static bool make_request(const struct hold *hold, char lock[DLOCK_NAME_MAX + 1], struct dlock_request *ret_request)
+{
+        *ret_request = (struct dlock_request){ .operation = DLOCK_OP_SHOW, .lock = lock, .timeout_ms = ANSWER_MS };
+        return hold->bound.unit && services_stop_lock(hold->bound.unit, lock);
+}
+
+bool hold_hear_of_stop(struct hold *hold, const struct dlock_answer *answer)
+{
+        char host[LIMIT_HOST_BYTES + 1] = "";
+        bool was_on = hold->stop.is_on;
+
+        if (answer->operation != DLOCK_OP_SHOW || (answer->outcome != DLOCK_YES && answer->outcome != DLOCK_NO) ||
+            !text_after(answer->lock, RULE_STOPPED))
+                return false;
+        hold->stop.is_on = answer->count > 0 && services_is_stop(answer->rows);
+        if (hold->stop.is_on)
+                hold->stop.was_here =
+                        gethostname(host, sizeof(host) - 1) == 0 && strcmp(dlock_answer_state(answer, 0), host) == 0;
+        else if (was_on && !hold->stop.was_here)
+                hold->stop.until_ms = clock_boottime_ms() + HEAD_START_MS;
+        return true;
+}
+
+/* False: the node has not answered. */
+static bool read_stop(struct hold *hold)
+{
+        char lock[DLOCK_NAME_MAX + 1];
+        struct dlock_request request;
+        struct dlock_answer answer;
+
+        if (!make_request(hold, lock, &request))
+                return true;
+        return dlock_ask(hold->lease.dlock, &request, &answer) >= 0 && hold_hear_of_stop(hold, &answer);
+}
+
+bool hold_may_wait(struct hold *hold)
+{
+        (void)read_stop(hold);
+        return !hold->stop.is_on && clock_boottime_ms() >= hold->stop.until_ms;
+}
+
+/* The handle accepts no answer that is older than its grant. So it sees each stop that came before. */
+bool hold_may_start(struct hold *hold)
+{
+        return read_stop(hold) && !hold->stop.is_on;
+}
+
+void hold_ask_for_stop(struct hold *hold)
+{
+        char lock[DLOCK_NAME_MAX + 1];
+        struct dlock_request request;
+
+        if (make_request(hold, lock, &request))
+                (void)dlock_submit(hold->lease.dlock, &request);
+}

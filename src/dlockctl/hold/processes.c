@@ -1,0 +1,147 @@
+#include "processes.h"
+
+#include <dirent.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "base/cleanup.h"
+#include "base/os/pidfd.h"
+
+#define DEPTH_MAX 16
+#define LISTED_MAX 4096
+/* One pass opens a descriptor for so many processes of a cgroup. */
+#define BATCH_MAX 256
+#define PASSES_MAX 32
+
+/* Returns how many processes of one cgroup it has found. */
+typedef size_t (*visitor)(int directory, int argument);
+
+/* With cgroups version 1, the hierarchy of systemd is one of several. -1: there is no such cgroup. */
+static int open_cgroup(const char *cgroup)
+{
+        static const char *const roots[] = { "/sys/fs/cgroup", "/sys/fs/cgroup/unified", "/sys/fs/cgroup/systemd" };
+        char path[PATH_MAX + 64];
+        int fd = -1;
+
+        for (size_t i = 0; fd < 0 && i < ARRAY_SIZE(roots); i++) {
+                (void)snprintf(path, sizeof(path), "%s%s/cgroup.procs", roots[i], cgroup);
+                if (access(path, F_OK) < 0)
+                        continue;
+                (void)snprintf(path, sizeof(path), "%s%s", roots[i], cgroup);
+                fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+        }
+        return fd;
+}
+
+static int compare_pids(const void *one, const void *two)
+{
+        const pid_t *a = one, *b = two;
+
+        return (*a > *b) - (*a < *b);
+}
+
+/* Returns how many it has written, in ascending order. */
+static size_t list_processes(int directory, pid_t *pids, size_t capacity)
+{
+        int fd = openat(directory, "cgroup.procs", O_RDONLY | O_CLOEXEC);
+        _cleanup_fclose_ FILE *file = fd >= 0 ? fdopen(fd, "r") : NULL;
+        size_t count = 0;
+        char line[32];
+
+        if (!file)
+                cleanup_close(&fd);
+        while (file && count < capacity && fgets(line, sizeof(line), file)) {
+                pids[count] = (pid_t)strtol(line, NULL, 10);
+                /* A process of another pid namespace has the number 0. */
+                if (pids[count] > 1)
+                        count++;
+        }
+        qsort(pids, count, sizeof(*pids), compare_pids);
+        return count;
+}
+
+/* A number that is listed before and after its pidfd was opened still belongs to the same process. */
+static size_t signal_here(int directory, int number)
+{
+        pid_t pids[BATCH_MAX], again[LISTED_MAX];
+        size_t count = list_processes(directory, pids, BATCH_MAX), found;
+        int fds[BATCH_MAX];
+
+        for (size_t i = 0; i < count; i++)
+                fds[i] = pidfd_open(pids[i], 0);
+        found = list_processes(directory, again, LISTED_MAX);
+        for (size_t i = 0; i < count; i++) {
+                if (fds[i] >= 0 && bsearch(&pids[i], again, found, sizeof(*again), compare_pids))
+                        (void)pidfd_send_signal(fds[i], number, NULL, 0);
+                cleanup_close(&fds[i]);
+        }
+        return count;
+}
+
+/* A command that has just begun may not have its session yet. */
+static size_t count_here(int directory, int except_session)
+{
+        pid_t pids[LISTED_MAX];
+        size_t listed = list_processes(directory, pids, LISTED_MAX), count = 0;
+
+        if (except_session == 0)
+                return listed;
+        for (size_t i = 0; i < listed; i++) {
+                pid_t session = getsid(pids[i]);
+
+                if (session >= 0 && session != except_session && pids[i] != except_session)
+                        count++;
+        }
+        return count;
+}
+
+/* Returns the sum for this cgroup and all below it. Closes directory. */
+static size_t visit_tree(int directory, visitor visit, int argument, int depth)
+{
+        DIR *entries = fdopendir(directory);
+        size_t count = visit(directory, argument);
+
+        if (!entries) {
+                (void)close(directory);
+                return count;
+        }
+        for (struct dirent *entry; depth < DEPTH_MAX && (entry = readdir(entries));) {
+                int below;
+
+                if (entry->d_name[0] == '.' || (entry->d_type != DT_DIR && entry->d_type != DT_UNKNOWN))
+                        continue;
+                below = openat(directory, entry->d_name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+                if (below >= 0)
+                        count += visit_tree(below, visit, argument, depth + 1);
+        }
+        (void)closedir(entries);
+        return count;
+}
+
+static size_t visit_cgroup(const char *cgroup, visitor visit, int argument)
+{
+        int directory = cgroup ? open_cgroup(cgroup) : -1;
+
+        return directory < 0 ? 0 : visit_tree(directory, visit, argument, 0);
+}
+
+bool processes_exist(const char *cgroup, pid_t except_session)
+{
+        return visit_cgroup(cgroup, count_here, except_session) > 0;
+}
+
+void processes_terminate(const char *cgroup)
+{
+        (void)visit_cgroup(cgroup, signal_here, SIGTERM);
+}
+
+void processes_kill(const char *cgroup)
+{
+        for (int pass = 0; pass < PASSES_MAX; pass++)
+                if (visit_cgroup(cgroup, signal_here, SIGKILL) == 0)
+                        return;
+}

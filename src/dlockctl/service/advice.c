@@ -1,0 +1,174 @@
+/* advice.c - what "service add" warns of. Each of these setups may be meant, so none is refused. */
+#include <mntent.h>
+#include <string.h>
+
+#include "base/text.h"
+#include "dlockctl/cluster/confirm.h"
+#include "dlockctl/suggest.h"
+#include "report/members.h"
+#include "report/requests.h"
+#include "report/rules.h"
+#include "service.h"
+#include "service/interface.h"
+
+#define STOP_MS_MAX 600000
+
+/* --- addresses --- */
+
+/* The state has only the beginning of a long list, and an old or unwatched hold has none. */
+static bool holder_may_have(const struct service_hosts *holders, const struct floating *floating, const char *all)
+{
+        char list[SERVICE_ADDRESSES_BYTES + 2] = "", item[INET6_ADDRSTRLEN + 2] = "";
+        const char *addresses;
+
+        if (holders->count == 0)
+                return false;
+        addresses = holders->all->state.addresses;
+        text_add(list, sizeof(list), ",%s,", addresses);
+        text_add(item, sizeof(item), ",%s,", floating->text);
+        return !*addresses || strcmp(addresses, all) == 0 || strstr(list, item);
+}
+
+void advise_on_addresses(const struct view *view, const char *const addresses[], size_t count)
+{
+        const struct service *service = view->services->all;
+        struct floating all[FLOATING_MAX] = { 0 };
+        char list[SERVICE_ADDRESSES_BYTES];
+
+        for (size_t i = 0; i < count; i++)
+                (void)floating_parse(addresses[i], &all[i]);
+        floating_format_all(all, count, list, sizeof(list));
+        for (struct floating *floating = all; floating < all + count; floating++) {
+                int r;
+
+                if (floating_find(floating) || floating->is_here || holder_may_have(&service->holders, floating, list))
+                        continue;
+                r = interface_probe(floating);
+                if (r < 0)
+                        (void)tool_fail(0, "cannot find out whether %s is free: %s", floating->text, strerror(-r));
+                else if (r > 0)
+                        (void)tool_fail(
+                                0,
+                                "another machine uses the address %s, and %s takes its traffic. Remove the address "
+                                "there, or run this command with another one",
+                                floating->text, service->name);
+        }
+}
+
+/* --- units --- */
+
+static void warn_of_slow_stop(struct systemd *systemd, const char *unit)
+{
+        uint64_t stop_us = unit_get_number(systemd, unit, "Service.TimeoutStopUSec");
+        char limit[48];
+
+        if (stop_us / 1000 <= STOP_MS_MAX || unit_has(systemd, unit, "Service.Type", "oneshot"))
+                return;
+        (void)tool_fail(0,
+                        "the stop of %s has %s%s, so a stop that hangs keeps the service down. To have it killed and "
+                        "moved, write \"[Service]\" and \"TimeoutStopSec=5min\" into " SERVICES_UNITS
+                        "/%s.d/stop.conf, "
+                        "and run \"systemctl daemon-reload\"",
+                        unit, stop_us == UINT64_MAX ? "no time limit" : "a limit of ",
+                        stop_us == UINT64_MAX ? "" : tool_duration(stop_us / 1000, limit), unit);
+}
+
+static void warn_of_pair(const char *dependant, const char *dependency)
+{
+        (void)tool_fail(
+                0,
+                "%s requires %s, but each has its own lock, so they may run on different hosts. To keep them "
+                "together, run \"dlockctl service remove %s\" and \"dlockctl service add --again %s\" on each host",
+                dependant, dependency, dependant, dependency);
+}
+
+/* Nothing mounts such a line of fstab, so each host would use the directory on its own disk. */
+static void warn_of_mounts(const struct setup *setup)
+{
+        FILE *fstab = setmntent("/etc/fstab", "re");
+        char text[SERVICE_TEXT_BYTES];
+
+        if (!fstab)
+                return;
+        for (const struct mntent *line; (line = getmntent(fstab));) {
+                if (*line->mnt_dir != '/' || !hasmntopt(line, "noauto") || !hasmntopt(line, "nofail") ||
+                    hasmntopt(line, "x-systemd.automount") || drop_in_read(systemctl_get(line->mnt_dir, "Id"), text))
+                        continue;
+                (void)tool_fail(
+                        0,
+                        "the mount %s is in no group, so dlock does not mount it. If %s needs it, write \"[Unit]\" and "
+                        "\"RequiresMountsFor=%s\" into " SERVICES_UNITS
+                        "/%s.d/data.conf, and run this command "
+                        "again. The next start mounts it",
+                        line->mnt_dir, setup->name, line->mnt_dir, setup->units[PART_SERVICE]);
+        }
+        (void)endmntent(fstab);
+}
+
+void advise_on_group(struct systemd *systemd, const struct setup *setup, const struct group *group)
+{
+        const char *service = setup->units[PART_SERVICE];
+        char other[UNIT_NAME_BYTES];
+
+        systemd_retry(systemd);
+        for (size_t i = 0; i < group->count; i++)
+                if (group_is_program(systemd, group, group->members[i]))
+                        warn_of_slow_stop(systemd, group->members[i]);
+        if (group_find_neighbour(systemd, group, "Requires", other) ||
+            group_find_neighbour(systemd, group, "BindsTo", other))
+                warn_of_pair(service, other);
+        if (group_find_neighbour(systemd, group, "RequiredBy", other) ||
+            group_find_neighbour(systemd, group, "BoundBy", other))
+                warn_of_pair(other, service);
+        warn_of_mounts(setup);
+}
+
+/* --- the rule --- */
+
+/* A user without hosts does not count on guests. */
+static const char *name_holds(const struct tool *tool)
+{
+        _cleanup_members_ struct members *members = members_ask(tool->dlock);
+
+        for (size_t i = 0; members && i < members->count; i++)
+                if (members->all[i].link.guest)
+                        return "dlock-hold@*";
+        return "dlock-hold";
+}
+
+/* Then "dlockctl allow" must name the users whom the rule would refuse. Only an operator gets an answer. */
+static bool needs_review(const struct tool *tool, const char *lock, const char *who)
+{
+        const struct dlock_request preview = request_preview_rule(lock, who);
+        struct dlock_answer answer;
+
+        return dlock_ask(tool->dlock, &preview, &answer) < 0 || answer.outcome != DLOCK_YES ||
+               (answer.data && *(const char *)answer.data);
+}
+
+void advise_on_rule(const struct tool *tool, const struct setup *setup)
+{
+        struct dlock_request request = { .operation = DLOCK_OP_RULES, .lock = setup->lock };
+        char command[SERVICE_WORDS_BYTES] = "dlockctl allow";
+        struct dlock_answer answer;
+        struct reported_rule rule;
+        const char *rules, *who;
+
+        if (dlock_ask(tool->dlock, &request, &answer) < 0 ||
+            (answer.outcome != DLOCK_YES && answer.outcome != DLOCK_NO))
+                return;
+        rules = answer.data;
+        if (rules_next(&rules, &rule))
+                return;
+        who = name_holds(tool);
+        suggest_add_word(command, sizeof(command), setup->lock);
+        suggest_add_word(command, sizeof(command), who);
+        (void)fflush(stdout);
+        (void)tool_fail(0, "any user can take %s away by waiting for its lock. This rule prevents that: \"%s\"",
+                        setup->name, command);
+        if (needs_review(tool, setup->lock, who) || !confirm(tool, "Set that rule now?"))
+                return;
+        request = request_set_rule(setup->lock, who);
+        if (tool_request(tool, &request, &answer) == EXIT_YES)
+                tool_print_line("The rule is set for all hosts.");
+}

@@ -1,0 +1,157 @@
+/* problems_service.c - decides whether a service needs a person. Each service has at most one problem, its worst. */
+#include <stdio.h>
+#include <string.h>
+
+#include "base/os/clock.h"
+#include "base/text.h"
+#include "format/client_id.h"
+#include "report/job_words.h"
+#include "report/problems_internal.h"
+#include "report/service_words.h"
+
+/* The holder that needs a person most. NULL: all of them serve. */
+static const struct service_host *find_worst_holder(const struct service *service)
+{
+        const struct service_host *worst = NULL;
+
+        for (const struct service_host *host = service->holders.all;
+             host < service->holders.all + service->holders.count; host++)
+                if (!service_phase_serves(host->state.phase) && (!worst || host->state.phase == SERVICE_FAILING))
+                        worst = host;
+        return worst;
+}
+
+bool problems_service_is_well(const struct service *service)
+{
+        return service->holders.count > 0 && !find_worst_holder(service);
+}
+
+static void add_without_holder(struct problems *problems, const struct service *service, struct problem problem)
+{
+        char name[JOBS_QUOTED_SIZE], command[JOBS_COMMAND_SIZE];
+        const char *why = "no host asks for it";
+
+        problem.is_local = service->next.count == 0;
+        if (service->next.count > 0 || service->blocked) {
+                why = service->blocked ? "another client waits for its lock" : "the next host waits for its lock";
+                problem.may_heal = !service->blocked && !service->next.all->unhealthy && problem.may_heal;
+                (void)snprintf(command, sizeof(command), "dlockctl show %s", jobs_quote(service->lock, name));
+        } else if (problems->services->drained.count > 0) {
+                problem.may_heal = false;
+                why = "no host asks for it, and hosts are drained";
+                (void)snprintf(command, sizeof(command), "dlockctl undrain");
+        } else {
+                char unit[LIMIT_UNIT_BYTES + sizeof("dlock-hold@")];
+
+                problem.may_heal = false;
+                (void)snprintf(unit, sizeof(unit), "dlock-hold@%s", service->name);
+                (void)snprintf(command, sizeof(command), "systemctl start --no-block %s", jobs_quote(unit, name));
+        }
+        problem.command = command;
+        problems_add(problems, problem, "The service %s runs nowhere: %s", service->name, why);
+}
+
+static void add_foreign_holder(struct problems *problems, const struct service *service, struct problem problem)
+{
+        char command[SERVICE_WORDS_BYTES];
+
+        problem.may_heal = false;
+        problem.is_local = service->next.count == 0;
+        problem.command = service_break_command(service, &service->foreign, "service", command);
+        problems_add(problems, problem, "The service %s runs nowhere: %s on %s holds its lock", service->name,
+                     service->foreign.user, problems_name_host(service->foreign.name));
+}
+
+/* Only a person can know whether a slow start or stop is worth the wait. */
+static void add_bad_state(struct problems *problems, const struct service *service, const struct service_host *host,
+                          struct problem problem)
+{
+        char command[SERVICE_WORDS_BYTES] = "", detail[SERVICE_WORDS_BYTES] = "", name[JOBS_QUOTED_SIZE];
+        bool was_unhealthy = client_id_is_unhealthy(host->client);
+        enum service_phase phase = host->state.phase;
+        bool serves_elsewhere = false;
+
+        for (size_t i = 0; i < service->holders.count; i++)
+                serves_elsewhere = serves_elsewhere || service_phase_serves(service->holders.all[i].state.phase);
+        if (was_unhealthy || (phase != SERVICE_STARTING && phase != SERVICE_STOPPING))
+                problem.may_heal = false;
+        if (phase == SERVICE_FAILING || phase == SERVICE_UNKNOWN || serves_elsewhere)
+                problem.kind = PROBLEM_SERVICE_UNHEALTHY;
+        if (*host->state.reason)
+                text_add(detail, sizeof(detail), " (%s)", host->state.reason);
+        if (service_stop_can_break(host)) {
+                problem.command = service_break_command(service, host, "hangs", command);
+                text_add(detail, sizeof(detail), ". " SERVICE_BREAK_COSTS);
+        } else if (phase == SERVICE_STARTING && *host->state.awaited && service->movable) {
+                problem.command =
+                        text_add(command, sizeof(command), "dlockctl service move %s", jobs_quote(service->name, name));
+        }
+        problems_add(problems, problem, "The service %s %s: it is %s on %s%s", service->name,
+                     problem.kind == PROBLEM_SERVICE_NOWHERE ? "runs nowhere" : "is unhealthy",
+                     service_phase_name(phase), problems_name_host(host->name), detail);
+}
+
+/* A hold needs a moment to see the stop. One of an older version never does. */
+static void add_ignored_stop(struct problems *problems, const struct service *service, struct problem problem)
+{
+        char command[SERVICE_WORDS_BYTES] = "", name[JOBS_QUOTED_SIZE];
+
+        problem.kind = PROBLEM_SERVICE_NOT_STOPPED;
+        problem.since_wall_ms = service->stop.since_wall_ms;
+        problem.may_heal = service->stop.held_ms < LIMIT_AWAY_MS;
+        problem.command =
+                text_add(command, sizeof(command), "dlockctl service stop %s", jobs_quote(service->name, name));
+        problems_add(problems, problem, "The service %s should be stopped, but runs on %s", service->name,
+                     problems_name_host(service->holders.all->name));
+}
+
+/* Makes one problem of all warnings that only this host knows, or of all others. False: it has added none. */
+static bool add_warnings(struct problems *problems, const struct service *service, bool is_local, bool only_for_stop)
+{
+        char facts[PROBLEM_TEXT_BYTES] = "", subject[SERVICE_WORDS_BYTES] = "";
+        struct service_warning warning, worst = { .is_of_stop = false };
+        struct problem problem = { .subject = subject, .command = worst.command, .is_local = is_local };
+
+        for (size_t at = 0; service_next_warning(service, &at, &warning);) {
+                if (warning.is_local != is_local)
+                        continue;
+                if (!*facts)
+                        worst = warning;
+                text_add(facts, sizeof(facts), ". %s", warning.fact);
+        }
+        if (!*facts || (only_for_stop && !worst.is_of_stop))
+                return false;
+        text_add(subject, sizeof(subject), "%s", service->name);
+        /* Under the name of the service, the alarms of other hosts would report that it is over. */
+        if (is_local)
+                text_add(subject, sizeof(subject), "/%s", service->here.name);
+        problem.kind = worst.is_of_stop ? PROBLEM_SERVICE_NOT_STOPPED : PROBLEM_SERVICE_SETUP;
+        problems_add(problems, problem, "The service %s %s%s", service->name,
+                     worst.is_of_stop ? "has not stopped cleanly" : "is set up wrongly", facts);
+        return true;
+}
+
+void problems_find_service(struct problems *problems, const struct service *service, uint64_t changed_wall_ms)
+{
+        const struct service_host *host = find_worst_holder(service);
+        struct problem problem = { .kind = PROBLEM_SERVICE_NOWHERE,
+                                   .subject = service->name,
+                                   .command = "dlockctl service",
+                                   .since_wall_ms = MAX(changed_wall_ms, host ? host->since_wall_ms : 0) };
+        bool is_stopped = service->stop.token != 0, is_well = problems_service_is_well(service);
+
+        (void)add_warnings(problems, service, true, true);
+        if (add_warnings(problems, service, false, !is_well))
+                return;
+        problem.may_heal = problem.since_wall_ms + LIMIT_AWAY_MS > clock_wall_ms();
+        if (host)
+                add_bad_state(problems, service, host, problem);
+        else if (is_well && is_stopped)
+                add_ignored_stop(problems, service, problem);
+        else if (is_well || is_stopped)
+                problems_add_other(problems, TOPIC_SERVICE, service->name, is_well ? VERDICT_WELL : VERDICT_GONE);
+        else if (service->foreign.token != 0)
+                add_foreign_holder(problems, service, problem);
+        else
+                add_without_holder(problems, service, problem);
+}
