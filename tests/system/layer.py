@@ -22,6 +22,8 @@ LAYERS = {
     "mail": ("cron exim4-daemon-light bsd-mailx", "cron exim4"),
     "msmtp": ("msmtp-mta curl", "msmtpd"),
     "readme": ("sudo bsd-mailx python3-redis adduser liblua5.4-0", "exim4"),
+    "groups": ("redis-server openvpn mosquitto mosquitto-clients squid e2fsprogs",
+               "redis-server openvpn mosquitto squid"),
     "servers": (f"postgresql postgresql-common postgresql-{POSTGRESQL} haproxy nginx mariadb-server postfix dnsmasq "
                 "needrestart libc6 e2fsprogs psmisc",
                 "postgresql haproxy nginx mariadb postfix dnsmasq"),

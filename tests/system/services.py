@@ -64,6 +64,44 @@ def need_a_tmpfs(host, service):
     host.run(f"echo 'tmpfs {service.mount} tmpfs noauto,nofail 0 0' >>/etc/fstab && systemctl daemon-reload && sync")
 
 
+def write_units(hosts, **texts):
+    for host in hosts:
+        for name, text in texts.items():
+            host.write(f"{UNITS}/{name}.service", text)
+
+
+def add(hosts, service, options=""):
+    """Adds it on each host. Returns the warnings of the first one, which runs it."""
+    said = [host.run(f"dlockctl service add {service.name} {options} && sync", bound=180).stderr for host in hosts]
+    assert settle(hosts, service)[0] is hosts[0]
+    return said[0]
+
+
+@contextlib.contextmanager
+def watching(watcher, *services):
+    before, watcher.services = watcher.services, services
+    yield
+    watcher.services = before
+
+
+def remove(hosts, service):
+    for host in reversed(settle(hosts, service)):
+        host.run(f"dlockctl service remove {service.name} && systemctl stop {service.name}")
+
+
+def quoted(said, text):
+    """What is in quotes in the line that has this text."""
+    (line,) = (line for line in said.splitlines() if text in line)
+    return line.split('"')[1::2]
+
+
+def write_drop_in(host, said, text):
+    """Follows the advice to write two lines into a file."""
+    head, line, path = re.search(rf'{text}.*write "(.*?)" and "(.*?)" into (\S+),', said).groups()
+    host.write(path, f"{head}\n{line}\n")
+    host.run("systemctl daemon-reload")
+
+
 def refused(host, command, status, text, **options):
     """What the command says on standard error."""
     done = host.run(command, check=False, **options)
@@ -101,6 +139,20 @@ def wait_for_state(host, service, state, reason=""):
         entry = listed(host, service)
         return entry if entry.get("state") == state and reason in (entry["reason"] or "") else None
     return wait_until(found, f"{service.name} to be {state} {reason}")
+
+
+def problems(host):
+    return json.loads(host.run("dlockctl --json status --problems", check=False).stdout)["problems"]
+
+
+def wait_for_problem(host, kind, text):
+    def found():
+        return [each for each in problems(host) if each["kind"] == kind and text in each["text"]]
+    return wait_until(found, f"a problem {kind} with {text}")[0]
+
+
+def wait_for_no_problem(hosts):
+    wait_until(lambda: not any(map(problems, hosts)), "all problems to end")
 
 
 def settle(hosts, service, ill=()):

@@ -1,6 +1,6 @@
 # Tests on booted hosts: root, and what tests/system/enclosure.py asks for. SYSTEM names some of them; SUITE=trixie boots Debian 13.
 .PHONY: system
-system: deb next released-deb released-3-deb released-4-deb
+system: deb next released-deb released-3-deb released-4-deb released-5-deb
 	python3 tests/system/selftest.py
 	BUILD=$(BUILD) python3 tests/system/run.py $(SYSTEM)
 

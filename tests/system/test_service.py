@@ -120,9 +120,9 @@ def drain_restarts_an_older_hold(watcher, hosts):
     for host in hosts:
         if host is not one:
             host.run("dlockctl drain")
-    # As the package does after an upgrade. That program makes no gate.
+    # That program makes no gate. "add --again" would make one, but would also replace the program.
     wait_until(lambda: one.is_active(HOLD), "the older program to get the lock")
-    one.run(f"dlockctl service add --again {NAME}")
+    one.run(f"ln -s dlock-hold@{NAME}.hold /run/dlock-hold/dlock-hold@{NAME}.gate")
     assert settle([one], REDIS) == [one]
     for host in hosts:
         host.run("dlockctl undrain")

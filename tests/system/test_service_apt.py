@@ -17,6 +17,7 @@ from services import (
     service_hosts,
     settle,
     started,
+    wait_for_state,
 )
 from test_failover import is_led
 from test_hold import prepare
@@ -85,14 +86,12 @@ def test_hosts_of_version_1_1_are_upgraded_one_at_a_time(labs):
         assert holders_processes(c) == before
 
         watcher.services, watcher.compares = (WEB, POSTGRES, BY_HAND), True
-        # The holds of c are still the old program, which knows no states.
-        watcher.unwatched = c
-        assert [listed(a, service)["state"] for service in services] == ["not watched"] * len(services)
+        for service in (WEB, POSTGRES):
+            wait_for_state(a, service, "running")
         c.run("touch /etc/ill")
         heir = settle(hosts, WEB, ill=[c])[0]
         assert f" {ADDRESS}/" in heir.out("ip address") and listed(a, WEB)["state"] == "running"
         assert c.out("dlockctl drain").count(" has it after ") == 2
-        watcher.unwatched = None
         c.run("rm /etc/ill && dlockctl undrain")
         c.reboot()
         assert [settle(hosts, service)[2] for service in services] == [c] * len(services)

@@ -1,7 +1,8 @@
 """A watcher outside of the hosts. It sees where services really run, and compares what dlock says with that.
 
-One thread reads cgroups and mount tables, and needs nothing of a host. It notes a service, a mount or a file system
-check that is on two hosts. One more thread for each host asks "dlockctl service" and /here/NAME there.
+One thread reads cgroups and mount tables, and needs nothing of a host. It notes a service, a mount, a file system
+check or the work of a oneshot unit that is on two hosts.
+One more thread for each host asks "dlockctl service" and /here/NAME there.
 """
 import contextlib
 import ctypes
@@ -32,6 +33,7 @@ class Service(NamedTuple):
     mount: str = ""
     ready: str = ""              # a file that says "ready", of a server that listens before it serves
     parts: tuple[str, ...] = ()  # other cgroups that must not be on another host, such as the mount's fsck
+    work: str = ""               # of a oneshot unit: a file that its start makes, and its stop deletes
 
     @property
     def hold(self):
@@ -64,6 +66,8 @@ def has_processes(host, cgroup):
 
 
 def runs(host, service):
+    if service.work:
+        return read_proc(host, f"root{service.work}") is not None
     return has_processes(host, service.cgroup or f"{service.name}.service")
 
 
